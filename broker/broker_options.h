@@ -88,6 +88,13 @@ struct BrokerOptions {
   Millis transaction_timeout{6000};
   Millis transaction_check_interval{30'000};
   int32_t transaction_check_max = 15;
+  bool timer_wheel_enable = true;
+  int32_t timer_max_delay_sec = 40 * 86'400;
+  int32_t timer_precision_ms = 1000;
+  int32_t timer_roll_window_slot = 2 * 86'400;
+  int32_t mapped_file_size_timer_log = 100 << 20;
+  bool recall_message_enable = true;
+  bool append_topic_for_timer_delete_key = false;
   bool enable_property_filter = false;
   bool notify_consumer_ids_changed_enable = true;
   Millis channel_expired_timeout{120'000};

@@ -47,6 +47,10 @@ enum class Bug : uint8_t {
   kBelieveAnyReport,      // A slave counts as having records that it was never sent.
   kForgetTransactions,    // A broker that starts does not look for open transactions.
   kCommitAgain,           // A message may be committed twice, because nobody looks whether it is there.
+  kTimerAtSlotBegin,      // A timer message is delivered when its second begins, not when it is due.
+  kTimerDoneIfRefused,    // A timer message counts as delivered although the store refused its copy.
+  kForgetTimers,          // A broker that starts skips the timer messages that fell due while it was down.
+  kIgnoreRecall,          // A recall is acknowledged, but the message is delivered.
   // remoting
   kAllWaitForReaders,  // While one peer leaves its replies unread, the requests of all peers wait.
   // client

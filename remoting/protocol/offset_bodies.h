@@ -45,10 +45,13 @@ struct DelayOffsetSerializeWrapper {
 };
 
 // The reply of GET_TIMER_METRICS (61): the number of waiting timer messages per topic.
+// Our extension: `late_ms` says how long after its time the topic's last message was delivered.
 struct TimerMetric {
   int64_t count = 0;
+  std::optional<int64_t> late_ms{};
   int64_t time_stamp = 0;
-  ORBITMQ_FIELDS(TimerMetric, ORBITMQ_OPTIONAL(count), ORBITMQ_OPTIONAL(time_stamp))
+  ORBITMQ_FIELDS(TimerMetric, ORBITMQ_OPTIONAL(count), ORBITMQ_OPTIONAL(late_ms),
+                 ORBITMQ_OPTIONAL(time_stamp))
 };
 struct TimerMetricsSerializeWrapper {
   DataVersion data_version{};  // Slaves in Java need a version.
