@@ -61,6 +61,14 @@ orbitmq_module(NAME broker
     admin/ha_admin.cc
     admin/offset_admin.cc
     admin/topic_admin.cc
+    state/timer_checkpoint.cc
+    state/timer_delivery.cc
+    state/timer_figures.cc
+    state/timer_index.cc
+    state/timer_log.cc
+    state/timer_messages.cc
+    state/timer_progress.cc
+    state/timers.cc
   DEPS stubs remoting protocol store common)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

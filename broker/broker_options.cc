@@ -198,6 +198,33 @@ void AddTopics(Rows& rows) {
            "Sends before this time (epoch ms) are refused.")});
 }
 
+void AddTimers(Rows& rows) {
+  rows.insert(
+      rows.end(),
+      {BoolOption<&B::timer_wheel_enable>(
+           "timerWheelEnable", Reload::kYes,
+           "Takes messages with a delivery time. Those that are pending are delivered in any case."),
+       IntOption<&B::timer_max_delay_sec>(
+           "timerMaxDelaySec", {1, INT32_MAX}, Reload::kYes,
+           "How far ahead a delivery time may be, s. Apache's default is 3 days."),
+       IntOption<&B::timer_precision_ms>("timerPrecisionMs", {10, 10'000}, Reload::kNo,
+                                         "The width of a slot in the files that Apache's broker reads, too. "
+                                         "Ours delivers to the ms anyway."),
+       IntOption<&B::timer_roll_window_slot>(
+           "timerRollWindowSlot", {2, 604'800}, Reload::kNo,
+           "A message that waits for more slots than this (4 s at least) is stored again after that time."),
+       IntOption<&B::mapped_file_size_timer_log>(
+           "mappedFileSizeTimerLog", {1024, INT32_MAX}, Reload::kNo,
+           "Bytes of a file in timerlog/, the index of timer messages."),
+       BoolOption<&B::recall_message_enable>(
+           "recallMessageEnable", Reload::kYes,
+           "Producers may withdraw a message before its delivery time. Apache's default is false."),
+       BoolOption<&B::append_topic_for_timer_delete_key>(
+           "appendTopicForTimerDeleteKey", Reload::kYes,
+           "How a recall is stored. Set it as at the Apache broker that is to read this log; ours reads "
+           "both.")});
+}
+
 void AddStore(Rows& rows) {
   rows.insert(
       rows.end(),
@@ -310,6 +337,7 @@ const OptionTable<BrokerOptions>& BrokerOptionTable() {
         AddReplication(rows);
         AddStandby(rows);
         AddTopics(rows);
+        AddTimers(rows);
         AddStore(rows);
         return rows;
       }(),

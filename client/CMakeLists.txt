@@ -28,7 +28,6 @@ orbitmq_module(NAME client
     push_consumer.cc
     push_consumer_core.cc
     queue_selector.cc
-    recall_handle.cc
     received_message.cc
     route_cache.cc
     sender.cc

@@ -7,10 +7,10 @@
 #include "client/blocking_wait.h"
 #include "client/master_call.h"
 #include "client/option_ranges.h"
-#include "client/recall_handle.h"
 #include "client/user_code.h"
 #include "common/limits.h"
 #include "common/names.h"
+#include "common/recall_handle.h"
 #include "common/strings.h"
 
 namespace orbitmq::client {

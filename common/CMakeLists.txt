@@ -24,6 +24,7 @@ orbitmq_module(
     names.cc
     posix_file_system.cc
     pulse.cc
+    recall_handle.cc
     replaced_file.cc
     shortage.cc
     status.cc

@@ -119,4 +119,9 @@ static_assert(kRetryTopicBytesMax <= std::numeric_limits<int16_t>::max(), "V2 to
 static_assert(kTopicBytesMax <= std::numeric_limits<int8_t>::max(), "V1 topic length is an i8");
 static_assert(kAppendQueueBytesMax > kMessageBodyBytesMax, "one message must always fit the queue");
 
+// Timer messages of one slot that are in memory, 40 bytes each. A slot with more is read several times.
+inline constexpr size_t kTimersLoadedMax = size_t{1} << 20;
+// Timer messages that a slave which acts as master has to try again. With more, later ones wait.
+inline constexpr size_t kTimersPostponedMax = 100'000;
+
 }  // namespace orbitmq::limits

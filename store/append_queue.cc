@@ -41,7 +41,7 @@ Status AppendQueue::RefusalOfFollower() {
 }
 
 void AppendQueue::Push(AppendRequest request) {
-  if (Status s = parts_.gate.Check(); !s.ok()) {
+  if (Status s = parts_.gate.Check(request.room); !s.ok()) {
     request.done(s);
     return;
   }

@@ -66,7 +66,7 @@ LogWriter::Written LogWriter::WriteSome(std::span<PendingAppend> batch, MonoTime
 }
 
 bool LogWriter::Refused(AppendRequest& request) {
-  if (Status s = parts_.gate.Check(); !s.ok() && !parts_.gate.closing()) {
+  if (Status s = parts_.gate.Check(request.room); !s.ok() && !parts_.gate.closing()) {
     request.done(s);
     return true;
   }

@@ -68,6 +68,12 @@ enum class IfUnsure : uint8_t {
   kReceipt,  // A receipt with the outcome kNotSynced or kNotReplicated.
 };
 
+// Which part of the disk an append may use.
+enum class Room : uint8_t {
+  kBelowLimit,  // It is refused above disk_ratio_refuse.
+  kReserveToo,  // For records that are needed before an old file can be deleted.
+};
+
 struct AppendRequest {
   QueueKey queue;
   RecordDraft draft;  // Encoded by AppendRecord; all records for `queue`.
@@ -78,6 +84,7 @@ struct AppendRequest {
   // for replicas), kResourceExhausted (the disk is full; the text gives path, use and limit), fatal kIoError.
   Completion<AppendReceipt> done;
   IfUnsure if_unsure = IfUnsure::kFail;
+  Room room = Room::kBelowLimit;
 };
 
 // The interface for writers. Threads: any.
@@ -252,10 +259,10 @@ class MessageStore : public LogAppender, public QueueReader {
   virtual void SetCleaning(CleaningRules rules) = 0;
   // Asks `listener` about each log file before it is deleted for its age or for lack of space. The file stays
   // until every listener has let it go. So messages in it that are still pending can be appended again first.
-  // Only a disk so full that writes are refused does not wait: nobody could append anything, and the store
-  // would never accept a write again. Then what was pending in the file is lost, and a warning names the
-  // file. Threads: any. Call it right after Open, because the listener hears of later deletions only. It is
-  // called on an executor of the store and must not block.
+  // Such appends may use the reserve of the disk (Room). Only when that is used up, too, the store does not
+  // wait: nobody could append anything, and it would never accept a write again. Then what was pending in the
+  // file is lost, and a warning names the file. Threads: any. Call it right after Open, because the listener
+  // hears of later deletions only. It is called on an executor of the store and must not block.
   virtual void BeforeDeletion(DeletionListener listener) = 0;
   virtual const RecoveryReport& recovery() const = 0;
   // For log shipping. Lives as long as the store.

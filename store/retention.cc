@@ -15,6 +15,7 @@ constexpr Duration kWatchInterval = std::chrono::seconds(1);
 constexpr int kSegmentsPerRound = 10;  // deleteFileBatchMax
 constexpr int kRoundsAsked = 20;       // MAX_MANUAL_DELETE_FILE_TIMES
 constexpr size_t kQueuesPerStep = 64;
+constexpr double kExhaustedRatio = 0.99;
 constexpr int kHoursPerDay = 24;
 
 std::string Percent(double ratio) { return StrCat(static_cast<int64_t>(ratio * 1000) / 10, "%"); }
@@ -161,11 +162,14 @@ Retention::Pressure Retention::WatchDisk() {
   const Disk& fuller = Fuller(*log_disk, root_disk);
   const double used = fuller.used_ratio();
   const bool was_paused = parts_.gate.paused();
-  full_ = used > options.disk_ratio_refuse;
-  if (full_) {
+  const bool full = used > options.disk_ratio_refuse;
+  const bool was_refused = parts_.gate.refused_by_system();
+  exhausted_ = full && (was_refused || used > kExhaustedRatio);
+  if (full) {
     const Status why = Status(StatusCode::kResourceExhausted, StrCat("the disk is full: ", Describe(fuller)))
                            .WithRetriable(true);
     parts_.gate.Pause(why, WriteGate::Cause::kAboveLimit);
+    if (was_refused) parts_.on_space();  // What waits for space tries the reserve again.
   } else if (was_paused) {
     // Also if a write was refused below the limit, by a quota or for lack of a descriptor: the next append
     // tries again.
@@ -213,7 +217,7 @@ bool Retention::MayGo(const std::shared_ptr<SegmentFile>& oldest) {
     }
   }
   if (unanswered_ == 0) return true;
-  if (!full_) return false;
+  if (!exhausted_) return false;
   parts_.log.Warn("a log file is deleted although messages in it are still pending: the disk is full",
                   {{"file", oldest->path()}, {"disk", DescribeSpace()}});
   return true;

@@ -83,7 +83,7 @@ class Retention final {
   Pressure WatchDisk();
   void DropCutEnd();
   Pressure pressure_ = Pressure::kNone;  // As last seen.
-  bool full_ = false;                    // Above disk_ratio_refuse, as last seen.
+  bool exhausted_ = false;               // Even the reserve above disk_ratio_refuse is used up, as last seen.
   // Deletes one file per step, so that the disk executor can make the next log file in between.
   Progress DeleteSegment();
   bool Expired(const SegmentFile& segment) const;

@@ -6,10 +6,11 @@
 
 namespace orbitmq::store {
 
-Status WriteGate::Check() const {
+Status WriteGate::Check(Room room) const {
   const uint32_t bits = bits_.load(std::memory_order_acquire);
   if (bits == 0) [[likely]]
     return {};
+  if (bits == kPaused && room == Room::kReserveToo) return {};
   const MutexLock lock(mutex_);
   if ((bits & kFailed) != 0) return failure_;
   if ((bits & kClosing) != 0) return {StatusCode::kFailedPrecondition, "the message store is shutting down"};
@@ -48,7 +49,9 @@ void WriteGate::Pause(const Status& why, Cause cause) {
   {
     const MutexLock lock(mutex_);
     pause_ = pause;
-    first = (bits_.fetch_or(kPaused, std::memory_order_release) & kPaused) == 0;
+    if (cause == Cause::kAboveLimit) bits_.fetch_and(~kBySystem, std::memory_order_release);
+    const uint32_t bits = cause == Cause::kAboveLimit ? kPaused : kPaused | kBySystem;
+    first = (bits_.fetch_or(bits, std::memory_order_release) & kPaused) == 0;
   }
   if (first) log_.Error("writes are refused", {{"status", pause.ToString()}});
 }
@@ -56,7 +59,7 @@ void WriteGate::Pause(const Status& why, Cause cause) {
 void WriteGate::Resume() {
   {
     const MutexLock lock(mutex_);
-    if ((bits_.fetch_and(~kPaused, std::memory_order_release) & kPaused) == 0) return;
+    if ((bits_.fetch_and(~(kPaused | kBySystem), std::memory_order_release) & kPaused) == 0) return;
     pause_ = {};
   }
   log_.Info("writes are accepted again");

@@ -10,6 +10,7 @@
 #include "common/mutex.h"
 #include "common/task.h"
 #include "orbitmq/status.h"
+#include "store/message_store.h"
 
 namespace orbitmq::store {
 
@@ -25,7 +26,7 @@ class WriteGate final {
       : log_(log), space_(std::move(space)) {}
 
   // OK means writable, and then the call costs one atomic load.
-  Status Check() const;
+  Status Check(Room room = Room::kBelowLimit) const;
 
   // To be called when a sync or a write failed. Nobody knows then what is on the disk, so nothing is
   // acknowledged any more (fail-stop).
@@ -39,6 +40,8 @@ class WriteGate final {
   enum class Cause : uint8_t { kRefusedBySystem, kAboveLimit };
   void Pause(const Status& why, Cause cause = Cause::kRefusedBySystem);
   void Resume();
+  // Whether the last cause of the pause was kRefusedBySystem.
+  bool refused_by_system() const { return (bits_.load(std::memory_order_acquire) & kBySystem) != 0; }
   bool paused() const { return (bits_.load(std::memory_order_acquire) & kPaused) != 0; }
 
   void SetClosing();
@@ -48,6 +51,7 @@ class WriteGate final {
   static constexpr uint32_t kFailed = 1;
   static constexpr uint32_t kPaused = 2;
   static constexpr uint32_t kClosing = 4;
+  static constexpr uint32_t kBySystem = 8;  // Only with kPaused.
 
   Logger& log_;
   UniqueFunction<std::string()> space_;

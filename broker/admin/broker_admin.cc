@@ -297,12 +297,6 @@ void BrokerAdmin::AddStore(Table& table) const {
         StrCat("Total : ", HumanBytes(space->total_bytes), ", Free : ", HumanBytes(space->free_bytes), ".");
   }
   table.merge(parts_.duties.RuntimeInfo());
-  // Apache's tools expect these lines. A duty that has the figures has added them already.
-  table.emplace("timerReadBehind", "0");
-  table.emplace("timerOffsetBehind", "0");
-  table.emplace("timerCongestNum", "0");
-  table.emplace("timerEnqueueTps", "0.0");
-  table.emplace("timerDequeueTps", "0.0");
 }
 
 void BrokerAdmin::RuntimeInfo(net::ServerRequest request) {

@@ -17,14 +17,6 @@ void OffsetAdmin::AllConsumerOffsets(net::ServerRequest request) {
   ReplyBody(request, proto::EncodeBody(parts_.offsets.All()));
 }
 
-void OffsetAdmin::TimerCheckpoint(net::ServerRequest request) {
-  ReplyBody(request, std::string(proto::kTimerCheckpointBytes, '\0'));
-}
-
-void OffsetAdmin::TimerMetrics(net::ServerRequest request) {
-  ReplyBody(request, proto::EncodeBody(proto::TimerMetricsSerializeWrapper()));
-}
-
 // -1 when there is no such record.
 int64_t OffsetAdmin::StoreTime(const QueueKey& queue, int64_t offset) const {
   if (offset < 0) return -1;

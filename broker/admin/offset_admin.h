@@ -39,10 +39,6 @@ class OffsetAdmin final {
   explicit OffsetAdmin(Parts parts) : parts_(parts) {}
 
   void AllConsumerOffsets(net::ServerRequest request);
-  // This broker has no timer messages, so these two answer with empty tables. Apache's slaves ask every 3 s
-  // all the same, and would take a refusal for an error.
-  void TimerCheckpoint(net::ServerRequest request);
-  void TimerMetrics(net::ServerRequest request);
   void ConsumeStats(net::ServerRequest request);
   void AllConsumeStats(net::ServerRequest request);
   void ConsumeTimeSpan(net::ServerRequest request);

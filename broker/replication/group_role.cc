@@ -74,10 +74,12 @@ void GroupRole::Leave(Completion<Done> done) {
   replicas_.Stop();
   adoption_.Stop();
   sync_.SetMaster({});
-  // Runs after the tables of the master that the worker is still taking.
-  parts_.worker.Post(lifetime_.GuardOn(parts_.loop, [this, d = std::move(done)]() mutable {
+  auto left = lifetime_.GuardOn(parts_.loop, [this, d = std::move(done)]() mutable {
     if (!stopped_) d(Done{});
-  }));
+  });
+  // Runs after the duties' last records, and after the tables of the master that the worker is still taking.
+  parts_.duties.AfterEnd(
+      [&worker = parts_.worker, left = std::move(left)]() mutable { worker.Post(std::move(left)); });
 }
 
 void GroupRole::FollowNow() {

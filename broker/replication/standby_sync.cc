@@ -95,14 +95,13 @@ TableFetch::Table StandbySync::TakenBy(Step step, int32_t code, std::string_view
 }
 
 TableFetch::Table StandbySync::TakenByDuty(const DutyTable& table) {
-  return {table.code, table.name,
-          [&duties = parts_.duties, code = table.code](const proto::Command& reply) -> Status {
+  return {table.code, table.name, [&duties = parts_.duties, table](const proto::Command& reply) -> Status {
             // A master that does not know this duty must not keep the slave from the tables after this one.
             if (reply.code == proto::ResponseCode::kRequestCodeNotSupported) return {};
             if (Status refused = proto::StatusFromResponse(reply.code, reply.remark); !refused.ok()) {
-              return refused;
+              return table.optional ? Status() : refused;
             }
-            return duties.Follow(code, reply);
+            return duties.Follow(table.code, reply);
           }};
 }
 

@@ -8,6 +8,7 @@
 #include "common/message_properties.h"
 #include "common/names.h"
 #include "common/planted_bug.h"
+#include "common/recall_handle.h"
 #include "common/shortage.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
@@ -55,6 +56,7 @@ struct SendHandler::Outcome {
   QueueId queue_id = 0;  // Told to the producer. A delayed message is stored in another queue.
   TopicRef topic;        // For statistics.
   std::string unique_key;
+  int64_t due_ms = 0;  // Of a timer message.
   MonoTime began;
   BrokerStats::Stored stored;
   std::shared_ptr<const BrokerOptions> options;
@@ -242,6 +244,7 @@ void SendHandler::Place(net::ServerRequest request, const Header& header, TopicR
   } else if (!EncodeMessage(message, draft).ok()) {
     return Refuse(request, TooLong(body_bytes_max));
   }
+  outcome.due_ms = message.due_ms;
   outcome.stored.bytes = static_cast<int64_t>(draft.bytes.size());
   Append(std::move(request), QueueKey{std::move(message.topic), message.queue_id}, std::move(draft),
          std::move(outcome), durability);
@@ -367,6 +370,11 @@ void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendRe
   }
   header.queue_id = outcome.queue_id;
   header.queue_offset = receipt.queue_offset.value;
+  if (const std::string& topic = outcome.topic->config.topic_name;
+      outcome.due_ms > 0 && !IsRetryTopic(topic)) {
+    header.recall_handle =
+        EncodeRecallHandle({topic, parts_.identity.name, outcome.due_ms, outcome.unique_key});
+  }
   header.transaction_id = std::move(outcome.unique_key);
   header.msg_region = outcome.options->region_id;
   header.trace_on = outcome.options->trace_on;

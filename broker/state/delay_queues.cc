@@ -181,22 +181,12 @@ void DelayQueues::WakeLevelAt(Level& level, Duration from_now) {
 }
 
 Result<store::AppendRequest> DelayQueues::MakeCopy(const store::QueueUnit& unit) const {
-  auto record = store_->ReadAt(unit.log_offset);
-  if (!record.ok()) return record.status();
-  auto message = DecodeMessage(record->view(), BodyCheck::kTrust);
+  const auto message = ReadMessage(*store_, unit.log_offset);
   if (!message.ok()) return message.status();
-  const auto topic = FindProperty(message->properties, property::kRealTopic);
-  const auto queue = FindProperty(message->properties, property::kRealQueueId);
-  const auto queue_id = queue ? ParseInt<int32_t>(*queue) : std::nullopt;
-  if (!topic || !queue_id || *queue_id < 0) {
-    return Status(StatusCode::kCorrupt, "a delayed message without REAL_TOPIC and REAL_QID");
-  }
-  if (store_->DeletedSince(*topic, *message)) {
-    return Status(StatusCode::kFailedPrecondition,
-                  StrCat("the topic ", Printable(*topic), " was deleted after they had been sent"));
-  }
+  auto to = DestinationNow(message->view, *store_, parts_.topics);
+  if (!to.ok()) return to.status();
   // The stored properties keep DELAY, REAL_TOPIC and REAL_QID, as Apache's do.
-  PutMessage copy = StoredAgain(*message, {std::string(*topic), parts_.topics.QueueNow(*topic, *queue_id)});
+  PutMessage copy = StoredAgain(message->view, *std::move(to));
   SetNoWait(copy);
   return MakeAppend(std::move(copy), RecordCrcOf(*parts_.options.Get()));
 }

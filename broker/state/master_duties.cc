@@ -6,6 +6,7 @@
 
 #include "broker/state/delay_queues.h"
 #include "broker/state/saves.h"
+#include "broker/state/timers.h"
 #include "broker/state/transactions.h"
 #include "common/check.h"
 #include "common/strings.h"
@@ -30,6 +31,7 @@ struct Row {
 constexpr Row kDuties[] = {
     {"bk-delay", "config/delayOffset.json", LoadDuty<DelayQueues>},
     {"bk-trans", "orbitmq/ended_transactions.json", LoadDuty<Transactions>},
+    {"bk-timer", "config/timercheck", LoadDuty<Timers>},
 };
 
 }  // namespace
@@ -64,8 +66,10 @@ void MasterDuties::AfterEnd(Task then) { PassBehind(0, std::move(then)); }
 // Calls `then` after everything that End has posted to the executors.
 void MasterDuties::PassBehind(size_t index, Task then) {
   if (index == duties_.size()) return then();
-  duties_[index].executor->Post(
-      [this, index, then = std::move(then)]() mutable { PassBehind(index + 1, std::move(then)); });
+  duties_[index].executor->Post([this, index, then = std::move(then)]() mutable {
+    duties_[index].duty->AfterEnd(
+        [this, index, then = std::move(then)]() mutable { PassBehind(index + 1, std::move(then)); });
+  });
 }
 
 void MasterDuties::Stop() {

@@ -30,11 +30,12 @@ namespace orbitmq::broker {
 struct DutyTable {
   int32_t code = 0;         // The code of that request.
   std::string_view name{};  // For logs.
+  bool optional = false;    // A master may refuse the request, because it has switched the feature off.
 };
 
-// Work that exactly one broker of a name does: delivering delayed messages now; timers and asking about
-// transactions when there are any. Usually that is the master; a slave takes over when the master goes, and
-// stops when it returns.
+// Work that exactly one broker of a name does: delivering delayed and timer messages, asking about
+// transactions. Usually that is the master; a slave takes over when the master goes, and stops when it
+// returns.
 //
 // Threads: Arrived on the store's dispatch executor, the rest from any thread. None of them may block.
 class MasterDuty {
@@ -65,6 +66,9 @@ class MasterDuty {
   virtual void Begin() = 0;
   // Begins nothing new. What is in progress may still end, and its result counts.
   virtual void End() = 0;
+  // Called on the duty's executor after End. Calls `then` there, within a second, once the duty has handed
+  // its last record to the log.
+  virtual void AfterEnd(Task then) { then(); }
   // A new message is in its queue. Also called while another broker does the duty.
   virtual void Arrived(const store::Arrival& arrival) = 0;
   // Writes how far the duty is, if that has changed. `done` (may be empty) gets kIoError when a restart would
@@ -111,7 +115,7 @@ class MasterDuties final {
   // Begins or ends all duties. Does nothing if they are in that state already.
   void Set(bool active);
   bool active() const { return active_.load(std::memory_order_relaxed); }
-  // Calls `then` on an executor of the duties once those that Set(false) ended begin nothing new any more.
+  // Calls `then` on an executor of the duties once those that Set(false) ended append nothing any more.
   void AfterEnd(Task then);
   // Stops their executors and waits for the tasks that run there.
   void Stop();

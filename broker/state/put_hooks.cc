@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "broker/state/timer_messages.h"
 #include "common/delay_levels.h"
 #include "common/message_properties.h"
 #include "common/names.h"
@@ -24,6 +25,15 @@ namespace {
 // What becomes a dead letter has none, and would wait for a commit for ever.
 bool IsRetry(const PutMessage& message) {
   return message.reconsume_times > 0 && (message.system.delay_level > 0 || IsDlqTopic(message.topic));
+}
+
+constexpr std::string_view kTimerRequests[] = {property::kTimerDelaySec, property::kTimerDelayMs,
+                                               property::kTimerDeliverMs, property::kTimerDelUniqueKey};
+// Room for the properties that a timer message gets on its way, besides the name of its topic.
+constexpr size_t kTimerPropertiesBytes = 256;
+
+PutRefusal IllegalTimer(std::string_view why) {
+  return {proto::ResponseCode::kMessageIllegal, StrCat("timer message illegal, ", why)};
 }
 
 }  // namespace
@@ -63,26 +73,51 @@ std::optional<PutRefusal> RefuseInnerBatch(PutMessage& message, const PutContext
                     "the message is an inner batch, and no topic here has queue.type=BatchCQ"};
 }
 
+std::optional<PutRefusal> RefuseBadTimer(PutMessage& message, const PutContext& context) {
+  if (!message.system.timer) return std::nullopt;
+  if (message.system.delay_level > 0) RemoveProperties(message.properties, kTimerRequests);
+  const auto options = context.options.Get();
+  const int64_t now_ms = context.clock.WallMillis();
+  const int64_t delay_ms_max = int64_t{options->timer_max_delay_sec} * 1000;
+  const auto due_ms = DeliveryTimeOf(message.properties, now_ms);
+  if (!due_ms.ok() || *due_ms > now_ms + 1 + delay_ms_max) {
+    return IllegalTimer(StrCat(
+        "the delay time should not be bigger than the max delay ", delay_ms_max, "ms (timerMaxDelaySec): ",
+        due_ms.ok() ? StrCat("it is ", **due_ms - now_ms - 1, "ms") : std::string(due_ms.status().text())));
+  }
+  if (message.system.prepared && FindProperty(message.properties, property::kTimerDelUniqueKey)) {
+    return IllegalTimer("a recall (TIMER_DEL_UNIQKEY) cannot be part of a transaction");
+  }
+  if (!(*due_ms > now_ms)) return std::nullopt;
+  if (!options->timer_wheel_enable) {
+    return PutRefusal{proto::ResponseCode::kSystemError,
+                      "accurate timer message is not enabled, timerWheelEnable is false"};
+  }
+  const size_t bytes_max = kPropertiesBytesMax - kTimerPropertiesBytes - message.topic.size();
+  if (message.properties.size() <= bytes_max) return std::nullopt;
+  return IllegalTimer(
+      StrCat("its properties have ", message.properties.size(), " bytes, and may have ", bytes_max));
+}
+
+std::optional<PutRefusal> RouteTimer(PutMessage& message, const PutContext& context) {
+  if (!message.system.timer || message.system.delay_level > 0 || message.topic == names::kTransHalfTopic) {
+    return std::nullopt;
+  }
+  const int64_t now_ms = context.clock.WallMillis();
+  const auto due_ms = DeliveryTimeOf(message.properties, now_ms);
+  if (due_ms.ok() && *due_ms > now_ms) {
+    MoveToTimerQueue(message, **due_ms, TimerWheel::Of(*context.options.Get()));
+  } else if (FindProperty(message.properties, property::kTimerDelUniqueKey)) {
+    return IllegalTimer("a recall (TIMER_DEL_UNIQKEY) needs a delivery time that has not come yet");
+  }
+  return std::nullopt;
+}
+
 std::optional<PutRefusal> RefuseTimer(PutMessage& message, const PutContext&) {
   if (!message.system.timer) return std::nullopt;
-  constexpr std::string_view kTimes[] = {property::kTimerDelaySec, property::kTimerDelayMs,
-                                         property::kTimerDeliverMs};
-  // As in Apache, a delay level wins over a delivery time.
-  const bool level = message.system.delay_level > 0;
-  for (std::string_view name : kTimes) {
+  for (const std::string_view name : kTimerRequests) {
     if (!FindProperty(message.properties, name)) continue;
-    if (level) {
-      RemoveProperty(message.properties, name);
-      continue;
-    }
-    return PutRefusal{
-        proto::ResponseCode::kMessageIllegal,
-        StrCat("timer message illegal: property ", name,
-               " asks for a delivery time, which this broker does not support yet; use a delay level")};
-  }
-  if (FindProperty(message.properties, property::kTimerDelUniqueKey)) {
-    return PutRefusal{proto::ResponseCode::kMessageIllegal,
-                      "timer message illegal: recalling messages is not supported yet"};
+    return IllegalTimer(StrCat("a batch cannot have the property ", name, ": send such messages one by one"));
   }
   return std::nullopt;
 }

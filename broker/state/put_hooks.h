@@ -37,7 +37,11 @@ using PutHook = std::optional<PutRefusal> (*)(PutMessage& message, const PutCont
 std::optional<PutRefusal> RouteTransaction(PutMessage& message, const PutContext& context);
 std::optional<PutRefusal> RefuseTransaction(PutMessage& message, const PutContext& context);
 std::optional<PutRefusal> RefuseInnerBatch(PutMessage& message, const PutContext& context);
-// A delay level wins over a delivery time, which is removed then.
+// Refuses a delivery time that is unreadable or too far away. A delay level wins over a delivery time, which
+// is removed then.
+std::optional<PutRefusal> RefuseBadTimer(PutMessage& message, const PutContext& context);
+// Moves a message whose delivery time has not come yet into the timer queue.
+std::optional<PutRefusal> RouteTimer(PutMessage& message, const PutContext& context);
 std::optional<PutRefusal> RefuseTimer(PutMessage& message, const PutContext& context);
 // Refuses a DELAY that is not a number: the sender did not ask for immediate delivery.
 std::optional<PutRefusal> RefuseBadDelayLevel(PutMessage& message, const PutContext& context);
@@ -49,8 +53,8 @@ std::optional<PutRefusal> RefuseDelayedBatch(PutMessage& message, const PutConte
 std::optional<PutRefusal> RefuseDelayedEntry(PutMessage& message, const PutContext& context);
 
 // For a message that a client sends.
-inline constexpr PutHook kSendHooks[] = {RouteTransaction, RefuseInnerBatch, RefuseTimer, RefuseBadDelayLevel,
-                                         RouteDelayed};
+inline constexpr PutHook kSendHooks[] = {RouteTransaction,    RefuseInnerBatch, RefuseBadTimer,
+                                         RefuseBadDelayLevel, RouteTimer,       RouteDelayed};
 // For a batch, and then for each of its messages. The whole batch goes to one queue, so the hooks refuse
 // every property that would send a single message elsewhere.
 inline constexpr PutHook kBatchHooks[] = {RefuseTransaction, RefuseInnerBatch, RefuseTimer,
@@ -60,7 +64,7 @@ inline constexpr PutHook kBatchEntryHooks[] = {RefuseDelayedEntry, RefuseTransac
 // For a message that a consumer sends back. The broker has accepted it before, so nothing is refused.
 inline constexpr PutHook kSendBackHooks[] = {RouteDelayed};
 // For the copy of a half message that its producer has committed.
-inline constexpr PutHook kCommitHooks[] = {RouteDelayed};
+inline constexpr PutHook kCommitHooks[] = {RouteTimer, RouteDelayed};
 
 std::optional<PutRefusal> RunPutHooks(std::span<const PutHook> hooks, PutMessage& message,
                                       const PutContext& context);

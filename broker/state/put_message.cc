@@ -90,6 +90,34 @@ Status EncodeMessage(const PutMessage& message, RecordDraft& draft) {
   return AppendRecord(fields, draft);
 }
 
+Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at) {
+  auto record = store.ReadAt(at);
+  if (!record.ok()) return record.status();
+  auto view = DecodeMessage(record->view(), BodyCheck::kVerifyCrc);
+  if (!view.ok()) return view.status();
+  return StoredMessage{*std::move(record), *view};
+}
+
+Result<QueueKey> DestinationOf(const MessageView& held) {
+  const auto topic = FindProperty(held.properties, property::kRealTopic);
+  const auto queue = FindProperty(held.properties, property::kRealQueueId);
+  const auto queue_id = queue ? ParseInt<int32_t>(*queue) : std::nullopt;
+  if (topic && queue_id && *queue_id >= 0) return QueueKey{std::string(*topic), *queue_id};
+  return Status(StatusCode::kCorrupt, "a message without REAL_TOPIC and REAL_QID");
+}
+
+Result<QueueKey> DestinationNow(const MessageView& held, const store::MessageStore& store,
+                                const TopicTable& topics) {
+  auto to = DestinationOf(held);
+  if (!to.ok()) return to;
+  if (store.DeletedSince(to->topic, held)) {
+    return Status(StatusCode::kFailedPrecondition,
+                  StrCat("the topic ", Printable(to->topic), " was deleted after the message had been sent"));
+  }
+  to->queue_id = topics.QueueNow(to->topic, to->queue_id);
+  return to;
+}
+
 PutMessage StoredAgain(const MessageView& stored, QueueKey to) {
   PutMessage message;
   message.topic = std::move(to.topic);

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "broker/state/broker_stats.h"
+#include "broker/state/topic_table.h"
 #include "common/ids.h"
 #include "common/message_codec.h"
 #include "common/message_properties.h"
@@ -45,6 +46,7 @@ struct PutMessage {
   int32_t sys_flag = 0;
   int32_t reconsume_times = 0;
   int64_t prepared_transaction_offset = 0;  // Of a committed message: where its first half lies.
+  int64_t due_ms = 0;                       // Of a message that was moved to the timer queue: when it is due.
   WallTime born_time;
   HostAddress born_host;
   HostAddress store_host;
@@ -59,6 +61,21 @@ void SetNoWait(PutMessage& message);
 
 // Appends the message's record to the draft. Errors: those of AppendRecord.
 Status EncodeMessage(const PutMessage& message, RecordDraft& draft);
+
+// A record with its decoded fields, which point into it.
+struct StoredMessage {
+  Bytes record;
+  MessageView view;
+};
+// Checks the body, because a copy would give damaged bytes a new CRC. Errors: those of ReadAt and
+// DecodeMessage. Blocks.
+Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at);
+
+// Where a half, delayed or timer message was sent to. kCorrupt: it does not say that.
+Result<QueueKey> DestinationOf(const MessageView& held);
+// The same, but a queue that the topic has now. kFailedPrecondition: the topic was deleted meanwhile.
+Result<QueueKey> DestinationNow(const MessageView& held, const store::MessageStore& store,
+                                const TopicTable& topics);
 
 // Makes a copy of a stored message for the queue `to`, as when a consumer gives it back or its delay is over.
 // All such copies are made here, so that no field is forgotten. The copy has everything of the record but its

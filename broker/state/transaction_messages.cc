@@ -16,31 +16,10 @@
 
 namespace orbitmq::broker {
 
-Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at) {
-  auto record = store.ReadAt(at);
-  if (!record.ok()) return record.status();
-  auto view = DecodeMessage(record->view(), BodyCheck::kTrust);
-  if (!view.ok()) return view.status();
-  return StoredMessage{*std::move(record), *view};
-}
-
-Result<QueueKey> DestinationOf(const MessageView& half) {
-  const auto topic = FindProperty(half.properties, property::kRealTopic);
-  const auto queue = FindProperty(half.properties, property::kRealQueueId);
-  const auto queue_id = queue ? ParseInt<int32_t>(*queue) : std::nullopt;
-  if (topic && queue_id && *queue_id >= 0) return QueueKey{std::string(*topic), *queue_id};
-  return Status(StatusCode::kCorrupt, "a half message without REAL_TOPIC and REAL_QID");
-}
-
 Result<PutMessage> CommittedCopy(const MessageView& half, const store::MessageStore& store,
                                  const TopicTable& topics, const PutContext& put) {
-  auto to = DestinationOf(half);
+  auto to = DestinationNow(half, store, topics);
   if (!to.ok()) return to.status();
-  if (store.DeletedSince(to->topic, half)) {
-    return Status(StatusCode::kFailedPrecondition,
-                  StrCat("the topic ", Printable(to->topic), " was deleted after the message had been sent"));
-  }
-  to->queue_id = topics.QueueNow(to->topic, to->queue_id);
   PutMessage copy = StoredAgain(half, *std::move(to));
   constexpr std::string_view kHidden[] = {property::kRealTopic, property::kRealQueueId};
   RemoveProperties(copy.properties, kHidden);
@@ -52,9 +31,9 @@ Result<PutMessage> CommittedCopy(const MessageView& half, const store::MessageSt
   return copy;
 }
 
-bool IsCommitted(const PutMessage& copy, store::MessageStore& store) {
+static bool IsCommittedIn(std::string_view topic, const PutMessage& copy, store::MessageStore& store) {
   const store::QueryRequest query{
-      .topic = copy.topic,
+      .topic = std::string(topic),
       .key = std::string(copy.system.unique_key),
       .type = store::KeyType::kUnique,
       .begin = WallTime{},  // The clock may have been set back since the half message came.
@@ -66,6 +45,14 @@ bool IsCommitted(const PutMessage& copy, store::MessageStore& store) {
     return message.ok() && TransactionTypeOf(message->sys_flag) == TransactionType::kCommit &&
            FindProperty(message->properties, property::kUniqueKey) == query.key;
   });
+}
+
+bool IsCommitted(const PutMessage& copy, store::MessageStore& store) {
+  if (IsCommittedIn(copy.topic, copy, store)) return true;
+  if (!copy.system.timer) return false;
+  // Whether a commit goes to the timer queue depends on what the clock says at that moment.
+  const auto destination = FindProperty(copy.properties, property::kRealTopic);
+  return IsCommittedIn(destination.value_or(names::kWheelTimerTopic), copy, store);
 }
 
 Result<proto::Command> QuestionAbout(const MessageView& half, std::string_view broker_name) {

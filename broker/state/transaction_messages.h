@@ -20,19 +20,7 @@ namespace orbitmq::broker {
 // The property in which this broker's op messages say from where on both topics must be read.
 inline constexpr std::string_view kReachProperty = "ORBITMQ_REACH";
 
-// A record with its decoded fields, which point into it.
-struct StoredMessage {
-  Bytes record;
-  MessageView view;
-};
-// Errors: those of ReadAt and DecodeMessage. Blocks.
-Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at);
-
-// Where a half message goes when it is committed. kCorrupt: it does not say that.
-Result<QueueKey> DestinationOf(const MessageView& half);
-
-// What consumers get. Points into `half`. Errors: that of DestinationOf, or kFailedPrecondition if its topic
-// was deleted meanwhile.
+// What consumers get. Points into `half`. Errors: those of DestinationNow.
 Result<PutMessage> CommittedCopy(const MessageView& half, const store::MessageStore& store,
                                  const TopicTable& topics, const PutContext& put);
 

@@ -317,6 +317,7 @@ void Transactions::Append(PutMessage message, OpenTransaction& half,
     return Ended(half, TransactionFigures::End::kGivenUp);
   }
   open_.Wait(half, MonoTime::max());
+  if (half.expiring) append->room = store::Room::kReserveToo;
   // The mark follows the copy in the log, so a crash loses the mark first.
   append->durability = store::Durability::kAppended;
   append->done = turn_.GuardOn(parts_.executor, [this, offset = half.offset, asked_by = std::move(asked_by)](

@@ -236,6 +236,13 @@ struct GetAllDelayOffsetResponseHeader {
   ORBITMQ_FIELDS(GetAllDelayOffsetResponseHeader, ORBITMQ_OPTIONAL(copies_end))
 };
 
+// The reply of GET_TIMER_CHECK_POINT (60). Apache's has no fields. Our extension: which timer messages were
+// delivered although the log does not say so (docs/STORE_FORMAT.md "Timers").
+struct GetTimerCheckPointResponseHeader {
+  std::optional<std::string> unlogged{};
+  ORBITMQ_FIELDS(GetTimerCheckPointResponseHeader, ORBITMQ_OPTIONAL(unlogged))
+};
+
 // Apache's request has no fields. Our extension: a master that looks for other masters of its name sends its
 // own address, and since when it has been master (epoch milliseconds).
 struct GetBrokerHaStatusRequestHeader {

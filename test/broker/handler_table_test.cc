@@ -119,6 +119,7 @@ const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kCheckClientConfig, ClientCheck},
     {Code::kGetTimerCheckPoint, Bare},
     {Code::kGetTimerMetrics, Bare},
+    {Code::kRecallMessage, Sample<proto::RecallMessageRequestHeader>},
     {Code::kUpdateAndCreateSubscriptiongroup, GroupConfig},
     {Code::kGetAllSubscriptiongroupConfig, Sample<proto::GetAllSubscriptionGroupRequestHeader>},
     {Code::kGetTopicStatsInfo, Sample<proto::GetTopicStatsInfoRequestHeader>},

@@ -8,10 +8,10 @@
 #include "client/consume_stats.h"
 #include "client/outgoing_message.h"
 #include "client/process_queue.h"
-#include "client/recall_handle.h"
 #include "client/received_rep.h"
 #include "common/compression.h"
 #include "common/message_properties.h"
+#include "common/recall_handle.h"
 #include "common/sys_flag.h"
 
 namespace orbitmq::client {

@@ -1,21 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "orbitmq/result.h"
 
-namespace orbitmq::client {
+namespace orbitmq {
 
-// What a client needs of the handle by which a delayed message can be recalled. Format: URL-safe Base64 of
+// What the handle says by which a timer message can be recalled. Format: URL-safe Base64 of
 // "v1 TOPIC BROKER TIME UNIQUE_KEY".
 struct RecallTarget {
   std::string topic;
   std::string broker_name;
+  int64_t due_ms = 0;  // Epoch milliseconds; Apache's broker names a time up to one slot earlier.
+  std::string unique_key;
 };
 
+std::string EncodeRecallHandle(const RecallTarget& target);
 // kInvalidArgument: this is no such handle.
 Result<RecallTarget> ParseRecallHandle(std::string_view handle);
 
-}  // namespace orbitmq::client
+}  // namespace orbitmq

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/recall_handle.h"
+#include "common/recall_handle.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <optional>
 
+#include "common/base64.h"
+#include "common/message_properties.h"
 #include "common/strings.h"
 
-namespace orbitmq::client {
+namespace orbitmq {
 namespace {
 
 // nullopt: a character of another alphabet.
@@ -31,21 +34,30 @@ std::optional<std::string> DecodeUrlBase64(std::string_view text) {
 
 }  // namespace
 
+std::string EncodeRecallHandle(const RecallTarget& target) {
+  std::string handle = Base64(
+      StrCat("v1 ", target.topic, " ", target.broker_name, " ", target.due_ms, " ", target.unique_key));
+  std::ranges::replace(handle, '+', '-');
+  std::ranges::replace(handle, '/', '_');
+  return handle;
+}
+
 Result<RecallTarget> ParseRecallHandle(std::string_view handle) {
   const std::string text = DecodeUrlBase64(handle).value_or("");
   std::array<std::string_view, 5> words;
   size_t count = 0;
   for (std::string_view rest = text; count < words.size() && !rest.empty(); ++count) {
-    const size_t end = rest.find(' ');
+    const size_t end = count + 1 < words.size() ? rest.find(' ') : std::string_view::npos;
     words[count] = rest.substr(0, end);
     rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
   }
-  if (count != words.size() || words[0] != "v1") {
+  const auto due_ms = ParseInt<int64_t>(words[3]);
+  if (words[0] != "v1" || !due_ms || !CheckProperty(property::kUniqueKey, words[4]).ok()) {
     return Status(StatusCode::kInvalidArgument, StrCat("'", Printable(handle),
                                                        "' is no handle of a delayed message: pass on what "
                                                        "SendResult::recall_handle said"));
   }
-  return RecallTarget{std::string(words[1]), std::string(words[2])};
+  return RecallTarget{std::string(words[1]), std::string(words[2]), *due_ms, std::string(words[4])};
 }
 
-}  // namespace orbitmq::client
+}  // namespace orbitmq
