@@ -105,7 +105,6 @@ TEST_F(PutHooksTest, WhatIsNotSupported_IsRefusedInEachList) {
   const std::span<const PutHook> of_clients[] = {kSendHooks, kBatchHooks, kBatchEntryHooks};
   for (const auto& hooks : of_clients) {
     EXPECT_EQ(Run(hooks, {{"INNER_NUM", "2"}}), ResponseCode::kMessageIllegal);
-    EXPECT_EQ(Run(hooks, {{"TIMER_DELIVER_MS", "2"}}), ResponseCode::kMessageIllegal);
     EXPECT_EQ(Run(hooks, {{"TIMER_DEL_UNIQKEY", "u"}}), ResponseCode::kMessageIllegal);
     EXPECT_EQ(Run(hooks, {{"DELAY", "soon"}}), ResponseCode::kMessageIllegal);
     PutMessage flagged = Message({});
@@ -113,6 +112,7 @@ TEST_F(PutHooksTest, WhatIsNotSupported_IsRefusedInEachList) {
     EXPECT_EQ(Run(hooks, flagged), ResponseCode::kMessageIllegal);
   }
   for (const std::span<const PutHook> hooks : {std::span(kBatchHooks), std::span(kBatchEntryHooks)}) {
+    EXPECT_EQ(Run(hooks, {{"TIMER_DELIVER_MS", "2"}}), ResponseCode::kMessageIllegal);
     EXPECT_EQ(Run(hooks, {{"TRAN_MSG", "true"}}), ResponseCode::kNoPermission);
   }
   EXPECT_EQ(Run(kBatchHooks, {{"DELAY", "1"}}), ResponseCode::kMessageIllegal);

@@ -144,12 +144,12 @@ TEST_F(SendHandlerTest, Transaction_MarksThatContradictEachOther_AreRefused) {
             ResponseCode::kSuccess);
 }
 
-TEST_F(SendHandlerTest, Timer_DeliveryTimeAsked_IsMessageIllegal) {
+TEST_F(SendHandlerTest, Timer_NegativeOrRecallWithoutTime_IsMessageIllegal) {
   Start();
   for (const std::string name :
        {"TIMER_DELAY_SEC", "TIMER_DELAY_MS", "TIMER_DELIVER_MS", "TIMER_DEL_UNIQKEY"}) {
     ExpectRefused({.properties = name + "\x01"
-                                        "10\x02"},
+                                        "-10\x02"},
                   ResponseCode::kMessageIllegal, "timer message illegal");
   }
 }

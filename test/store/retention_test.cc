@@ -270,7 +270,7 @@ TEST_F(RetentionTest, BeforeDeletion_TheFileStaysUntilEveryListenerLetsItGo) {
   EXPECT_EQ(first[1].begin, first[0].end);
 }
 
-TEST_F(RetentionTest, BeforeDeletion_DiskAboveRefuseRatio_DeletesWithoutWaiting) {
+TEST_F(RetentionTest, BeforeDeletion_ReserveIsUsedUp_DeletesWithoutWaiting) {
   Open();
   std::vector<ExpiringFile> asked;
   store().BeforeDeletion([&asked](ExpiringFile file) { asked.push_back(std::move(file)); });
@@ -281,7 +281,9 @@ TEST_F(RetentionTest, BeforeDeletion_DiskAboveRefuseRatio_DeletesWithoutWaiting)
   EXPECT_EQ(store().watermarks().min.value, 0) << "above the forced ratio only";
   disk().SetSpaceLimit(disk().UsedBytes() * 100 / 95);
   Pass(seconds(30));
-  EXPECT_TRUE(store().writable().ok()) << store().writable().ToString();
+  EXPECT_EQ(store().watermarks().min.value, 0) << "the listener can still use the reserve";
+  disk().SetSpaceLimit(disk().UsedBytes());
+  Pass(seconds(30));
   const int64_t deleted = store().watermarks().min.value / options.segment_bytes;
   EXPECT_GE(deleted, 1);
   EXPECT_LE(deleted, 4) << "as few as possible";

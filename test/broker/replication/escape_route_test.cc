@@ -93,7 +93,7 @@ class EscapeRouteTest : public StandbyTest {
     std::vector<std::string> bodies;
     for (int32_t queue = 0; queue < kQueues; ++queue) {
       for (Seen& seen : Decode(caller_->CallAt(at, PullRequest({.queue_id = queue})))) {
-        EXPECT_FALSE(at == kOther && seen.properties.find("DELAY") != std::string::npos) << "it waits twice";
+        EXPECT_FALSE(at == kOther && FindProperty(seen.properties, "DELAY")) << "it waits twice";
         bodies.push_back(std::move(seen.body));
       }
     }
@@ -148,6 +148,43 @@ TEST_F(EscapeRouteTest, DelayedMessages_OptionIsOff_TheyWaitForTheMaster) {
   Run(seconds(15));
   EXPECT_EQ(BodiesAt(kMaster), wanted_);
   EXPECT_TRUE(BodiesAt(kOther).empty());
+}
+
+TEST_F(EscapeRouteTest, Timers_MasterIsGone_EachComesOnceAtOneOfTheTwo) {
+  ASSERT_NO_FATAL_FAILURE(StartAll(Escape::kOn));
+  Send({.body = "soon", .properties = "TIMER_DELAY_SEC\00110\002"});
+  Send({.body = "in 3 days", .properties = "TIMER_DELAY_SEC\001259200\002"});
+  Send({.body = "in 5 days", .properties = "TIMER_DELAY_SEC\001432000\002"});
+  const auto recalled = Send({.properties = "TIMER_DELAY_SEC\001259200\002"});
+  const proto::RecallMessageRequestHeader recall{
+      .topic = "T", .recall_handle = std::string(*recalled.ext.Find("recallHandle"))};
+  ASSERT_EQ(caller_->Call(RequestCode::kRecallMessage, recall).code, ResponseCode::kSuccess);
+  ASSERT_TRUE(Eventually([&] { return EndAt(kSlave, 0, std::string(names::kWheelTimerTopic)) == 5; }));
+  Crash();
+  EXPECT_TRUE(Eventually([&] { return BodiesAt(kOther) == std::vector<std::string>{"soon"}; }));
+  EXPECT_EQ(AtSlave(RequestCode::kRecallMessage, recall).code, ResponseCode::kSlaveNotAvailable);
+  const auto days_pass = [this](int days) {
+    for (sim::SimHost* host : {&broker_host_, &slave_host_}) host->skew += std::chrono::days(days);
+    Run(seconds(5));
+  };
+  days_pass(4);
+  Start(Acting(Master(), Escape::kOn));
+  ASSERT_TRUE(Eventually([&] { return RouteOf("T").size() == 2; }));
+  Run(seconds(10));
+  days_pass(2);
+  EXPECT_EQ(BodiesAt(kOther), (std::vector<std::string>{"in 3 days", "soon"}));
+  EXPECT_EQ(BodiesAt(kMaster), std::vector<std::string>{"in 5 days"});
+}
+
+TEST_F(EscapeRouteTest, Timers_TopicThatNobodyElseHas_WaitsAndHoldsUpNoOther) {
+  ASSERT_NO_FATAL_FAILURE(StartAll(Escape::kOn));
+  Send({.topic = "OnlyHere", .properties = "TIMER_DELAY_SEC\00110\002"});
+  Send({.body = "behind", .properties = "TIMER_DELAY_SEC\00112\002"});
+  ASSERT_TRUE(Eventually([&] { return EndAt(kSlave, 0, std::string(names::kWheelTimerTopic)) == 2; }));
+  Crash();
+  EXPECT_TRUE(Eventually([&] { return BodiesAt(kOther) == std::vector<std::string>{"behind"}; }));
+  Start(Acting(Master(), Escape::kOn));
+  EXPECT_TRUE(Eventually([&] { return EndAt(kMaster, 0, "OnlyHere") == 1; }));
 }
 
 TEST_F(EscapeRouteTest, Transactions_MasterIsGone_TheyEndOnceThroughAnotherBroker) {
