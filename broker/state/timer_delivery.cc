@@ -212,7 +212,7 @@ void TimerDelivery::Appended(std::vector<Result<store::AppendReceipt>> receipts)
     } else if (role() == Role::kActingMaster) {
       // A topic that no other broker has must not hold up the others.
       parts_.figures.SetProblem(receipt.status());
-      job.action = Action::kPostpone;
+      job.action = Action::kTryLater;
     } else if (receipt.status().code() == StatusCode::kInvalidArgument || Planted(Bug::kTimerDoneIfRefused)) {
       parts_.figures.Lost(job.entry.log_offset, receipt.status());
       job.action = Action::kNone;
@@ -232,8 +232,8 @@ void TimerDelivery::Finish() {
   const int64_t now_ms = parts_.duty.env.clock().WallMillis();
   for (const Job& job : batch_) {
     const TimerKey due = job.entry.due();
-    if (job.action == Action::kPostpone) {
-      postponed_.emplace(due.at_ms > now_ms ? due.at_ms : now_ms + kPostponeMs, job.entry);
+    if (job.action == Action::kPostpone || job.action == Action::kTryLater) {
+      postponed_.emplace(job.action == Action::kPostpone ? due.at_ms : now_ms + kPostponeMs, job.entry);
       postponed_due_.insert(due);
       continue;
     }

@@ -66,7 +66,13 @@ class TimerDelivery final {
   std::optional<int64_t> oldest_ms() const;
 
  private:
-  enum class Action : uint8_t { kNone, kDeliver, kAppendAgain, kPostpone };
+  enum class Action : uint8_t {
+    kNone,
+    kDeliver,
+    kAppendAgain,
+    kPostpone,  // Until it is due.
+    kTryLater,  // No other broker took it.
+  };
   struct Job {
     TimerEntry entry;
     Action action = Action::kNone;
