@@ -77,20 +77,20 @@ void SendFrame::AppendTo(std::string& out, const Variable& variable) const {
   if (bytes_.size() - body_at_ >= kStampBytes) StoreBig<uint64_t>(at + body_at_ + kDueBytes, variable.run_id);
 }
 
-std::optional<ReplyGlance> GlanceAtReply(std::string_view json_header) {
+std::optional<ScannedReply> ScanReplyHeader(std::string_view json_header) {
   constexpr std::string_view kCode = "{\"code\":";
   constexpr std::string_view kOpaque = ",\"opaque\":";
   if (!json_header.starts_with(kCode)) return std::nullopt;
-  ReplyGlance glance;
+  ScannedReply scanned;
   const char* const end = json_header.data() + json_header.size();
-  const auto code = std::from_chars(json_header.data() + kCode.size(), end, glance.code);
+  const auto code = std::from_chars(json_header.data() + kCode.size(), end, scanned.code);
   if (code.ec != std::errc()) return std::nullopt;
   // Inside a string the quote would be escaped, and nothing else at any depth has that key.
   const size_t at = json_header.rfind(kOpaque);
   if (at == std::string_view::npos) return std::nullopt;
-  const auto opaque = std::from_chars(json_header.data() + at + kOpaque.size(), end, glance.opaque);
+  const auto opaque = std::from_chars(json_header.data() + at + kOpaque.size(), end, scanned.opaque);
   if (opaque.ec != std::errc()) return std::nullopt;
-  return glance;
+  return scanned;
 }
 
 SendLoad::SendLoad(Env& env, Executor& loop, const PerfPlan& plan, size_t index)
@@ -176,10 +176,10 @@ size_t SendLoad::OnInput(std::string_view input) {
 }
 
 void SendLoad::OnReply(const proto::FrameView& frame, MonoTime now) {
-  std::optional<ReplyGlance> glance;
-  if (frame.serialize == proto::SerializeType::kJson) glance = GlanceAtReply(frame.header);
-  if (glance && glance->code == proto::ResponseCode::kSuccess && !plan_.transactions) {
-    return Settle(glance->opaque, Status(), now);
+  std::optional<ScannedReply> scanned;
+  if (frame.serialize == proto::SerializeType::kJson) scanned = ScanReplyHeader(frame.header);
+  if (scanned && scanned->code == proto::ResponseCode::kSuccess && !plan_.transactions) {
+    return Settle(scanned->opaque, Status(), now);
   }
   const auto view = decoder_.Decode(frame);
   if (!view.ok()) return tally_.CountError(view.status());

@@ -38,13 +38,13 @@ class SendFrame final {
 };
 
 // What a load generator needs of a reply: which request it answers, and whether that went well.
-struct ReplyGlance {
+struct ScannedReply {
   int32_t opaque = 0;
   int32_t code = 0;
 };
 // Reads both from a JSON header as Apache and we write them without decoding the rest; nullopt when it looks
 // different: decode it properly then.
-std::optional<ReplyGlance> GlanceAtReply(std::string_view json_header);
+std::optional<ScannedReply> ScanReplyHeader(std::string_view json_header);
 
 // One connection that sends with a bounded number of requests in flight: frames made beforehand, one write
 // for all requests and one read for all replies of a turn, so that the broker is measured and not this.

@@ -85,7 +85,7 @@ class BrokerProcess final : public Broker {
   Duration Left() const;
 
   Env& env_;
-  LiveOptions options_;
+  SnapshotCell<BrokerOptions> options_;
   BrokerIdentity identity_;
   Endpoint local_;
   std::atomic<bool> refuse_sends_{false};

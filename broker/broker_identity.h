@@ -8,7 +8,7 @@
 namespace orbitmq::broker {
 
 // The names and addresses of this broker, complete once its ports are known. They stay the same when the
-// broker's role changes. Its brokerId does not, so that is in LiveOptions. A value.
+// broker's role changes. Its brokerId does not, so that is in its options. A value.
 struct BrokerIdentity {
   std::string name;
   std::string cluster;

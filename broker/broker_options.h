@@ -9,8 +9,8 @@
 #include "common/config.h"
 #include "common/delay_levels.h"
 #include "common/limits.h"
-#include "common/mutex.h"
 #include "common/names.h"
+#include "common/snapshot_cell.h"
 #include "common/sys_flag.h"
 #include "orbitmq/result.h"
 #include "remoting/metrics_server.h"
@@ -23,7 +23,7 @@ namespace orbitmq::broker {
 enum class BrokerRole : uint8_t { kAsyncMaster, kSyncMaster, kSlave };
 
 // All options of broker.conf. The defaults are Apache's; where one differs, its row in the option table says
-// why. A value: the running broker reads snapshots of it (LiveOptions).
+// why. A value: the running broker reads snapshots of it, which UPDATE_BROKER_CONFIG replaces as a whole.
 struct BrokerOptions {
   // Identity and network. Empty names and addresses are filled in by ResolveDefaults.
   std::string broker_name;
@@ -184,26 +184,5 @@ std::string CommitLogDirectory(const BrokerOptions& options);
 inline RecordCrc RecordCrcOf(const BrokerOptions& options) {
   return options.enabled_append_prop_crc ? RecordCrc::kWhole : RecordCrc::kNone;
 }
-
-// The options of a running broker: immutable snapshots, replaced as a whole by UPDATE_BROKER_CONFIG.
-// Threads: any.
-class LiveOptions final {
- public:
-  explicit LiveOptions(BrokerOptions options)
-      : current_(std::make_shared<const BrokerOptions>(std::move(options))) {}
-  std::shared_ptr<const BrokerOptions> Get() const {
-    MutexLock lock(mutex_);
-    return current_;
-  }
-  void Set(BrokerOptions options) {
-    auto next = std::make_shared<const BrokerOptions>(std::move(options));
-    MutexLock lock(mutex_);
-    current_ = std::move(next);
-  }
-
- private:
-  mutable Mutex mutex_;
-  std::shared_ptr<const BrokerOptions> current_ ORBITMQ_GUARDED_BY(mutex_);
-};
 
 }  // namespace orbitmq::broker

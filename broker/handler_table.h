@@ -33,7 +33,7 @@ struct Handlers final {
   // Everything that a handler may need. Each handler gets only what its own Parts name.
   struct Parts {
     Env& env;
-    LiveOptions& options;
+    SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     TopicTable& topics;
     GroupTable& groups;

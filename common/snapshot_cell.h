@@ -16,13 +16,14 @@ template <class T>
 class SnapshotCell final {
  public:
   SnapshotCell() : snapshot_(std::make_shared<const T>()) {}
-  explicit SnapshotCell(std::shared_ptr<const T> first) : snapshot_(std::move(first)) {}
+  explicit SnapshotCell(T first) : snapshot_(std::make_shared<const T>(std::move(first))) {}
 
-  std::shared_ptr<const T> Load() const {
+  std::shared_ptr<const T> Get() const {
     std::lock_guard lock(mutex_);
     return snapshot_;
   }
-  void Store(std::shared_ptr<const T> next) {
+  void Set(T next) { Set(std::make_shared<const T>(std::move(next))); }
+  void Set(std::shared_ptr<const T> next) {
     {
       std::lock_guard lock(mutex_);
       snapshot_.swap(next);

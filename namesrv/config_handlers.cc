@@ -84,7 +84,7 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
     return net::ErrorResponse(ResponseCode::kNoPermission,
                               "Can not update config in black list: " + entry.key);
   }
-  NamesrvOptions next = *options_.Load();
+  NamesrvOptions next = *options_.Get();
   const auto tables = BindNamesrvOptions(next);
   const ConfigReport report = ApplyConfig(tables, *entries, ApplyMode::kReload);
   if (Status status = report.status(); !status.ok()) return StatusReply(status);
@@ -97,7 +97,7 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
     return net::ErrorResponse(ResponseCode::kSystemError,
                               StrCat("nothing was changed: ", next.config_file, ": ", written.text()));
   }
-  options_.Store(std::make_shared<const NamesrvOptions>(std::move(next)));
+  options_.Set(std::move(next));
   for (const std::string& name : report.changed) {
     env_.log().Info("option changed by a peer", {{"option", name}, {"peer", peer}});
   }
@@ -105,7 +105,7 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
 }
 
 net::Response ConfigHandlers::GetOptions(const net::ServerRequest&) const {
-  NamesrvOptions options = *options_.Load();
+  NamesrvOptions options = *options_.Get();
   // The TLS options are left out, because they include a password.
   return net::BodyResponse(RenderProperties(
       {NamesrvOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics)}));

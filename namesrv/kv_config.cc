@@ -55,7 +55,7 @@ std::string ParentOf(const std::string& path) {
 }  // namespace
 
 KvConfig::KvConfig(FileSystem& files, std::string path, Table table)
-    : files_(files), path_(std::move(path)), table_(std::make_shared<const Table>(std::move(table))) {}
+    : files_(files), path_(std::move(path)), table_(std::move(table)) {}
 
 Result<std::unique_ptr<KvConfig>> KvConfig::Load(FileSystem& files, Logger& log, std::string path) {
   Table table;
@@ -82,12 +82,12 @@ Status KvConfig::Replace(Table next) {
                    " that are read again at a start; delete some of it first")};
   }
   if (Status s = WriteFileAtomically(files_, path_, text); !s.ok()) return s.Annotate("keep KV config");
-  table_.Store(std::make_shared<const Table>(std::move(next)));
+  table_.Set(std::move(next));
   return {};
 }
 
 Status KvConfig::Put(const std::string& ns, const std::string& key, const std::string& value) {
-  Table next = *table_.Load();
+  Table next = *table_.Get();
   size_t entries = next.size();
   for (const auto& [name, values] : next) entries += values.size();
   if (entries >= limits::kKvEntriesMax && !Find(ns, key)) {
@@ -100,13 +100,13 @@ Status KvConfig::Put(const std::string& ns, const std::string& key, const std::s
 
 Status KvConfig::Delete(const std::string& ns, const std::string& key) {
   if (!Find(ns, key)) return {};
-  Table next = *table_.Load();
+  Table next = *table_.Get();
   next[ns].erase(key);
   return Replace(std::move(next));
 }
 
 std::optional<std::string> KvConfig::Find(const std::string& ns, const std::string& key) const {
-  const auto table = table_.Load();
+  const auto table = table_.Get();
   const auto entries = table->find(ns);
   if (entries == table->end()) return std::nullopt;
   const auto value = entries->second.find(key);
@@ -115,7 +115,7 @@ std::optional<std::string> KvConfig::Find(const std::string& ns, const std::stri
 }
 
 std::optional<std::map<std::string, std::string>> KvConfig::List(const std::string& ns) const {
-  const auto table = table_.Load();
+  const auto table = table_.Get();
   const auto entries = table->find(ns);
   if (entries == table->end()) return std::nullopt;
   return entries->second;

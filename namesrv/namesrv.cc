@@ -21,12 +21,12 @@ class NamesrvProcess final : public Namesrv {
  public:
   NamesrvProcess(Env& env, NamesrvOptions options, std::unique_ptr<KvConfig> kv)
       : env_(env),
-        options_(std::make_shared<const NamesrvOptions>(std::move(options))),
+        options_(std::move(options)),
         kv_(std::move(kv)),
         route_(env.NewExecutor({"route", ExecutorKind::kCpu})),
         disk_(env.NewExecutor({"disk", ExecutorKind::kMayBlock})),
         routes_({env, *route_, options_, *kv_}, {.delete_topics_absent_from_registration =
-                                                     options_.Load()->delete_topic_with_broker_registration}),
+                                                     options_.Get()->delete_topic_with_broker_registration}),
         configs_(env, *disk_, options_, *kv_) {}
 
   ~NamesrvProcess() override {
@@ -38,7 +38,7 @@ class NamesrvProcess final : public Namesrv {
   }
 
   Status Listen() {
-    const std::shared_ptr<const NamesrvOptions> options = options_.Load();
+    const std::shared_ptr<const NamesrvOptions> options = options_.Get();
     auto tls = net::NewServerTlsContext(options->tls);
     if (!tls.ok()) return tls.status();
     net::RpcServerOptions server;
@@ -87,7 +87,7 @@ class NamesrvProcess final : public Namesrv {
     using Type = Exposition::Type;
     const auto routes = routes_.snapshot();
     const proto::ClusterInfo clusters = routes->Clusters();
-    Exposition page(static_cast<size_t>(options_.Load()->metrics.series_max));
+    Exposition page(static_cast<size_t>(options_.Get()->metrics.series_max));
     page.Family("rocketmq_namesrv_broker_registered", Type::kGauge, "1 for every broker that is registered.");
     for (const auto& [name, broker] : clusters.broker_addr_table) {
       for (const auto& [id, address] : broker.broker_addrs) {

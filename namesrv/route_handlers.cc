@@ -90,13 +90,13 @@ void RouteHandlers::AddReaders(net::RpcServer& server) {
   server.Handle({RequestCode::kGetRouteinfoByTopic, kGet, kTopic}, nullptr,
                 [this](net::ServerRequest request) { request.Reply(Route(request)); });
   server.Handle({RequestCode::kGetBrokerClusterInfo, kGet}, nullptr, [this](net::ServerRequest request) {
-    request.Reply(net::BodyResponse(proto::EncodeBody(snapshot_.Load()->Clusters())));
+    request.Reply(net::BodyResponse(proto::EncodeBody(snapshot_.Get()->Clusters())));
   });
   server.Handle({RequestCode::kGetBrokerMemberGroup, kGet}, nullptr, [this](net::ServerRequest request) {
     const auto header = proto::DecodeHeader<proto::GetBrokerMemberGroupRequestHeader>(request.command());
     if (!header.ok()) return request.Reply(net::BadRequestResponse(header.status()));
     proto::GetBrokerMemberGroupResponseBody body;
-    body.broker_member_group = snapshot_.Load()->MemberGroup(header->cluster_name, header->broker_name);
+    body.broker_member_group = snapshot_.Get()->MemberGroup(header->cluster_name, header->broker_name);
     if (!body.broker_member_group) {
       // For an unknown name Apache answers with an empty group.
       body.broker_member_group.emplace();
@@ -111,7 +111,7 @@ net::Response RouteHandlers::Route(const net::ServerRequest& request) const {
   const proto::CommandView& command = request.command();
   const auto header = proto::DecodeHeader<proto::GetRouteInfoRequestHeader>(command);
   if (!header.ok()) return net::BadRequestResponse(header.status());
-  const std::shared_ptr<const NamesrvOptions> options = parts_.options.Load();
+  const std::shared_ptr<const NamesrvOptions> options = parts_.options.Get();
   if (options->need_wait_for_service) {
     const Duration up = parts_.env.clock().Monotonic() - started_;
     if (up < std::chrono::seconds(options->wait_seconds_for_service)) {
@@ -121,7 +121,7 @@ net::Response RouteHandlers::Route(const net::ServerRequest& request) const {
   RouteQuery query{.topic = header->topic, .acting_master = options->support_acting_master, .zone = {}};
   if (EqualsIgnoreCase(command.Ext(kZoneMode).value_or(""), "true"))
     query.zone = command.Ext(kZoneName).value_or("");
-  std::optional<proto::TopicRouteData> route = snapshot_.Load()->Route(query);
+  std::optional<proto::TopicRouteData> route = snapshot_.Get()->Route(query);
   if (!route) {
     return net::ErrorResponse(ResponseCode::kTopicNotExist,
                               "No topic route info in name server for the topic: " + header->topic +
@@ -139,17 +139,17 @@ net::Response RouteHandlers::Route(const net::ServerRequest& request) const {
 void RouteHandlers::AddTopicLists(net::RpcServer& server) {
   server.Handle({RequestCode::kGetAllTopicListFromNameserver, kList}, nullptr,
                 [this](net::ServerRequest request) {
-                  if (!parts_.options.Load()->enable_all_topic_list) return request.Reply(Disabled());
-                  request.Reply(TopicListReply(snapshot_.Load()->Topics()));
+                  if (!parts_.options.Get()->enable_all_topic_list) return request.Reply(Disabled());
+                  request.Reply(TopicListReply(snapshot_.Get()->Topics()));
                 });
   server.Handle({RequestCode::kGetTopicsByCluster, kList}, nullptr, [this](net::ServerRequest request) {
-    if (!parts_.options.Load()->enable_topic_list) return request.Reply(Disabled());
+    if (!parts_.options.Get()->enable_topic_list) return request.Reply(Disabled());
     const auto header = proto::DecodeHeader<proto::GetTopicsByClusterRequestHeader>(request.command());
     if (!header.ok()) return request.Reply(net::BadRequestResponse(header.status()));
-    request.Reply(TopicListReply(snapshot_.Load()->TopicsOfCluster(header->cluster)));
+    request.Reply(TopicListReply(snapshot_.Get()->TopicsOfCluster(header->cluster)));
   });
   server.Handle({RequestCode::kGetSystemTopicListFromNs, kList}, nullptr, [this](net::ServerRequest request) {
-    const auto snapshot = snapshot_.Load();
+    const auto snapshot = snapshot_.Get();
     request.Reply(TopicListReply(snapshot->SystemNames(), snapshot->SomeBrokerAddress()));
   });
   const std::pair<int32_t, RouteSnapshot::UnitFilter> unit_lists[] = {
@@ -159,8 +159,8 @@ void RouteHandlers::AddTopicLists(net::RpcServer& server) {
   };
   for (const auto& [code, filter] : unit_lists) {
     server.Handle({code, kList}, nullptr, [this, filter = filter](net::ServerRequest request) {
-      if (!parts_.options.Load()->enable_topic_list) return request.Reply(Disabled());
-      request.Reply(TopicListReply(snapshot_.Load()->UnitTopics(filter)));
+      if (!parts_.options.Get()->enable_topic_list) return request.Reply(Disabled());
+      request.Reply(TopicListReply(snapshot_.Get()->UnitTopics(filter)));
     });
   }
 }
@@ -240,7 +240,7 @@ net::Response RouteHandlers::RegisterBroker(const proto::RegisterBrokerRequestHe
   reply_header.master_addr = result.master_addr;
   reply_header.ha_server_addr = result.master_ha_addr;
   net::Response response = net::HeaderResponse(reply_header);
-  if (parts_.options.Load()->return_order_topic_config_to_broker) {
+  if (parts_.options.Get()->return_order_topic_config_to_broker) {
     if (auto order = parts_.kv.List(kOrderTopicNamespace)) {
       response.body.emplace_back(proto::EncodeBody(proto::KVTable{std::move(*order)}));
     }
@@ -387,7 +387,7 @@ void RouteHandlers::StopScan() { scan_timer_.Cancel(); }
 
 void RouteHandlers::ArmScan() {
   const MonoTime next =
-      parts_.env.clock().Monotonic() + parts_.options.Load()->scan_not_active_broker_interval;
+      parts_.env.clock().Monotonic() + parts_.options.Get()->scan_not_active_broker_interval;
   scan_timer_ = parts_.route.PostAt(next, [this] {
     Scan();
     ArmScan();
@@ -409,10 +409,10 @@ void RouteHandlers::Scan() {
   Tell(expired.notices);
 }
 
-void RouteHandlers::Publish() { snapshot_.Store(table_.Snapshot()); }
+void RouteHandlers::Publish() { snapshot_.Set(table_.Snapshot()); }
 
 void RouteHandlers::Tell(const std::vector<MinIdNotice>& notices) {
-  if (notices.empty() || !parts_.options.Load()->notify_min_broker_id_changed) return;
+  if (notices.empty() || !parts_.options.Get()->notify_min_broker_id_changed) return;
   for (const MinIdNotice& notice : notices) {
     proto::NotifyMinBrokerIdChangeRequestHeader header;
     header.min_broker_id = notice.min_id;

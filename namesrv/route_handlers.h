@@ -37,7 +37,7 @@ class RouteHandlers final {
   // Registers every handler and the listener for closed connections. Call it before server.Start().
   void AddTo(net::RpcServer& server);
   // The current routes. Threads: any.
-  std::shared_ptr<const RouteSnapshot> snapshot() const { return snapshot_.Load(); }
+  std::shared_ptr<const RouteSnapshot> snapshot() const { return snapshot_.Get(); }
   // Starts the periodic search for silent brokers.
   void StartScan();
   // On `route` only.

@@ -57,7 +57,7 @@ Status EmptiedTopics::Clip(LogOffset end) {
 }
 
 std::map<std::string, LogOffset> EmptiedTopics::Purges() const {
-  const auto shown = shown_.Load();
+  const auto shown = shown_.Get();
   std::map<std::string, LogOffset> purges;
   for (const std::string& topic : shown->purged.Topics()) purges[topic] = shown->purged.Below(topic);
   return purges;

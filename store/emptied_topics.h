@@ -36,7 +36,7 @@ class EmptiedTopics final {
   };
   // Recovery fills them before anything runs. Call Show afterwards.
   Notes& notes() { return notes_; }
-  void Show() { shown_.Store(std::make_shared<const Notes>(notes_)); }
+  void Show() { shown_.Set(notes_); }
 
   // Removes the topic's queues that end at or below `end` for good. On a leader these are all of them.
   Status Delete(const std::string& topic, LogOffset end);
@@ -47,7 +47,7 @@ class EmptiedTopics final {
 
   // As MessageStore::DeletedSince and Purges.
   bool Deleted(std::string_view topic, const MessageView& record) const {
-    return shown_.Load()->deleted.Covers(topic, record);
+    return shown_.Get()->deleted.Covers(topic, record);
   }
   std::map<std::string, LogOffset> Purges() const;
 

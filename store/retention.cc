@@ -59,7 +59,7 @@ std::string Retention::Describe(const Disk& disk) const {
                             " (diskSpaceWarningLevelRatio); ", disk.space.free_bytes, " bytes are free");
   if (const int64_t oldest_ms = oldest_ms_.load(std::memory_order_relaxed); oldest_ms > 0) {
     text += StrCat("; the oldest message is ", Hours(parts_.clock.Wall() - FromEpochMillis(oldest_ms)),
-                   " h old, fileReservedTime keeps ", Hours(rules_.Load()->retention), " h");
+                   " h old, fileReservedTime keeps ", Hours(rules_.Get()->retention), " h");
   }
   return text;
 }
@@ -83,7 +83,7 @@ void Retention::NoteOldest() {
 
 Retention::Retention(Parts parts, CleaningRules rules)
     : parts_(std::move(parts)),
-      rules_(std::make_shared<const CleaningRules>(std::move(rules))),
+      rules_(std::move(rules)),
       followed_(parts_.commit_log.min()),
       follow_(parts_.disk_executor, [this] { return FollowLog(); }),
       delete_(parts_.disk_executor, [this] { return DeleteSegment(); }) {}
@@ -105,7 +105,7 @@ bool Retention::HasRoomFor(int64_t bytes) const {
   const auto disk = Look(parts_.options.root);
   if (!disk) return true;
   const double more = static_cast<double>(bytes) / static_cast<double>(disk->space.total_bytes);
-  return disk->used_ratio() + more <= rules_.Load()->disk_ratio_max;
+  return disk->used_ratio() + more <= rules_.Get()->disk_ratio_max;
 }
 
 // Deletes one at a time, because that may free enough room.
@@ -145,8 +145,8 @@ void Retention::DeleteExpired() {
 }
 
 void Retention::SetRules(CleaningRules rules) {
-  if (rules == *rules_.Load()) return;
-  rules_.Store(std::make_shared<const CleaningRules>(std::move(rules)));
+  if (rules == *rules_.Get()) return;
+  rules_.Set(std::move(rules));
   pressure_ = WatchDisk();
   BeginRound();
 }
@@ -177,14 +177,14 @@ Retention::Pressure Retention::WatchDisk() {
     parts_.on_space();
   }
   if (used > options.disk_ratio_force && options.delete_unexpired) return Pressure::kDeleteOldest;
-  return used > rules_.Load()->disk_ratio_max ? Pressure::kDeleteExpired : Pressure::kNone;
+  return used > rules_.Get()->disk_ratio_max ? Pressure::kDeleteExpired : Pressure::kNone;
 }
 
 bool Retention::DeleteHour() const {
   const auto seconds = static_cast<std::time_t>(parts_.clock.WallMillis() / 1000);
   std::tm local{};
   localtime_r(&seconds, &local);
-  const auto rules = rules_.Load();
+  const auto rules = rules_.Get();
   const std::vector<int>& hours = rules->delete_hours;
   return std::find(hours.begin(), hours.end(), local.tm_hour) != hours.end();
 }
@@ -196,7 +196,7 @@ bool Retention::Expired(const SegmentFile& segment) const {
   if (next == nullptr || next->begin() >= parts_.commit_log.appended()) return false;
   LogScanner scanner(parts_.commit_log, next->begin(), LogScanner::BodyChecks::kTrust);
   if (scanner.Next() != LogScanner::Found::kRecord) return false;
-  return scanner.record().store_time + std::chrono::duration_cast<Millis>(rules_.Load()->retention) <=
+  return scanner.record().store_time + std::chrono::duration_cast<Millis>(rules_.Get()->retention) <=
          parts_.clock.Wall();
 }
 

@@ -26,7 +26,7 @@ class BrokerAdmin final {
  public:
   struct Parts {
     Env& env;
-    LiveOptions& options;
+    SnapshotCell<BrokerOptions>& options;
     TopicTable& topics;
     const BrokerIdentity& identity;
     const ClientTable& clients;

@@ -31,7 +31,7 @@ class BrokerMetrics final {
   struct Parts {
     Env& env;
     const BrokerIdentity& identity;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const TopicTable& topics;
     const GroupTable& groups;
     const ClientTable& clients;

@@ -19,7 +19,7 @@ proto::HAConnectionRuntimeInfo ConnectionInfo(const HaReplica& replica);
 class HaAdmin final {
  public:
   struct Parts {
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     const HaService& ha;
     const RoleGate& gate;

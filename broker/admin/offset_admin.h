@@ -26,7 +26,7 @@ class OffsetAdmin final {
  public:
   struct Parts {
     Env& env;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     const TopicTable& topics;
     const GroupTable& groups;

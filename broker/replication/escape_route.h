@@ -30,7 +30,7 @@ class EscapeRoute final : public store::LogAppender {
   struct Parts {
     Env& env;
     Executor& loop;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     net::RpcClient& rpc;
     std::vector<Endpoint> nameservers;

@@ -46,7 +46,7 @@ class GroupRole final {
     Env& env;
     Executor& loop;
     Executor& worker;  // May block.
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     net::RpcClient& rpc;
     std::vector<Endpoint> nameservers;

@@ -43,7 +43,7 @@ class HaMaster final {
     Executor& loop;    // kIo.
     Executor& reader;  // May block: reads what is not in memory.
     store::MessageStore& store;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
   };
   explicit HaMaster(Parts parts);
   ~HaMaster();

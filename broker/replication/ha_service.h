@@ -32,7 +32,7 @@ class HaService final {
  public:
   struct Parts {
     Env& env;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     store::MessageStore& store;
     // Called on bk-ha after a slave's log was cut.
     UniqueFunction<void()> on_cut{};

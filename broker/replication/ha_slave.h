@@ -46,7 +46,7 @@ class HaSlave final : private ConnectionEvents {
     Executor& loop;    // kIo.
     Executor& reader;  // May block.
     store::MessageStore& store;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     // Called on the loop after the log was cut: consumer offsets may point beyond the end of their queues
     // now.
     UniqueFunction<void()> on_cut{};

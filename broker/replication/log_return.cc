@@ -48,7 +48,7 @@ Result<std::string> HaAddressIn(const Endpoint& broker, const std::string& prope
 
 constexpr std::string_view kNothing = "none";
 
-std::string NotePath(const LiveOptions& options) {
+std::string NotePath(const SnapshotCell<BrokerOptions>& options) {
   return StrCat(options.Get()->store_path_root_dir, "/orbitmq/undecided_log");
 }
 

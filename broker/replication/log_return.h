@@ -41,7 +41,7 @@ class LogReturn final {
     Env& env;
     Executor& loop;
     Executor& worker;  // Writes the file.
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     net::RpcClient& rpc;
     store::MessageStore& store;

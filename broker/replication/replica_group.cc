@@ -25,7 +25,7 @@ void ReplicaGroup::Start() {
 void ReplicaGroup::Stop() {
   asking_ = soon_ = under_way_ = false;
   tick_.Cancel();
-  view_.Store(std::make_shared<const ReplicaView>());
+  view_.Set(std::make_shared<const ReplicaView>());
 }
 
 void ReplicaGroup::AskSoon() {
@@ -87,7 +87,7 @@ void ReplicaGroup::AskAt(const Endpoint& nameserver, Duration timeout,
 void ReplicaGroup::Answered(const proto::BrokerMemberGroup& group) {
   // A NameServer that has just started knows nobody yet.
   if (group.broker_addrs.empty()) return;
-  ReplicaView next = *view_.Load();
+  ReplicaView next = *view_.Get();
   next.members = group.broker_addrs;
   // The NameServer may not know this broker yet, or still by its old id.
   std::erase_if(next.members, [&](const auto& member) { return member.second == parts_.identity.address; });
@@ -104,7 +104,7 @@ void ReplicaGroup::Registered(const MasterAddresses& master) {
   // The addresses are empty if the NameServer knows no master, and in every reply to a master. Then the next
   // question tells.
   if (!asking_ || master.remoting.empty() || master.remoting == parts_.identity.address) return;
-  ReplicaView next = *view_.Load();
+  ReplicaView next = *view_.Get();
   next.min_id = kMasterId;
   next.members[kMasterId] = master.remoting;
   next.master = master.remoting;
@@ -114,7 +114,7 @@ void ReplicaGroup::Registered(const MasterAddresses& master) {
 
 void ReplicaGroup::MinIdChanged(const proto::NotifyMinBrokerIdChangeRequestHeader& header) {
   if (!asking_ || !header.min_broker_id || header.broker_name != parts_.identity.name) return;
-  ReplicaView next = *view_.Load();
+  ReplicaView next = *view_.Get();
   next.min_id = std::min<BrokerId>(*header.min_broker_id, parts_.options.Get()->broker_id);
   std::erase_if(next.members, [&](const auto& member) {
     return member.first < next.min_id || member.second == header.offline_broker_addr;
@@ -131,7 +131,7 @@ void ReplicaGroup::MinIdChanged(const proto::NotifyMinBrokerIdChangeRequestHeade
 }
 
 void ReplicaGroup::Set(ReplicaView next) {
-  const std::shared_ptr<const ReplicaView> before = view_.Load();
+  const std::shared_ptr<const ReplicaView> before = view_.Get();
   if (*before == next) return;
   if (before->min_id != next.min_id || before->master != next.master) {
     parts_.env.log().Info("another broker has the smallest id of the group",
@@ -140,7 +140,7 @@ void ReplicaGroup::Set(ReplicaView next) {
                            {"is", next.min_id},
                            {"master", next.master.empty() ? "none" : next.master}});
   }
-  view_.Store(std::make_shared<const ReplicaView>(next));
+  view_.Set(next);
   for (Listener& listener : listeners_) listener(*before, next);
 }
 

@@ -50,7 +50,7 @@ class ReplicaGroup final {
   struct Parts {
     Env& env;
     Executor& loop;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     net::RpcClient& rpc;
     std::vector<Endpoint> nameservers;
@@ -67,7 +67,7 @@ class ReplicaGroup final {
   void Stop();
   // Something has happened. Asks more often for a while, because NameServers may need a moment to notice it.
   void AskSoon();
-  std::shared_ptr<const ReplicaView> Get() const { return view_.Load(); }
+  std::shared_ptr<const ReplicaView> Get() const { return view_.Get(); }
 
   // Asks the NameServers one after the other until one knows the answer. If none does, `done` gets the last
   // one's error, or kUnavailable if that did not answer; kFailedPrecondition: none is configured. Does not
@@ -92,7 +92,7 @@ class ReplicaGroup final {
   static constexpr Duration kAskTimeout = std::chrono::seconds(3);
   Parts parts_;
   std::vector<Listener> listeners_;
-  SnapshotCell<ReplicaView> view_{std::make_shared<const ReplicaView>()};
+  SnapshotCell<ReplicaView> view_;
   size_t next_nameserver_ = 0;
   Timer tick_;
   Duration pace_ = kAskEvery;  // Between two questions; grows up to kAskEvery.

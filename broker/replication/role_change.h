@@ -38,7 +38,7 @@ class RoleChange final {
     Env& env;
     Executor& loop;
     Executor& worker;  // May block.
-    LiveOptions& options;
+    SnapshotCell<BrokerOptions>& options;
     store::MessageStore& store;
     HaService& ha;
     GroupRole& role;

@@ -174,8 +174,8 @@ void SplitBrainWatch::IsNoMaster(const std::string& address) {
 }
 
 void SplitBrainWatch::Note(const OtherMaster& other) {
-  const auto before = noted_.Load();
-  noted_.Store(std::make_shared<const std::optional<OtherMaster>>(other));
+  const auto before = noted_.Get();
+  noted_.Set(other);
   if (before->has_value() && (*before)->address == other.address &&
       (*before)->leads_since_ms == other.leads_since_ms && (*before)->stepped_down == other.stepped_down) {
     return;
@@ -202,12 +202,12 @@ void SplitBrainWatch::Note(const OtherMaster& other) {
        {"this_leads_since", parts_.claim.since_ms()}});
 }
 
-void SplitBrainWatch::Forget() { noted_.Store(std::make_shared<const std::optional<OtherMaster>>()); }
+void SplitBrainWatch::Forget() { noted_.Set(std::make_shared<const std::optional<OtherMaster>>()); }
 
 void SplitBrainWatch::Introduced(const std::string& address, int64_t since_ms) {
   parts_.loop.Post(lifetime_.Guard([this, address, since_ms] {
     if (!leads() || address == parts_.identity.address) return;
-    const auto before = noted_.Load();
+    const auto before = noted_.Get();
     const bool known =
         before->has_value() && (*before)->address == address && (*before)->leads_since_ms == since_ms;
     if (known) return;

@@ -91,7 +91,7 @@ class SplitBrainWatch final {
   void Introduced(const std::string& address, int64_t since_ms);
   // The other master that was found last. It may still serve, or one of the two has stepped down. nullopt:
   // none.
-  std::shared_ptr<const std::optional<OtherMaster>> noted() const { return noted_.Load(); }
+  std::shared_ptr<const std::optional<OtherMaster>> noted() const { return noted_.Get(); }
 
  private:
   void Looked(const Endpoint& nameserver, const proto::BrokerMemberGroup& group, Completion<Done> done);

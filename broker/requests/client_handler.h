@@ -21,7 +21,7 @@ class ClientHandler final {
  public:
   struct Parts {
     Env& env;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     TopicTable& topics;
     GroupTable& groups;
     ClientTable& clients;

@@ -16,7 +16,7 @@ namespace orbitmq::broker {
 class OffsetHandler final {
  public:
   struct Parts {
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const TopicTable& topics;
     GroupTable& groups;
     ConsumerOffsets& offsets;

@@ -30,7 +30,7 @@ class PullHandler final {
  public:
   struct Parts {
     Env& env;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     TopicTable& topics;
     GroupTable& groups;
     const ClientTable& clients;

@@ -11,13 +11,14 @@ namespace orbitmq::broker {
 // Threads: a read executor; both read the disk.
 class QueryHandler final {
  public:
-  QueryHandler(const LiveOptions& options, store::MessageStore& store) : options_(options), store_(store) {}
+  QueryHandler(const SnapshotCell<BrokerOptions>& options, store::MessageStore& store)
+      : options_(options), store_(store) {}
 
   void ViewById(net::ServerRequest request);
   void ByKey(net::ServerRequest request);
 
  private:
-  const LiveOptions& options_;
+  const SnapshotCell<BrokerOptions>& options_;
   store::MessageStore& store_;
 };
 

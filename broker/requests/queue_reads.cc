@@ -7,7 +7,8 @@
 
 namespace orbitmq::broker {
 
-QueueReads::QueueReads(const LiveOptions& options, store::QueueReader& queues, std::vector<Executor*> readers)
+QueueReads::QueueReads(const SnapshotCell<BrokerOptions>& options, store::QueueReader& queues,
+                       std::vector<Executor*> readers)
     : options_(options), queues_(queues), readers_(std::move(readers)) {}
 
 std::optional<store::QueueSlice> QueueReads::InMemory(const QueueRead& read) const {

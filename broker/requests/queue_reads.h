@@ -32,7 +32,8 @@ struct QueueRead {
 class QueueReads final {
  public:
   // At least one reader, each of a kind that may block. `queues` and the readers outlive this object.
-  QueueReads(const LiveOptions& options, store::QueueReader& queues, std::vector<Executor*> readers);
+  QueueReads(const SnapshotCell<BrokerOptions>& options, store::QueueReader& queues,
+             std::vector<Executor*> readers);
 
   // Never waits. nullopt: the messages may not be in memory.
   std::optional<store::QueueSlice> InMemory(const QueueRead& read) const;
@@ -43,7 +44,7 @@ class QueueReads final {
  private:
   store::ReadLimits LimitsOf(const QueueRead& read) const;
 
-  const LiveOptions& options_;
+  const SnapshotCell<BrokerOptions>& options_;
   store::QueueReader& queues_;
   const std::vector<Executor*> readers_;
   std::atomic<int32_t> pending_{0};  // Reads that wait for the disk.

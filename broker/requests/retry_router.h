@@ -27,7 +27,7 @@ class RetryRouter final {
  public:
   struct Parts {
     Env& env;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     TopicTable& topics;
     GroupTable& groups;

@@ -30,7 +30,7 @@ class SendHandler final {
  public:
   struct Parts {
     Env& env;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     TopicTable& topics;
     GroupTable& groups;

@@ -21,7 +21,7 @@ struct BrokerTables final {
   struct Parts {
     Env& env;
     Executor& disk;  // Writes the files.
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     const ClientTable& clients;
     BrokerStats& stats;

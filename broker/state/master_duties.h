@@ -44,7 +44,7 @@ class MasterDuty {
   struct Broker {
     Env& env;
     Executor& disk;  // Writes files.
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     TopicTable& topics;
     ConsumerOffsets& offsets;

@@ -14,7 +14,7 @@
 
 namespace orbitmq::broker {
 
-PutContext PutContextOf(const LiveOptions& options, const Clock& clock) {
+PutContext PutContextOf(const SnapshotCell<BrokerOptions>& options, const Clock& clock) {
   const auto delays = ParseDelayLevels(options.Get()->message_delay_level);
   return {options, clock, delays.ok() ? static_cast<int32_t>(delays->size()) : 0};
 }

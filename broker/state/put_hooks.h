@@ -20,11 +20,11 @@ struct PutRefusal {
 
 // What hooks need besides the message.
 struct PutContext {
-  const LiveOptions& options;
+  const SnapshotCell<BrokerOptions>& options;
   const Clock& clock;
   int32_t delay_level_max = 18;
 };
-PutContext PutContextOf(const LiveOptions& options, const Clock& clock);
+PutContext PutContextOf(const SnapshotCell<BrokerOptions>& options, const Clock& clock);
 
 // Looks at a message before it is stored, may change it, may refuse it. Each hook of a list is called for
 // every message, in the order of the list, until one refuses, even if an earlier one has moved the message to

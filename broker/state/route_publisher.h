@@ -43,7 +43,7 @@ class RoutePublisher final {
   struct Parts {
     Env& env;
     Executor& loop;  // Of the RpcClient.
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     const TopicTable& topics;
     net::RpcClient& rpc;

@@ -79,7 +79,7 @@ class TopicTable final {
   struct Parts {
     Env& env;
     Executor& disk;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     std::string path;
   };
   // Reads the file and adds Apache's system topics. kCorrupt names the file. Blocks.

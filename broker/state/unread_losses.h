@@ -20,7 +20,7 @@ class UnreadLosses final {
  public:
   struct Parts {
     Env& env;
-    const LiveOptions& options;
+    const SnapshotCell<BrokerOptions>& options;
     const ConsumerOffsets& offsets;
     store::MessageStore& store;
   };

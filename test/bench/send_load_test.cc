@@ -74,25 +74,25 @@ TEST(SendFrame, SeveralStandOneBehindTheOther) {
   EXPECT_EQ(decoder.Decode(**second)->opaque, SendFrame::kFirstOpaque + 1);
 }
 
-TEST(GlanceAtReply, ReadsWhatBrokersWrite) {
-  const auto glance = GlanceAtReply(
+TEST(ScanReplyHeader, ReadsWhatBrokersWrite) {
+  const auto scanned = ScanReplyHeader(
       R"({"code":0,"extFields":{"msgId":"A"},"flag":1,"language":"JAVA","opaque":1000000007,"version":513})");
-  ASSERT_TRUE(glance.has_value());
-  EXPECT_EQ(glance->code, 0);
-  EXPECT_EQ(glance->opaque, 1000000007);
+  ASSERT_TRUE(scanned.has_value());
+  EXPECT_EQ(scanned->code, 0);
+  EXPECT_EQ(scanned->opaque, 1000000007);
 }
 
-TEST(GlanceAtReply, LeavesOtherShapesToTheDecoder) {
-  EXPECT_FALSE(GlanceAtReply(R"({"opaque":1,"code":0})").has_value());
-  EXPECT_FALSE(GlanceAtReply(R"({"code":0,"flag":1})").has_value());
-  EXPECT_FALSE(GlanceAtReply(R"({"code":"0","opaque":1})").has_value());
-  EXPECT_FALSE(GlanceAtReply("").has_value());
+TEST(ScanReplyHeader, LeavesOtherShapesToTheDecoder) {
+  EXPECT_FALSE(ScanReplyHeader(R"({"opaque":1,"code":0})").has_value());
+  EXPECT_FALSE(ScanReplyHeader(R"({"code":0,"flag":1})").has_value());
+  EXPECT_FALSE(ScanReplyHeader(R"({"code":"0","opaque":1})").has_value());
+  EXPECT_FALSE(ScanReplyHeader("").has_value());
 }
 
-TEST(GlanceAtReply, IsNotFooledByTheRemark) {
-  const auto glance = GlanceAtReply(R"({"code":1,"opaque":5,"remark":"say \",\"opaque\":6"})");
-  ASSERT_TRUE(glance.has_value());
-  EXPECT_EQ(glance->opaque, 5);
+TEST(ScanReplyHeader, IsNotFooledByTheRemark) {
+  const auto scanned = ScanReplyHeader(R"({"code":1,"opaque":5,"remark":"say \",\"opaque\":6"})");
+  ASSERT_TRUE(scanned.has_value());
+  EXPECT_EQ(scanned->opaque, 5);
 }
 
 }  // namespace

@@ -118,7 +118,7 @@ class GroupTableTest : public testing::Test {
   sim::SimHost host_{"b0", "10.0.0.1", 1, {}};
   sim::SimEnv env_{scheduler_, network_, host_, log_};
   std::unique_ptr<Executor> disk_ = env_.NewExecutor({"disk", ExecutorKind::kCpu});
-  const LiveOptions options_{BrokerOptions{}};
+  const SnapshotCell<BrokerOptions> options_{BrokerOptions{}};
   GroupTable groups_{{env_, *disk_, options_, "/groups.json"}};
 };
 

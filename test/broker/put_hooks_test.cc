@@ -48,7 +48,7 @@ class PutHooksTest : public testing::Test {
     return Run(hooks, message);
   }
 
-  const LiveOptions options_{Options()};
+  const SnapshotCell<BrokerOptions> options_{Options()};
   FakeClock clock_;
   const PutContext context_{.options = options_, .clock = clock_, .delay_level_max = 18};
 };

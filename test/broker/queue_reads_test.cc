@@ -50,7 +50,7 @@ class QueueReadsTest : public BrokerFixture {
   }
   static QueueRead From(int64_t offset) { return {.queue = {"T", 0}, .offset = offset, .messages_max = 5}; }
 
-  LiveOptions options_;
+  SnapshotCell<BrokerOptions> options_;
   std::unique_ptr<Executor> reader_;
   std::unique_ptr<HalfInMemory> queues_;
   std::unique_ptr<QueueReads> reads_;
