@@ -12,9 +12,7 @@ namespace {
 // A batch vector that has grown larger gives its memory back.
 constexpr size_t kKeptCapacity = 4096;
 
-int64_t BytesOf(const PendingAppend& pending) {
-  return static_cast<int64_t>(pending.request.draft.bytes.size());
-}
+int64_t BytesOf(const AppendRequest& pending) { return static_cast<int64_t>(pending.draft.bytes.size()); }
 
 int64_t MillisOf(Duration span) { return std::chrono::duration_cast<Millis>(span).count(); }
 
@@ -53,7 +51,7 @@ void AppendQueue::Push(AppendRequest request) {
     return;
   }
   const MonoTime now = parts_.clock.Monotonic();
-  PendingAppend pending{std::move(request), now};
+  request.queued_at = now;
   MonoTime oldest = oldest_in_hand_.load(std::memory_order_relaxed);
   bool accepted = false;
   bool first = false;
@@ -71,12 +69,12 @@ void AppendQueue::Push(AppendRequest request) {
     if (accepted) {
       waiting_.fetch_add(1, std::memory_order_acq_rel);
       bytes_.fetch_add(bytes, std::memory_order_relaxed);
-      incoming_.push_back(std::move(pending));
+      incoming_.push_back(std::move(request));
     }
   }
-  if (closed) return pending.request.done(RefusalOfFollower());
+  if (closed) return request.done(RefusalOfFollower());
   if (!accepted) {
-    Refuse(pending, std::min(oldest, now), now);
+    Refuse(request, std::min(oldest, now), now);
     if (!stale_check_.exchange(true)) (void)parts_.expiry_executor.Post([this] { RefuseStale(); });
     return;
   }
@@ -95,7 +93,7 @@ Duration AppendQueue::AgeLimit() const {
       static_cast<int64_t>(static_cast<double>(parts_.options.append_queue_age_max.count()) * ages));
 }
 
-void AppendQueue::Refuse(PendingAppend& pending, MonoTime oldest, MonoTime now) {
+void AppendQueue::Refuse(AppendRequest& pending, MonoTime oldest, MonoTime now) {
   refused_count_.fetch_add(1, std::memory_order_relaxed);
   const StageWatch::Slow slow = parts_.stages.Slowest(oldest, now);
   const int64_t waited_ms = MillisOf(now - oldest);
@@ -110,12 +108,12 @@ void AppendQueue::Refuse(PendingAppend& pending, MonoTime oldest, MonoTime now) 
              ", bytes in queue: ", bytes(), ", slow stage: ", NameOf(slow.stage), " for ",
              MillisOf(slow.took), "ms (limits: ", MillisOf(limit), "ms, ", limits::kAppendQueueCountMax,
              " messages, ", parts_.options.append_queue_bytes_max, " bytes)");
-  pending.request.done(Status(StatusCode::kBusy, text).WithRetriable(true));
+  pending.done(Status(StatusCode::kBusy, text).WithRetriable(true));
 }
 
-void AppendQueue::Leave(std::span<const PendingAppend> gone) {
+void AppendQueue::Leave(std::span<const AppendRequest> gone) {
   int64_t bytes = 0;
-  for (const PendingAppend& pending : gone) bytes += BytesOf(pending);
+  for (const AppendRequest& pending : gone) bytes += BytesOf(pending);
   bytes_.fetch_sub(bytes, std::memory_order_relaxed);
   waiting_.fetch_sub(static_cast<int64_t>(gone.size()), std::memory_order_acq_rel);
 }
@@ -152,18 +150,18 @@ void AppendQueue::RefuseOld(MonoTime now) {
 
 void AppendQueue::RefuseStale() {
   stale_check_.store(false);
-  std::vector<PendingAppend> stale;
+  std::vector<AppendRequest> stale;
   const MonoTime now = parts_.clock.Monotonic();
   const Duration limit = parts_.options.append_queue_age_max * kServedAges;
   {
     const MutexLock lock(mutex_);
-    const auto end = std::find_if(incoming_.begin(), incoming_.end(), [&](const PendingAppend& pending) {
+    const auto end = std::find_if(incoming_.begin(), incoming_.end(), [&](const AppendRequest& pending) {
       return now - pending.queued_at <= limit;
     });
     stale.assign(std::make_move_iterator(incoming_.begin()), std::make_move_iterator(end));
     incoming_.erase(incoming_.begin(), end);
   }
-  for (PendingAppend& pending : stale) Refuse(pending, pending.queued_at, now);
+  for (AppendRequest& pending : stale) Refuse(pending, pending.queued_at, now);
   Leave(stale);
   // No signal is needed: it was given for the appends that are left, and if none is left, the next Push gives
   // it.
@@ -196,7 +194,7 @@ Progress AppendQueue::Step() {
   waits_for_segment_.store(false);
   if (next_ < batch_.size()) return Progress::kMore;
   batch_.clear();
-  if (batch_.capacity() > kKeptCapacity) batch_ = std::vector<PendingAppend>();
+  if (batch_.capacity() > kKeptCapacity) batch_ = std::vector<AppendRequest>();
   next_ = 0;
   const MutexLock lock(mutex_);
   return incoming_.empty() ? Progress::kIdle : Progress::kMore;

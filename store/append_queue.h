@@ -71,13 +71,13 @@ class AppendQueue final {
   void RefuseOld(MonoTime now);
   void RefuseStale();
   // Ends `pending` with kBusy, naming the slow stage.
-  void Refuse(PendingAppend& pending, MonoTime oldest, MonoTime now);
-  void Leave(std::span<const PendingAppend> gone);
+  void Refuse(AppendRequest& pending, MonoTime oldest, MonoTime now);
+  void Leave(std::span<const AppendRequest> gone);
   void PublishOldest();
 
   Parts parts_;
   Mutex mutex_;
-  std::vector<PendingAppend> incoming_ ORBITMQ_GUARDED_BY(mutex_);
+  std::vector<AppendRequest> incoming_ ORBITMQ_GUARDED_BY(mutex_);
   bool closed_ ORBITMQ_GUARDED_BY(mutex_);
   std::atomic<int64_t> bytes_{0};
   std::atomic<int64_t> waiting_{0};
@@ -88,7 +88,7 @@ class AppendQueue final {
   std::atomic<bool> held_by_dispatch_{false};
   std::atomic<bool> stale_check_{false};
   // Owned by the log executor. batch_[next_..] is still to be written.
-  std::vector<PendingAppend> batch_;
+  std::vector<AppendRequest> batch_;
   size_t next_ = 0;
   Pulse pulse_;
 };

@@ -36,13 +36,13 @@ void LogWriter::Begin() {
   run_.placed.clear();
 }
 
-LogWriter::Written LogWriter::WriteSome(std::span<PendingAppend> batch, MonoTime now) {
+LogWriter::Written LogWriter::WriteSome(std::span<AppendRequest> batch, MonoTime now) {
   auto active = parts_.commit_log.active();
   Written written;
   Begin();
   for (; written.taken < batch.size(); ++written.taken) {
     if (run_.pieces.size() >= kPiecesPerWrite || run_.end - run_.begin >= kBytesPerWrite) break;
-    AppendRequest& request = batch[written.taken].request;
+    AppendRequest& request = batch[written.taken];
     if (Refused(request)) continue;
     if (run_.end == active->end()) {
       if (!run_.pieces.empty()) break;

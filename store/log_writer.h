@@ -18,11 +18,6 @@
 
 namespace orbitmq::store {
 
-struct PendingAppend {
-  AppendRequest request;
-  MonoTime queued_at;
-};
-
 // Writes batches of appends into the log. It gives the records their queue offsets, log offsets and store
 // time, makes one vectored write per batch and segment, and raises `appended`.
 //
@@ -51,7 +46,7 @@ class LogWriter final {
   };
   // Writes or refuses requests from the front of `batch`, as many as one write can carry. The drafts stay in
   // `batch`. kNeedsSegment: the next request needs a new segment; call again after CommitLog::PrepareSpare.
-  Written WriteSome(std::span<PendingAppend> batch, MonoTime now);
+  Written WriteSome(std::span<AppendRequest> batch, MonoTime now);
 
   QueueOffsets& offsets() { return offsets_; }
 

@@ -85,6 +85,7 @@ struct AppendRequest {
   Completion<AppendReceipt> done;
   IfUnsure if_unsure = IfUnsure::kFail;
   Room room = Room::kBelowLimit;
+  MonoTime queued_at{};  // Set by the store.
 };
 
 // The interface for writers. Threads: any.
