@@ -69,6 +69,7 @@ orbitmq_module(NAME broker
     state/timer_messages.cc
     state/timer_progress.cc
     state/timers.cc
+    state/transactions_requests.cc
   DEPS stubs remoting protocol store common)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

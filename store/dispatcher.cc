@@ -195,7 +195,8 @@ Status Dispatcher::DispatchOne(const MessageView& record) {
                      .log_offset = record.log_offset,
                      .tags_code = derived->tags_code,
                      .store_time = record.store_time,
-                     .properties = record.properties});
+                     .properties = record.properties,
+                     .body_crc = record.body_crc});
   return {};
 }
 

@@ -184,6 +184,7 @@ struct Arrival {
   int64_t tags_code = 0;
   WallTime store_time;
   std::string_view properties;
+  uint32_t body_crc = 0;
 };
 using ArrivalListener = UniqueFunction<void(const Arrival&)>;
 

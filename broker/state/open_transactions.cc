@@ -57,6 +57,21 @@ std::optional<TransactionReach> DecodeReach(std::string_view text) {
   return TransactionReach{*half, *op};
 }
 
+uint64_t TransactionKeyOf(std::string_view topic, std::string_view properties, uint32_t body_crc) {
+  constexpr std::array kNames = {property::kRealTopic, property::kUniqueKey, property::kProducerGroup,
+                                 property::kTags, property::kKeys};
+  std::array<std::string_view, kNames.size()> values = {topic};
+  PropertyCursor cursor(properties);
+  while (const auto entry = cursor.Next()) {
+    for (size_t i = 0; i < kNames.size(); ++i) {
+      if (entry->name == kNames[i]) values[i] = entry->value;
+    }
+  }
+  uint64_t key = body_crc;
+  for (const std::string_view value : values) key = key * 31 + std::hash<std::string_view>()(value);
+  return key;
+}
+
 void OpenTransactions::Begin(const TransactionReach& reach) {
   *this = OpenTransactions();
   half_next_ = reach.half;
@@ -85,8 +100,11 @@ std::vector<int64_t> OpenTransactions::Twins(const OpenTransaction& half) const 
 }
 
 OpenTransaction OpenTransactions::Read(int64_t offset, LogOffset log_offset, WallTime stored,
-                                       std::string_view properties) {
-  OpenTransaction half{.offset = offset, .log_offset = log_offset, .stored = stored};
+                                       std::string_view properties, uint32_t body_crc) {
+  OpenTransaction half{.offset = offset,
+                       .log_offset = log_offset,
+                       .stored = stored,
+                       .key = TransactionKeyOf({}, properties, body_crc)};
   std::string_view group;
   std::string_view topic;
   const auto number = [](std::string_view text) { return ParseInt<int32_t>(text).value_or(0); };
@@ -94,7 +112,6 @@ OpenTransaction OpenTransactions::Read(int64_t offset, LogOffset log_offset, Wal
   while (const auto entry = cursor.Next()) {
     if (entry->name == property::kProducerGroup) group = entry->value;
     if (entry->name == property::kRealTopic) topic = entry->value;
-    if (entry->name == property::kUniqueKey) half.key = std::hash<std::string_view>()(entry->value);
     if (entry->name == property::kTransactionCheckTimes) half.asked = number(entry->value);
     if (entry->name == property::kCheckImmunityTime) half.immunity = number(entry->value);
   }

@@ -54,12 +54,17 @@ enum class TransactionAnswer : uint8_t {
 };
 std::string_view NameOf(TransactionAnswer answer);
 
+// Equal for a half message, its repetitions and its copies. The UNIQ_KEY alone does not tell: Java's producer
+// keeps it when an application changes a message and sends it again. `topic` counts if there is no
+// REAL_TOPIC.
+uint64_t TransactionKeyOf(std::string_view topic, std::string_view properties, uint32_t body_crc);
+
 // A half message: a producer sent it and has neither committed nor rolled it back.
 struct OpenTransaction {
   int64_t offset = 0;  // In the queue of the half topic.
   LogOffset log_offset;
   WallTime stored;
-  uint64_t key = 0;      // A hash of its UNIQ_KEY.
+  uint64_t key = 0;      // See TransactionKeyOf.
   int32_t immunity = 0;  // Seconds in which the producer does not want to be asked; 0: the usual time.
   std::shared_ptr<TransactionParties> parties{};
   int32_t asked = 0;  // How often a producer was asked.
@@ -83,7 +88,8 @@ class OpenTransactions final {
 
   OpenTransaction* Find(int64_t offset);
   // What the record of a half message says about it.
-  OpenTransaction Read(int64_t offset, LogOffset log_offset, WallTime stored, std::string_view properties);
+  OpenTransaction Read(int64_t offset, LogOffset log_offset, WallTime stored, std::string_view properties,
+                       uint32_t body_crc);
   // No half message with this offset may be open.
   OpenTransaction& Add(OpenTransaction half);
   // The half message with this offset has ended already.

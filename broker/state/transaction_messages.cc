@@ -15,6 +15,26 @@
 #include "remoting/protocol/headers_message.h"
 
 namespace orbitmq::broker {
+namespace {
+
+// Whether the topic has a message of this type that belongs to the same transaction as `copy`.
+bool TopicHas(std::string_view topic, TransactionType type, const PutMessage& copy,
+              store::MessageStore& store) {
+  const auto found =
+      store.Query({.topic = std::string(topic),
+                   .key = std::string(copy.system.unique_key),
+                   .type = store::KeyType::kUnique,
+                   .begin = WallTime{},  // The clock may have been set back since the half message came.
+                   .end = WallTime::max()});
+  return found.ok() && std::ranges::any_of(found->records, [&](const Bytes& record) {
+           const auto other = DecodeMessage(record.view(), BodyCheck::kTrust);
+           return other.ok() && TransactionTypeOf(other->sys_flag) == type && other->body == copy.body &&
+                  TransactionKeyOf(other->topic, other->properties, 0) ==
+                      TransactionKeyOf(copy.topic, copy.properties, 0);
+         });
+}
+
+}  // namespace
 
 Result<PutMessage> CommittedCopy(const MessageView& half, const store::MessageStore& store,
                                  const TopicTable& topics, const PutContext& put) {
@@ -31,28 +51,17 @@ Result<PutMessage> CommittedCopy(const MessageView& half, const store::MessageSt
   return copy;
 }
 
-static bool IsCommittedIn(std::string_view topic, const PutMessage& copy, store::MessageStore& store) {
-  const store::QueryRequest query{
-      .topic = std::string(topic),
-      .key = std::string(copy.system.unique_key),
-      .type = store::KeyType::kUnique,
-      .begin = WallTime{},  // The clock may have been set back since the half message came.
-      .end = WallTime::max()};
-  const auto found = store.Query(query);
-  if (!found.ok() || Planted(Bug::kCommitAgain)) return false;
-  return std::ranges::any_of(found->records, [&query](const Bytes& record) {
-    const auto message = DecodeMessage(record.view(), BodyCheck::kTrust);
-    return message.ok() && TransactionTypeOf(message->sys_flag) == TransactionType::kCommit &&
-           FindProperty(message->properties, property::kUniqueKey) == query.key;
-  });
-}
-
 bool IsCommitted(const PutMessage& copy, store::MessageStore& store) {
-  if (IsCommittedIn(copy.topic, copy, store)) return true;
+  if (Planted(Bug::kCommitAgain)) return false;
+  if (TopicHas(copy.topic, TransactionType::kCommit, copy, store)) return true;
   if (!copy.system.timer) return false;
   // Whether a commit goes to the timer queue depends on what the clock says at that moment.
   const auto destination = FindProperty(copy.properties, property::kRealTopic);
-  return IsCommittedIn(destination.value_or(names::kWheelTimerTopic), copy, store);
+  return TopicHas(destination.value_or(names::kWheelTimerTopic), TransactionType::kCommit, copy, store);
+}
+
+bool WasGivenUp(const PutMessage& copy, store::MessageStore& store) {
+  return TopicHas(names::kTransCheckMaxTimeTopic, TransactionType::kNone, copy, store);
 }
 
 Result<proto::Command> QuestionAbout(const MessageView& half, std::string_view broker_name) {

@@ -24,9 +24,11 @@ inline constexpr std::string_view kReachProperty = "ORBITMQ_REACH";
 Result<PutMessage> CommittedCopy(const MessageView& half, const store::MessageStore& store,
                                  const TopicTable& topics, const PutContext& put);
 
-// Whether the log has a committed message with the UNIQ_KEY of `copy`. An earlier process may have stored it,
-// or the producer has sent the half message twice and committed one of the two. Blocks.
+// Whether the log has a committed message of the transaction of `copy`. An earlier process may have stored
+// it, or the producer has sent the half message twice and committed one of the two. Blocks.
 bool IsCommitted(const PutMessage& copy, store::MessageStore& store);
+// The same for TRANS_CHECK_MAX_TIME_TOPIC.
+bool WasGivenUp(const PutMessage& copy, store::MessageStore& store);
 
 // CHECK_TRANSACTION_STATE, which asks a producer what became of the transaction.
 Result<proto::Command> QuestionAbout(const MessageView& half, std::string_view broker_name);

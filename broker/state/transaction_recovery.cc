@@ -86,7 +86,8 @@ class Recovery final {
   }
 
   void AddHalf(int64_t offset, const MessageView& message) {
-    OpenTransaction half = open_.Read(offset, message.log_offset, message.store_time, message.properties);
+    OpenTransaction half =
+        open_.Read(offset, message.log_offset, message.store_time, message.properties, message.body_crc);
     const int32_t told = half.asked;
     const auto first = FindProperty(message.properties, property::kTransactionPreparedQueueOffset);
     const bool again = told > 0 || first.has_value();

@@ -7,15 +7,12 @@
 #include "broker/state/put_message.h"
 #include "broker/state/transaction_messages.h"
 #include "broker/state/transaction_recovery.h"
-#include "common/message_id.h"
 #include "common/message_properties.h"
 #include "common/names.h"
 #include "common/planted_bug.h"
 #include "common/strings.h"
-#include "common/sys_flag.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
-#include "remoting/protocol/headers_admin.h"
 #include "remoting/replies.h"
 
 namespace orbitmq::broker {
@@ -28,7 +25,6 @@ constexpr Duration kRetryAfter = std::chrono::seconds(1);
 // A producer gets its questions one by one: after an outage thousands may be due at once.
 constexpr Duration kBetweenQuestions = std::chrono::milliseconds(1);
 constexpr int kStepsAtOnce = 256;
-constexpr size_t kListedMax = 1000;
 
 constexpr int32_t kCodes[] = {RequestCode::kEndTransaction, RequestCode::kResumeCheckHalfMessage,
                               RequestCode::kGetOpenTransactions};
@@ -147,7 +143,7 @@ void Transactions::Arrived(const store::Arrival& arrival) {
   {
     MutexLock lock(mutex_);
     arrivals_.push_back({arrival.queue_offset.value, arrival.log_offset, arrival.store_time,
-                         std::string(arrival.properties)});
+                         std::string(arrival.properties), arrival.body_crc});
   }
   pulse_.Signal();
 }
@@ -157,7 +153,8 @@ Duration Transactions::Immunity(int32_t seconds) const {
 }
 
 void Transactions::AddNew(const New& half) {
-  OpenTransaction& added = open_.Add(open_.Read(half.offset, half.log_offset, half.stored, half.properties));
+  OpenTransaction& added =
+      open_.Add(open_.Read(half.offset, half.log_offset, half.stored, half.properties, half.body_crc));
   figures_.Opened(added.parties->topic);
   open_.Wait(added, parts_.env.clock().Monotonic() + Immunity(added.immunity));
 }
@@ -202,63 +199,6 @@ void Transactions::WakeUp() {
   }
 }
 
-void Transactions::Serve(net::ServerRequest request) {
-  request.Retain();
-  parts_.executor.Post([this, request = std::move(request)]() mutable {
-    switch (request.command().code) {
-      case RequestCode::kEndTransaction:
-        return EndAsTold(std::move(request));
-      case RequestCode::kResumeCheckHalfMessage:
-        return Resume(std::move(request));
-      case RequestCode::kGetOpenTransactions:
-        return List(std::move(request));
-      default:
-        return net::ReplyBody(request, proto::EncodeBody(EndedAway()));
-    }
-  });
-}
-
-void Transactions::EndAsTold(net::ServerRequest request) {
-  const auto header = net::HeaderOrReply<EndHeader>(request);
-  if (!header) return;
-  if (!begun_) {
-    return net::ReplyError(request, ResponseCode::kSlaveNotAvailable,
-                           "this broker is no master now; the master will ask the producer");
-  }
-  const auto told = static_cast<TransactionType>(header->commit_or_rollback);
-  if (told != TransactionType::kCommit && told != TransactionType::kRollback) {
-    OpenTransaction* half = open_.Find(header->tran_state_table_offset);
-    if (half != nullptr) SetAnswer(*half, TransactionAnswer::kUnknown);
-    return request.Abandon();  // As Apache's broker does.
-  }
-  const auto message = ReadMessage(*store_, LogOffset{header->commit_log_offset});
-  if (!message.ok() || message->view.topic != names::kTransHalfTopic) {
-    return net::ReplyError(request, ResponseCode::kSystemError, "Find prepared transaction message failed");
-  }
-  const MessageView& view = message->view;
-  if (auto refusal = CheckEnd(*header, view)) {
-    return net::ReplyError(request, refusal->code, std::move(refusal->remark));
-  }
-  TakeArrivals();
-  const int64_t offset = view.queue_offset.value;
-  if (offset >= seen_ && open_.Find(offset) == nullptr && !early_.contains(offset)) {
-    AddNew({offset, view.log_offset, view.store_time, std::string(view.properties)});
-  }
-  OpenTransaction* half = open_.Find(offset);
-  if (half == nullptr) {
-    // An Apache broker has stored it again, and its producer knows the earlier one.
-    const auto key = FindProperty(view.properties, property::kUniqueKey).value_or("");
-    half = open_.FindByKey(std::hash<std::string_view>()(key));
-  }
-  if (half == nullptr) return net::ReplyOk(request, "the transaction has ended already");
-  if (UnderWay(*half)) {
-    return net::ReplyOk(request, "the transaction is being committed already");
-  }
-  if (told == TransactionType::kCommit) return Commit(view, *half, std::move(request));
-  Ended(*half, TransactionFigures::End::kRolledBack);
-  net::ReplyOk(request);
-}
-
 // Whether a copy of the message is on its way into the log, or has to be.
 bool Transactions::UnderWay(const OpenTransaction& half) {
   const auto under_way = [](const OpenTransaction& one) {
@@ -266,29 +206,6 @@ bool Transactions::UnderWay(const OpenTransaction& half) {
   };
   return under_way(half) ||
          std::ranges::any_of(open_.Twins(half), [&](int64_t twin) { return under_way(*open_.Find(twin)); });
-}
-
-// In Apache's order, with its codes and texts.
-std::optional<PutRefusal> Transactions::CheckEnd(const EndHeader& header, const MessageView& half) const {
-  const auto immunity = FindProperty(half.properties, property::kCheckImmunityTime);
-  if (immunity && !header.from_transaction_check) {
-    const Duration age = parts_.env.clock().Wall() - half.store_time;
-    if (age > Immunity(ParseInt<int32_t>(*immunity).value_or(0))) {
-      return PutRefusal{ResponseCode::kIllegalOperation,
-                        StrCat("too late: the producer wanted to end the transaction within ",
-                               Printable(*immunity), " s; the broker asks it now")};
-    }
-  }
-  const auto wrong = [](std::string_view text) {
-    return PutRefusal{ResponseCode::kSystemError, std::string(text)};
-  };
-  if (FindProperty(half.properties, property::kProducerGroup).value_or("") != header.producer_group) {
-    return wrong("The producer group wrong");
-  }
-  if (half.queue_offset.value != header.tran_state_table_offset) {
-    return wrong("The transaction state table offset wrong");
-  }
-  return std::nullopt;
 }
 
 void Transactions::Commit(const MessageView& message, OpenTransaction& half,
@@ -329,6 +246,7 @@ void Transactions::Append(PutMessage message, OpenTransaction& half,
 
 void Transactions::Appended(int64_t offset, Result<store::AppendReceipt> receipt,
                             std::optional<net::ServerRequest> asked_by) {
+  // No twin has ended it meanwhile, because they wait while one is under way.
   OpenTransaction& half = *open_.Find(offset);
   if (receipt.ok()) {
     Answer(asked_by, ResponseCode::kSuccess, {});
@@ -369,6 +287,7 @@ void Transactions::Remove(OpenTransaction& half, TransactionFigures::End how) {
 }
 
 void Transactions::NextStepOf(OpenTransaction& half, MonoTime now) {
+  if (!half.committed && UnderWay(half)) return open_.Wait(half, now + kRetryAfter);
   const auto options = parts_.options.Get();
   const bool give_up = half.asked >= options->transaction_check_max || half.expiring;
   std::shared_ptr<net::Peer> producer;
@@ -497,50 +416,6 @@ void Transactions::LetFilesGo() {
     expiring_.pop_front();
     let_go();
   }
-}
-
-void Transactions::Resume(net::ServerRequest request) {
-  const auto header = net::HeaderOrReply<proto::ResumeCheckHalfMessageRequestHeader>(request);
-  if (!header) return;
-  const auto id = DecodeOffsetMessageId(header->msg_id);
-  if (!id.ok()) return net::ReplyBadRequest(request, id.status());
-  const auto message = ReadMessage(*store_, id->log_offset);
-  if (!message.ok()) return net::ReplyBadRequest(request, message.status());
-  if (const auto to = DestinationOf(message->view); !to.ok()) {
-    return net::ReplyError(request, ResponseCode::kSystemError, "this is not the message of a transaction");
-  }
-  if (!begun_ || away_) {
-    return net::ReplyError(request, ResponseCode::kSlaveNotAvailable, "only the master can resume it");
-  }
-  PutMessage half = StoredAgain(message->view, {std::string(names::kTransHalfTopic), 0});
-  SetProperty(half.properties, property::kTransactionCheckTimes, "0");
-  auto append = MakeAppend(std::move(half), RecordCrcOf(*parts_.options.Get()));
-  if (!append.ok()) return net::ReplyBadRequest(request, append.status());
-  append->done = [request = std::move(request)](const Result<store::AppendReceipt>& stored) mutable {
-    if (stored.ok()) return net::ReplyOk(request);
-    net::ReplyError(request, ResponseCode::kSystemError,
-                    StrCat("Put message back to RMQ_SYS_TRANS_HALF_TOPIC failed: ", stored.status().text()));
-  };
-  copies_->Append(*std::move(append));
-}
-
-void Transactions::List(net::ServerRequest request) {
-  proto::OpenTransactionList list;
-  list.count = static_cast<int64_t>(open_.all().size());
-  for (const auto& [offset, half] : open_.all()) {
-    if (list.transactions.size() == kListedMax) break;
-    proto::OpenTransactionEntry& info = list.transactions.emplace_back();
-    info.age_ms = ToEpochMillis(parts_.env.clock().Wall()) - ToEpochMillis(half.stored);
-    info.answer = NameOf(half.answer);
-    info.asked = half.asked;
-    info.commit_log_offset = half.log_offset.value;
-    info.group = half.parties->group;
-    info.queue_offset = offset;
-    info.topic = half.parties->topic;
-    const auto message = ReadMessage(*store_, half.log_offset);
-    if (message.ok()) info.msg_id = FindProperty(message->view.properties, property::kUniqueKey).value_or("");
-  }
-  net::ReplyBody(request, proto::EncodeBody(list));
 }
 
 void Transactions::Save(Completion<Done> done) {

@@ -65,6 +65,7 @@ class Transactions final : public MasterDuty {
     LogOffset log_offset;
     WallTime stored;
     std::string properties;
+    uint32_t body_crc = 0;
   };
   void BeginNow();
   void EndNow();
@@ -98,6 +99,9 @@ class Transactions final : public MasterDuty {
   void LetFilesGo();
 
   void Resume(net::ServerRequest request);
+  void CommitAfterEnd(const MessageView& message, net::ServerRequest request);
+  // Stores the message as a new half message, and then gives the answer `stored`.
+  void Reopen(const MessageView& message, net::ServerRequest request, PutRefusal stored);
   void List(net::ServerRequest request);
   proto::EndedTransactions EndedAway() const;
 

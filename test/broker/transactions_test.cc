@@ -231,6 +231,56 @@ TEST_F(TransactionsTest, CrashRightAfterTheCommit_AsksNobodyAndMakesNoSecondCopy
 }
 
 // After a time-out a producer sends the message again, and knows only the second half message.
+TEST_F(TransactionsTest, SentTwice_GivenUpTogether_IsSetAsideOnceAndALateCommitStillCounts) {
+  Start();
+  const std::string asked_enough = "TRANSACTION_CHECK_TIMES\00199\002";
+  const Half half = SendHalf("a", asked_enough);
+  SendHalf("a", asked_enough);
+  SendHalf("b");
+  SendHalf("b");
+  Stop();
+  Run(seconds(10));
+  BrokerOptions options = Options();
+  options.transaction_check_max = 1;
+  Start(options);
+  Connect(*caller_);
+  RunConnected(*caller_, seconds(35));
+  Stop();
+  Start(options);
+  Run(seconds(5));
+  EXPECT_EQ(Bodies("TRANS_CHECK_MAX_TIME_TOPIC", 0), (Texts{"a", "b"}));
+  EXPECT_EQ(End(half, kCommit).code, ResponseCode::kServiceNotAvailable);
+  for (int i = 0; i < 2; ++i) {
+    Run(seconds(1));
+    EXPECT_EQ(End(half, kCommit).code, ResponseCode::kSuccess);
+  }
+  EXPECT_EQ(Bodies("T"), Texts{"a"});
+  EXPECT_EQ(Open().count, 0);
+}
+
+TEST_F(TransactionsTest, DifferentMessagesWithOneKey_EndEachByItself) {
+  Start();
+  const auto send = [this](const char* topic, const char* body) {
+    SendArguments arguments = HalfArguments("key", "TIMER_DELAY_SEC\0011\002");
+    arguments.topic = topic;
+    arguments.body = body;
+    return HalfOf("key", Send(arguments));
+  };
+  const Half halves[] = {send("T", "a"), send("T", "b"), send("T", "c"), send("U", "a")};
+  End(halves[0], kCommit);
+  End(halves[0], kCommit);
+  End(halves[1], kRollback);
+  Stop();
+  Start();
+  Run(seconds(10));
+  EXPECT_EQ(Open().count, 2);
+  End(halves[2], kCommit);
+  End(halves[3], kCommit);
+  Run(seconds(2));
+  EXPECT_EQ(Bodies("T", 0), (Texts{"a", "c"}));
+  EXPECT_EQ(Bodies("U", 0), Texts{"a"});
+}
+
 TEST_F(TransactionsTest, SentTwice_CommittedOnce_IsStoredOnceAndNobodyIsAsked) {
   Start();
   const auto producer = NewCaller("producer", "10.0.0.7");
@@ -424,7 +474,7 @@ TEST(OpenTransactionsTest, Reach_StaysBeforeWhatIsNotMarkedYet) {
   OpenTransactions open;
   open.Begin({10, 5});
   for (int64_t offset = 10; offset < 14; ++offset) {
-    open.Add(open.Read(offset, LogOffset{offset * 100}, WallTime{}, "PGROUP\001P\002"));
+    open.Add(open.Read(offset, LogOffset{offset * 100}, WallTime{}, "PGROUP\001P\002", 0));
   }
   open.End(10);
   open.End(12);
@@ -445,7 +495,7 @@ TEST(OpenTransactionsTest, Marks_ASingleEndStandsAlone) {
   OpenTransactions open;
   open.Begin({10, 5});
   for (int64_t offset = 10; offset < 12; ++offset) {
-    open.Add(open.Read(offset, LogOffset{offset * 100}, WallTime{}, "PGROUP\001P\002"));
+    open.Add(open.Read(offset, LogOffset{offset * 100}, WallTime{}, "PGROUP\001P\002", 0));
   }
   open.Asked(*open.Find(11));
   open.End(10);

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+// The part of Transactions that answers producers and administrators.
+#include <algorithm>
+#include <utility>
+
+#include "broker/state/put_message.h"
+#include "broker/state/transaction_messages.h"
+#include "broker/state/transactions.h"
+#include "common/message_id.h"
+#include "common/message_properties.h"
+#include "common/names.h"
+#include "common/strings.h"
+#include "common/sys_flag.h"
+#include "remoting/protocol/codes.h"
+#include "remoting/protocol/header_codec.h"
+#include "remoting/protocol/headers_admin.h"
+#include "remoting/replies.h"
+
+namespace orbitmq::broker {
+namespace {
+
+using proto::RequestCode;
+using proto::ResponseCode;
+
+constexpr size_t kListedMax = 1000;
+
+}  // namespace
+
+void Transactions::Serve(net::ServerRequest request) {
+  request.Retain();
+  parts_.executor.Post([this, request = std::move(request)]() mutable {
+    switch (request.command().code) {
+      case RequestCode::kEndTransaction:
+        return EndAsTold(std::move(request));
+      case RequestCode::kResumeCheckHalfMessage:
+        return Resume(std::move(request));
+      case RequestCode::kGetOpenTransactions:
+        return List(std::move(request));
+      default:
+        return net::ReplyBody(request, proto::EncodeBody(EndedAway()));
+    }
+  });
+}
+
+void Transactions::EndAsTold(net::ServerRequest request) {
+  const auto header = net::HeaderOrReply<EndHeader>(request);
+  if (!header) return;
+  if (!begun_) {
+    return net::ReplyError(request, ResponseCode::kSlaveNotAvailable,
+                           "this broker is no master now; the master will ask the producer");
+  }
+  const auto told = static_cast<TransactionType>(header->commit_or_rollback);
+  if (told != TransactionType::kCommit && told != TransactionType::kRollback) {
+    OpenTransaction* half = open_.Find(header->tran_state_table_offset);
+    if (half != nullptr) SetAnswer(*half, TransactionAnswer::kUnknown);
+    return request.Abandon();  // As Apache's broker does.
+  }
+  const auto message = ReadMessage(*store_, LogOffset{header->commit_log_offset});
+  if (!message.ok() || message->view.topic != names::kTransHalfTopic) {
+    return net::ReplyError(request, ResponseCode::kSystemError, "Find prepared transaction message failed");
+  }
+  const MessageView& view = message->view;
+  if (auto refusal = CheckEnd(*header, view)) {
+    return net::ReplyError(request, refusal->code, std::move(refusal->remark));
+  }
+  TakeArrivals();
+  const int64_t offset = view.queue_offset.value;
+  if (offset >= seen_ && open_.Find(offset) == nullptr && !early_.contains(offset)) {
+    AddNew({offset, view.log_offset, view.store_time, std::string(view.properties), view.body_crc});
+  }
+  OpenTransaction* half = open_.Find(offset);
+  if (half == nullptr) {
+    // An Apache broker has stored it again, and its producer knows the earlier one.
+    half = open_.FindByKey(TransactionKeyOf(view.topic, view.properties, view.body_crc));
+  }
+  if (half == nullptr && told == TransactionType::kCommit) return CommitAfterEnd(view, std::move(request));
+  if (half == nullptr) return net::ReplyOk(request, "the transaction has ended already");
+  if (UnderWay(*half)) {
+    if (!half->committed && std::ranges::none_of(open_.Twins(*half), [this](int64_t twin) {
+          return open_.Find(twin)->committed;
+        })) {
+      return net::ReplyError(request, ResponseCode::kServiceNotAvailable,
+                             "the transaction is just being given up; try again");
+    }
+    return net::ReplyOk(request, "the transaction is being committed already");
+  }
+  if (told == TransactionType::kCommit) return Commit(view, *half, std::move(request));
+  Ended(*half, TransactionFigures::End::kRolledBack);
+  net::ReplyOk(request);
+}
+
+// In Apache's order, with its codes and texts.
+std::optional<PutRefusal> Transactions::CheckEnd(const EndHeader& header, const MessageView& half) const {
+  const auto immunity = FindProperty(half.properties, property::kCheckImmunityTime);
+  if (immunity && !header.from_transaction_check) {
+    const Duration age = parts_.env.clock().Wall() - half.store_time;
+    if (age > Immunity(ParseInt<int32_t>(*immunity).value_or(0))) {
+      return PutRefusal{ResponseCode::kIllegalOperation,
+                        StrCat("too late: the producer wanted to end the transaction within ",
+                               Printable(*immunity), " s; the broker asks it now")};
+    }
+  }
+  const auto wrong = [](std::string_view text) {
+    return PutRefusal{ResponseCode::kSystemError, std::string(text)};
+  };
+  if (FindProperty(half.properties, property::kProducerGroup).value_or("") != header.producer_group) {
+    return wrong("The producer group wrong");
+  }
+  if (half.queue_offset.value != header.tran_state_table_offset) {
+    return wrong("The transaction state table offset wrong");
+  }
+  return std::nullopt;
+}
+
+void Transactions::Resume(net::ServerRequest request) {
+  const auto header = net::HeaderOrReply<proto::ResumeCheckHalfMessageRequestHeader>(request);
+  if (!header) return;
+  const auto id = DecodeOffsetMessageId(header->msg_id);
+  if (!id.ok()) return net::ReplyBadRequest(request, id.status());
+  const auto message = ReadMessage(*store_, id->log_offset);
+  if (!message.ok()) return net::ReplyBadRequest(request, message.status());
+  if (const auto to = DestinationOf(message->view); !to.ok()) {
+    return net::ReplyError(request, ResponseCode::kSystemError, "this is not the message of a transaction");
+  }
+  Reopen(message->view, std::move(request), {ResponseCode::kSuccess, {}});
+}
+
+// A producer that commits after the broker gave up gets its message delivered, as with Apache's broker.
+void Transactions::CommitAfterEnd(const MessageView& message, net::ServerRequest request) {
+  const auto copy = CommittedCopy(message, *store_, parts_.topics, put_);
+  if (!copy.ok() || !WasGivenUp(*copy, *store_) || IsCommitted(*copy, *store_)) {
+    return net::ReplyOk(request, "the transaction has ended already");
+  }
+  Reopen(message, std::move(request),
+         {ResponseCode::kServiceNotAvailable,
+          "not committed yet: the transaction had been given up. It is open again, and the broker will ask"});
+}
+
+void Transactions::Reopen(const MessageView& message, net::ServerRequest request, PutRefusal stored) {
+  if (!begun_ || away_) {
+    return net::ReplyError(request, ResponseCode::kSlaveNotAvailable, "only the master can resume it");
+  }
+  PutMessage half = StoredAgain(message, {std::string(names::kTransHalfTopic), 0});
+  SetProperty(half.properties, property::kTransactionCheckTimes, "0");
+  auto append = MakeAppend(std::move(half), RecordCrcOf(*parts_.options.Get()));
+  if (!append.ok()) return net::ReplyBadRequest(request, append.status());
+  append->done = [request = std::move(request), stored](const Result<store::AppendReceipt>& receipt) mutable {
+    if (receipt.ok()) return net::ReplyError(request, stored.code, stored.remark);
+    net::ReplyError(request, ResponseCode::kSystemError,
+                    StrCat("Put message back to RMQ_SYS_TRANS_HALF_TOPIC failed: ", receipt.status().text()));
+  };
+  copies_->Append(*std::move(append));
+}
+
+void Transactions::List(net::ServerRequest request) {
+  proto::OpenTransactionList list;
+  list.count = static_cast<int64_t>(open_.all().size());
+  for (const auto& [offset, half] : open_.all()) {
+    if (list.transactions.size() == kListedMax) break;
+    proto::OpenTransactionEntry& info = list.transactions.emplace_back();
+    info.age_ms = ToEpochMillis(parts_.env.clock().Wall()) - ToEpochMillis(half.stored);
+    info.answer = NameOf(half.answer);
+    info.asked = half.asked;
+    info.commit_log_offset = half.log_offset.value;
+    info.group = half.parties->group;
+    info.queue_offset = offset;
+    info.topic = half.parties->topic;
+    const auto message = ReadMessage(*store_, half.log_offset);
+    if (message.ok()) info.msg_id = FindProperty(message->view.properties, property::kUniqueKey).value_or("");
+  }
+  net::ReplyBody(request, proto::EncodeBody(list));
+}
+
+}  // namespace orbitmq::broker
