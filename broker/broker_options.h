@@ -20,6 +20,8 @@
 
 namespace orbitmq::broker {
 
+inline constexpr int32_t kTimerMaxDelaySecDefault = 40 * 86'400;
+
 enum class BrokerRole : uint8_t { kAsyncMaster, kSyncMaster, kSlave };
 
 // All options of broker.conf. The defaults are Apache's; where one differs, its row in the option table says
@@ -89,7 +91,7 @@ struct BrokerOptions {
   Millis transaction_check_interval{30'000};
   int32_t transaction_check_max = 15;
   bool timer_wheel_enable = true;
-  int32_t timer_max_delay_sec = 40 * 86'400;
+  int32_t timer_max_delay_sec = kTimerMaxDelaySecDefault;
   int32_t timer_precision_ms = 1000;
   int32_t timer_roll_window_slot = 2 * 86'400;
   int32_t mapped_file_size_timer_log = 100 << 20;

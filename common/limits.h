@@ -121,7 +121,7 @@ static_assert(kAppendQueueBytesMax > kMessageBodyBytesMax, "one message must alw
 
 // Timer messages of one slot that are in memory, 40 bytes each. A slot with more is read several times.
 inline constexpr size_t kTimersLoadedMax = size_t{1} << 20;
-// Timer messages that a slave which acts as master has to try again. With more, later ones wait.
+// Timer messages that a slave which acts as master has to try again. Further ones wait for the master.
 inline constexpr size_t kTimersPostponedMax = 100'000;
 
 }  // namespace orbitmq::limits

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/names.h"
 #include "common/planted_bug.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
@@ -226,16 +227,19 @@ bool Recovery::Contradicted(const ExactCheckpoint& exact) {
   }
   // Another program may have removed some queues of a topic. A queue loses its last file first, so it is
   // enough to look for the file with the last unit. Deletions of our own are completed in FinishDeletions.
+  bool missing = false;
   for (const QueueEnds& ends : exact.queues) {
     if (ends.max == ends.min || ends.end_log_offset <= parts_.deleted.Below(ends.queue.topic)) continue;
     const int64_t units = parts_.options.queue_file_units;
     const int64_t file_begin = (ends.max.value - 1) / units * units * kUnitBytes;
     if (!parts_.files.Exists(StrCat(parts_.queues.root(), "/", ends.queue.topic, "/", ends.queue.queue_id,
                                     "/", OffsetFileName(file_begin)))) {
-      return true;
+      missing = true;
+      // Nobody can delete these topics, and delayed, timer and half messages wait in them.
+      system_queue_lost_ |= IsSystemTopic(ends.queue.topic);
     }
   }
-  return false;
+  return missing;
 }
 
 Result<bool> Recovery::TryExact(const Result<ExactCheckpoint>& exact) {
@@ -290,7 +294,7 @@ Status Recovery::StartFromFiles() {
     if (Status s = parts_.index.DropNewerThan(index_time_ms); !s.ok()) return s;
     if (Status s = parts_.index.RebuildNewest(index_time_ms); !s.ok()) return s;
   }
-  LogOffset complete = std::min(queues_end, *safe);
+  LogOffset complete = system_queue_lost_ ? LogOffset{0} : std::min(queues_end, *safe);
   if (parts_.options.index_enabled && !out_.report.clean_shutdown) {
     complete = std::min(complete, parts_.index.end().value_or(LogOffset{0}));
   } else if (parts_.options.index_enabled && !parts_.index.end()) {

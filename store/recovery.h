@@ -83,9 +83,10 @@ class Recovery final {
   Outcome out_;
   Source source_ = Source::kFiles;
   LogOffset scan_begin_;
-  LogOffset derive_from_;      // Records below are only checked.
-  LogOffset derived_end_;      // Records below are in queues and index.
-  int64_t waiting_units_ = 0;  // Units put into queues since the disk was full.
+  bool system_queue_lost_ = false;  // Then queues are derived from the whole log.
+  LogOffset derive_from_;           // Records below are only checked.
+  LogOffset derived_end_;           // Records below are in queues and index.
+  int64_t waiting_units_ = 0;       // Units put into queues since the disk was full.
   LogOffset log_end_;
   LogOffset log_min_before_;
   bool end_is_blank_ = false;

@@ -65,13 +65,15 @@ Status TimerCheckpoint::Load(const std::string& root) {
     const std::string_view head = in.ReadBytes(proto::kTimerCheckpointBytes);
     const auto crc = in.Read<uint32_t>();
     const std::string_view text = in.ReadBytes(in.Read<int32_t>());
-    if (in.ok() && crc == Crc32(text)) {
+    // A file that only Apache's broker has written has zeros here, which are an empty text and its CRC.
+    const bool sound = in.ok() && crc == Crc32(text);
+    if (sound) {
+      SetPosition(DecodePosition(head));
       AddUnlogged(TimerProgress::Decode(text).value_or(TimerProgress()));
     } else {
       env_.log().Warn("a damaged file is replaced; timer messages may be delivered again", {{"path", path_}});
     }
-    if (!head.empty()) SetPosition(DecodePosition(head));
-    if (head.find_first_not_of('\0', kCheckpointOwnAt) < kCheckpointOffsetAt) {
+    if (sound && head.find_first_not_of('\0', kCheckpointOwnAt) < kCheckpointOffsetAt) {
       AddUnlogged(DeliveredBefore(DecodePosition(head), env_.clock().WallMillis()));
       // First, so that Apache's broker, should it come back at once, does not rely on its wheel.
       if (Status saved = file_.SaveNow(); !saved.ok()) return saved;

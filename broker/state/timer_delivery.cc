@@ -10,6 +10,7 @@
 #include "common/limits.h"
 #include "common/names.h"
 #include "common/planted_bug.h"
+#include "common/strings.h"
 #include "common/wake_batch.h"
 
 namespace orbitmq::broker {
@@ -26,9 +27,8 @@ constexpr size_t kUnmarkedMax = 4096;
 constexpr Duration kRaiseFloorEvery = std::chrono::seconds(10);
 constexpr Duration kAppendAgainAfter = std::chrono::milliseconds(100);
 constexpr int64_t kPostponeMs = 5000;
-constexpr int64_t kChurnAgeMs = 3'600'000;
-// Above this, what is left of the disk is kept for Rescue, which makes room.
-constexpr double kDeliverBelowDiskRatio = 0.95;
+// A disk that was used less than this a second ago is not asked how full it is now.
+constexpr double kRoomyDiskRatio = 0.5;
 
 // Collects the receipts of a batch on any threads, so that the last one alone wakes the executor.
 struct BatchReceipts {
@@ -58,15 +58,28 @@ Status TimerDelivery::Abandon(Status why) {
   return why;
 }
 
+// Deliveries must leave enough of the disk's reserve for Rescue, which is what makes room.
+Status TimerDelivery::CheckRoom() const {
+  if (role() != Role::kMaster || parts_.store.stats().disk_used_ratio < kRoomyDiskRatio) return {};
+  const auto options = parts_.duty.options.Get();
+  const auto space = parts_.duty.env.files().Space(CommitLogDirectory(*options));
+  if (!space.ok()) return {};
+  const uint64_t percent = space->total_bytes / 100;
+  const uint64_t reserve = percent * static_cast<uint64_t>(100 - options->disk_space_warning_level_ratio);
+  const uint64_t for_rescue =
+      3 * percent + static_cast<uint64_t>(options->mapped_file_size_commit_log) + kBatchBytesMax;
+  if (space->free_bytes >= std::min(reserve, for_rescue)) return {};
+  return {StatusCode::kResourceExhausted, StrCat("the disk is full: ", CommitLogDirectory(*options), " has ",
+                                                 space->free_bytes, " bytes free")};
+}
+
 Result<Progress> TimerDelivery::Deliver(int64_t until_ms) {
-  if (const Status writable = parts_.store.writable();
-      role() == Role::kMaster && !writable.ok() && next_ms().value_or(INT64_MAX) <= until_ms &&
-      parts_.store.stats().disk_used_ratio > kDeliverBelowDiskRatio) {
-    parts_.figures.SetProblem(writable);
+  if (const Status room = next_ms().value_or(INT64_MAX) <= until_ms ? CheckRoom() : Status(); !room.ok()) {
+    parts_.figures.SetProblem(room);
     return Progress::kIdle;
   }
   step_ = {};
-  while (!full() && postponed_.size() < limits::kTimersPostponedMax) {
+  while (!full()) {
     const auto front = parts_.index.Front(until_ms);
     if (!front.ok()) return Abandon(front.status());
     if (*front == nullptr || (*front)->at_ms > until_ms) break;
@@ -90,7 +103,7 @@ Result<Progress> TimerDelivery::Deliver(int64_t until_ms) {
 Result<TimerDelivery::Rescued> TimerDelivery::Rescue(LogOffset end) {
   TimerIndex& index = parts_.index;
   const bool waits = role() != Role::kMaster && parts_.store.writable().ok();
-  if (waits && !postponed_.empty()) return Rescued::kNotNow;
+  if (waits && !postponed_due_.empty()) return Rescued::kNotNow;
   const int64_t from = index.progress().floor();
   int64_t offset = from;
   Rescued rescued = Rescued::kSome;
@@ -118,18 +131,12 @@ Result<TimerDelivery::Rescued> TimerDelivery::Rescue(LogOffset end) {
     index.progress().Add(step_);
     return rescued;
   }
-  const int64_t young_ms = parts_.duty.env.clock().WallMillis() - kChurnAgeMs;
-  for (const Job& job : batch_) {
-    if (job.message && ToEpochMillis(job.message->view.store_time) > young_ms &&
-        FindProperty(job.message->view.properties, property::kTimerRollTimes)) {
-      churn_bytes_ += job.message->view.total_bytes;
-    }
-  }
+  for (const Job& job : batch_) rescued_bytes_ += job.message ? job.message->view.total_bytes : 0;
   AppendCopies();
   return Rescued::kSome;
 }
 
-int64_t TimerDelivery::TakeChurn() { return std::exchange(churn_bytes_, 0); }
+int64_t TimerDelivery::TakeRescuedBytes() { return std::exchange(rescued_bytes_, 0); }
 
 bool TimerDelivery::IsObsolete(const TimerEntry& entry, const MessageView& record, Action action) const {
   const bool delivery = action == Action::kDeliver;
@@ -228,13 +235,23 @@ void TimerDelivery::Appended(std::vector<Result<store::AppendReceipt>> receipts)
                                        [this] { AppendCopies(); });
 }
 
+void TimerDelivery::Postpone(const TimerEntry& entry, int64_t until_ms) {
+  postponed_due_.insert(entry.due());
+  if (postponed_.size() < limits::kTimersPostponedMax) {
+    postponed_.emplace(until_ms, entry);
+    return;
+  }
+  // It is left to the master. The earliest such entry is enough to hold the progress back.
+  postponed_due_.erase(std::max(left_, entry.due()));
+  left_ = std::min(left_, entry.due());
+}
+
 void TimerDelivery::Finish() {
   const int64_t now_ms = parts_.duty.env.clock().WallMillis();
   for (const Job& job : batch_) {
     const TimerKey due = job.entry.due();
     if (job.action == Action::kPostpone || job.action == Action::kTryLater) {
-      postponed_.emplace(job.action == Action::kPostpone ? due.at_ms : now_ms + kPostponeMs, job.entry);
-      postponed_due_.insert(due);
+      Postpone(job.entry, job.action == Action::kPostpone ? due.at_ms : now_ms + kPostponeMs);
       continue;
     }
     postponed_due_.erase(due);

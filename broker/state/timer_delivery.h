@@ -55,8 +55,8 @@ class TimerDelivery final {
   // Begins a batch that appends again what is pending below `end` of the log. A slave waits for its master
   // to do that, as long as its disk has room.
   Result<Rescued> Rescue(LogOffset end);
-  // Bytes that Rescue has appended since the last call, and that had been appended again shortly before.
-  int64_t TakeChurn();
+  // What Rescue has appended since the last call.
+  int64_t TakeRescuedBytes();
 
   // Writes a progress record if there is news; without this call that happens within 100 ms.
   void Mark();
@@ -85,6 +85,8 @@ class TimerDelivery final {
   Status Abandon(Status why);
   void AppendCopies();
   void Appended(std::vector<Result<store::AppendReceipt>> receipts);
+  Status CheckRoom() const;
+  void Postpone(const TimerEntry& entry, int64_t until_ms);
   void Finish();
   void MarkSoon();
 
@@ -95,11 +97,12 @@ class TimerDelivery final {
   std::vector<Job> batch_;
   size_t batch_bytes_ = 0;
   TimerProgress::Step step_;  // True once the batch has ended.
-  int64_t churn_bytes_ = 0;
+  int64_t rescued_bytes_ = 0;
   // Of an acting master: what it cannot roll or no other broker takes, by the time of the next try.
   std::multimap<int64_t, TimerEntry> postponed_;
   std::set<TimerKey> postponed_due_;
-  TimerKey reached_;
+  TimerKey left_ = kLastTimerKey;
+  TimerKey reached_;     // Behind the latest entry that is finished.
   size_t unmarked_ = 0;  // Entries finished since the last progress record.
   MonoTime floor_raised_{};
   Timer retry_;

@@ -107,12 +107,11 @@ Result<TimerLog::Unit> TimerIndex::Derive(int64_t offset, const store::QueueUnit
   const auto message = ReadMessage(parts_.store, in_queue.log_offset);
   if (!message.ok()) return message.status();
   const MessageView& record = message->view;
-  if (record.topic != names::kWheelTimerTopic) {
-    return Status(StatusCode::kCorrupt, "the timer queue names a record of another topic");
+  if (record.topic != names::kWheelTimerTopic || record.queue_offset.value != offset) {
+    return Status(StatusCode::kCorrupt, "the timer queue names another record");
   }
   auto entry = TimerEntryOf(record, wheel_);
   if (!entry.ok()) return entry.status();
-  entry->offset = offset;
   const int64_t stored_ms = std::clamp<int64_t>(ToEpochMillis(record.store_time), 0, entry->at_ms);
   return TimerLog::Unit{
       .entry = *entry,

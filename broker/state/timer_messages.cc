@@ -133,14 +133,12 @@ Result<TimerEntry> TimerEntryOf(const MessageView& record, const TimerWheel& whe
 }
 
 uint64_t RecallKeyOf(const MessageView& record) {
-  std::string key = StrCat(FindProperty(record.properties, property::kRealTopic).value_or(""), "+");
-  if (const auto target = FindProperty(record.properties, property::kTimerDelUniqueKey)) {
-    // With or without the topic, as appendTopicForTimerDeleteKey was.
-    key += target->substr(target->starts_with(key) ? key.size() : 0);
-  } else {
-    key += FindProperty(record.properties, property::kUniqueKey).value_or("");
-  }
-  return std::hash<std::string>()(key);
+  const std::string topic = StrCat(FindProperty(record.properties, property::kRealTopic).value_or(""), "+");
+  const std::string_view name = IsRecall(record) ? property::kTimerDelUniqueKey : property::kUniqueKey;
+  std::string_view key = FindProperty(record.properties, name).value_or("");
+  // A recall has the topic in front or not, as appendTopicForTimerDeleteKey was.
+  while (key.starts_with(topic)) key.remove_prefix(topic.size());
+  return std::hash<std::string>()(StrCat(topic, key));
 }
 
 TimerFate TimerFateOf(const MessageView& record, store::MessageStore& store) {

@@ -222,22 +222,35 @@ Result<Progress> Timers::DeliverDue() {
   return Progress::kIdle;
 }
 
+void Timers::NoteRescued(int64_t file_bytes) {
+  const store::Watermarks marks = store_->watermarks();
+  const int64_t log_bytes = marks.appended - marks.min;
+  churn_.bytes = delivery_->TakeRescuedBytes() > file_bytes / 4 * 3 ? churn_.bytes + file_bytes : 0;
+  if (churn_.bytes < log_bytes - file_bytes || churn_.bytes == 0) return;
+  churn_.pause_until = parts_.env.clock().Monotonic() + kPauseAfterChurn;
+  churn_.worth_it_at = marks.appended + std::max(file_bytes / 2, log_bytes / 100);
+  parts_.env.log().Warn(
+      "old log files are full of pending timer messages, so deleting them makes little room: give the log "
+      "more space (the disk, retentionBytes)");
+}
+
+bool Timers::RescuePauses() {
+  if (parts_.env.clock().Monotonic() >= churn_.pause_until) return false;
+  if (store_->watermarks().appended < churn_.worth_it_at) return true;
+  churn_ = {};
+  return false;
+}
+
 Result<Progress> Timers::LetFilesGo() {
   if (expiring_.empty()) return Progress::kIdle;
   Expiring& oldest = expiring_.front();
-  const MonoTime now = parts_.env.clock().Monotonic();
-  if (!oldest.copies_end && now >= rescue_at_ && index_->end() >= std::min(oldest.queue_end, QueueEnd())) {
+  if (!oldest.copies_end && !RescuePauses() && index_->end() >= std::min(oldest.queue_end, QueueEnd())) {
     const auto rescued = delivery_->Rescue(oldest.file.end);
     if (!rescued.ok()) return rescued.status();
     if (*rescued == TimerDelivery::Rescued::kSome) return Progress::kMore;
     if (*rescued == TimerDelivery::Rescued::kAll) {
       oldest.copies_end = index_->end() > 0 ? store_->watermarks().appended : LogOffset{};
-    }
-    if (delivery_->TakeChurn() > (oldest.file.end - oldest.file.begin) / 2) {
-      rescue_at_ = now + kPauseAfterChurn;
-      parts_.env.log().Warn(
-          "old log files are full of pending timer messages, so deleting them makes little room: give the "
-          "log more space (the disk, retentionBytes)");
+      NoteRescued(oldest.file.end - oldest.file.begin);
     }
   }
   if (!oldest.copies_end || *oldest.copies_end > store_->watermarks().flushed) {
@@ -379,7 +392,9 @@ std::optional<PutRefusal> Timers::CheckRecall(const proto::RecallMessageRequestH
   }
   const int64_t now_ms = parts_.env.clock().WallMillis();
   if (target->due_ms <= now_ms) return refusal(kIllegal, "timestamp invalid: the message was due already");
-  if (target->due_ms - 1 - now_ms > int64_t{options->timer_max_delay_sec} * 1000) {
+  // The limit may have been lowered since the message was sent.
+  if (target->due_ms - 1 - now_ms >
+      int64_t{std::max(options->timer_max_delay_sec, kTimerMaxDelaySecDefault)} * 1000) {
     return refusal(kIllegal, "timestamp invalid: it is beyond timerMaxDelaySec");
   }
   return std::nullopt;

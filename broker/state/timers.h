@@ -65,6 +65,12 @@ class Timers final : public MasterDuty {
     int64_t queue_end = 0;                  // Its records are all below this.
     std::optional<LogOffset> copies_end{};  // Set when nothing in it is pending any more.
   };
+  // Files that had to be appended again almost whole. If that went on for the whole log, rescues pause.
+  struct Churn {
+    int64_t bytes = 0;  // Of such files in a row.
+    MonoTime pause_until{};
+    LogOffset worth_it_at{};  // The pause ends early when other messages have filled the log up to here.
+  };
   std::optional<Role> RoleNow() const;
   int64_t QueueEnd() const;
   Progress Step();
@@ -74,6 +80,8 @@ class Timers final : public MasterDuty {
   Status FollowLog();
   Result<Progress> DeliverDue();
   Result<Progress> LetFilesGo();
+  void NoteRescued(int64_t file_bytes);
+  bool RescuePauses();
   Status Checkpoint();
   Status Publish();
   Unflushed PositionNow();
@@ -102,7 +110,7 @@ class Timers final : public MasterDuty {
   std::multiset<int64_t> recalling_;                // The times of recalls that are not in the index yet.
   std::multimap<int64_t, int64_t> recalls_stored_;  // Those of them that are stored, by queue offset.
   std::deque<Expiring> expiring_;
-  MonoTime rescue_at_{};
+  Churn churn_;
   bool rescues_next_ = false;  // Rescues and deliveries take turns.
   std::optional<Unflushed> unflushed_;
   MonoTime checkpoint_at_{};

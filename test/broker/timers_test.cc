@@ -301,6 +301,46 @@ TEST_F(TimersTest, MoreIsPendingThanTheLogMayKeep_IsCopiedSlowly) {
   EXPECT_EQ(After(seconds(3)).size(), 60u);
 }
 
+TEST_F(TimersTest, SomeFilesHoldOnlyPendingOnes_CleaningDoesNotPause) {
+  options_.retention_bytes = 2 << 20;
+  Open();
+  for (int i = 0; i < 40; ++i) SendIn(hours(1), std::string(10'000, 'x'));
+  for (int lap = 0; lap < 12; ++lap) {
+    Fill(512);
+    Run(seconds(20));
+    EXPECT_LT(*ParseInt<int64_t>(Info("commitLogMaxOffset")) - *ParseInt<int64_t>(Info("commitLogMinOffset")),
+              2'400'000);
+  }
+}
+
+TEST_F(TimersTest, BurstIsLargerThanTheFreeSpace_LosesNoneOfTheOthers) {
+  Open();
+  const int64_t due = Now() + 30'000;
+  for (int i = 0; i < 300; ++i) {
+    SendIn(Millis(due - Now()), std::string(20'000, 'x'));
+    SendIn(hours(1), std::string(20'000, 'y'));
+  }
+  broker_host_.disk.SetSpaceLimit(broker_host_.disk.UsedBytes() * 100 / 84);
+  Run(seconds(400));
+  EXPECT_EQ(Info("timersLost"), "");
+  EXPECT_EQ(Info("timerCongestNum"), "300");
+}
+
+TEST_F(TimersTest, QueueIsRemovedAndCheckpointIsGarbage_NothingIsLost) {
+  Open();
+  SendIn(seconds(20), "m");
+  Fill(800);
+  Run(seconds(10));
+  Stop();
+  Run(seconds(20));
+  Boot();
+  FileSystem& files = broker_env_->files();
+  ASSERT_TRUE(files.Remove("/data/consumequeue/rmq_sys_wheel_timer/0/00000000000000000000").ok());
+  ASSERT_TRUE(WriteFileAtomically(files, "/data/config/timercheck", std::string(4096, 'g')).ok());
+  ASSERT_TRUE(TryStart(options_).ok());
+  EXPECT_EQ(After(seconds(2)), Bodies{"m"});
+}
+
 TEST_F(TimersTest, NothingIsPending_NothingIsWritten) {
   Open();
   SendIn(seconds(1), "m");
