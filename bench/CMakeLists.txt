@@ -23,4 +23,7 @@ if(ORBITMQ_BUILD_TESTS)
   orbitmq_script_test(NAME replication_smoke LABEL bench-smoke TARGETS mqbroker mqperf
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/replication.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)
+  orbitmq_script_test(NAME timers_smoke LABEL bench-smoke TARGETS mqbroker mqperf
+    COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/timers.py"
+            --build "${PROJECT_BINARY_DIR}" --smoke)
 endif()

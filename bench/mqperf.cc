@@ -41,9 +41,13 @@ DEFINE_int32(connections, 8, "connections that send, and as many that pull");
 DEFINE_int32(in_flight, 64, "sends under way on each connection");
 DEFINE_int32(size, 1024, "bytes of a body, at least 8");
 DEFINE_bool(transactions, false, "send each message as a transaction, and commit it once it is stored");
+DEFINE_uint32(delay_ms, 0, "send timer messages, due so long after the send; e2e then tells their lateness");
+DEFINE_int64(deliver_at_ms, 0, "send timer messages, due at this time (milliseconds since 1970)");
+DEFINE_uint32(spread_ms, 0, "timer messages are due later by a random time below this");
 DEFINE_double(rate, 0, "messages a second over all connections; 0 = as fast as answers come");
 DEFINE_uint64(count, 0, "messages to send in all; 0 = for --seconds");
 DEFINE_double(seconds, 10, "how long to measure");
+DEFINE_bool(until_input_ends, false, "measure until standard input ends, not for --seconds");
 DEFINE_double(warmup_seconds, 1, "how long to run before that");
 DEFINE_int32(threads, 1, "event loops");
 DEFINE_int32(pull_batch, 32, "messages of a pull at most");
@@ -183,7 +187,7 @@ void PrintJson(const Report& report, double own_us) {
   PrintJsonLatency("send_latency", tally.send_latency);
   if (FLAGS_mode == "e2e") {
     PrintJsonLatency("end_to_end", tally.end_to_end);
-    std::printf(",\"missing\":%llu", Long(report.missing()));
+    std::printf(",\"missing\":%llu,\"early\":%llu", Long(report.missing()), Long(tally.early));
   }
   std::printf("}\n");
 }
@@ -208,6 +212,7 @@ void Print(const Report& report) {
                 static_cast<double>(tally.received_body_bytes) / report.seconds / 1e6, Long(tally.received));
   }
   if (FLAGS_mode == "e2e") PrintLatency("end to end", tally.end_to_end);
+  if (tally.early > 0) std::printf("%-10s %llu came before their time\n", "early", Long(tally.early));
   std::printf("%-10s %.2f us of CPU a message in mqperf itself\n", "load", own_us);
 }
 
@@ -229,6 +234,7 @@ class Run final {
     plan_.queues = *std::move(queues);
     plan_.in_flight = static_cast<size_t>(FLAGS_in_flight);
     plan_.transactions = FLAGS_transactions;
+    plan_.timers = {.at_ms = FLAGS_deliver_at_ms, .delay_ms = FLAGS_delay_ms, .spread_ms = FLAGS_spread_ms};
     plan_.body_bytes = static_cast<size_t>(FLAGS_size);
     plan_.send_rate = FLAGS_rate / FLAGS_connections;
     plan_.send_count = (FLAGS_count + static_cast<uint64_t>(FLAGS_connections) - 1) /
@@ -254,6 +260,9 @@ class Run final {
     }
     if (FLAGS_count > 0 && FLAGS_mode != "consume") {
       (void)all_sent_.Wait();
+    } else if (FLAGS_until_input_ends) {
+      while (std::getchar() != EOF) {
+      }
     } else {
       (void)all_sent_.WaitFor(FLAGS_seconds);
     }
@@ -261,10 +270,15 @@ class Run final {
     report.seconds = std::chrono::duration<double>(env_.clock().Monotonic() - began).count();
     report.cpu_seconds = CpuSeconds() - cpu_before;
     const auto collect = [&report](const auto& load) { report.tally.Merge(load.tally()); };
-    ForAll(collect, collect);
+    // Timer messages arrive after the last send, and the latest of them must count too.
+    const bool arrive_later = plan_.timers.wanted();
+    ForAll(collect, [&](const PullLoad& load) {
+      if (!arrive_later) collect(load);
+    });
     ForAll([](SendLoad& load) { load.Stop(); }, [](PullLoad&) {});
     if (FLAGS_mode != "consume") (void)all_sent_.WaitFor(10);
     if (FLAGS_mode == "e2e") AwaitMissing(report);
+    if (arrive_later) ForAll([](SendLoad&) {}, collect);
     ForAll([](SendLoad& load) { load.Close(); }, [](PullLoad& load) { load.Close(); });
     return report;
   }
@@ -350,6 +364,10 @@ int Main() {
     if (value < 1 || value > 4096) return Usage(StrCat("--", name, "=", value, " must be 1..4096"));
   }
   if (FLAGS_size < 8 || FLAGS_size > (4 << 20)) return Usage("--size must be 8..4194304");
+  if (FLAGS_deliver_at_ms != 0 &&
+      (FLAGS_deliver_at_ms < 1'000'000'000'000 || FLAGS_deliver_at_ms > 9'000'000'000'000)) {
+    return Usage("--deliver-at-ms must be milliseconds since 1970");
+  }
   if (FLAGS_seconds <= 0 && FLAGS_count == 0) return Usage("--seconds must be above 0");
   if (!FLAGS_from.empty() && FLAGS_from != "first" && FLAGS_from != "last" && FLAGS_from != "loop")
     return Usage(StrCat("--from=", FLAGS_from, " is not first, last or loop"));

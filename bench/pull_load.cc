@@ -28,6 +28,7 @@ void PerfTally::Merge(const PerfTally& other) {
   received += other.received;
   received_own += other.received_own;
   received_body_bytes += other.received_body_bytes;
+  early += other.early;
   send_latency.Merge(other.send_latency);
   end_to_end.Merge(other.end_to_end);
   for (const auto& [text, count] : other.errors) errors[text] += count;
@@ -119,7 +120,8 @@ void PullLoad::OnReply(size_t index, const Result<proto::Command>& reply) {
 }
 
 void PullLoad::CountRecords(std::string_view records) {
-  const int64_t now = env_.clock().Monotonic().time_since_epoch().count();
+  const int64_t now = plan_.timers.wanted() ? Duration(env_.clock().Wall().time_since_epoch()).count()
+                                            : env_.clock().Monotonic().time_since_epoch().count();
   while (!records.empty()) {
     const auto record = DecodeMessage(records, BodyCheck::kTrust);
     if (!record.ok()) return tally_.CountError(record.status());
@@ -132,7 +134,9 @@ void PullLoad::CountRecords(std::string_view records) {
     if (!own) continue;
     ++tally_.received_own;
     ++received_own_;
-    tally_.end_to_end.Record(now - LoadBig<int64_t>(body.data()));
+    const int64_t late = now - LoadBig<int64_t>(body.data());
+    tally_.end_to_end.Record(late);
+    if (late < 0) ++tally_.early;
   }
 }
 

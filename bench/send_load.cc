@@ -30,6 +30,7 @@ constexpr int32_t kRounds = 200'000;  // kFirstOpaque + kRounds * kSlotsMax keep
 constexpr size_t kBytesPerWrite = size_t{256} << 10;
 
 constexpr int64_t kBornPlaceholder = 9'999'999'999'999;
+constexpr std::string_view kDeliverPlaceholder = "9898989898989";
 constexpr int32_t kOpaquePlaceholder = 1'999'999'999;
 
 }  // namespace
@@ -47,6 +48,7 @@ Result<SendFrame> SendFrame::Make(const PerfPlan& plan, const PerfQueue& queue) 
   header.batch = false;
   header.rpc.bname = queue.broker_name;
   AppendProperty(header.properties, property::kWaitStoreMsgOk, "true");
+  if (plan.timers.wanted()) AppendProperty(header.properties, property::kTimerDeliverMs, kDeliverPlaceholder);
   if (plan.transactions) {
     AppendProperty(header.properties, property::kTransactionPrepared, "true");
     AppendProperty(header.properties, property::kProducerGroup, plan.group);
@@ -63,6 +65,7 @@ Result<SendFrame> SendFrame::Make(const PerfPlan& plan, const PerfQueue& queue) 
   frame.body_at_ = frame.bytes_.size();
   frame.opaque_at_ = frame.bytes_.rfind(StrCat("\"opaque\":", kOpaquePlaceholder)) + 9;
   frame.born_at_ = frame.bytes_.rfind(StrCat("\"g\":\"", kBornPlaceholder)) + 5;
+  if (plan.timers.wanted()) frame.deliver_at_ = frame.bytes_.rfind(kDeliverPlaceholder);
   frame.bytes_ += body;
   return frame;
 }
@@ -73,7 +76,9 @@ void SendFrame::AppendTo(std::string& out, const Variable& variable) const {
   char* const at = out.data() + begin;
   std::to_chars(at + opaque_at_, at + opaque_at_ + 10, variable.opaque);
   std::memcpy(at + born_at_, variable.wall_ms.data(), variable.wall_ms.size());
-  StoreBig<int64_t>(at + body_at_, variable.due_nanos);
+  const bool timer = deliver_at_ != 0;
+  if (timer) std::to_chars(at + deliver_at_, at + deliver_at_ + 13, variable.deliver_ms);
+  StoreBig<int64_t>(at + body_at_, timer ? variable.deliver_ms * 1'000'000 : variable.due_nanos);
   if (bytes_.size() - body_at_ >= kStampBytes) StoreBig<uint64_t>(at + body_at_ + kDueBytes, variable.run_id);
 }
 
@@ -94,7 +99,7 @@ std::optional<ScannedReply> ScanReplyHeader(std::string_view json_header) {
 }
 
 SendLoad::SendLoad(Env& env, Executor& loop, const PerfPlan& plan, size_t index)
-    : env_(env), loop_(loop), plan_(plan), next_frame_(index) {
+    : env_(env), loop_(loop), plan_(plan), next_frame_(index), random_(env.NewRandom("mqperf-timers")) {
   // The brokers in the order of their first queues.
   std::vector<Endpoint> brokers;
   for (const PerfQueue& queue : plan.queues) {
@@ -242,7 +247,8 @@ void SendLoad::Pump() {
 
 // As many requests as may go out now.
 void SendLoad::Fill(std::string& out, MonoTime now) {
-  const std::string wall_ms = StrCat(env_.clock().WallMillis());
+  const int64_t now_ms = env_.clock().WallMillis();
+  const std::string wall_ms = StrCat(now_ms);
   while (!finished() && !free_slots_.empty()) {
     MonoTime due = now;
     if (plan_.send_rate > 0) {
@@ -268,9 +274,17 @@ void SendLoad::Fill(std::string& out, MonoTime now) {
     frame.AppendTo(out, {.opaque = slot.opaque,
                          .wall_ms = wall_ms,
                          .due_nanos = due.time_since_epoch().count(),
-                         .run_id = plan_.run_id});
+                         .run_id = plan_.run_id,
+                         .deliver_ms = NextDeliverMs(now_ms)});
     ++started_;
   }
+}
+
+int64_t SendLoad::NextDeliverMs(int64_t now_ms) {
+  const PerfTimers& timers = plan_.timers;
+  const int64_t first = (timers.at_ms > 0 ? timers.at_ms : now_ms) + timers.delay_ms;
+  if (timers.spread_ms == 0) return first;
+  return first + static_cast<int64_t>(random_.Next() % static_cast<uint64_t>(timers.spread_ms));
 }
 
 void SendLoad::CheckTimeouts() {

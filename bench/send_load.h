@@ -10,6 +10,7 @@
 #include "bench/perf_plan.h"
 #include "common/env.h"
 #include "common/network.h"
+#include "common/random.h"
 #include "remoting/protocol/command_codec.h"
 
 namespace orbitmq::bench {
@@ -23,6 +24,7 @@ class SendFrame final {
     std::string_view wall_ms;  // Thirteen digits.
     int64_t due_nanos = 0;
     uint64_t run_id = 0;
+    int64_t deliver_ms = 0;  // Thirteen digits, if the plan has timers.
   };
   // Appends one whole frame.
   void AppendTo(std::string& out, const Variable& variable) const;
@@ -34,6 +36,7 @@ class SendFrame final {
   std::string bytes_;
   size_t opaque_at_ = 0;
   size_t born_at_ = 0;
+  size_t deliver_at_ = 0;  // 0 = no timer message.
   size_t body_at_ = 0;
 };
 
@@ -83,6 +86,7 @@ class SendLoad final : private ConnectionEvents {
   void Settle(int32_t opaque, const Status& status, MonoTime now);
   void Pump();
   void Fill(std::string& out, MonoTime now);
+  int64_t NextDeliverMs(int64_t now_ms);
   void CheckTimeouts();
   void CheckDone();
   bool finished() const { return stopping_ || (plan_.send_count > 0 && started_ >= plan_.send_count); }
@@ -93,6 +97,7 @@ class SendLoad final : private ConnectionEvents {
   Endpoint address_;
   std::vector<SendFrame> frames_;  // One for each queue of the broker.
   size_t next_frame_;
+  Random random_;
   std::vector<Slot> slots_;
   std::vector<size_t> free_slots_;
   int32_t round_ = 0;
