@@ -46,6 +46,7 @@ orbitmq_module(NAME mqadmin_parts
     mqadmin/commands/send.cc
     mqadmin/commands/stats.cc
     mqadmin/commands/switch_master.cc
+    mqadmin/commands/timer.cc
     mqadmin/commands/top.cc
     mqadmin/commands/topic.cc
     mqadmin/commands/topic_change.cc
@@ -77,6 +78,7 @@ orbitmq_module(NAME mqadmin_parts
     mqadmin/running_info_text.cc
     mqadmin/sending.cc
     mqadmin/session.cc
+    mqadmin/timer_facts.cc
     mqadmin/tls_choice.cc
     mqadmin/trace_record.cc
     mqadmin/traffic.cc

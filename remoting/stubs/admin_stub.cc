@@ -187,6 +187,11 @@ void AdminStub::GetRuntimeStats(const Endpoint& to, Duration timeout, Completion
   Ask(rpc_, to, BareRequest(RequestCode::kGetBrokerRuntimeInfo), timeout, std::move(done));
 }
 
+void AdminStub::GetTimerMetrics(const Endpoint& to, Duration timeout,
+                                Completion<proto::TimerMetricsSerializeWrapper> done) {
+  Ask(rpc_, to, BareRequest(RequestCode::kGetTimerMetrics), timeout, std::move(done));
+}
+
 void AdminStub::ViewStats(const Endpoint& to, const proto::ViewBrokerStatsDataRequestHeader& header,
                           Duration timeout, Completion<proto::BrokerStatsData> done) {
   Ask(rpc_, to, MakeRequest(RequestCode::kViewBrokerStatsData, header), timeout, std::move(done));

@@ -104,6 +104,8 @@ class AdminStub final {
 
   // ---- the broker itself
   void GetRuntimeStats(const Endpoint& to, Duration timeout, Completion<proto::KVTable> done);
+  void GetTimerMetrics(const Endpoint& to, Duration timeout,
+                       Completion<proto::TimerMetricsSerializeWrapper> done);
   void ViewStats(const Endpoint& to, const proto::ViewBrokerStatsDataRequestHeader& header, Duration timeout,
                  Completion<proto::BrokerStatsData> done);
   // Returns the text of a properties file.

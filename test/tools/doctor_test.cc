@@ -110,6 +110,31 @@ TEST(Doctor, TransactionsThatNobodyCanEnd_AreTold) {
             "connected\n");
 }
 
+TEST(Doctor, TimersFarBehind_AreToldIfAnyArePending) {
+  ClusterFacts facts = HealthyCluster();
+  auto& runtime = facts.brokers[0].runtime;
+  runtime["timerCongestNum"] = "5";
+  runtime["timerReadBehind"] = "2";
+  EXPECT_EQ(Told(facts), "");
+  runtime["timerReadBehind"] = "45";
+  EXPECT_EQ(Told(facts), "W a 10.0.0.1:10911: its delivery of timer messages is 45 s behind\n");
+  runtime["timerCongestNum"] = "0";
+  EXPECT_EQ(Told(facts), "");
+}
+
+TEST(Doctor, TimersThatCannotBeDelivered_TheCauseIsToldInsteadOfTheLateness) {
+  ClusterFacts facts = HealthyCluster();
+  facts.brokers[0].runtime.insert(
+      {{"timerCongestNum", "5"}, {"timerBehindMs", "45000"}, {"timerProblem", "the disk is full"}});
+  EXPECT_EQ(Told(facts), "E a 10.0.0.1:10911: cannot deliver timer messages: the disk is full\n");
+}
+
+TEST(Doctor, LostTimers_AreTold) {
+  ClusterFacts facts = HealthyCluster();
+  facts.brokers[0].runtime["timersLost"] = "2";
+  EXPECT_EQ(Told(facts), "W a 10.0.0.1:10911: has lost 2 timer messages since its start\n");
+}
+
 TEST(Doctor, StoreThatTakesNothing_TheRemedyIsThatOfTheCause) {
   ClusterFacts facts = HealthyCluster();
   auto& runtime = facts.brokers[0].runtime;

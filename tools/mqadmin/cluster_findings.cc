@@ -10,6 +10,7 @@
 #include "tools/mqadmin/java_format.h"
 #include "tools/mqadmin/master_switch.h"
 #include "tools/mqadmin/replica_findings.h"
+#include "tools/mqadmin/timer_facts.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -130,6 +131,9 @@ void ExamineBrokers(const ClusterFacts& facts, Findings& to) {
     }
     versions.emplace(ValueOf(broker.runtime, "brokerVersionDesc"), PlaceOf(broker));
     ExamineDisk(broker, to);
+    for (Finding& finding : ExamineTimers(TimerFactsOf(broker.runtime), PlaceOf(broker))) {
+      to.push_back(std::move(finding));
+    }
     if (const std::string twins = ValueOf(broker.runtime, "equalClientIds"); !twins.empty()) {
       Error(to, PlaceOf(broker),
             StrCat("members of a consumer group have the same client id, so that they take the same queues "

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/delay_levels.h"
 #include "common/message_id.h"
 #include "common/strings.h"
 #include "remoting/protocol/codes.h"
@@ -21,7 +22,32 @@ std::string NewUniqueKey(Session& session) {
   return ids.Next();
 }
 
+std::optional<Millis> ParseDelay(std::string_view text) {
+  if (text.ends_with("ms")) {
+    const auto count = ParseInt<int64_t>(text.substr(0, text.size() - 2));
+    return count && *count >= 0 ? std::optional(Millis(*count)) : std::nullopt;
+  }
+  const auto levels = ParseDelayLevels(text);
+  return levels.ok() && levels->size() == 1 ? std::optional(levels->front()) : std::nullopt;
+}
+
 }  // namespace
+
+ProducerOptions ToolProducerOptions(Session& session) {
+  ProducerOptions options;
+  options.client = session.SdkOptions();
+  options.group = "CLI_PRODUCER";
+  options.send_timeout = std::chrono::duration_cast<Millis>(session.admin().timeout());
+  return options;
+}
+
+Result<DeliveryTime> ReadDeliveryTime(const Arguments& args) {
+  if (!args.Has("deliver-after")) return DeliveryTime{.at = FromEpochMillis(args.Time("deliver-at", 0))};
+  if (args.Has("deliver-at")) return UsageError("give --deliver-at or --deliver-after, not both");
+  const auto after = ParseDelay(args.Text("deliver-after"));
+  if (!after) return UsageError("--deliver-after must be a whole number with ms, s, m, h or d, such as 90s");
+  return DeliveryTime{.after = *after};
+}
 
 Result<std::vector<QueueSpan>> WritableQueues(Session& session, const std::string& topic) {
   auto route = session.Route(topic);

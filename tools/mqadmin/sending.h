@@ -8,6 +8,7 @@
 
 #include "common/message_properties.h"
 #include "common/metrics.h"
+#include "orbitmq/producer.h"
 #include "orbitmq/send_result.h"
 #include "tools/mqadmin/queue_reading.h"
 #include "tools/mqadmin/session.h"
@@ -17,6 +18,22 @@ namespace orbitmq::tools {
 // The writable queues of a topic with their masters, sorted. If the topic has no route, the route of TBW102
 // is used, as in Java's producer; the broker then creates the topic.
 Result<std::vector<QueueSpan>> WritableQueues(Session& session, const std::string& topic);
+
+// For a producer of the SDK with the servers and the time-out of this command.
+ProducerOptions ToolProducerOptions(Session& session);
+
+// When a timer message is to be delivered. At most one member is set.
+struct DeliveryTime {
+  WallTime at{};
+  Millis after{0};
+};
+inline constexpr OptionSpec kDeliverAtOption = {"", "deliver-at", ValueKind::kTime, Need::kOptional,
+                                                "deliver at this time, and print the recall handle"};
+inline constexpr OptionSpec kDeliverAfterOption = {
+    "", "deliver-after", ValueKind::kText, Need::kOptional,
+    "deliver after 500ms, 90s, 5m, 2h, 30d or the like, and print the recall handle"};
+// Reads these two options.
+Result<DeliveryTime> ReadDeliveryTime(const Arguments& args);
 
 struct OutgoingText {
   std::string body;

@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // An extension of ours: sends each line of standard input as a message.
+#include <functional>
+#include <mutex>
+#include <utility>
+#include <vector>
+
 #include "common/strings.h"
 #include "orbitmq/producer.h"
 #include "tools/mqadmin/counted.h"
@@ -17,6 +22,8 @@ constexpr size_t kBodyBytesMax = size_t{4} << 20;
 constexpr Millis kInterruptLook{200};
 constexpr int64_t kRateMax = 1'000'000;
 constexpr int64_t kSendingMax = 512;
+
+constexpr TableShape kHandles = {"recallHandles", "%-8s %s%n", "%-8s %s%n", "#Line|#Recall Handle"};
 
 // The settings that all lines share.
 struct Recipe {
@@ -62,6 +69,13 @@ Result<Recipe> ReadRecipe(const Arguments& args) {
   const int64_t delay = args.Number("delay", 0);
   if (delay < 0 || delay > 18) return UsageError("--delay must be 0 to 18");
   recipe.message.delay_level = static_cast<int32_t>(delay);
+  const auto time = ReadDeliveryTime(args);
+  if (!time.ok()) return time.status();
+  if (delay != 0 && (args.Has("deliver-at") || args.Has("deliver-after"))) {
+    return UsageError("--delay does not go with --deliver-at or --deliver-after");
+  }
+  recipe.message.deliver_at = time->at;
+  recipe.message.deliver_after = time->after;
   auto separator = Unescape(args.Text("key-separator"));
   if (!separator.ok()) return separator.status().Annotate("--key-separator");
   if (args.Has("key-separator") && separator->empty()) {
@@ -103,9 +117,11 @@ Result<Message> MessageOf(const Recipe& recipe, std::string line) {
 // returns false, reading stops.
 class LineFeed final {
  public:
-  LineFeed(Session& session, const Recipe& recipe)
+  // `meanwhile` is called before each read of the input, and now and then while none comes.
+  LineFeed(Session& session, const Recipe& recipe, std::function<void()> meanwhile)
       : session_(session),
         recipe_(recipe),
+        meanwhile_(std::move(meanwhile)),
         lines_(session.input(), kBodyBytesMax, [this] { return MayRead(); }) {}
 
   template <class Send>
@@ -133,6 +149,7 @@ class LineFeed final {
   bool MayRead() {
     const auto ready = session_.surroundings().input_ready;
     while (!session_.Interrupted()) {
+      meanwhile_();
       if (ready == nullptr || ready(kInterruptLook)) return true;
     }
     return false;
@@ -148,10 +165,38 @@ class LineFeed final {
 
   Session& session_;
   const Recipe& recipe_;
+  std::function<void()> meanwhile_;
   LineSource lines_;
   const MonoTime begin_ = session_.env().clock().Monotonic();
   int64_t taken_ = 0;
   int64_t empty_ = 0;
+};
+
+// Takes recall handles from the SDK's callbacks to the output. Threads: Add on any, Print on the main thread.
+class RecallHandles final {
+ public:
+  void Add(int64_t line, const std::string& handle) {
+    if (handle.empty()) return;
+    const std::lock_guard<std::mutex> lock(mutex_);
+    unprinted_.emplace_back(line, handle);
+  }
+  void Print(Output& out, ProgressLine& progress) {
+    for (const auto& [line, handle] : Take()) {
+      progress.Clear();
+      if (!std::exchange(begun_, true)) out.Head(kHandles);
+      out.Row(kHandles, {line, handle});
+    }
+  }
+
+ private:
+  std::vector<std::pair<int64_t, std::string>> Take() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return std::exchange(unprinted_, {});
+  }
+
+  std::mutex mutex_;
+  std::vector<std::pair<int64_t, std::string>> unprinted_;
+  bool begun_ = false;
 };
 
 void TellTotals(Session& session, const MessageTally::Figures& totals, int64_t empty, double seconds) {
@@ -173,7 +218,7 @@ void TellTotals(Session& session, const MessageTally::Figures& totals, int64_t e
 Status TellPlan(Session& session, const Recipe& recipe) {
   int64_t count = 0;
   int64_t bytes = 0;
-  LineFeed feed(session, recipe);
+  LineFeed feed(session, recipe, [] {});
   const Status read = feed.Run([&](const Message& message, int64_t) {
     ++count;
     bytes += std::ssize(message.body);
@@ -197,16 +242,14 @@ Status RunProduce(Session& session) {
   const auto queues = WritableQueues(session, recipe->message.topic);
   if (!queues.ok()) return queues.status();
   if (session.dry_run()) return TellPlan(session, *recipe);
-  ProducerOptions options;
-  options.client = session.SdkOptions();
-  options.group = "CLI_PRODUCER";
-  options.send_timeout = std::chrono::duration_cast<Millis>(session.admin().timeout());
+  ProducerOptions options = ToolProducerOptions(session);
   options.message_bytes_max = kBodyBytesMax;
   auto producer = Producer::Start(std::move(options));
   if (!producer.ok()) return producer.status();
   MessageTally tally(kSendingMax);
   ProgressLine progress(session);
-  LineFeed feed(session, *recipe);
+  RecallHandles handles;
+  LineFeed feed(session, *recipe, [&] { handles.Print(session.out(), progress); });
   const MonoTime begin = session.env().clock().Monotonic();
   const Status read = feed.Run([&](Message message, int64_t number) {
     if (!tally.Enter()) {
@@ -217,10 +260,14 @@ Status RunProduce(Session& session) {
     if (recipe->by_key) chosen.sharding_key = message.keys.front();
     const size_t bytes = message.body.size();
     producer->SendAsync(std::move(message), std::move(chosen),
-                        [&tally, number, bytes](const Result<SendResult>& result) {
-                          if (result.ok()) return tally.Ended(result, bytes);
-                          tally.Ended(result.status().Annotate(StrCat("line ", number)), bytes);
+                        [&tally, &handles, number, bytes](const Result<SendResult>& result) {
+                          if (!result.ok()) {
+                            return tally.Ended(result.status().Annotate(StrCat("line ", number)), bytes);
+                          }
+                          handles.Add(number, result->recall_handle);
+                          tally.Ended(result, bytes);
                         });
+    handles.Print(session.out(), progress);
     progress.Update([&] {
       const int64_t sent = tally.count();
       return StrCat(sent, " sent, ", JavaFixed(static_cast<double>(sent) / SecondsSince(session, begin), 0),
@@ -229,6 +276,7 @@ Status RunProduce(Session& session) {
     return true;
   });
   tally.AwaitAll();
+  handles.Print(session.out(), progress);
   progress.Clear();
   const MessageTally::Figures totals = tally.Read();
   TellTotals(session, totals, feed.empty(), SecondsSince(session, begin));
@@ -244,6 +292,8 @@ constexpr OptionSpec kProduce[] = {
     {"c", "tags", ValueKind::kText, Need::kOptional, "the tag of every message"},
     {"p", "properties", ValueKind::kText, Need::kOptional, "of every message: name=value,name=value"},
     {"d", "delay", ValueKind::kInt, Need::kOptional, "deliver later: a level of the broker's table, 1 to 18"},
+    kDeliverAtOption,
+    kDeliverAfterOption,
     {"r", "rate", ValueKind::kLong, Need::kOptional, "at most so many messages per second"}};
 
 constexpr CommandSpec kProduceCommands[] = {

@@ -71,6 +71,8 @@ Result<QueueSpan> ChosenQueue(Session& session, const std::string& topic) {
 
 Status RunSendMessage(Session& session) {
   const Arguments& args = session.args();
+  const auto time = ReadDeliveryTime(args);
+  if (!time.ok()) return time.status();
   const auto queue = ChosenQueue(session, args.Text("topic"));
   if (!queue.ok()) return queue.status();
   OutgoingText message{.body = args.Text("body")};
@@ -79,12 +81,22 @@ Status RunSendMessage(Session& session) {
     if (Status fits = CheckProperty(name, args.Text(option)); !fits.ok()) return fits;
     message.properties[std::string(name)] = args.Text(option);
   }
+  if (time->at != WallTime{}) {
+    message.properties.emplace(property::kTimerDeliverMs, StrCat(ToEpochMillis(time->at)));
+  } else if (time->after != Millis(0)) {
+    message.properties.emplace(property::kTimerDelayMs, StrCat(time->after.count()));
+  }
   const auto sent = SendOnce(session, *queue, std::move(message));
   if (!sent.ok()) return sent.status();
   if (session.dry_run()) return {};
   session.out().Head(kSent);
   session.out().Row(kSent, {queue->queue.broker_name, sent->reply.header.queue_id,
                             SendStatusName(sent->reply.code), sent->id});
+  if (const std::string& handle = sent->reply.header.recall_handle; !handle.empty()) {
+    session.out().Fact("recallHandle", handle, StrCat("recall handle: ", handle));
+  } else if (args.Has("deliver-at") || args.Has("deliver-after")) {
+    session.Warn("there is no recall handle: the time has come already, or the broker knows no recall");
+  }
   return {};
 }
 
@@ -195,6 +207,8 @@ constexpr OptionSpec kSendMessage[] = {
     {"c", "tags", ValueKind::kText, Need::kOptional, "its tag"},
     {"b", "broker", ValueKind::kBroker, Need::kOptional, "with -i: to this broker"},
     {"i", "qid", ValueKind::kInt, Need::kOptional, "with -b: to this queue"},
+    kDeliverAtOption,
+    kDeliverAfterOption,
     {"m", "msgTraceEnable", ValueKind::kBool, Need::kOptional, "of no effect: no trace is written"}};
 constexpr OptionSpec kCheckMsgSendRt[] = {kTopic, kAmount, kSize};
 constexpr OptionSpec kSendMsgStatus[] = {

@@ -30,6 +30,7 @@ std::span<const CommandSpec> ReplicationCommands();
 std::span<const CommandSpec> SendCommands();
 std::span<const CommandSpec> StatsCommands();
 std::span<const CommandSpec> SwitchMasterCommands();
+std::span<const CommandSpec> TimerCommands();
 std::span<const CommandSpec> TopCommands();
 std::span<const CommandSpec> TopicChangeCommands();
 std::span<const CommandSpec> TopicCommands();

@@ -5,9 +5,11 @@
 
 #include "common/names.h"
 #include "common/strings.h"
+#include "tools/mqadmin/counted.h"
 #include "tools/mqadmin/group_facts.h"
 #include "tools/mqadmin/java_format.h"
 #include "tools/mqadmin/session.h"
+#include "tools/mqadmin/timer_facts.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -78,14 +80,11 @@ void TellQueues(Session& session, GroupFacts& facts) {
   }
 }
 
-// Messages that consumers do not see yet. Apache's brokers do not tell, which is no fault.
-void TellUncommitted(Session& session, const GroupFacts& facts) {
-  std::set<std::string> topics;
-  for (const QueueProgress& queue : facts.queues) topics.insert(queue.queue.topic);
-  const auto masters = session.AllMasters();
-  if (!masters.ok()) return;
+// Apache's brokers do not tell, which is no fault.
+void TellUncommitted(Session& session, const std::vector<Endpoint>& masters,
+                     const std::set<std::string>& topics) {
   int64_t uncommitted = 0;
-  for (const Endpoint& master : *masters) {
+  for (const Endpoint& master : masters) {
     const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, master);
     if (!list.ok()) continue;
     uncommitted += std::ranges::count_if(list->transactions,
@@ -95,6 +94,48 @@ void TellUncommitted(Session& session, const GroupFacts& facts) {
   session.out().Fact("uncommitted", uncommitted,
                      StrCat("uncommitted:   ", uncommitted,
                             " messages of its topics wait for their producers; see mqadmin transactions"));
+}
+
+void TellTimerFindings(Session& session, const Endpoint& master) {
+  const auto runtime = session.admin().Call(&net::AdminStub::GetRuntimeStats, master);
+  if (!runtime.ok()) return;
+  for (const Finding& finding : ExamineTimers(TimerFactsOf(runtime->table), master.ToString())) {
+    session.out().Line(StrCat("timers:        ", finding.where, ": ", finding.what));
+    session.out().Line(StrCat("               remedy: ", finding.remedy));
+    session.out().Append("timerFindings", StrCat("{\"where\":", JsonText(finding.where),
+                                                 ",\"finding\":", JsonText(finding.what),
+                                                 ",\"remedy\":", JsonText(finding.remedy), "}"));
+  }
+}
+
+// Brokers without timers refuse the request, which is no fault.
+void TellTimers(Session& session, const std::vector<Endpoint>& masters, const std::set<std::string>& topics) {
+  int64_t pending = 0;
+  for (const Endpoint& master : masters) {
+    const auto metrics = session.admin().Call(&net::AdminStub::GetTimerMetrics, master);
+    if (!metrics.ok()) continue;
+    bool concerned = false;
+    for (const auto& [topic, metric] : metrics->timing_count) {
+      if (!topics.contains(topic)) continue;
+      concerned = true;
+      pending += std::clamp<int64_t>(metric.count, 0, INT64_MAX - pending);
+    }
+    if (concerned) TellTimerFindings(session, master);
+  }
+  if (pending == 0) return;
+  session.out().Fact(
+      "timersPending", pending,
+      StrCat("timers:        ", Counted(pending, "message"), " pending for its topics; see mqadmin timers"));
+}
+
+// Messages that consumers do not see yet.
+void TellInvisible(Session& session, const GroupFacts& facts) {
+  std::set<std::string> topics;
+  for (const QueueProgress& queue : facts.queues) topics.insert(queue.queue.topic);
+  const auto masters = session.AllMasters();
+  if (!masters.ok()) return;
+  TellUncommitted(session, *masters, topics);
+  TellTimers(session, *masters, topics);
 }
 
 Status RunWhy(Session& session) {
@@ -116,7 +157,7 @@ Status RunWhy(Session& session) {
   if (!verdict.remedy.empty()) out.Line(StrCat("remedy: ", verdict.remedy));
   out.Line("");
   TellFigures(session, *facts);
-  TellUncommitted(session, *facts);
+  TellInvisible(session, *facts);
   TellQueues(session, *facts);
   return {};
 }
