@@ -53,8 +53,7 @@ class TimerFigures final {
   void AddTo(Exposition& page, const MetricLabels& node) const;
 
  private:
-  static constexpr BoundedCounts::Bounds kDelayBoundsS = {86'400,     2 * 86'400,  3 * 86'400,
-                                                          7 * 86'400, 15 * 86'400, 30 * 86'400};
+  static constexpr BoundedCounts::Bounds kDelayBoundsS = {60, 600, 3600, 43'200, 86'400, 259'200};
   struct OfTopic {
     std::string name;
     int64_t balance = 0;  // Pending messages minus pending recalls, as Apache counts.
