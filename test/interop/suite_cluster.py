@@ -5,8 +5,10 @@ import collections
 import json
 import os
 import re
+import subprocess
 import threading
 
+import reminders
 import servers
 import wire
 from logs import log_end
@@ -61,7 +63,11 @@ class Cluster:
             report.case('a Java consumer far behind reads at our slave, where it is sent', self._far_behind)
             report.case('a master is killed under load: no send of the SDK or of Java fails', self._load)
             waiting.join()
+            # The next case mostly waits, too.
+            waiting = threading.Thread(target=self._timers, args=(report, crossed[0]))
+            waiting.start()
             report.case('our consumer goes on at an Apache slave', self._sdk_moves, crossed[1])
+            waiting.join()
         finally:
             self.stop()
 
@@ -72,6 +78,7 @@ class Cluster:
             'brokerId': number,
             'brokerRole': 'SLAVE' if number else 'ASYNC_MASTER',
             'slaveReadEnable': 'true',
+            'recallMessageEnable': 'true',
         }
         more.update(conf)
         pair = servers.Servers(
@@ -96,9 +103,21 @@ class Cluster:
             reply = connection.call(901, {'clusterName': 'DefaultCluster', 'brokerName': name})
         return table(reply.body)['brokerMemberGroup']['brokerAddrs']
 
+    def switch_to(self, target, *more):
+        program = os.path.join(self.context.build, 'bin', 'mqadmin')
+        words = ['switchMaster', '-n', self.address, '-b', target.name, '-t', target.broker, '--yes', *more]
+        done = subprocess.run([program, *words], capture_output=True, text=True, timeout=120, check=False)
+        check(done.returncode == 0, 'the master was not changed', done.stdout + done.stderr)
+
     def stop(self):
         for pair in self.programs + [self.namesrv]:
             pair.kill()
+
+    def _timers(self, report, behind_apache):
+        report.case('timer messages go on at our slave of an Apache master', behind_apache.timers)
+        behind_ours = Follow(self, 'cross-c', 'ours', 'apache')
+        if report.case('another Apache slave of our master starts', behind_ours.start):
+            report.case('timer messages go on at an Apache slave of our master', behind_ours.timers)
 
     def _java_moves(self):
         master = self.broker('ours', 'ours-a', 0)
@@ -200,6 +219,37 @@ class Follow:
             )
 
         wait_until(followed, seconds, lambda: 'the slave has the tables: %s' % json.dumps(seen)[:1500])
+
+    def timers(self):
+        """The master is killed. Its slave delivers what is pending, and not what it knows as delivered."""
+        sent, master, slave = reminders.Reminders(), self.master, self.slave
+        sent.schedule(master.broker)
+        known = sent.settle(master.broker, os.path.join(master.work, 'store'))
+        end = log_end(master.broker)
+        wait_until(lambda: (log_end(slave.broker) or 0) >= end, 90, 'the slave has the log up to %d' % end)
+        wait_until(lambda: self._knows(known), 90, 'the slave has heard of %s' % (known,))
+        master.kill()
+        sent.ended(known)
+        wait_until(lambda: '0' not in self.cluster.members(self.name), 30, 'the master is gone')
+        if slave.kind == 'ours':
+            self.cluster.switch_to(slave, '--force')
+        else:
+            slave.kill()
+            slave.conf.update(brokerId=0, brokerRole='ASYNC_MASTER')
+            slave.number = 0
+            self.cluster.boot(slave)
+            make_topic(slave.broker, reminders.TOPIC)  # It would have asked for it within a minute.
+        sent.catch_up(slave.broker, min(sent.recall_spares(slave.broker)))
+        sent.check_delivered(slave.broker)
+
+    def _knows(self, known):
+        if self.slave.kind == 'apache':
+            found = reminders.checkpoint(os.path.join(self.slave.work, 'store'))
+            return found.slot_ms >= known.slot_ms and found.own_offset >= known.offset
+        with wire.Connection(self.slave.broker) as connection:
+            steps = re.findall(r'd,(\d+),(\d+)', connection.call(60).ext['unlogged'])
+        heard = any(int(below) >= known.offset and int(before) > known.slot_ms for below, before in steps)
+        return heard and topic_known(self.slave, reminders.TOPIC)
 
 
 class Failover:

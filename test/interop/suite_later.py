@@ -13,14 +13,12 @@ from report import check, wait_until
 
 COUNT = 3
 NAMES = {'ours': 'our broker', 'apache': "Apache's broker"}
-# Our broker has no delivery times yet.
-WITH_TIMES = ('apache',)
 
 
 def later(context, report):
     for kind in ('apache', 'ours'):
         pair = context.servers(kind)
-        parts = [Transactions(context, pair)] + ([Times(context, pair)] if kind in WITH_TIMES else [])
+        parts = [Transactions(context, pair), Times(context, pair)]
         for part in parts:
             part.begin()
         for part in parts:

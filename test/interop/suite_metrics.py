@@ -6,6 +6,7 @@ import re
 import urllib.request
 
 import wire
+from reminders import now_ms
 from report import check, wait_until
 
 TOPIC, GROUP, PRODUCER = 'FiguresTopic', 'FiguresGroup', 'FiguresProducer'
@@ -13,10 +14,17 @@ SENT = {'normal': 3, 'fifo': 2, 'delay': 1}
 PREPARED, COMMIT, ROLLBACK = 4, 8, 12
 TRANSACTIONS = (COMMIT, COMMIT, ROLLBACK, None)  # How each ends; the last one stays open.
 PROPERTIES = {'normal': {}, 'fifo': {'__SHARDINGKEY': 'k'}, 'delay': {'DELAY': '1'}}
+# Timer messages have a topic of their own. The first one is delivered, the others stay pending.
+TIMED, DELAYS_S = TOPIC + 'Timed', (2, 7200, 100000)
+TIMER_COUNTS = {
+    'rocketmq_timer_enqueue_total': len(DELAYS_S),
+    'rocketmq_timer_dequeue_total': 1,
+    'rocketmq_timing_messages': len(DELAYS_S) - 1,
+}
 
 # Apache's figures of what our broker does not have, or does another way (docs/OPERATIONS.md names them).
 NOT_OURS = re.compile(
-    r'rocketmq_(pop|timer)_|target_info$|rocketmq_(processor_watermark|rpc_latency_milliseconds)$|'
+    r'rocketmq_pop_|target_info$|rocketmq_(processor_watermark|rpc_latency_milliseconds)$|'
     r'rocketmq_\w+_create_execution_time_milliseconds$'
 )
 # How a figure is counted, not what it says.
@@ -24,7 +32,8 @@ SCOPE = 'otel_scope_name'
 # What must be equal: other values are ages, and bytes of records with a broker's own properties.
 VALUES = re.compile(
     r'rocketmq_(messages_(in|out)|send_to_dlq_messages)_total$|rocketmq_\w+_connections$|'
-    r'rocketmq_consumer_(lag|ready|inflight)_messages$|rocketmq_(commit|rollback)_messages_total$'
+    r'rocketmq_consumer_(lag|ready|inflight)_messages$|rocketmq_(commit|rollback)_messages_total$|'
+    r'rocketmq_timing_messages$|rocketmq_timer_(en|de)queue_total$'
 )
 
 
@@ -65,6 +74,7 @@ def watch(context, kind, pages):
     pair = context.servers(kind)
     with wire.Connection(pair.broker) as client:
         check(wire.create_topic(client, TOPIC, 1).code == 0, 'no topic')
+        send_timers(client)
         client.call(34, body=heartbeat())
         for kind_of_message, count in SENT.items():
             for _ in range(count):
@@ -92,11 +102,22 @@ def watch(context, kind, pages):
         def page():
             with urllib.request.urlopen('http://127.0.0.1:%d/metrics' % pair.metrics_port, timeout=10) as got:
                 families = parse(got.read().decode())
+            for name, count in TIMER_COUNTS.items():
+                if name not in families or sum(of_this_suite(families[name].series).values()) != count:
+                    return None
             # Until the delayed message is there too.
             lag = of_this_suite(families['rocketmq_consumer_lag_messages'].series)
             return sum(lag.values()) == sum(SENT.values()) - 2 + TRANSACTIONS.count(COMMIT) and families
 
         pages[kind] = wait_until(page, 30, 'the page has what was done')
+
+
+def send_timers(client):
+    check(wire.create_topic(client, TIMED, 1).code == 0, 'no topic')
+    for delay in DELAYS_S:
+        header = dict(send_header({'TIMER_DELAY_SEC': str(delay)}), b=TIMED, g=now_ms())
+        reply = client.call(310, header, b'0123456789')
+        check(reply.code == 0, 'a timer message failed', reply)
 
 
 def transact(client, number, end):
@@ -176,6 +197,8 @@ def of_this_suite(series):
         labels = dict(key[1:])
         if labels.get('message_type') == 'transaction':
             continue  # Apache counts them for RMQ_SYS_TRANS_HALF_TOPIC.
+        if labels.get('topic') == TIMED and 'message_type' in labels:
+            continue  # And these for rmq_sys_wheel_timer.
         names = [labels[name] for name in ('topic', 'consumer_group') if name in labels]
         if all(TOPIC in name or GROUP in name for name in names):
             kept[key] = value

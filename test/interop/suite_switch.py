@@ -4,9 +4,6 @@
 Java's and Go's clients look at the routes every 30 s only, and send with a time-out of 3 s.
 """
 
-import os
-import subprocess
-
 from report import check, wait_until
 from suite_cluster import Cluster, ends, make_topic, route
 
@@ -65,7 +62,7 @@ class Switch(Cluster):
                     least = FIRST + at * APART
                     job.until(lambda one: len(one.of('sent')) > least, PATIENCE, 'messages')  # noqa: B023
                 busy.append(sum(len(job.of('sent')) < COUNT for job in jobs.values()))
-                self._change(pair[(at + 1) % 2])
+                self.switch_to(pair[(at + 1) % 2])
             check(busy[0] == len(jobs) and busy[-1] >= 2, 'too few were sending at a change', busy)
             sent = set()
             for name, job in jobs.items():
@@ -80,14 +77,6 @@ class Switch(Cluster):
         stored = sum(ends(pair[0], TOPIC))
         # A send that waited for a slave at that moment is sent again by the client.
         check(stored - len(sent) <= 64 * SWITCHES, 'messages were stored twice', stored - len(sent))
-
-    def _change(self, target):
-        program = os.path.join(self.context.build, 'bin', 'mqadmin')
-        words = ['switchMaster', '-n', self.address, '-b', 'switched', '-t', target.broker, '--yes']
-        done = subprocess.run(
-            [program, *words], capture_output=True, text=True, timeout=PATIENCE, check=False
-        )
-        check(done.returncode == 0, 'the master was not changed', done.stdout + done.stderr)
 
 
 def keys_of(job):

@@ -12,6 +12,7 @@ from suite_mixed import mixed
 from suite_mqadmin import mqadmin
 from suite_replication import replication
 from suite_switch import switch
+from suite_timers import timers
 from suite_tls import tls
 from suite_transactions import transactions
 
@@ -26,6 +27,7 @@ SUITES = {
     'tls': tls,
     'sdk': sdk,
     'later': later,
+    'timers': timers,
     'crossed': crossed,
     'replication': replication,
     'cluster': cluster,

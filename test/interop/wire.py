@@ -220,6 +220,17 @@ def pull_header(topic, group, queue=0, offset=0, count=32, **changes):
     return {**header, 'subscription': '*', 'subVersion': 0, 'expressionType': 'TAG', **changes}
 
 
+def read_queue(connection, topic, group):
+    """All records of queue 0."""
+    records, at = [], 0
+    while True:
+        reply = connection.call(11, pull_header(topic, group, 0, at))
+        if reply.code != 0 and int(reply.ext['nextBeginOffset']) <= at:
+            return records
+        records += parse_records(reply.body)[0]
+        at = int(reply.ext['nextBeginOffset'])
+
+
 def create_topic(connection, topic, queues):
     """Sends UPDATE_AND_CREATE_TOPIC as Java's mqadmin does; returns the reply."""
     return connection.call(

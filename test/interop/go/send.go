@@ -23,12 +23,22 @@ var statusNames = map[primitive.SendStatus]string{
 	primitive.SendSlaveNotAvailable: "SLAVE_NOT_AVAILABLE",
 }
 
+// This client has no setters for the time of delivery.
+var timerProperties = map[string]string{
+	"after_s": "TIMER_DELAY_SEC", "after_ms": "TIMER_DELAY_MS", "at_ms": "TIMER_DELIVER_MS",
+}
+
 func (c *command) message(key string) *primitive.Message {
 	body := "body of " + key
 	if c.text("mode", "") == "compressed" {
 		body = strings.Repeat(key+" ", compressedBodySize/(len(key)+1)+1)[:compressedBodySize]
 	}
 	message := primitive.NewMessage(c.text("topic", ""), []byte(body))
+	for word, property := range timerProperties {
+		if value, found := c.values[word]; found {
+			message.WithProperty(property, value)
+		}
+	}
 	return message.WithTag(c.text("tag", "TagA")).WithKeys([]string{key})
 }
 

@@ -26,6 +26,10 @@ final class Command {
         }
     }
 
+    boolean has(String key) {
+        return values.containsKey(key);
+    }
+
     String text(String key) {
         String value = values.get(key);
         if (value == null) {

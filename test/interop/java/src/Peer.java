@@ -42,7 +42,7 @@ public final class Peer {
     private static void run(Command command) {
         try {
             switch (command.name) {
-                case "send" -> new Sender(command).run();
+                case "send", "recall" -> new Sender(command).run();
                 case "consume" -> new Receiver(command).run();
                 case "transact" -> new Transactor(command).run();
                 case "load" -> new Load(command).run();

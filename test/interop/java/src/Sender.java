@@ -3,6 +3,7 @@
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
@@ -12,7 +13,11 @@ import org.apache.rocketmq.common.message.Message;
 
 /**
  * send namesrv= group= topic= prefix= [mode=sync|async|oneway|batch|compressed] [compression=ZLIB|LZ4|ZSTD]
- * [count=] [tag=] [tls=on]
+ * [count=] [tag=] [tls=on] [after_s=|after_ms=|at_ms=]
+ *
+ * <p>recall namesrv= group= topic= handle=
+ *
+ * <p>Times and recalls need 5.5.0.
  */
 final class Sender {
     /** The only way to choose the algorithm that both versions have; read when a producer is made. */
@@ -34,7 +39,12 @@ final class Sender {
         producer.setRetryTimesWhenSendFailed(command.number("retries", 2));
         producer.start();
         try {
-            send(producer);
+            if (command.name.equals("recall")) {
+                String id = producer.recallMessage(command.text("topic"), command.text("handle"));
+                Output.event(command.id, "recalled", "msgId", id);
+            } else {
+                send(producer);
+            }
         } finally {
             producer.shutdown();
         }
@@ -85,7 +95,15 @@ final class Sender {
             body = (key + " ").repeat(times).substring(0, COMPRESSED_BODY_SIZE);
         }
         byte[] bytes = body.getBytes(StandardCharsets.UTF_8);
-        return new Message(command.text("topic"), command.text("tag", "TagA"), key, bytes);
+        Message message = new Message(command.text("topic"), command.text("tag", "TagA"), key, bytes);
+        if (command.has("after_s")) {
+            message.setDelayTimeSec(Long.parseLong(command.text("after_s")));
+        } else if (command.has("after_ms")) {
+            message.setDelayTimeMs(Long.parseLong(command.text("after_ms")));
+        } else if (command.has("at_ms")) {
+            message.setDeliverTimeMs(Long.parseLong(command.text("at_ms")));
+        }
+        return message;
     }
 
     private void sendAsync(DefaultMQProducer producer, List<Message> messages) throws Exception {
@@ -110,8 +128,9 @@ final class Sender {
 
     private void report(String key, SendResult result) {
         sent.incrementAndGet();
+        boolean timed = command.has("after_s") || command.has("after_ms") || command.has("at_ms");
         Output.event(command.id, "sent", "key", key, "status", result.getSendStatus(),
-            "msgId", result.getMsgId(),
+            "msgId", result.getMsgId(), "recall", timed ? Objects.toString(result.getRecallHandle(), "") : "",
             "offsetMsgId", result.getOffsetMsgId(), "queue", result.getMessageQueue().getQueueId(),
             "offset", result.getQueueOffset());
     }
