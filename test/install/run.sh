@@ -220,6 +220,7 @@ payment booked before the crash, announced after it
 pipeline 20000 of 20000 lines stored
 plugin_host round 2: loaded, used, unloaded
 prefork 0 workers failed
+reminder reminded: cart-2
 share_queues cook 2: 2 queues, [0-9]+ dishes
 tags alarms: lost
 thread_pool one of the Telegrams
