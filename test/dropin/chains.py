@@ -210,7 +210,7 @@ class ApacheFirst(Chain):
         second = self.go_on(ours, 'second')
         self.kill(ours, 'second-kill')
         apache = self.take(APACHE, store, second, 'after kill -9 of ours', None, AFTER_CRASH)
-        self.step('apache-5.5.0 delivers its timer message', self.load.timers_end, apache)
+        self.step('the timer message of apache-5.5.0 arrives', self.load.timers_end, apache)
         third = self.go_on(apache, 'third')
         self.kill(apache, 'third-kill')
         ours = self.take(OURS, store, third, 'after kill -9 of apache-5.5.0, again', None, AFTER_CRASH)
@@ -233,7 +233,6 @@ class ApacheFirst(Chain):
 class OursFirst(Chain):
     """Ours, from nothing -> Apache 5.5.0, stopped in order -> ours. Its image: to an Apache with CRCs."""
 
-    features = ('v2', 'compressions')
     first = OURS
 
     def steps(self):
@@ -274,6 +273,7 @@ class OursFirst(Chain):
     def _taken(self, ours, first):
         apache = self.take(APACHE, ours.store, first, 'after an orderly stop of ours')
         second = self.go_on(apache, 'second', after_kill=False)
+        self.look('our timer message arrives', self.load.timers_end, apache)
         self.step('apache-5.5.0 stops in order', apache.stop)
         ours = self.take(OURS, ours.store, second, 'after an orderly stop of apache-5.5.0')
         self.go_on(ours, 'third', after_kill=False, committed=payments.OPEN)

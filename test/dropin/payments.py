@@ -167,11 +167,4 @@ def listed(broker):
 
 
 def read(connection, topic):
-    """All records of queue 0."""
-    records, at = [], 0
-    while True:
-        reply = connection.call(11, interview.pull_header(topic, 0, at, 32))
-        if reply.code != 0 and int(reply.ext['nextBeginOffset']) <= at:
-            return records
-        records += wire.parse_records(reply.body)[0]
-        at = int(reply.ext['nextBeginOffset'])
+    return wire.read_queue(connection, topic, interview.ASKER)

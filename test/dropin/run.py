@@ -15,10 +15,13 @@ sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, '..', 'interop'), os.path.join(HERE, '..', 'golden')]
 
+import chains  # noqa: E402
 import command_line  # noqa: E402
 import peers  # noqa: E402
-from chains import CHAINS  # noqa: E402
 from report import Report  # noqa: E402
+from timer_chain import TimerChain  # noqa: E402
+
+CHAINS = {**chains.CHAINS, 'timers': TimerChain}
 
 
 class Context:

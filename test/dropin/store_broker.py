@@ -90,7 +90,7 @@ class StoreBroker:
         return ['java', *servers.JVM, *home, *servers.EXPORTS, *opens, '-cp', classes, main]
 
     def ready(self):
-        self.program.wait_for('boot success', 90)
+        self.program.wait_for('boot success')
         wait_until(self._answers, 20, 'the broker answers')
         return self
 

@@ -124,7 +124,7 @@ class Workload:
             self._arrived(self.delivered + self.pending, 45)
 
     def timers_end(self, broker):
-        """Apache delivers what its timer wheel held, once it has the store again."""
+        """The first writer's timer message arrives, with whichever broker."""
         with broker.connect() as self._connection:
             wait_until(lambda: set(self.timed) <= set(self._late()), 40, 'the timer message arrives')
 
@@ -180,7 +180,7 @@ class Workload:
             self.pending.append(key)
 
     def _timer(self):
-        """A message for Apache's timer wheel, which ours does not turn; due while ours has the store."""
+        """With the default sizes of the wheel and its files; timer_chain.py has the other cases."""
         before = self._max('rmq_sys_wheel_timer')
         properties = {'UNIQ_KEY': self._id(), 'KEYS': 'late-timer', 'TIMER_DELAY_SEC': '12'}
         self._send('delayed late-timer', properties, topic=LATE)
