@@ -43,6 +43,11 @@ std::string EncodeRecallHandle(const RecallTarget& target) {
 }
 
 Result<RecallTarget> ParseRecallHandle(std::string_view handle) {
+  if (handle.empty()) {
+    return Status(StatusCode::kInvalidArgument,
+                  "SendResult::recall_handle is empty: the message had no delivery time, or one "
+                  "that had passed (deliver_at counts milliseconds)");
+  }
   const std::string text = DecodeUrlBase64(handle).value_or("");
   std::array<std::string_view, 5> words;
   size_t count = 0;

@@ -9,6 +9,9 @@
 
 namespace orbitmq {
 
+// The exact time of a message in the timer topic. Apache's broker stores only the slot.
+inline constexpr std::string_view kTimerDueProperty = "ORBITMQ_DUE_MS";
+
 // What the handle says by which a timer message can be recalled. Format: URL-safe Base64 of
 // "v1 TOPIC BROKER TIME UNIQUE_KEY".
 struct RecallTarget {

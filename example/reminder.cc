@@ -23,7 +23,7 @@ class Reminders {
     return sent.status();
   }
 
-  // Too late is no failure here: the reminder is on its way, and it says so.
+  // kFailedPrecondition means too late: the reminder is on its way.
   orbitmq::Status Cancel(const std::string& cart) { return producer_.Recall("Reminders", handles_[cart]); }
 
  private:

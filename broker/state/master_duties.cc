@@ -34,7 +34,23 @@ constexpr Row kDuties[] = {
     {"bk-timer", "config/timercheck", LoadDuty<Timers>},
 };
 
+void AwaitDispatch(const MasterDuty::Parts& duty, const store::MessageStore& store, LogOffset end,
+                   Millis pause, UniqueFunction<void(bool)> then) {
+  const bool reached = store.watermarks().dispatched >= end;
+  if (reached || pause > Millis(1000)) return then(reached);
+  auto again = [&duty, &store, end, pause, then = std::move(then)]() mutable {
+    AwaitDispatch(duty, store, end, pause * 2, std::move(then));
+  };
+  duty.executor.PostAt(duty.env.clock().Monotonic() + pause, std::move(again)).Detach();
+}
+
 }  // namespace
+
+void WhenIndexed(const MasterDuty::Parts& duty, const store::MessageStore& store,
+                 UniqueFunction<void(bool)> then) {
+  if (!duty.options.Get()->message_index_enable) return then(false);
+  AwaitDispatch(duty, store, store.watermarks().appended, Millis(1), std::move(then));
+}
 
 Result<std::unique_ptr<MasterDuties>> MasterDuties::Load(const MasterDuty::Broker& broker) {
   const std::string root = broker.options.Get()->store_path_root_dir;

@@ -99,6 +99,11 @@ class MasterDuty {
   virtual void AddFigures(Exposition& /*page*/, const MetricLabels& /*node*/) const {}
 };
 
+// Calls `then` on the duty's executor, perhaps within this call, once the key index has all that is in the
+// log now. Its argument is false if there is no index, or that took more than a second.
+void WhenIndexed(const MasterDuty::Parts& duty, const store::MessageStore& store,
+                 UniqueFunction<void(bool)> then);
+
 // All duties, which begin and end together. master_duties.cc lists them. Other code calls all of them at once
 // through this class and names none.
 class MasterDuties final {

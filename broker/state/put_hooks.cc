@@ -82,7 +82,8 @@ std::optional<PutRefusal> RefuseBadTimer(PutMessage& message, const PutContext& 
   const auto due_ms = DeliveryTimeOf(message.properties, now_ms);
   if (!due_ms.ok() || *due_ms > now_ms + 1 + delay_ms_max) {
     return IllegalTimer(StrCat(
-        "the delay time should not be bigger than the max delay ", delay_ms_max, "ms (timerMaxDelaySec): ",
+        "the delay time should not be bigger than the max delay ", delay_ms_max, "ms (timerMaxDelaySec, ",
+        options->timer_max_delay_sec / 8640 / 10.0, " days): ",
         due_ms.ok() ? StrCat("it is ", **due_ms - now_ms - 1, "ms") : std::string(due_ms.status().text())));
   }
   if (message.system.prepared && FindProperty(message.properties, property::kTimerDelUniqueKey)) {

@@ -14,8 +14,8 @@
 namespace orbitmq::broker {
 namespace {
 
-// The exact time. Apache's broker stores only the slot.
-constexpr std::string_view kDueProperty = "ORBITMQ_DUE_MS";
+// Marks a recall that leaves the number of pending messages as it is.
+constexpr std::string_view kUncountedProperty = "ORBITMQ_UNCOUNTED";
 // The wheel of the broker that wrote a progress record.
 constexpr std::string_view kPrecisionProperty = "ORBITMQ_PRECISION_MS";
 constexpr std::string_view kWindowProperty = "ORBITMQ_WINDOW_MS";
@@ -42,6 +42,16 @@ void SetIfItFits(PutMessage& message, std::string_view name, int64_t value) {
   constexpr size_t kEntryBytesMax = 48;
   if (message.properties.size() + kEntryBytesMax > kPropertiesBytesMax) return;
   SetProperty(message.properties, name, StrCat(value));
+}
+
+// The newest records of the timer queue with this UNIQ_KEY.
+BytesChain TimerRecordsOf(std::string_view unique_key, store::MessageStore& store) {
+  auto found = store.Query({.topic = std::string(names::kWheelTimerTopic),
+                            .key = std::string(unique_key),
+                            .type = store::KeyType::kUnique,
+                            .begin = WallTime{},
+                            .end = WallTime::max()});
+  return found.ok() ? std::move(found->records) : BytesChain();
 }
 
 }  // namespace
@@ -80,11 +90,11 @@ Result<std::optional<int64_t>> DeliveryTimeOf(std::string_view properties, int64
 }
 
 void MoveToTimerQueue(PutMessage& message, int64_t due_ms, const TimerWheel& wheel) {
-  constexpr std::string_view kStale[] = {property::kTimerOutMs, kDueProperty, property::kRealTopic,
+  constexpr std::string_view kStale[] = {property::kTimerOutMs, kTimerDueProperty, property::kRealTopic,
                                          property::kRealQueueId, property::kTimerRollTimes};
   RemoveProperties(message.properties, kStale);
   AppendProperty(message.properties, property::kTimerOutMs, StrCat(wheel.SlotOf(due_ms)));
-  AppendProperty(message.properties, kDueProperty, StrCat(due_ms));
+  AppendProperty(message.properties, kTimerDueProperty, StrCat(due_ms));
   AppendProperty(message.properties, property::kRealTopic, message.topic);
   AppendProperty(message.properties, property::kRealQueueId, StrCat(message.queue_id));
   message.topic = names::kWheelTimerTopic;
@@ -92,12 +102,30 @@ void MoveToTimerQueue(PutMessage& message, int64_t due_ms, const TimerWheel& whe
   message.due_ms = due_ms;
 }
 
-PutMessage RecallMessage(const RecallTarget& target, const BrokerOptions& options) {
+RecallEffect EffectOfRecall(const RecallTarget& target, const TimerWheel& wheel, store::MessageStore& store) {
+  bool sent = false;
+  bool recalled = false;
+  for (const Bytes& bytes : TimerRecordsOf(target.unique_key, store)) {
+    const auto record = DecodeMessage(bytes.view(), BodyCheck::kTrust);
+    const auto entry = record.ok() ? TimerEntryOf(*record, wheel) : record.status();
+    if (entry.ok() && entry->topic_hash == JavaStringHash(target.topic) &&
+        wheel.SlotOf(entry->due().at_ms) == wheel.SlotOf(target.due_ms)) {
+      (IsRecall(*record) ? recalled : sent) = true;
+    }
+  }
+  if (recalled) return RecallEffect::kRepeats;
+  return sent ? RecallEffect::kWithdraws : RecallEffect::kFindsNothing;
+}
+
+PutMessage RecallMessage(const RecallTarget& target, RecallEffect effect, const BrokerOptions& options) {
   PutMessage recall;
   recall.topic = target.topic;
   recall.body = "0";
   AppendProperty(recall.properties, property::kTags, "_RECALL_TAG_");
-  AppendProperty(recall.properties, property::kUniqueKey, target.unique_key);
+  // The others have no UNIQ_KEY, so that any number of them does not hide the message in the key index.
+  AppendProperty(recall.properties,
+                 effect == RecallEffect::kWithdraws ? property::kUniqueKey : kUncountedProperty,
+                 target.unique_key);
   AppendProperty(recall.properties, property::kTimerDelUniqueKey,
                  options.append_topic_for_timer_delete_key ? StrCat(target.topic, "+", target.unique_key)
                                                            : target.unique_key);
@@ -112,7 +140,7 @@ Result<TimerEntry> TimerEntryOf(const MessageView& record, const TimerWheel& whe
   if (!slot || !topic) {
     return Status(StatusCode::kCorrupt, "a timer message without TIMER_OUT_MS or REAL_TOPIC");
   }
-  const auto exact = TimeIn(record.properties, kDueProperty);
+  const auto exact = TimeIn(record.properties, kTimerDueProperty);
   TimerEntry entry{.at_ms = exact > slot ? *exact : *slot + wheel.precision_ms,
                    .offset = record.queue_offset.value,
                    .log_offset = record.log_offset,
@@ -120,7 +148,10 @@ Result<TimerEntry> TimerEntryOf(const MessageView& record, const TimerWheel& whe
                    .kind = IsRecall(record) ? TimerEntry::Kind::kRecall : TimerEntry::Kind::kMessage};
   if (Planted(Bug::kTimerAtSlotBegin)) entry.at_ms = *slot + 1;
   // A recall stays pending until its whole slot is over.
-  if (entry.kind == TimerEntry::Kind::kRecall) entry.at_ms = wheel.SlotOf(entry.at_ms) + wheel.precision_ms;
+  if (entry.kind == TimerEntry::Kind::kRecall) {
+    entry.at_ms = wheel.SlotOf(entry.at_ms) + wheel.precision_ms;
+    if (FindProperty(record.properties, kUncountedProperty)) entry.topic_hash = 0;
+  }
   // Apache's rule. An Apache slave expects the copy when its own wheel would have made it.
   const int64_t stored = std::clamp<int64_t>(ToEpochMillis(record.store_time), 0, kTimeMsMax);
   const int64_t excess = wheel.SlotOf(entry.at_ms) - wheel.SlotOf(stored + 1) - wheel.window_ms;
@@ -142,15 +173,9 @@ uint64_t RecallKeyOf(const MessageView& record) {
 }
 
 TimerFate TimerFateOf(const MessageView& record, store::MessageStore& store) {
-  const auto found =
-      store.Query({.topic = std::string(names::kWheelTimerTopic),
-                   .key = std::string(FindProperty(record.properties, property::kUniqueKey).value_or("")),
-                   .type = store::KeyType::kUnique,
-                   .begin = WallTime{},
-                   .end = WallTime::max()});
   TimerFate fate;
-  if (!found.ok()) return fate;
-  for (const Bytes& bytes : found->records) {
+  for (const Bytes& bytes :
+       TimerRecordsOf(FindProperty(record.properties, property::kUniqueKey).value_or(""), store)) {
     const auto other = DecodeMessage(bytes.view(), BodyCheck::kTrust);
     if (!other.ok() || other->log_offset == record.log_offset) continue;
     const auto same = [&](std::string_view name) {
@@ -164,7 +189,7 @@ TimerFate TimerFateOf(const MessageView& record, store::MessageStore& store) {
     // An application may send different messages with one UNIQ_KEY.
     fate.appended_again |= other->log_offset > record.log_offset && RollsOf(*other) > RollsOf(record) &&
                            other->born_time == record.born_time && other->body == record.body &&
-                           same(property::kRealQueueId) && same(property::kTags) && same(kDueProperty);
+                           same(property::kRealQueueId) && same(property::kTags) && same(kTimerDueProperty);
   }
   return fate;
 }
@@ -172,7 +197,7 @@ TimerFate TimerFateOf(const MessageView& record, store::MessageStore& store) {
 PutMessage DeliveredCopy(const MessageView& record, QueueKey to, int64_t now_ms) {
   // Consumers see the properties that they see with Apache's broker.
   PutMessage copy = StoredAgain(record, std::move(to));
-  RemoveProperty(copy.properties, kDueProperty);
+  RemoveProperty(copy.properties, kTimerDueProperty);
   SetIfItFits(copy, property::kTimerEnqueueMs, ToEpochMillis(record.store_time));
   SetIfItFits(copy, property::kTimerDequeueMs, now_ms);
   return copy;

@@ -38,8 +38,11 @@ Result<std::optional<int64_t>> DeliveryTimeOf(std::string_view properties, int64
 // Moves the message into the timer queue, and notes its destination and time.
 void MoveToTimerQueue(PutMessage& message, int64_t due_ms, const TimerWheel& wheel);
 
+enum class RecallEffect : uint8_t { kWithdraws, kRepeats, kFindsNothing };
+// As far as the key index knows. Blocks.
+RecallEffect EffectOfRecall(const RecallTarget& target, const TimerWheel& wheel, store::MessageStore& store);
 // The record that withdraws a message. The caller sets its hosts and its born time.
-PutMessage RecallMessage(const RecallTarget& target, const BrokerOptions& options);
+PutMessage RecallMessage(const RecallTarget& target, RecallEffect effect, const BrokerOptions& options);
 
 // A function of the record and the wheel alone, so that all replicas agree. kCorrupt: it names no time.
 Result<TimerEntry> TimerEntryOf(const MessageView& record, const TimerWheel& wheel);

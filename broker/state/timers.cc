@@ -407,21 +407,34 @@ void Timers::Recall(net::ServerRequest request) {
   if (auto refusal = CheckRecall(*header, target)) {
     return net::ReplyError(request, refusal->code, std::move(refusal->remark));
   }
+  recalling_.insert(target->due_ms);
+  WhenIndexed(parts_, *store_,
+              turn_.Guard([this, target = *target, request = std::move(request)](bool indexed) mutable {
+                StoreRecall(target,
+                            indexed ? EffectOfRecall(target, wheel_, *store_) : RecallEffect::kWithdraws,
+                            std::move(request));
+              }));
+}
+
+// A recall is stored whatever its effect: the one before may not be safe yet, and the key index may have been
+// switched off when the message came.
+void Timers::StoreRecall(const RecallTarget& target, RecallEffect effect, net::ServerRequest request) {
+  auto stored = turn_.GuardOn(parts_.executor, [this, due_ms = target.due_ms](int64_t offset) {
+    recalls_stored_.emplace(offset, due_ms);
+    pulse_.Signal();
+  });
   const auto options = parts_.options.Get();
-  PutMessage recall = RecallMessage(*target, *options);
+  PutMessage recall = RecallMessage(target, effect, *options);
   recall.born_time = parts_.env.clock().Wall();
   recall.born_host = request.peer()->remote_host();
   recall.store_host = parts_.identity.store_host;
   auto append = MakeAppend(std::move(recall), RecordCrcOf(*options));
-  if (!append.ok())
+  if (!append.ok()) {
+    stored(-1);
     return net::ReplyError(request, ResponseCode::kIllegalOperation, "recall handle is invalid");
-  recalling_.insert(target->due_ms);
-  auto stored = turn_.GuardOn(parts_.executor, [this, due_ms = target->due_ms](int64_t offset) {
-    recalls_stored_.emplace(offset, due_ms);
-    pulse_.Signal();
-  });
+  }
   append->if_unsure = store::IfUnsure::kReceipt;
-  append->done = [request = std::move(request), stored = std::move(stored), key = target->unique_key,
+  append->done = [request = std::move(request), stored = std::move(stored), key = target.unique_key, effect,
                   options](const Result<store::AppendReceipt>& receipt) mutable {
     stored(receipt.ok() ? receipt->queue_offset.value : -1);
     // Apache's broker answers OK even if the disk or a slave was too slow. The reply has no way to say so,
@@ -433,11 +446,15 @@ void Timers::Recall(net::ServerRequest request) {
                                                    "replicas, so a failure of the broker could undo it"
                                                  : receipt.status().text()));
     }
+    if (effect == RecallEffect::kFindsNothing) {
+      return net::ReplyError(request, ResponseCode::kQueryNotFound,
+                             "recall failed, there is no such timer message: was the handle cut short?");
+    }
     net::Response response = net::HeaderResponse(proto::RecallMessageResponseHeader{key});
     response.ext.Set(property::kMsgRegion, options->region_id);
     request.Reply(std::move(response));
   };
-  copies_->Append(*std::move(append));
+  store_->Append(*std::move(append));
 }
 
 }  // namespace orbitmq::broker

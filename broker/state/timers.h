@@ -89,6 +89,7 @@ class Timers final : public MasterDuty {
   void WakeIn(Duration span);
   void Ended();
   void Recall(net::ServerRequest request);
+  void StoreRecall(const RecallTarget& target, RecallEffect effect, net::ServerRequest request);
   std::optional<PutRefusal> CheckRecall(const proto::RecallMessageRequestHeader& header,
                                         const Result<RecallTarget>& target) const;
 

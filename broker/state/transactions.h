@@ -21,6 +21,7 @@
 #include "common/lifetime.h"
 #include "common/mutex.h"
 #include "common/pulse.h"
+#include "common/sys_flag.h"
 #include "remoting/protocol/headers_message.h"
 #include "remoting/protocol/transaction_bodies.h"
 
@@ -99,7 +100,7 @@ class Transactions final : public MasterDuty {
   void LetFilesGo();
 
   void Resume(net::ServerRequest request);
-  void CommitAfterEnd(const MessageView& message, net::ServerRequest request);
+  void EndAgain(LogOffset half, TransactionType told, net::ServerRequest request);
   // Stores the message as a new half message, and then gives the answer `stored`.
   void Reopen(const MessageView& message, net::ServerRequest request, PutRefusal stored);
   void List(net::ServerRequest request);
@@ -124,6 +125,7 @@ class Transactions final : public MasterDuty {
   std::deque<store::ExpiringFile> expiring_;
   Timer timer_;
   Timer marks_retry_;
+  MonoTime conflicts_quiet_until_{};
   MonoTime quiet_until_{};  // No line in the log about further transactions that are given up.
   TransactionFigures figures_;
   PersistedFile file_;

@@ -22,6 +22,7 @@ namespace {
 using proto::RequestCode;
 using proto::ResponseCode;
 
+constexpr std::string_view kEndedAlready = "the transaction has ended already";
 constexpr size_t kListedMax = 1000;
 
 }  // namespace
@@ -73,8 +74,15 @@ void Transactions::EndAsTold(net::ServerRequest request) {
     // An Apache broker has stored it again, and its producer knows the earlier one.
     half = open_.FindByKey(TransactionKeyOf(view.topic, view.properties, view.body_crc));
   }
-  if (half == nullptr && told == TransactionType::kCommit) return CommitAfterEnd(view, std::move(request));
-  if (half == nullptr) return net::ReplyOk(request, "the transaction has ended already");
+  const bool commit = told == TransactionType::kCommit;
+  if (half == nullptr) {
+    return WhenIndexed(
+        parts_, *store_,
+        [this, at = view.log_offset, told, request = std::move(request)](bool indexed) mutable {
+          if (!indexed || away_) return net::ReplyOk(request, std::string(kEndedAlready));
+          EndAgain(at, told, std::move(request));
+        });
+  }
   if (UnderWay(*half)) {
     if (!half->committed && std::ranges::none_of(open_.Twins(*half), [this](int64_t twin) {
           return open_.Find(twin)->committed;
@@ -82,9 +90,10 @@ void Transactions::EndAsTold(net::ServerRequest request) {
       return net::ReplyError(request, ResponseCode::kServiceNotAvailable,
                              "the transaction is just being given up; try again");
     }
-    return net::ReplyOk(request, "the transaction is being committed already");
+    return net::ReplyError(request, commit ? ResponseCode::kSuccess : ResponseCode::kIllegalOperation,
+                           "the transaction is being committed already");
   }
-  if (told == TransactionType::kCommit) return Commit(view, *half, std::move(request));
+  if (commit) return Commit(view, *half, std::move(request));
   Ended(*half, TransactionFigures::End::kRolledBack);
   net::ReplyOk(request);
 }
@@ -125,15 +134,30 @@ void Transactions::Resume(net::ServerRequest request) {
   Reopen(message->view, std::move(request), {ResponseCode::kSuccess, {}});
 }
 
-// A producer that commits after the broker gave up gets its message delivered, as with Apache's broker.
-void Transactions::CommitAfterEnd(const MessageView& message, net::ServerRequest request) {
-  const auto copy = CommittedCopy(message, *store_, parts_.topics, put_);
-  if (!copy.ok() || !WasGivenUp(*copy, *store_) || IsCommitted(*copy, *store_)) {
-    return net::ReplyOk(request, "the transaction has ended already");
+// The first end counts. A producer that decides otherwise must hear that, because its own data say otherwise.
+void Transactions::EndAgain(LogOffset half, TransactionType told, net::ServerRequest request) {
+  const auto message = ReadMessage(*store_, half);
+  const auto copy =
+      message.ok() ? CommittedCopy(message->view, *store_, parts_.topics, put_) : message.status();
+  const bool commit = told == TransactionType::kCommit;
+  if (!copy.ok() || IsCommitted(*copy, *store_) == commit)
+    return net::ReplyOk(request, std::string(kEndedAlready));
+  // A producer that commits after the broker gave up gets its message delivered, as with Apache's broker.
+  if (commit && WasGivenUp(*copy, *store_)) {
+    return Reopen(
+        message->view, std::move(request),
+        {ResponseCode::kServiceNotAvailable,
+         "not committed yet: the transaction had been given up. It is open again, and the broker will ask"});
   }
-  Reopen(message, std::move(request),
-         {ResponseCode::kServiceNotAvailable,
-          "not committed yet: the transaction had been given up. It is open again, and the broker will ask"});
+  std::string why =
+      StrCat(kEndedAlready, commit ? ", and was not committed at this broker" : ", and was committed",
+             ": a checker or an operator decided first");
+  if (const MonoTime now = parts_.env.clock().Monotonic(); now >= conflicts_quiet_until_) {
+    conflicts_quiet_until_ = now + std::chrono::seconds(10);
+    parts_.env.log().Warn("a producer's decision came too late",
+                          {{"id", copy->system.unique_key}, {"why", why}});
+  }
+  net::ReplyError(request, ResponseCode::kIllegalOperation, std::move(why));
 }
 
 void Transactions::Reopen(const MessageView& message, net::ServerRequest request, PutRefusal stored) {
@@ -166,7 +190,9 @@ void Transactions::List(net::ServerRequest request) {
     info.queue_offset = offset;
     info.topic = half.parties->topic;
     const auto message = ReadMessage(*store_, half.log_offset);
-    if (message.ok()) info.msg_id = FindProperty(message->view.properties, property::kUniqueKey).value_or("");
+    if (!message.ok()) continue;
+    info.keys = Printable(FindProperty(message->view.properties, property::kKeys).value_or(""), 128);
+    info.msg_id = FindProperty(message->view.properties, property::kUniqueKey).value_or("");
   }
   net::ReplyBody(request, proto::EncodeBody(list));
 }

@@ -26,12 +26,14 @@ struct OpenTransactionEntry {
   int32_t asked = 0;     // How often a producer was asked.
   int64_t commit_log_offset = 0;
   std::string group{};  // Of producers.
+  std::string keys{};
   std::string msg_id{};
   int64_t queue_offset = 0;  // In the half topic.
   std::string topic{};
   ORBITMQ_FIELDS(OpenTransactionEntry, ORBITMQ_OPTIONAL(age_ms), ORBITMQ_OPTIONAL(answer),
                  ORBITMQ_OPTIONAL(asked), ORBITMQ_OPTIONAL(commit_log_offset), ORBITMQ_OPTIONAL(group),
-                 ORBITMQ_OPTIONAL(msg_id), ORBITMQ_OPTIONAL(queue_offset), ORBITMQ_OPTIONAL(topic))
+                 ORBITMQ_OPTIONAL(keys), ORBITMQ_OPTIONAL(msg_id), ORBITMQ_OPTIONAL(queue_offset),
+                 ORBITMQ_OPTIONAL(topic))
 };
 struct OpenTransactionList {
   int64_t count = 0;  // All that are open.

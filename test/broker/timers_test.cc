@@ -131,7 +131,10 @@ TEST_F(TimersTest, Recall_WorksUntilTheMessageIsDue) {
   Open();
   CreateTopic("Other");
   const std::string kept = SendIn(seconds(5), "kept");
-  ASSERT_EQ(Recall(SendIn(seconds(5), "early")).code, ResponseCode::kSuccess);
+  const std::string early = SendIn(seconds(5), "early");
+  for (int i = 0; i < 40; ++i) ASSERT_EQ(Recall(early).code, ResponseCode::kSuccess);
+  for (int i = 0; i < 2; ++i)
+    EXPECT_EQ(Recall(kept.substr(0, kept.size() - 8)).code, ResponseCode::kQueryNotFound);
   const std::string late = SendIn(seconds(5), "late");
   Run(seconds(1));
   EXPECT_EQ(Info("timerCongestNum"), "2");

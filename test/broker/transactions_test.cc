@@ -78,7 +78,8 @@ TEST_F(TransactionsTest, RolledBack_IsNeverSeen) {
   Start();
   const Half half = SendHalf("a");
   EXPECT_EQ(End(half, kRollback).code, ResponseCode::kSuccess);
-  EXPECT_EQ(End(half, kCommit).code, ResponseCode::kSuccess) << "too late";
+  EXPECT_EQ(End(half, kCommit).code, ResponseCode::kIllegalOperation) << "too late";
+  EXPECT_TRUE(Logged("a producer's decision came too late"));
   Run(seconds(60));
   EXPECT_EQ(Bodies("T"), Texts{});
 }

@@ -64,6 +64,21 @@ def pending_ones_are_listed_and_recalled(setting):
 
 
 @case
+def a_handle_is_found_by_the_key_and_a_cut_one_is_refused(setting):
+    topic = setting.topic("Carts")
+    sent = setting.json("sendMessage", "-t", topic, "-p", "a", "-k", "cart", "--deliver-after", "1h")
+    handle = sent["recallHandle"]
+    await_pending(setting, topic, 1)
+    assert "no such" in setting.run("recallMessage", "-t", topic, "-r", handle[:-8], code=1).stderr
+    (row,) = setting.json("timers", "-t", topic, "-k", "cart")["messages"]
+    assert row["recallHandle"] == handle and not row["recalled"], row
+    setting.run("recallMessage", "-t", topic, "-r", handle)
+    await_pending(setting, topic, 0)
+    assert setting.json("timers", "-t", topic, "-k", "cart")["messages"][0]["recalled"]
+    assert setting.broker in setting.run("timers").stdout
+
+
+@case
 def a_delivered_one_has_a_lateness_and_cannot_be_recalled(setting):
     topic = setting.topic("Soon")
     handle = deliver_one(setting, topic, "due")

@@ -258,6 +258,10 @@ Result<std::vector<Endpoint>> Session::Targets(std::string_view broker, std::str
   return UsageError(StrCat("give --", broker, " or --", cluster));
 }
 
+Result<std::vector<Endpoint>> Session::TargetsOrAll(std::string_view broker, std::string_view cluster) {
+  return args().Has(broker) || args().Has(cluster) ? Targets(broker, cluster) : AllMasters();
+}
+
 std::optional<Endpoint> MasterAddress(const proto::BrokerData& broker) {
   const auto master = broker.broker_addrs.find(kMasterId);
   if (master == broker.broker_addrs.end()) return std::nullopt;

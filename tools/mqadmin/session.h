@@ -154,6 +154,8 @@ class Session final {
   std::vector<Endpoint> MastersOfRoute(const proto::TopicRouteData& route);
   // The broker at the address in option `broker`, or all masters of the cluster in option `cluster`.
   Result<std::vector<Endpoint>> Targets(std::string_view broker, std::string_view cluster);
+  // The same, but all masters if neither option is given.
+  Result<std::vector<Endpoint>> TargetsOrAll(std::string_view broker, std::string_view cluster);
 
  private:
   // The results of AtEach.

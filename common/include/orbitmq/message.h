@@ -37,7 +37,7 @@ struct Message {
   int32_t delay_level = 0;
   // Deliver at this time by the broker's clock, never earlier. A time that is past, such as this default,
   // means at once. At most one of delay_level, deliver_at and deliver_after may be set, and none in a batch
-  // or a transaction. Brokers have a limit of their own (Apache: the option timerMaxDelaySec, default 3 days)
+  // or a transaction. Brokers have a limit of their own (timerMaxDelaySec; ours 40 days, Apache's 3)
   // and refuse later times. They need RocketMQ 5; older ones ignore the time and deliver at once.
   WallTime deliver_at{};
   // Deliver when this time has passed since the broker got the message; 0 = at once. Clocks need not agree.

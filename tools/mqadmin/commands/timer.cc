@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Extensions of ours: which timer messages are pending, and recalling one.
 #include <algorithm>
+#include <set>
 
+#include "common/names.h"
+#include "common/recall_handle.h"
 #include "common/strings.h"
 #include "orbitmq/producer.h"
+#include "remoting/protocol/codes.h"
+#include "tools/mqadmin/message_search.h"
 #include "tools/mqadmin/sending.h"
 #include "tools/mqadmin/session.h"
 #include "tools/mqadmin/timer_facts.h"
@@ -18,6 +23,9 @@ constexpr TableShape kBrokers = {
 constexpr char kTopicFormat[] = "%-22s %-40s %-12s %s%n";
 constexpr TableShape kTopics = {"timers", kTopicFormat, kTopicFormat,
                                 "#Broker|#Topic|#Pending|#Last Late (ms)=lastLateMs"};
+constexpr char kTimerMessageFormat[] = "%-26s %-10s %s%n";
+constexpr TableShape kTimerMessages = {"messages", kTimerMessageFormat, kTimerMessageFormat,
+                                       "#Due=dueMs|#Recalled|#Recall Handle"};
 
 Status TellBroker(Session& session, const Endpoint& broker) {
   const auto runtime = session.admin().Call(&net::AdminStub::GetRuntimeStats, broker);
@@ -43,8 +51,40 @@ void TellTopics(Session& session, const Endpoint& broker) {
   }
 }
 
+// A message may be in the timer topic several times, and so may its recall.
+Status TellMessages(Session& session) {
+  const std::string topic = session.args().Text("topic");
+  if (topic.empty()) return UsageError("--key needs --topic");
+  KeyQuery query{
+      .topic = std::string(names::kWheelTimerTopic), .cluster = topic, .key = session.args().Text("key")};
+  const auto found = FindByKey(session, query);
+  if (!found.ok() && found.status().wire_code() != proto::ResponseCode::kNoMessage) return found.status();
+  session.out().Head(kTimerMessages);
+  if (!found.ok()) return {};
+  std::set<std::string> shown;
+  query.unique = true;
+  for (const ShownMessage& message : *found) {
+    const std::string slot = message.Property(property::kTimerOutMs, "");
+    const int64_t due_ms = ParseInt<int64_t>(message.Property(kTimerDueProperty, ""))
+                               .value_or(std::min(ParseInt<int64_t>(slot).value_or(0), INT64_MAX - 1) + 1);
+    query.key = message.UniqueKey();
+    const std::string handle = EncodeRecallHandle({topic, message.broker_name, due_ms, query.key});
+    if (message.Property(property::kRealTopic, "") != topic || !shown.insert(handle).second) continue;
+    const auto same_id = FindByKey(session, query);
+    if (!same_id.ok()) return same_id.status();
+    const bool recalled = std::ranges::any_of(*same_id, [&slot](const ShownMessage& other) {
+      return other.properties.contains(property::kTimerDelUniqueKey) &&
+             other.Property(property::kTimerOutMs, "") == slot;
+    });
+    session.out().Row(kTimerMessages,
+                      {Cell::Time(due_ms), recalled ? Cell("yes", "true") : Cell("no", "false"), handle});
+  }
+  return {};
+}
+
 Status RunTimers(Session& session) {
-  const auto brokers = session.Targets("brokerAddr", "clusterName");
+  if (session.args().Has("key")) return TellMessages(session);
+  const auto brokers = session.TargetsOrAll("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
   std::vector<Endpoint> answering;
   session.out().Head(kBrokers);
@@ -77,9 +117,11 @@ Status RunRecallMessage(Session& session) {
 }
 
 constexpr OptionSpec kTimers[] = {
-    {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "only this broker"},
-    {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "all masters of this cluster"},
-    {"t", "topic", ValueKind::kTopic, Need::kOptional, "of the topics only this one"}};
+    {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "only this broker"},
+    {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "only the masters of this cluster"},
+    {"t", "topic", ValueKind::kTopic, Need::kOptional, "of the topics only this one"},
+    {"k", "key", ValueKind::kText, Need::kOptional,
+     "with -t: the messages with this key, and their handles"}};
 constexpr OptionSpec kRecallMessage[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "the topic that it was sent to"},
     {"r", "handle", ValueKind::kText, Need::kRequired, "the recall handle that its sender got"}};

@@ -11,9 +11,10 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr char kFormat[] = "%-22s %-32s %-24s %-20s %-10s %-6s %s%n";
-constexpr TableShape kOpen = {"transactions", kFormat, kFormat,
-                              "#Broker|#Message Id|#Topic|#Producer Group|#Age (s)|#Asked|#Last Answer"};
+constexpr char kFormat[] = "%-22s %-32s %-24s %-20s %-10s %-6s %-12s %s%n";
+constexpr TableShape kOpen = {
+    "transactions", kFormat, kFormat,
+    "#Broker|#Message Id|#Topic|#Producer Group|#Age (s)|#Asked|#Last Answer|#Keys"};
 
 Status OnlyOurs(Status status) {
   if (status.wire_code() != proto::ResponseCode::kRequestCodeNotSupported) return status;
@@ -21,7 +22,7 @@ Status OnlyOurs(Status status) {
 }
 
 Status RunTransactions(Session& session) {
-  const auto brokers = session.Targets("brokerAddr", "clusterName");
+  const auto brokers = session.TargetsOrAll("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
   const std::string group = session.args().Text("producerGroup");
   session.out().Head(kOpen);
@@ -33,8 +34,9 @@ Status RunTransactions(Session& session) {
     }
     for (const proto::OpenTransactionEntry& open : list->transactions) {
       if (!group.empty() && open.group != group) continue;
-      session.out().Row(kOpen, {broker.ToString(), open.msg_id, Cell::Front(open.topic, 24),
-                                Cell::Front(open.group, 20), open.age_ms / 1000, open.asked, open.answer});
+      session.out().Row(
+          kOpen, {broker.ToString(), open.msg_id, Cell::Front(open.topic, 24), Cell::Front(open.group, 20),
+                  open.age_ms / 1000, open.asked, open.answer, open.keys});
     }
     if (const auto shown = static_cast<int64_t>(list->transactions.size()); list->count > shown) {
       session.Incomplete(StrCat(broker.ToString(), " has ", list->count, " open transactions; these are the ",
@@ -78,8 +80,8 @@ Status RunEndTransaction(Session& session) {
 }
 
 constexpr OptionSpec kTransactions[] = {
-    {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "only this broker"},
-    {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "all masters of this cluster"},
+    {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "only this broker"},
+    {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "only the masters of this cluster"},
     {"g", "producerGroup", ValueKind::kText, Need::kOptional, "only those of this group of producers"}};
 constexpr OptionSpec kEndTransaction[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired, "the broker that has it"},
