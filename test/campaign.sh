@@ -7,7 +7,7 @@
 #   test/campaign.sh rot [COUNT]          damage to every kind of file (100000)
 #   test/campaign.sh kill [CYCLES]        kill -9 of a broker under load (1000)
 #   test/campaign.sh fuzz [SECONDS]       recovery of mutated stores (600)
-#   test/campaign.sh duties [OPERATIONS]  transactions and delayed messages beside a model (1000000)
+#   test/campaign.sh duties [OPERATIONS]  transactions, delays and timers beside a model (1000000)
 #
 # Uses build/release, which it brings up to date. SEED=n chooses other random streams.
 set -euo pipefail

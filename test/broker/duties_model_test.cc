@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Random operations on transactions and delayed messages, with restarts, crashes, losses of power and steps
-// of the clock, beside a model: a table of what the producer has decided. A longer run: test/campaign.sh
-// duties.
+// Random operations on transactions, delayed messages and timer messages, with restarts, crashes, losses of
+// power, steps of the clock, expiring log files and changes of the master, beside a model. A longer run:
+// test/campaign.sh duties. ORBITMQ_TRACE=1 shows the operations among the brokers' log lines.
 #include <algorithm>
 #include <cstdlib>
 #include <map>
@@ -11,237 +11,466 @@
 #include "common/random.h"
 #include "common/strings.h"
 #include "remoting/protocol/transaction_bodies.h"
-#include "test/broker/half_message.h"
+#include "test/broker/duties_model.h"
+#include "test/broker/replication/role_change_fixture.h"
 
 namespace orbitmq::broker {
 namespace {
 
 using proto::Command;
-using proto::RequestCode;
-using proto::ResponseCode;
 using std::chrono::hours;
-using std::chrono::milliseconds;
-using std::chrono::seconds;
 
 constexpr int kOperationsOfALife = 250;
-constexpr Duration kSettledAfter = seconds(600);
+constexpr Millis kFarthestTimer = hours(5 * 24);
+constexpr Millis kOverdueAfter = seconds(1);
 
-// One broker from its first start until nothing is open any more.
-class Life final : public BrokerFixture {
+// One broker, or a master and its slave, from the first start until nothing is pending any more. Any twelve
+// seeds in a row have all combinations of slave, expiry and roll window.
+class Life final : public RoleChangeTest {
  public:
-  explicit Life(uint64_t seed) : random_(seed) { NewProducer(); }
+  explicit Life(uint64_t seed)
+      : paired_(seed % 2 == 0), expiring_(seed % 4 >= 2), window_slots_(kWindows[seed % 3]), random_(seed) {
+    NewProducer();
+  }
   ~Life() override { producer_.reset(); }
   void TestBody() override {}
 
   // Returns what went wrong first; empty: nothing.
   std::string Live() {
     if (std::getenv("ORBITMQ_TRACE") != nullptr) log_.EchoToStderr(true);
-    Start(SyncOptions());
-    for (int i = 0; i < kOperationsOfALife && wrong_.empty(); ++i) {
-      Operate();
+    StartAt(leader_);
+    if (paired_) StartAt(follower_);
+    AwaitService();
+    EXPECT_EQ(CreateTopic("T", 1).code, ResponseCode::kSuccess);
+    if (paired_) Await("the topic at the slave", [this] { return SlaveHasTopic("T"); });
+    for (int i = 0; i < kOperationsOfALife && well(); ++i) {
+      Beat();
+      random_.Chance(1, 9) ? Disturb() : Produce();
       AnswerQuestions();
       if (random_.Chance(1, 4)) Consume();
     }
-    Settle();
+    if (well()) Settle();
+    if (HasFailure()) Fail("see above");
     return wrong_;
   }
 
  private:
-  enum class Decision { kNone, kCommit, kRollback };
-  struct Sent {
-    Decision decision = Decision::kNone;
-    int64_t queue_offset = -1;  // Of the half message; -1: no answer told it.
-    int64_t log_offset = -1;
-    bool delayed = false;  // No transaction.
-    int seen = 0;
-    MonoTime due{};
-  };
+  using Fate = ModelMessage::Fate;
+  using Wait = ModelMessage::Wait;
+  using Entry = std::pair<const std::string, ModelMessage>;
+  static constexpr int32_t kWindows[] = {4, 30, 2 * 86'400};
 
-  static BrokerOptions SyncOptions() {
-    BrokerOptions options = Options();
+  BrokerOptions OptionsAt(const Endpoint& at) const {
+    BrokerOptions options = at == leader_ ? Master() : Slave();
+    options.broker_ip1 = at.host;
+    if (paired_ && at == leader_) options.broker_role = BrokerRole::kSyncMaster;
     options.flush_disk_type = store::FlushMode::kSync;
     options.transaction_timeout = seconds(2);
     options.transaction_check_interval = seconds(5);
     options.transaction_check_max = 1'000'000;
-    options.message_delay_level = "1s 5s 10s 30s";
+    options.message_delay_level = "1s 2s 5s 10s";
+    options.timer_roll_window_slot = window_slots_;
+    options.max_message_size = 16 << 10;
+    options.mapped_file_size_commit_log = 96 << 10;
+    options.mapped_file_size_consume_queue = 200 * 20;
+    options.mapped_file_size_timer_log = 4096;
+    options.file_reserved_time = expiring_ ? 1 : 10'000;
+    options.delete_when = "0";
+    for (int hour = 1; hour < 24; ++hour) StrAppend(options.delete_when, ";", hour);
     return options;
   }
+  void StartAt(const Endpoint& at) { at == kMaster ? Start(OptionsAt(at)) : StartSlave(OptionsAt(at)); }
+  void KillAt(const Endpoint& at) {
+    const auto loss = random_.Chance(1, 2) ? sim::SimEnv::Loss::kProcess : sim::SimEnv::Loss::kPower;
+    Trace(loss == sim::SimEnv::Loss::kPower ? "power cut at " : "kill at ", at.host);
+    if (at == kMaster) return Crash(loss);
+    slave_env_->MarkKilled();
+    slave_.reset();
+    slave_env_->FinishKill(loss);
+    slave_env_.reset();
+    caller_ = NewCaller("client", "10.0.0.2");
+  }
+  template <class Fn>
+  void Await(std::string_view what, Fn done) {
+    if (well() && !Eventually(done)) Fail(StrCat("waited in vain for ", what));
+  }
+  void AwaitService() {
+    Await("the slave", [this] {
+      if (!paired_ || Follows(follower_)) return true;
+      // An old master gives up the end of its log only when the new one has written over it.
+      caller_->Begin(SendRequest({.topic = "Other", .body = std::string(500, 'x')}), seconds(3), leader_);
+      return false;
+    });
+    Await("the master", [this] { return SendAt(leader_, {.topic = "Other"}) == ResponseCode::kSuccess; });
+    NewProducer();
+    calm_since_ = scheduler_.now();
+  }
 
+  WallTime Now() { return watch_.clock().Wall(); }
+  Command Ask(Command request) { return caller_->CallAt(leader_, std::move(request)); }
+  template <class Body>
+  Body AskFor(int32_t code) {
+    Command request;
+    request.code = code;
+    return BodyOf<Body>(Ask(std::move(request)));
+  }
+  // Does not wait. One of the brokers gets one-way requests, as from Java, and the other ordinary ones.
+  void Tell(Command request) {
+    if (leader_ == kMaster) return producer_->Oneway(std::move(request));
+    producer_->Begin(std::move(request), seconds(3), leader_);
+  }
   void NewProducer() {
     producer_ = NewCaller("producer", "10.0.0.7");
     questions_ = producer_->Record(RequestCode::kCheckTransactionState, std::nullopt);
-    beat_ = MonoTime{};
+    next_beat_ = MonoTime{};
   }
   void Beat() {
-    if (scheduler_.now() - beat_ < seconds(20)) return;
-    beat_ = scheduler_.now();
-    producer_->Call(ProducerHeartbeat());
+    if (scheduler_.now() < next_beat_) return;
+    next_beat_ = scheduler_.now() + seconds(20);
+    producer_->CallAt(leader_, ProducerHeartbeat());
   }
 
-  void Operate() {
-    Beat();
-    switch (random_.Below(40)) {
-      case 0:
-        Stop();
-        beat_ = MonoTime{};
-        return Start(SyncOptions());
-      case 1:
-        return Die(sim::SimEnv::Loss::kProcess);
-      case 2:
-        return Die(sim::SimEnv::Loss::kPower);
-      case 3:
-        return StepClock();
-      case 4:
-      case 5:
-      case 6:
-        return SendDelayed();
-      case 7:
-      case 8:
-        return Run(milliseconds(random_.Between(1, 20'000)));
-      case 9:
-        return EndWrongly();
-      default:
-        return random_.Chance(1, 2) ? SendHalf() : EndOne();
+  void Produce() {
+    const uint64_t draw = random_.Below(36);
+    if (draw < 9) return SendHalf();
+    if (draw < 18) return EndOne();
+    if (draw < 19) return EndWrongly();
+    if (draw < 21) return SendDelayed();
+    if (draw < 30) return SendTimer();
+    if (draw < 33) return Recall();
+    if (draw < 34) return Fill();
+    Run(milliseconds(random_.Between(1, 10'000)));
+  }
+
+  void Disturb() {
+    const uint64_t draw = random_.Below(paired_ ? 10 : 6);
+    if (draw < 2) return StepClock();
+    BeginSomething();
+    if (draw < 3) {
+      Restart();
+    } else if (draw < 6) {
+      KillMaster(scheduler_.now());
+      StartAt(leader_);
+    } else if (draw < 7) {
+      KillAt(follower_);
+      StartAt(follower_);
+    } else {
+      random_.Chance(1, 2) ? SwitchMaster() : LoseMaster();
     }
+    AwaitService();
   }
 
-  void Die(sim::SimEnv::Loss loss) {
-    // In the middle of something.
+  // So that what follows comes in the middle of it.
+  void BeginSomething() {
+    if (random_.Chance(1, 2)) RunUntilNearlyDue(Any([this](const auto& one) { return DueSoon(one); }));
     if (random_.Chance(2, 3)) EndOne();
-    Crash(loss);
-    NewProducer();
-    Start(SyncOptions());
+    if (Entry* any = AnyWithHandle(); any != nullptr && random_.Chance(1, 4)) {
+      Trace("unanswered recall of ", any->first);
+      if (any->second.fate == Fate::kOwed) any->second.fate = Fate::kUnanswered;
+      Tell(RecallRequest(any->second));
+    }
+    Run(std::chrono::microseconds(random_.Between(0, 3000)));
+  }
+  bool DueSoon(const ModelMessage& sent) { return sent.due > Now() && sent.due < Now() + seconds(5); }
+  void RunUntilNearlyDue(const Entry* entry) {
+    if (entry == nullptr || !DueSoon(entry->second)) return;
+    Run(std::max<Duration>(Duration{}, entry->second.due - Now() + milliseconds(random_.Between(-4, 2))));
+  }
+
+  void StayDown() {
+    if (random_.Chance(1, 3)) Run(milliseconds(random_.Between(1, 6000)));
+  }
+  void Restart() {
+    Trace("restart");
+    leader_ == kMaster ? Stop() : StopSlave();
+    StayDown();
+    StartAt(leader_);
+  }
+  void KillMaster(MonoTime lost_from) {
+    for (auto& [key, sent] : sent_) sent.Crash(Now(), lost_from);
+    KillAt(leader_);
+    StayDown();
+  }
+  void Promote() {
+    std::swap(leader_, follower_);
+    Await("the promotion", [this] {
+      return Configure(leader_, "brokerRole=SYNC_MASTER\nbrokerId=0\n").code == ResponseCode::kSuccess;
+    });
+  }
+  void SwitchMaster() {
+    Trace("switch");
+    Await("the demotion", [this] { return Configure(leader_, kBecomeSlave).code == ResponseCode::kSuccess; });
+    Promote();
+  }
+  void LoseMaster() {
+    Trace("loss of the master");
+    const MonoTime cut_at = scheduler_.now();
+    if (random_.Chance(1, 2)) {
+      // What it delivers and rolls in its last moments does not reach the slave.
+      network_.Block(leader_.host, follower_.host);
+      Run(milliseconds(random_.Between(1, 3000)));
+    }
+    KillMaster(cut_at);
+    Promote();
+    network_.HealAll();
+    StartAt(follower_);
   }
 
   void StepClock() {
-    const Duration step = random_.Chance(1, 2) ? Duration(hours(1)) : Duration(hours(24));
-    const bool forward = random_.Chance(1, 2);
-    broker_host_.skew += forward ? step : -step;
-    if (forward) stepped_ += step;
+    const Millis step = hours(random_.Chance(1, 2) ? 1 : 24);
+    SetClocks(random_.Chance(1, 2) ? step : -step);
+  }
+  void SetClocks(Millis step) {
+    // Only timer messages outlive their log file.
+    if (expiring_) {
+      EndAllButTimers();
+      Consume();
+    }
+    Trace("clock step of ", step.count(), " ms");
+    if (step < Millis{}) {
+      for (auto& [key, sent] : sent_) sent.SetClockBack(Now(), -step);
+    }
+    watch_host_.skew = slave_host_.skew = broker_host_.skew += step;
+    calm_since_ = scheduler_.now();
+    if (expiring_) Consume();
+  }
+  // A log file can expire only when there is a next one.
+  void Fill() {
+    for (int i = 0; expiring_ && i < 4; ++i) {
+      SendAt(leader_, {.topic = "Other", .body = std::string(16'000, 'x')});
+    }
   }
 
-  std::string NewKey() { return StrCat("m", sent_.size()); }
+  Entry& NewMessage() { return *sent_.try_emplace(StrCat("m", sent_.size())).first; }
+  template <class Fn>
+  Entry* Any(Fn fits) {
+    std::vector<Entry*> all;
+    for (Entry& entry : sent_) {
+      if (fits(entry.second)) all.push_back(&entry);
+    }
+    return all.empty() ? nullptr : all[random_.Below(all.size())];
+  }
+  void Store(Entry& entry, std::string properties) {
+    auto& [key, sent] = entry;
+    AppendProperty(properties, property::kUniqueKey, key);
+    Trace("send ", Printable(properties));
+    const Command reply = Ask(SendRequest({.body = key, .properties = std::move(properties)}));
+    const auto header = proto::DecodeHeader<proto::SendMessageResponseHeader>(reply);
+    if (reply.code != ResponseCode::kSuccess || !header.ok()) return Fail(StrCat(key, ": ", reply.remark));
+    sent.fate = Fate::kOwed;
+    sent.handle = header->recall_handle;
+  }
 
   void SendDelayed() {
+    constexpr Millis kDelays[] = {seconds(1), seconds(2), seconds(5), seconds(10)};
     const auto level = static_cast<size_t>(random_.Between(1, 4));
-    constexpr Duration kDelays[] = {seconds(1), seconds(5), seconds(10), seconds(30)};
-    const std::string key = NewKey();
+    Entry& entry = NewMessage();
+    entry.second = {.wait = Wait::kLevel, .due = Now() + kDelays[level - 1]};
+    Store(entry, Delayed(static_cast<int32_t>(level)).properties);
+  }
+
+  // Makes it a timer message, and returns the property that says so.
+  std::string DrawTimer(ModelMessage& sent) {
+    constexpr Millis kSpans[] = {Millis(50),  seconds(3),  seconds(10),
+                                 seconds(20), seconds(60), kFarthestTimer};
+    const Millis span(random_.Between(0, kSpans[random_.Below(std::size(kSpans))].count()));
+    sent.wait = Wait::kTimer;
     std::string properties;
-    AppendProperty(properties, property::kDelayTimeLevel, StrCat(level));
-    const MonoTime due = scheduler_.now() + stepped_ + kDelays[level - 1];
-    if (Send({.body = key, .properties = properties}).code != ResponseCode::kSuccess) return;
-    sent_[key] = {.delayed = true, .due = due};
+    if (random_.Chance(1, 2)) {
+      sent.due = Now() + (random_.Chance(1, 10) ? -span : span);
+      if (random_.Chance(1, 3)) sent.due = std::chrono::floor<seconds>(sent.due);  // The edge of a slot.
+      AppendProperty(properties, property::kTimerDeliverMs, StrCat(ToEpochMillis(sent.due)));
+      return properties;
+    }
+    if (random_.Chance(1, 2)) {
+      sent.delay = span;
+      AppendProperty(properties, property::kTimerDelayMs, StrCat(span.count()));
+    } else {
+      sent.delay = std::chrono::floor<seconds>(span);
+      AppendProperty(properties, property::kTimerDelaySec, StrCat(span / seconds(1)));
+    }
+    sent.due = Now() + *sent.delay;
+    return properties;
+  }
+  void SendTimer() {
+    Entry& entry = NewMessage();
+    Store(entry, DrawTimer(entry.second));
+    if (entry.second.handle.empty() && entry.second.due > Now()) Fail(StrCat(entry.first, " has no handle"));
+  }
+
+  // Mostly one that is pending; also one that was delivered or recalled.
+  Entry* AnyWithHandle() {
+    const bool pending = random_.Chance(3, 4);
+    return Any([&](const ModelMessage& one) { return !one.handle.empty() && (!pending || one.missing()); });
+  }
+  static Command RecallRequest(const ModelMessage& sent) {
+    const proto::RecallMessageRequestHeader header{
+        .producer_group = "P", .topic = "T", .recall_handle = sent.handle};
+    return proto::MakeRequest(RequestCode::kRecallMessage, header);
+  }
+  void Recall() {
+    Entry* any = AnyWithHandle();
+    if (any == nullptr) return;
+    if (random_.Chance(1, 2)) RunUntilNearlyDue(any);
+    auto& [key, sent] = *any;
+    const Command reply = Ask(RecallRequest(sent));
+    Trace("recall of ", key, ": ", reply.code);
+    if (reply.code != ResponseCode::kSuccess) {
+      if (!sent.was_due && Now() < sent.due) Fail(StrCat(key, " cannot be recalled: ", reply.remark));
+    } else if (sent.was_due) {
+      if (sent.fate == Fate::kOwed) sent.fate = Fate::kUnanswered;  // The answer says nothing.
+    } else {
+      if (sent.copies > 0) Fail(StrCat(key, " was recalled after it had come"));
+      sent.fate = Fate::kRecalled;
+    }
   }
 
   void SendHalf() {
-    const std::string key = NewKey();
+    auto& [key, sent] = NewMessage();
+    sent.fate = Fate::kOpen;
+    const std::string timer = random_.Chance(1, 4) ? DrawTimer(sent) : "";
     const int times = random_.Chance(1, 10) ? 2 : 1;  // The second one after a time-out, say.
     for (int i = 0; i < times; ++i) {
-      const Half half = HalfOf(key, Send(HalfArguments(key)));
-      sent_[key] = {.queue_offset = half.queue_offset, .log_offset = half.log_offset};
+      Trace("half ", key, " ", Printable(timer));
+      sent.half = HalfOf(key, Ask(SendRequest(HalfArguments(key, timer))));
     }
   }
-
-  // Any that is not a delayed message, also one that has ended.
-  std::map<std::string, Sent>::iterator AnyTransaction() {
-    if (sent_.empty()) return sent_.end();
-    auto any = std::next(sent_.begin(), static_cast<std::ptrdiff_t>(random_.Below(sent_.size())));
-    while (any != sent_.end() && any->second.delayed) ++any;
-    return any;
+  // Also one that has ended.
+  Entry* AnyTransaction() {
+    return Any([](const ModelMessage& one) { return one.half.has_value(); });
   }
-  void Decide(Sent& sent) {
-    if (sent.decision != Decision::kNone) return;
-    sent.decision = random_.Chance(2, 3) ? Decision::kCommit : Decision::kRollback;
+  static int32_t How(Fate fate) {
+    return fate == Fate::kOpen ? kUnknown : fate == Fate::kOwed ? kCommit : kRollback;
   }
-  static int32_t How(Decision decision) {
-    return decision == Decision::kNone ? kUnknown : decision == Decision::kCommit ? kCommit : kRollback;
-  }
-  static Command End(const Sent& sent, const std::string& key) {
-    return proto::MakeRequest(RequestCode::kEndTransaction,
-                              EndHeader({key, sent.queue_offset, sent.log_offset}, How(sent.decision)));
+  void End(ModelMessage& sent) {
+    if (sent.fate == Fate::kOpen && random_.Chance(2, 3)) sent.Commit(Now());
+    if (sent.fate == Fate::kOpen) sent.fate = Fate::kRolledBack;
+    Trace(sent.fate == Fate::kOwed ? "commit " : "rollback ", sent.half->key);
+    Tell(proto::MakeRequest(RequestCode::kEndTransaction, EndHeader(*sent.half, How(sent.fate))));
   }
   void EndOne() {
-    const auto any = AnyTransaction();
-    if (any == sent_.end()) return;
-    Decide(any->second);
-    const Command end = End(any->second, any->first);
-    for (uint64_t times = random_.Chance(1, 5) ? 3 : 1; times > 0; --times) producer_->Oneway(end);
+    Entry* any = AnyTransaction();
+    if (any == nullptr) return;
+    for (uint64_t times = random_.Chance(1, 5) ? 3 : 1; times > 0; --times) End(any->second);
     if (random_.Chance(1, 2)) Run(milliseconds(random_.Between(0, 5)));
   }
   void EndWrongly() {
-    const auto any = AnyTransaction();
-    if (any == sent_.end()) return;
-    Sent other = any->second;
-    other.decision = other.decision == Decision::kCommit ? Decision::kRollback : Decision::kCommit;
+    const Entry* any = AnyTransaction();
+    if (any == nullptr) return;
+    Half other = *any->second.half;
     ++other.queue_offset;
-    if (producer_->Call(End(other, any->first)).code == ResponseCode::kSuccess) {
+    const auto header = EndHeader(other, any->second.fate == Fate::kOwed ? kRollback : kCommit);
+    if (Ask(proto::MakeRequest(RequestCode::kEndTransaction, header)).code == ResponseCode::kSuccess) {
       Fail(StrCat(any->first, " was ended by a request with a wrong offset"));
     }
   }
-
   void AnswerQuestions() {
     for (const Command& question : std::exchange(*questions_, {})) {
       const auto message = Decode(question);
       if (message.size() != 1) return Fail("a question that cannot be read");
       const auto asked = sent_.find(message[0].body);
       if (asked == sent_.end()) return Fail(StrCat("a question about ", message[0].body));
-      producer_->Oneway(AnswerTo(question, How(asked->second.decision)));
+      Tell(AnswerTo(question, How(asked->second.fate)));
     }
   }
 
   // Reads what is new, and compares it with the model.
   void Consume() {
-    Run(milliseconds(200));
-    while (wrong_.empty()) {
-      const auto messages = Decode(Pull({.offset = next_}));
-      if (messages.empty()) return;
-      for (const Seen& message : messages) {
-        next_ = message.queue_offset + 1;
-        Sent& sent = sent_[message.body];
-        ++sent.seen;
-        if (sent.delayed) {
-          if (scheduler_.now() + stepped_ < sent.due) Fail(StrCat(message.body, " came too early"));
-        } else if (sent.decision != Decision::kCommit) {
-          Fail(StrCat(message.body, " is seen and was not committed"));
-        } else if (sent.seen > 1) {
-          Fail(StrCat(message.body, " was stored twice"));
-        }
-      }
+    Run(milliseconds(20));
+    while (well()) {
+      const Command reply = Ask(PullRequest({.offset = next_}));
+      if (reply.code == ResponseCode::kPullNotFound) break;
+      if (reply.code != ResponseCode::kSuccess) return Fail(StrCat("a pull at ", next_, ": ", reply.remark));
+      Compare(reply.JoinedBody().view());
     }
+    Run(milliseconds(20));  // The slave gets what was read, so that offsets stay valid.
+    // A broker needs a moment to see that its clock was set.
+    if (scheduler_.now() - calm_since_ < 2 * kOverdueAfter) return;
+    for (const auto& [key, sent] : sent_) {
+      if (sent.wait != Wait::kTimer || sent.half || !sent.missing()) continue;
+      if (!sent.handle.empty() && sent.due + kOverdueAfter < Now()) Fail(StrCat(key, " is overdue"));
+    }
+  }
+  void Compare(std::string_view records) {
+    while (!records.empty()) {
+      const auto message = DecodeMessage(records, BodyCheck::kVerifyCrc);
+      const auto sent = message.ok() ? sent_.find(std::string(message->body)) : sent_.end();
+      if (sent == sent_.end()) return Fail("a message that was not sent");
+      Trace("seen ", sent->first, ", stored at ", ToEpochMillis(message->store_time));
+      const std::string wrong = sent->second.See(message->store_time, scheduler_.now());
+      if (!wrong.empty()) return Fail(StrCat(sent->first, " ", wrong));
+      next_ = message->queue_offset.value + 1;
+      records.remove_prefix(static_cast<size_t>(message->total_bytes));
+    }
+  }
+
+  void EndAllButTimers() {
+    for (auto& [key, sent] : sent_) {
+      if (sent.fate != Fate::kOpen) continue;
+      // The broker has to ask about these.
+      sent.fate = Fate::kRolledBack;
+      if (random_.Chance(2, 3)) sent.Commit(Now());
+    }
+    Await("the end of all transactions", [this] {
+      Beat();
+      AnswerQuestions();
+      Run(milliseconds(500));
+      return AskFor<proto::OpenTransactionList>(RequestCode::kGetOpenTransactions).count == 0;
+    });
+    Await("delayed and committed messages", [this] {
+      Run(milliseconds(500));
+      Consume();
+      return Any([](const ModelMessage& one) { return one.wait != Wait::kTimer && one.missing(); }) ==
+             nullptr;
+    });
   }
 
   void Settle() {
-    for (auto& [key, sent] : sent_) Decide(sent);
-    for (Duration passed{}; passed < kSettledAfter && wrong_.empty(); passed += seconds(10)) {
-      Beat();
-      Run(seconds(10));
-      AnswerQuestions();
-    }
+    EndAllButTimers();
+    SetClocks(hours(39 * 24));
+    Run(seconds(15));
     Consume();
-    const auto open =
-        BodyOf<proto::OpenTransactionList>(caller_->Plain(RequestCode::kGetOpenTransactions)).count;
-    if (open != 0) Fail(StrCat(open, " transactions stay open"));
-    for (const auto& [key, sent] : sent_) {
-      const bool owed = sent.delayed || sent.decision == Decision::kCommit;
-      if (owed && sent.seen == 0) Fail(StrCat(key, " never came"));
+    if (const Entry* lost = Any([](const ModelMessage& one) { return one.missing(); })) {
+      Fail(StrCat(lost->first, " never came"));
+    }
+    const auto metrics = AskFor<proto::TimerMetricsSerializeWrapper>(RequestCode::kGetTimerMetrics);
+    for (const auto& [topic, metric] : metrics.timing_count) {
+      if (metric.count != 0) Fail(StrCat(metric.count, " timers of ", topic, " stay pending"));
+    }
+    auto figures = AskFor<proto::KVTable>(RequestCode::kGetBrokerRuntimeInfo).table;
+    if (figures["timerCongestNum"] != "0") Fail(StrCat(figures["timerCongestNum"], " timers stay pending"));
+    for (const char* name : {"timersLost", "timerProblem"}) {
+      if (figures.contains(name)) Fail(StrCat(name, ": ", figures[name]));
     }
   }
 
+  template <class... Pieces>
+  void Trace(const Pieces&... pieces) {
+    log_.Add(StrCat("MODEL ", ToEpochMillis(Now()), " ", pieces...));
+  }
+  bool well() const { return wrong_.empty() && !HasFailure(); }
   void Fail(std::string why) {
     if (wrong_.empty()) wrong_ = std::move(why);
   }
 
+  const bool paired_;
+  const bool expiring_;  // A step of the clock forward makes log files expire.
+  const int32_t window_slots_;
   Random random_;
+  sim::SimHost watch_host_{"watch", "10.0.0.8", 8, {}};
+  sim::SimEnv watch_{scheduler_, network_, watch_host_, log_};  // Tells the time also while no broker runs.
+  Endpoint leader_ = kMaster;
+  Endpoint follower_ = kSlave;
   std::unique_ptr<Caller> producer_;
   std::shared_ptr<std::vector<Command>> questions_;
-  MonoTime beat_{};
-  std::map<std::string, Sent> sent_;
+  MonoTime next_beat_{};
+  MonoTime calm_since_{};
+  std::map<std::string, ModelMessage> sent_;
   int64_t next_ = 0;
-  Duration stepped_{};  // How far the broker's clock was set forward, in all.
   std::string wrong_;
 };
 
-TEST(DutiesModel, TransactionsAndDelays_EndAsTheirProducerDecided) {
+TEST(DutiesModel, TransactionsDelaysAndTimers_EndAsTheirProducerDecided) {
   const char* asked = std::getenv("ORBITMQ_OPERATIONS");
   const int64_t operations = asked == nullptr ? 4000 : ParseInt<int64_t>(asked).value_or(0);
   ASSERT_GT(operations, 0) << "ORBITMQ_OPERATIONS is a number";
