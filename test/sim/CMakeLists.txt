@@ -31,6 +31,7 @@ orbitmq_program(NAME orbitmq_sim_run
     standby_simulation.cc
     store_image.cc
     strangers.cc
+    timers.cc
     transactions.cc
     workload.cc
   DEPS sim broker client namesrv store stubs remoting protocol common)

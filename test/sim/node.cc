@@ -26,6 +26,7 @@ broker::BrokerOptions SmallBrokerOptions(const std::string& name, const std::str
   options.store_path_root_dir = kBrokerRoot;
   options.mapped_file_size_commit_log = 128 * 1024;
   options.mapped_file_size_consume_queue = 100 * 20;
+  options.mapped_file_size_timer_log = 4096;
   options.max_message_size = 32 * 1024;
   options.max_hash_slot_num = 300;
   options.max_index_num = 1000;

@@ -7,6 +7,7 @@
 #include "common/strings.h"
 #include "test/sim/faults.h"
 #include "test/sim/strangers.h"
+#include "test/sim/timers.h"
 #include "test/sim/transactions.h"
 #include "test/sim/workload.h"
 
@@ -39,6 +40,7 @@ class Simulation final {
         faults_(world_, cluster_, options.seed) {
     world_.log.EchoToStderr(options.trace);
     if (Transactions::Happen(options.seed)) transactions_.emplace(world_, cluster_, options.seed);
+    if (Timers::Happen(options.seed)) timers_.emplace(world_, cluster_, options.seed);
     if (!Strangers::Roam(options.seed)) return;
     Strangers::Places places;
     places.topics = {kOrdersTopic, kEventsTopic, kAutoTopic};
@@ -58,6 +60,7 @@ class Simulation final {
     RunFor(seconds(2));
     workload_.Begin(options_.messages_min);
     if (transactions_) transactions_->Begin();
+    if (timers_) timers_->Begin();
     RunFor(seconds(1));
     faults_.Begin(kFaultsMin + static_cast<int>(world_.scheduler.random().Below(kFaultsMore)), kFaultSpan);
     if (strangers_) strangers_->Visit(kFaultSpan);
@@ -66,6 +69,7 @@ class Simulation final {
     for (Node* node : cluster_.nodes()) node->Start();
     workload_.Finish();
     if (transactions_) transactions_->Finish();
+    if (timers_) timers_->Finish();
     if (!AwaitDelivery()) return false;
     if (!world_.facts.findings.empty()) return true;  // What follows would only repeat it.
     cluster_.CheckRoutes();
@@ -80,6 +84,7 @@ class Simulation final {
     cluster_.StopAll();
     cluster_.delivery().AtEnd(cluster_.LastImages());
     if (transactions_) transactions_->AtEnd(cluster_.LastImages());
+    if (timers_) timers_->AtEnd(cluster_.LastImages());
     return true;
   }
 
@@ -139,7 +144,7 @@ class Simulation final {
                faults_.count(), " (", kinds, ") torn pages ", torn, " lost pages ", lost, " virtual s ",
                std::chrono::duration_cast<seconds>(world_.scheduler.now().time_since_epoch()).count(),
                strangers_ ? strangers_->Summary() : "", transactions_ ? transactions_->Summary() : "",
-               " steps ", world_.scheduler.steps());
+               timers_ ? timers_->Summary() : "", " steps ", world_.scheduler.steps());
     return report;
   }
 
@@ -150,6 +155,7 @@ class Simulation final {
   FaultInjector faults_;
   std::optional<Strangers> strangers_;
   std::optional<Transactions> transactions_;
+  std::optional<Timers> timers_;
 };
 
 }  // namespace
