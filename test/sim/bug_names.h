@@ -52,7 +52,7 @@ inline constexpr BugName kBugNames[] = {
     {"believe-any-report", Bug::kBelieveAnyReport, Scene::kReplication, 124},
     {"forget-transactions", Bug::kForgetTransactions, Scene::kWhole, 1},
     {"commit-again", Bug::kCommitAgain, Scene::kWhole, 49},
-    {"all-wait-for-readers", Bug::kAllWaitForReaders, Scene::kWhole, 26},
+    {"all-wait-for-readers", Bug::kAllWaitForReaders, Scene::kWhole, 198},
     {"timer-at-slot-begin", Bug::kTimerAtSlotBegin, Scene::kWhole, 6},
     {"timer-done-if-refused", Bug::kTimerDoneIfRefused, Scene::kWhole, 6},
     {"forget-timers", Bug::kForgetTimers, Scene::kWhole, 6},
