@@ -120,6 +120,7 @@ void Transactions::BeginNow() {
     const Duration age = parts_.env.clock().Wall() - half.stored;
     open_.Wait(half, parts_.env.clock().Monotonic() + std::clamp(immunity - age, Duration{}, immunity));
   }
+  ended_elsewhere_ = std::move(ended);
   if (!open_.all().empty()) {
     parts_.env.log().Info("transactions are open", {{"count", static_cast<uint64_t>(open_.all().size())}});
   }

@@ -125,6 +125,8 @@ class Transactions final : public MasterDuty {
   std::deque<store::ExpiringFile> expiring_;
   Timer timer_;
   Timer marks_retry_;
+  std::set<int64_t>
+      ended_elsewhere_;  // Log offsets of what an acting master ended; this log does not say how.
   MonoTime conflicts_quiet_until_{};
   MonoTime quiet_until_{};  // No line in the log about further transactions that are given up.
   TransactionFigures figures_;

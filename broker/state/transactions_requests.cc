@@ -79,7 +79,8 @@ void Transactions::EndAsTold(net::ServerRequest request) {
     return WhenIndexed(
         parts_, *store_,
         [this, at = view.log_offset, told, request = std::move(request)](bool indexed) mutable {
-          if (!indexed || away_) return net::ReplyOk(request, std::string(kEndedAlready));
+          if (!indexed || away_ || ended_elsewhere_.contains(at.value))
+            return net::ReplyOk(request, std::string(kEndedAlready));
           EndAgain(at, told, std::move(request));
         });
   }
