@@ -99,6 +99,12 @@ int Fail(const Status& why) {
   return process::ExitCodeOf(why);
 }
 
+// The log has a thread of its own, and the reason should be the last line.
+int Fail(process::FileLogger& log, const Status& why) {
+  log.Flush();
+  return Fail(why);
+}
+
 struct Configured {
   BrokerOptions options;
   ConfigReport report;
@@ -177,11 +183,11 @@ int Serve(process::FileLogger& log, BrokerOptions options) {
   std::unique_ptr<namesrv::Namesrv> nameserver;
   if (FLAGS_standalone) {
     auto started = StartNamesrv(*env, options);
-    if (!started.ok()) return Fail(started.status());
+    if (!started.ok()) return Fail(log, started.status());
     nameserver = *std::move(started);
   }
   auto broker = Broker::Start(*env, std::move(options));
-  if (!broker.ok()) return Fail(broker.status());
+  if (!broker.ok()) return Fail(log, broker.status());
   // Scripts wait for "boot success" and send messages then. So both lines are printed only when both servers
   // serve and the NameServers know this broker, or cannot be reached.
   (*broker)->AwaitRegistration(kRegisterWithin);
@@ -245,7 +251,7 @@ int Run() {
     (*log)->Warn(warning);
   }
   for (const std::string& note : configured->report.notes) (*log)->Info(note);
-  if (Status enough = process::RaiseDescriptorLimit(**log); !enough.ok()) return Fail(enough);
+  if (Status enough = process::RaiseDescriptorLimit(**log); !enough.ok()) return Fail(**log, enough);
   const int code = Serve(**log, std::move(configured->options));
   (*log)->Flush();
   return code;

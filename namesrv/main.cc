@@ -36,6 +36,12 @@ int Fail(const Status& why) {
   return process::ExitCodeOf(why);
 }
 
+// The log has a thread of its own, and the reason should be the last line.
+int Fail(process::FileLogger& log, const Status& why) {
+  log.Flush();
+  return Fail(why);
+}
+
 // Options on the command line override the file, which overrides the defaults.
 Result<NamesrvOptions> ReadOptions(Env& env, Logger& log) {
   auto entries = process::ReadConfigEntries(env.files(), FLAGS_c, FLAGS_set);
@@ -57,16 +63,16 @@ int Run() {
   const auto files = NewPosixFileSystem();
   auto log = process::OpenLog(*files, FLAGS_log, FLAGS_log_level);
   if (!log.ok()) return Fail(log.status());
-  if (Status enough = process::RaiseDescriptorLimit(**log); !enough.ok()) return Fail(enough);
+  if (Status enough = process::RaiseDescriptorLimit(**log); !enough.ok()) return Fail(**log, enough);
   const std::unique_ptr<Env> env = net::NewRealEnv(**log);
   auto options = ReadOptions(*env, **log);
-  if (!options.ok()) return Fail(options.status());
+  if (!options.ok()) return Fail(**log, options.status());
   if (FLAGS_p) {
     std::fputs(RenderProperties(BindNamesrvOptions(*options)).c_str(), stdout);
     return 0;
   }
   auto namesrv = Namesrv::Start(*env, *std::move(options));
-  if (!namesrv.ok()) return Fail(namesrv.status());
+  if (!namesrv.ok()) return Fail(**log, namesrv.status());
   // Scripts wait for this line. It is the same as Apache's.
   std::printf("The Name Server boot success. serializeType=JSON, address %s\n",
               (*namesrv)->local().ToString().c_str());
