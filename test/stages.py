@@ -31,6 +31,8 @@ from test_counts import CountedRun, count_ctest_log, read_expected_counts, short
 TAIL_LINES = 60
 REASON_LINES = 25
 MINUTE = 60
+# So long other stages may leave no processor to a command of the lowest priority.
+STARVED = 40 * MINUTE
 
 # A command of a stage: the words, and a limit after which it counts as hanging.
 Command = collections.namedtuple("Command", "words limit")
@@ -125,7 +127,8 @@ class Ahead:
         try:
             for stage in self._stages:
                 clock = Stopwatch()
-                results.send((run_commands(stage, self._logs / f"{stage.name}.log"), clock.spent()))
+                problem = run_commands(stage, self._logs / f"{stage.name}.log", STARVED)
+                results.send((problem, clock.spent()))
         except KeyboardInterrupt:
             pass
 
@@ -245,11 +248,11 @@ def labelled_tests(stage):
     return pattern, names
 
 
-def run_commands(stage, log_path):
+def run_commands(stage, log_path, more_time=0):
     """Runs the commands of a stage, with a log that begins anew. Returns None, or what went wrong."""
     log_path.unlink(missing_ok=True)
     for command in stage.commands:
-        problem = run_logged(command, log_path)
+        problem = run_logged(command._replace(limit=command.limit + more_time), log_path)
         if problem:
             return problem
     return None

@@ -33,6 +33,10 @@ share_compiler_cache() {
   mount --bind "$folder" "$root/root/.cache/ccache"
   ccache --show-config | sed -n '/^(default)/d; / cache_dir = /d; s/^([^)]*) //p' \
     >"$root/root/.config/ccache/ccache.conf"
+  # Every source includes the C library's headers, so with a later update of them nothing is found in the
+  # cache. If the mirror no longer has this machine's version, apt takes the newest.
+  dpkg-query -W -f "Package: src:\${source:Package}\nPin: version \${Version}\nPin-Priority: 990\n\n" \
+    libc6-dev >"$root/etc/apt/preferences.d/as-outside"
 }
 
 echo "Making a Debian ($suite) with nothing else"
