@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <exception>
+#include <future>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -88,6 +89,18 @@ class RotatedFileSink final : public spdlog::sinks::base_sink<std::mutex> {
   bool open_ = false;
 };
 
+class FlushSignal final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  std::future<void> reached() { return reached_.get_future(); }
+
+ protected:
+  void sink_it_(const spdlog::details::log_msg&) override {}
+  void flush_() override { reached_.set_value(); }
+
+ private:
+  std::promise<void> reached_;
+};
+
 class SpdlogLogger final : public FileLogger {
  public:
   explicit SpdlogLogger(FileLoggerOptions options) : options_(std::move(options)) {}
@@ -142,7 +155,16 @@ class SpdlogLogger final : public FileLogger {
     }
     return {};
   }
-  void Flush() override { logger_->flush(); }
+  // spdlog only queues a flush. A second one behind it tells when the first is done.
+  void Flush() override {
+    logger_->flush();
+    const auto signal = std::make_shared<FlushSignal>();
+    const std::future<void> reached = signal->reached();
+    std::make_shared<spdlog::async_logger>("flush", signal, pool_,
+                                           spdlog::async_overflow_policy::overrun_oldest)
+        ->flush();
+    (void)reached.wait_for(std::chrono::seconds(1));
+  }
 
  private:
   // While the queue is full, a line about dropped lines would push out another one.

@@ -104,6 +104,7 @@ TEST(FileLogger, Reopen_WritesIntoANewFileOfTheName) {
   ASSERT_TRUE(opened.ok()) << opened.status().ToString();
   (*opened)->Info("before");
   (*opened)->Flush();
+  EXPECT_NE(ReadFile(path).find("before"), std::string::npos);
   ASSERT_EQ(rename(path.c_str(), (path + ".away").c_str()), 0);
   ASSERT_TRUE((*opened)->Reopen().ok());
   (*opened)->Info("after");
