@@ -142,7 +142,7 @@ class Transactions:
     def _nothing_open(self):
         def left():
             with wire.Connection(self.pair.broker) as connection:
-                return json.loads(connection.call(28).body)['table']['transactionsOpen']
+                return json.loads(connection.call(28).body)['table'].get('transactionsOpen', '0')
 
         wait_until(lambda: left() == '0', 20, 'no transaction is open')
 
