@@ -7,6 +7,7 @@
 #include <mutex>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <spdlog/async.h>
 #include <spdlog/async_logger.h>
@@ -160,9 +161,9 @@ class SpdlogLogger final : public FileLogger {
     logger_->flush();
     const auto signal = std::make_shared<FlushSignal>();
     const std::future<void> reached = signal->reached();
-    std::make_shared<spdlog::async_logger>("flush", signal, pool_,
-                                           spdlog::async_overflow_policy::overrun_oldest)
-        ->flush();
+    flushes_.push_back(std::make_shared<spdlog::async_logger>("flush", signal, pool_,
+                                                              spdlog::async_overflow_policy::overrun_oldest));
+    flushes_.back()->flush();
     (void)reached.wait_for(std::chrono::seconds(1));
   }
 
@@ -185,6 +186,7 @@ class SpdlogLogger final : public FileLogger {
   std::shared_ptr<spdlog::details::thread_pool> pool_;
   std::shared_ptr<RotatedFileSink> file_;
   std::shared_ptr<spdlog::async_logger> logger_;
+  std::vector<std::shared_ptr<spdlog::async_logger>> flushes_;  // Outlive the pool, as logger_ does.
   std::atomic<size_t> told_dropped_{0};
 };
 

@@ -31,7 +31,7 @@ class FileLogger : public Logger {
   static Result<std::unique_ptr<FileLogger>> Open(FileLoggerOptions options);
   // Closes the file and opens it again, for log rotation (SIGHUP).
   virtual Status Reopen() = 0;
-  // Waits until the earlier lines are written, at most a second.
+  // Waits until the earlier lines are written, at most a second. For the end of a process, on one thread.
   virtual void Flush() = 0;
 };
 
