@@ -35,7 +35,9 @@ orbitmq_program(NAME orbitmq_sim_run
     transactions.cc
     workload.cc
   DEPS sim broker client namesrv store stubs remoting protocol common)
-target_compile_definitions(orbitmq_sim_run PRIVATE ORBITMQ_COMMIT="${ORBITMQ_COMMIT}")
+# In a source of its own, so that a new commit compiles nothing else.
+file(CONFIGURE OUTPUT commit.cc CONTENT "extern const char kSimulatedCommit[] = \"${ORBITMQ_COMMIT}\";\n")
+target_sources(orbitmq_sim_run PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/commit.cc")
 set_target_properties(orbitmq_sim_run PROPERTIES
   OUTPUT_NAME orbitmq_sim
   RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")

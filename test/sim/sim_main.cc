@@ -21,6 +21,8 @@
 #include "test/sim/simulation.h"
 #include "test/sim/standby_simulation.h"
 
+extern const char kSimulatedCommit[];  // Written by CMakeLists.txt.
+
 namespace orbitmq::sim {
 namespace {
 
@@ -60,7 +62,7 @@ uint64_t running_seed = 0;
 void OnFatalSignal(int signal) {
   char line[160];
   const int length = std::snprintf(line, sizeof(line), "seed %llu CRASHED (signal %d) commit %s\n",
-                                   static_cast<unsigned long long>(running_seed), signal, ORBITMQ_COMMIT);
+                                   static_cast<unsigned long long>(running_seed), signal, kSimulatedCommit);
   if (length > 0 && write(STDOUT_FILENO, line, static_cast<size_t>(length)) < 0) _exit(1);
   _exit(signal == SIGALRM ? static_cast<int>(Verdict::kNotLive) : static_cast<int>(Verdict::kCrashed));
 }
@@ -162,11 +164,11 @@ int RunSeeds(const std::vector<uint64_t>& seeds, Scene scene) {
     worst = child.verdict;
     worst_seed = seed;
     std::printf("again with: orbitmq_sim --seed %llu --trace (commit %s)\n",
-                static_cast<unsigned long long>(seed), ORBITMQ_COMMIT);
+                static_cast<unsigned long long>(seed), kSimulatedCommit);
   }
   if (worst != Verdict::kOk) {
     std::printf("last failure: seed %llu commit %s\n", static_cast<unsigned long long>(worst_seed),
-                ORBITMQ_COMMIT);
+                kSimulatedCommit);
   }
   std::printf("%d passed, %d failed\n", passed, failed);
   return static_cast<int>(worst);
@@ -183,7 +185,7 @@ int RunOneSeed(uint64_t seed, const Arguments& arguments) {
                 static_cast<unsigned long long>(seed));
     verdict = Verdict::kIncorrect;
   }
-  std::printf("seed %llu commit %s\n", static_cast<unsigned long long>(seed), ORBITMQ_COMMIT);
+  std::printf("seed %llu commit %s\n", static_cast<unsigned long long>(seed), kSimulatedCommit);
   if (arguments.repeat)
     std::printf("%s\n", verdict == Verdict::kOk ? "1 passed, 0 failed" : "0 passed, 1 failed");
   return static_cast<int>(verdict);
@@ -225,7 +227,7 @@ int ProveBugs(const Arguments& arguments) {
     ++(caught ? passed : failed);
   }
   Plant(Bug::kNone);
-  std::printf("commit %s\n%d passed, %d failed\n", ORBITMQ_COMMIT, passed, failed);
+  std::printf("commit %s\n%d passed, %d failed\n", kSimulatedCommit, passed, failed);
   return failed == 0 ? 0 : static_cast<int>(Verdict::kIncorrect);
 }
 #endif
