@@ -23,6 +23,7 @@ namespace orbitmq::broker {
 inline constexpr int32_t kTimerMaxDelaySecDefault = 40 * 86'400;
 
 enum class BrokerRole : uint8_t { kAsyncMaster, kSyncMaster, kSlave };
+enum class ConsumeMode : uint8_t { kPull, kPop };
 
 // All options of broker.conf. The defaults are Apache's; where one differs, its row in the option table says
 // why. A value: the running broker reads snapshots of it, which UPDATE_BROKER_CONFIG replaces as a whole.
@@ -100,6 +101,9 @@ struct BrokerOptions {
   bool enable_property_filter = false;
   bool notify_consumer_ids_changed_enable = true;
   Millis channel_expired_timeout{120'000};
+  ConsumeMode default_message_request_mode = ConsumeMode::kPull;
+  int32_t default_pop_share_queue_num = -1;
+  bool server_load_balancer_enable = true;
   bool use_server_side_reset_offset = true;
   bool lite_pull_message_enable = true;
   bool long_polling_enable = true;

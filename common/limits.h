@@ -72,6 +72,8 @@ inline constexpr size_t kDispatchBehindBytesMax = size_t{256} << 20;
 // Groups that clients create. Above: new ones are refused with a text.
 inline constexpr size_t kGroupsMax = 100000;
 inline constexpr size_t kTopicsMax = 100000;  // The same for topics.
+// Pairs of topic and group with a consume mode; so many fit into one frame. Above: refused with a text.
+inline constexpr size_t kRequestModesMax = 20000;
 // Above: heartbeats of further clients are refused with a text.
 inline constexpr size_t kClientsPerGroupMax = 65536;
 // The producers and consumers that heartbeats name, with their subscriptions. Above: those connections are
