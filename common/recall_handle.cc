@@ -11,28 +11,6 @@
 #include "common/strings.h"
 
 namespace orbitmq {
-namespace {
-
-// nullopt: a character of another alphabet.
-std::optional<std::string> DecodeUrlBase64(std::string_view text) {
-  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  while (text.ends_with('=')) text.remove_suffix(1);
-  std::string bytes;
-  uint32_t bits = 0;
-  int count = 0;
-  for (const char c : text) {
-    const size_t digit = kDigits.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    bits = bits << 6 | static_cast<uint32_t>(digit);
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    bytes += static_cast<char>(bits >> count & 0xFF);
-  }
-  return bytes;
-}
-
-}  // namespace
 
 std::string EncodeRecallHandle(const RecallTarget& target) {
   std::string handle = Base64(
@@ -48,7 +26,7 @@ Result<RecallTarget> ParseRecallHandle(std::string_view handle) {
                   "SendResult::recall_handle is empty: the message had no delivery time, or one "
                   "that had passed (deliver_at counts milliseconds)");
   }
-  const std::string text = DecodeUrlBase64(handle).value_or("");
+  const std::string text = FromBase64(handle, Base64Alphabet::kUrl).value_or("");
   std::array<std::string_view, 5> words;
   size_t count = 0;
   for (std::string_view rest = text; count < words.size() && !rest.empty(); ++count) {

@@ -22,6 +22,7 @@ orbitmq_module(NAME protocol
     stats_bodies.cc
     subscription_group.cc
     topic_config.cc
+    pop_codec.cc
   DEPS common)
 # The name of this variable depends on the RapidJSON package.
 target_include_directories(orbitmq_protocol SYSTEM PRIVATE

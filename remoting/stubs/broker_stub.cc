@@ -17,20 +17,6 @@ int32_t CodeOf(SendKind kind) {
   return kind == SendKind::kBatch ? RequestCode::kSendBatchMessage : RequestCode::kSendMessageV2;
 }
 
-// Copies the header only into the frame, unless a signer must see its fields.
-template <class Header>
-RpcClient::Encoded Encode(RpcClient& rpc, int32_t code, const Header& header, proto::NameForm form,
-                          BytesChain body = {}) {
-  const RequestSigner& sign = rpc.signer();
-  proto::Command command = sign ? MakeRequest(code, header, form) : BareRequest(code);
-  command.opaque = rpc.NextOpaque();
-  command.body = std::move(body);
-  if (sign) sign(command);
-  auto head = sign ? proto::EncodeFrameHead(command, rpc.serialize())
-                   : proto::EncodeFrameHead(command, header, rpc.serialize(), form);
-  return {command.opaque, std::move(head), std::move(command.body)};
-}
-
 bool Stored(int32_t code) {
   return code == ResponseCode::kSuccess || code == ResponseCode::kFlushDiskTimeout ||
          code == ResponseCode::kFlushSlaveTimeout || code == ResponseCode::kSlaveNotAvailable;

@@ -102,4 +102,18 @@ inline proto::Command BareRequest(int32_t code, std::string body = {}) {
   return request;
 }
 
+// Copies the header only into the frame, unless a signer must see its fields.
+template <class Header>
+RpcClient::Encoded Encode(RpcClient& rpc, int32_t code, const Header& header, proto::NameForm form,
+                          BytesChain body = {}) {
+  const RequestSigner& sign = rpc.signer();
+  proto::Command command = sign ? proto::MakeRequest(code, header, form) : BareRequest(code);
+  command.opaque = rpc.NextOpaque();
+  command.body = std::move(body);
+  if (sign) sign(command);
+  auto head = sign ? proto::EncodeFrameHead(command, rpc.serialize())
+                   : proto::EncodeFrameHead(command, header, rpc.serialize(), form);
+  return {command.opaque, std::move(head), std::move(command.body)};
+}
+
 }  // namespace orbitmq::net

@@ -11,6 +11,7 @@ orbitmq_test(NAME protocol_test
     protocol_json_test.cc
     protocol_register_test.cc
   DEPS protocol golden)
+orbitmq_test(NAME pop_codec_test SRCS pop_codec_test.cc DEPS protocol)
 
 # In virtual time.
 orbitmq_test(NAME reconnect_test SRCS reconnect_test.cc DEPS remoting sim)

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+
+#include "common/completion.h"
+#include "remoting/protocol/client_bodies.h"
+#include "remoting/protocol/headers_pop.h"
+#include "remoting/protocol/pop_codec.h"
+#include "remoting/rpc_client.h"
+
+namespace orbitmq::net {
+
+struct PopReply {
+  proto::PopMessageResponseHeader header{};
+  Bytes body{};  // Records one after the other (common/message_codec.h). Empty if there was no message.
+};
+
+// The requests of consumers that pop. Calls end like those of BrokerStub. That no message came is no error;
+// POLLING_FULL is one (kBusy). Threads: any; completions run on the RpcClient's loop. The client must outlive
+// the stub.
+class PopStub final {
+ public:
+  explicit PopStub(RpcClient& rpc) : rpc_(rpc) {}
+
+  void Pop(const Endpoint& to, const proto::PopMessageRequestHeaderView& header, Duration timeout,
+           Completion<PopReply> done);
+  void Peek(const Endpoint& to, const proto::PeekMessageRequestHeader& header, Duration timeout,
+            Completion<PopReply> done);
+  void Ack(const Endpoint& to, const proto::AckMessageRequestHeaderView& header, Duration timeout,
+           Completion<Done> done);
+  void AckBatch(const Endpoint& to, const proto::BatchAcks& acks, Duration timeout, Completion<Done> done);
+  void ChangeInvisibleTime(const Endpoint& to, const proto::ChangeInvisibleTimeRequestHeader& header,
+                           Duration timeout, Completion<proto::ChangeInvisibleTimeResponseHeader> done);
+  void Notification(const Endpoint& to, const proto::NotificationRequestHeader& header, Duration timeout,
+                    Completion<proto::NotificationResponseHeader> done);
+  // The number of pops that wait.
+  void PollingInfo(const Endpoint& to, const proto::PollingInfoRequestHeader& header, Duration timeout,
+                   Completion<int32_t> done);
+  void QueryAssignment(const Endpoint& to, const proto::QueryAssignmentRequestBody& body, Duration timeout,
+                       Completion<proto::QueryAssignmentResponseBody> done);
+
+ private:
+  RpcClient& rpc_;
+};
+
+}  // namespace orbitmq::net
