@@ -70,6 +70,7 @@ orbitmq_module(NAME broker
     state/timer_progress.cc
     state/timers.cc
     state/transactions_requests.cc
+    requests/request_filters.cc
   DEPS stubs remoting protocol store common)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

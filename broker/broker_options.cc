@@ -170,8 +170,8 @@ void AddTopics(Rows& rows) {
        IntOption<&B::transaction_check_max>("transactionCheckMax", {1, 1'000'000}, Reload::kYes,
                                             "After so many questions a transaction is given up: its message "
                                             "goes to TRANS_CHECK_MAX_TIME_TOPIC."),
-       BoolOption<&B::enable_property_filter>("enablePropertyFilter", Reload::kNo,
-                                              "SQL92 filters; must be false: they are not supported yet."),
+       BoolOption<&B::enable_property_filter>("enablePropertyFilter", Reload::kYes,
+                                              "Whether consumers may filter by SQL92 conditions."),
        BoolOption<&B::notify_consumer_ids_changed_enable>(
            "notifyConsumerIdsChangedEnable", Reload::kYes,
            "Tells the members of a group at once when one comes or goes."),
@@ -357,9 +357,6 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) 
   if (options.broker_ip2.empty()) options.broker_ip2 = options.broker_ip1;
   if (options.store_path_root_dir.empty()) options.store_path_root_dir = "./data";
   if (Status s = CheckReplication(options); !s.ok()) return s;
-  if (options.enable_property_filter) {
-    return Bad("enablePropertyFilter", "SQL92 filters are not supported yet; set it to false");
-  }
   if (options.store_path_commit_log.find(',') != std::string::npos) {
     return Bad("storePathCommitLog", StrCat("'", options.store_path_commit_log,
                                             "' names several directories, as Apache takes them; only one is "

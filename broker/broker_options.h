@@ -98,7 +98,7 @@ struct BrokerOptions {
   int32_t mapped_file_size_timer_log = 100 << 20;
   bool recall_message_enable = true;
   bool append_topic_for_timer_delete_key = false;
-  bool enable_property_filter = false;
+  bool enable_property_filter = true;
   bool notify_consumer_ids_changed_enable = true;
   Millis channel_expired_timeout{120'000};
   ConsumeMode default_message_request_mode = ConsumeMode::kPull;

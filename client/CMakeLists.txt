@@ -33,6 +33,7 @@ orbitmq_module(NAME client
     sender.cc
     transaction_core.cc
     transaction_producer.cc
+    refused_filter.cc
   DEPS stubs)
 
 orbitmq_sdk(MODULES common protocol remoting stubs client)

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "client/option_ranges.h"
+#include "common/message_filter.h"
 #include "common/message_properties.h"
 #include "common/names.h"
 #include "common/strings.h"
@@ -39,6 +40,11 @@ Status CheckConsumerOptions(const PushConsumerOptions& options) {
 Result<SubscriptionData> ParseSubscription(const Subscription& subscription) {
   const Status topic = CheckTopicName(subscription.topic);
   if (!topic.ok()) return topic.Annotate("Subscription::topic");
+  if (subscription.type == ExpressionType::kSql92) {
+    const auto filter = NewFilter(subscription.topic, subscription.expression, kExpressionTypeSql92);
+    if (!filter.ok()) return filter.status().Annotate("Subscription::expression");
+    return BuildSubscription(subscription.topic, subscription.expression, kExpressionTypeSql92);
+  }
   const bool all = Trim(subscription.expression) == kSubscribeAll;
   auto parsed = BuildSubscription(subscription.topic, all ? kSubscribeAll : subscription.expression);
   if (!parsed.ok()) return parsed.status().Annotate("Subscription::expression");

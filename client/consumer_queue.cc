@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/received_rep.h"
+#include "client/refused_filter.h"
 #include "common/names.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
@@ -167,7 +168,7 @@ void ConsumerQueue::Pump() {
   }
   header.suspend_timeout_millis = kSuspendMillis;
   header.sub_version = subscription->data.sub_version;
-  header.expression_type = kExpressionTypeTag;
+  header.expression_type = subscription->data.expression_type;
   header.max_msg_bytes = kPullBytesMax;
   header.rpc.bname = queue().broker_name;
   pulling_ = true;
@@ -263,10 +264,15 @@ void ConsumerQueue::OnPullFailed(const Status& why) {
   const int code = why.wire_code();
   if (code == ResponseCode::kFlowControl) return Again(kFlowControlDelay);
   ClientInstance& instance = owner_.instance();
-  if (code == ResponseCode::kSubscriptionNotExist || code == ResponseCode::kSubscriptionNotLatest) {
+  if (code == ResponseCode::kSubscriptionNotExist || code == ResponseCode::kSubscriptionNotLatest ||
+      code == ResponseCode::kFilterDataNotLatest) {
     // The broker was restarted, or this client's heartbeat is still on the way.
     instance.HeartbeatSoon();
     return Again(kNotRegisteredDelay);
+  }
+  if (LogRefusedFilter(owner_.log(), queue(), why)) {
+    pull_from_ = kMasterId;
+    return Again(kErrorDelay);
   }
   owner_.log().Warn("pull failed",
                     {{"queue", StrCat(queue().topic, "/", queue().broker_name, "/", queue().queue_id)},

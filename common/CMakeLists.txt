@@ -36,4 +36,6 @@ orbitmq_module(
     time_text.cc
     utf8.cc
     wake_batch.cc
+    sql_filter.cc
+    sql_parser.cc
   LIBS ZLIB::ZLIB PkgConfig::LZ4 PkgConfig::ZSTD PkgConfig::DEFLATE)

@@ -48,6 +48,16 @@ inline constexpr size_t kTagsPerSubscriptionMax = 1024;
 inline constexpr size_t kExpressionBytesMax = size_t{64} << 10;
 inline constexpr int32_t kQueuesPerTopicMax = 4096;
 
+// --- SQL92 filters. A condition above one of the first three is refused like one with a syntax error.
+inline constexpr size_t kSqlDepthMax = 100;
+inline constexpr size_t kSqlNodesMax = 4096;  // Operators and operands; the list of an IN does not count.
+inline constexpr size_t kSqlPropertiesMax = 128;
+// Compiled conditions that a handler keeps. Above: it drops them and compiles again what it needs.
+inline constexpr size_t kFilterCacheBytesMax = size_t{16} << 20;
+// Bytes that filters may examine in one go (MessageFilter::Work). Above: a read ends early, and a new message
+// wakes the remaining requests without asking their filters.
+inline constexpr size_t kFilterWorkMax = size_t{8} << 20;
+
 // --- A server's memory and tables.
 // Complete requests under way. Above: the server pauses reading from all connections.
 inline constexpr size_t kServerBytesInFlightMax = size_t{256} << 20;

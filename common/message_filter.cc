@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/sql_filter.h"
 #include "common/strings.h"
 #include "common/tag_filter.h"
 
@@ -11,7 +12,7 @@ namespace orbitmq {
 namespace {
 
 Status CheckType(std::string_view expression_type) {
-  if (IsTagExpression(expression_type)) return {};
+  if (IsTagExpression(expression_type) || expression_type == kExpressionTypeSql92) return {};
   return {StatusCode::kNotSupported,
           StrCat("there is no filter for expressions of type ", Printable(expression_type))};
 }
@@ -25,6 +26,12 @@ bool MessageFilter::MatchesCode(int64_t tags_code) const noexcept {
 
 Result<FilterRef> NewFilter(SubscriptionData subscription) {
   if (Status known = CheckType(subscription.expression_type); !known.ok()) return known;
+  if (subscription.expression_type == kExpressionTypeSql92) {
+    auto condition = ParseSql(subscription.sub_string);
+    if (condition.ok()) return FilterRef(std::make_shared<const SqlFilter>(*std::move(condition)));
+    return condition.status().Annotate(StrCat("SQL92 condition \"", Printable(subscription.sub_string),
+                                              "\" of topic ", Printable(subscription.topic)));
+  }
   auto filter = std::make_shared<const TagFilter>(std::move(subscription));
   return filter->matches_all() ? FilterRef() : FilterRef(std::move(filter));
 }
@@ -32,7 +39,7 @@ Result<FilterRef> NewFilter(SubscriptionData subscription) {
 Result<FilterRef> NewFilter(std::string_view topic, std::string_view expression,
                             std::string_view expression_type) {
   if (Status known = CheckType(expression_type); !known.ok()) return known;
-  if (expression == kSubscribeAll) return FilterRef();
+  if (expression == kSubscribeAll && IsTagExpression(expression_type)) return FilterRef();
   auto subscription = BuildSubscription(topic, expression, expression_type);
   if (!subscription.ok()) return subscription.status();
   return NewFilter(*std::move(subscription));

@@ -25,6 +25,15 @@ class MessageFilter {
   // Whether a message with these properties matches.
   virtual bool MatchesProperties(std::string_view properties) const = 0;
 
+  // What a filter without codes costs: its memory, and how often it may go over the properties of a message.
+  struct Cost {
+    size_t bytes = 0;
+    size_t passes = 1;
+  };
+  virtual Cost cost() const noexcept { return {}; }
+  // A bound on the time that MatchesProperties takes, in bytes examined. A pass is never free.
+  size_t Work(std::string_view properties) const noexcept { return cost().passes * (properties.size() + 32); }
+
   // Whether codes() contains this code. Only the low 32 bits count, as in Java.
   bool MatchesCode(int64_t tags_code) const noexcept;
 };

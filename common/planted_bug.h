@@ -23,6 +23,9 @@ enum class Bug : uint8_t {
   kNoDirectorySync,     // A new segment's directory entry is not synced.
   kForgetQueueOffsets,  // After a restart queue offsets start from 0 again.
   kAckBeforeReplica,    // SYNC_MASTER answers when the record has its position, before a slave has it.
+  // filters
+  kNotNullIsTrue,  // In an SQL92 condition, NOT makes true of a comparison with a missing property.
+  kSqlNeverWakes,  // No message wakes a waiting pull that has an SQL92 filter.
   // namesrv
   kDeadBrokerRouted,  // When a broker's connection ends, the broker stays in the routes.
   // broker

@@ -100,6 +100,13 @@ std::string_view Trim(std::string_view text) {
   return text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1);
 }
 
+std::string_view JavaTrim(std::string_view text) {
+  const auto white = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
+  while (!text.empty() && white(text.front())) text.remove_prefix(1);
+  while (!text.empty() && white(text.back())) text.remove_suffix(1);
+  return text;
+}
+
 bool IsBlank(std::string_view text) { return text.find_first_not_of(kBlanks) == std::string_view::npos; }
 
 bool EqualsIgnoreCase(std::string_view a, std::string_view b) {

@@ -57,6 +57,8 @@ std::string Join(std::span<const std::string_view> pieces, std::string_view sepa
 
 // Removes blanks, tabs, CR and LF at both ends.
 std::string_view Trim(std::string_view text);
+// Like Java's String.trim: removes all characters up to and including the blank at both ends.
+std::string_view JavaTrim(std::string_view text);
 bool IsBlank(std::string_view text);                            // Empty, or only white space.
 bool EqualsIgnoreCase(std::string_view a, std::string_view b);  // For ASCII letters.
 std::string AsciiLower(std::string_view text);

@@ -15,14 +15,6 @@ Status Bad(std::string_view topic, std::string_view expression, std::string_view
                                                Printable(expression), "\": ", why)};
 }
 
-// Like Java's String.trim: removes all characters up to and including the blank at both ends.
-std::string_view JavaTrim(std::string_view text) {
-  const auto white = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
-  while (!text.empty() && white(text.front())) text.remove_prefix(1);
-  while (!text.empty() && white(text.back())) text.remove_suffix(1);
-  return text;
-}
-
 }  // namespace
 
 bool CanBeSubscribed(std::string_view tag) {

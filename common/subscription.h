@@ -13,6 +13,9 @@ namespace orbitmq {
 inline constexpr std::string_view kSubscribeAll = "*";
 inline constexpr std::string_view kExpressionTypeTag = "TAG";
 inline constexpr std::string_view kExpressionTypeSql92 = "SQL92";
+// Brokers refuse a type of expression with this remark, followed by the type. No code tells this case apart.
+inline constexpr std::string_view kNoSuchFilterRemark =
+    "The broker does not support consumer to filter message by ";
 
 // Which messages of one topic a consumer group wants, as in heartbeats and pulls (Apache's class with the
 // same name).

@@ -28,7 +28,7 @@ bool LooksLikeSql(std::string_view tag) {
 
 std::optional<TagDoubt> SuspiciousTag(const std::set<std::string>& tags) {
   for (const std::string& tag : tags) {
-    if (LooksLikeSql(tag)) return TagDoubt{tag, "a condition of the SQL92 filter, which is not there yet"};
+    if (LooksLikeSql(tag)) return TagDoubt{tag, "a condition, which needs a subscription of type SQL92"};
     if (LooksLikeSeveral(tag)) return TagDoubt{tag, "several tags, which only \"||\" separates"};
   }
   return std::nullopt;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "common/limits.h"
 #include "common/shortage.h"
 #include "common/strings.h"
 #include "store/log_view.h"
@@ -46,13 +47,6 @@ Result<Bytes> RecordOf(std::span<const QueueUnit> units, LogView& view) {
   return record;
 }
 
-// Asks the filter about the properties of the record, if it cannot decide by the tags code.
-bool MatchesRecord(const MessageFilter& filter, std::string_view record) {
-  if (filter.codes() != nullptr) return true;
-  const auto message = DecodeMessage(record, BodyCheck::kTrust);
-  return !message.ok() || filter.MatchesProperties(message->properties);
-}
-
 }  // namespace
 
 struct StoreReader::Scan {
@@ -65,7 +59,18 @@ struct StoreReader::Scan {
   QueueOffset at;
   LogView view;
   size_t bytes = 0;
+  size_t filter_work = 0;
   bool full = false;
+
+  // Asks the filter about the properties of the record, if it cannot decide by the tags code.
+  bool Matches(std::string_view record) {
+    if (filter == nullptr || filter->codes() != nullptr) return true;
+    const auto message = DecodeMessage(record, BodyCheck::kTrust);
+    if (!message.ok()) return true;
+    filter_work += record.size() + filter->Work(message->properties);
+    full = filter_work > orbitmq::limits::kFilterWorkMax;
+    return filter->MatchesProperties(message->properties);
+  }
 };
 
 std::optional<QueueSlice> StoreReader::Read(const Wanted& wanted) const {
@@ -105,9 +110,11 @@ std::optional<QueueSlice> StoreReader::Read(const Wanted& wanted) const {
       return slice;
     }
     const LogOffset log_end = parts_.commit_log.appended();
+    const bool reads_all = filtered && wanted.filter->codes() == nullptr;
+    const size_t touched = reads_all ? units.size() : std::min(count, units.size());
     // The other units are of newer records, so the first one decides.
     const bool in_memory = parts_.commit_log.LeavesByReference(units.front().log_offset, log_end) &&
-                           Stayed(std::span(units).first(std::min(count, units.size())), log_end);
+                           Stayed(std::span(units).first(touched), log_end);
     if (wanted.reach == Reach::kMemory && !in_memory) return std::nullopt;
     using Recent = LogView::Recent;
     slice.status = ReadStatus::kNoMatchedMessage;
@@ -193,7 +200,7 @@ bool StoreReader::Take(std::span<const QueueUnit> units, Scan& scan) const {
     }
     return true;
   }
-  if (scan.filter != nullptr && !MatchesRecord(*scan.filter, record->view())) {
+  if (!scan.Matches(record->view())) {
     if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
     return true;
   }

@@ -335,7 +335,7 @@ void BrokerAdmin::QueryConsumeQueue(net::ServerRequest request) {
   if (view.subscription != nullptr) {
     body.subscription_data = view.subscription->data;
     body.subscription_data->sub_version = view.sub_version;
-    body.filter_data = "null";  // Only SQL92 filters have any.
+    body.filter_data = "null";  // Apache shows its Bloom filter here; we have none.
   } else if (!header->consumer_group.empty()) {
     body.filter_data = StrCat(header->consumer_group, "@", header->topic, " is not online!");
   }

@@ -80,6 +80,7 @@ Status ClientHandler::SeenConsumer(const proto::HeartbeatData& heartbeat, const 
       parts_.env.log().Info("consumer group changed", {{"group", data.group_name},
                                                        {"client", client.client_id},
                                                        {"peer", client.peer->remote().ToString()}});
+      WarnOfBadFilter(data, client);
       LookAgain(data);
       if (notify) NotifyMembers(data.group_name);
       return {};
@@ -97,6 +98,20 @@ Status ClientHandler::SeenConsumer(const proto::HeartbeatData& heartbeat, const 
       return {StatusCode::kNotFound, "the group's subscriptions are not those of this heartbeat"};
   }
   return {};
+}
+
+// The heartbeat itself succeeds, because it also carries the client's other subscriptions and groups.
+void ClientHandler::WarnOfBadFilter(const proto::ConsumerData& data, const ClientEntry& client) const {
+  for (const SubscriptionData& wanted : data.subscription_data_set) {
+    if (IsTagExpression(wanted.expression_type)) continue;
+    const GroupView view = parts_.clients.View(data.group_name, wanted.topic, client.peer->id());
+    if (view.subscription == nullptr) continue;
+    if (const auto filter = filters_.Of(*view.subscription); !filter.ok()) {
+      return parts_.env.log().Warn(
+          "the filter of a subscription is refused, and so are its pulls",
+          {{"group", data.group_name}, {"client", client.client_id}, {"why", filter.status().text()}});
+    }
+  }
 }
 
 void ClientHandler::LookAgain(const proto::ConsumerData& data) const {
@@ -183,9 +198,9 @@ void ClientHandler::CheckClientConfig(net::ServerRequest request) {
   if (!body) return;
   const SubscriptionData& subscription = body->subscription_data;
   if (IsTagExpression(subscription.expression_type)) return ReplyOk(request);
-  ReplyError(
-      request, ResponseCode::kSystemError,
-      StrCat("The broker does not support consumer to filter message by ", subscription.expression_type));
+  const auto filter = filters_.Of(subscription.topic, subscription.sub_string, subscription.expression_type);
+  if (filter.ok()) return ReplyOk(request);
+  ReplyError(request, filter.status().wire_code(), std::string(filter.status().text()));
 }
 
 }  // namespace orbitmq::broker

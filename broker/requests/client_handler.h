@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "broker/broker_options.h"
+#include "broker/requests/request_filters.h"
 #include "broker/state/client_table.h"
 #include "broker/state/group_table.h"
 #include "broker/state/parked_requests.h"
@@ -50,8 +51,10 @@ class ClientHandler final {
   void CloseLargest() const;
   // Wakes the group's waiting pulls: its new subscription may match messages that the old one skipped.
   void LookAgain(const proto::ConsumerData& data) const;
+  void WarnOfBadFilter(const proto::ConsumerData& data, const ClientEntry& client) const;
 
   Parts parts_;
+  RequestFilters filters_{parts_.options};
 };
 
 }  // namespace orbitmq::broker

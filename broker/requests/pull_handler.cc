@@ -111,7 +111,9 @@ void PullHandler::Handle(net::ServerRequest request) {
               .by_tags = IsTagExpression(header.expression_type),
               .sub_version = header.sub_version.value_or(0)};
   auto refusal = Admit(job);
-  if (!refusal && job.own_filter) refusal = ParseFilter(header, job);
+  if (!refusal && job.own_filter) {
+    refusal = SetFilter(filters_.Of(header.topic, header.subscription, header.expression_type), job);
+  }
   if (refusal) return Refuse(job.request, *std::move(refusal));
 
   const OffsetKey key{header.consumer_group, header.topic, header.queue_id};
@@ -176,20 +178,8 @@ std::optional<PullHandler::Refusal> PullHandler::Admit(PullJob& job) const {
   return job.own_filter ? std::nullopt : FindFilter(*group, job);
 }
 
-PullHandler::Refusal PullHandler::NoFilter(const Status& why, std::string_view expression_type) {
-  if (why.code() != StatusCode::kNotSupported) {
-    return {ResponseCode::kSubscriptionParseFailed,
-            StrCat("parse the consumer's subscription failed: ", why.text()),
-            {}};
-  }
-  return {ResponseCode::kSystemError,
-          StrCat("The broker does not support consumer to filter message by ", expression_type),
-          {}};
-}
-
-std::optional<PullHandler::Refusal> PullHandler::ParseFilter(const Header& header, PullJob& job) const {
-  auto filter = NewFilter(header.topic, header.subscription, header.expression_type);
-  if (!filter.ok()) return NoFilter(filter.status(), header.expression_type);
+std::optional<PullHandler::Refusal> PullHandler::SetFilter(Result<FilterRef> filter, PullJob& job) {
+  if (!filter.ok()) return Refusal{filter.status().wire_code(), std::string(filter.status().text()), {}};
   job.read.filter = *std::move(filter);
   return std::nullopt;
 }
@@ -226,10 +216,7 @@ std::optional<PullHandler::Refusal> PullHandler::FindFilter(const proto::Subscri
     if (job.by_tags) return std::nullopt;
     return Refusal{ResponseCode::kSubscriptionNotLatest, "the consumer's subscription not latest", {}};
   }
-  const Result<FilterRef>& filter = view.subscription->filter;
-  if (!filter.ok()) return NoFilter(filter.status(), view.subscription->data.expression_type);
-  job.read.filter = *filter;
-  return std::nullopt;
+  return SetFilter(filters_.Of(*view.subscription), job);
 }
 
 void PullHandler::Read(PullJob job) {

@@ -10,6 +10,7 @@
 #include "broker/broker_options.h"
 #include "broker/replication/replica_group.h"
 #include "broker/requests/queue_reads.h"
+#include "broker/requests/request_filters.h"
 #include "broker/state/broker_stats.h"
 #include "broker/state/client_table.h"
 #include "broker/state/consumer_offsets.h"
@@ -77,9 +78,7 @@ class PullHandler final {
   // Checks whether the pull may be served, and sets the filter and flags from what its group and topic say
   // now. Runs before every read, because the pull may have waited for long.
   std::optional<Refusal> Admit(PullJob& job) const;
-  // The refusal to send if no filter can be made for the expression.
-  static Refusal NoFilter(const Status& why, std::string_view expression_type);
-  std::optional<Refusal> ParseFilter(const Header& header, PullJob& job) const;
+  static std::optional<Refusal> SetFilter(Result<FilterRef> filter, PullJob& job);
   std::optional<Refusal> FindFilter(const proto::SubscriptionGroupConfig& group, PullJob& job) const;
   static void Refuse(net::ServerRequest& request, Refusal refusal);
   void Read(PullJob job);
@@ -106,6 +105,7 @@ class PullHandler final {
   // How long a slave holds a pull before it sends the consumer to the master.
   static constexpr Duration kSentOnHold = std::chrono::seconds(1);
   Parts parts_;
+  RequestFilters filters_{parts_.options};
 };
 
 }  // namespace orbitmq::broker

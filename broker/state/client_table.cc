@@ -86,8 +86,10 @@ ClientTable::ToldSubscriptions ClientTable::Read(const proto::ConsumerData& data
     } else if (of_group != group.subscriptions.end() && SameWish(of_group->second.entry->data, wanted)) {
       entry = of_group->second.entry;
     } else {
+      auto filter = NewFilter(wanted);
+      const size_t bytes = SubscriptionBytes(wanted) + (filter.ok() && *filter ? (*filter)->cost().bytes : 0);
       entry = std::make_shared<const SubscriptionEntry>(
-          SubscriptionEntry{wanted, NewFilter(wanted), room_.TakeAnyway(SubscriptionBytes(wanted))});
+          SubscriptionEntry{wanted, std::move(filter), room_.TakeAnyway(bytes)});
     }
     told.push_back({std::move(entry), wanted.sub_version});
   }
@@ -227,7 +229,11 @@ ClientTable::Membership ClientTable::SeenOneWithoutSubscriptions(const proto::Co
   ConsumerGroup& group = found->second;
   const auto known = group.members.find(client.peer->id());
   const bool same = known != group.members.end() && known->second.fingerprint == fingerprint;
-  if (!same && group.last_fingerprint != fingerprint) {
+  // Pulls with SQL92 are served only if the client's own version of the subscription is known.
+  const auto by_tags = [](const ToldSubscription& one) {
+    return IsTagExpression(one.entry->data.expression_type);
+  };
+  if (!same && (group.last_fingerprint != fingerprint || !std::ranges::all_of(group.last_told, by_tags))) {
     if (known != group.members.end()) known->second.client = std::move(client);
     return Membership::kUnknown;
   }

@@ -19,21 +19,29 @@ void ParkedRequests::EachWant(uint64_t id, const Wait& wait, Visit visit) {
   for (const int32_t code : *codes) visit(Want(code, wait.offset, id));
 }
 
+// A filter without tags counts as so many tags as would need the same memory.
 size_t ParkedRequests::TagsOf(const Wait& wait) {
-  const std::vector<int32_t>* codes = wait.filter == nullptr ? nullptr : wait.filter->codes();
-  return codes == nullptr ? 0 : codes->size();
+  constexpr size_t kTagBytes = 200;
+  if (wait.filter == nullptr) return 0;
+  const std::vector<int32_t>* codes = wait.filter->codes();
+  return codes == nullptr ? wait.filter->cost().bytes / kTagBytes : codes->size();
 }
 
-// For a request that waits with kAnyTag: whether its filter takes the message.
-bool ParkedRequests::FilterTakes(uint64_t id, const store::Arrival& arrival) const {
+// For a request that waits with kAnyTag: whether its filter may take the message. Costly filters must not
+// hold up the dispatch of all topics, so when `work` is used up, requests are woken to look for themselves.
+bool ParkedRequests::FilterTakes(uint64_t id, const store::Arrival& arrival, size_t& work) const {
   const FilterRef& filter = parked_.find(id)->second.wait.filter;
-  return filter == nullptr || filter->MatchesProperties(arrival.properties);
+  if (filter == nullptr) return true;
+  if (Planted(Bug::kSqlNeverWakes)) return false;
+  work += filter->Work(arrival.properties);
+  return work > limits::kFilterWorkMax || filter->MatchesProperties(arrival.properties);
 }
 
 std::vector<uint64_t> ParkedRequests::WhoWants(const store::Arrival& arrival) const {
   std::vector<uint64_t> ids;
   const auto topic = wants_.find(arrival.queue.topic);
   if (topic == wants_.end()) return ids;
+  size_t work = 0;
   for (const QueueId queue_id : {arrival.queue.queue_id, kAnyQueue}) {
     const auto queue = topic->second.find(queue_id);
     if (queue == topic->second.end()) continue;
@@ -42,7 +50,7 @@ std::vector<uint64_t> ParkedRequests::WhoWants(const store::Arrival& arrival) co
       for (auto one = wants.lower_bound(Want(tag, INT64_MIN, 0)); one != wants.end(); ++one) {
         const auto& [wanted_tag, offset, id] = *one;
         if (wanted_tag != tag || offset > arrival.queue_offset.value) break;
-        if (tag != kAnyTag || FilterTakes(id, arrival)) ids.push_back(id);
+        if (tag != kAnyTag || FilterTakes(id, arrival, work)) ids.push_back(id);
       }
     }
   }

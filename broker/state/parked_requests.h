@@ -88,7 +88,7 @@ class ParkedRequests final {
   template <class Visit>
   static void EachWant(uint64_t id, const Wait& wait, Visit visit);
   static size_t TagsOf(const Wait& wait);
-  bool FilterTakes(uint64_t id, const store::Arrival& arrival) const ORBITMQ_REQUIRES(mutex_);
+  bool FilterTakes(uint64_t id, const store::Arrival& arrival, size_t& work) const ORBITMQ_REQUIRES(mutex_);
   std::vector<uint64_t> WhoWants(const store::Arrival& arrival) const ORBITMQ_REQUIRES(mutex_);
   void Register(uint64_t id, Parked parked) ORBITMQ_REQUIRES(mutex_);
   Table::node_type Take(uint64_t id) ORBITMQ_REQUIRES(mutex_);

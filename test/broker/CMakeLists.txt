@@ -39,6 +39,9 @@ orbitmq_test(NAME ha_test
   SRCS broker_fixture.cc replication/ha_faults_test.cc replication/ha_heal_test.cc
     replication/ha_pieces_test.cc replication/ha_test.cc
   DEPS broker namesrv sim remoting protocol store common)
+orbitmq_test(NAME request_filters_test
+  SRCS broker_fixture.cc request_filters_test.cc
+  DEPS broker sim remoting protocol store common)
 orbitmq_test(NAME timers_test
   SRCS broker_fixture.cc timers_test.cc
   DEPS broker sim remoting protocol store common)

@@ -88,11 +88,5 @@ TEST(BrokerOptionsTest, RoleAndIdThatContradict_AreRefused) {
   EXPECT_FALSE(resolves(BrokerRole::kSlave, 0));
 }
 
-TEST(BrokerOptionsTest, PropertyFilter_IsRefused) {
-  BrokerOptions options;
-  options.enable_property_filter = true;
-  EXPECT_FALSE(ResolveDefaults({.host_name = "h", .ip = "10.0.0.1"}, options).ok());
-}
-
 }  // namespace
 }  // namespace orbitmq::broker

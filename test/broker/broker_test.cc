@@ -234,19 +234,6 @@ TEST_F(BrokerTest, QueueLocks_AnotherClient_WaitsForTheLease) {
   EXPECT_EQ(lock("b"), 2u);
 }
 
-TEST_F(BrokerTest, CheckClientConfig_Sql92_IsRefused) {
-  Start();
-  proto::CheckClientRequestBody body;
-  body.group = "G";
-  body.subscription_data.expression_type = "SQL92";
-  body.subscription_data.sub_string = "a > 1";
-  const Command reply = caller_->Plain(RequestCode::kCheckClientConfig, proto::EncodeBody(body));
-  EXPECT_EQ(reply.code, ResponseCode::kSystemError);
-  body.subscription_data.expression_type = "TAG";
-  EXPECT_EQ(caller_->Plain(RequestCode::kCheckClientConfig, proto::EncodeBody(body)).code,
-            ResponseCode::kSuccess);
-}
-
 TEST_F(BrokerTest, Topics_CreateGetDelete_AreDurable) {
   Start();
   ASSERT_EQ(CreateTopic("Made", 3, 6, "+message.type=FIFO").code, ResponseCode::kSuccess);

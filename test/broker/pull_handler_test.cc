@@ -81,9 +81,6 @@ TEST_F(PullHandlerTest, Pull_Refusals_HaveApachesCodes) {
   EXPECT_EQ(Pull({.group = std::string(121, 'g')}).code, ResponseCode::kSubscriptionGroupNotExist);
   ASSERT_EQ(CreateTopic("WriteOnly", 1, 2).code, ResponseCode::kSuccess);
   EXPECT_EQ(Pull({.topic = "WriteOnly"}).code, ResponseCode::kNoPermission);
-  const Command sql = Pull({.expression = "a > 1", .expression_type = "SQL92"});
-  EXPECT_EQ(sql.code, ResponseCode::kSystemError);
-  EXPECT_NE(sql.remark.find("does not support consumer to filter message by SQL92"), std::string::npos);
 }
 
 TEST_F(PullHandlerTest, Pull_TagFilter_PassesOverOthersAndMovesOn) {

@@ -83,5 +83,15 @@ TEST_F(SubscribingTest, Start_TagLooksLikeSomethingElse_IsTakenWithAWarning) {
   EXPECT_EQ(consumer_->Subscribe({kTopic, "a||*"}).code(), StatusCode::kInvalidArgument);
 }
 
+TEST(SqlSubscriptionTest, Condition_IsKeptOrRefusedWithItsPosition) {
+  const auto good = ParseSubscription({"T", "a = 'x || *'", ExpressionType::kSql92});
+  ASSERT_TRUE(good.ok());
+  EXPECT_EQ(good->expression_type, "SQL92");
+  EXPECT_TRUE(good->tags_set.empty());
+  const Status bad = ParseSubscription({"T", "a == 1", ExpressionType::kSql92}).status();
+  EXPECT_EQ(bad.code(), StatusCode::kInvalidArgument);
+  EXPECT_NE(bad.text().find("position 4"), std::string_view::npos) << bad.text();
+}
+
 }  // namespace
 }  // namespace orbitmq::client

@@ -44,3 +44,5 @@ orbitmq_test(
     wake_batch_test.cc
   DEPS common process golden temp_directory
   LABEL unit tsan)
+
+orbitmq_test(NAME sql_filter_test SRCS sql_filter_test.cc DEPS common)

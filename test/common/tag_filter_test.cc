@@ -181,9 +181,9 @@ TEST(NewFilter, OfTags_AnswersBothQuestions) {
 }
 
 TEST(NewFilter, WithoutOne_TellsWhy) {
-  EXPECT_EQ(NewFilter("T", "a > 5", "SQL92").status().code(), StatusCode::kNotSupported);
-  EXPECT_EQ(NewFilter("T", "", "SQL92").status().code(), StatusCode::kNotSupported);
-  EXPECT_EQ(NewFilter(*BuildSubscription("T", "a > 5", "SQL92")).status().code(), StatusCode::kNotSupported);
+  EXPECT_EQ(NewFilter("T", "a > 5", "XPATH").status().code(), StatusCode::kNotSupported);
+  EXPECT_EQ(NewFilter("T", "", "SQL92").status().code(), StatusCode::kInvalidArgument);
+  EXPECT_EQ(NewFilter(*BuildSubscription("T", "a > 5", "XPATH")).status().code(), StatusCode::kNotSupported);
   EXPECT_EQ(NewFilter("T", "||", "TAG").status().code(), StatusCode::kInvalidArgument);
 }
 

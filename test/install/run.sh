@@ -222,6 +222,7 @@ plugin_host round 2: loaded, used, unloaded
 prefork 0 workers failed
 reminder reminded: cart-2
 share_queues cook 2: 2 queues, [0-9]+ dishes
+sql_filter customs: 31.5 kg to CH
 tags alarms: lost
 thread_pool one of the Telegrams
 tls sent [0-9A-F]{32} over TLS, server checked

@@ -4,6 +4,10 @@ add_executable(sdk_peer sdk_command.cc sdk_consume.cc sdk_load.cc sdk_peer.cc sd
 target_link_libraries(sdk_peer PRIVATE orbitmq_flags OrbitMQ::client ZLIB::ZLIB)
 set_target_properties(sdk_peer PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 
+orbitmq_program(NAME sql_verdicts SRCS sql_verdicts.cc DEPS common)
+set_target_properties(sql_verdicts PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
+add_dependencies(sdk_peer sql_verdicts)
+
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(_peers "${PROJECT_BINARY_DIR}/peers")
 if(DEFINED ENV{ORBITMQ_PEERS})

@@ -58,8 +58,8 @@ class Command final {
 // send namesrv= group= topic= prefix= [mode=sync|async|oneway|batch|compressed] [compression=ZLIB|LZ4|ZSTD]
 // [count=] [tag=] [at_ms=] [after_ms=] [tls=on ca=]
 void Send(Command& command);
-// consume namesrv= group= topic= [expression=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=] [tls=on
-// ca=]
+// consume namesrv= group= topic= [expression=|sql=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
+// [tls=on ca=]
 void Consume(Command& command);
 // transact namesrv= group= topic= [count= prefix= end=commit|rollback|unknown|throw] [answer=commit|rollback|
 // unknown|throw] [timeout_ms=]: ends `count` transactions with `end`, then stays and gives `answer` to

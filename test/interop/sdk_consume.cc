@@ -63,6 +63,9 @@ void Consume(Command& command) {
   options.client = command.Client("receiver");
   options.group = command.Text("group");
   options.subscriptions = {{command.Text("topic"), command.Text("expression", "*")}};
+  if (const std::string sql = command.Text("sql"); !sql.empty()) {
+    options.subscriptions = {{command.Text("topic"), sql, ExpressionType::kSql92}};
+  }
   options.consume_from = ConsumeFrom::kFirstOffset;
   options.consume_threads = 2;
   options.reconsume_times_max = static_cast<int32_t>(command.Number("max_reconsume", -1));

@@ -6,6 +6,7 @@ from suite_clients import clients, sdk
 from suite_cluster import cluster
 from suite_compression import compression
 from suite_crossed import crossed
+from suite_filters import filters
 from suite_later import later
 from suite_metrics import metrics
 from suite_mixed import mixed
@@ -26,6 +27,7 @@ SUITES = {
     'mixed': mixed,
     'tls': tls,
     'sdk': sdk,
+    'filters': filters,
     'later': later,
     'timers': timers,
     'crossed': crossed,

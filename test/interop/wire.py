@@ -220,6 +220,13 @@ def pull_header(topic, group, queue=0, offset=0, count=32, **changes):
     return {**header, 'subscription': '*', 'subVersion': 0, 'expressionType': 'TAG', **changes}
 
 
+def send(connection, topic, body, pairs, **changes):
+    """Sends one message with these properties to queue 0; returns the reply."""
+    header = {'producerGroup': 'P', 'topic': topic, 'defaultTopic': 'TBW102', 'defaultTopicQueueNums': 1}
+    header.update(queueId=0, sysFlag=0, bornTimestamp=1, flag=0, properties=properties(pairs))
+    return connection.call(10, {**header, **changes}, body)
+
+
 def read_queue(connection, topic, group):
     """All records of queue 0."""
     records, at = [], 0

@@ -34,6 +34,7 @@ orbitmq_program(NAME orbitmq_sim_run
     timers.cc
     transactions.cc
     workload.cc
+    filter_simulation.cc
   DEPS sim broker client namesrv store stubs remoting protocol common)
 # In a source of its own, so that a new commit compiles nothing else.
 file(CONFIGURE OUTPUT commit.cc CONTENT "extern const char kSimulatedCommit[] = \"${ORBITMQ_COMMIT}\";\n")
@@ -72,6 +73,8 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_replication LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --replication --seeds ${replication_seeds})
+orbitmq_script_test(NAME sim_filters LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --filters --seeds 1..6)
 set(standby_seeds 1..12)
 if(ORBITMQ_SANITIZE)
   set(standby_seeds 1..2)

@@ -8,7 +8,7 @@
 namespace orbitmq::sim {
 
 // Which simulation a seed runs.
-enum class Scene : uint8_t { kWhole, kReplication, kStandby, kQuorum };
+enum class Scene : uint8_t { kWhole, kFilters, kReplication, kStandby, kQuorum };
 
 // The names by which orbitmq_sim knows the planted bugs; every one of common/planted_bug.h stands here.
 struct BugName {
@@ -32,6 +32,8 @@ inline constexpr BugName kBugNames[] = {
     {"dead-broker-routed", Bug::kDeadBrokerRouted},
     {"lost-wake-up", Bug::kLostWakeUp, Scene::kWhole, 6},
     {"keep-old-filter", Bug::kKeepOldFilter, Scene::kWhole, 9},
+    {"not-null-is-true", Bug::kNotNullIsTrue, Scene::kFilters},
+    {"sql-never-wakes", Bug::kSqlNeverWakes, Scene::kFilters},
     {"no-offset-clamp", Bug::kNoOffsetClamp, Scene::kWhole, 25},
     {"offsets-run-ahead", Bug::kOffsetsRunAhead},
     {"stale-route", Bug::kStaleRoute, Scene::kWhole, 3},

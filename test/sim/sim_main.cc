@@ -16,6 +16,7 @@
 #include "common/planted_bug.h"
 #include "common/strings.h"
 #include "test/sim/bug_names.h"
+#include "test/sim/filter_simulation.h"
 #include "test/sim/quorum_simulation.h"
 #include "test/sim/replication_simulation.h"
 #include "test/sim/simulation.h"
@@ -33,6 +34,7 @@ constexpr char kUsage[] =
     "Usage: orbitmq_sim [--seeds 1..50] [--more-seeds 7,99] [--seed N [--trace]] [--repeat] [--bug NAME]\n"
     "                   [--prove-bugs [--share I/N]] [--list-bugs] [--replication|--standby|--quorum]\n"
     "  --replication   a master and its slave instead of the whole system\n"
+    "  --filters       groups with SQL92 conditions\n"
     "  --standby       consumers between a master and its slave\n"
     "  --quorum        a master and two slaves\n"
     "  --seeds A..B    one line per seed, each in a process of its own (default 1..50)\n"
@@ -91,6 +93,8 @@ double CpuSeconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
 
 SimulationReport RunScene(Scene scene, const SimulationOptions& options) {
   switch (scene) {
+    case Scene::kFilters:
+      return RunFilterSimulation(options);
     case Scene::kReplication:
       return RunReplicationSimulation(options);
     case Scene::kStandby:
@@ -290,6 +294,8 @@ bool Parse(int argc, char** argv, Arguments& arguments) {
       arguments.prove_bugs = true;
     } else if (name == "--list-bugs") {
       arguments.list_bugs = true;
+    } else if (name == "--filters") {
+      arguments.scene = Scene::kFilters;
     } else if (name == "--replication") {
       arguments.scene = Scene::kReplication;
     } else if (name == "--standby") {

@@ -43,13 +43,23 @@ enum class ConsumeFrom : uint8_t {
 // kConsistentHash moves few queues when a member comes or goes.
 enum class AllocationStrategy : uint8_t { kAveragely, kAveragelyByCircle, kConsistentHash };
 
+enum class ExpressionType : uint8_t { kTags, kSql92 };
+
 struct Subscription {
   std::string topic;
-  // "*" = every message; or tags, separated by two bars: "paid || shipped". "*" among other tags is refused.
-  // Anything else is one tag, because producers may send it: "paid | shipped", "paid,shipped", and, as there
-  // is no SQL filter yet, "price > 5". For these the client logs a warning (ClientOptions::log), and delivers
-  // only messages whose tag is exactly that text.
+  // Which messages of the topic, in at most 64 KiB. The others count as consumed.
+  //
+  // kTags: "*" = every message; or tags, separated by two bars: "paid || shipped". "*" among other tags is
+  // refused. Anything else is one tag, because producers may send it: "paid | shipped", "price > 5". For
+  // these the client logs a warning (ClientOptions::log), and delivers only messages with exactly that tag.
+  //
+  // kSql92: a condition on the properties, with TAGS for the tag: "TAGS = 'paid' AND price > 5.0". It may use
+  // =, <>, <, <=, >, >=, BETWEEN, IN, IS NULL, CONTAINS, STARTSWITH, ENDSWITH, AND, OR and NOT (...).
+  // "price > 5" matches only integers, and "price <> 5" no message without a price. A wrong condition is
+  // refused with kInvalidArgument and the position of the fault. Apache's brokers need
+  // enablePropertyFilter=true; until then the client logs errors and gets nothing from them.
   std::string expression = "*";
+  ExpressionType type = ExpressionType::kTags;
 };
 
 // Defaults are those of the Java client. Start() checks every range.

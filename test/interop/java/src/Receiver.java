@@ -7,6 +7,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
+import org.apache.rocketmq.client.consumer.MessageSelector;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyContext;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
@@ -17,7 +18,7 @@ import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
 
 /**
- * consume namesrv= group= topic= [expression=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
+ * consume namesrv= group= topic= [expression=|sql=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
  * [ordered=on] [tls=on]
  *
  * <p>Ends after `expect` deliveries, after the timeout, or by "stop". With fail=on every delivery is answered
@@ -44,7 +45,11 @@ final class Receiver {
         consumer.setPollNameServerInterval(1000);
         consumer.setConsumeThreadMin(2);
         consumer.setConsumeThreadMax(2);
-        consumer.subscribe(command.text("topic"), command.text("expression", "*"));
+        if (command.has("sql")) {
+            consumer.subscribe(command.text("topic"), MessageSelector.bySql(command.text("sql")));
+        } else {
+            consumer.subscribe(command.text("topic"), command.text("expression", "*"));
+        }
         if ("on".equals(command.text("ordered", "off"))) {
             consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
                 messages.forEach(this::report);
