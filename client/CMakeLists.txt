@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_module(NAME client
   SRCS
-    allocation.cc
     async_budget.cc
     batch_collector.cc
     broker_health.cc
@@ -18,7 +17,6 @@ orbitmq_module(NAME client
     consumer_requests.cc
     group_watch.cc
     master_call.cc
-    md5.cc
     option_ranges.cc
     outgoing_message.cc
     process_queue.cc

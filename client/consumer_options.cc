@@ -23,6 +23,8 @@ Status CheckConsumerOptions(const PushConsumerOptions& options) {
     return {StatusCode::kInvalidArgument,
             "PushConsumerOptions::subscriptions is empty; name at least one topic"};
   }
+  const Status& allocation = options.allocation.status();
+  if (!allocation.ok()) return allocation.Annotate("PushConsumerOptions::allocation");
   constexpr int64_t kDayMillis = kLongestTime.count();
   return CheckRanges("PushConsumerOptions",
                      {{"consume_threads", options.consume_threads, 1, 1000},

@@ -3,7 +3,6 @@
 // its state, and to consume one message.
 #include <utility>
 
-#include "client/allocation.h"
 #include "client/push_consumer_core.h"
 #include "client/received_rep.h"
 #include "common/names.h"
@@ -58,7 +57,7 @@ void PushConsumerCore::AnswerRunningInfo(BrokerRequest request) {
   properties["PROP_CONSUMER_START_TIMESTAMP"] = StrCat(ToEpochMillis(start_time_));
   properties["consumerGroup"] = options_.group;
   properties["messageModel"] = options_.model == MessageModel::kClustering ? "CLUSTERING" : "BROADCASTING";
-  properties["allocateMessageQueueStrategy"] = AllocationName(options_.allocation);
+  properties["allocateMessageQueueStrategy"] = options_.allocation.name();
   properties["consumeMessageBatchMaxSize"] = StrCat(options_.consume_batch_size);
   properties["pullBatchSize"] = StrCat(options_.pull_batch_size);
   properties["pullThresholdForQueue"] = StrCat(options_.queue_messages_max);

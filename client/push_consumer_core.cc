@@ -5,7 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include "client/allocation.h"
 #include "client/blocking_wait.h"
 #include "client/consumer_options.h"
 #include "common/names.h"
@@ -415,8 +414,13 @@ void PushConsumerCore::OnMembers(const std::string& topic, Result<std::vector<st
   const bool known = std::find(members->begin(), members->end(), client_id()) != members->end();
   if (!known) instance_->HeartbeatSoon();
   const bool alone = members->size() == 1;
-  Apply(topic, Allocate(options_.allocation, route->subscribe_queues, *std::move(members), client_id()),
-        alone);
+  const auto mine = options_.allocation.Allocate(
+      {options_.group, client_id(), route->subscribe_queues, *std::move(members)});
+  if (!mine.ok()) {
+    log().Error("the queues cannot be divided", {{"topic", topic}, {"why", mine.status().text()}});
+    return TopicDone(false);
+  }
+  Apply(topic, *mine, alone);
   TopicDone(known);
 }
 

@@ -38,4 +38,6 @@ orbitmq_module(
     wake_batch.cc
     sql_filter.cc
     sql_parser.cc
+    allocation.cc
+    md5.cc
   LIBS ZLIB::ZLIB PkgConfig::LZ4 PkgConfig::ZSTD PkgConfig::DEFLATE)

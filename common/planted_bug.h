@@ -57,6 +57,12 @@ enum class Bug : uint8_t {
   // remoting
   kAllWaitForReaders,  // While one peer leaves its replies unread, the requests of all peers wait.
   // client
+  kUnlockWhileCalling,    // An ordered consumer gives a lock back while its listener still runs.
+  kUnlockWithoutCommit,   // An ordered consumer gives a lock back without committing its offset.
+  kOvertakeFailed,        // An ordered consumer goes on with the next message after one has failed.
+  kTrustOldLock,          // An ordered consumer goes on although it could not renew its lock in time.
+  kIgnoreRefusedLock,     // An ordered consumer takes a queue whose lock another member has.
+  kKeepRevokedQueue,      // A member keeps the queues that a rebalance gives to another one.
   kCommitPastUnfinished,  // A consumer commits messages that it has received but not finished.
   kForgetGiveBack,        // A message counts as done although it could not be given back to the broker.
   // Add further bugs below.

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_test(NAME client_test
   SRCS
-    allocation_test.cc
     batching_test.cc
     consumer_begin_test.cc
     consumer_commit_test.cc

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "orbitmq/allocation.h"
 #include "orbitmq/client_options.h"
 #include "orbitmq/export.h"
 #include "orbitmq/message_listener.h"
@@ -37,11 +38,6 @@ enum class ConsumeFrom : uint8_t {
   kFirstOffset,  // At the oldest message.
   kTimestamp,    // At PushConsumerOptions::consume_timestamp.
 };
-
-// How the members of a group divide the queues; every member must use the same strategy. kAveragely gives
-// each member a range of neighbouring queues, kAveragelyByCircle deals the queues out in turn, and
-// kConsistentHash moves few queues when a member comes or goes.
-enum class AllocationStrategy : uint8_t { kAveragely, kAveragelyByCircle, kConsistentHash };
 
 enum class ExpressionType : uint8_t { kTags, kSql92 };
 
@@ -76,7 +72,7 @@ struct PushConsumerOptions {
   // group gets every message of a young queue, whatever `consume_from` says, as with Java's client. False:
   // `consume_from` decides for young queues too. With kBroadcasting `consume_from` always decides.
   bool young_queues_from_first = true;
-  AllocationStrategy allocation = AllocationStrategy::kAveragely;
+  Allocation allocation{};  // How the members divide the queues; all must use the same strategy.
   // How many calls of the listener may run at a time: 1..1000. The consumer starts threads when it needs
   // them; a quick listener needs one or two. If calls take long, a message waits about 1 ms before another
   // thread takes it.

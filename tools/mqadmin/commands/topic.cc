@@ -2,7 +2,7 @@
 // Commands that show topics. topic_change.cc has those that change them.
 #include <algorithm>
 
-#include "client/allocation.h"
+#include "common/allocation.h"
 #include "common/names.h"
 #include "common/strings.h"
 #include "remoting/protocol/body_codec.h"
@@ -194,8 +194,7 @@ Status RunAllocateMq(Session& session) {
   std::string result = "{";
   for (const std::string& client : clients) {
     std::string owned;
-    for (const MessageQueue& queue :
-         client::Allocate(AllocationStrategy::kAveragely, queues, clients, client)) {
+    for (const MessageQueue& queue : Allocate(AllocationStrategy::kAveragely, queues, clients, client)) {
       StrAppend(owned, owned.empty() ? "" : ",", "{\"brokerName\":", JsonText(queue.broker_name),
                 ",\"queueId\":", queue.queue_id, ",\"topic\":", JsonText(queue.topic), "}");
     }

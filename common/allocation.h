@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <span>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "orbitmq/allocation.h"
 #include "orbitmq/message_queue.h"
-#include "orbitmq/push_consumer.h"
 
-namespace orbitmq::client {
+namespace orbitmq {
 
 // Returns the queues of a topic that belong to one member of a group. Pure: every member computes this from
 // the same two lists, and the result must be that of the Java client (allocation_test.cc checks this). The
@@ -20,5 +20,7 @@ std::vector<MessageQueue> Allocate(AllocationStrategy strategy, std::vector<Mess
 
 // Java's name for the strategy, for admin tools: "AVG", "AVG_BY_CIRCLE", "CONSISTENT_HASH".
 std::string_view AllocationName(AllocationStrategy strategy);
+// The reverse; nothing for any other name.
+std::optional<AllocationStrategy> AllocationStrategyNamed(std::string_view name);
 
-}  // namespace orbitmq::client
+}  // namespace orbitmq

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/md5.h"
+#include "common/md5.h"
 
 #include <bit>
 #include <cstddef>
 #include <string>
 
-namespace orbitmq::client {
+namespace orbitmq {
 namespace {
 
 // RFC 1321: floor(2^32 * |sin(i + 1)|).
@@ -81,4 +81,4 @@ std::array<uint8_t, 16> Md5(std::string_view text) {
   return digest;
 }
 
-}  // namespace orbitmq::client
+}  // namespace orbitmq

@@ -5,11 +5,11 @@
 
 #include <gtest/gtest.h>
 
-#include "client/allocation.h"
-#include "client/md5.h"
+#include "common/allocation.h"
+#include "common/md5.h"
 #include "common/strings.h"
 
-namespace orbitmq::client {
+namespace orbitmq {
 namespace {
 
 std::vector<MessageQueue> Queues(int count) {
@@ -119,4 +119,4 @@ TEST(AllocationTest, Allocate_AnyNumbers_EveryQueueHasOneOwner) {
 }
 
 }  // namespace
-}  // namespace orbitmq::client
+}  // namespace orbitmq
