@@ -32,6 +32,8 @@ orbitmq_module(NAME client
     transaction_core.cc
     transaction_producer.cc
     refused_filter.cc
+    assigned_queues.cc
+    group_member.cc
   DEPS stubs)
 
 orbitmq_sdk(MODULES common protocol remoting stubs client)

@@ -34,11 +34,8 @@ std::string QueueText(const MessageQueue& queue) {
 
 }  // namespace
 
-void PushConsumerCore::OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) {
-  const auto found = queues_.find(queue.queue());
-  if (found == queues_.end()) return;
-  stats_.Pulled(queue.queue().topic, static_cast<int64_t>(messages.size()), instance_->Now());
-  Submit(found->second, std::move(messages));
+void PushConsumerCore::OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) {
+  Submit(queue, std::move(messages));
 }
 
 void PushConsumerCore::Submit(const QueuePtr& queue, std::vector<ReceivedMessage> messages) {
@@ -60,11 +57,9 @@ void PushConsumerCore::OnTaskDone(const ConsumeTaskPtr& task) {
     EndDirectCall(*task);
     return CheckDrained();
   }
-  const auto found = queues_.find(task->source->queue);
-  const bool current = found != queues_.end() && found->second->serial() == task->source->queue_serial &&
-                       !found->second->dropped();
+  const QueuePtr queue = member_.queues().Find(task->source->queue);
+  const bool current = queue && queue->serial() == task->source->queue_serial && !queue->dropped();
   if (!current || task->outcome == ConsumeTask::Outcome::kSkipped) return CheckDrained();
-  const QueuePtr queue = found->second;
   if (!task->error.empty()) {
     log().Error(task->outcome == ConsumeTask::Outcome::kUnreadable ? "a message cannot be decompressed"
                                                                    : "the message listener threw",
@@ -83,7 +78,7 @@ void PushConsumerCore::OnTaskDone(const ConsumeTaskPtr& task) {
     }
   }
   queue->NoteConsumed();
-  stats_.Consumed(task->source->queue.topic, {done, count - done, task->took}, instance_->Now());
+  member_.stats().Consumed(task->source->queue.topic, {done, count - done, task->took}, instance_->Now());
   CheckDrained();
 }
 
@@ -127,7 +122,7 @@ void PushConsumerCore::GiveBack(const QueuePtr& queue, const ReceivedMessage& me
 }
 
 void PushConsumerCore::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage& message) {
-  if (queue->dropped() || !retry_sender_ || phase_ == Phase::kClosed) return EndGivingBack();
+  if (queue->dropped() || !retry_sender_ || member_.phase() == MemberPhase::kClosed) return EndGivingBack();
   const ReceivedRep& rep = ReceivedRep::Of(message);
   OutgoingMessage retry;
   retry.topic = RetryTopic(options_.group);
@@ -167,11 +162,11 @@ void PushConsumerCore::PublishToRetryTopic(const QueuePtr& queue, const Received
 }
 
 void PushConsumerCore::RetryLocally(const QueuePtr& queue, int64_t offset) {
-  if (phase_ != Phase::kRunning) return;
+  if (!member_.running()) return;
   Timer timer =
       runtime_->loop().PostAt(instance_->Now() + kLocalRetryDelay, [weak = weak_from_this(), queue, offset] {
         const auto self = weak.lock();
-        if (!self || self->phase_ != Phase::kRunning || queue->dropped()) return;
+        if (!self || !self->member_.running() || queue->dropped()) return;
         ProcessQueue::Entry* entry = queue->window().Find(offset);
         if (entry == nullptr) return;
         entry->giving_back = false;
@@ -217,7 +212,7 @@ void PushConsumerCore::TellIfBlocked() {
 void PushConsumerCore::ScanTimeouts() {
   const int64_t now_ns = instance_->Now().time_since_epoch().count();
   const int64_t limit_ns = Duration(options_.consume_timeout).count();
-  for (const auto& [name, queue] : std::map<MessageQueue, QueuePtr>(queues_)) {
+  for (const auto& [name, queue] : std::map<MessageQueue, QueuePtr>(member_.queues().all())) {
     if (!queue->located() || queue->dropped()) continue;
     std::vector<ReceivedMessage> stuck;
     for (const ProcessQueue::Entry& entry : queue->window().entries()) {

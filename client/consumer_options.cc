@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "client/option_ranges.h"
 #include "common/message_filter.h"
@@ -11,6 +12,20 @@
 #include "common/strings.h"
 
 namespace orbitmq::client {
+
+ConsumerSettings SettingsOf(const PushConsumerOptions& options) {
+  return {.group = options.group,
+          .model = options.model,
+          .consume_from = options.consume_from,
+          .consume_timestamp = options.consume_timestamp,
+          .young_queues_from_first = options.young_queues_from_first,
+          .allocation = options.allocation,
+          .pull_batch_size = options.pull_batch_size,
+          .queue_messages_max = options.queue_messages_max,
+          .queue_mebibytes_max = options.queue_mebibytes_max,
+          .queue_span_max = options.queue_span_max,
+          .rebalance_interval = options.rebalance_interval};
+}
 
 Status CheckConsumerOptions(const PushConsumerOptions& options) {
   const Status group = CheckGroupName(options.group);
@@ -66,6 +81,16 @@ Result<SubscriptionData> ParseSubscription(const Subscription& subscription) {
     }
   }
   return parsed;
+}
+
+Result<std::vector<SubscriptionData>> ParseSubscriptions(const std::vector<Subscription>& subscriptions) {
+  std::vector<SubscriptionData> all;
+  for (const Subscription& subscription : subscriptions) {
+    auto parsed = ParseSubscription(subscription);
+    if (!parsed.ok()) return parsed.status();
+    all.push_back(*std::move(parsed));
+  }
+  return all;
 }
 
 }  // namespace orbitmq::client

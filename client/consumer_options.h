@@ -1,13 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
 #include "common/subscription.h"
 #include "orbitmq/push_consumer.h"
+#include "remoting/protocol/heartbeat.h"
 
 namespace orbitmq::client {
+
+// The options that the kinds of consumers have in common. PushConsumerOptions explains them.
+struct ConsumerSettings {
+  std::string group{};
+  proto::ConsumeType consume_type = proto::ConsumeType::kConsumePassively;
+  MessageModel model = MessageModel::kClustering;
+  ConsumeFrom consume_from = ConsumeFrom::kLastOffset;
+  std::optional<WallTime> consume_timestamp{};
+  bool young_queues_from_first = true;
+  Allocation allocation{};
+  int pull_batch_size = 32;
+  int32_t queue_messages_max = 1000;
+  int32_t queue_mebibytes_max = 100;
+  int32_t queue_span_max = 2000;
+  Millis rebalance_interval{20000};
+};
+
+ConsumerSettings SettingsOf(const PushConsumerOptions& options);
 
 // The text of kInvalidArgument names the option and the allowed range.
 Status CheckConsumerOptions(const PushConsumerOptions& options);
 Result<SubscriptionData> ParseSubscription(const Subscription& subscription);
+Result<std::vector<SubscriptionData>> ParseSubscriptions(const std::vector<Subscription>& subscriptions);
 
 }  // namespace orbitmq::client

@@ -137,7 +137,7 @@ void ConsumerQueue::OnLocated(const Result<int64_t>& offset) {
 }
 
 bool ConsumerQueue::Full() const {
-  const PushConsumerOptions& options = owner_.options();
+  const ConsumerSettings& options = owner_.options();
   return window_->count() > static_cast<size_t>(options.queue_messages_max) ||
          window_->bytes() > static_cast<size_t>(options.queue_mebibytes_max) << 20 ||
          window_->span() > options.queue_span_max;

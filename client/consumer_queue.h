@@ -9,14 +9,15 @@
 #include <vector>
 
 #include "client/client_instance.h"
+#include "client/consumer_options.h"
 #include "client/process_queue.h"
 #include "common/message_filter.h"
 #include "common/subscription.h"
-#include "orbitmq/push_consumer.h"
 
 namespace orbitmq::client {
 
 class ConsumerQueue;
+using QueuePtr = std::shared_ptr<ConsumerQueue>;
 
 // Where a member that wants only new messages (ConsumeFrom::kLastOffset) begins in a queue in which its group
 // has no offset.
@@ -44,7 +45,7 @@ class ConsumerQueueOwner {
   virtual ~ConsumerQueueOwner() = default;
   virtual ClientInstance& instance() = 0;
   virtual ClientLog& log() = 0;
-  virtual const PushConsumerOptions& options() const = 0;
+  virtual const ConsumerSettings& options() const = 0;
   // Null when the topic is not subscribed (any more).
   virtual const TopicSubscription* SubscriptionOf(const std::string& topic) const = 0;
   virtual bool suspended() const = 0;
