@@ -64,6 +64,12 @@ Status InstanceSettings::Prepare() {
   if (options.instance_name.empty() || options.instance_name.find('@') != std::string::npos) {
     return {StatusCode::kInvalidArgument, "ClientOptions::instance_name must not be empty or contain '@'"};
   }
+  const auto& [access_key, secret_key, security_token] = options.credentials;
+  if (!access_key.empty() || !secret_key.empty() || !security_token.empty()) {
+    return {StatusCode::kNotSupported,
+            "ClientOptions::credentials are set, but this version cannot sign requests; leave them empty, "
+            "and use servers without access control"};
+  }
   if (!tls) {
     auto context = NewClientTls(options.tls);
     if (!context.ok()) return context.status().Annotate("ClientOptions::tls");

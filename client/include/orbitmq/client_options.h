@@ -28,6 +28,14 @@ struct ClientTlsOptions {
   bool verify_peer = true;
 };
 
+// Who the client is, for servers with access control. This version cannot sign requests: if any member is
+// set, Start() fails with kNotSupported, so that no application believes that it has been authenticated.
+struct ClientCredentials {
+  std::string access_key{};
+  std::string secret_key{};
+  std::string security_token{};  // Only for temporary credentials.
+};
+
 // Options that producers and consumers have in common. Clients of one process with the same client id share
 // connections, routes and heartbeats. They must agree on all options except `log` and `log_level`.
 //
@@ -61,6 +69,7 @@ struct ClientOptions {
   Millis heartbeat_interval{30000};
   Millis offset_persist_interval{5000};
   ClientTlsOptions tls;
+  ClientCredentials credentials{};
   // The log of this client. Lines about shared connections go to all clients that share them. Unset = no log:
   // the SDK never writes to a stream or file by itself. The SDK does not call `log` after the client's
   // destructor has returned. It logs a repeated warning once a minute, with a count.
