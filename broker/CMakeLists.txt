@@ -71,6 +71,9 @@ orbitmq_module(NAME broker
     state/timers.cc
     state/transactions_requests.cc
     requests/request_filters.cc
+    requests/assignment_handler.cc
+    state/request_modes.cc
+    state/topic_routes.cc
   DEPS stubs remoting protocol store common)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

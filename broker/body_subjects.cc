@@ -51,6 +51,13 @@ Result<net::Subjects> SubjectsOfClientCheck(std::string_view body) {
   });
 }
 
+Result<net::Subjects> SubjectsOfAssignment(std::string_view body) {
+  return SubjectsIn<proto::QueryAssignmentRequestBody>(body, [](const auto& asked, net::Subjects& subjects) {
+    subjects.groups.insert(asked.consumer_group);
+    subjects.topics.insert(asked.topic);
+  });
+}
+
 Result<net::Subjects> SubjectsOfRequestMode(std::string_view body) {
   return SubjectsIn<proto::SetMessageRequestModeRequestBody>(body,
                                                              [](const auto& wanted, net::Subjects& subjects) {

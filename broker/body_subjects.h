@@ -12,6 +12,7 @@ namespace orbitmq::broker {
 Result<net::Subjects> SubjectsOfHeartbeat(std::string_view body);     // HEART_BEAT: those of its consumers.
 Result<net::Subjects> SubjectsOfLock(std::string_view body);          // LOCK_BATCH_MQ, UNLOCK_BATCH_MQ.
 Result<net::Subjects> SubjectsOfClientCheck(std::string_view body);   // CHECK_CLIENT_CONFIG.
+Result<net::Subjects> SubjectsOfAssignment(std::string_view body);    // QUERY_ASSIGNMENT.
 Result<net::Subjects> SubjectsOfRequestMode(std::string_view body);   // SET_MESSAGE_REQUEST_MODE.
 Result<net::Subjects> SubjectsOfTopicList(std::string_view body);     // UPDATE_AND_CREATE_TOPIC_LIST.
 Result<net::Subjects> SubjectsOfGroupConfig(std::string_view body);   // UPDATE_AND_CREATE_SUBSCRIPTIONGROUP.

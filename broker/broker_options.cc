@@ -14,6 +14,7 @@ namespace orbitmq::broker {
 namespace {
 
 constexpr std::string_view kRoles[] = {"ASYNC_MASTER", "SYNC_MASTER", "SLAVE"};
+constexpr std::string_view kConsumeModes[] = {"PULL", "POP"};
 constexpr std::string_view kFlushTypes[] = {"ASYNC_FLUSH", "SYNC_FLUSH"};
 
 using B = BrokerOptions;
@@ -111,6 +112,22 @@ void AddReplication(Rows& rows) {
        MillisOption<&B::ha_max_time_slave_not_catchup>(
            "haMaxTimeSlaveNotCatchup", {100, 3'600'000}, Reload::kYes,
            "allAckInSyncStateSet: a slave that has not caught up for so long is not waited for, ms.")});
+}
+
+void AddAssignment(Rows& rows) {
+  rows.insert(
+      rows.end(),
+      {ChoiceOption<&B::default_message_request_mode>(
+           "defaultMessageRequestMode", kConsumeModes, Reload::kYes,
+           "How push consumers that ask the broker for their queues consume, unless mqadmin setConsumeMode "
+           "has chosen for the group and topic."),
+       IntOption<&B::default_pop_share_queue_num>(
+           "defaultPopShareQueueNum", {-1, 65'536}, Reload::kYes,
+           "With defaultMessageRequestMode=POP a member also pops the queues of so many other members; -1 or "
+           "0 = all queues."),
+       BoolOption<&B::server_load_balancer_enable>(
+           "serverLoadBalancerEnable", Reload::kYes,
+           "Divides the queues among the members that ask the broker for theirs; false = each gets all.")});
 }
 
 void AddStandby(Rows& rows) {
@@ -336,6 +353,7 @@ const OptionTable<BrokerOptions>& BrokerOptionTable() {
         AddNetwork(rows);
         AddReplication(rows);
         AddStandby(rows);
+        AddAssignment(rows);
         AddTopics(rows);
         AddTimers(rows);
         AddStore(rows);

@@ -13,6 +13,7 @@
 #include "broker/admin/offset_admin.h"
 #include "broker/admin/topic_admin.h"
 #include "broker/replication/standby_rules.h"
+#include "broker/requests/assignment_handler.h"
 #include "broker/requests/client_handler.h"
 #include "broker/requests/offset_handler.h"
 #include "broker/requests/pull_handler.h"
@@ -64,6 +65,7 @@ struct Handlers final {
   OffsetHandler offsets;
   ClientHandler clients;
   RetryRouter retry;
+  AssignmentHandler assignment;
   QueryHandler query;
   TopicAdmin topic_admin;
   GroupAdmin group_admin;

@@ -66,7 +66,6 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
     "dLegerPeers",
     "dLegerSelfId",
     "dataReadAheadEnable",
-    "defaultPopShareQueueNum",
     "delayOffsetUpdateVersionStep",
     "deleteCommitLogFilesInterval",
     "deleteConsumeQueueFilesInterval",
@@ -196,7 +195,6 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
     "sendThreadPoolQueueCapacity",
     "serverAsyncSemaphoreValue",
     "serverCallbackExecutorThreads",
-    "serverLoadBalancerEnable",
     "serverOnewaySemaphoreValue",
     "serverWorkerThreads",
     "shutdownWaitTimeSeconds",
@@ -275,7 +273,6 @@ inline constexpr RefusedKey kRefusedBrokerKeys[] = {
     {"configManagerVersion", "v1",
      "topics, groups and offsets are files of JSON here, not RocksDB: export them with Apache's mqadmin "
      "rocksDBConfigToJson first"},
-    {"defaultMessageRequestMode", "PULL", "pop is not served here: consumers pull"},
     {"disableConsumeIfConsumerReadSlowly", "false",
      "no group is stopped for being slow here: watch mqadmin consumerProgress"},
     {"enableControllerMode", "false",

@@ -195,21 +195,25 @@ void GroupAdmin::SetRequestMode(net::ServerRequest request) {
   if (parts_.topics.Find(wanted->topic) == nullptr) {
     return ReplyError(request, ResponseCode::kTopicNotExist, StrCat("topic[", wanted->topic, "] not exist"));
   }
-  if (parts_.groups.Find(wanted->consumer_group) == nullptr) {
+  if (parts_.groups.FindOrCreate(wanted->consumer_group) == nullptr) {
     return ReplyError(request, ResponseCode::kSubscriptionGroupNotExist, "subscription group does not exist");
   }
   if (!wanted->mode) {
     return ReplyError(request, ResponseCode::kInvalidParameter, "the mode is neither PULL nor POP");
   }
-  if (wanted->mode != proto::MessageRequestMode::kPull) {
-    return ReplyError(request, ResponseCode::kRequestCodeNotSupported,
-                      "this broker serves no pop consumption: the mode stays PULL");
+  if (Status set = parts_.groups.SetMode(*wanted); !set.ok()) {
+    return ReplyError(request, ResponseCode::kInvalidParameter, std::string(set.text()));
   }
-  ReplyOk(request);
+  parts_.env.log().Info("consume mode set",
+                        {{"group", wanted->consumer_group},
+                         {"topic", wanted->topic},
+                         {"mode", wanted->mode == proto::MessageRequestMode::kPop ? "POP" : "PULL"},
+                         {"peer", request.peer()->remote().ToString()}});
+  ReplyWhenDurable(std::move(request));
 }
 
-void GroupAdmin::RequestModes(net::ServerRequest request) {
-  ReplyBody(request, proto::EncodeBody(proto::MessageRequestModeSerializeWrapper{}));
+void GroupAdmin::AllRequestModes(net::ServerRequest request) {
+  ReplyBody(request, proto::EncodeBody(parts_.groups.modes().All()));
 }
 
 }  // namespace orbitmq::broker

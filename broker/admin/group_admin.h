@@ -13,7 +13,7 @@
 namespace orbitmq::broker {
 
 // What administrators ask about groups and connected clients (200, 201, 203, 204, 207, 225, 328, 343, 345,
-// 352, 353). Threads: the admin executor. A change is answered once it is on disk.
+// 352, 353, 401, 402). Threads: the admin executor. A change is answered once it is on disk.
 class GroupAdmin final {
  public:
   struct Parts {
@@ -37,10 +37,8 @@ class GroupAdmin final {
   void AllProducers(net::ServerRequest request);
   void TopicsOfGroup(net::ServerRequest request);
   void SubscriptionOfGroup(net::ServerRequest request);
-  // Accepts PULL, which every group does; refuses POP.
   void SetRequestMode(net::ServerRequest request);
-  // Answers that no group uses pop. Apache's slaves ask for this.
-  void RequestModes(net::ServerRequest request);
+  void AllRequestModes(net::ServerRequest request);
 
  private:
   // Updates the group, and its retry topic if the number of retry queues has changed.

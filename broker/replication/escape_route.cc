@@ -7,7 +7,6 @@
 #include "common/strings.h"
 #include "common/sys_flag.h"
 #include "remoting/stubs/broker_stub.h"
-#include "remoting/stubs/namesrv_stub.h"
 
 namespace orbitmq::broker {
 
@@ -17,16 +16,17 @@ void EscapeRoute::Append(store::AppendRequest request) {
         Status(StatusCode::kFailedPrecondition,
                "the master is away and enableRemoteEscape is false: its messages wait for its return"));
   }
-  parts_.loop.Post(
-      lifetime_.Guard([this, request = std::move(request)]() mutable { Send(std::move(request)); }));
+  std::string topic = request.queue.topic;
+  parts_.routes.Find(
+      std::move(topic), kRouteAge,
+      lifetime_.Guard([this, request = std::move(request)](const Result<RouteRef>& route) mutable {
+        if (!route.ok()) return request.done(route.status());
+        Send(**route, std::move(request));
+      }));
 }
 
-void EscapeRoute::Send(store::AppendRequest request) {
-  const auto known = routes_.find(request.queue.topic);
-  if (known == routes_.end() || parts_.env.clock().Monotonic() - known->second.asked > kRouteAge) {
-    return FindRoute(parts_.nameservers.size(), std::move(request));
-  }
-  const std::vector<Target>& targets = known->second.targets;
+void EscapeRoute::Send(const proto::TopicRouteData& route, store::AppendRequest request) {
+  const std::vector<Target> targets = TargetsOf(route);
   if (targets.empty()) {
     return request.done(Status(StatusCode::kUnavailable,
                                StrCat("no other broker with a master has topic ", request.queue.topic)));
@@ -49,29 +49,6 @@ std::vector<EscapeRoute::Target> EscapeRoute::TargetsOf(const proto::TopicRouteD
     }
   }
   return targets;
-}
-
-void EscapeRoute::FindRoute(size_t tries_left, store::AppendRequest request) {
-  if (tries_left == 0) {
-    return request.done(
-        Status(StatusCode::kUnavailable, StrCat("no NameServer tells who has topic ", request.queue.topic)));
-  }
-  const Endpoint& at = parts_.nameservers[next_nameserver_ % parts_.nameservers.size()];
-  const std::string topic = request.queue.topic;
-  net::NamesrvStub(parts_.rpc)
-      .GetRoute(at, topic, kTimeout,
-                lifetime_.Guard([this, tries_left, topic,
-                                 request = std::move(request)](Result<proto::TopicRouteData> data) mutable {
-                  const bool unknown = data.status().code() == StatusCode::kNotFound;
-                  if (!data.ok() && !unknown) {
-                    ++next_nameserver_;
-                    return FindRoute(tries_left - 1, std::move(request));
-                  }
-                  if (routes_.size() >= kRoutesMax) routes_.clear();
-                  routes_[topic] = {parts_.env.clock().Monotonic(),
-                                    data.ok() ? TargetsOf(*data) : std::vector<Target>{}};
-                  Send(std::move(request));
-                }));
 }
 
 void EscapeRoute::SendTo(const Target& target, store::AppendRequest request) {

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "broker/broker_identity.h"
 #include "broker/broker_options.h"
-#include "common/env.h"
+#include "broker/state/topic_routes.h"
 #include "common/lifetime.h"
 #include "orbitmq/message_queue.h"
 #include "remoting/protocol/route.h"
@@ -28,14 +26,12 @@ namespace orbitmq::broker {
 class EscapeRoute final : public store::LogAppender {
  public:
   struct Parts {
-    Env& env;
-    Executor& loop;
     const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     net::RpcClient& rpc;
-    std::vector<Endpoint> nameservers;
+    TopicRoutes& routes;
   };
-  explicit EscapeRoute(Parts parts) : parts_(std::move(parts)) {}
+  explicit EscapeRoute(Parts parts) : parts_(parts) {}
 
   void Append(store::AppendRequest request) override;
 
@@ -45,21 +41,13 @@ class EscapeRoute final : public store::LogAppender {
     std::string broker_name;
     int32_t queues = 0;
   };
-  struct Route {
-    MonoTime asked{};
-    std::vector<Target> targets;
-  };
-  void Send(store::AppendRequest request);
+  void Send(const proto::TopicRouteData& route, store::AppendRequest request);
   void SendTo(const Target& target, store::AppendRequest request);
-  void FindRoute(size_t tries_left, store::AppendRequest request);
   std::vector<Target> TargetsOf(const proto::TopicRouteData& data) const;
 
   static constexpr Duration kRouteAge = std::chrono::seconds(10);
   static constexpr Duration kTimeout = std::chrono::seconds(3);
-  static constexpr size_t kRoutesMax = 10'000;
   Parts parts_;
-  std::map<std::string, Route> routes_;  // By topic.
-  size_t next_nameserver_ = 0;
   uint64_t turn_ = 0;  // Spreads the messages over brokers.
   Lifetime lifetime_;
 };

@@ -21,7 +21,8 @@ GroupRole::GroupRole(Parts parts)
       replicas_({parts_.env, parts_.loop, parts_.options, parts_.identity, parts_.rpc, parts_.nameservers}),
       split_brain_(
           {parts_.env, parts_.loop, parts_.identity, parts_.rpc, replicas_, parts_.gate, parts_.claim}),
-      escape_({parts_.env, parts_.loop, parts_.options, parts_.identity, parts_.rpc, parts_.nameservers}),
+      routes_({parts_.env, parts_.loop, parts_.rpc, parts_.nameservers}),
+      escape_({parts_.options, parts_.identity, parts_.rpc, routes_}),
       sync_({parts_.env, parts_.loop, parts_.worker, parts_.rpc, parts_.topics, parts_.groups, parts_.offsets,
              parts_.duties, parts_.store, parts_.ha}),
       log_return_({parts_.env, parts_.loop, parts_.worker, parts_.options, parts_.identity, parts_.rpc,
@@ -233,6 +234,7 @@ void GroupRole::AdoptFrom(std::vector<Endpoint> slaves, Completion<Done> ready) 
   if (was_slave_ || got_more_) {
     adopt(&GroupRole::AdoptTopics, RequestCode::kGetAllTopicConfig);
     adopt(&GroupRole::AdoptGroups, RequestCode::kGetAllSubscriptiongroupConfig);
+    adopt(&GroupRole::AdoptModes, RequestCode::kGetAllMessageRequestMode);
   }
   adopt(&GroupRole::AdoptOffsets, RequestCode::kGetAllConsumerOffset);
   for (const DutyTable& table : parts_.duties.tables()) {
@@ -293,9 +295,16 @@ size_t GroupRole::AdoptTopics(const proto::Command& reply) {
 
 size_t GroupRole::AdoptGroups(const proto::Command& reply) {
   const auto table = proto::DecodeBody<proto::SubscriptionGroupWrapper>(reply.JoinedBody().view());
-  if (!table.ok() || CompareVersions(table->data_version, parts_.groups.All().data_version) <= 0) return 0;
+  groups_adopted_ = table.ok() && CompareVersions(table->data_version, parts_.groups.All().data_version) > 0;
+  if (!groups_adopted_) return 0;
   parts_.groups.Follow(*table);
   return table->subscription_group_table.size();
+}
+
+size_t GroupRole::AdoptModes(const proto::Command& reply) {
+  RequestModes& modes = parts_.groups.modes();
+  if (!groups_adopted_ || !modes.Follow(reply.JoinedBody().view()).ok()) return 0;
+  return modes.All().message_request_mode_map.size();
 }
 
 size_t GroupRole::AdoptOffsets(const proto::Command& reply) {

@@ -63,6 +63,7 @@ class GroupRole final {
   explicit GroupRole(Parts parts);
 
   ReplicaGroup& replicas() { return replicas_; }
+  TopicRoutes& routes() { return routes_; }
   SplitBrainWatch& split_brain() { return split_brain_; }
   // Called when a running master steps down for another one, and when it leads again, because NameServers
   // must know. Set before Open.
@@ -109,6 +110,7 @@ class GroupRole final {
   // Called on the worker. Each returns how many entries of the slave's table were taken over.
   size_t AdoptTopics(const proto::Command& reply);
   size_t AdoptGroups(const proto::Command& reply);
+  size_t AdoptModes(const proto::Command& reply);
   size_t AdoptOffsets(const proto::Command& reply);
   using Step = UniqueFunction<size_t(const proto::Command& reply)>;
   TableFetch::Table TakenBy(Step step, int32_t code, const Endpoint& slave);
@@ -128,8 +130,10 @@ class GroupRole final {
   bool was_slave_ = false;  // This master was a slave until now.
   bool got_more_ = false;   // A slave gave back the end of the log; its tables may be newer, too.
   bool open_ = false;
+  bool groups_adopted_ = false;  // The slave that is being asked had newer groups. Owned by the worker.
   ReplicaGroup replicas_;
   SplitBrainWatch split_brain_;
+  TopicRoutes routes_;
   EscapeRoute escape_;
   CopyRoute copies_;
   StandbySync sync_;

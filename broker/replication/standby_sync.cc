@@ -81,6 +81,8 @@ void StandbySync::Round() {
   tables.push_back(TakenInPages<TopicPages>({&Self::TakeTopics, &Self::known_topics_, "topics"}, basis));
   tables.push_back(
       TakenInPages<GroupPages>({&Self::TakeGroups, &Self::known_groups_, "consumer groups"}, basis));
+  tables.push_back({RequestCode::kGetAllMessageRequestMode, "consume modes",
+                    [this](const proto::Command& reply) { return TakeModes(reply); }});
   tables.push_back(
       TakenBy(&Self::TakeOffsets, RequestCode::kGetAllConsumerOffset, "consumer offsets", basis));
   for (const DutyTable& table : parts_.duties.tables()) tables.push_back(TakenByDuty(table));
@@ -239,6 +241,12 @@ void StandbySync::TakeGroups(GroupPages& pages) {
   known_groups_.reset();
   if (outcome == FollowOutcome::kMerged) return;
   known_groups_ = {table.data_version, static_cast<int32_t>(table.subscription_group_table.size())};
+}
+
+Status StandbySync::TakeModes(const proto::Command& reply) {
+  // Apache 4.x has no modes. If the master's groups are older than this slave's, so are its modes.
+  if (reply.code != proto::ResponseCode::kSuccess || !known_groups_) return {};
+  return parts_.groups.modes().Follow(reply.JoinedBody().view());
 }
 
 Status StandbySync::TakeOffsets(const proto::Command& reply) {

@@ -20,11 +20,11 @@
 
 namespace orbitmq::broker {
 
-// Copies a master's tables to its slave: topics (21), consumer offsets (43), consumer groups (201) and those
-// of a master's duties (MasterDuties::tables). It does so at once when a master becomes known, and every
-// kSyncEvery from then on. Offsets that consumers committed to this slave while the master was away are
-// committed at the master (15) before its smaller ones are accepted, unless the master has as much by then
-// (14). The codes are those of Apache's SlaveSynchronize, so either side may be Apache's.
+// Copies a master's tables to its slave: topics (21), consumer offsets (43), consumer groups (201), their
+// modes (402) and those of a master's duties (MasterDuties::tables). It does so at once when a master becomes
+// known, and every kSyncEvery from then on. Offsets that consumers committed to this slave while the master
+// was away are committed at the master (15) before its smaller ones are accepted, unless the master has as
+// much by then (14). The codes are those of Apache's SlaveSynchronize, so either side may be Apache's.
 //
 // Nothing is copied until the two logs are known to have records in common. Otherwise a master that lost its
 // disk would delete topics, groups and offsets from the only copy.
@@ -98,6 +98,7 @@ class StandbySync final {
   void DropDeleted();
   Status TakeOffsets(const proto::Command& reply);
   void TakeGroups(GroupPages& pages);
+  Status TakeModes(const proto::Command& reply);
   // An offset that is being committed at the master.
   struct ReturningCommit {
     Endpoint master;

@@ -46,7 +46,8 @@ Status BrokerTables::Load(const Parts& parts) {
   if (!loaded_topics.ok()) return loaded_topics.status();
   topics = *std::move(loaded_topics);
   auto loaded_groups =
-      GroupTable::Load({parts.env, parts.disk, parts.options, StrCat(config, "/subscriptionGroup.json")});
+      GroupTable::Load({parts.env, parts.disk, parts.options, StrCat(config, "/subscriptionGroup.json")},
+                       StrCat(config, "/messageRequestMode.json"));
   if (!loaded_groups.ok()) return loaded_groups.status();
   groups = *std::move(loaded_groups);
   auto loaded_offsets =

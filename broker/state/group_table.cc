@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/state/saves.h"
 #include "common/limits.h"
 #include "common/names.h"
 #include "common/strings.h"
@@ -37,17 +38,19 @@ uint64_t BytesOfForbidden(std::string_view group, std::string_view topic) {
 
 }  // namespace
 
-GroupTable::GroupTable(Parts parts)
-    : parts_(std::move(parts)), file_(parts_.env, parts_.disk, parts_.path, [this] {
-        return proto::EncodeBody(All(), proto::JsonStyle::kPretty);
-      }) {}
+GroupTable::GroupTable(Parts parts, std::string modes_path)
+    : parts_(std::move(parts)),
+      modes_(parts_.env, parts_.disk, std::move(modes_path)),
+      file_(parts_.env, parts_.disk, parts_.path,
+            [this] { return proto::EncodeBody(All(), proto::JsonStyle::kPretty); }) {}
 
-Result<std::unique_ptr<GroupTable>> GroupTable::Load(Parts parts) {
-  auto table = std::make_unique<GroupTable>(std::move(parts));
+Result<std::unique_ptr<GroupTable>> GroupTable::Load(Parts parts, std::string modes_path) {
+  auto table = std::make_unique<GroupTable>(std::move(parts), std::move(modes_path));
   table->SetFollower(table->parts_.options.Get()->broker_role == BrokerRole::kSlave);
   const Status read = PersistedFile::Load(table->parts_.env, table->parts_.path,
                                           [&table](std::string_view text) { return table->Read(text); });
   if (!read.ok()) return read;
+  if (Status loaded = table->modes_.Load(); !loaded.ok()) return loaded;
   {
     MutexLock lock(table->mutex_);
     for (std::string_view name : kBuiltIn) {
@@ -196,8 +199,26 @@ bool GroupTable::Delete(std::string_view group) {
     }
     Touch();
   }
+  modes_.RemoveGroup(std::string(group));
   Save({});
   return true;
+}
+
+Status GroupTable::SetMode(const RequestModes::Entry& entry) {
+  if (Status set = modes_.Set(entry); !set.ok()) return set;
+  {
+    MutexLock lock(mutex_);
+    Touch();
+  }
+  Save({});
+  return {};
+}
+
+void GroupTable::Save(Completion<Done> done) {
+  if (!done) return file_.Save();  // The modes save their changes themselves.
+  SaveInTurn({[this](Completion<Done> saved) { modes_.Save(std::move(saved)); },
+              [this](Completion<Done> saved) { file_.Save(std::move(saved)); }},
+             std::move(done));
 }
 
 Status GroupTable::SetReadable(std::string_view group, std::string_view topic, bool readable) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/state/request_modes.h"
 #include "broker/state/topic_table.h"
 #include "remoting/protocol/subscription_group.h"
 
@@ -18,9 +19,9 @@ using GroupRef = std::shared_ptr<const proto::SubscriptionGroupConfig>;
 class GroupTable final {
  public:
   using Parts = TopicTable::Parts;
-  // Reads the file and adds Apache's built-in groups. Blocks.
-  static Result<std::unique_ptr<GroupTable>> Load(Parts parts);
-  explicit GroupTable(Parts parts);
+  // Reads the file, and that of modes(), and adds Apache's built-in groups. Blocks.
+  static Result<std::unique_ptr<GroupTable>> Load(Parts parts, std::string modes_path);
+  GroupTable(Parts parts, std::string modes_path);
 
   // Null when there is none; never creates.
   GroupRef Find(std::string_view group) const;
@@ -36,13 +37,19 @@ class GroupTable final {
   Status SetReadable(std::string_view group, std::string_view topic, bool readable);
   bool Readable(std::string_view group, std::string_view topic) const;
 
+  // Apache's file of modes has no version, so SetMode raises that of this table: the broker that has the
+  // newer groups also has the newer modes. Errors: those of RequestModes::Set.
+  Status SetMode(const RequestModes::Entry& entry);
+  RequestModes& modes() { return modes_; }
+
   // As TopicTable's.
   void SetFollower(bool follower) { follower_.store(follower, std::memory_order_relaxed); }
   FollowOutcome Follow(const proto::SubscriptionGroupWrapper& master);
 
   proto::SubscriptionGroupWrapper All() const;
   size_t size() const;
-  void Save(Completion<Done> done) { file_.Save(std::move(done)); }
+  // Writes both files. `done` may be empty.
+  void Save(Completion<Done> done);
 
  private:
   Status Read(std::string_view text);
@@ -59,6 +66,7 @@ class GroupTable final {
   uint64_t cost_ ORBITMQ_GUARDED_BY(mutex_) = 0;  // Of all entries.
   proto::DataVersion version_ ORBITMQ_GUARDED_BY(mutex_);
   std::atomic<bool> follower_{false};
+  RequestModes modes_;
   PersistedFile file_;
 };
 

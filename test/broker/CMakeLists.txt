@@ -45,6 +45,9 @@ orbitmq_test(NAME request_filters_test
 orbitmq_test(NAME timers_test
   SRCS broker_fixture.cc timers_test.cc
   DEPS broker sim remoting protocol store common)
+orbitmq_test(NAME assignment_test
+  SRCS broker_fixture.cc assignment_test.cc
+  DEPS broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME client_limits_test
   SRCS client_limits_test.cc
   DEPS broker sim remoting protocol store common)

@@ -276,26 +276,6 @@ TEST_F(AdminRequestsTest, Forbidden_GroupReadsTheTopicNoMore) {
   EXPECT_EQ(pull("G"), ResponseCode::kSuccess);
 }
 
-TEST_F(AdminRequestsTest, RequestMode_OnlyPullIsTaken) {
-  StartWithProgress();
-  proto::SetMessageRequestModeRequestBody body{.consumer_group = "G", .topic = "T"};
-  const auto code = [&] {
-    return caller_->Plain(RequestCode::kSetMessageRequestMode, proto::EncodeBody(body)).code;
-  };
-  EXPECT_EQ(code(), ResponseCode::kSuccess);
-  body.mode = proto::MessageRequestMode::kPop;
-  EXPECT_EQ(code(), ResponseCode::kRequestCodeNotSupported);
-  EXPECT_EQ(
-      caller_
-          ->Plain(RequestCode::kSetMessageRequestMode, R"({"consumerGroup":"G","mode":"PUSH","topic":"T"})")
-          .code,
-      ResponseCode::kInvalidParameter)
-      << "neither of the two, not the default";
-  EXPECT_TRUE(BodyOf<proto::MessageRequestModeSerializeWrapper>(
-                  caller_->Plain(RequestCode::kGetAllMessageRequestMode))
-                  .message_request_mode_map.empty());
-}
-
 TEST_F(AdminRequestsTest, ReplicationAddresses_OfAMaster_AreTold) {
   StartWithProgress();
   const auto told = proto::DecodeHeader<proto::ExchangeHAInfoResponseHeader>(

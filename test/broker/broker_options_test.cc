@@ -41,10 +41,9 @@ TEST(BrokerOptionsTest, Apply_KeysThatAskForWhatIsNotHere_EndTheStart) {
   for (const char* line :
        {"authenticationEnabled=TRUE", "authorizationEnabled=true", "storeType=defaultRocksDB",
         "enableControllerMode=true", "enableDLegerCommitLog=true", "messageStorePlugIn=x.Y", "enableLmq=true",
-        "enableMultiDispatch=true", "configManagerVersion=v2", "defaultMessageRequestMode=POP",
-        "fetchNameSrvAddrByDnsLookup=true", "fetchNamesrvAddrByAddressServer=true", "lockInStrictMode=true",
-        "rejectPullConsumerEnable=true", "disableConsumeIfConsumerReadSlowly=true",
-        "useStaticSubscription=true"}) {
+        "enableMultiDispatch=true", "configManagerVersion=v2", "fetchNameSrvAddrByDnsLookup=true",
+        "fetchNamesrvAddrByAddressServer=true", "lockInStrictMode=true", "rejectPullConsumerEnable=true",
+        "disableConsumeIfConsumerReadSlowly=true", "useStaticSubscription=true"}) {
     EXPECT_FALSE(apply(line).status().ok()) << line;
   }
   const ConfigReport harmless = apply(

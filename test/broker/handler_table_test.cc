@@ -60,6 +60,11 @@ SampleRequest ClientCheck(int32_t code) {
   return WithBody(code, proto::EncodeBody(check), {{"topic"}, {"group"}});
 }
 
+SampleRequest Assignment(int32_t code) {
+  const proto::QueryAssignmentRequestBody asked{.consumer_group = "group", .topic = "topic"};
+  return WithBody(code, proto::EncodeBody(asked), {{"topic"}, {"group"}});
+}
+
 SampleRequest RequestMode(int32_t code) {
   proto::SetMessageRequestModeRequestBody wanted;
   wanted.consumer_group = "group";
@@ -152,6 +157,7 @@ const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetSubscriptiongroupConfig, Sample<proto::GetSubscriptionGroupConfigRequestHeader>},
     {Code::kUpdateAndGetGroupForbidden, Sample<proto::UpdateGroupForbiddenRequestHeader>},
     {Code::kLitePullMessage, Sample<proto::PullMessageRequestHeader>},
+    {Code::kQueryAssignment, Assignment},
     {Code::kSetMessageRequestMode, RequestMode},
     {Code::kGetAllMessageRequestMode, Bare},
     {Code::kExchangeBrokerHaInfo, Sample<proto::ExchangeHAInfoRequestHeader>},

@@ -373,9 +373,8 @@ def requests_that_a_broker_serves_and_those_it_does_not(setting):
     assert setting.run(*words, "PULL").stdout == (
         f"set consume mode to {setting.broker} success.\n"
         "topic[Moded] group[moded] consume mode[PULL] popShareQueueNum[0]\n")
-    said = setting.run(*words, "POP", code=1).stderr
-    assert "this broker serves no pop consumption: the mode stays PULL" in said, said
-    for topic, group, refusal in (("Nowhere", "moded", "not exist"), ("Moded", "nobody", "does not exist"),
+    assert setting.run(*words, "POP", "-q", "2").stdout.endswith("mode[POP] popShareQueueNum[2]\n")
+    for topic, group, refusal in (("Nowhere", "moded", "not exist"), ("Moded", "no.name", "does not exist"),
                                   ("%RETRY%moded", "moded", "retry topic is not allowed to set mode")):
         words = ("setConsumeMode", "-b", setting.broker, "-t", topic, "-g", group, "-m", "PULL")
         said = setting.call(*words).stderr

@@ -102,7 +102,8 @@ void CheckCheckpoints(StoreDirectory& store, const LogFacts& facts, Findings& fi
 }
 
 void CheckConfig(StoreDirectory& store, const LogFacts& facts, Findings& findings) {
-  for (const char* name : {"topics.json", "subscriptionGroup.json", "delayOffset.json"}) {
+  for (const char* name :
+       {"topics.json", "subscriptionGroup.json", "delayOffset.json", "messageRequestMode.json"}) {
     const auto config = ReadOne(store, name, findings);
     if (!config) continue;
     const auto document = Parse(*config, findings);

@@ -198,7 +198,8 @@ constexpr OptionSpec kSetConsumeMode[] = {
     {"t", "topicName", ValueKind::kTopic, Need::kRequired, "the topic"},
     kGroup,
     {"m", "mode", ValueKind::kChoice, Need::kRequired, "how it gets messages", "PULL|POP"},
-    {"q", "popShareQueueNum", ValueKind::kInt, Need::kOptional, "queues that members share under POP; 0"}};
+    {"q", "popShareQueueNum", ValueKind::kInt, Need::kOptional,
+     "POP: a member also pops the queues of so many others; 0 = all queues"}};
 constexpr OptionSpec kUpdateSubGroupList[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "only this broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "all masters of this cluster"},
