@@ -143,6 +143,11 @@ void AdminStub::ConsumeDirectly(const Endpoint& to,
   Ask(rpc_, to, MakeRequest(RequestCode::kConsumeMessageDirectly, header), timeout, std::move(done));
 }
 
+void AdminStub::GetRequestModes(const Endpoint& to, Duration timeout,
+                                Completion<proto::MessageRequestModeSerializeWrapper> done) {
+  Ask(rpc_, to, BareRequest(RequestCode::kGetAllMessageRequestMode), timeout, std::move(done));
+}
+
 void AdminStub::SetRequestMode(const Endpoint& to, const proto::SetMessageRequestModeRequestBody& body,
                                Duration timeout, Completion<Done> done) {
   Ask(rpc_, to, BareRequest(RequestCode::kSetMessageRequestMode, EncodeBody(body)), timeout, std::move(done));

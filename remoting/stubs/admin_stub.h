@@ -77,6 +77,8 @@ class AdminStub final {
                       Duration timeout, Completion<proto::ConsumerRunningInfo> done);
   void ConsumeDirectly(const Endpoint& to, const proto::ConsumeMessageDirectlyResultRequestHeader& header,
                        Duration timeout, Completion<proto::ConsumeMessageDirectlyResult> done);
+  void GetRequestModes(const Endpoint& to, Duration timeout,
+                       Completion<proto::MessageRequestModeSerializeWrapper> done);
   void SetRequestMode(const Endpoint& to, const proto::SetMessageRequestModeRequestBody& body,
                       Duration timeout, Completion<Done> done);
 

@@ -481,6 +481,14 @@ TEST(Why, EveryTrouble_IsNamedWithItsRemedy) {
          "at messages that are 90 s old");
 }
 
+TEST(PopReachesTest, AllQueuesOrOne_AndTheRetryTopicOfThatBroker) {
+  EXPECT_TRUE(PopReaches({"T", "b", -1}, "G", {"T", "b", 3}));
+  EXPECT_TRUE(PopReaches({"T", "b", 2}, "G", {"%RETRY%G_T", "b", 0}));
+  EXPECT_FALSE(PopReaches({"T", "b", 2}, "G", {"T", "b", 3}));
+  EXPECT_FALSE(PopReaches({"T", "b", -1}, "G", {"T", "c", 3}));
+  EXPECT_FALSE(PopReaches({"T", "b", -1}, "G", {"U", "b", 3}));
+}
+
 TEST(ExitCodes, FollowTheKindOfFailure) {
   EXPECT_EQ(ExitCodeOf(Status()), 0);
   EXPECT_EQ(ExitCodeOf({StatusCode::kNotFound, "x"}), 1);

@@ -68,7 +68,7 @@ std::vector<std::string> EqualIds(const proto::ConsumerConnection& members) {
   return equal;
 }
 
-void AddMembers(const RunningInfos& infos, GroupFacts& facts) {
+void AddMembers(const std::string& group, const RunningInfos& infos, GroupFacts& facts) {
   for (const auto& [client, info] : infos) {
     const int64_t clock_ms = ClockOf(info, 0);
     for (const auto& [queue, state] : info.mq_table) {
@@ -83,7 +83,7 @@ void AddMembers(const RunningInfos& infos, GroupFacts& facts) {
     }
     for (const auto& [queue, state] : info.mq_pop_table) {
       for (QueueProgress& one : facts.queues) {
-        if (one.queue == queue) one.owner = client;
+        if (PopReaches(queue, group, one.queue)) one.owner = client;
       }
     }
     for (const auto& [topic, status] : info.status_table) {
@@ -199,7 +199,7 @@ Result<GroupFacts> FactsOfGroup(Session& session, const std::string& group) {
     if (!infos.ok()) return infos.status();
     facts.members_that_answer = infos->size();
     facts.same_subscriptions = SameSubscriptions(*infos, session.env().clock().WallMillis());
-    AddMembers(*infos, facts);
+    AddMembers(group, *infos, facts);
   } else if (AdminClient::Unreachable(members.status()) && !stats.ok()) {
     // Otherwise the brokers that answered know no member. This is reliable, because members register with
     // every broker that they can reach.

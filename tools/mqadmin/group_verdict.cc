@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/names.h"
 #include "common/strings.h"
 #include "tools/mqadmin/counted.h"
 #include "tools/mqadmin/java_format.h"
@@ -87,7 +88,8 @@ GroupVerdict JudgeKnown(const GroupFacts& facts) {
     return {GroupState::kNobody,
             lag > 0 ? StrCat("nobody consumes: no member is online, ", Waiting(lag))
                     : std::string("nobody consumes: no member is online, and nothing waits"),
-            "start a consumer of this group; if one runs, its NameServers or its group's name are others"};
+            "start a consumer of this group; if one runs, its NameServers or its group's name are others, or "
+            "it is behind a proxy, whose clients brokers do not see"};
   }
   if (!facts.equal_ids.empty()) {
     return {
@@ -130,6 +132,13 @@ GroupVerdict JudgeKnown(const GroupFacts& facts) {
 }
 
 }  // namespace
+
+bool PopReaches(const MessageQueue& popped, std::string_view group, const MessageQueue& queue) {
+  if (popped.broker_name != queue.broker_name) return false;
+  if (popped.topic == queue.topic) return popped.queue_id < 0 || popped.queue_id == queue.queue_id;
+  return queue.topic == PopRetryTopic(popped.topic, group) ||
+         queue.topic == PopRetryTopicV2(popped.topic, group);
+}
 
 int64_t TotalLag(const GroupFacts& facts) {
   int64_t total = 0;

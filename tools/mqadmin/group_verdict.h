@@ -75,6 +75,10 @@ struct GroupVerdict {
 GroupVerdict Judge(const GroupFacts& facts);
 std::string_view GroupStateName(GroupState state);  // "slow"
 
+// Whether a member of `group` that pops `popped` gets messages of `queue`. The id -1 stands for all queues of
+// a broker, and each pop also reads the retry topic.
+bool PopReaches(const MessageQueue& popped, std::string_view group, const MessageQueue& queue);
+
 int64_t TotalLag(const GroupFacts& facts);
 // The queue with the largest lag; among equal ones, that with the oldest commit. Null if there is no lag.
 const QueueProgress* SlowestQueue(const GroupFacts& facts);

@@ -152,6 +152,29 @@ Status RunSetConsumeMode(Session& session) {
   return changed;
 }
 
+Status RunConsumeModes(Session& session) {
+  constexpr std::string_view kModeFormat = "%-22s  %-32s  %-32s  %-5s  %s%n";
+  constexpr TableShape kModes = {"modes", kModeFormat, kModeFormat,
+                                 "#Broker|#Topic|#Group|#Mode|#Share=popShareQueueNum"};
+  const auto brokers = session.TargetsOrAll("brokerAddr", "clusterName");
+  if (!brokers.ok()) return brokers.status();
+  session.out().Head(kModes);
+  for (const Endpoint& broker : *brokers) {
+    const auto modes = session.admin().Call(&net::AdminStub::GetRequestModes, broker);
+    if (!modes.ok()) {
+      session.Unanswered(modes.status());
+      continue;
+    }
+    for (const auto& [topic, groups] : modes->message_request_mode_map) {
+      for (const auto& [group, set] : groups) {
+        const char* mode = !set.mode ? "?" : set.mode == proto::MessageRequestMode::kPop ? "POP" : "PULL";
+        session.out().Row(kModes, {broker.ToString(), topic, group, mode, set.pop_share_queue_num});
+      }
+    }
+  }
+  return {};
+}
+
 Status RunUpdateSubGroupList(Session& session) {
   const std::string_view kind = session.args().Has("brokerAddr") ? "group" : "subscription group";
   return UpdateListed(session, {kind, "groups", "groupName", "groupConfigList"},
@@ -200,6 +223,9 @@ constexpr OptionSpec kSetConsumeMode[] = {
     {"m", "mode", ValueKind::kChoice, Need::kRequired, "how it gets messages", "PULL|POP"},
     {"q", "popShareQueueNum", ValueKind::kInt, Need::kOptional,
      "POP: a member also pops the queues of so many others; 0 = all queues"}};
+constexpr OptionSpec kConsumeModes[] = {
+    {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "only this broker"},
+    {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "only the masters of this cluster"}};
 constexpr OptionSpec kUpdateSubGroupList[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "only this broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "all masters of this cluster"},
@@ -214,6 +240,8 @@ constexpr CommandSpec kGroupChangeCommands[] = {
     {"setConsumeMode", "consumer group", "Chooses PULL or POP for a group and topic", kSetConsumeMode,
      "mqadmin setConsumeMode -c DefaultCluster -t orders -g billing -m POP -q 2", Needs::kNothing,
      RunSetConsumeMode},
+    {"consumeModes", "consumer group", "Lists what setConsumeMode has chosen", kConsumeModes,
+     "mqadmin consumeModes -c DefaultCluster", Needs::kNothing, RunConsumeModes},
     {"updateSubGroupList", "consumer group", "Makes or changes many groups at once", kUpdateSubGroupList,
      "mqadmin updateSubGroupList -c DefaultCluster -f groups.json", Needs::kNothing, RunUpdateSubGroupList},
 };
