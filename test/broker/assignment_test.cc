@@ -157,7 +157,7 @@ TEST_F(AssignmentTest, Mode_Answered_SurvivesALossOfPowerButNotItsGroup) {
   ASSERT_EQ(SetMode(Mode::kPop, 4), ResponseCode::kSuccess);
   Crash(sim::SimEnv::Loss::kPower);
   Start();
-  caller_->Disconnect();
+  caller_ = NewCaller("later", "10.0.6.1");  // The old connection does not know of the loss.
   EXPECT_EQ(ModesAt(kMaster), kPopWith4);
   proto::DeleteSubscriptionGroupRequestHeader group;
   group.group_name = "G";

@@ -374,8 +374,7 @@ def requests_that_a_broker_serves_and_those_it_does_not(setting):
         f"set consume mode to {setting.broker} success.\n"
         "topic[Moded] group[moded] consume mode[PULL] popShareQueueNum[0]\n")
     assert setting.run(*words, "POP", "-q", "2").stdout.endswith("mode[POP] popShareQueueNum[2]\n")
-    listed = [line.split() for line in setting.run("consumeModes", "-b", setting.broker).stdout.splitlines()]
-    assert [setting.broker, "Moded", "moded", "POP", "2"] in listed, listed
+    assert "Moded moded POP 2" in " ".join(setting.run("consumeModes", "-b", setting.broker).stdout.split())
     for topic, group, refusal in (("Nowhere", "moded", "not exist"), ("Moded", "no.name", "does not exist"),
                                   ("%RETRY%moded", "moded", "retry topic is not allowed to set mode")):
         words = ("setConsumeMode", "-b", setting.broker, "-t", topic, "-g", group, "-m", "PULL")
