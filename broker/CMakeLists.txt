@@ -70,10 +70,17 @@ orbitmq_module(NAME broker
     state/timer_progress.cc
     state/timers.cc
     state/transactions_requests.cc
-    requests/request_filters.cc
+    state/request_filters.cc
     requests/assignment_handler.cc
     state/request_modes.cc
     state/topic_routes.cc
+    state/pop_journal.cc
+    state/pop_ledger.cc
+    state/pop_polls.cc
+    state/pop_requests.cc
+    state/pop_retries.cc
+    state/pop_search.cc
+    state/pops.cc
   DEPS stubs remoting protocol store common)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

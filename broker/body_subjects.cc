@@ -6,6 +6,7 @@
 #include "remoting/protocol/body_codec.h"
 #include "remoting/protocol/client_bodies.h"
 #include "remoting/protocol/heartbeat.h"
+#include "remoting/protocol/pop_codec.h"
 #include "remoting/protocol/subscription_group.h"
 #include "remoting/protocol/topic_config.h"
 
@@ -35,6 +36,17 @@ Result<net::Subjects> SubjectsOfHeartbeat(std::string_view body) {
         subjects.topics.insert(subscription.topic);
     }
   });
+}
+
+Result<net::Subjects> SubjectsOfBatchAck(std::string_view body) {
+  const auto batch = proto::DecodeBatchAcks(body);
+  if (!batch.ok()) return batch.status();
+  net::Subjects subjects;
+  for (const proto::BatchAck& ack : batch->acks) {
+    if (!ack.consumer_group.empty()) subjects.groups.insert(ack.consumer_group);
+    if (!ack.topic.empty()) subjects.topics.insert(ack.topic);
+  }
+  return subjects;
 }
 
 Result<net::Subjects> SubjectsOfLock(std::string_view body) {

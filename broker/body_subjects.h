@@ -9,7 +9,8 @@ namespace orbitmq::broker {
 
 // Find the topics and groups that a request is about if they are named in its body. Rows of handler_table.cc
 // use these functions. Error: the body does not decode. Pure functions.
-Result<net::Subjects> SubjectsOfHeartbeat(std::string_view body);     // HEART_BEAT: those of its consumers.
+Result<net::Subjects> SubjectsOfHeartbeat(std::string_view body);  // HEART_BEAT: those of its consumers.
+Result<net::Subjects> SubjectsOfBatchAck(std::string_view body);
 Result<net::Subjects> SubjectsOfLock(std::string_view body);          // LOCK_BATCH_MQ, UNLOCK_BATCH_MQ.
 Result<net::Subjects> SubjectsOfClientCheck(std::string_view body);   // CHECK_CLIENT_CONFIG.
 Result<net::Subjects> SubjectsOfAssignment(std::string_view body);    // QUERY_ASSIGNMENT.

@@ -176,6 +176,12 @@ void AddTopics(Rows& rows) {
        BoolOption<&B::trace_topic_enable>("traceTopicEnable", Reload::kNo,
                                           "Creates the topic that clients send message traces to."),
        TextOption<&B::msg_trace_topic_name>("msgTraceTopicName", Reload::kNo, "Its name."),
+       BoolOption<&B::enable_retry_topic_v2>(
+           "enableRetryTopicV2", Reload::kYes,
+           "Pop writes retries to %RETRY%group+topic, not to %RETRY%group_topic. It always reads both."),
+       IntOption<&B::pop_in_flight_per_group_max>(
+           "popInFlightPerGroupMax", {1, 1'000'000}, Reload::kYes,
+           "A group that has so many popped messages without an ack gets no further ones."),
        BoolOption<&B::reject_transaction_message>("rejectTransactionMessage", Reload::kYes,
                                                   "Refuses messages of transactions."),
        MillisOption<&B::transaction_timeout>(

@@ -87,6 +87,8 @@ struct BrokerOptions {
   bool auto_create_subscription_group = true;
   bool trace_topic_enable = false;
   std::string msg_trace_topic_name{names::kTraceTopic};
+  bool enable_retry_topic_v2 = false;
+  int32_t pop_in_flight_per_group_max = 250'000;
   bool reject_transaction_message = false;
   Millis transaction_timeout{6000};
   Millis transaction_check_interval{30'000};

@@ -89,7 +89,6 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
     "enablePopBufferMerge",
     "enablePopMessageThreshold",
     "enableRegisterProducer",
-    "enableRetryTopicV2",
     "enableRunningFlagsInFlush",
     "enableScheduleAsyncDeliver",
     "enableScheduleMessageStats",

@@ -96,6 +96,17 @@ inline constexpr int32_t kRegistrationPartsMax = 64;
 inline constexpr size_t kKvEntriesMax = 100000;
 inline constexpr size_t kPullMessagesMax = 1024;  // A higher maxMsgNums is reduced to this.
 
+// --- Pop.
+inline constexpr size_t kPopInFlightMax = 1'000'000;  // Messages of all groups. Above: POLLING_FULL.
+// The expressions of all waiting pops, of which there are at most kParkedPullsMax. Above: POLLING_FULL.
+inline constexpr size_t kParkedPopFiltersBytesMax = size_t{8} << 20;
+// Replies that wait for the log. Above: further requests wait, too.
+inline constexpr size_t kPopRepliesBytesMax = size_t{64} << 20;
+// The newest expired deliveries, whose ack still counts. Older ones come again in spite of it.
+inline constexpr size_t kPopLateAcksMax = 100'000;
+inline constexpr int64_t kPopInvisibleMsMax = int64_t{365} * 86'400'000;  // Above: INVALID_PARAMETER.
+inline constexpr size_t kPopAttemptBytesMax = 256;                        // Above: INVALID_PARAMETER.
+
 // --- The HTTP server for metrics (remoting/http_server).
 // Above: the connection that has been idle the longest is closed.
 inline constexpr size_t kHttpConnectionsMax = 64;

@@ -79,7 +79,7 @@ bool IsSystemTopic(std::string_view topic) {
 bool IsSendForbiddenTopic(std::string_view topic) {
   static constexpr auto kTopics = std::to_array<std::string_view>({
       names::kScheduleTopic, names::kTransHalfTopic, names::kTransOpHalfTopic, names::kTransCheckMaxTimeTopic,
-      names::kSelfTestTopic, names::kOffsetMovedTopic,
+      names::kSelfTestTopic, names::kOffsetMovedTopic, names::kPopJournalTopic,
       names::kWheelTimerTopic,  // Not in Apache's list. Its records can name any topic as their destination.
   });
   return Contains(kTopics, topic);

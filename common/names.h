@@ -27,6 +27,7 @@ inline constexpr std::string_view kSelfTestTopic = "SELF_TEST_TOPIC";
 inline constexpr std::string_view kOffsetMovedTopic = "OFFSET_MOVED_EVENT";
 inline constexpr std::string_view kCheckpointTopic = "CHECKPOINT_TOPIC";
 inline constexpr std::string_view kWheelTimerTopic = "rmq_sys_wheel_timer";
+inline constexpr std::string_view kPopJournalTopic = "rmq_sys_ORBITMQ_POP";  // Ours.
 inline constexpr std::string_view kReviveTopicPrefix = "rmq_sys_REVIVE_LOG_";
 inline constexpr std::string_view kSyncBrokerMemberPrefix = "rmq_sys_SYNC_BROKER_MEMBER_";
 inline constexpr std::string_view kReplyTopicSuffix = "_REPLY_TOPIC";

@@ -54,6 +54,9 @@ enum class Bug : uint8_t {
   kTimerDoneIfRefused,    // A timer message counts as delivered although the store refused its copy.
   kForgetTimers,          // A broker that starts skips the timer messages that fell due while it was down.
   kIgnoreRecall,          // A recall is acknowledged, but the message is delivered.
+  kPopForgetInFlight,     // A broker that starts takes popped messages for acknowledged.
+  kPopExpireEarly,        // A popped message comes again after half of its invisible time.
+  kPopAckNotLogged,       // An ack is answered, but not written to the log.
   // remoting
   kAllWaitForReaders,  // While one peer leaves its replies unread, the requests of all peers wait.
   // client

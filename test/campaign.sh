@@ -8,13 +8,14 @@
 #   test/campaign.sh kill [CYCLES]        kill -9 of a broker under load (1000)
 #   test/campaign.sh fuzz [SECONDS]       recovery of mutated stores (600)
 #   test/campaign.sh duties [OPERATIONS]  transactions, delays and timers beside a model (1000000)
+#   test/campaign.sh pop [OPERATIONS]     pops, acks and expiries beside a model (1000000)
 #
 # Uses build/release, which it brings up to date. SEED=n chooses other random streams.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 usage() {
-  sed -n '3,12s/^# \{0,1\}//p' "$0"
+  sed -n '3,13s/^# \{0,1\}//p' "$0"
   exit 2
 }
 
@@ -51,6 +52,11 @@ case $command in
     build broker_test
     ORBITMQ_OPERATIONS=${number:-1000000} ORBITMQ_SEED=$seed exec "$tree/test-bin/broker_test" \
       --gtest_filter='DutiesModel.*'
+    ;;
+  pop)
+    build pops_test
+    ORBITMQ_OPERATIONS=${number:-1000000} ORBITMQ_SEED=$seed exec "$tree/test-bin/pops_test" \
+      --gtest_filter='PopModel.*'
     ;;
   fuzz)
     build recovery_fuzz

@@ -117,16 +117,38 @@ void TopicAdmin::Delete(net::ServerRequest request) {
   // A slave does not delete the topic itself: from the end of its own log it cannot know which messages the
   // master got before the deletion.
   if (parts_.follow_master()) return ReplyOk(request);
-  // Delete the queues first. After a crash in between, the topic is still there but empty, and a new topic of
-  // the same name does not show the old messages.
-  parts_.store.DeleteTopic(header->topic, [this, topic = header->topic,
-                                           request = std::move(request)](Result<Done> deleted) mutable {
-    if (deleted.ok()) return Forget(topic, std::move(request));
-    ReplyError(request, ResponseCode::kSystemError, deleted.status().ToString());
-  });
+  std::vector<std::string> topics = PopRetryTopicsOf(header->topic);
+  topics.push_back(header->topic);
+  DeleteLast(std::move(topics), std::move(request));
 }
 
-void TopicAdmin::Forget(const std::string& topic, net::ServerRequest request) {
+// If they stayed, consumers of a new topic of this name would get messages of the old one.
+std::vector<std::string> TopicAdmin::PopRetryTopicsOf(const std::string& topic) const {
+  std::vector<std::string> found;
+  for (const std::string& group : parts_.offsets.GroupsOf(topic)) {
+    for (const std::string& name : {PopRetryTopic(topic, group), PopRetryTopicV2(topic, group)}) {
+      if (parts_.topics.Find(name) == nullptr) continue;
+      // %RETRY%a_b may as well belong to the group a_b.
+      if (parts_.offsets.GroupsOf(name) == std::set{group}) found.push_back(name);
+    }
+  }
+  return found;
+}
+
+void TopicAdmin::DeleteLast(std::vector<std::string> topics, net::ServerRequest request) {
+  const std::string topic = topics.back();
+  // Delete the queues first. After a crash in between, the topic is still there but empty, and a new topic of
+  // the same name does not show the old messages.
+  parts_.store.DeleteTopic(
+      topic, [this, topics = std::move(topics), request = std::move(request)](Result<Done> deleted) mutable {
+        if (deleted.ok()) return Forget(std::move(topics), std::move(request));
+        ReplyError(request, ResponseCode::kSystemError, deleted.status().ToString());
+      });
+}
+
+void TopicAdmin::Forget(std::vector<std::string> topics, net::ServerRequest request) {
+  const std::string topic = std::move(topics.back());
+  topics.pop_back();
   const TopicRef known = parts_.topics.Find(topic);
   parts_.topics.Delete(topic);
   parts_.offsets.RemoveTopic(topic, parts_.clients.GroupsOfTopic(topic));
@@ -135,17 +157,19 @@ void TopicAdmin::Forget(const std::string& topic, net::ServerRequest request) {
   parts_.env.log().Info("topic deleted", {{"topic", topic}, {"peer", request.peer()->remote().ToString()}});
   // Delete the queues once more: messages that were sent until now belong to the deleted topic. Mostly there
   // are none.
-  parts_.store.DeleteTopic(topic, [this, request = std::move(request)](Result<Done> deleted) mutable {
-    if (!deleted.ok()) {
-      return ReplyError(request, ResponseCode::kSystemError, deleted.status().ToString());
-    }
-    // The offsets must be on disk before the answer. If the old ones came back after a crash, consumers of a
-    // new topic of this name would skip its first messages.
-    parts_.offsets.Save([this, request = std::move(request)](Result<Done> saved) mutable {
-      if (saved.ok()) return ReplyWhenDurable(std::move(request));
-      ReplyError(request, ResponseCode::kSystemError, saved.status().ToString());
-    });
-  });
+  parts_.store.DeleteTopic(
+      topic, [this, topics = std::move(topics), request = std::move(request)](Result<Done> deleted) mutable {
+        if (!deleted.ok()) {
+          return ReplyError(request, ResponseCode::kSystemError, deleted.status().ToString());
+        }
+        if (!topics.empty()) return DeleteLast(std::move(topics), std::move(request));
+        // The offsets must be on disk before the answer. If the old ones came back after a crash, consumers
+        // of a new topic of this name would skip its first messages.
+        parts_.offsets.Save([this, request = std::move(request)](Result<Done> saved) mutable {
+          if (saved.ok()) return ReplyWhenDurable(std::move(request));
+          ReplyError(request, ResponseCode::kSystemError, saved.status().ToString());
+        });
+      });
 }
 
 void TopicAdmin::TellConsumers(const proto::TopicConfig& topic) {

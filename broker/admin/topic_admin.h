@@ -55,8 +55,11 @@ class TopicAdmin final {
   bool IsSystem(std::string_view topic) const;
   Status Check(const proto::TopicConfig& config) const;
   void ReplyWhenDurable(net::ServerRequest request);
-  // Deletes the configuration and offsets of a topic whose queues are gone. Threads: any.
-  void Forget(const std::string& topic, net::ServerRequest request);
+  std::vector<std::string> PopRetryTopicsOf(const std::string& topic) const;
+  // Deletes the topics from the last to the first, and answers. Threads: any.
+  void DeleteLast(std::vector<std::string> topics, net::ServerRequest request);
+  // Deletes the configuration and offsets of the last topic, whose queues are gone. Threads: any.
+  void Forget(std::vector<std::string> topics, net::ServerRequest request);
   // Tells consumers that a topic was deleted: wakes waiting pulls, and resets broadcasting members, which
   // keep their own offsets.
   void TellConsumers(const proto::TopicConfig& topic);

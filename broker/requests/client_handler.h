@@ -5,11 +5,11 @@
 #include <string_view>
 
 #include "broker/broker_options.h"
-#include "broker/requests/request_filters.h"
 #include "broker/state/client_table.h"
 #include "broker/state/group_table.h"
 #include "broker/state/parked_requests.h"
 #include "broker/state/queue_locks.h"
+#include "broker/state/request_filters.h"
 #include "broker/state/topic_table.h"
 #include "remoting/rpc_server.h"
 

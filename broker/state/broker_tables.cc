@@ -54,8 +54,8 @@ Status BrokerTables::Load(const Parts& parts) {
       ConsumerOffsets::Load({parts.env, parts.disk, StrCat(config, "/consumerOffset.json")});
   if (!loaded_offsets.ok()) return loaded_offsets.status();
   offsets = *std::move(loaded_offsets);
-  auto loaded_duties = MasterDuties::Load(
-      {parts.env, parts.disk, parts.options, parts.identity, *topics, *offsets, parts.clients, parts.stats});
+  auto loaded_duties = MasterDuties::Load({parts.env, parts.disk, parts.options, parts.identity, *topics,
+                                           *groups, *offsets, parts.clients, parts.stats});
   if (!loaded_duties.ok()) return loaded_duties.status();
   duties = *std::move(loaded_duties);
   return {};

@@ -208,6 +208,7 @@ bool ConsumerOffsets::Reset(const OffsetKey& key, int64_t offset) {
   changes_.fetch_add(1, std::memory_order_relaxed);
   // Makes the copies that slaves took before count as older.
   TouchVersion();
+  on_set_();
   return true;
 }
 
@@ -265,6 +266,7 @@ void ConsumerOffsets::RemoveGroup(std::string_view group) {
   CountCosts();
   changes_.fetch_add(1, std::memory_order_relaxed);
   TouchVersion();
+  on_set_();
 }
 
 void ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::string>& subscribers) {
@@ -295,6 +297,7 @@ void ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::st
   changes_.fetch_add(1, std::memory_order_relaxed);
   // Makes the copies that slaves took before count as older, so that their offsets do not come back.
   TouchVersion();
+  on_set_();
 }
 
 void ConsumerOffsets::SkipPurged(std::string_view topic, store::QueueReader& queues) {
@@ -310,6 +313,7 @@ void ConsumerOffsets::SkipPurged(std::string_view topic, store::QueueReader& que
   }
   changes_.fetch_add(1, std::memory_order_relaxed);
   TouchVersion();
+  on_set_();
 }
 
 void ConsumerOffsets::Clone(std::string_view from_group, std::string_view to_group, std::string_view topic) {
@@ -319,6 +323,7 @@ void ConsumerOffsets::Clone(std::string_view from_group, std::string_view to_gro
       Commit({to_group, name, queue_id}, offset);
     }
   }
+  on_set_();
 }
 
 std::set<std::string> ConsumerOffsets::TopicsOf(std::string_view group) const {

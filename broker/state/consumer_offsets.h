@@ -93,6 +93,10 @@ class ConsumerOffsets final {
   // Copies the offsets of one group to another; an empty topic means all.
   void Clone(std::string_view from_group, std::string_view to_group, std::string_view topic);
 
+  // Called after Reset, RemoveGroup, RemoveTopic, SkipPurged and Clone, on the caller's thread; must not
+  // block. Set before any of them is used.
+  void OnSet(Task listener) { on_set_ = std::move(listener); }
+
   std::set<std::string> TopicsOf(std::string_view group) const;
   std::set<std::string> GroupsOf(std::string_view topic) const;
   proto::ConsumerOffsetSerializeWrapper All() const;
@@ -165,6 +169,7 @@ class ConsumerOffsets final {
   std::atomic<int64_t> version_time_{0};
   std::atomic<int64_t> state_version_{0};
   std::atomic<bool> follower_{false};
+  Task on_set_ = [] {};
   PersistedFile file_;
 };
 

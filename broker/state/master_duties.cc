@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/state/delay_queues.h"
+#include "broker/state/pops.h"
 #include "broker/state/saves.h"
 #include "broker/state/timers.h"
 #include "broker/state/transactions.h"
@@ -32,6 +33,7 @@ constexpr Row kDuties[] = {
     {"bk-delay", "config/delayOffset.json", LoadDuty<DelayQueues>},
     {"bk-trans", "orbitmq/ended_transactions.json", LoadDuty<Transactions>},
     {"bk-timer", "config/timercheck", LoadDuty<Timers>},
+    {"bk-pop", {}, LoadDuty<Pops>},
 };
 
 void AwaitDispatch(const MasterDuty::Parts& duty, const store::MessageStore& store, LogOffset end,
@@ -82,6 +84,7 @@ void MasterDuties::AfterEnd(Task then) { PassBehind(0, std::move(then)); }
 // Calls `then` after everything that End has posted to the executors.
 void MasterDuties::PassBehind(size_t index, Task then) {
   if (index == duties_.size()) return then();
+  if (duties_[index].duty->dormant()) return PassBehind(index + 1, std::move(then));
   duties_[index].executor->Post([this, index, then = std::move(then)]() mutable {
     duties_[index].duty->AfterEnd(
         [this, index, then = std::move(then)]() mutable { PassBehind(index + 1, std::move(then)); });

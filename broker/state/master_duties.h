@@ -16,6 +16,7 @@
 #include "broker/state/broker_stats.h"
 #include "broker/state/client_table.h"
 #include "broker/state/consumer_offsets.h"
+#include "broker/state/group_table.h"
 #include "broker/state/topic_table.h"
 #include "common/completion.h"
 #include "common/env.h"
@@ -34,8 +35,8 @@ struct DutyTable {
 };
 
 // Work that exactly one broker of a name does: delivering delayed and timer messages, asking about
-// transactions. Usually that is the master; a slave takes over when the master goes, and stops when it
-// returns.
+// transactions, serving pop. Usually that is the master; a slave takes over when the master goes, and stops
+// when it returns.
 //
 // Threads: Arrived on the store's dispatch executor, the rest from any thread. None of them may block.
 class MasterDuty {
@@ -47,6 +48,7 @@ class MasterDuty {
     const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     TopicTable& topics;
+    GroupTable& groups;
     ConsumerOffsets& offsets;
     const ClientTable& clients;
     BrokerStats& stats;
@@ -69,6 +71,8 @@ class MasterDuty {
   // Called on the duty's executor after End. Calls `then` there, within a second, once the duty has handed
   // its last record to the log.
   virtual void AfterEnd(Task then) { then(); }
+  // The duty has never had work, so nobody needs to wait for its end.
+  virtual bool dormant() const { return false; }
   // A new message is in its queue. Also called while another broker does the duty.
   virtual void Arrived(const store::Arrival& arrival) = 0;
   // Writes how far the duty is, if that has changed. `done` (may be empty) gets kIoError when a restart would

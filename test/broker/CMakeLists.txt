@@ -48,6 +48,9 @@ orbitmq_test(NAME timers_test
 orbitmq_test(NAME assignment_test
   SRCS broker_fixture.cc assignment_test.cc
   DEPS broker namesrv sim remoting protocol store common)
+orbitmq_test(NAME pops_test
+  SRCS broker_fixture.cc pop_model_test.cc pops_test.cc
+  DEPS broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME client_limits_test
   SRCS client_limits_test.cc
   DEPS broker sim remoting protocol store common)

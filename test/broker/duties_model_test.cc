@@ -3,7 +3,6 @@
 // power, steps of the clock, expiring log files and changes of the master, beside a model. A longer run:
 // test/campaign.sh duties. ORBITMQ_TRACE=1 shows the operations among the brokers' log lines.
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <optional>
 
@@ -12,7 +11,7 @@
 #include "common/strings.h"
 #include "remoting/protocol/transaction_bodies.h"
 #include "test/broker/duties_model.h"
-#include "test/broker/replication/role_change_fixture.h"
+#include "test/broker/model_cluster.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -26,21 +25,18 @@ constexpr Millis kOverdueAfter = seconds(1);
 
 // One broker, or a master and its slave, from the first start until nothing is pending any more. Any twelve
 // seeds in a row have all combinations of slave, expiry and roll window.
-class Life final : public RoleChangeTest {
+class Life final : public ModelCluster<RoleChangeTest> {
  public:
   explicit Life(uint64_t seed)
-      : paired_(seed % 2 == 0), expiring_(seed % 4 >= 2), window_slots_(kWindows[seed % 3]), random_(seed) {
+      : ModelCluster(seed), expiring_(seed % 4 >= 2), window_slots_(kWindows[seed % 3]) {
     NewProducer();
   }
   ~Life() override { producer_.reset(); }
-  void TestBody() override {}
 
   // Returns what went wrong first; empty: nothing.
   std::string Live() {
-    if (std::getenv("ORBITMQ_TRACE") != nullptr) log_.EchoToStderr(true);
-    StartAt(leader_);
-    if (paired_) StartAt(follower_);
-    AwaitService();
+    StartAll();
+    Reconnect();
     EXPECT_EQ(CreateTopic("T", 1).code, ResponseCode::kSuccess);
     if (paired_) Await("the topic at the slave", [this] { return SlaveHasTopic("T"); });
     for (int i = 0; i < kOperationsOfALife && well(); ++i) {
@@ -50,8 +46,7 @@ class Life final : public RoleChangeTest {
       if (random_.Chance(1, 4)) Consume();
     }
     if (well()) Settle();
-    if (HasFailure()) Fail("see above");
-    return wrong_;
+    return verdict();
   }
 
  private:
@@ -60,54 +55,23 @@ class Life final : public RoleChangeTest {
   using Entry = std::pair<const std::string, ModelMessage>;
   static constexpr int32_t kWindows[] = {4, 30, 2 * 86'400};
 
-  BrokerOptions OptionsAt(const Endpoint& at) const {
-    BrokerOptions options = at == leader_ ? Master() : Slave();
-    options.broker_ip1 = at.host;
-    if (paired_ && at == leader_) options.broker_role = BrokerRole::kSyncMaster;
-    options.flush_disk_type = store::FlushMode::kSync;
+  void Adjust(BrokerOptions& options) const override {
     options.transaction_timeout = seconds(2);
     options.transaction_check_interval = seconds(5);
     options.transaction_check_max = 1'000'000;
     options.message_delay_level = "1s 2s 5s 10s";
     options.timer_roll_window_slot = window_slots_;
-    options.max_message_size = 16 << 10;
-    options.mapped_file_size_commit_log = 96 << 10;
-    options.mapped_file_size_consume_queue = 200 * 20;
     options.mapped_file_size_timer_log = 4096;
     options.file_reserved_time = expiring_ ? 1 : 10'000;
     options.delete_when = "0";
     for (int hour = 1; hour < 24; ++hour) StrAppend(options.delete_when, ";", hour);
-    return options;
   }
-  void StartAt(const Endpoint& at) { at == kMaster ? Start(OptionsAt(at)) : StartSlave(OptionsAt(at)); }
-  void KillAt(const Endpoint& at) {
-    const auto loss = random_.Chance(1, 2) ? sim::SimEnv::Loss::kProcess : sim::SimEnv::Loss::kPower;
-    Trace(loss == sim::SimEnv::Loss::kPower ? "power cut at " : "kill at ", at.host);
-    if (at == kMaster) return Crash(loss);
-    slave_env_->MarkKilled();
-    slave_.reset();
-    slave_env_->FinishKill(loss);
-    slave_env_.reset();
-    caller_ = NewCaller("client", "10.0.0.2");
-  }
-  template <class Fn>
-  void Await(std::string_view what, Fn done) {
-    if (well() && !Eventually(done)) Fail(StrCat("waited in vain for ", what));
-  }
-  void AwaitService() {
-    Await("the slave", [this] {
-      if (!paired_ || Follows(follower_)) return true;
-      // An old master gives up the end of its log only when the new one has written over it.
-      caller_->Begin(SendRequest({.topic = "Other", .body = std::string(500, 'x')}), seconds(3), leader_);
-      return false;
-    });
-    Await("the master", [this] { return SendAt(leader_, {.topic = "Other"}) == ResponseCode::kSuccess; });
+
+  void Reconnect() {
     NewProducer();
     calm_since_ = scheduler_.now();
   }
 
-  WallTime Now() { return watch_.clock().Wall(); }
-  Command Ask(Command request) { return caller_->CallAt(leader_, std::move(request)); }
   template <class Body>
   Body AskFor(int32_t code) {
     Command request;
@@ -157,7 +121,8 @@ class Life final : public RoleChangeTest {
     } else {
       random_.Chance(1, 2) ? SwitchMaster() : LoseMaster();
     }
-    AwaitService();
+    AwaitMaster();
+    Reconnect();
   }
 
   // So that what follows comes in the middle of it.
@@ -177,30 +142,10 @@ class Life final : public RoleChangeTest {
     Run(std::max<Duration>(Duration{}, entry->second.due - Now() + milliseconds(random_.Between(-4, 2))));
   }
 
-  void StayDown() {
-    if (random_.Chance(1, 3)) Run(milliseconds(random_.Between(1, 6000)));
-  }
-  void Restart() {
-    Trace("restart");
-    leader_ == kMaster ? Stop() : StopSlave();
-    StayDown();
-    StartAt(leader_);
-  }
   void KillMaster(MonoTime lost_from) {
     for (auto& [key, sent] : sent_) sent.Crash(Now(), lost_from);
     KillAt(leader_);
     StayDown();
-  }
-  void Promote() {
-    std::swap(leader_, follower_);
-    Await("the promotion", [this] {
-      return Configure(leader_, "brokerRole=SYNC_MASTER\nbrokerId=0\n").code == ResponseCode::kSuccess;
-    });
-  }
-  void SwitchMaster() {
-    Trace("switch");
-    Await("the demotion", [this] { return Configure(leader_, kBecomeSlave).code == ResponseCode::kSuccess; });
-    Promote();
   }
   void LoseMaster() {
     Trace("loss of the master");
@@ -226,11 +171,10 @@ class Life final : public RoleChangeTest {
       EndAllButTimers();
       Consume();
     }
-    Trace("clock step of ", step.count(), " ms");
     if (step < Millis{}) {
       for (auto& [key, sent] : sent_) sent.SetClockBack(Now(), -step);
     }
-    watch_host_.skew = slave_host_.skew = broker_host_.skew += step;
+    StepClocks(step);
     calm_since_ = scheduler_.now();
     if (expiring_) Consume();
   }
@@ -444,44 +388,18 @@ class Life final : public RoleChangeTest {
     }
   }
 
-  template <class... Pieces>
-  void Trace(const Pieces&... pieces) {
-    log_.Add(StrCat("MODEL ", ToEpochMillis(Now()), " ", pieces...));
-  }
-  bool well() const { return wrong_.empty() && !HasFailure(); }
-  void Fail(std::string why) {
-    if (wrong_.empty()) wrong_ = std::move(why);
-  }
-
-  const bool paired_;
   const bool expiring_;  // A step of the clock forward makes log files expire.
   const int32_t window_slots_;
-  Random random_;
-  sim::SimHost watch_host_{"watch", "10.0.0.8", 8, {}};
-  sim::SimEnv watch_{scheduler_, network_, watch_host_, log_};  // Tells the time also while no broker runs.
-  Endpoint leader_ = kMaster;
-  Endpoint follower_ = kSlave;
   std::unique_ptr<Caller> producer_;
   std::shared_ptr<std::vector<Command>> questions_;
   MonoTime next_beat_{};
   MonoTime calm_since_{};
   std::map<std::string, ModelMessage> sent_;
   int64_t next_ = 0;
-  std::string wrong_;
 };
 
 TEST(DutiesModel, TransactionsDelaysAndTimers_EndAsTheirProducerDecided) {
-  const char* asked = std::getenv("ORBITMQ_OPERATIONS");
-  const int64_t operations = asked == nullptr ? 4000 : ParseInt<int64_t>(asked).value_or(0);
-  ASSERT_GT(operations, 0) << "ORBITMQ_OPERATIONS is a number";
-  const char* first = std::getenv("ORBITMQ_SEED");
-  const uint64_t begin = first == nullptr ? 1 : ParseInt<uint64_t>(first).value_or(1);
-  for (uint64_t seed = begin; (seed - begin) * kOperationsOfALife < static_cast<uint64_t>(operations);
-       ++seed) {
-    Life life(seed);
-    const std::string wrong = life.Live();
-    ASSERT_EQ(wrong, "") << "again with ORBITMQ_SEED=" << seed << " ORBITMQ_OPERATIONS=1";
-  }
+  RunLives<Life>(kOperationsOfALife, 16);
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "remoting/protocol/client_bodies.h"
 #include "remoting/protocol/headers.h"
 #include "remoting/protocol/heartbeat.h"
+#include "remoting/protocol/pop_codec.h"
 #include "remoting/protocol/subscription_group.h"
 #include "remoting/protocol/topic_config.h"
 #include "test/remoting/sample_request.h"
@@ -84,6 +85,11 @@ SampleRequest GroupConfig(int32_t code) {
   proto::SubscriptionGroupConfig group;
   group.group_name = "group";
   return WithBody(code, proto::EncodeBody(group), {{}, {"group"}});
+}
+
+SampleRequest BatchOfAcks(int32_t code) {
+  const proto::BatchAcks batch{.acks = {{.consumer_group = "group", .topic = "topic", .offsets = {0}}}};
+  return WithBody(code, proto::EncodeBatchAcks(batch), {{"topic"}, {"group"}});
 }
 
 SampleRequest GroupConfigs(int32_t code) {
@@ -162,6 +168,13 @@ const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetAllMessageRequestMode, Bare},
     {Code::kExchangeBrokerHaInfo, Sample<proto::ExchangeHAInfoRequestHeader>},
     {Code::kGetBrokerHaStatus, Sample<proto::GetBrokerHaStatusRequestHeader>},
+    {Code::kPopMessage, Sample<proto::PopMessageRequestHeader>},
+    {Code::kAckMessage, Sample<proto::AckMessageRequestHeader>},
+    {Code::kPeekMessage, Sample<proto::PeekMessageRequestHeader>},
+    {Code::kChangeMessageInvisibletime, Sample<proto::ChangeInvisibleTimeRequestHeader>},
+    {Code::kNotification, Sample<proto::NotificationRequestHeader>},
+    {Code::kPollingInfo, Sample<proto::PollingInfoRequestHeader>},
+    {Code::kBatchAckMessage, BatchOfAcks},
     {Code::kPurgeTopic, Sample<proto::DeleteTopicRequestHeader>},
     {Code::kGetEndedTransactions, Bare},
     {Code::kGetOpenTransactions, Bare},

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 
-#include "broker/requests/request_filters.h"
+#include "broker/state/request_filters.h"
 #include "common/limits.h"
 #include "common/message_properties.h"
 #include "common/strings.h"

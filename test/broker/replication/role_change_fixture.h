@@ -111,6 +111,9 @@ class RoleChangeTest : public StandbyTest {
     for (const Seen& message : AllAt(at, topic)) bodies.push_back(message.body);
     return bodies;
   }
+
+  proto::Command Ask(proto::Command request) { return caller_->CallAt(leader_, std::move(request)); }
+  Endpoint leader_ = kMaster;  // For tests that follow the master from machine to machine.
 };
 
 }  // namespace orbitmq::broker

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/requests/request_filters.h"
+#include "broker/state/request_filters.h"
 
 #include "common/limits.h"
 #include "common/strings.h"

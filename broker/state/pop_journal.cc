@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/state/pop_journal.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/limits.h"
+#include "common/names.h"
+#include "common/strings.h"
+#include "common/wake_batch.h"
+
+namespace orbitmq::broker {
+namespace {
+
+constexpr uint8_t kJournalVersion = 1;
+constexpr int64_t kReplayFromHere = -1;  // A record does not know its own offset when it is encoded.
+// A page with one more entry still fits into the smallest log file.
+constexpr size_t kPageBytes = 48 << 10;
+constexpr size_t kPagesMax = 64;
+constexpr size_t kRecordCostBytes = 160;
+constexpr Millis kWriteAgainAfter{100};
+constexpr int kTriesBeforeRefusal = 10;
+
+struct JournalRecord {
+  StoredMessage message;
+  int64_t replay_from = 0;
+  std::string_view entries;
+};
+
+Result<JournalRecord> ReadJournalRecord(store::MessageStore& store, int64_t offset) {
+  auto message = ReadQueued(store, PopJournal::Queue(), offset);
+  if (!message.ok()) return message.status();
+  ByteReader in(message->view.body);
+  const auto version = in.Read<uint8_t>();
+  const auto from = in.Read<int64_t>();
+  if (!in.ok() || version != kJournalVersion || from > offset) {
+    return Status(StatusCode::kCorrupt, StrCat("record ", offset, " has an unknown format"));
+  }
+  return JournalRecord{*message, from == kReplayFromHere ? offset : from,
+                       message->view.body.substr(in.position())};
+}
+
+}  // namespace
+
+Result<StoredMessage> ReadQueued(store::MessageStore& store, const QueueKey& queue, int64_t offset) {
+  const auto range = store.Range(queue).value_or(store::OffsetRange{});
+  const auto failure = [&](StatusCode code, std::string_view what) {
+    return Status(code, StrCat("offset ", offset, " of queue ", queue.queue_id, " of ", queue.topic, what));
+  };
+  if (offset < range.min.value || offset >= range.max.value)
+    return failure(StatusCode::kNotFound, " is gone");
+  store::QueueSlice slice = store.Read(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
+  if (!slice.offsets.empty() && slice.offsets[0].value == offset) {
+    const auto view = DecodeMessage(slice.records[0].view(), BodyCheck::kVerifyCrc);
+    if (!view.ok()) return view.status();
+    return StoredMessage{std::move(slice.records[0]), *view};
+  }
+  // Read does not tell whether its failure may pass.
+  const auto units = store.ReadUnits(queue, QueueOffset{offset}, 1);
+  const Status why = units.empty() ? Status() : store.ReadAt(units[0].log_offset).status();
+  return why.ok() ? failure(StatusCode::kIoError, " cannot be read") : why;
+}
+
+PopJournal::~PopJournal() {
+  FailWaiters({StatusCode::kUnavailable, "this broker is not the master any more"});
+}
+
+QueueKey PopJournal::Queue() { return {std::string(names::kPopJournalTopic), 0}; }
+
+Status PopJournal::Replay(Reader reader) {
+  const auto range = context_.store.Range(Queue()).value_or(store::OffsetRange{});
+  replay_from_ = range.max.value;
+  if (range.min == range.max) return {};
+  const auto last = ReadJournalRecord(context_.store, range.max.value - 1);
+  if (!last.ok()) return last.status();
+  for (int64_t offset = last->replay_from; offset < range.max.value; ++offset) {
+    const auto record = ReadJournalRecord(context_.store, offset);
+    if (!record.ok()) return record.status();
+    if (!reader(record->message.view, record->entries)) {
+      return {StatusCode::kCorrupt, StrCat("record ", offset, " has an entry that cannot be decoded")};
+    }
+  }
+  replay_from_ = last->replay_from;
+  replayed_ = range.max.value - replay_from_;
+  return {};
+}
+
+PopJournal::Page& PopJournal::page() {
+  if (pages_.size() == (writing_ ? 1U : 0U) || pages_.back().entries.size() >= kPageBytes) {
+    const Clock& clock = context_.duty.env.clock();
+    pages_.push_back({.time = clock.Wall(), .begun = clock.Monotonic()});
+  }
+  return pages_.back();
+}
+
+void PopJournal::BeginSnapshot() {
+  snapshot_.reset();
+  page().begins_snapshot = true;
+}
+
+void PopJournal::WhenWritten(Waiter waiter, size_t held_bytes) {
+  if (!status_.ok()) return waiter(status_);
+  Page& last = page();
+  last.waiters.push_back(std::move(waiter));
+  last.held_bytes += held_bytes;
+  held_bytes_ += held_bytes;
+}
+
+bool PopJournal::congested() const {
+  return status_.ok() && (pages_.size() >= kPagesMax || held_bytes_ >= limits::kPopRepliesBytesMax);
+}
+
+void PopJournal::Flush() {
+  while (!writing_ && !pages_.empty()) {
+    Page& first = pages_.front();
+    if (!first.entries.empty() || first.begins_snapshot || first.ends_snapshot) return Write(first);
+    // Its waiters have waited only for the pages before it.
+    for (Waiter& waiter : first.waiters) waiter(Status());
+    held_bytes_ -= first.held_bytes;
+    pages_.pop_front();
+    context_.pulse.Signal();
+  }
+}
+
+void PopJournal::Write(Page& page) {
+  writing_ = true;
+  int64_t from = replay_from_;
+  if (page.ends_snapshot) from = page.begins_snapshot ? kReplayFromHere : begin_offset_;
+  std::string body;
+  ByteWriter out(body);
+  out.Write(kJournalVersion);
+  out.Write(from);
+  out.WriteBytes(page.entries);
+  PutMessage message;
+  message.topic = names::kPopJournalTopic;
+  message.born_time = page.time;
+  message.born_host = message.store_host = context_.duty.identity.store_host;
+  message.body = body;
+  auto append = MakeAppend(std::move(message), RecordCrcOf(*context_.duty.options.Get()));
+  ORBITMQ_CHECK(append.ok(), "a page fits into a record");
+  // Consumers must be able to go on while the disk is too full for sends.
+  append->room = store::Room::kReserveToo;
+  auto ended = lifetime_.GuardOn(context_.duty.executor,
+                                 [this](Result<store::AppendReceipt> result, std::vector<Waiter> left) {
+                                   result.ok() ? Written(*result) : Failed(result.status(), std::move(left));
+                                 });
+  append->done = [ended = std::move(ended),
+                  waiters = std::exchange(page.waiters, {})](Result<store::AppendReceipt> receipt) mutable {
+    // Replies leave from the store's thread, which saves them a hop.
+    const WakeBatch wake_once;
+    if (receipt.ok()) {
+      for (Waiter& waiter : std::exchange(waiters, {})) waiter(Status());
+    }
+    ended(std::move(receipt), std::move(waiters));
+  };
+  context_.store.Append(*std::move(append));
+}
+
+void PopJournal::Written(const store::AppendReceipt& receipt) {
+  const Page& first = pages_.front();
+  tail_bytes_ += first.entries.size() + kRecordCostBytes;
+  if (first.begins_snapshot) {
+    begin_offset_ = receipt.queue_offset.value;
+    begin_in_log_ = receipt.log_offsets.back();
+  }
+  if (first.ends_snapshot) {
+    replay_from_ = begin_offset_;
+    snapshot_ = Span{begin_in_log_, receipt.log_offsets.back()};
+    tail_bytes_ = 0;
+  }
+  held_bytes_ -= first.held_bytes;
+  pages_.pop_front();
+  writing_ = false;
+  failures_ = 0;
+  if (!std::exchange(status_, {}).ok())
+    context_.duty.env.log().Info("the log takes the records of pop again");
+  context_.pulse.Signal();
+}
+
+// The record may be in the log all the same. Its entries can be applied twice in a row.
+void PopJournal::Failed(const Status& why, std::vector<Waiter> waiters) {
+  pages_.front().waiters = std::move(waiters);
+  if (status_.ok() && ++failures_ == kTriesBeforeRefusal) {
+    context_.duty.env.log().Error("the log refuses the records of pop; pops and acks are refused meanwhile",
+                                  {{"why", why.ToString()}});
+    status_ = why;
+    FailWaiters(why);
+  }
+  retry_ = context_.duty.executor.PostAt(context_.duty.env.clock().Monotonic() + kWriteAgainAfter,
+                                         [this] { Write(pages_.front()); });
+  context_.pulse.Signal();
+}
+
+void PopJournal::FailWaiters(const Status& why) {
+  for (Page& one : pages_) {
+    for (Waiter& waiter : std::exchange(one.waiters, {})) waiter(why);
+  }
+}
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,409 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/state/pop_ledger.h"
+
+#include <algorithm>
+
+#include "common/limits.h"
+#include "common/names.h"
+#include "common/planted_bug.h"
+
+namespace orbitmq::broker {
+
+enum class PopLedger::Entry : uint8_t {
+  kQueue = 'Q',
+  kPosition = 'P',
+  kInFlight = 'F',
+  kLikeLast = 'L',
+  kDone = 'D',
+  kCancelled = 'C',
+  kDropped = 'X',
+};
+
+namespace {
+
+// Far longer than it takes to save the committed offset and to copy it to slaves.
+constexpr Duration kForgetQueueAfter = std::chrono::minutes(15);
+// A slave deletes log files without asking its master, an hour after their last record at the earliest.
+constexpr Duration kSnapshotEvery = std::chrono::minutes(10);
+// A snapshot follows after so many bytes of other entries, plus a multiple of its own size.
+constexpr size_t kTailBytesMin = 4 << 20;
+constexpr size_t kTailBytesPerEntry = 128;
+constexpr int kSnapshotEntriesAtOnce = 512;
+constexpr int64_t kQueueNotBegun = -1;
+
+void WriteShortText(ByteWriter& out, std::string_view text) {
+  out.Write(static_cast<uint16_t>(text.size()));
+  out.WriteBytes(text);
+}
+
+std::string_view ReadShortText(ByteReader& in) { return in.ReadBytes(in.Read<uint16_t>()); }
+
+// `age`: of the record.
+InFlight ReadInFlight(ByteReader& in, MonoTime now, Millis age) {
+  InFlight message;
+  message.pop_ms = in.Read<int64_t>();
+  message.renewed_ms = in.Read<int64_t>();
+  const Millis left(std::clamp<int64_t>(in.Read<int64_t>(), 0, limits::kPopInvisibleMsMax));
+  message.due = now + std::max(Millis(0), left - age);
+  message.repeats = in.Read<int32_t>();
+  message.uncounted = in.Read<uint8_t>() != 0;
+  message.copy = static_cast<PopCopy>(in.Read<uint8_t>());
+  message.copy_from = in.Read<int64_t>();
+  return message;
+}
+
+void MoveNext(PopQueue& queue, int64_t next) {
+  queue.next = std::max(queue.next, next);
+  queue.cancelled.erase(queue.cancelled.begin(), queue.cancelled.lower_bound(queue.next));
+}
+
+}  // namespace
+
+PopQueue* PopLedger::Find(const OffsetKey& key) {
+  const auto found = by_name_.find({key.queue_id, key.group, key.topic});
+  return found == by_name_.end() ? nullptr : found->second;
+}
+
+PopQueue* PopLedger::Find(uint64_t id) {
+  const auto found = queues_.find(id);
+  return found == queues_.end() ? nullptr : &found->second;
+}
+
+const InFlight* PopLedger::Find(const PopPlace& place) {
+  const PopQueue* queue = Find(place.queue);
+  if (queue == nullptr) return nullptr;
+  const auto found = queue->in_flight.find(place.offset);
+  return found == queue->in_flight.end() ? nullptr : &found->second;
+}
+
+PopQueue* PopLedger::Current(const OffsetKey& key) {
+  PopQueue* queue = Find(key);
+  return queue != nullptr && Reconcile(*queue) ? queue : nullptr;
+}
+
+PopQueue* PopLedger::Open(const OffsetKey& key, PopStart start) {
+  if (PopQueue* known = Current(key)) {
+    known->used = context_.duty.env.clock().Monotonic();
+    return known;
+  }
+  ConsumerOffsets& offsets = context_.duty.offsets;
+  const auto range =
+      context_.store.Range({std::string(key.topic), key.queue_id}).value_or(store::OffsetRange{});
+  auto begin = offsets.Query(key);
+  if (begin) begin = offsets.TakeReset(key, *begin).value_or(*begin);
+  // Apache's rule: "last" includes the last message, and all of a queue that still has its first one.
+  const bool first = start == PopStart::kFirst || IsRetryTopic(key.topic) || range.min.value == 0;
+  const int64_t next =
+      std::clamp(begin.value_or(first ? 0 : range.max.value - 1), range.min.value, range.max.value);
+  if (!offsets.Commit(key, next)) return nullptr;
+  PopQueue& queue = Add(key);
+  queue.next = queue.committed = next;
+  LogPosition(queue);
+  return &queue;
+}
+
+PopQueue& PopLedger::Add(const OffsetKey& key) {
+  PopQueue& queue = queues_[++last_id_];
+  queue.id = last_id_;
+  queue.group = key.group;
+  queue.queue = {std::string(key.topic), key.queue_id};
+  queue.used = context_.duty.env.clock().Monotonic();
+  by_name_.emplace(Name(key.queue_id, queue.group, queue.queue.topic), &queue);
+  return queue;
+}
+
+void PopLedger::Forget(PopQueue& queue) {
+  while (!queue.in_flight.empty()) Erase(queue, queue.oldest());
+  by_name_.erase(Name(queue.queue.queue_id, queue.group, queue.queue.topic));
+  queues_.erase(queues_.find(queue.id));
+}
+
+void PopLedger::Drop(PopQueue& queue) {
+  LogOffsetEntry(queue, Entry::kDropped, queue.next);
+  Forget(queue);
+}
+
+void PopLedger::Changed(PopQueue& queue) {
+  if (!std::exchange(queue.changed, true)) changed_.push_back(queue.id);
+}
+
+void PopLedger::Put(PopQueue& queue, int64_t offset, const InFlight& message) {
+  LogMessage(queue, offset, message);
+  PutUnlogged(queue, offset, message);
+}
+
+void PopLedger::PutUnlogged(PopQueue& queue, int64_t offset, const InFlight& message) {
+  const auto [entry, added] = queue.in_flight.try_emplace(offset);
+  if (added) {
+    ++size_;
+    ++size_by_group_[queue.group];
+    MoveNext(queue, offset + 1);
+    Changed(queue);
+  } else {
+    due_.erase({entry->second.due, {queue.id, offset}});
+  }
+  entry->second = message;
+  if (message.due != kNever) due_.emplace_hint(due_.end(), message.due, PopPlace{queue.id, offset});
+}
+
+void PopLedger::Remove(PopQueue& queue, int64_t offset) {
+  if (!Planted(Bug::kPopAckNotLogged)) LogOffsetEntry(queue, Entry::kDone, offset);
+  Erase(queue, offset);
+}
+
+void PopLedger::Erase(PopQueue& queue, int64_t offset) {
+  const auto found = queue.in_flight.find(offset);
+  if (found == queue.in_flight.end()) return;
+  due_.erase({found->second.due, {queue.id, offset}});
+  queue.in_flight.erase(found);
+  --size_;
+  if (--size_by_group_[queue.group] == 0) size_by_group_.erase(queue.group);
+  Changed(queue);
+}
+
+void PopLedger::Cancel(PopQueue& queue, int64_t offset) {
+  if (queue.cancelled.size() >= limits::kPopLateAcksMax) return;
+  if (queue.cancelled.insert(offset).second) LogOffsetEntry(queue, Entry::kCancelled, offset);
+}
+
+void PopLedger::Advance(PopQueue& queue, int64_t next) {
+  if (next <= queue.next) return;
+  MoveNext(queue, next);
+  LogPosition(queue);
+  Changed(queue);
+}
+
+void PopLedger::SetOrder(PopQueue& queue, std::optional<std::string_view> attempt) {
+  if (queue.ordered == attempt.has_value() && queue.attempt == attempt.value_or("")) return;
+  queue.ordered = attempt.has_value();
+  queue.attempt = attempt.value_or("");
+  LogPosition(queue);
+  if (queue.ordered) return;
+  // What waited for an ordered pop goes to the retry topic now.
+  for (auto [offset, message] : queue.in_flight) {
+    if (message.due != kNever || message.copy != PopCopy::kNone) continue;
+    message.due = context_.duty.env.clock().Monotonic();
+    PutUnlogged(queue, offset, message);
+  }
+}
+
+size_t PopLedger::Room(const PopQueue& queue) const {
+  const auto left = [](size_t used, size_t most) { return most - std::min(used, most); };
+  const auto group = size_by_group_.find(queue.group);
+  return std::min(left(size_, limits::kPopInFlightMax),
+                  left(group == size_by_group_.end() ? 0 : group->second,
+                       static_cast<size_t>(context_.duty.options.Get()->pop_in_flight_per_group_max)));
+}
+
+bool PopLedger::Reconcile(PopQueue& queue) {
+  const auto committed = context_.duty.offsets.Query(queue.key());
+  if (!committed || *committed < queue.committed || context_.duty.offsets.ResetPending(queue.key())) {
+    Drop(queue);
+    return false;
+  }
+  return *committed == queue.committed || FollowForward(queue, *committed);
+}
+
+// Consumers that pull, another broker or a purge have dealt with everything before `committed`.
+bool PopLedger::FollowForward(PopQueue& queue, int64_t committed) {
+  if (committed > queue.next && queue.cancelled.empty()) {
+    Drop(queue);
+    return false;
+  }
+  while (!queue.in_flight.empty() && queue.oldest() < committed) Remove(queue, queue.oldest());
+  Advance(queue, committed);
+  queue.committed = committed;
+  return true;
+}
+
+void PopLedger::ReconcileAll() {
+  const MonoTime now = context_.duty.env.clock().Monotonic();
+  for (auto it = queues_.begin(); it != queues_.end();) {
+    PopQueue& queue = (it++)->second;
+    if (!Reconcile(queue) || queue.changed || now - queue.used < kForgetQueueAfter) continue;
+    if (queue.in_flight.empty() && queue.cancelled.empty()) Drop(queue);
+  }
+}
+
+void PopLedger::Publish() {
+  for (const uint64_t id : changed_) {
+    PopQueue* queue = Find(id);
+    if (queue == nullptr || !Reconcile(*queue)) continue;
+    queue->changed = false;
+    queue->used = context_.duty.env.clock().Monotonic();
+    const int64_t oldest = queue->oldest();
+    if (std::exchange(queue->committed, oldest) != oldest) context_.duty.offsets.Commit(queue->key(), oldest);
+    context_.duty.offsets.NotePull(queue->key(), oldest, queue->next);
+  }
+  changed_.clear();
+}
+
+PopJournal::Page& PopLedger::PageFor(const PopQueue& queue) {
+  PopJournal::Page& page = journal_.page();
+  if (!page.entries.empty() && logged_queue_ == queue.id) return page;
+  logged_queue_ = queue.id;
+  logged_message_.reset();
+  ByteWriter out(page.entries);
+  out.Write(static_cast<uint8_t>(Entry::kQueue));
+  out.Write(queue.queue.queue_id);
+  WriteShortText(out, queue.group);
+  WriteShortText(out, queue.queue.topic);
+  return page;
+}
+
+void PopLedger::LogOffsetEntry(const PopQueue& queue, Entry entry, int64_t offset) {
+  ByteWriter out(PageFor(queue).entries);
+  out.Write(static_cast<uint8_t>(entry));
+  out.Write(offset);
+}
+
+void PopLedger::LogPosition(const PopQueue& queue) {
+  ByteWriter out(PageFor(queue).entries);
+  out.Write(static_cast<uint8_t>(Entry::kPosition));
+  out.Write(queue.next);
+  out.Write(static_cast<uint8_t>(queue.ordered));
+  WriteShortText(out, queue.attempt);
+}
+
+void PopLedger::LogMessage(const PopQueue& queue, int64_t offset, const InFlight& message) {
+  PopJournal::Page& page = PageFor(queue);
+  ByteWriter out(page.entries);
+  const bool like_last = std::exchange(logged_message_, message) == message;
+  out.Write(static_cast<uint8_t>(like_last ? Entry::kLikeLast : Entry::kInFlight));
+  out.Write(offset);
+  if (like_last) return;
+  out.Write(message.pop_ms);
+  out.Write(message.renewed_ms);
+  // One millisecond more, because the time of the page was rounded down.
+  out.Write<int64_t>(message.due == kNever ? 0
+                                           : std::chrono::ceil<Millis>(message.due - page.begun).count() + 1);
+  out.Write(message.repeats);
+  out.Write(static_cast<uint8_t>(message.uncounted));
+  out.Write(static_cast<uint8_t>(message.copy));
+  out.Write(message.copy_from);
+}
+
+bool PopLedger::Apply(const MessageView& record, std::string_view entries) {
+  const Millis age = std::max(Millis(0), context_.duty.env.clock().Wall() - record.born_time);
+  const MonoTime now = context_.duty.env.clock().Monotonic();
+  ByteReader in(entries);
+  PopQueue* queue = nullptr;
+  InFlight message;
+  const auto leave_queue = [&] {
+    if (queue != nullptr && context_.store.DeletedSince(queue->queue.topic, record)) Forget(*queue);
+  };
+  while (in.ok() && in.remaining() > 0) {
+    const auto entry = static_cast<Entry>(in.Read<uint8_t>());
+    if (entry == Entry::kQueue) {
+      leave_queue();
+      OffsetKey key;
+      key.queue_id = in.Read<QueueId>();
+      key.group = ReadShortText(in);
+      key.topic = ReadShortText(in);
+      queue = Find(key);
+      if (queue == nullptr) queue = &Add(key);
+      continue;
+    }
+    const auto offset = in.Read<int64_t>();
+    if (queue == nullptr || offset < 0 || offset == INT64_MAX) return false;
+    if (entry == Entry::kPosition) {
+      MoveNext(*queue, offset);
+      queue->ordered = in.Read<uint8_t>() != 0;
+      queue->attempt = ReadShortText(in);
+    } else if (entry == Entry::kInFlight || entry == Entry::kLikeLast) {
+      if (entry == Entry::kInFlight) message = ReadInFlight(in, now, age);
+      if (message.copy > PopCopy::kDeadLetters) return false;
+      PutUnlogged(*queue, offset, message);
+      if (Planted(Bug::kPopForgetInFlight)) Erase(*queue, offset);
+    } else if (entry == Entry::kDone) {
+      Erase(*queue, offset);
+    } else if (entry == Entry::kCancelled) {
+      if (offset >= queue->next) queue->cancelled.insert(offset);
+    } else if (entry == Entry::kDropped) {
+      Forget(*std::exchange(queue, nullptr));
+    } else {
+      return false;
+    }
+  }
+  leave_queue();
+  return in.ok();
+}
+
+Status PopLedger::Recover() {
+  const Status read = journal_.Replay(
+      [this](const MessageView& record, std::string_view entries) { return Apply(record, entries); });
+  if (!read.ok() && !IsGone(read)) return read;
+  if (!read.ok()) {
+    context_.duty.env.log().Warn(
+        "the journal of pop is incomplete; groups go on at their committed offsets and may get messages "
+        "again",
+        {{"topic", names::kPopJournalTopic}, {"why", read.ToString()}});
+    while (!queues_.empty()) Forget(queues_.begin()->second);
+  }
+  for (auto it = queues_.begin(); it != queues_.end();) Resume((it++)->second);
+  BeginSnapshot();
+  return {};
+}
+
+// The table of offsets is saved and copied only now and then. Where it is behind, the journal is right.
+void PopLedger::Resume(PopQueue& queue) {
+  ConsumerOffsets& offsets = context_.duty.offsets;
+  if (queue.next > context_.store.Range(queue.queue).value_or(store::OffsetRange{}).max.value)
+    return Drop(queue);
+  // This ends the reset that an earlier deletion of the topic has left. What it returns is an
+  // administrator's.
+  if (const auto reset = offsets.TakeReset(queue.key(), 0)) {
+    offsets.Reset(queue.key(), *reset);
+    return Drop(queue);
+  }
+  if (!FollowForward(queue, offsets.Query(queue.key()).value_or(0))) return;
+  queue.committed = queue.oldest();
+  if (!offsets.Commit(queue.key(), queue.committed)) Drop(queue);
+}
+
+void PopLedger::BeginSnapshot() {
+  journal_.BeginSnapshot();
+  snapshot_at_ = PopPlace{0, kQueueNotBegun};
+  snapshot_time_ = context_.duty.env.clock().Monotonic();
+}
+
+void PopLedger::Snapshot() {
+  if (journal_.writing()) return;
+  if (journal_.snapshot()) {
+    const bool old = context_.duty.env.clock().Monotonic() - snapshot_time_ >= kSnapshotEvery &&
+                     (!queues_.empty() || journal_.tail_bytes() > 0);
+    const size_t tail_bytes_max = kTailBytesMin + kTailBytesPerEntry * (size_ + queues_.size());
+    if (old || journal_.tail_bytes() > tail_bytes_max) BeginSnapshot();
+  }
+  for (int i = 0; snapshot_at_ && i < kSnapshotEntriesAtOnce; ++i) {
+    const auto found = queues_.lower_bound(snapshot_at_->queue);
+    if (found == queues_.end()) {
+      snapshot_at_.reset();
+      return journal_.EndSnapshot();
+    }
+    const PopQueue& queue = found->second;
+    if (queue.id != snapshot_at_->queue || snapshot_at_->offset == kQueueNotBegun) {
+      LogPosition(queue);
+      for (const int64_t offset : queue.cancelled) LogOffsetEntry(queue, Entry::kCancelled, offset);
+      snapshot_at_ = PopPlace{queue.id, 0};
+      snapshot_end_ = queue.next;
+    }
+    const auto message = queue.in_flight.lower_bound(snapshot_at_->offset);
+    if (message == queue.in_flight.end() || message->first >= snapshot_end_) {
+      snapshot_at_ = PopPlace{queue.id + 1, kQueueNotBegun};
+      continue;
+    }
+    LogMessage(queue, message->first, message->second);
+    snapshot_at_->offset = message->first + 1;
+  }
+}
+
+bool PopLedger::Needs(LogOffset end) {
+  const auto snapshot = journal_.snapshot();
+  if (!snapshot) return true;
+  if (snapshot->first >= end) return context_.store.watermarks().flushed <= snapshot->last;
+  BeginSnapshot();
+  return true;
+}
+
+}  // namespace orbitmq::broker

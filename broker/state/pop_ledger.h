@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "broker/state/pop_journal.h"
+
+namespace orbitmq::broker {
+
+// The topic that an expired message is being copied to. The numbers are those in the journal.
+enum class PopCopy : uint8_t { kNone = 0, kRetryV1 = 1, kRetryV2 = 2, kSameTopic = 3, kDeadLetters = 4 };
+
+// A message that a consumer has got and not acknowledged.
+struct InFlight {
+  // The popTime of the first and of the newest handle of this delivery.
+  int64_t pop_ms = 0;
+  int64_t renewed_ms = 0;
+  // When its invisible time ends. kNever: it has ended, and the message is being copied or, in an ordered
+  // queue, waits for the next pop.
+  MonoTime due{};
+  int32_t repeats = 0;     // In an ordered queue: how often it was delivered before.
+  bool uncounted = false;  // The next delivery does not count as a retry.
+  PopCopy copy = PopCopy::kNone;
+  int64_t copy_from = 0;  // The copy, if there is one already, has at least this offset.
+
+  // Whether a handle is one of this delivery. After a reset, the same offset is delivered with other handles.
+  bool HasHandle(int64_t handle_ms) const { return pop_ms <= handle_ms && handle_ms <= renewed_ms; }
+  friend bool operator==(const InFlight&, const InFlight&) = default;
+};
+
+// How far one group has popped one queue. Only PopLedger changes it.
+struct PopQueue {
+  uint64_t id = 0;  // Never used again, so it may be kept longer than a pointer.
+  std::string group{};
+  QueueKey queue{};
+  int64_t next = 0;                         // The first offset that no pop has looked at.
+  std::map<int64_t, InFlight> in_flight{};  // By offset; all before `next`.
+  std::set<int64_t> cancelled{};            // From `next` on: copies whose originals were acknowledged late.
+  bool ordered = false;                     // The last pop was ordered.
+  std::string attempt{};                    // Of that pop.
+  int64_t committed = 0;                    // What ConsumerOffsets has, unless somebody else changed it.
+  MonoTime used{};
+  bool changed = false;
+
+  OffsetKey key() const { return {group, queue.topic, queue.queue_id}; }
+  int64_t oldest() const { return in_flight.empty() ? next : in_flight.begin()->first; }
+};
+
+// A message in a PopQueue.
+struct PopPlace {
+  uint64_t queue = 0;
+  int64_t offset = 0;
+  friend auto operator<=>(const PopPlace&, const PopPlace&) = default;
+};
+
+// Where a group begins in a queue for which it has no offset.
+enum class PopStart : uint8_t { kFirst, kLast };
+
+// The state of all groups that pop. Each change is an entry of the journal.
+//
+// Threads: the executor of Pops. Pointers to queues are valid until the next Current or Open of the same
+// queue, Publish or ReconcileAll. Invariants: (1) the committed offset is never beyond a message that is
+// neither acknowledged nor safely copied; (2) if somebody else moves or removes the committed offset, that
+// counts; (3) entries state values, not differences, so a snapshot can be written bit by bit among other
+// entries. Format: docs/STORE_FORMAT.md "Pop".
+class PopLedger final {
+ public:
+  PopLedger(const PopContext& context, PopJournal& journal) : context_(context), journal_(journal) {}
+
+  // Replays the journal. After an error, try again with a new object. Blocks.
+  Status Recover();
+
+  // Null if there is none.
+  PopQueue* Find(const OffsetKey& key);
+  PopQueue* Find(uint64_t id);
+  const InFlight* Find(const PopPlace& place);
+  // As Find, but first looks whether somebody else has moved the committed offset.
+  PopQueue* Current(const OffsetKey& key);
+  // As Current, but a new one begins at the committed offset. Null if the table of offsets is full.
+  PopQueue* Open(const OffsetKey& key, PopStart start);
+  const std::map<uint64_t, PopQueue>& queues() const { return queues_; }
+
+  // Adds or replaces a message in flight.
+  void Put(PopQueue& queue, int64_t offset, const InFlight& message);
+  // As Put, for changes that a restart may forget.
+  void PutUnlogged(PopQueue& queue, int64_t offset, const InFlight& message);
+  void Remove(PopQueue& queue, int64_t offset);
+  // Pops will pass over this offset, which none has reached yet.
+  void Cancel(PopQueue& queue, int64_t offset);
+  void Advance(PopQueue& queue, int64_t next);
+  // nullopt: the queue is not ordered.
+  void SetOrder(PopQueue& queue, std::optional<std::string_view> attempt);
+
+  // How many more messages of this queue's group may be in flight.
+  size_t Room(const PopQueue& queue) const;
+  size_t size() const { return size_; }
+  MonoTime next_due() const { return due_.empty() ? kNever : due_.begin()->first; }
+  PopPlace first_due() const { return due_.begin()->second; }
+
+  // Commits the offsets of the queues that have changed.
+  void Publish();
+  // Follows what others did to committed offsets, and forgets queues that nobody pops any more.
+  void ReconcileAll();
+  // Begins a snapshot if one is due, or adds the next part of it.
+  void Snapshot();
+  // Whether a restart would need the log before `end`. If so, sees to it that this changes soon.
+  bool Needs(LogOffset end);
+
+ private:
+  enum class Entry : uint8_t;
+  using Name = std::tuple<QueueId, std::string_view, std::string_view>;  // Points into the PopQueue.
+
+  PopQueue& Add(const OffsetKey& key);
+  void Forget(PopQueue& queue);
+  void Drop(PopQueue& queue);
+  void Erase(PopQueue& queue, int64_t offset);
+  void Changed(PopQueue& queue);
+  // These return false if they dropped the queue.
+  bool Reconcile(PopQueue& queue);
+  bool FollowForward(PopQueue& queue, int64_t committed);
+  void Resume(PopQueue& queue);
+
+  PopJournal::Page& PageFor(const PopQueue& queue);
+  void LogOffsetEntry(const PopQueue& queue, Entry entry, int64_t offset);
+  void LogPosition(const PopQueue& queue);
+  void LogMessage(const PopQueue& queue, int64_t offset, const InFlight& message);
+  bool Apply(const MessageView& record, std::string_view entries);
+  void BeginSnapshot();
+
+  const PopContext context_;
+  PopJournal& journal_;
+  std::map<uint64_t, PopQueue> queues_;
+  std::map<Name, PopQueue*> by_name_;
+  uint64_t last_id_ = 0;
+  std::set<std::pair<MonoTime, PopPlace>> due_;
+  size_t size_ = 0;
+  NameMap<size_t> size_by_group_;
+  std::vector<uint64_t> changed_;
+  // What the last entries of the journal's page have named.
+  uint64_t logged_queue_ = 0;
+  std::optional<InFlight> logged_message_;
+  std::optional<PopPlace> snapshot_at_;  // Where the snapshot goes on.
+  int64_t snapshot_end_ = 0;  // In that queue. Later messages have entries behind its begin anyway.
+  MonoTime snapshot_time_{};
+};
+
+}  // namespace orbitmq::broker

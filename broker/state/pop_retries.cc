@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/state/pop_retries.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/limits.h"
+#include "common/message_id.h"
+#include "common/names.h"
+#include "common/strings.h"
+#include "common/sys_flag.h"
+#include "remoting/protocol/pop_codec.h"
+
+namespace orbitmq::broker {
+namespace {
+
+constexpr int kExpiriesAtOnce = 256;
+constexpr size_t kCopyingBytesMax = 4 << 20;
+// More copies than fit into kCopyingBytesMax. So far behind its announced offset a copy is looked for.
+constexpr int64_t kCopySearchMax = 100'000;
+constexpr Duration kCopyAgainAfter = std::chrono::seconds(1);
+constexpr Duration kBetweenComplaints = std::chrono::seconds(10);
+// A copy must not enter the light queues of its original again.
+constexpr std::string_view kNotCopied[] = {property::kInnerMultiDispatch, property::kInnerMultiQueueOffset,
+                                           kPopOriginProperty};
+
+QueueKey TargetOf(const PopQueue& queue, PopCopy copy) {
+  if (copy == PopCopy::kRetryV1) return {PopRetryTopic(queue.queue.topic, queue.group), 0};
+  if (copy == PopCopy::kRetryV2) return {PopRetryTopicV2(queue.queue.topic, queue.group), 0};
+  return {copy == PopCopy::kDeadLetters ? DlqTopic(queue.group) : queue.queue.topic, 0};
+}
+
+std::string OriginText(const PopQueue& queue, int64_t offset, const InFlight& message) {
+  return StrCat(queue.queue.topic, ' ', queue.queue.queue_id, ' ', offset, ' ', message.pop_ms);
+}
+
+// Adds properties to a copy, the more important ones first, as far as they fit.
+void Describe(PutMessage& copy, const PopQueue& queue, const MessageView& original, int64_t offset,
+              const InFlight& message) {
+  const auto add = [&copy](std::string_view name, std::string_view value) {
+    constexpr size_t kSeparators = 3;
+    if (copy.properties.size() + name.size() + value.size() + kSeparators > kPropertiesBytesMax) return;
+    if (!FindProperty(copy.properties, name)) AppendProperty(copy.properties, name, value);
+  };
+  RemoveProperties(copy.properties, kNotCopied);
+  add(kPopOriginProperty, OriginText(queue, offset, message));
+  add(property::kFirstPopTime, StrCat(message.pop_ms));
+  if (message.copy != PopCopy::kDeadLetters) return;
+  add(property::kRetryTopic, proto::PoppedTopic(queue.queue.topic, queue.group));
+  add(property::kOriginMessageId, EncodeOffsetMessageId({original.store_host, original.log_offset}));
+}
+
+}  // namespace
+
+Status PopRetries::Recover() {
+  struct Search {
+    std::set<int64_t> from;
+    std::map<std::string, PopPlace, std::less<>> origins;
+  };
+  std::map<QueueKey, Search> searches;
+  for (const auto& [id, queue] : parts_.ledger.queues()) {
+    for (const auto& [offset, message] : queue.in_flight) {
+      if (message.copy == PopCopy::kNone) continue;
+      Search& search = searches[TargetOf(queue, message.copy)];
+      search.from.insert(message.copy_from);
+      search.origins.emplace(OriginText(queue, offset, message), PopPlace{id, offset});
+    }
+  }
+  for (auto& [target, search] : searches) {
+    const auto range = parts_.store.Range(target).value_or(store::OffsetRange{});
+    for (int64_t at = std::max(*search.from.begin(), range.min.value);
+         at < range.max.value && at - kCopySearchMax < *search.from.rbegin() && !search.origins.empty();
+         ++at) {
+      const auto copy = ReadQueued(parts_.store, target, at);
+      if (!copy.ok() && !IsGone(copy.status())) return copy.status();
+      if (!copy.ok()) continue;
+      const auto origin =
+          search.origins.find(FindProperty(copy->view.properties, kPopOriginProperty).value_or(""));
+      if (origin == search.origins.end()) continue;
+      Copied(origin->second, at);
+      search.origins.erase(origin);
+    }
+    for (const auto& [origin, place] : search.origins) TryAgain(place, {});
+  }
+  return {};
+}
+
+bool PopRetries::Ack(PopPlace place, int64_t handle_ms) {
+  const InFlight* message = parts_.ledger.Find(place);
+  if (message != nullptr && !message->HasHandle(handle_ms)) return true;
+  const bool late = message == nullptr;
+  if (late) {
+    auto forward = forwards_.find(place);
+    if (forward == forwards_.end() || !forward->second.delivery.HasHandle(handle_ms)) return true;
+    for (; forward != forwards_.end(); forward = forwards_.find(place)) place = forward->second.copy;
+    message = parts_.ledger.Find(place);
+  }
+  if (message != nullptr && message->copy != PopCopy::kNone) return false;
+  PopQueue* queue = parts_.ledger.Find(place.queue);
+  if (message != nullptr) {
+    Remove(*queue, place.offset);
+  } else if (queue != nullptr && place.offset >= queue->next) {
+    parts_.ledger.Cancel(*queue, place.offset);
+  }
+  (late ? parts_.counters.acked_late : parts_.counters.acked).Add();
+  return true;
+}
+
+void PopRetries::Remove(PopQueue& queue, int64_t offset) {
+  parts_.ledger.Remove(queue, offset);
+  if (queue.ordered) parts_.unblocked(queue);
+}
+
+MonoTime PopRetries::next_due() const {
+  const bool waits =
+      copying_bytes_ >= kCopyingBytesMax || !parts_.journal.status().ok() || parts_.journal.congested();
+  return waits ? kNever : parts_.ledger.next_due();
+}
+
+void PopRetries::Expire() {
+  const MonoTime now = parts_.duty.env.clock().Monotonic();
+  std::vector<Copy> made;
+  for (int i = 0; i < kExpiriesAtOnce && next_due() <= now; ++i) {
+    const PopPlace place = parts_.ledger.first_due();
+    if (auto copy = ExpireOne(*parts_.ledger.Find(place.queue), place.offset))
+      made.push_back(*std::move(copy));
+  }
+  if (made.empty()) return;
+  auto append = lifetime_.GuardOn(parts_.duty.executor, [this, copies = std::move(made)](Status why) mutable {
+    Append(std::move(copies), why);
+  });
+  if (!std::exchange(new_topics_, false)) return parts_.journal.WhenWritten(std::move(append));
+  // Slaves delete the queues of a topic that a crash has taken from their master's table.
+  parts_.duty.topics.WhenDurable(
+      lifetime_.GuardOn(parts_.duty.executor, [this, append = std::move(append)](Result<Done> saved) mutable {
+        if (!saved.ok()) return append(saved.status());
+        parts_.journal.WhenWritten(std::move(append));
+        parts_.pulse.Signal();
+      }));
+}
+
+int32_t PopRetries::RetriesMax(const PopQueue& queue) const {
+  const GroupRef group = parts_.duty.groups.Find(queue.group);
+  return group != nullptr ? group->retry_max_times : proto::SubscriptionGroupConfig().retry_max_times;
+}
+
+std::optional<PopRetries::Copy> PopRetries::ExpireOne(PopQueue& queue, int64_t offset) {
+  const PopPlace place{queue.id, offset};
+  InFlight message = *parts_.ledger.Find(place);
+  message.due = kNever;
+  if (queue.ordered && (message.uncounted || message.repeats < RetriesMax(queue))) {
+    parts_.ledger.PutUnlogged(queue, offset, message);
+    parts_.counters.expired.Add();
+    parts_.unblocked(queue);
+    return std::nullopt;
+  }
+  auto append = CopyOf(queue, offset, message);
+  if (!append.ok()) {
+    Failed(place, append.status());
+    return std::nullopt;
+  }
+  parts_.ledger.Put(queue, offset, message);
+  copying_bytes_ += append->draft.bytes.size();
+  return Copy{place, *std::move(append)};
+}
+
+// Notes in `message` where the copy goes.
+Result<store::AppendRequest> PopRetries::CopyOf(const PopQueue& queue, int64_t offset, InFlight& message) {
+  const bool rescue = to_rescue_.contains({queue.id, offset});
+  // Without this check, the announcements of copies that fail would use up the reserve of a full disk.
+  if (const Status writable = parts_.store.writable(); !writable.ok() && !rescue) {
+    return Status(StatusCode::kUnavailable, writable.text());
+  }
+  const auto original = ReadQueued(parts_.store, queue.queue, offset);
+  if (!original.ok()) return original.status();
+  const auto options = parts_.duty.options.Get();
+  const int64_t retries = int64_t{std::max(0, original->view.reconsume_times)} + message.repeats;
+  message.copy = options->enable_retry_topic_v2 ? PopCopy::kRetryV2 : PopCopy::kRetryV1;
+  if (IsRetryTopic(queue.queue.topic)) message.copy = PopCopy::kSameTopic;
+  const bool last = !message.uncounted && retries >= RetriesMax(queue);
+  if (last || queue.ordered) message.copy = PopCopy::kDeadLetters;
+  const QueueKey target = TargetOf(queue, message.copy);
+  const TopicRef topic = parts_.duty.topics.CreatePlain(target.topic, 1, perm::kReadWrite, 0);
+  if (topic == nullptr) {
+    return Status(StatusCode::kResourceExhausted, StrCat("there is no room for the topic ", target.topic));
+  }
+  new_topics_ = new_topics_ || !parts_.duty.topics.Durable(*topic);
+  message.copy_from = parts_.store.Range(target).value_or(store::OffsetRange{}).max.value;
+
+  PutMessage copy = StoredAgain(original->view, target);
+  copy.store_host = parts_.duty.identity.store_host;
+  copy.reconsume_times =
+      static_cast<int32_t>(std::min<int64_t>(retries + (message.uncounted ? 0 : 1), INT32_MAX));
+  Describe(copy, queue, original->view, offset, message);
+  auto append = MakeAppend(std::move(copy), RecordCrcOf(*options));
+  if (!append.ok()) return append;
+  // The committed offset will pass the original, and it reaches the disk and the slaves by another way.
+  if (options->broker_role != BrokerRole::kSyncMaster) append->durability = store::Durability::kFlushed;
+  append->if_unsure = store::IfUnsure::kReceipt;
+  if (rescue) append->room = store::Room::kReserveToo;
+  return append;
+}
+
+void PopRetries::Append(std::vector<Copy> copies, const Status& announced) {
+  for (Copy& copy : copies) {
+    const size_t bytes = copy.append.draft.bytes.size();
+    if (!announced.ok() || parts_.ledger.Find(copy.place) == nullptr) {
+      copying_bytes_ -= bytes;
+      TryAgain(copy.place, kCopyAgainAfter);
+      continue;
+    }
+    copy.append.done = lifetime_.GuardOn(
+        parts_.duty.executor, [this, place = copy.place, bytes](Result<store::AppendReceipt> receipt) {
+          copying_bytes_ -= bytes;
+          parts_.pulse.Signal();
+          if (receipt.ok()) return Copied(place, receipt->queue_offset.value);
+          Failed(place, {StatusCode::kUnavailable, receipt.status().text()});
+        });
+    parts_.store.Append(std::move(copy.append));
+  }
+  parts_.pulse.Signal();
+}
+
+void PopRetries::Copied(const PopPlace& place, int64_t copy_offset) {
+  const InFlight* found = parts_.ledger.Find(place);
+  if (found == nullptr) return;  // The group's offset was moved meanwhile.
+  const InFlight message = *found;
+  PopQueue& queue = *parts_.ledger.Find(place.queue);
+  const std::string group = queue.group;  // Open may drop the queue.
+  const std::string_view topic = proto::PoppedTopic(queue.queue.topic, group);
+  const QueueKey target = TargetOf(queue, message.copy);
+  Remove(queue, place.offset);
+  parts_.counters.expired.Add();
+  parts_.duty.stats.SentBack(topic, group);
+  if (message.copy == PopCopy::kDeadLetters) return parts_.duty.stats.GaveUp(topic, group);
+  const PopQueue* retries = parts_.ledger.Open({group, target.topic, target.queue_id}, PopStart::kFirst);
+  if (retries == nullptr) return;
+  forwards_.insert_or_assign(place, Forward{message, {retries->id, copy_offset}});
+  forward_order_.push_back(place);
+  if (forward_order_.size() <= limits::kPopLateAcksMax) return;
+  forwards_.erase(forward_order_.front());
+  forward_order_.pop_front();
+}
+
+void PopRetries::TryAgain(const PopPlace& place, Duration after) {
+  const InFlight* found = parts_.ledger.Find(place);
+  if (found == nullptr) return;
+  InFlight message = *found;
+  message.copy = PopCopy::kNone;
+  message.due = parts_.duty.env.clock().Monotonic() + after;
+  parts_.ledger.PutUnlogged(*parts_.ledger.Find(place.queue), place.offset, message);
+}
+
+void PopRetries::Failed(const PopPlace& place, const Status& why) {
+  PopQueue* queue = parts_.ledger.Find(place.queue);
+  if (queue == nullptr) return;
+  if (const MonoTime now = parts_.duty.env.clock().Monotonic(); now >= quiet_until_) {
+    quiet_until_ = now + kBetweenComplaints;
+    parts_.duty.env.log().Error(
+        IsGone(why) ? "popped messages that nobody acknowledged cannot be read any more"
+                    : "expired messages of pop cannot be copied; will try again",
+        {{"group", queue->group}, {"topic", queue->queue.topic}, {"why", why.ToString()}});
+  }
+  if (!IsGone(why)) return TryAgain(place, kCopyAgainAfter);
+  parts_.counters.lost.Add();
+  Remove(*queue, place.offset);
+}
+
+bool PopRetries::Needs(LogOffset end) {
+  if (std::exchange(rescue_end_, end) != end) {
+    for (const auto& [id, queue] : parts_.ledger.queues()) {
+      if (queue.ordered) continue;  // A copy would be out of order.
+      for (auto [offset, message] : queue.in_flight) {
+        const auto units = parts_.store.ReadUnits(queue.queue, QueueOffset{offset}, 1);
+        if (!units.empty() && units[0].log_offset >= end) break;
+        to_rescue_.insert({id, offset});
+      }
+    }
+  }
+  const MonoTime now = parts_.duty.env.clock().Monotonic();
+  std::erase_if(to_rescue_, [this](const PopPlace& place) {
+    return parts_.ledger.Find(place) == nullptr || parts_.ledger.Find(place.queue)->ordered;
+  });
+  for (const PopPlace& place : to_rescue_) {
+    InFlight message = *parts_.ledger.Find(place);
+    if (message.due == kNever || message.due <= now) continue;
+    message.due = now;
+    message.uncounted = true;
+    parts_.ledger.PutUnlogged(*parts_.ledger.Find(place.queue), place.offset, message);
+  }
+  return !to_rescue_.empty();
+}
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/state/pop_ledger.h"
+#include "common/metrics.h"
+
+namespace orbitmq::broker {
+
+// Names the delivery whose expiry made this copy.
+inline constexpr std::string_view kPopOriginProperty = "ORBITMQ_POP_ORIGIN";
+
+// Counted since the broker started. Threads: any.
+struct PopCounters {
+  Counter acked;
+  Counter acked_late;
+  Counter expired;
+  Counter lost;
+};
+
+// Ends deliveries: by an ack, or when the invisible time is over. An expired message is copied to the group's
+// retry topic or dead letters; in an ordered queue it stays in its place until its last try.
+//
+// Threads: the executor of Pops.
+// Invariants: (1) a message stays in flight until its copy is safe, so none is lost; (2) the journal says
+// where a copy will be before it is appended, and a restart looks there, so none is made twice.
+class PopRetries final {
+ public:
+  struct Parts : PopContext {
+    PopJournal& journal;
+    PopLedger& ledger;
+    PopCounters& counters;
+    // An ordered queue may have messages for the next pop.
+    UniqueFunction<void(const PopQueue&)> unblocked;
+  };
+  explicit PopRetries(Parts parts) : parts_(std::move(parts)) {}
+
+  // Finds out which of the copies that were under way are in the log. Call it after PopLedger::Recover.
+  // Blocks.
+  Status Recover();
+
+  // Ends the delivery that has this handle. If it has expired lately, ends or cancels its copy. Returns false
+  // if the copy is just being made: call it again later.
+  bool Ack(PopPlace place, int64_t handle_ms);
+
+  // Deals with some of the messages that are due. Blocks.
+  void Expire();
+  // When Expire has work; kNever also while it waits for the log.
+  MonoTime next_due() const;
+
+  // Whether messages in flight need the log before `end`. Those that do at the first call expire at once,
+  // because an early delivery is better than none.
+  bool Needs(LogOffset end);
+
+ private:
+  struct Copy {
+    PopPlace place;
+    store::AppendRequest append;
+  };
+  // Where an expired delivery went.
+  struct Forward {
+    InFlight delivery;
+    PopPlace copy;
+  };
+  std::optional<Copy> ExpireOne(PopQueue& queue, int64_t offset);
+  Result<store::AppendRequest> CopyOf(const PopQueue& queue, int64_t offset, InFlight& message);
+  int32_t RetriesMax(const PopQueue& queue) const;
+  void Append(std::vector<Copy> copies, const Status& announced);
+  void Copied(const PopPlace& place, int64_t copy_offset);
+  void TryAgain(const PopPlace& place, Duration after);
+  void Failed(const PopPlace& place, const Status& why);
+  void Remove(PopQueue& queue, int64_t offset);
+
+  Parts parts_;
+  size_t copying_bytes_ = 0;
+  bool new_topics_ = false;  // Some that copies go to may not be in topics.json yet.
+  std::map<PopPlace, Forward> forwards_;
+  std::deque<PopPlace> forward_order_;
+  LogOffset rescue_end_;
+  std::set<PopPlace> to_rescue_;  // Their log file is to be deleted.
+  MonoTime quiet_until_{};
+  Lifetime lifetime_;
+};
+
+}  // namespace orbitmq::broker

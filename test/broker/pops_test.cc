@@ -1,0 +1,560 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+
+#include "common/names.h"
+#include "test/broker/pop_fixture.h"
+#include "test/sim/raw_visitor.h"
+
+namespace orbitmq::broker {
+namespace {
+
+using proto::Command;
+using std::chrono::hours;
+using std::chrono::minutes;
+
+class PopsTest : public PopFixture {
+ protected:
+  static BrokerOptions Options() {
+    BrokerOptions options = PopFixture::Options();
+    options.max_message_size = 32 << 10;
+    options.mapped_file_size_commit_log = 112 << 10;
+    options.mapped_file_size_consume_queue = 2000 * 20;
+    options.file_reserved_time = 1;
+    return options;
+  }
+  // The topic T has two queues. Each letter is a message in the first one.
+  void StartWith(std::string_view letters, const BrokerOptions& options = Options()) {
+    Start(options);
+    ASSERT_EQ(CreateTopic("T", 2).code, ResponseCode::kSuccess);
+    ASSERT_TRUE(Eventually([&] { return Send({.topic = "Other"}).code == ResponseCode::kSuccess; }));
+    Put(letters);
+  }
+  void Put(std::string_view letters, int32_t queue_id = 0) {
+    for (const char letter : letters) {
+      const std::string text(1, letter);
+      ASSERT_EQ(SendAt(leader_, {.body = text, .properties = Tagged(text), .queue_id = queue_id}),
+                ResponseCode::kSuccess);
+    }
+    Run(milliseconds(50));
+  }
+  void PutMany(int count, std::string_view tag) {
+    std::string batch;
+    for (int i = 0; i < count; ++i) AppendBatchEntry({.body = tag, .properties = Tagged(tag)}, batch);
+    ASSERT_EQ(Send({.body = batch, .code = RequestCode::kSendBatchMessage, .batch = true}).code,
+              ResponseCode::kSuccess);
+    Run(milliseconds(50));
+  }
+  // "a0 b1": bodies and how often each was delivered before.
+  template <class Message>
+  static std::string Text(const std::vector<Message>& messages) {
+    std::string text;
+    for (const Seen& one : messages) StrAppend(text, text.empty() ? "" : " ", one.body, one.reconsume_times);
+    return text;
+  }
+  std::string Next(const PopArguments& arguments = {}) { return Text(Pop(arguments)); }
+  using Pending = std::shared_ptr<std::optional<Command>>;
+  Pending Begin(Command request) {
+    Pending pending = caller_->Begin(std::move(request), seconds(60), leader_);
+    Run(milliseconds(20));
+    return pending;
+  }
+  Pending Wait(PopArguments arguments = {}) {
+    arguments.wait = seconds(30);
+    return Begin(PopRequest(arguments));
+  }
+  static std::string Got(const Pending& pending) { return *pending ? Text(PoppedOf(**pending)) : "waits"; }
+  void CrashAndStart() {
+    Crash();
+    Start(Options());
+  }
+  void ResetTo(int64_t offset) {
+    proto::ResetOffsetRequestHeader header;
+    header.topic = "T";
+    header.group = "G";
+    header.queue_id = 0;
+    header.offset = offset;
+    ASSERT_EQ(caller_->Call(RequestCode::kInvokeBrokerToResetOffset, header).code, ResponseCode::kSuccess);
+    Run(milliseconds(50));
+  }
+  int64_t JournalRecords() { return EndAt(leader_, 0, std::string(names::kPopJournalTopic)); }
+
+  // Deletes the log files that hold all messages of T so far.
+  void ExpireLog() {
+    for (int i = 0; i < 8; ++i) SendAt(leader_, {.topic = "Other", .body = std::string(16'000, 'x')});
+    broker_host_.skew += hours(2);
+    ASSERT_EQ(caller_->Plain(RequestCode::kDeleteExpiredCommitlog).code, ResponseCode::kSuccess);
+    ASSERT_TRUE(Eventually([&] { return Pull({.group = "other"}).code == ResponseCode::kPullOffsetMoved; }));
+  }
+};
+
+TEST_F(PopsTest, Pop_AllQueues_GivesEachMessageOncePerGroup) {
+  StartWith("abc");
+  Put("d", 1);
+  const Command reply = Ask(PopRequest({.queue_id = 0, .max = 2}));
+  const auto header = proto::DecodeHeader<proto::PopMessageResponseHeader>(reply).value();
+  EXPECT_EQ(header.start_offset_info, "0 0 0");
+  EXPECT_EQ(header.msg_offset_info, "0 0 0,1");
+  EXPECT_EQ(header.rest_num, 1);
+  EXPECT_EQ(Pop().size(), 2u);
+  EXPECT_EQ(Next(), "");
+  EXPECT_EQ(Pop({.group = "H"}).size(), 4u);
+}
+
+TEST_F(PopsTest, Expiry_UnacknowledgedMessage_IsBackWithin200Ms) {
+  StartWith("abc");
+  const MonoTime due = scheduler_.now() + seconds(10);
+  const auto first = Pop();
+  EXPECT_EQ(Ask(BatchAckRequest({first.at(0), first.at(2)})).code, ResponseCode::kSuccess);
+  const Pending waiting = Wait();
+  scheduler_.RunUntil(due);
+  EXPECT_EQ(Got(waiting), "waits");
+  Run(milliseconds(200));
+  ASSERT_EQ(Got(waiting), "b1");
+  const Popped again = PoppedOf(**waiting).at(0);
+  EXPECT_EQ(again.topic, "T");
+  EXPECT_EQ(again.handle.source, proto::PopSource::kRetryV1);
+  EXPECT_EQ(FindProperty(again.properties, property::kFirstPopTime), StrCat(first[1].handle.pop_time_ms));
+  Ack(again);
+  Run(seconds(11));
+  EXPECT_EQ(Next(), "");
+}
+
+TEST_F(PopsTest, Expiry_RetryTopicV2_IsWrittenAndV1StillRead) {
+  StartWith("ab");
+  Pop({.max = 1, .invisible = seconds(1)});
+  Pop();
+  Run(seconds(2));
+  ASSERT_EQ(Configure(kMaster, "enableRetryTopicV2=true\n").code, ResponseCode::kSuccess);
+  Run(seconds(9));
+  CrashAndStart();
+  const auto again = Pop();
+  ASSERT_EQ(Text(again), "a1 b1");
+  EXPECT_EQ(again[1].handle.source, proto::PopSource::kRetryV2);
+  Ack(again[1]);
+  EXPECT_EQ(Offset("%RETRY%G+T"), 1);
+  EXPECT_EQ(Offset("%RETRY%G_T"), 0);
+}
+
+TEST_F(PopsTest, Expiry_LastDelivery_MakesOneDeadLetter) {
+  StartWith("a");
+  for (const bool ordered : {false, true}) {
+    const std::string group = ordered ? "O" : "G";
+    SetRetriesMax(group, 2);
+    for (const char* expected : {"a0", "a1", "a2", "", ""}) {
+      EXPECT_EQ(Next({.group = group, .invisible = seconds(1), .ordered = ordered}), expected);
+      Run(seconds(2));
+    }
+    const auto dead = PullAll(DlqTopic(group));
+    ASSERT_EQ(Text(dead), "a3");
+    EXPECT_EQ(FindProperty(dead[0].properties, property::kRetryTopic), "T");
+    EXPECT_EQ(Offset("T", 0, group), 1);
+  }
+}
+
+TEST_F(PopsTest, Expiry_PropertiesLeaveNoRoom_ComesAgainAllTheSame) {
+  StartWith("");
+  size_t bytes = kPropertiesBytesMax;
+  while (Send({.body = "a", .properties = Tagged(std::string(bytes, 'x'))}).code != ResponseCode::kSuccess)
+    bytes -= 16;
+  EXPECT_EQ(Next({.invisible = seconds(1), .wait = seconds(2)}), "a0");
+  Ack(Pop({.wait = seconds(2)}).at(0));
+  EXPECT_EQ(Offset("%RETRY%G_T"), 1);
+}
+
+TEST_F(PopsTest, Expiry_ClockSteps_ChangeNothing) {
+  StartWith("a");
+  Pop();
+  broker_host_.skew += hours(1);
+  Run(seconds(9));
+  EXPECT_EQ(Next(), "");
+  broker_host_.skew -= hours(5);
+  Run(milliseconds(1200));
+  EXPECT_EQ(Next(), "a1");
+}
+
+TEST_F(PopsTest, Ack_OutOfOrder_LeavesTheOffsetAtTheOldestOpenMessage) {
+  StartWith("abc");
+  const auto popped = Pop();
+  Ack(popped.at(2));
+  EXPECT_EQ(Offset("T"), 0);
+  Ack(popped[0]);
+  Ack(popped[0]);
+  EXPECT_EQ(Offset("T"), 1);
+  Ack(popped[1]);
+  EXPECT_EQ(Offset("T"), 3);
+}
+
+TEST_F(PopsTest, Ack_AfterTheInvisibleTime_StopsTheRetry) {
+  StartWith("abc");
+  const auto first = Pop({.invisible = seconds(1)});
+  Run(seconds(2));
+  ASSERT_EQ(Next({.max = 1}), "a1");
+  Ack(first.at(0));
+  Ack(first.at(2));
+  CrashAndStart();
+  Run(seconds(11));
+  EXPECT_EQ(Next(), "b1");
+}
+
+TEST_F(PopsTest, Ack_ManyAtOnce_ShareWrites) {
+  BrokerOptions options = Options();
+  options.flush_disk_type = store::FlushMode::kSync;
+  StartWith(std::string(32, 'a'), options);
+  const auto popped = Pop();
+  Run(milliseconds(50));
+  broker_host_.disk.SlowSyncs(milliseconds(20));
+  const int64_t before = JournalRecords();
+  for (const Popped& one : popped) caller_->Begin(AckRequest(one), seconds(3));
+  Run(seconds(1));
+  EXPECT_EQ(Offset("T"), 32);
+  EXPECT_LE(JournalRecords() - before, 2);
+}
+
+TEST_F(PopsTest, Renew_LongerShorterOrSuspended_MovesTheExpiry) {
+  StartWith("abcd");
+  auto popped = Pop();
+  Run(seconds(5));
+  const Popped old_handle = popped.at(3);
+  EXPECT_EQ(Renew(popped[0], seconds(20)), ResponseCode::kSuccess);
+  EXPECT_EQ(Renew(popped[1], seconds(0)), ResponseCode::kSuccess);
+  EXPECT_EQ(Renew(popped[2], seconds(0), true), ResponseCode::kSuccess);
+  EXPECT_EQ(Renew(popped[3], seconds(1)), ResponseCode::kSuccess);
+  Ack(old_handle);
+  Run(milliseconds(200));
+  EXPECT_EQ(Next({.invisible = hours(1)}), "b1 c0");
+  EXPECT_EQ(Renew(popped[1], seconds(1)), ResponseCode::kNoMessage);
+  EXPECT_EQ(Renew(popped[3], seconds(1)), ResponseCode::kNoMessage);
+  Run(seconds(19));
+  EXPECT_EQ(Next(), "");
+  Run(seconds(1));
+  EXPECT_EQ(Next(), "a1");
+}
+
+TEST_F(PopsTest, Wait_OneMessage_GoesToTheLongestWaitingPopThatIsStillThere) {
+  StartWith("");
+  const auto gone = NewCaller("gone", "10.0.0.7");
+  gone->Begin(PopRequest({.wait = seconds(30)}), seconds(60));
+  Run(milliseconds(20));
+  const Pending first = Wait({.invisible = hours(1)});
+  const Pending second = Wait();
+  const Command info = caller_->Call(RequestCode::kPollingInfo,
+                                     proto::PollingInfoRequestHeader{.consumer_group = "G", .topic = "T"});
+  EXPECT_EQ(proto::DecodeHeader<proto::PollingInfoResponseHeader>(info).value().polling_num, 3);
+  gone->Disconnect();
+  Put("a", 1);
+  EXPECT_EQ(Got(first), "a0");
+  Run(seconds(29));
+  EXPECT_EQ(Got(second), "waits");
+  Run(seconds(1));
+  EXPECT_EQ(Got(second), "");
+}
+
+TEST_F(PopsTest, Wait_BrokerStops_IsAnswered) {
+  StartWith("");
+  const Pending waiting = Wait();
+  Stop();
+  Run(milliseconds(20));
+  EXPECT_EQ(Got(waiting), "");
+}
+
+TEST_F(PopsTest, Filter_LongRunOfOtherTags_IsPassedAtOnce) {
+  StartWith("");
+  for (int i = 0; i < 300; ++i) PutMany(100, "x");
+  Put("axb");
+  Run(seconds(1));
+  const Pending waiting = Wait({.expression = "a || b"});
+  Run(milliseconds(200));
+  EXPECT_EQ(Got(waiting), "a0 b0");
+  EXPECT_EQ(Offset("T"), 30'000);
+}
+
+TEST_F(PopsTest, Filter_Sql_HoldsForWaitingPopsAndRetries) {
+  StartWith("");
+  const PopArguments sql{.expression = "TAGS <> 'x'", .expression_type = "SQL92"};
+  const Pending waiting = Wait(sql);
+  Put("x");
+  EXPECT_EQ(Got(waiting), "waits");
+  Put("ax");
+  EXPECT_EQ(Got(waiting), "a0");
+  Run(seconds(11));
+  EXPECT_EQ(Next(sql), "a1");
+}
+
+TEST_F(PopsTest, PeekAndNotification_TakeNothing) {
+  StartWith("");
+  const proto::PeekMessageRequestHeader peek{.consumer_group = "G", .topic = "T", .max_msg_nums = 5};
+  const Pending told = Begin(proto::MakeRequest(
+      RequestCode::kNotification, proto::NotificationRequestHeader{
+                                      .consumer_group = "G", .topic = "T", .poll_time = 30'000, .exp = "b"}));
+  Put("a");
+  EXPECT_FALSE(told->has_value());
+  Put("b");
+  EXPECT_TRUE(proto::DecodeHeader<proto::NotificationResponseHeader>(told->value()).value().has_msg);
+  EXPECT_EQ(Text(Decode(caller_->Call(RequestCode::kPeekMessage, peek))), "a0 b0");
+  EXPECT_EQ(Next(), "a0 b0");
+  EXPECT_EQ(caller_->Call(RequestCode::kPeekMessage, peek).code, ResponseCode::kPullNotFound);
+}
+
+TEST_F(PopsTest, Ordered_QueueIsBlocked_UntilAllIsAcknowledgedOrExpired) {
+  StartWith("abc");
+  const auto first = Pop({.max = 2, .ordered = true});
+  EXPECT_EQ(first.at(0).handle.revive_queue, proto::kOrderedReviveQueue);
+  Ack(first.at(1));
+  CrashAndStart();
+  const Pending second = Wait({.ordered = true});
+  Run(seconds(9));
+  EXPECT_EQ(Got(second), "waits");
+  Run(milliseconds(1100));
+  ASSERT_EQ(Got(second), "a1");
+  const Pending third = Wait({.ordered = true});
+  Ack(first[0]);  // Somebody else works on it now.
+  Run(milliseconds(20));
+  EXPECT_EQ(Got(third), "waits");
+  Ack(PoppedOf(**second).at(0));
+  Run(milliseconds(20));
+  EXPECT_EQ(Got(third), "c0");
+}
+
+TEST_F(PopsTest, Ordered_SameAttempt_GetsTheSameMessagesUncounted) {
+  StartWith("abc");
+  const PopArguments attempt{.max = 2, .ordered = true, .attempt = "1"};
+  EXPECT_EQ(Next(attempt), "a0 b0");
+  Put("de", 1);
+  CrashAndStart();
+  for (int i = 0; i < 8; ++i) EXPECT_EQ(Next(attempt), "a0 b0");
+  EXPECT_EQ(Next({.ordered = true, .attempt = "2"}), "d0 e0");
+}
+
+TEST_F(PopsTest, Ordered_GroupStopsPoppingInOrder_LosesNothing) {
+  StartWith("a");
+  Pop({.ordered = true});
+  Run(seconds(11));
+  EXPECT_EQ(Next({.wait = seconds(1)}), "a1");
+}
+
+TEST_F(PopsTest, Refusals_BadRequests_GetApachesCodes) {
+  StartWith("a");
+  CreateTopic("WriteOnly", 1, 2);
+  const auto code = [this](const PopArguments& arguments) { return Ask(PopRequest(arguments)).code; };
+  EXPECT_EQ(code({.topic = "None"}), ResponseCode::kTopicNotExist);
+  EXPECT_EQ(code({.topic = "WriteOnly"}), ResponseCode::kNoPermission);
+  EXPECT_EQ(code({.group = "a@b"}), ResponseCode::kSubscriptionGroupNotExist);
+  EXPECT_EQ(code({.expression = "a >", .expression_type = "SQL92"}), ResponseCode::kSubscriptionParseFailed);
+  for (const PopArguments& bad : std::vector<PopArguments>{{.queue_id = 2},
+                                                           {.max = 33},
+                                                           {.max = 0},
+                                                           {.invisible = Millis(-1)},
+                                                           {.invisible = Millis::max()},
+                                                           {.attempt = std::string(257, 'x')}}) {
+    EXPECT_EQ(code(bad), ResponseCode::kInvalidParameter);
+  }
+  auto ack = About<proto::AckMessageRequestHeader>(Pop().at(0));
+  ack.extra_info = "1 2";
+  EXPECT_EQ(caller_->Call(RequestCode::kAckMessage, ack).code, ResponseCode::kSystemError);
+  ack.offset = 7;
+  EXPECT_EQ(caller_->Call(RequestCode::kAckMessage, ack).code, ResponseCode::kNoMessage);
+  ack.queue_id = 2;
+  EXPECT_EQ(caller_->Call(RequestCode::kAckMessage, ack).code, ResponseCode::kMessageIllegal);
+  ack.topic = "None";
+  EXPECT_EQ(caller_->Call(RequestCode::kAckMessage, ack).code, ResponseCode::kTopicNotExist);
+  EXPECT_EQ(Ask(BatchAckRequest({})).code, ResponseCode::kNoMessage);
+  EXPECT_EQ(Send({.topic = std::string(names::kPopJournalTopic)}).code, ResponseCode::kNoPermission);
+}
+
+TEST_F(PopsTest, Refusals_TooManyInFlight_HitOnlyThatGroup) {
+  BrokerOptions options = Options();
+  options.pop_in_flight_per_group_max = 2;
+  StartWith("abcd", options);
+  const auto popped = Pop();
+  EXPECT_EQ(Ask(PopRequest({})).code, ResponseCode::kPollingFull);
+  EXPECT_EQ(Next({.group = "H"}), "a0 b0");
+  Ack(popped.at(1));
+  EXPECT_EQ(Next(), "c0");
+}
+
+TEST_F(PopsTest, Refusals_WhileTheLogTakesNothing_LoseNothing) {
+  BrokerOptions options = Master();
+  options.broker_role = BrokerRole::kSyncMaster;
+  options.total_replicas = options.in_sync_replicas = options.min_in_sync_replicas = 2;
+  StartSlave();
+  StartWith("ab", options);
+  const auto popped = Pop();
+  StopSlave();
+  Run(seconds(1));
+  EXPECT_EQ(Ask(AckRequest(popped.at(1))).code, ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(Ask(PopRequest({})).code, ResponseCode::kServiceNotAvailable);
+  Run(seconds(15));
+  StartSlave();
+  ASSERT_TRUE(Eventually([&] { return Ask(AckRequest(popped[1])).code == ResponseCode::kSuccess; }));
+  EXPECT_EQ(Next({.wait = seconds(1)}), "a1");
+}
+
+TEST_F(PopsTest, Reset_Back_RepeatsAtOnceAndVoidsOldHandles) {
+  StartWith("abc");
+  const auto old = Pop();
+  Ack(old.at(0));
+  Ack(old.at(1));
+  const Pending waiting = Wait();
+  ResetTo(1);
+  EXPECT_EQ(Got(waiting), "b0 c0");
+  Ack(old.at(2));
+  CrashAndStart();
+  Run(seconds(11));
+  EXPECT_EQ(Next(), "b1 c1");
+}
+
+TEST_F(PopsTest, Reset_ForwardOrCommitOfAPull_EndsWhatIsInFlightBefore) {
+  StartWith("abcd");
+  Pop({.max = 1});
+  ResetTo(2);
+  EXPECT_EQ(Next(), "c0 d0");
+  CommitOffset("T", 3);
+  Run(seconds(11));
+  EXPECT_EQ(Next(), "d1");
+}
+
+TEST_F(PopsTest, Delete_Topic_TakesItsRetriesAndWhatIsInFlight) {
+  StartWith("ab");
+  Pop({.max = 1, .invisible = seconds(1)});
+  Pop();
+  const Pending waiting = Wait({.group = "H", .queue_id = 1});
+  Run(seconds(2));
+  ASSERT_EQ(DeleteTopic("T").code, ResponseCode::kSuccess);
+  EXPECT_EQ(waiting->value().code, ResponseCode::kTopicNotExist);
+  Put("xyz");
+  const auto popped = Pop();
+  ASSERT_EQ(Text(popped), "x0 y0 z0");
+  Ack(popped[1]);
+  CrashAndStart();
+  Run(seconds(11));
+  EXPECT_EQ(Next(), "x1 z1");
+}
+
+TEST_F(PopsTest, Delete_GroupWithItsOffsets_BeginsAnew) {
+  StartWith("ab");
+  Ack(Pop().at(0));
+  proto::DeleteSubscriptionGroupRequestHeader header;
+  header.group_name = "G";
+  header.clean_offset = true;
+  ASSERT_EQ(caller_->Call(RequestCode::kDeleteSubscriptiongroup, header).code, ResponseCode::kSuccess);
+  Run(milliseconds(50));
+  CrashAndStart();
+  Run(seconds(11));
+  EXPECT_EQ(Offset("T"), std::nullopt);
+  EXPECT_EQ(Next(), "a0 b0");
+}
+
+TEST_F(PopsTest, Restart_CrashAtEachMomentOfAnExpiry_MakesOneRetry) {
+  StartWith("");
+  for (int steps = 0; steps < 30; ++steps) {
+    Put("a");
+    Popped message = Pop().at(0);
+    auto header = About<proto::ChangeInvisibleTimeRequestHeader>(message);
+    caller_->Begin(proto::MakeRequest(RequestCode::kChangeMessageInvisibletime, header), seconds(3));
+    const uint64_t until = scheduler_.steps() + static_cast<uint64_t>(steps);
+    scheduler_.RunUntil(scheduler_.now() + seconds(1), [&] { return scheduler_.steps() >= until; });
+    CrashAndStart();
+    Run(seconds(11));
+    const auto again = Pop();
+    ASSERT_EQ(Text(again), "a1") << steps;
+    Ack(again[0]);
+  }
+}
+
+TEST_F(PopsTest, Restart_AfterALongHistory_ReadsOnlyTheLastSnapshot) {
+  StartWith("");
+  for (int i = 0; i < 10; ++i) PutMany(128, "a");
+  for (int i = 0; i < 40; ++i) Ack(Pop({.invisible = minutes(12)}).at(31));
+  Run(minutes(11));
+  CrashAndStart();
+  EXPECT_EQ(Next(), "");
+  EXPECT_TRUE(log_.Has("pop is served", "in_flight=1240 records_replayed=3"));
+  Run(minutes(1) + milliseconds(200));
+  EXPECT_EQ(EndAt(kMaster, 0, "%RETRY%G_T"), 1240);
+}
+
+TEST_F(PopsTest, Restart_DamagedJournal_RepeatsFromTheCommittedOffset) {
+  StartWith("abc");
+  const auto popped = Pop();
+  Ack(popped.at(0));
+  Ack(popped.at(2));
+  Put("d");
+  const int64_t behind_journal = PullAll("T").at(3).log_offset;
+  Stop();
+  constexpr int64_t kIntoTheBody = 50;
+  broker_host_.disk.FlipBit("/data/commitlog/00000000000000000000",
+                            static_cast<uint64_t>(behind_journal - kIntoTheBody), 0);
+  caller_ = NewCaller("client", "10.0.0.2");
+  Start(Options());
+  EXPECT_EQ(Next(), "b0 c0 d0");
+  EXPECT_TRUE(Logged("the journal of pop is incomplete"));
+  CrashAndStart();
+  EXPECT_EQ(Next(), "");
+}
+
+TEST_F(PopsTest, Retention_FileWithMessagesInFlight_GoesAfterTheyAreCopied) {
+  StartWith("abc");
+  const auto popped = Pop({.invisible = hours(12)});
+  Ack(popped.at(1));
+  ExpireLog();
+  Ack(popped.at(2));
+  CrashAndStart();
+  EXPECT_EQ(Next(), "a0");
+  EXPECT_FALSE(Logged("the journal of pop is incomplete"));
+}
+
+TEST_F(PopsTest, Pop_NewGroupFromLast_SkipsOnlyInAQueueThatLostItsBegin) {
+  StartWith("ab");
+  EXPECT_EQ(Next({.init_mode = proto::kPopFromLast}), "a0 b0");
+  ExpireLog();
+  Put("cde");
+  EXPECT_EQ(Next({.group = "Last", .init_mode = proto::kPopFromLast}), "e0");
+  EXPECT_EQ(Next({.group = "First"}), "c0 d0 e0");
+}
+
+TEST_F(PopsTest, Slave_RefusesPop_AndGoesOnWhenPromoted) {
+  StartWith("abc", Master());
+  StartSlave();
+  ASSERT_TRUE(Eventually([&] { return SlaveHasTopic("T") && Follows(kSlave); }));
+  const auto popped = Pop({.invisible = seconds(60)});
+  Ack(popped.at(1));
+  EXPECT_EQ(AtSlave(PopRequest({})).code, ResponseCode::kServiceNotAvailable);
+  SwitchToSlave();
+  EXPECT_EQ(Ask(AckRequest(popped[0])).code, ResponseCode::kServiceNotAvailable);
+  leader_ = kSlave;
+  EXPECT_EQ(Next(), "");
+  Ack(popped.at(2));
+  Run(seconds(60));
+  EXPECT_EQ(Next(), "a1");
+}
+
+TEST_F(PopsTest, Figures_AgreeWithWhatWasDone) {
+  BrokerOptions options = Options();
+  options.metrics.exporter = net::MetricsExporter::kProm;
+  StartWith("abcdef", options);
+  const auto popped = Pop({.invisible = seconds(1)});
+  Ask(BatchAckRequest({popped.at(0), popped.at(1)}));
+  Run(seconds(2));
+  Ack(popped.at(2));
+  Pop();
+  Wait();
+  sim::SimHost host{"scraper", "10.0.0.9", 99, {}};
+  sim::SimEnv scraper{scheduler_, network_, host, log_};
+  const auto io = scraper.NewExecutor({"io", ExecutorKind::kIo});
+  sim::RawVisitor visitor(scheduler_, scraper, *io, {kBrokerIp, 5557});
+  visitor.Send("GET /metrics HTTP/1.0\r\n\r\n");
+  const std::string page = visitor.Take();
+  for (const auto& [name, value] : {std::pair{"inflight_messages", 3},
+                                    {"waiting_requests", 1},
+                                    {"acks_total", 2},
+                                    {"late_acks_total", 1},
+                                    {"expired_messages_total", 4},
+                                    {"lost_messages_total", 0}}) {
+    const std::string line = StrCat(
+        "rocketmq_pop_", name, R"({cluster="DefaultCluster",node_type="broker",node_id="b0"} )", value, "\n");
+    EXPECT_NE(page.find(line), std::string::npos) << line;
+  }
+}
+
+}  // namespace
+}  // namespace orbitmq::broker
