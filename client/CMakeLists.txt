@@ -34,6 +34,9 @@ orbitmq_module(NAME client
     refused_filter.cc
     assigned_queues.cc
     group_member.cc
+    poll_buffer.cc
+    pull_consumer.cc
+    pull_consumer_core.cc
   DEPS stubs)
 
 orbitmq_sdk(MODULES common protocol remoting stubs client)

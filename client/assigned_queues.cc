@@ -13,6 +13,7 @@ namespace orbitmq::client {
 ClientInstance& AssignedQueues::instance() { return member_.instance(); }
 ClientLog& AssignedQueues::log() { return member_.log(); }
 const ConsumerSettings& AssignedQueues::options() const { return member_.options(); }
+bool AssignedQueues::in_group() const { return consumer_.joins_group(); }
 bool AssignedQueues::suspended() const { return member_.suspended(); }
 WallTime AssignedQueues::start_time() const { return member_.start_time(); }
 
@@ -176,7 +177,7 @@ void AssignedQueues::Remove(const QueuePtr& queue, Completion<Done> committed) {
   // After Drop the commit point does not move any more.
   mine->Drop();
   if (options().model == MessageModel::kBroadcasting && mine->located()) {
-    left_at_[mine->queue()] = mine->window().commit_point();
+    left_at_[mine->queue()] = mine->commit_point();
   }
   queues_.erase(mine->queue());
   releasing_.erase(mine->queue());
@@ -219,6 +220,7 @@ void AssignedQueues::OnOffsetMoved(ConsumerQueue& queue, int64_t offset) {
       {{"queue", StrCat(queue.queue().topic, "/", queue.queue().broker_name, "/", queue.queue().queue_id)},
        {"asked", moved->window().read_up_to()},
        {"moved", offset}});
+  if (consumer_.FollowMovedOffset(moved, offset)) return;
   // Calls that still run must not overwrite the corrected offset.
   moved->Drop();
   const MessageQueue name = moved->queue();

@@ -62,6 +62,7 @@ class AssignedQueues final : public ConsumerQueueOwner {
   ClientLog& log() override;
   const ConsumerSettings& options() const override;
   const TopicSubscription* SubscriptionOf(const std::string& topic) const override;
+  bool in_group() const override;
   bool suspended() const override;
   WallTime start_time() const override;
   NewsBegin NewsBeginIn(const MessageQueue& queue) const override;

@@ -222,6 +222,15 @@ void ClientInstance::Lookup(const RouteLookup& lookup, Completion<RoutePtr> done
   AskFor(lookup, std::move(done));
 }
 
+void ClientInstance::LookupExisting(const std::string& topic, Completion<RoutePtr> done) {
+  const RoutePtr known = routes_.Find(topic);
+  if (closed() || (known && known->source != RouteSource::kTemplate)) return Lookup({topic}, std::move(done));
+  AskFor({topic}, [topic, end = std::move(done)](Result<RoutePtr> route) mutable {
+    if (!route.ok() || (*route)->source != RouteSource::kTemplate) return end(std::move(route));
+    end(Status(StatusCode::kNotFound, StrCat("topic '", topic, "' does not exist yet; create it")));
+  });
+}
+
 void ClientInstance::RefreshRoute(const RouteLookup& lookup) {
   if (!closed()) AskFor(lookup, {});
 }

@@ -124,6 +124,9 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   void Lookup(const RouteLookup& lookup, Completion<RoutePtr> done);
   // Asks a NameServer even if the cache has a route. Members learn of a change through OnRouteChanged.
   void RefreshRoute(const RouteLookup& lookup);
+  // Like Lookup, but passes over a route that a producer has guessed from the template: it has nothing to
+  // read.
+  void LookupExisting(const std::string& topic, Completion<RoutePtr> done);
   // Sends heartbeats to every known broker in the next turn of the loop. Several calls before that turn count
   // as one.
   void HeartbeatSoon();

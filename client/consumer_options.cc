@@ -12,8 +12,10 @@
 #include "common/strings.h"
 
 namespace orbitmq::client {
+namespace {
 
-ConsumerSettings SettingsOf(const PushConsumerOptions& options) {
+template <class Options>
+ConsumerSettings CommonSettings(const Options& options) {
   return {.group = options.group,
           .model = options.model,
           .consume_from = options.consume_from,
@@ -27,30 +29,46 @@ ConsumerSettings SettingsOf(const PushConsumerOptions& options) {
           .rebalance_interval = options.rebalance_interval};
 }
 
-Status CheckConsumerOptions(const PushConsumerOptions& options) {
+}  // namespace
+
+ConsumerSettings SettingsOf(const PushConsumerOptions& options) { return CommonSettings(options); }
+
+ConsumerSettings SettingsOf(const PullConsumerOptions& options) {
+  ConsumerSettings settings = CommonSettings(options);
+  settings.consume_type = proto::ConsumeType::kConsumeActively;
+  settings.auto_commit = options.auto_commit;
+  return settings;
+}
+
+Status CheckSettings(std::string_view owner, const ConsumerSettings& options) {
   const Status group = CheckGroupName(options.group);
-  if (!group.ok()) return group.Annotate("PushConsumerOptions::group");
+  if (!group.ok()) return group.Annotate(StrCat(owner, "::group"));
   if (options.group == names::kDefaultConsumerGroup) {
     return {StatusCode::kInvalidArgument,
-            "PushConsumerOptions::group must not be DEFAULT_CONSUMER; choose a name of your own"};
+            StrCat(owner, "::group must not be DEFAULT_CONSUMER; choose a name of your own")};
   }
+  const Status& allocation = options.allocation.status();
+  if (!allocation.ok()) return allocation.Annotate(StrCat(owner, "::allocation"));
+  return CheckRanges(
+      owner, {{"pull_batch_size", options.pull_batch_size, 1, 1024},
+              {"queue_messages_max", options.queue_messages_max, 1, 65535},
+              {"queue_mebibytes_max", options.queue_mebibytes_max, 1, 1024},
+              {"queue_span_max", options.queue_span_max, 1, 65535},
+              {"rebalance_interval (ms)", options.rebalance_interval.count(), 1000, kLongestTime.count()}});
+}
+
+Status CheckConsumerOptions(const PushConsumerOptions& options) {
+  if (Status common = CheckSettings("PushConsumerOptions", SettingsOf(options)); !common.ok()) return common;
   if (options.subscriptions.empty()) {
     return {StatusCode::kInvalidArgument,
             "PushConsumerOptions::subscriptions is empty; name at least one topic"};
   }
-  const Status& allocation = options.allocation.status();
-  if (!allocation.ok()) return allocation.Annotate("PushConsumerOptions::allocation");
   constexpr int64_t kDayMillis = kLongestTime.count();
   return CheckRanges("PushConsumerOptions",
                      {{"consume_threads", options.consume_threads, 1, 1000},
                       {"consume_batch_size", options.consume_batch_size, 1, 1024},
-                      {"pull_batch_size", options.pull_batch_size, 1, 1024},
-                      {"queue_messages_max", options.queue_messages_max, 1, 65535},
-                      {"queue_mebibytes_max", options.queue_mebibytes_max, 1, 1024},
-                      {"queue_span_max", options.queue_span_max, 1, 65535},
                       {"reconsume_times_max", options.reconsume_times_max, -1, INT32_MAX},
                       {"consume_timeout (ms)", options.consume_timeout.count(), 1, 7 * kDayMillis},
-                      {"rebalance_interval (ms)", options.rebalance_interval.count(), 1000, kDayMillis},
                       {"shutdown_drain (ms)", options.shutdown_drain.count(), 0, kDayMillis}});
 }
 

@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/subscription.h"
+#include "orbitmq/pull_consumer.h"
 #include "orbitmq/push_consumer.h"
 #include "remoting/protocol/heartbeat.h"
 
@@ -16,6 +18,7 @@ namespace orbitmq::client {
 struct ConsumerSettings {
   std::string group{};
   proto::ConsumeType consume_type = proto::ConsumeType::kConsumePassively;
+  bool auto_commit = true;  // See PullConsumerOptions.
   MessageModel model = MessageModel::kClustering;
   ConsumeFrom consume_from = ConsumeFrom::kLastOffset;
   std::optional<WallTime> consume_timestamp{};
@@ -28,9 +31,11 @@ struct ConsumerSettings {
   Millis rebalance_interval{20000};
 };
 
+ConsumerSettings SettingsOf(const PullConsumerOptions& options);
 ConsumerSettings SettingsOf(const PushConsumerOptions& options);
 
 // The text of kInvalidArgument names the option and the allowed range.
+Status CheckSettings(std::string_view owner, const ConsumerSettings& options);
 Status CheckConsumerOptions(const PushConsumerOptions& options);
 Result<SubscriptionData> ParseSubscription(const Subscription& subscription);
 Result<std::vector<SubscriptionData>> ParseSubscriptions(const std::vector<Subscription>& subscriptions);

@@ -73,7 +73,7 @@ void ConsumerQueue::Locate() {
       broker->endpoint, header, kOffsetTimeout,
       [weak = weak_from_this(), at = broker->endpoint](Result<std::optional<int64_t>> offset) {
         const auto self = weak.lock();
-        if (!self || self->dropped()) return;
+        if (!self || self->dropped() || self->located()) return;
         if (!offset.ok()) return self->OnLocated(offset.status());
         if (!*offset) return self->LocateNew();
         self->told_ = {**offset, at, kTellings, self->owner_.instance().Now()};
@@ -91,7 +91,10 @@ void ConsumerQueue::LocateNew() {
   const ConsumeFrom from = owner_.options().consume_from;
   Completion<int64_t> done = [weak = weak_from_this()](Result<int64_t> offset) {
     const auto self = weak.lock();
-    if (self && !self->dropped()) self->OnLocated(offset);
+    if (!self || self->dropped() || self->located()) return;
+    // Even with manual commits: after a restart the group would otherwise begin at a later end.
+    if (offset.ok() && *offset >= 0 && !self->set_commit_) self->SetCommitPoint(*offset);
+    self->OnLocated(offset);
   };
   net::BrokerStub& stub = owner_.instance().broker();
   const bool last = retry_topic ? from == ConsumeFrom::kTimestamp : from == ConsumeFrom::kLastOffset;
@@ -129,11 +132,22 @@ void ConsumerQueue::OnLocated(const Result<int64_t>& offset) {
                        {"why", offset.ok() ? StrCat("offset ", *offset) : offset.status().ToString()}});
     return Again(kErrorDelay);
   }
+  if (!located()) began_at_ = *offset;
   window_.emplace(*offset);
   // Like Java's client: if the first listener call hangs, tools then see since when nothing was finished.
   NoteConsumed();
   owner_.OnLocated();
   Pump();
+}
+
+void ConsumerQueue::Seek(int64_t offset) {
+  // The broker may hold the last pull for long, so do not wait for it.
+  ++seek_count_;
+  pulling_ = false;
+  timer_.Cancel();
+  // Pulls commit too, so the broker may be past the commit that it has confirmed last.
+  ForgetPersisted();
+  OnLocated(offset);
 }
 
 bool ConsumerQueue::Full() const {
@@ -162,9 +176,13 @@ void ConsumerQueue::Pump() {
   header.max_msg_nums = owner_.options().pull_batch_size;
   header.sys_flag = pull_flag::kSuspend;
   const int64_t commit = window_->commit_point();
-  if (clustering() && commit > 0 && broker->id == kMasterId) {
+  if (clustering() && owner_.options().auto_commit && commit > 0 && broker->id == kMasterId) {
     header.sys_flag |= pull_flag::kCommitOffset;
     header.commit_offset = commit;
+  }
+  if (!owner_.in_group()) {
+    header.sys_flag |= pull_flag::kSubscription;
+    header.subscription = subscription->data.sub_string;
   }
   header.suspend_timeout_millis = kSuspendMillis;
   header.sub_version = subscription->data.sub_version;
@@ -176,12 +194,22 @@ void ConsumerQueue::Pump() {
   pull_began_ = instance.Now();
   last_pull_ms_ = instance.env().clock().WallMillis();
   instance.broker().Pull(broker->endpoint, header, kPullTimeout,
-                         [weak = weak_from_this()](Result<net::PullReply> reply) {
+                         [weak = weak_from_this(), seeks = seek_count_,
+                          asked = header.queue_offset](Result<net::PullReply> reply) {
                            const auto self = weak.lock();
-                           if (!self) return;
+                           if (!self || self->dropped() || self->stopped_) return;
+                           if (seeks != self->seek_count_) return self->OnReplyBeforeSeek(asked, reply);
                            self->pulling_ = false;
-                           if (!self->dropped() && !self->stopped_) self->OnPullReply(reply);
+                           self->OnPullReply(reply);
                          });
+}
+
+// A broker tells an administrator's reset to one pull only, which may be this one. Nothing else makes it
+// refuse an offset that exists.
+void ConsumerQueue::OnReplyBeforeSeek(int64_t asked, const Result<net::PullReply>& reply) {
+  if (!reply.ok() || reply->status != net::PullStatus::kOffsetIllegal) return;
+  if (asked < reply->header.min_offset || asked > reply->header.max_offset) return;
+  owner_.OnOffsetMoved(*this, reply->header.next_begin_offset);
 }
 
 void ConsumerQueue::OnPullReply(const Result<net::PullReply>& reply) {
@@ -311,11 +339,12 @@ void ConsumerQueue::Persist(Completion<Done> done) {
   const auto end = [](Completion<Done>& completion, Result<Done> result) {
     if (completion) completion(std::move(result));
   };
-  if (!clustering() || !located()) return end(done, Done{});
+  const bool has_commit = owner_.options().auto_commit ? located() : set_commit_.has_value();
+  if (!clustering() || !has_commit) return end(done, Done{});
   const auto broker = owner_.instance().routes().Nearest(queue().broker_name, kMasterId);
   if (!broker)
     return end(done, Status(StatusCode::kUnavailable, "no address of the queue's broker is known"));
-  const int64_t commit = window_->commit_point();
+  const int64_t commit = commit_point();
   if (Knows(broker->endpoint, commit)) return end(done, Done{});
   proto::UpdateConsumerOffsetRequestHeader header;
   header.consumer_group = owner_.options().group;

@@ -48,6 +48,8 @@ class ConsumerQueueOwner {
   virtual const ConsumerSettings& options() const = 0;
   // Null when the topic is not subscribed (any more).
   virtual const TopicSubscription* SubscriptionOf(const std::string& topic) const = 0;
+  // Whether brokers know the subscriptions from heartbeats. If not, each pull carries its own.
+  virtual bool in_group() const = 0;
   virtual bool suspended() const = 0;
   virtual WallTime start_time() const = 0;
   virtual NewsBegin NewsBeginIn(const MessageQueue& queue) const = 0;
@@ -70,11 +72,11 @@ struct ConsumerQueueOptions {
 // keeps the window of unfinished messages and commits offsets.
 //
 // Threads: owned by the client's loop.
-// Invariants: (1) at most one pull is under way; (2) after Drop it pulls and delivers nothing, and the commit
-// point does not move; (3) if the request for the group's offset fails, the queue asks again and never takes
-// the failure for "no offset"; (4) it commits only window().commit_point(); (5) it pulls a record that does
-// not decode kUndecodablePullsMax times, then skips it with a log line of level ERROR, so that the record
-// does not block the messages after it forever.
+// Invariants: (1) only the last pull brings messages; (2) after Drop it pulls and delivers nothing, and the
+// commit point does not move; (3) if the request for the group's offset fails, the queue asks again and never
+// takes the failure for "no offset"; (4) it commits only commit_point(); (5) it pulls a record that does not
+// decode kUndecodablePullsMax times, then skips it with a log line of level ERROR, so that the record does
+// not block the messages after it forever.
 class ConsumerQueue final : public std::enable_shared_from_this<ConsumerQueue> {
  public:
   ConsumerQueue(ConsumerQueueOwner& owner, ConsumerQueueOptions options);
@@ -89,6 +91,10 @@ class ConsumerQueue final : public std::enable_shared_from_this<ConsumerQueue> {
   void Drop();
   // The message at `offset` is finished.
   void Finish(int64_t offset);
+  // Empties the window and goes on at `offset`.
+  void Seek(int64_t offset);
+  // Without ConsumerSettings::auto_commit, only this moves the commit point.
+  void SetCommitPoint(int64_t offset) { set_commit_ = offset; }
   // Sends the commit point to the broker, unless the broker surely knows it. `done` (may be empty) is called
   // when the broker has confirmed the commit point or the request has failed.
   void Persist(Completion<Done> done);
@@ -102,6 +108,9 @@ class ConsumerQueue final : public std::enable_shared_from_this<ConsumerQueue> {
   bool located() const { return window_.has_value(); }
   bool taken_over() const { return options_.taken_over; }
   // Only when located().
+  int64_t commit_point() const {
+    return owner_.options().auto_commit ? window_->commit_point() : set_commit_.value_or(began_at_);
+  }
   ProcessQueue& window() { return *window_; }
   const ProcessQueue& window() const { return *window_; }
   // Admin tools see from the last pull that a member is alive. Java's client tries to pull again and again
@@ -132,6 +141,7 @@ class ConsumerQueue final : public std::enable_shared_from_this<ConsumerQueue> {
   void Again(Duration delay);
   bool Full() const;
   void OnPullReply(const Result<net::PullReply>& reply);
+  void OnReplyBeforeSeek(int64_t asked, const Result<net::PullReply>& reply);
   void OnNothing(const net::PullReply& reply);
   void OnFound(const net::PullReply& reply);
   void OnPullFailed(const Status& why);
@@ -142,6 +152,9 @@ class ConsumerQueue final : public std::enable_shared_from_this<ConsumerQueue> {
   const ConsumerQueueOptions options_;
   const std::shared_ptr<std::atomic<bool>> dropped_ = std::make_shared<std::atomic<bool>>(false);
   std::optional<ProcessQueue> window_;
+  int64_t began_at_ = 0;
+  std::optional<int64_t> set_commit_;
+  uint64_t seek_count_ = 0;
   bool pulling_ = false;
   bool stopped_ = false;
   bool full_ = false;  // Waits for room in the window.

@@ -72,7 +72,7 @@ void GroupMember::AnswerRunningInfo(BrokerRequest request) {
     entry.last_consume_timestamp = queue->last_consume_ms();
     if (!queue->located()) continue;
     const ProcessQueue& window = queue->window();
-    entry.commit_offset = window.commit_point();
+    entry.commit_offset = queue->commit_point();
     entry.cached_msg_count = static_cast<int32_t>(window.count());
     entry.cached_msg_size_in_mib = static_cast<int32_t>(window.bytes() >> 20);
     if (window.count() == 0) continue;
@@ -93,7 +93,7 @@ void GroupMember::AnswerStatus(BrokerRequest request) {
   proto::GetConsumerStatusBody body;
   for (const auto& [name, queue] : queues_.all()) {
     if (name.topic == topic && queue->located()) {
-      body.message_queue_table[name] = queue->window().commit_point();
+      body.message_queue_table[name] = queue->commit_point();
     }
   }
   AnswerBroker(request, ResponseCode::kSuccess, {}, proto::EncodeBody(body));

@@ -128,7 +128,7 @@ const TopicSubscription* GroupMember::SubscriptionOf(const std::string& topic) c
 }
 
 void GroupMember::FillHeartbeat(proto::HeartbeatData& heartbeat) const {
-  if (subscriptions_.empty()) return;
+  if (subscriptions_.empty() || !consumer_.joins_group()) return;
   proto::ConsumerData consumer;
   consumer.group_name = options_.group;
   consumer.consume_type = options_.consume_type;
@@ -204,7 +204,7 @@ void GroupMember::TopicDone(bool balanced) {
 
 void GroupMember::LookAtGroup() {
   // Members of a broadcasting group share nothing.
-  if (!running() || options_.model == MessageModel::kBroadcasting) return;
+  if (!running() || !consumer_.joins_group() || options_.model == MessageModel::kBroadcasting) return;
   GroupWatch::Subscriptions mine;
   std::optional<Endpoint> broker;
   for (const auto& [topic, subscription] : subscriptions_) {

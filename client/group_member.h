@@ -28,6 +28,8 @@ struct QueueShare {
 class GroupConsumer {
  public:
   virtual ~GroupConsumer() = default;
+  // False: heartbeats do not name the group, so its members leave no queues to this consumer.
+  virtual bool joins_group() const { return true; }
   // Called in each rebalance for each topic that has queues; GroupMember::Divide gives the usual answer.
   // After an error the member keeps its queues and tries again in a second. No rebalance begins before
   // `done`.
@@ -37,6 +39,8 @@ class GroupConsumer {
   virtual void Acquire(const QueuePtr& queue) { queue->Start(); }
   // The queue has left the member's share and pulls no more. Call AssignedQueues::Remove, now or later.
   virtual void Release(const QueuePtr& queue) = 0;
+  // A broker wants the queue to go on at `offset`. False: the member shall replace the queue by a new one.
+  virtual bool FollowMovedOffset(const QueuePtr& /*queue*/, int64_t /*offset*/) { return false; }
   // New messages are in the queue's window.
   virtual void OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) = 0;
   // Adds to the report for admin tools what only this kind of consumer knows.

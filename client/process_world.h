@@ -67,7 +67,8 @@ void EndHandle(std::shared_ptr<ProcessWorld> world, std::shared_ptr<Core> core) 
     KeepForever(std::move(core));
     return KeepForever(std::move(world));
   }
-  const Duration drain = core->options().shutdown_drain;
+  Duration drain{};
+  if constexpr (requires { core->options().shutdown_drain; }) drain = core->options().shutdown_drain;
   const auto shut_down = [drain](Core& it) {
     BlockingWait<Done> wait;
     it.Shutdown(drain, wait.done());

@@ -2,39 +2,48 @@
 // Books each payment in a database exactly once, although a message may be sent or delivered twice.
 #include <cstdio>
 #include <memory>
-#include <semaphore>
 #include <string>
 
 #include <sqlite3.h>
 
 #include "orbitmq/producer.h"
-#include "orbitmq/push_consumer.h"
+#include "orbitmq/pull_consumer.h"
 
-// Returns true if this call or an earlier one has booked the payment. The id is the primary key, so the check
-// and the booking are one step. If you change further tables, insert the id in the same transaction.
-bool Book(sqlite3* database, const std::string& id, const std::string& cents) {
+// Runs one statement with at most one parameter.
+bool Run(sqlite3* database, const char* sql, const std::string& parameter = "") {
   sqlite3_stmt* statement = nullptr;
-  sqlite3_prepare_v2(database, "INSERT OR IGNORE INTO payments VALUES (?, ?)", -1, &statement, nullptr);
-  sqlite3_bind_text(statement, 1, id.c_str(), -1, SQLITE_TRANSIENT);
-  sqlite3_bind_text(statement, 2, cents.c_str(), -1, SQLITE_TRANSIENT);
-  const bool there = sqlite3_step(statement) == SQLITE_DONE;
+  sqlite3_prepare_v2(database, sql, -1, &statement, nullptr);
+  sqlite3_bind_text(statement, 1, parameter.c_str(), -1, SQLITE_TRANSIENT);
+  const bool done = sqlite3_step(statement) == SQLITE_DONE;
   sqlite3_finalize(statement);
-  return there;
+  return done;
+}
+
+// Returns true if this call or an earlier one has booked the payment. A crash keeps both changes or neither.
+bool Book(sqlite3* database, const std::string& id, const std::string& cents) {
+  bool ok = Run(database, "BEGIN") && Run(database, "INSERT OR IGNORE INTO handled VALUES (?)", id);
+  if (ok && sqlite3_changes(database) == 1) ok = Run(database, "INSERT INTO ledger VALUES (?)", cents);
+  if (ok && Run(database, "COMMIT")) return true;
+  Run(database, "ROLLBACK");
+  return false;
+}
+
+int Fail(const std::string& why) {
+  std::fprintf(stderr, "%s\n", why.c_str());
+  return 1;
 }
 
 int main(int argc, char** argv) {
-  const std::string namesrv_addr = argc > 1 ? argv[1] : "127.0.0.1:9876";
   sqlite3* opened = nullptr;
   const int error = sqlite3_open(argc > 2 ? argv[2] : ":memory:", &opened);
   const std::unique_ptr<sqlite3, decltype(&sqlite3_close)> database(opened, sqlite3_close);
-  const char* const table = "CREATE TABLE IF NOT EXISTS payments (id TEXT PRIMARY KEY, cents INTEGER)";
-  if (error != SQLITE_OK || sqlite3_exec(opened, table, nullptr, nullptr, nullptr) != SQLITE_OK) {
-    std::fprintf(stderr, "%s\n", sqlite3_errmsg(opened));
-    return 1;
+  if (error != SQLITE_OK || !Run(opened, "CREATE TABLE IF NOT EXISTS handled (id TEXT PRIMARY KEY)") ||
+      !Run(opened, "CREATE TABLE IF NOT EXISTS ledger (cents INTEGER)")) {
+    return Fail(sqlite3_errmsg(opened));
   }
 
   orbitmq::ProducerOptions to;
-  to.client.namesrv_addr = namesrv_addr;
+  to.client.namesrv_addr = argc > 1 ? argv[1] : "127.0.0.1:9876";
   to.group = "bank";
   auto producer = orbitmq::Producer::Start(to);
   orbitmq::Message message;
@@ -43,34 +52,26 @@ int main(int argc, char** argv) {
   message.body = "1250";
   for (int copy = 0; copy < 2; ++copy) {  // Send it twice, as after a lost answer (unknown_outcome.cc).
     const auto sent = producer.ok() ? producer->Send(message) : producer.status();
-    if (!sent.ok()) {
-      std::fprintf(stderr, "%s\n", sent.status().ToString().c_str());
-      return 1;
-    }
+    if (!sent.ok()) return Fail(sent.status().ToString());
   }
 
-  std::counting_semaphore<> handled(0);
-  orbitmq::PushConsumerOptions from;
-  from.client.namesrv_addr = namesrv_addr;
+  orbitmq::PullConsumerOptions from;
+  from.client = to.client;
   from.group = "ledger";
   from.subscriptions = {{"Transfers"}};
   from.consume_from = orbitmq::ConsumeFrom::kFirstOffset;
-  auto consumer = orbitmq::PushConsumer::Start(from, [&](std::span<const orbitmq::ReceivedMessage> payments,
-                                                         orbitmq::ConsumeContext&) {
-    const orbitmq::ReceivedMessage& payment = payments.front();
-    // The sender's key identifies the payment. A copy that was sent again has another message_id().
-    if (!Book(opened, std::string(payment.keys()), std::string(payment.body()))) {
-      return orbitmq::ConsumeResult::kReconsumeLater;  // Nothing is booked: the database was busy or full.
+  auto consumer = orbitmq::PullConsumer::Start(from);
+  for (size_t deliveries = 0; deliveries < 2;) {
+    const auto polled = consumer.ok() ? consumer->Poll(orbitmq::Millis(1000)) : consumer.status();
+    if (!polled.ok()) return Fail(polled.status().ToString());
+    for (const orbitmq::ReceivedMessage& payment : polled->messages) {
+      // The sender's key identifies the payment. After a failure the next run gets the message again.
+      if (!Book(opened, std::string(payment.keys()), std::string(payment.body()))) return Fail("not booked");
     }
-    handled.release();
-    return orbitmq::ConsumeResult::kSuccess;
-  });
-  if (!consumer.ok()) {
-    std::fprintf(stderr, "%s\n", consumer.status().ToString().c_str());
-    return 1;
+    deliveries += polled->messages.size();
   }
-  handled.acquire();
-  handled.acquire();
-  std::printf("transfer-4711: delivered twice, booked %d time\n", sqlite3_total_changes(opened));
-  return 0;
+  if (const auto committed = consumer->Commit(); !committed.ok()) return Fail(committed.ToString());
+  const auto print = [](void*, int, char** row, char**) { return std::puts(row[0]) == EOF ? 1 : 0; };
+  const char* const report = "SELECT 'transfer-4711: delivered twice, balance ' || sum(cents) FROM ledger";
+  return sqlite3_exec(opened, report, print, nullptr, nullptr);
 }

@@ -31,6 +31,11 @@ orbitmq_test(NAME client_threads_test
   DEPS client
   LABEL unit tsan)
 
+orbitmq_test(NAME pull_consumer_core_test SRCS fake_broker.cc pull_consumer_core_test.cc DEPS client sim)
+orbitmq_test(NAME pull_consumer_test SRCS pull_consumer_test.cc recent_ids_test.cc LIBS OrbitMQ::testing
+  LABEL e2e)
+orbitmq_label_test(pull_consumer_test e2e mqbroker)
+
 # Forks, which the thread sanitizer does not follow.
 orbitmq_test(NAME client_process_test
   SRCS

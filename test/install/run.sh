@@ -211,7 +211,7 @@ batches messages a second: [0-9]+ alone, [0-9]+ in batches
 broadcast member 2 drops article 6 from its cache
 coroutines good night, Grace: [0-9A-F]{32}
 dead_letters dead letter: no street, no town
-exactly_once transfer-4711: delivered twice, booked 1 time
+exactly_once transfer-4711: delivered twice, balance 1250
 lag handled 1000, of them again 0, the oldest had waited [0-9]+ ms
 logging .*\[info\] sent [0-9A-F]{32}
 order_service 3 of 3 orders announced
@@ -219,6 +219,7 @@ ordered_by_key order-3 shipped  queue [0-3], offset 2
 payment booked before the crash, announced after it
 pipeline 20000 of 20000 lines stored
 plugin_host round 2: loaded, used, unloaded
+poll_loop read again: [0-9] kWh
 prefork 0 workers failed
 reminder reminded: cart-2
 share_queues cook 2: 2 queues, [0-9]+ dishes

@@ -65,9 +65,11 @@ void Consume(Command& command);
 // unknown|throw] [timeout_ms=]: ends `count` transactions with `end`, then stays and gives `answer` to
 // brokers
 void Transact(Command& command);
+// poll namesrv= group= topic= [seek_ms=]: polls until "stop"; with seek_ms, all queues from that time
+void Poll(Command& command);
 // recall namesrv= group= topic= handle=
 void Recall(Command& command);
-// load mode=async|sync|consume|latency namesrv= topic= count= [width=] [linger_ms=] [group=]: see
+// load mode=async|sync|consume|poll|latency namesrv= topic= count= [width=] [linger_ms=] [group=]: see
 // java/src/Load.java
 void Measure(Command& command);
 

@@ -7,6 +7,7 @@
 
 #include <zlib.h>
 
+#include "orbitmq/pull_consumer.h"
 #include "orbitmq/push_consumer.h"
 #include "test/interop/sdk_command.h"
 
@@ -29,7 +30,8 @@ void Report(const Command& command, const ReceivedMessage& message) {
                              {"crc", static_cast<int64_t>(crc)}});
 }
 
-std::string Assigned(const PushConsumer& consumer, const std::string& topic) {
+template <class Consumer>
+std::string Assigned(const Consumer& consumer, const std::string& topic) {
   std::string text;
   for (const MessageQueue& queue : consumer.Assignment()) {
     if (queue.topic != topic) continue;
@@ -56,7 +58,42 @@ void WaitForEnd(Command& command, const PushConsumer& consumer, const std::atomi
   }
 }
 
+Status AssignAndSeek(const Command& command, PullConsumer& consumer) {
+  const auto queues = consumer.Queues(command.Text("topic"));
+  if (!queues.ok()) return queues.status();
+  Status status = consumer.Assign(*queues);
+  for (const MessageQueue& queue : *queues) {
+    if (status.ok()) status = consumer.SeekToTime(queue, WallTime(Millis(command.Number("seek_ms", 0))));
+  }
+  return status;
+}
+
 }  // namespace
+
+void Poll(Command& command) {
+  PullConsumerOptions options;
+  options.client = command.Client("poller");
+  options.group = command.Text("group");
+  options.consume_from = ConsumeFrom::kFirstOffset;
+  options.auto_commit = false;
+  Result<PullConsumer> consumer = PullConsumer::Start(std::move(options));
+  if (!consumer.ok()) return command.Fail(consumer.status().ToString());
+  const std::string topic = command.Text("topic");
+  Status status =
+      command.Text("seek_ms").empty() ? consumer->Subscribe({topic}) : AssignAndSeek(command, *consumer);
+  while (status.ok() && !command.WaitStopped({})) {
+    const Result<Polled> polled = consumer->Poll(kLook);
+    if (!polled.ok()) return command.Fail(polled.status().ToString());
+    if (!polled->assigned.empty() || !polled->revoked.empty()) {
+      command.Print("assigned", {{"queues", Assigned(*consumer, topic)}});
+    }
+    for (const ReceivedMessage& message : polled->messages) Report(command, message);
+    if (!polled->messages.empty()) status = consumer->Commit();
+  }
+  if (status.ok()) status = consumer->Shutdown();
+  if (!status.ok()) return command.Fail(status.ToString());
+  command.Print("done", {});
+}
 
 void Consume(Command& command) {
   PushConsumerOptions options;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "orbitmq/producer.h"
+#include "orbitmq/pull_consumer.h"
 #include "orbitmq/push_consumer.h"
 #include "test/interop/sdk_command.h"
 
@@ -121,6 +122,29 @@ class Load {
                    {{"p50_us", micros[micros.size() / 2]}, {"p99_us", micros[micros.size() * 99 / 100]}});
   }
 
+  void Poll() {
+    PullConsumerOptions options;
+    options.client = command_.Client("load");
+    options.group = command_.Text("group") + "-poll";
+    options.subscriptions = {{topic_, "*"}};
+    options.consume_from = ConsumeFrom::kFirstOffset;
+    PullConsumer consumer = PullConsumer::Start(std::move(options)).value();
+    int64_t taken = 0;
+    const auto take_up_to = [&](int64_t count) {
+      while (taken < count) {
+        const Polled polled = consumer.Poll(Millis(1000)).value();
+        for (const ReceivedMessage& message : polled.messages) {
+          if (message.body().size() != kBodyBytes) throw std::runtime_error("a body of another size");
+          ++taken;
+        }
+      }
+    };
+    take_up_to(count_);
+    const Measurement measurement;
+    take_up_to(2 * count_);
+    measurement.Print(command_, count_);
+  }
+
  private:
   Message NewMessage() const {
     Message message;
@@ -199,6 +223,8 @@ void Measure(Command& command) {
       load.Take();
     } else if (mode == "latency") {
       load.Latency();
+    } else if (mode == "poll") {
+      load.Poll();
     } else {
       command.Fail("unknown mode " + mode);
     }

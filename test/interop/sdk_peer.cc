@@ -37,6 +37,8 @@ class Commands {
       Recall(command);
     } else if (command.name() == "load") {
       Measure(command);
+    } else if (command.name() == "poll") {
+      Poll(command);
     } else if (command.name() == "stop") {
       if (const std::shared_ptr<Command> other = Find(command.Text("of"))) {
         other->Stop();

@@ -4,6 +4,7 @@
 import collections
 import itertools
 import json
+import time
 
 import wire
 from report import check, wait_until
@@ -16,18 +17,62 @@ def mixed(context, report):
     Mixed(context).run(report)
 
 
+def polling(context, report):
+    for kind in dict.fromkeys((context.kind, 'apache')):
+        Mixed(context, kind, 'poll', 'Polled').run_polling(report, 'pull consumers, servers %s: ' % kind)
+
+
 class Mixed:
-    def __init__(self, context):
-        self.pair, self.context = context.servers(), context
-        self.topic, self.group = 'Mixed', 'MixedGroup'
+    def __init__(self, context, kind=None, command='consume', topic='Mixed'):
+        self.pair, self.context, self.command = context.servers(kind), context, command
+        self.topic, self.group = topic, topic + 'Group'
         self.jobs, self._rounds = {}, itertools.count(1)
 
-    def run(self, report):
-        self.context.begin_peers('java-5.5.0', 'sdk', 'java-4.9.7')
+    def _create_topic(self):
         with wire.Connection(self.pair.broker) as connection:
             reply = wire.create_topic(connection, self.topic, QUEUES)
         check(reply.code == 0, 'the topic was not made', reply)
         wait_until(self._routed, 15, 'the NameServer knows the topic')
+
+    def run_polling(self, report, title):
+        self.context.begin_peers('java-5.5.0', 'sdk')
+        self._create_topic()
+        try:
+            report.case(title + 'Java has all queues', self._join, 'java-5.5.0')
+            report.case(title + 'Java gets what the SDK sends', self._exchange, 'sdk')
+            report.case(title + 'the SDK joins', self._join, 'sdk')
+            since_ms = int(time.time() * 1000)
+            report.case(title + 'both go on after the commits of Java', self._exchange)
+            report.case(title + 'the SDK leaves', self._leave, 'sdk')
+            report.case(title + 'Java goes on after the commits of the SDK', self._exchange)
+            if self.context.sdk_program == 'ours':
+                report.case(title + 'the SDK assigns, seeks a time, follows a reset', self._replay, since_ms)
+        finally:
+            for job in self.jobs.values():
+                job.stop()
+
+    def _replay(self, since_ms):
+        self.group += 'Replay'
+        job = self.jobs['sdk'] = self.context.peer('sdk').begin(
+            'poll', namesrv=self.pair.namesrv, group=self.group, topic=self.topic, seek_ms=since_ms
+        )
+
+        def keys():
+            return [event['key'] for event in job.of('received')]
+
+        job.until(lambda _: len(set(keys())) >= 2 * COUNT, 30, 'rounds 2 and 3')
+        self._committed()
+        check(len(keys()) == 2 * COUNT, 'more than rounds 2 and 3', keys())
+        with wire.Connection(self.pair.broker) as connection:
+            reset = {'topic': self.topic, 'group': self.group, 'timestamp': 1, 'isForce': 'true'}
+            reply = connection.call(222, reset)
+        check(reply.code == 0, 'the reset is refused', reply)
+        self._send('sdk', 'wake')  # Apache's broker tells a reset only when a waiting pull ends.
+        job.until(lambda _: len(set(keys())) == 4 * COUNT, 45, 'all rounds')
+
+    def run(self, report):
+        self.context.begin_peers('java-5.5.0', 'sdk', 'java-4.9.7')
+        self._create_topic()
         try:
             report.case(
                 'mixed group: Java 5.5.0 and the SDK share the queues', self._join, 'java-5.5.0', 'sdk'
@@ -51,7 +96,7 @@ class Mixed:
     def _join(self, *names):
         for name in names:
             self.jobs[name] = self.context.peer(name).begin(
-                'consume', namesrv=self.pair.namesrv, group=self.group, topic=self.topic, timeout_ms=300000
+                self.command, namesrv=self.pair.namesrv, group=self.group, topic=self.topic, timeout_ms=300000
             )
         self._balanced()
 
@@ -79,10 +124,8 @@ class Mixed:
 
         wait_until(is_balanced, 45, lambda: 'the queues are shared: %s' % self._assigned())
 
-    def _exchange(self):
-        prefix = 'round%d' % next(self._rounds)
-        before = {name: len(job.of('received')) for name, job in self.jobs.items()}
-        self.context.peer('java-5.5.0').run(
+    def _send(self, sender, prefix):
+        self.context.peer(sender).run(
             'send',
             namesrv=self.pair.namesrv,
             group='MixedProducer',
@@ -90,6 +133,10 @@ class Mixed:
             count=COUNT,
             prefix=prefix,
         )
+
+    def _exchange(self, sender='java-5.5.0'):
+        before = {name: len(job.of('received')) for name, job in self.jobs.items()}
+        self._send(sender, 'round%d' % next(self._rounds))
 
         def received():
             return {name: job.of('received')[before[name] :] for name, job in self.jobs.items()}

@@ -9,7 +9,7 @@ from suite_crossed import crossed
 from suite_filters import filters
 from suite_later import later
 from suite_metrics import metrics
-from suite_mixed import mixed
+from suite_mixed import mixed, polling
 from suite_mqadmin import mqadmin
 from suite_replication import replication
 from suite_switch import switch
@@ -28,6 +28,7 @@ SUITES = {
     'tls': tls,
     'sdk': sdk,
     'filters': filters,
+    'polling': polling,
     'later': later,
     'timers': timers,
     'crossed': crossed,

@@ -46,6 +46,7 @@ public final class Peer {
                 case "consume" -> new Receiver(command).run();
                 case "transact" -> new Transactor(command).run();
                 case "load" -> new Load(command).run();
+                case "poll" -> Poller.run(command);
                 case "admin" -> Admin.run(command);
                 case "stop" -> {
                     Command other = RUNNING.get(command.text("of"));
