@@ -9,6 +9,7 @@ orbitmq_module(NAME bench_load SRCS pull_load.cc send_load.cc DEPS stubs)
 orbitmq_program(NAME mqperf SRCS mqperf.cc DEPS bench_load command_line LIBS gflags INSTALL)
 target_compile_definitions(mqperf PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_program(NAME store_bench SRCS store_bench.cc DEPS store_load remoting LIBS gflags)
+orbitmq_program(NAME rebalance_bench SRCS rebalance_bench.cc LIBS OrbitMQ::testing gflags)
 
 if(ORBITMQ_BUILD_TESTS)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
@@ -20,6 +21,8 @@ if(ORBITMQ_BUILD_TESTS)
   orbitmq_script_test(NAME commit_log_smoke LABEL bench-smoke TARGETS commit_log_bench
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/commit_log_smoke.py"
             --build "${PROJECT_BINARY_DIR}")
+  orbitmq_script_test(NAME rebalance_smoke LABEL bench-smoke TARGETS mqbroker rebalance_bench
+    COMMAND rebalance_bench --members=4 --queues=16)
   orbitmq_script_test(NAME replication_smoke LABEL bench-smoke TARGETS mqbroker mqperf
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/replication.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)
