@@ -355,39 +355,46 @@ std::vector<Endpoint> ClientInstance::BrokerEndpoints() const {
   return {endpoints.begin(), endpoints.end()};
 }
 
-void ClientInstance::SendHeartbeats() {
-  if (closed() || members_.empty()) return;
+Bytes ClientInstance::HeartbeatBody() const {
   proto::HeartbeatData heartbeat;
   heartbeat.client_id = client_id();
   for (const auto& [key, member] : members_) member->FillHeartbeat(heartbeat);
-  const Bytes body(proto::EncodeBody(heartbeat));
+  return Bytes(proto::EncodeBody(heartbeat));
+}
+
+void ClientInstance::SendHeartbeats() {
+  if (closed() || members_.empty()) return;
+  const Bytes body = HeartbeatBody();
   const std::vector<Endpoint> brokers = BrokerEndpoints();
   std::erase_if(joined_, [&brokers](const Endpoint& endpoint) {
     return std::find(brokers.begin(), brokers.end(), endpoint) == brokers.end();
   });
-  heartbeat_again_ = false;
-  for (const Endpoint& endpoint : brokers) {
-    if (!heartbeats_.insert(endpoint).second) {
-      heartbeat_again_ = true;
-      continue;
-    }
-    broker_stub_->Heartbeat(endpoint, body, settings_.options.request_timeout,
-                            [weak = weak_from_this(), endpoint](Result<Done> result) {
-                              const auto self = weak.lock();
-                              if (!self || self->closed()) return;
-                              self->heartbeats_.erase(endpoint);
-                              if (std::exchange(self->heartbeat_again_, false)) self->HeartbeatSoon();
-                              if (!result.ok()) {
-                                self->log_.Warn("heartbeat failed", {{"broker", endpoint.ToString()},
-                                                                     {"why", result.status().ToString()}});
-                                self->joined_.erase(endpoint);
-                                self->ArmHeartbeat(kHeartbeatRetry);
-                                return;
-                              }
-                              if (!self->joined_.insert(endpoint).second) return;
-                              self->TellMembers([](InstanceMember& member) { member.OnBrokerJoined(); });
-                            });
+  for (const Endpoint& broker : brokers) SendHeartbeat(broker, body);
+}
+
+void ClientInstance::SendHeartbeat(const Endpoint& broker, const Bytes& body) {
+  if (!heartbeats_.insert(broker).second) {
+    heartbeats_again_.insert(broker);
+    return;
   }
+  broker_stub_->Heartbeat(broker, body, settings_.options.request_timeout,
+                          [weak = weak_from_this(), broker](const Result<Done>& result) {
+                            const auto self = weak.lock();
+                            if (self && !self->closed()) self->OnHeartbeat(broker, result.status());
+                          });
+}
+
+void ClientInstance::OnHeartbeat(const Endpoint& broker, const Status& status) {
+  heartbeats_.erase(broker);
+  const bool again = heartbeats_again_.erase(broker) > 0;
+  if (!status.ok()) {
+    log_.Warn("heartbeat failed", {{"broker", broker.ToString()}, {"why", status.ToString()}});
+    joined_.erase(broker);
+    return ArmHeartbeat(kHeartbeatRetry);
+  }
+  // Only to this broker: a round for all would find another heartbeat under way, and so on without end.
+  if (again && !members_.empty()) SendHeartbeat(broker, HeartbeatBody());
+  if (joined_.insert(broker).second) TellMembers([](InstanceMember& member) { member.OnBrokerJoined(); });
 }
 
 void ClientInstance::ArmPersist() {

@@ -159,7 +159,10 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   void ArmRoutePoll(Duration delay);
   void PollRoutes(bool only_missing);
   void ArmHeartbeat(Duration delay);
+  Bytes HeartbeatBody() const;
   void SendHeartbeats();
+  void SendHeartbeat(const Endpoint& broker, const Bytes& body);
+  void OnHeartbeat(const Endpoint& broker, const Status& status);
   void ArmPersist();
   void OnClosed(const Endpoint& endpoint);
   void OnIncoming(net::RpcClient::Incoming incoming);
@@ -182,9 +185,9 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   std::map<std::string, PendingLookup> lookups_;
   // Sorted by name, so that their order is the same in every run.
   std::map<MemberKey, InstanceMember*> members_;
-  std::set<Endpoint> joined_;      // Brokers that have answered a heartbeat on the current connection.
-  std::set<Endpoint> heartbeats_;  // Heartbeats under way.
-  bool heartbeat_again_ = false;   // Something changed while a heartbeat was under way.
+  std::set<Endpoint> joined_;            // Brokers that have answered a heartbeat on the current connection.
+  std::set<Endpoint> heartbeats_;        // Heartbeats under way.
+  std::set<Endpoint> heartbeats_again_;  // Those among them during which something has changed.
   MonoTime last_full_poll_{};
   Timer route_timer_;
   Timer heartbeat_timer_;

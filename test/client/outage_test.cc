@@ -333,6 +333,21 @@ TEST_F(OutageTest, Log_NoNameServer_WarnsOncePerMinuteWithACount) {
   ReturnNameServer();
 }
 
+TEST_F(OutageTest, Heartbeat_OneBrokerHangs_TheOtherIsNotFlooded) {
+  constexpr int32_t kHeartbeat = proto::RequestCode::kHeartBeat;
+  for (const char* topic : {kTopic, "U"}) ns_->fake.SetRoute(topic, {&a_->fake, &b_->fake}, 1);
+  b_->fake.Ignore(kHeartbeat);
+  StartConsumer(ConsumerOptions(), [](auto, ConsumeContext&) { return ConsumeResult::kSuccess; });
+  Run(milliseconds(500));
+  ASSERT_TRUE(consumer_->Subscribe({"U", "*"}).ok());
+  Run(seconds(2));
+  EXPECT_LT(a_->fake.RequestCount(kHeartbeat), 20u);
+  b_->fake.Clear(kHeartbeat);
+  Run(seconds(3));
+  ASSERT_TRUE(b_->fake.last_heartbeat().has_value());
+  EXPECT_EQ(b_->fake.last_heartbeat()->consumer_data_set.at(0).subscription_data_set.size(), 3u);
+}
+
 TEST_F(OutageTest, Shutdown_AmidTheWait_CancelsTheSends) {
   StartWithA();
   KillA();
