@@ -37,6 +37,9 @@ orbitmq_module(NAME client
     poll_buffer.cc
     pull_consumer.cc
     pull_consumer_core.cc
+    offset_file.cc
+    ordered_delivery.cc
+    queue_leases.cc
   DEPS stubs)
 
 orbitmq_sdk(MODULES common protocol remoting stubs client)

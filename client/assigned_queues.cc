@@ -4,11 +4,17 @@
 #include <utility>
 
 #include "client/group_member.h"
+#include "client/offset_file.h"
 #include "common/names.h"
 #include "common/strings.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::client {
+
+AssignedQueues::AssignedQueues(GroupMember& member, GroupConsumer& consumer)
+    : member_(member), consumer_(consumer) {
+  if (const auto& file = member.options().offset_file) left_at_ = file->offsets();
+}
 
 ClientInstance& AssignedQueues::instance() { return member_.instance(); }
 ClientLog& AssignedQueues::log() { return member_.log(); }
@@ -176,7 +182,8 @@ void AssignedQueues::Remove(const QueuePtr& queue, Completion<Done> committed) {
   const bool moved = mine->dropped();
   // After Drop the commit point does not move any more.
   mine->Drop();
-  if (options().model == MessageModel::kBroadcasting && mine->located()) {
+  if (options().model == MessageModel::kBroadcasting && mine->located() &&
+      SubscriptionOf(mine->queue().topic) != nullptr) {
     left_at_[mine->queue()] = mine->commit_point();
   }
   queues_.erase(mine->queue());
@@ -202,6 +209,22 @@ void AssignedQueues::OnUnsubscribed(const std::string& topic) {
   first_looks_.erase(topic);
   DropUnsubscribed();
   std::erase_if(left_at_, [&topic](const auto& left) { return left.first.topic == topic; });
+  if (options().offset_file) options().offset_file->Forget(topic);
+}
+
+void AssignedQueues::CommitLocally(const MessageQueue& queue, int64_t offset, Completion<Done> done) {
+  if (!options().offset_file || SubscriptionOf(queue.topic) == nullptr) {
+    if (done) done(Done{});
+    return;
+  }
+  options().offset_file->Commit(
+      queue, offset, [weak = Weak(), done = std::move(done)](Result<Done> written) mutable {
+        if (const auto self = weak.lock(); self && !written.ok()) {
+          self->log().Warn("the offset file cannot be written; a restart will repeat messages",
+                           {{"why", written.status().ToString()}});
+        }
+        if (done) done(std::move(written));
+      });
 }
 
 void AssignedQueues::OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) {

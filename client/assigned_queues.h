@@ -23,7 +23,7 @@ class GroupMember;
 // Invariant: there is at most one ConsumerQueue of a queue that is not dropped, and it is in all().
 class AssignedQueues final : public ConsumerQueueOwner {
  public:
-  AssignedQueues(GroupMember& member, GroupConsumer& consumer) : member_(member), consumer_(consumer) {}
+  AssignedQueues(GroupMember& member, GroupConsumer& consumer);
 
   // Includes the queues that the consumer has been asked to release.
   const std::map<MessageQueue, QueuePtr>& all() const { return queues_; }
@@ -68,6 +68,7 @@ class AssignedQueues final : public ConsumerQueueOwner {
   NewsBegin NewsBeginIn(const MessageQueue& queue) const override;
   void OnLocated() override { CheckPlaced(); }
   void OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) override;
+  void CommitLocally(const MessageQueue& queue, int64_t offset, Completion<Done> done) override;
   void OnOffsetMoved(ConsumerQueue& queue, int64_t offset) override;
 
  private:
@@ -95,7 +96,7 @@ class AssignedQueues final : public ConsumerQueueOwner {
   Timer placing_timer_;
   std::map<MessageQueue, QueuePtr> queues_;
   // Only for broadcasting: the offsets of this member in queues that have left the route, for example because
-  // their broker is down.
+  // their broker is down, and at the start those of the offset file.
   std::map<MessageQueue, int64_t> left_at_;
   uint64_t next_serial_ = 1;
   std::set<MessageQueue> releasing_;  // The consumer has not answered Release yet.

@@ -23,6 +23,9 @@ struct ConsumeSource {
   uint64_t queue_serial = 0;
   // Becomes true when the member loses the queue. Calls that have not begun are then skipped.
   std::shared_ptr<const std::atomic<bool>> dropped{};
+  // If set, the batch is a run of an ordered consumer: one thread makes its calls in their order, and no call
+  // begins at or after this time.
+  std::shared_ptr<const std::atomic<MonoTime>> run_deadline{};
 };
 
 // One call of the listener: what it gets and how it ended.
@@ -37,6 +40,7 @@ struct ConsumeTask {
   Outcome outcome = Outcome::kSkipped;
   ConsumeResult result = ConsumeResult::kReconsumeLater;
   int32_t delay_level = 0;
+  Millis pause{0};
   size_t acked_count = 0;
   std::vector<int64_t> given_back{};
   Duration took{0};
@@ -46,6 +50,9 @@ struct ConsumeTask {
   bool Done(size_t index) const {
     return result == ConsumeResult::kSuccess && index < acked_count &&
            std::ranges::find(given_back, messages[index].queue_offset()) == given_back.end();
+  }
+  bool AllDone() const {
+    return result == ConsumeResult::kSuccess && acked_count >= messages.size() && given_back.empty();
   }
 };
 // Keeps the whole batch alive.
@@ -73,11 +80,14 @@ class ConsumeBatch final {
   ConsumeBatch& operator=(const ConsumeBatch&) = delete;
 
   std::span<ConsumeTask> tasks() { return {tasks_.get(), count_}; }
+  const ConsumeSource& source() const { return source_; }
+  // Whoever claims the first call of a run has all of it.
+  size_t claim_count() const { return source_.run_deadline ? 1 : count_; }
   // Returns the next call that no thread has claimed; null = none is left.
   ConsumeTask* Claim() {
-    if (next_.load(std::memory_order_relaxed) >= count_) return nullptr;
+    if (next_.load(std::memory_order_relaxed) >= claim_count()) return nullptr;
     const size_t mine = next_.fetch_add(1, std::memory_order_relaxed);
-    return mine < count_ ? &tasks_[mine] : nullptr;
+    return mine < claim_count() ? &tasks_[mine] : nullptr;
   }
 
  private:

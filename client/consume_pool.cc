@@ -22,6 +22,8 @@ constexpr Duration kPatience = std::chrono::milliseconds(1);
 // A thread whose call took less than this will soon return more results, so it does not wake the loop for
 // this one.
 constexpr Duration kQuickCall = std::chrono::microseconds(100);
+// A run ends after this long, so that other queues get the thread.
+constexpr Duration kRunTimeMax = std::chrono::milliseconds(10);
 // Each new call has a weight of 1 / kCallsRemembered in the average duration.
 constexpr int kCallsRemembered = 8;
 // The pause before work is offered again that the application's executor did not take.
@@ -89,6 +91,7 @@ struct ConsumePool::State {
         static_cast<size_t>(std::count_if(awake.begin(), awake.end(), [long_ago](const Worker* worker) {
           const ConsumeTask* task = worker->calling.load(std::memory_order_acquire);
           if (task == nullptr) return false;
+          if (task->source->run_deadline) task = &worker->batch->tasks().front();
           const int64_t began = task->started_ns.load(std::memory_order_relaxed);
           return began != 0 && began <= long_ago;
         }));
@@ -161,15 +164,17 @@ ConsumePool::~ConsumePool() {
   dropped.swap(state_->batches);
 }
 
+void ConsumePool::CollectReturned() {
+  const std::lock_guard<std::mutex> lock(state_->returned_mutex);
+  if (!state_->returned.empty()) CollectNow(state_);
+}
+
 void ConsumePool::Submit(ConsumeBatchPtr batch) {
-  {
-    // The loop is awake anyway, so it can collect the returned tasks without an extra wake-up.
-    const std::lock_guard<std::mutex> lock(state_->returned_mutex);
-    if (!state_->returned.empty()) CollectNow(state_);
-  }
+  // The loop is awake anyway, so it can collect the returned tasks without an extra wake-up.
+  CollectReturned();
   {
     const std::lock_guard<std::mutex> lock(state_->mutex);
-    state_->waiting.fetch_add(batch->tasks().size(), std::memory_order_relaxed);
+    state_->waiting.fetch_add(batch->claim_count(), std::memory_order_relaxed);
     state_->batches.push_back(std::move(batch));
   }
   Wake();
@@ -318,21 +323,29 @@ void ConsumePool::LentTurn(const std::shared_ptr<Lent>& turn) {
   Offer(turn);
 }
 
-void ConsumePool::Call(const std::shared_ptr<State>& state, Worker& worker, ConsumeTask& task) {
-  const auto& dropped = task.source->dropped;
-  if (!dropped || !dropped->load(std::memory_order_acquire)) {
-    worker.calling.store(&task, std::memory_order_release);
-    Run(*state, task);
-    worker.calling.store(nullptr, std::memory_order_release);
-    const Duration::rep usual = state->usual.load(std::memory_order_relaxed);
-    state->usual.store(usual + (task.took.count() - usual) / kCallsRemembered, std::memory_order_relaxed);
+void ConsumePool::Call(const std::shared_ptr<State>& state, Worker& worker, ConsumeTask& first) {
+  const ConsumeSource& source = *first.source;
+  const ConsumeTask* const last = source.run_deadline ? &worker.batch->tasks().back() : &first;
+  ConsumeTask* task = &first;
+  Duration took{0};
+  for (; !source.dropped || !source.dropped->load(std::memory_order_acquire); ++task) {
+    worker.calling.store(task, std::memory_order_release);
+    Run(*state, *task);
+    took += task->took;
+    if (task == last || !task->AllDone() || took >= kRunTimeMax || state->suspended.load()) break;
   }
-  Return(state, worker.batch, task);
+  worker.calling.store(nullptr, std::memory_order_release);
+  if (first.outcome != ConsumeTask::Outcome::kSkipped) {
+    const Duration::rep usual = state->usual.load(std::memory_order_relaxed);
+    state->usual.store(usual + (took.count() - usual) / kCallsRemembered, std::memory_order_relaxed);
+  }
+  Return(state, worker.batch, *task);
 }
 
 void ConsumePool::Run(State& state, ConsumeTask& task) {
   const Clock& clock = state.env.clock();
   const MonoTime began = clock.Monotonic();
+  if (task.source->run_deadline && began >= task.source->run_deadline->load()) return;
   task.started_ns.store(std::max<int64_t>(1, began.time_since_epoch().count()), std::memory_order_release);
   // The task keeps its compressed messages, which need less memory; the listener gets decompressed copies.
   std::vector<ReceivedMessage> plain;
@@ -359,6 +372,7 @@ void ConsumePool::Run(State& state, ConsumeTask& task) {
     task.error = ran.text();
   }
   task.delay_level = context.delay_level;
+  task.pause = context.pause;
   task.acked_count = context.acked_count;
   task.given_back = std::move(context.given_back);
   task.took = clock.Monotonic() - began;

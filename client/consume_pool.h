@@ -24,7 +24,8 @@ struct ConsumePoolOptions {
   // Called on the loop when the system has no further thread. The pool goes on with the `have` threads that
   // it has, and tries again from time to time.
   std::function<void(const Status& why, size_t have)> on_no_thread{};
-  // Called on the loop, exactly once for every submitted task, when the task is done.
+  // Called on the loop, exactly once for every submitted task, when the task is done. For a run it is called
+  // only with the task at which the run has ended: those before it have succeeded.
   std::function<void(const ConsumeTaskPtr&)> on_done;
 };
 
@@ -33,8 +34,8 @@ struct ConsumePoolOptions {
 // threads as it needs for no task to wait much longer than a millisecond: one for quick calls, all of them
 // for calls that block.
 //
-// Threads: Submit, WakeAll and StopStarting on the loop. The listener runs on the pool's threads or on the
-// application's executor.
+// Threads: Submit, CollectReturned, WakeAll and StopStarting on the loop. The listener runs on the pool's
+// threads or on the application's executor.
 class ConsumePool final {
  public:
   ConsumePool(Env& env, Executor& loop, ConsumePoolOptions options);
@@ -43,6 +44,8 @@ class ConsumePool final {
   ConsumePool& operator=(const ConsumePool&) = delete;
 
   void Submit(ConsumeBatchPtr batch);
+  // Reports the tasks that are done in the next turn of the loop, instead of within a millisecond.
+  void CollectReturned();
   // While the pool is suspended no call begins, not even for tasks that already wait. Any thread may call
   // this. After Suspend(false), call WakeAll on the loop.
   void Suspend(bool suspended);
@@ -83,7 +86,7 @@ class ConsumePool final {
   // The caller has already counted this call in State::offering.
   static void Offer(std::shared_ptr<Lent> turn);
   static void LentTurn(const std::shared_ptr<Lent>& turn);
-  static void Call(const std::shared_ptr<State>& state, Worker& worker, ConsumeTask& task);
+  static void Call(const std::shared_ptr<State>& state, Worker& worker, ConsumeTask& first);
   static void Run(State& state, ConsumeTask& task);
   // Returns a finished task of the batch to the loop. Any thread.
   static void Return(const std::shared_ptr<State>& state, const ConsumeBatchPtr& batch, ConsumeTask& task);

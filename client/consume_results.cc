@@ -28,13 +28,19 @@ constexpr Duration kTimeoutScanPeriodMax = std::chrono::seconds(10);
 constexpr Duration kBlockedAfter = std::chrono::seconds(30);
 constexpr Duration kBlockedToldEvery = std::chrono::minutes(10);
 
-std::string QueueText(const MessageQueue& queue) {
-  return StrCat(queue.topic, "/", queue.broker_name, "/", queue.queue_id);
+void LogFault(ClientLog& log, const ConsumeTask& task) {
+  if (task.error.empty()) return;
+  log.Error(task.outcome == ConsumeTask::Outcome::kUnreadable ? "a message cannot be decompressed"
+                                                              : "the message listener threw",
+            {{"queue", QueueText(task.source->queue)},
+             {"offset", task.messages.front().queue_offset()},
+             {"what", task.error}});
 }
 
 }  // namespace
 
 void PushConsumerCore::OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) {
+  if (ordered_) return ordered_->OnPulled(queue);
   Submit(queue, std::move(messages));
 }
 
@@ -52,6 +58,10 @@ void PushConsumerCore::Submit(const QueuePtr& queue, std::vector<ReceivedMessage
 }
 
 void PushConsumerCore::OnTaskDone(const ConsumeTaskPtr& task) {
+  if (task->source->run_deadline) {
+    LogFault(log(), *task);
+    return ordered_->OnRunEnded(*task);
+  }
   --tasks_out_;
   if (task->source->queue_serial == 0) {
     EndDirectCall(*task);
@@ -60,13 +70,7 @@ void PushConsumerCore::OnTaskDone(const ConsumeTaskPtr& task) {
   const QueuePtr queue = member_.queues().Find(task->source->queue);
   const bool current = queue && queue->serial() == task->source->queue_serial && !queue->dropped();
   if (!current || task->outcome == ConsumeTask::Outcome::kSkipped) return CheckDrained();
-  if (!task->error.empty()) {
-    log().Error(task->outcome == ConsumeTask::Outcome::kUnreadable ? "a message cannot be decompressed"
-                                                                   : "the message listener threw",
-                {{"queue", QueueText(task->source->queue)},
-                 {"offset", task->messages.front().queue_offset()},
-                 {"what", task->error}});
-  }
+  LogFault(log(), *task);
   const int64_t count = static_cast<int64_t>(task->messages.size());
   int64_t done = 0;
   for (size_t i = 0; i < task->messages.size(); ++i) {
@@ -99,14 +103,9 @@ void PushConsumerCore::GiveBack(const QueuePtr& queue, const ReceivedMessage& me
   ++giving_back_;
   const auto master = instance_->routes().Master(queue->queue().broker_name);
   if (!master) return PublishToRetryTopic(queue, message);
-  proto::ConsumerSendMsgBackRequestHeader header;
-  header.offset = message.log_offset();
-  header.group = options_.group;
+  auto header = SendBackHeader(options_.group, message);
   header.delay_level = delay_level;
-  header.origin_msg_id = message.offset_message_id();
-  header.origin_topic = message.topic();
   header.max_reconsume_times = ReconsumeTimesMax();
-  header.rpc.bname = queue->queue().broker_name;
   instance_->broker().SendBack(
       *master, header, kSendBackTimeout, [weak = weak_from_this(), queue, message](Result<Done> result) {
         const auto self = weak.lock();
@@ -210,6 +209,7 @@ void PushConsumerCore::TellIfBlocked() {
 }
 
 void PushConsumerCore::ScanTimeouts() {
+  if (ordered_) return ordered_->Review();
   const int64_t now_ns = instance_->Now().time_since_epoch().count();
   const int64_t limit_ns = Duration(options_.consume_timeout).count();
   for (const auto& [name, queue] : std::map<MessageQueue, QueuePtr>(member_.queues().all())) {

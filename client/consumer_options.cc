@@ -31,7 +31,11 @@ ConsumerSettings CommonSettings(const Options& options) {
 
 }  // namespace
 
-ConsumerSettings SettingsOf(const PushConsumerOptions& options) { return CommonSettings(options); }
+ConsumerSettings SettingsOf(const PushConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file) {
+  ConsumerSettings settings = CommonSettings(options);
+  settings.offset_file = std::move(offset_file);
+  return settings;
+}
 
 ConsumerSettings SettingsOf(const PullConsumerOptions& options) {
   ConsumerSettings settings = CommonSettings(options);
@@ -58,16 +62,23 @@ Status CheckSettings(std::string_view owner, const ConsumerSettings& options) {
 }
 
 Status CheckConsumerOptions(const PushConsumerOptions& options) {
-  if (Status common = CheckSettings("PushConsumerOptions", SettingsOf(options)); !common.ok()) return common;
+  if (Status s = CheckSettings("PushConsumerOptions", CommonSettings(options)); !s.ok()) return s;
   if (options.subscriptions.empty()) {
     return {StatusCode::kInvalidArgument,
             "PushConsumerOptions::subscriptions is empty; name at least one topic"};
+  }
+  if (!options.offset_file.empty() && options.model != MessageModel::kBroadcasting) {
+    return {StatusCode::kInvalidArgument,
+            "PushConsumerOptions::offset_file is only for kBroadcasting; with kClustering the broker keeps "
+            "the offsets"};
   }
   constexpr int64_t kDayMillis = kLongestTime.count();
   return CheckRanges("PushConsumerOptions",
                      {{"consume_threads", options.consume_threads, 1, 1000},
                       {"consume_batch_size", options.consume_batch_size, 1, 1024},
                       {"reconsume_times_max", options.reconsume_times_max, -1, INT32_MAX},
+                      {"ordered_pause (ms)", options.ordered_pause.count(), kOrderedPauseMin.count(),
+                       kOrderedPauseMax.count()},
                       {"consume_timeout (ms)", options.consume_timeout.count(), 1, 7 * kDayMillis},
                       {"shutdown_drain (ms)", options.shutdown_drain.count(), 0, kDayMillis}});
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +14,12 @@
 #include "remoting/protocol/heartbeat.h"
 
 namespace orbitmq::client {
+
+class OffsetFile;
+
+// The limits of Java's client.
+inline constexpr Millis kOrderedPauseMin{10};
+inline constexpr Millis kOrderedPauseMax{30000};
 
 // The options that the kinds of consumers have in common. PushConsumerOptions explains them.
 struct ConsumerSettings {
@@ -29,10 +36,11 @@ struct ConsumerSettings {
   int32_t queue_mebibytes_max = 100;
   int32_t queue_span_max = 2000;
   Millis rebalance_interval{20000};
+  std::shared_ptr<OffsetFile> offset_file{};  // Open; null = none.
 };
 
 ConsumerSettings SettingsOf(const PullConsumerOptions& options);
-ConsumerSettings SettingsOf(const PushConsumerOptions& options);
+ConsumerSettings SettingsOf(const PushConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file);
 
 // The text of kInvalidArgument names the option and the allowed range.
 Status CheckSettings(std::string_view owner, const ConsumerSettings& options);

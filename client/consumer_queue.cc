@@ -136,6 +136,8 @@ void ConsumerQueue::OnLocated(const Result<int64_t>& offset) {
   window_.emplace(*offset);
   // Like Java's client: if the first listener call hangs, tools then see since when nothing was finished.
   NoteConsumed();
+  // Otherwise a crash before the first commit would skip what is sent until the restart.
+  if (!clustering()) Persist({});
   owner_.OnLocated();
   Pump();
 }
@@ -340,7 +342,8 @@ void ConsumerQueue::Persist(Completion<Done> done) {
     if (completion) completion(std::move(result));
   };
   const bool has_commit = owner_.options().auto_commit ? located() : set_commit_.has_value();
-  if (!clustering() || !has_commit) return end(done, Done{});
+  if (!has_commit) return end(done, Done{});
+  if (!clustering()) return owner_.CommitLocally(queue(), commit_point(), std::move(done));
   const auto broker = owner_.instance().routes().Nearest(queue().broker_name, kMasterId);
   if (!broker)
     return end(done, Status(StatusCode::kUnavailable, "no address of the queue's broker is known"));

@@ -57,6 +57,8 @@ class ConsumerQueueOwner {
   virtual void OnLocated() = 0;
   // New messages are in the queue's window.
   virtual void OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) = 0;
+  // Takes the place of the broker for the commits of a broadcasting member. `done` may be empty.
+  virtual void CommitLocally(const MessageQueue& queue, int64_t offset, Completion<Done> done) = 0;
   // The broker has no message at the requested offset and names another offset.
   virtual void OnOffsetMoved(ConsumerQueue& queue, int64_t offset) = 0;
 };

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/offset_file.h"
 #include "common/names.h"
 #include "common/tag_doubt.h"
 
@@ -161,7 +162,10 @@ void GroupMember::PersistOffsets() {
   for (const auto& [queue, consumer] : queues_.all()) consumer->Persist({});
 }
 
-void GroupMember::OnConnectionClosed(const Endpoint& broker) { queues_.OnConnectionClosed(broker); }
+void GroupMember::OnConnectionClosed(const Endpoint& broker) {
+  queues_.OnConnectionClosed(broker);
+  consumer_.OnConnectionClosed(broker);
+}
 
 void GroupMember::WhenPlaced(Completion<Done> done) {
   instance_->loop().Post(
@@ -309,7 +313,8 @@ void GroupMember::EndClosing() {
 
 void GroupMember::Leave(Status outcome) {
   phase_ = MemberPhase::kClosed;
-  shutdown_status_ = std::move(outcome);
+  const Status saved = options_.offset_file ? options_.offset_file->Close() : Status();
+  shutdown_status_ = outcome.ok() ? saved : outcome;
   instance_->Detach(this, kUnregisterTimeout, [weak = Weak()](Result<Done>) {
     if (const auto self = weak.lock()) self->EndShutdown();
   });

@@ -43,6 +43,7 @@ class GroupConsumer {
   virtual bool FollowMovedOffset(const QueuePtr& /*queue*/, int64_t /*offset*/) { return false; }
   // New messages are in the queue's window.
   virtual void OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) = 0;
+  virtual void OnConnectionClosed(const Endpoint& /*broker*/) {}
   // Adds to the report for admin tools what only this kind of consumer knows.
   virtual void Describe(proto::ConsumerRunningInfo& info) = 0;
   // An admin tool wants the listener to be called with one message. Consumers without a listener refuse.

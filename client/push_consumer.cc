@@ -75,7 +75,7 @@ Status PushConsumer::Shutdown(Millis drain) {
   client::BlockingWait<Done> wait;
   core_->Shutdown(drain, wait.done());
   const Status status = wait.Wait().status();
-  if (status.ok()) {
+  if (status.code() != StatusCode::kTimeout) {
     core_->EndThreads();
   } else {
     core_->LetGo();

@@ -5,6 +5,7 @@
 
 #include "client/blocking_wait.h"
 #include "client/consumer_options.h"
+#include "client/offset_file.h"
 #include "client/received_rep.h"
 #include "common/names.h"
 #include "common/strings.h"
@@ -13,11 +14,12 @@
 namespace orbitmq::client {
 
 PushConsumerCore::PushConsumerCore(std::shared_ptr<ClientRuntime> runtime,
-                                   std::shared_ptr<ClientInstance> instance, PushConsumerOptions options)
+                                   std::shared_ptr<ClientInstance> instance, PushConsumerOptions options,
+                                   std::shared_ptr<OffsetFile> offset_file)
     : runtime_(std::move(runtime)),
       instance_(std::move(instance)),
       options_(std::move(options)),
-      member_(*this, instance_, options_.client, SettingsOf(options_)) {}
+      member_(*this, instance_, options_.client, SettingsOf(options_, std::move(offset_file))) {}
 
 Result<std::shared_ptr<PushConsumerCore>> PushConsumerCore::Start(
     const std::shared_ptr<ClientRuntime>& runtime, PushConsumerOptions options, MessageListener listener) {
@@ -35,10 +37,12 @@ Result<std::shared_ptr<PushConsumerCore>> PushConsumerCore::Start(
     const auto thread = runtime->env().TryNewExecutor({"orbitmq-use", ExecutorKind::kMayBlock});
     if (!thread.ok()) return thread.status();
   }
+  auto offset_file = OffsetFile::Open(*runtime, options.client, options.offset_file);
+  if (!offset_file.ok()) return offset_file.status();
   auto instance = runtime->Join(options.client, {MemberKind::kConsumer, options.group});
   if (!instance.ok()) return instance.status();
   auto core = std::shared_ptr<PushConsumerCore>(
-      new PushConsumerCore(runtime, *std::move(instance), std::move(options)));
+      new PushConsumerCore(runtime, *std::move(instance), std::move(options), *std::move(offset_file)));
   core->Open(std::move(listener));
   core->member_.Start(core, *std::move(subscriptions), [core] {
     SenderSettings settings;
@@ -74,6 +78,9 @@ void PushConsumerCore::Open(MessageListener listener) {
     if (const auto self = weak.lock()) self->OnTaskDone(task);
   };
   pool_ = std::make_unique<ConsumePool>(runtime_->env(), runtime_->loop(), std::move(pool));
+  if (options_.ordered) {
+    ordered_ = std::make_unique<OrderedDelivery>(member_, *pool_, options_, [this] { CheckDrained(); });
+  }
 }
 
 bool PushConsumerCore::OnOwnThread() const { return runtime_->loop().Current() || pool_->InListener(); }
@@ -109,11 +116,24 @@ void PushConsumerCore::FindShare(const std::string& topic, Completion<QueueShare
   member_.Divide(topic, std::move(done));
 }
 
-void PushConsumerCore::Release(const QueuePtr& queue) { member_.queues().Remove(queue); }
+void PushConsumerCore::Acquire(const QueuePtr& queue) {
+  if (ordered_) return ordered_->Acquire(queue);
+  queue->Start();
+}
+
+void PushConsumerCore::OnConnectionClosed(const Endpoint& broker) {
+  if (ordered_) ordered_->OnConnectionClosed(broker);
+}
+
+void PushConsumerCore::Release(const QueuePtr& queue) {
+  if (ordered_) return ordered_->Release(queue);
+  member_.queues().Remove(queue);
+}
 
 void PushConsumerCore::Describe(proto::ConsumerRunningInfo& info) {
   info.properties["PROP_THREADPOOL_CORE_SIZE"] = StrCat(options_.consume_threads);
-  info.properties["PROP_CONSUMEORDERLY"] = "false";
+  info.properties["PROP_CONSUMEORDERLY"] = StrCat(options_.ordered);
+  if (ordered_) ordered_->Describe(info);
   info.properties["consumeMessageBatchMaxSize"] = StrCat(options_.consume_batch_size);
   info.properties["maxReconsumeTimes"] = StrCat(options_.reconsume_times_max);
 }
@@ -144,6 +164,7 @@ void PushConsumerCore::EndDirectCall(const ConsumeTask& task) {
   auto call = direct_calls_.extract(const_cast<ConsumeTask*>(&task));
   if (call.empty() || !call.mapped() || instance_->closed()) return;
   proto::ConsumeMessageDirectlyResult result;
+  result.order = options_.ordered;
   result.spent_time_mills = std::chrono::duration_cast<Millis>(task.took).count();
   switch (task.outcome) {
     case ConsumeTask::Outcome::kReturned:
@@ -176,6 +197,7 @@ void PushConsumerCore::Shutdown(Duration drain, Completion<Done> done) {
 
 void PushConsumerCore::BeginDrain(Duration drain) {
   timeout_timer_.Cancel();
+  if (ordered_) ordered_->Review();
   pool_->StopStarting();
   drain_timer_ = runtime_->loop().PostAt(instance_->Now() + drain, [this] {
     Close({StatusCode::kTimeout, "a listener was still running; its messages will be delivered again"});
@@ -184,13 +206,16 @@ void PushConsumerCore::BeginDrain(Duration drain) {
 }
 
 void PushConsumerCore::CheckDrained() {
+  if (member_.running() || (ordered_ && ordered_->busy())) return;
   if (member_.phase() == MemberPhase::kDraining && tasks_out_ == 0 && giving_back_ == 0) Close({});
 }
 
 void PushConsumerCore::Close(Status outcome) {
   drain_timer_.Cancel();
+  if (ordered_) ordered_->Review();
   member_.Close([this, outcome = std::move(outcome)] {
     retry_sender_->CancelAll();
+    if (ordered_) return ordered_->Close([this, outcome] { member_.Leave(outcome); });
     member_.Leave(outcome);
   });
 }

@@ -13,6 +13,7 @@
 #include "client/client_runtime.h"
 #include "client/consume_pool.h"
 #include "client/group_member.h"
+#include "client/ordered_delivery.h"
 #include "client/sender.h"
 #include "orbitmq/push_consumer.h"
 
@@ -56,6 +57,8 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
 
   // GroupConsumer, on the loop.
   void FindShare(const std::string& topic, Completion<QueueShare> done) override;
+  void Acquire(const QueuePtr& queue) override;
+  void OnConnectionClosed(const Endpoint& broker) override;
   void Release(const QueuePtr& queue) override;
   void OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) override;
   void Describe(proto::ConsumerRunningInfo& info) override;
@@ -63,7 +66,7 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
 
  private:
   PushConsumerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_ptr<ClientInstance> instance,
-                   PushConsumerOptions options);
+                   PushConsumerOptions options, std::shared_ptr<OffsetFile> offset_file);
   void Open(MessageListener listener);
   void EndDirectCall(const ConsumeTask& task);
   void BeginDrain(Duration drain);
@@ -90,6 +93,7 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
   std::atomic<bool> let_go_{false};
 
   // Owned by the loop.
+  std::unique_ptr<OrderedDelivery> ordered_;  // Null unless the consumer is ordered.
   std::unique_ptr<Sender> retry_sender_;
   size_t tasks_out_ = 0;    // Submitted to the pool and not back.
   size_t giving_back_ = 0;  // Messages on their way back to a broker.

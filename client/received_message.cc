@@ -8,6 +8,7 @@
 #include "common/limits.h"
 #include "common/message_id.h"
 #include "common/message_properties.h"
+#include "common/strings.h"
 #include "common/sys_flag.h"
 
 namespace orbitmq {
@@ -114,6 +115,21 @@ Result<ReceivedMessage> Unpack(const ReceivedMessage& message) {
   rep.plain_body = Bytes(*std::move(plain));
   rep.body = rep.plain_body.view();
   return ReceivedRep::Make(std::move(rep));
+}
+
+proto::ConsumerSendMsgBackRequestHeader SendBackHeader(const std::string& group,
+                                                       const ReceivedMessage& message) {
+  proto::ConsumerSendMsgBackRequestHeader header;
+  header.offset = message.log_offset();
+  header.group = group;
+  header.origin_msg_id = message.offset_message_id();
+  header.origin_topic = message.topic();
+  header.rpc.bname = message.queue().broker_name;
+  return header;
+}
+
+std::string QueueText(const MessageQueue& queue) {
+  return StrCat(queue.topic, "/", queue.broker_name, "/", queue.queue_id);
 }
 
 ReceivedMessage WithReconsumeTimes(const ReceivedMessage& message, int32_t reconsume_times) {

@@ -10,6 +10,7 @@
 #include "common/message_codec.h"
 #include "orbitmq/received_message.h"
 #include "orbitmq/result.h"
+#include "remoting/protocol/headers_message.h"
 
 namespace orbitmq::client {
 
@@ -51,5 +52,12 @@ Result<ReceivedMessage> Unpack(const ReceivedMessage& message);
 
 // Returns the same message with another number of tries.
 ReceivedMessage WithReconsumeTimes(const ReceivedMessage& message, int32_t reconsume_times);
+
+// The request that gives a message back to its broker, without the delay and the limit of tries.
+proto::ConsumerSendMsgBackRequestHeader SendBackHeader(const std::string& group,
+                                                       const ReceivedMessage& message);
+
+// "topic/broker/number", for log lines.
+std::string QueueText(const MessageQueue& queue);
 
 }  // namespace orbitmq::client

@@ -139,6 +139,25 @@ void BrokerStub::GetConsumerList(const Endpoint& to, const std::string& group, D
                 }));
 }
 
+void BrokerStub::LockQueues(const Endpoint& to, const proto::LockBatchRequestBody& body, Duration timeout,
+                            Completion<std::set<MessageQueue>> done) {
+  proto::Command request = BareRequest(RequestCode::kLockBatchMq);
+  request.body.emplace_back(proto::EncodeBody(body));
+  const auto parse = [](const proto::Command& reply) -> Result<std::set<MessageQueue>> {
+    auto locked = proto::DecodeBody<proto::LockBatchResponseBody>(reply.JoinedBody().view());
+    if (!locked.ok()) return locked.status().Annotate("list of locked queues");
+    return std::move(locked->lock_ok_mq_set);
+  };
+  rpc_.Call(to, std::move(request), timeout, ExpectReply<std::set<MessageQueue>>(std::move(done), parse));
+}
+
+void BrokerStub::UnlockQueues(const Endpoint& to, const proto::UnlockBatchRequestBody& body, Duration timeout,
+                              Completion<Done> done) {
+  proto::Command request = BareRequest(RequestCode::kUnlockBatchMq);
+  request.body.emplace_back(proto::EncodeBody(body));
+  Ask(rpc_, to, std::move(request), timeout, std::move(done));
+}
+
 void BrokerStub::QueryConsumerOffset(const Endpoint& to,
                                      const proto::QueryConsumerOffsetRequestHeader& header, Duration timeout,
                                      Completion<std::optional<int64_t>> done) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -76,6 +77,11 @@ class BrokerStub final {
   // The client ids of a group; SYSTEM_ERROR if the group has no member.
   void GetConsumerList(const Endpoint& to, const std::string& group, Duration timeout,
                        Completion<std::vector<std::string>> done);
+  // Takes or renews the locks of an ordered consumer, and returns the queues whose lock it holds now.
+  void LockQueues(const Endpoint& to, const proto::LockBatchRequestBody& body, Duration timeout,
+                  Completion<std::set<MessageQueue>> done);
+  void UnlockQueues(const Endpoint& to, const proto::UnlockBatchRequestBody& body, Duration timeout,
+                    Completion<Done> done);
 
   // nullopt means that the broker has no offset for this group and queue. Every failure is a Status instead.
   // If a network fault looked like "no offset", a consumer would skip messages.

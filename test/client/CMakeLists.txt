@@ -36,6 +36,14 @@ orbitmq_test(NAME pull_consumer_test SRCS pull_consumer_test.cc recent_ids_test.
   LABEL e2e)
 orbitmq_label_test(pull_consumer_test e2e mqbroker)
 
+# With our broker, in virtual time.
+orbitmq_test(NAME client_ordered_test SRCS ordered_test.cc
+  DEPS sim_nodes sim broker client namesrv store stubs remoting protocol common)
+
+orbitmq_test(NAME client_ordered_threads_test SRCS fake_broker.cc ordered_threads_test.cc
+  DEPS client temp_directory
+  LABEL unit tsan)
+
 # Forks, which the thread sanitizer does not follow.
 orbitmq_test(NAME client_process_test
   SRCS

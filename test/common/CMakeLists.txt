@@ -46,4 +46,4 @@ orbitmq_test(
   LABEL unit tsan)
 
 orbitmq_test(NAME sql_filter_test SRCS sql_filter_test.cc DEPS common)
-orbitmq_test(NAME allocation_test SRCS allocation_test.cc DEPS common golden)
+orbitmq_test(NAME allocation_test SRCS allocation_test.cc DEPS common)

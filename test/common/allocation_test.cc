@@ -118,5 +118,38 @@ TEST(AllocationTest, Allocate_AnyNumbers_EveryQueueHasOneOwner) {
   }
 }
 
+TEST(AllocationTest, WrongParameters_AreErrors) {
+  for (const Allocation& wrong :
+       {Allocation::Named("CONFIG"), Allocation::ConsistentHash(0), Allocation::MachineRoom({}),
+        Allocation::Nearby({}, {}), Allocation::Config({}), Allocation::Custom("MINE", nullptr)}) {
+    EXPECT_EQ(wrong.status().code(), StatusCode::kInvalidArgument);
+    EXPECT_FALSE(wrong.Allocate({"G", "c0", Queues(2), Clients(1)}).ok());
+  }
+}
+
+TEST(AllocationTest, Config_TakesWhatExists_AndDividesTheRetryTopic) {
+  const Allocation config =
+      Allocation::Config({{"TopicTest", "b", 0}, {"TopicTest", "b", 9}, {"Other", "b", 1}});
+  EXPECT_EQ(config.Allocate({"G", "c1", Queues(4), Clients(2)}).value(), Queues(1));
+  const std::vector<MessageQueue> retry = {{"%RETRY%G", "b", 0}};
+  EXPECT_EQ(config.Allocate({"G", "c0", retry, Clients(2)}).value(), retry);
+  EXPECT_TRUE(config.Allocate({"G", "c1", retry, Clients(2)}).value().empty());
+}
+
+TEST(AllocationTest, Custom_ReturnsAnUnknownQueue_IsAnError) {
+  const Allocation custom = Allocation::Custom("MINE", [](const AllocationInput&) { return Queues(3); });
+  EXPECT_EQ(custom.Allocate({"G", "c0", Queues(4), Clients(2)}).value(), Queues(3));
+  EXPECT_NE(custom.Allocate({"G", "c0", Queues(2), Clients(2)}).status().text().find("TopicTest/b/2"),
+            std::string::npos);
+}
+
+TEST(AllocationTest, Nearby_MemberWithoutAZone_IsAnError) {
+  const Allocation nearby =
+      Allocation::Nearby({}, {.of_queue = [](const MessageQueue&) { return "east"; },
+                              .of_member = [](const std::string& id) { return id == "c1" ? "" : "east"; }});
+  EXPECT_NE(nearby.Allocate({"G", "c0", Queues(2), Clients(2)}).status().text().find("'c1'"),
+            std::string::npos);
+}
+
 }  // namespace
 }  // namespace orbitmq

@@ -209,6 +209,7 @@ while read -r name said; do
 done <<'END'
 batches messages a second: [0-9]+ alone, [0-9]+ in batches
 broadcast member 2 drops article 6 from its cache
+broadcast_file display: train 7 is late
 coroutines good night, Grace: [0-9A-F]{32}
 dead_letters dead letter: no street, no town
 exactly_once transfer-4711: delivered twice, balance 1250
@@ -216,6 +217,8 @@ lag handled 1000, of them again 0, the oldest had waited [0-9]+ ms
 logging .*\[info\] sent [0-9A-F]{32}
 order_service 3 of 3 orders announced
 ordered_by_key order-3 shipped  queue [0-3], offset 2
+ordered_consumer order-1: created paid shipped
+own_allocation queues: 4 and 0
 payment booked before the crash, announced after it
 pipeline 20000 of 20000 lines stored
 plugin_host round 2: loaded, used, unloaded

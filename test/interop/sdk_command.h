@@ -59,8 +59,10 @@ class Command final {
 // [count=] [tag=] [at_ms=] [after_ms=] [tls=on ca=]
 void Send(Command& command);
 // consume namesrv= group= topic= [expression=|sql=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
-// [tls=on ca=]
+// [ordered=on] [offset_file=] [tls=on ca=]
 void Consume(Command& command);
+// allocate: see java/src/Allocator.java
+void AllocateQueues(Command& command);
 // transact namesrv= group= topic= [count= prefix= end=commit|rollback|unknown|throw] [answer=commit|rollback|
 // unknown|throw] [timeout_ms=]: ends `count` transactions with `end`, then stays and gives `answer` to
 // brokers

@@ -26,6 +26,7 @@ void Report(const Command& command, const ReceivedMessage& message) {
                              {"queue", int64_t{message.queue().queue_id}},
                              {"offset", message.queue_offset()},
                              {"reconsume", int64_t{message.reconsume_times()}},
+                             {"at_ns", std::chrono::steady_clock::now().time_since_epoch().count()},
                              {"size", static_cast<int64_t>(body.size())},
                              {"crc", static_cast<int64_t>(crc)}});
 }
@@ -107,6 +108,10 @@ void Consume(Command& command) {
   options.consume_threads = 2;
   options.reconsume_times_max = static_cast<int32_t>(command.Number("max_reconsume", -1));
   options.rebalance_interval = Millis(1000);
+  options.ordered = command.Text("ordered") == "on";
+  options.ordered_pause = Millis(50);
+  options.offset_file = command.Text("offset_file");
+  if (!options.offset_file.empty()) options.model = MessageModel::kBroadcasting;
   const bool fails = command.Text("fail") == "on";
   std::atomic<int64_t> deliveries{0};
   const auto listener = [&](std::span<const ReceivedMessage> messages, ConsumeContext& context) {

@@ -170,6 +170,7 @@ class Load {
     options.group = command_.Text("group");
     options.subscriptions = {{topic_, "*"}};
     options.consume_from = ConsumeFrom::kFirstOffset;
+    options.ordered = command_.Text("ordered") == "on";
     return PushConsumer::Start(std::move(options),
                                [on_message](std::span<const ReceivedMessage> messages, ConsumeContext&) {
                                  for (const ReceivedMessage& message : messages) on_message(message);

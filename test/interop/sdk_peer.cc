@@ -35,6 +35,8 @@ class Commands {
       Transact(command);
     } else if (command.name() == "recall") {
       Recall(command);
+    } else if (command.name() == "allocate") {
+      AllocateQueues(command);
     } else if (command.name() == "load") {
       Measure(command);
     } else if (command.name() == "poll") {

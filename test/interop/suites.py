@@ -11,6 +11,7 @@ from suite_later import later
 from suite_metrics import metrics
 from suite_mixed import mixed, polling
 from suite_mqadmin import mqadmin
+from suite_ordered import ordered
 from suite_replication import replication
 from suite_switch import switch
 from suite_timers import timers
@@ -30,6 +31,7 @@ SUITES = {
     'filters': filters,
     'polling': polling,
     'later': later,
+    'ordered': ordered,
     'timers': timers,
     'crossed': crossed,
     'replication': replication,

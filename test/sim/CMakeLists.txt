@@ -2,6 +2,10 @@
 add_library(orbitmq_sim STATIC file_damage.cc sim_scheduler.cc sim_disk.cc sim_network.cc sim_env.cc)
 target_link_libraries(orbitmq_sim PUBLIC orbitmq_flags orbitmq_common)
 
+# Our servers and clients on simulated machines, also for tests of other folders.
+add_library(orbitmq_sim_nodes STATIC facts.cc node.cc order_stage.cc)
+target_link_libraries(orbitmq_sim_nodes PUBLIC orbitmq_sim orbitmq_broker orbitmq_client orbitmq_namesrv)
+
 orbitmq_test(NAME sim_env_test SRCS sim_env_test.cc DEPS sim common LABEL unit)
 
 # The whole system under seeds. A failure names the commit, as far as the last configuration knew it.
@@ -20,9 +24,7 @@ orbitmq_program(NAME orbitmq_sim_run
     checkers/replica.cc
     checkers/route.cc
     cluster.cc
-    facts.cc
     faults.cc
-    node.cc
     odd_requests.cc
     quorum_simulation.cc
     replication_simulation.cc
@@ -35,7 +37,9 @@ orbitmq_program(NAME orbitmq_sim_run
     transactions.cc
     workload.cc
     filter_simulation.cc
-  DEPS sim broker client namesrv store stubs remoting protocol common)
+    checkers/consume_order.cc
+    order_simulation.cc
+  DEPS sim_nodes sim broker client namesrv store stubs remoting protocol common)
 # In a source of its own, so that a new commit compiles nothing else.
 file(CONFIGURE OUTPUT commit.cc CONTENT "extern const char kSimulatedCommit[] = \"${ORBITMQ_COMMIT}\";\n")
 target_sources(orbitmq_sim_run PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/commit.cc")
@@ -81,6 +85,8 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_standby LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --standby --seeds ${standby_seeds})
+orbitmq_script_test(NAME sim_ordered LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --ordered --seeds 1..6)
 set(quorum_seeds 1..48)
 if(ORBITMQ_SANITIZE)
   set(quorum_seeds 1..12)

@@ -8,7 +8,7 @@
 namespace orbitmq::sim {
 
 // Which simulation a seed runs.
-enum class Scene : uint8_t { kWhole, kFilters, kReplication, kStandby, kQuorum };
+enum class Scene : uint8_t { kWhole, kFilters, kOrdered, kReplication, kStandby, kQuorum };
 
 // The names by which orbitmq_sim knows the planted bugs; every one of common/planted_bug.h stands here.
 struct BugName {
@@ -49,6 +49,12 @@ inline constexpr BugName kBugNames[] = {
     {"keep-deleted-topic", Bug::kKeepDeletedTopic, Scene::kStandby, 3},
     {"drop-unrelated-log", Bug::kDropUnrelatedLog, Scene::kReplication, 2},
     {"lead-at-once", Bug::kLeadAtOnce, Scene::kReplication, 2},
+    {"unlock-while-calling", Bug::kUnlockWhileCalling, Scene::kOrdered},
+    {"unlock-without-commit", Bug::kUnlockWithoutCommit, Scene::kOrdered},
+    {"overtake-failed", Bug::kOvertakeFailed, Scene::kOrdered},
+    {"trust-old-lock", Bug::kTrustOldLock, Scene::kOrdered},
+    {"ignore-refused-lock", Bug::kIgnoreRefusedLock, Scene::kOrdered},
+    {"keep-revoked-queue", Bug::kKeepRevokedQueue, Scene::kOrdered},
     {"commit-past-unfinished", Bug::kCommitPastUnfinished, Scene::kWhole, 2},
     {"forget-give-back", Bug::kForgetGiveBack, Scene::kWhole, 45},
     {"believe-any-report", Bug::kBelieveAnyReport, Scene::kReplication, 124},

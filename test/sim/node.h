@@ -181,6 +181,8 @@ class ConsumerNode final : public ClientNode {
         options_(std::move(options)),
         listener_(std::move(listener)) {}
   const std::string& group() const { return options_.group; }
+  // Only while up().
+  client::PushConsumerCore& consumer() { return *consumer_; }
   // As an application does while its consumer runs.
   Status Subscribe(const Subscription& subscription) { return consumer_->Subscribe(subscription); }
 

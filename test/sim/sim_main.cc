@@ -17,6 +17,7 @@
 #include "common/strings.h"
 #include "test/sim/bug_names.h"
 #include "test/sim/filter_simulation.h"
+#include "test/sim/order_simulation.h"
 #include "test/sim/quorum_simulation.h"
 #include "test/sim/replication_simulation.h"
 #include "test/sim/simulation.h"
@@ -36,6 +37,7 @@ constexpr char kUsage[] =
     "  --replication   a master and its slave instead of the whole system\n"
     "  --filters       groups with SQL92 conditions\n"
     "  --standby       consumers between a master and its slave\n"
+    "  --ordered       ordered and broadcasting consumers\n"
     "  --quorum        a master and two slaves\n"
     "  --seeds A..B    one line per seed, each in a process of its own (default 1..50)\n"
     "  --more-seeds L  these seeds as well\n"
@@ -97,6 +99,8 @@ SimulationReport RunScene(Scene scene, const SimulationOptions& options) {
       return RunFilterSimulation(options);
     case Scene::kReplication:
       return RunReplicationSimulation(options);
+    case Scene::kOrdered:
+      return RunOrderSimulation(options);
     case Scene::kStandby:
       return RunStandbySimulation(options);
     case Scene::kQuorum:
@@ -298,6 +302,8 @@ bool Parse(int argc, char** argv, Arguments& arguments) {
       arguments.scene = Scene::kFilters;
     } else if (name == "--replication") {
       arguments.scene = Scene::kReplication;
+    } else if (name == "--ordered") {
+      arguments.scene = Scene::kOrdered;
     } else if (name == "--standby") {
       arguments.scene = Scene::kStandby;
     } else if (name == "--quorum") {

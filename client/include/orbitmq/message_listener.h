@@ -10,6 +10,7 @@
 
 #include "orbitmq/message_queue.h"
 #include "orbitmq/received_message.h"
+#include "orbitmq/time.h"
 
 namespace orbitmq {
 
@@ -25,26 +26,32 @@ enum class ConsumeResult : uint8_t {
 //     if (!Store(message)) context.GiveBack(message);
 //   }
 //   return ConsumeResult::kSuccess;
+//
+// With PushConsumerOptions::ordered, the queue pauses at the first message that is given back. Then that
+// message and all behind it are delivered again, so stop at the first failure.
 struct ConsumeContext {
   // The queue that all messages of the call come from.
   const MessageQueue& queue;
   // The delay after which messages that are given back are delivered again. 0 = the broker decides by the
   // number of tries (10 s, 30 s, 1 min, ...); 1..18 = this delay level; -1 = no further try: they go straight
-  // to the dead letter queue.
+  // to the dead letter queue. An ordered consumer heeds only -1.
   int32_t delay_level = 0;
   // Only with kSuccess: the first `acked_count` messages are processed, the others are given back. A value
   // above the number of messages means all.
   size_t acked_count = std::numeric_limits<size_t>::max();
   // Only with kSuccess: the queue offsets of further messages to give back.
   std::vector<int64_t> given_back = {};
+  // Only for an ordered consumer: how long the queue pauses if this call fails. 0 =
+  // PushConsumerOptions::ordered_pause; other values are brought into 10 ms .. 30 s.
+  Millis pause{0};
 
   void GiveBack(const ReceivedMessage& message) { given_back.push_back(message.queue_offset()); }
 };
 
 // The application's function that processes messages. One call gets
 // 1..PushConsumerOptions::consume_batch_size messages of one queue, in the order of their offsets. Calls for
-// the same queue run in parallel, so there is no order between calls. `messages` is valid during the call
-// only; copy a ReceivedMessage to keep it.
+// the same queue run in parallel, so there is no order between calls, unless PushConsumerOptions::ordered is
+// set. `messages` is valid during the call only; copy a ReceivedMessage to keep it.
 //
 // Threads: the listener runs on the consumer's own threads or on PushConsumerOptions::listener_executor, in
 // up to consume_threads calls at a time. It may block, and it may call any method of the SDK, including

@@ -31,6 +31,19 @@ struct PushConsumerOptions {
   std::string group;
   std::vector<Subscription> subscriptions;  // At least one.
   MessageModel model = MessageModel::kClustering;
+  // Only with kBroadcasting: the file in which this member keeps its offsets, so that it goes on there after
+  // a restart or a crash. Empty = in memory only. It has the form of Java's offsets.json, and is replaced
+  // every ClientOptions::offset_persist_interval and at the shutdown. The consumer creates the directory, and
+  // files with the endings .bak, .tmp and .lock in it. Each consumer needs a file of its own.
+  std::string offset_file{};
+  // True: the listener gets the messages of a queue one call at a time, in the order of their offsets;
+  // different queues run in parallel. A message that fails holds back its queue until it succeeds or has used
+  // up `reconsume_times_max`. With kClustering a member locks each queue at its broker, so all members must
+  // be ordered (in Java: MessageListenerOrderly). If a member dies, its queues wait up to 60 s, unless it
+  // returns with the same client id. After a fault a queue may go back to its last committed offset.
+  bool ordered = false;
+  // How long an ordered queue pauses after a call has failed: 10 ms .. 30 s.
+  Millis ordered_pause{1000};
   ConsumeFrom consume_from = ConsumeFrom::kLastOffset;
   // The time for ConsumeFrom::kTimestamp; unset = half an hour before Start().
   std::optional<WallTime> consume_timestamp;
@@ -56,10 +69,11 @@ struct PushConsumerOptions {
   int32_t queue_mebibytes_max = 100;
   int32_t queue_span_max = 2000;
   // How often a message that the listener gives back is delivered again before it goes to the dead letter
-  // queue, the topic %DLQ%<group>; -1 = 16.
+  // queue, the topic %DLQ%<group>; -1 = 16, but no limit if `ordered` is set.
   int32_t reconsume_times_max = -1;
   // If the listener does not return within this time, the consumer gives its messages back, so that a call
-  // that hangs does not hold back the queue's offset forever. 1 ms .. 7 days.
+  // that hangs does not hold back the queue's offset forever. An ordered consumer only logs a warning. 1 ms
+  // .. 7 days.
   Millis consume_timeout{15 * 60 * 1000};
   // How often the members check how they divide the queues: 1 s .. 1 day.
   Millis rebalance_interval{20000};
@@ -83,7 +97,10 @@ class ORBITMQ_EXPORT PushConsumer final {
   //
   // Errors:
   //   kInvalidArgument    an option is wrong, and the text names it
-  //   kAlreadyExists      this process has a consumer of this group under the same client id
+  //   kAlreadyExists      this process has a consumer of this group under the same client id, or
+  //                       another consumer uses `offset_file`
+  //   kCorrupt            neither `offset_file` nor its .bak holds offsets
+  //   kIoError, kPermissionDenied   `offset_file` cannot be read or written
   //   kResourceExhausted  the system lacks a thread or file descriptor; the text names the limit to raise
   // If only further threads are missing later, the consumer logs that and goes on with those that it has.
   static Result<PushConsumer> Start(PushConsumerOptions options, MessageListener listener);
@@ -109,13 +126,14 @@ class ORBITMQ_EXPORT PushConsumer final {
   void Suspend();
   void Resume();
 
-  // The queues that this member has at the moment, sorted.
+  // The queues that this member has at the moment, sorted. An ordered one may still wait for their locks.
   std::vector<MessageQueue> Assignment() const;
 
   // Stops delivering, waits up to `drain` for running listeners, commits what is finished and unregisters the
   // consumer, so that the other members take over at once. You may call it again. Inside its own listener it
   // does not wait: the shutdown goes on in the background. Returns kTimeout if a listener was still running;
-  // the group gets its messages again. It takes up to 4 s longer if brokers do not answer.
+  // the group gets its messages again. Returns the error of the disk if `offset_file` could not be written.
+  // It takes up to 4 s longer (5 s if `ordered` is set) if brokers do not answer.
   Status Shutdown(Millis drain);
 
   // The name by which brokers know this client. Empty after a move.

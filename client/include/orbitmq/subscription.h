@@ -9,8 +9,8 @@ namespace orbitmq {
 
 enum class MessageModel : uint8_t {
   kClustering,  // The members of the group share the queues; the broker keeps the offsets.
-  // Every member gets every message. A message that fails is not delivered again. Offsets are in memory only,
-  // so a restarted member begins at `consume_from` again.
+  // Every member gets every message. A message that fails is not delivered again. The member keeps its
+  // offsets itself: without the option `offset_file` it begins at `consume_from` again after a restart.
   kBroadcasting,
 };
 

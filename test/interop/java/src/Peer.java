@@ -47,6 +47,7 @@ public final class Peer {
                 case "transact" -> new Transactor(command).run();
                 case "load" -> new Load(command).run();
                 case "poll" -> Poller.run(command);
+                case "allocate" -> Allocator.run(command);
                 case "admin" -> Admin.run(command);
                 case "stop" -> {
                     Command other = RUNNING.get(command.text("of"));

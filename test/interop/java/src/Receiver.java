@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -13,16 +15,19 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
+import org.apache.rocketmq.client.consumer.store.LocalFileOffsetStore;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
+import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /**
  * consume namesrv= group= topic= [expression=|sql=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
- * [ordered=on] [tls=on]
+ * [ordered=on] [offset_file=] [tls=on]
  *
  * <p>Ends after `expect` deliveries, after the timeout, or by "stop". With fail=on every delivery is answered
  * with RECONSUME_LATER. Prints "assigned" when the set of its queues changes, "received" for each delivery.
+ * With offset_file= (5.5.0 only) it broadcasts; the file is moved to where the client looks, and back.
  */
 final class Receiver {
     private final Command command;
@@ -53,10 +58,19 @@ final class Receiver {
         if ("on".equals(command.text("ordered", "off"))) {
             consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
                 messages.forEach(this::report);
-                return ConsumeOrderlyStatus.SUCCESS;
+                context.setSuspendCurrentQueueTimeMillis(50);
+                return "on".equals(command.text("fail", "off"))
+                    ? ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT : ConsumeOrderlyStatus.SUCCESS;
             });
         } else {
             consumer.registerMessageListener((MessageListenerConcurrently) this::consume);
+        }
+        Path offsets = Path.of(LocalFileOffsetStore.LOCAL_OFFSET_STORE_DIR, consumer.buildMQClientId(),
+            command.text("group"), "offsets.json");
+        if (command.has("offset_file")) {
+            consumer.setMessageModel(MessageModel.BROADCASTING);
+            consumer.setAwaitTerminationMillisWhenShutdown(5000);
+            move(Path.of(command.text("offset_file")), offsets);
         }
         consumer.start();
         try {
@@ -64,7 +78,17 @@ final class Receiver {
         } finally {
             consumer.shutdown();
         }
+        if (command.has("offset_file")) {
+            move(offsets, Path.of(command.text("offset_file")));
+        }
         Output.event(command.id, "done", "deliveries", deliveries);
+    }
+
+    private static void move(Path from, Path to) throws Exception {
+        if (Files.exists(from)) {
+            Files.createDirectories(to.getParent());
+            Files.move(from, to);
+        }
     }
 
     private void await(DefaultMQPushConsumer consumer) throws InterruptedException {
@@ -114,6 +138,6 @@ final class Receiver {
         Output.event(command.id, "received", "topic", message.getTopic(), "key", message.getKeys(),
             "tag", message.getTags(), "msgId", message.getMsgId(), "queue", message.getQueueId(),
             "offset", message.getQueueOffset(), "reconsume", message.getReconsumeTimes(),
-            "size", message.getBody().length, "crc", crc.getValue());
+            "size", message.getBody().length, "crc", crc.getValue(), "at_ns", System.nanoTime());
     }
 }

@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Our SDK beside Java's client: allocation strategies, ordered groups, and the offset file of broadcasts."""
+
+import json
+import os
+import random
+
+import wire
+from report import check, wait_until
+from suite_clients import SERVERS, dead_letters
+
+JAVA = 'java-5.5.0'
+BOTH = ('sdk', JAVA)
+STRATEGIES = ('AVG', 'AVG_BY_CIRCLE', 'CONSISTENT_HASH', 'MACHINE_ROOM', 'CONFIG')
+INPUTS = 100
+BROKERS = ('a@1', 'a@2', 'a@10', 'b@1', 'b@x@y', 'b@2@', 'c@', 'c@1', '@d', 'broker-a', 'Broker-B')
+
+
+def ordered(context, report):
+    context.begin_peers(*BOTH)
+    for strategy in STRATEGIES:
+        report.case('allocation: %s as in Java' % strategy, same_shares, context, strategy, {})
+    for strategy in STRATEGIES[:-1]:
+        title = 'allocation: nearby with %s as in Java' % strategy
+        report.case(title, same_shares, context, strategy, {'nearby': 'on'})
+    report.case('broadcast: each client goes on from the file of the other', offset_file, context)
+    for kind in dict.fromkeys((context.kind, 'apache')):
+        title = 'ordered, %s: ' % SERVERS[kind]
+        report.case(title + 'queues pass between Java and the SDK under load', hand_over, context, kind)
+        for name in BOTH:
+            report.case(title + name + ' tries in place, then gives up', tries, context, kind, name)
+
+
+def same_shares(context, strategy, more):
+    draw = random.Random(strategy)
+    for _ in range(INPUTS):
+        brokers = draw.sample(BROKERS, draw.randint(1, 5))
+        queues = ['%s:%d' % (broker, at) for broker in brokers for at in range(draw.randint(1, 12))]
+        # Some ids occur twice.
+        members = ['%s@%d' % (draw.choice('abz'), draw.randrange(30)) for _ in range(draw.randint(1, 9))]
+        words = {'strategy': strategy, 'queues': ','.join(queues), 'members': ','.join(members), **more}
+        words['rooms'] = ','.join(draw.sample('abc', draw.randint(1, 3)))
+        words['config'] = ','.join(draw.sample(queues, draw.randint(1, len(queues))))
+        if strategy == 'CONSISTENT_HASH' and draw.random() < 0.5:
+            words['nodes'] = draw.randint(1, 40)
+        ours, theirs = (context.peer(name).run('allocate', **words)[-1] for name in BOTH)
+        same = (ours['name'], ours['shares']) == (theirs['name'], theirs['shares'])
+        check(same, 'the results differ', (words, ours, theirs))
+
+
+class Topic:
+    """A topic and a group of the same name."""
+
+    def __init__(self, context, kind, name, queues):
+        self.context, self.pair, self.name, self.queues = context, context.servers(kind), name, queues
+        self.end = 0
+        with wire.Connection(self.pair.broker) as connection:
+            check(wire.create_topic(connection, name, queues).code == 0, 'the topic was not made')
+        with wire.Connection(self.pair.namesrv) as connection:
+            wait_until(lambda: connection.call(105, {'topic': name}).code == 0, 30, 'the topic has a route')
+
+    def send_to_each_queue(self):
+        with wire.Connection(self.pair.broker) as connection:
+            for queue in range(self.queues):
+                reply = wire.send(connection, self.name, b'step', {'KEYS': 'k', 'TAGS': 't'}, queueId=queue)
+                check(reply.code == 0, 'a send failed', reply)
+        self.end += 1
+
+    def member(self, client, **words):
+        where = {'namesrv': self.pair.namesrv, 'group': self.name, 'topic': self.name}
+        return self.context.peer(client).begin('consume', timeout_ms=200000, **where, **words)
+
+    def free_queues(self):
+        """Locks and returns the queues that no member has locked."""
+        queues = [{'topic': self.name, 'brokerName': 'broker-a', 'queueId': at} for at in range(self.queues)]
+        body = json.dumps({'clientId': 'stranger', 'consumerGroup': self.name, 'mqSet': queues})
+        with wire.Connection(self.pair.broker) as connection:
+            return json.loads(connection.call(41, {}, body.encode()).body)['lockOKMQSet']
+
+
+def offset_file(context):
+    topic = Topic(context, context.kind, 'Broadcast-file', 3)
+    path = os.path.join(context.work, 'offsets.json')
+    for name in ('sdk', JAVA, 'sdk'):
+        topic.send_to_each_queue()
+        job = topic.member(name, offset_file=path, expect=topic.queues)
+        job.wait()
+        offsets = [event['offset'] for event in job.of('received')]
+        check(offsets == [topic.end - 1] * topic.queues, name + ' did not get just the new ones', offsets)
+
+
+def hand_over(context, kind):
+    topic, jobs = Topic(context, kind, 'Ordered-mixed', 4), []
+
+    def send_until_it_serves(job, count):
+        def serves():
+            topic.send_to_each_queue()
+            return len({event['queue'] for event in job.of('received')}) >= count
+
+        wait_until(serves, 90, '%s serves %d queues' % (job.peer.name, count))
+
+    try:
+        for name in ('sdk', JAVA, 'sdk'):
+            jobs.append(topic.member(name, ordered='on'))
+            if len(jobs) > 1:
+                send_until_it_serves(jobs[-1], 2)
+                check(not topic.free_queues(), 'a queue of the mixed group is not locked')
+                jobs[-2].stop()
+            send_until_it_serves(jobs[-1], 4)
+        last = topic.end - 1
+        jobs[-1].until(lambda job: sum(e['offset'] == last for e in job.of('received')) >= 4, 30, 'the end')
+    finally:
+        for job in jobs:
+            job.stop()
+    check(len(topic.free_queues()) == 4, 'locks are left after the shutdown')
+    calls = sorted((e['at_ns'], e['queue'], e['offset'], job) for job in jobs for e in job.of('received'))
+    before = {}
+    for _, queue, offset, job in calls:
+        previous, caller = before.get(queue, (-1, job))
+        # Java's client may unlock before its last commit; ours may not.
+        after_java = caller is not job and caller.peer.name != 'sdk' and offset <= previous
+        check(offset == previous + 1 or after_java, 'queue %d: %d follows %d' % (queue, offset, previous))
+        before[queue] = offset, job
+
+
+def tries(context, kind, name):
+    """One queue: the whole topic is in order. The other client sends."""
+    topic = Topic(context, kind, 'Ordered-' + name.replace('.', '-'), 1)
+    sender = context.peer(JAVA if name == 'sdk' else 'sdk')
+    sender.run('send', namesrv=topic.pair.namesrv, group='P-ordered', topic=topic.name, count=2, prefix='m')
+    job = topic.member(name, ordered='on', fail='on', max_reconsume=2)
+    try:
+        dead = wait_until(lambda: dead_letters(topic.pair.broker, topic.name), 60, 'both are dead letters')
+    finally:
+        job.stop()
+    calls = [(event['key'], event['reconsume']) for event in job.of('received')]
+    check(calls == [(key, at) for key in ('m-0', 'm-1') for at in range(3)], 'other calls', calls)
+    found = [(record['properties']['KEYS'], record['properties']['RETRY_TOPIC']) for record in dead]
+    check(found == [('m-0', topic.name), ('m-1', topic.name)], 'other dead letters', dead)

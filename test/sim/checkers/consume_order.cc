@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "test/sim/checkers/consume_order.h"
+
+#include <algorithm>
+
+#include "common/strings.h"
+
+namespace orbitmq::sim {
+
+void ConsumeOrderChecker::Begin(const std::string& member, const MessageQueue& queue, int64_t offset) {
+  Progress& progress = queues_[queue];
+  const std::string call = StrCat(member, " gets offset ", offset, " of queue ", queue.queue_id);
+  if (!progress.caller.empty()) {
+    findings_.Add("order", StrCat(call, " while a call of ", progress.caller, " runs"));
+  } else if (offset > progress.next) {
+    findings_.Add("order", StrCat(call, " before offset ", progress.next));
+  } else if (offset < progress.next && !may_repeat_) {
+    findings_.Add("order", StrCat(call, " again, without a fault"));
+  }
+  repeat_count_ += progress.next - offset;
+  progress = {offset, member};
+}
+
+void ConsumeOrderChecker::Succeed(const MessageQueue& queue) {
+  Progress& progress = queues_[queue];
+  progress = {.next = progress.next + 1};
+}
+
+std::string FaultOfShares(const std::vector<MessageQueue>& queues,
+                          const std::vector<std::vector<MessageQueue>>& shares) {
+  for (const MessageQueue& queue : queues) {
+    int64_t owners = 0;
+    for (const auto& share : shares) owners += std::count(share.begin(), share.end(), queue);
+    if (owners != 1) return StrCat("queue ", queue.queue_id, " has ", owners, " members");
+  }
+  return {};
+}
+
+}  // namespace orbitmq::sim
