@@ -23,6 +23,7 @@ namespace {
 
 // Far longer than it takes to save the committed offset and to copy it to slaves.
 constexpr Duration kForgetQueueAfter = std::chrono::minutes(15);
+constexpr Duration kOffsetsReturnWithin = std::chrono::seconds(30);
 // A slave deletes log files without asking its master, an hour after their last record at the earliest.
 constexpr Duration kSnapshotEvery = std::chrono::minutes(10);
 // A snapshot follows after so many bytes of other entries, plus a multiple of its own size.
@@ -197,11 +198,17 @@ size_t PopLedger::Room(const PopQueue& queue) const {
 
 bool PopLedger::Reconcile(PopQueue& queue) {
   const auto committed = context_.duty.offsets.Query(queue.key());
-  if (!committed || *committed < queue.committed || context_.duty.offsets.ResetPending(queue.key())) {
-    Drop(queue);
-    return false;
+  if (committed && !context_.duty.offsets.ResetPending(queue.key())) {
+    if (*committed >= queue.committed)
+      return *committed == queue.committed || FollowForward(queue, *committed);
+    // Slaves give a restarted master the offsets that its table has lost. The journal is newer than those.
+    if (*committed >= queue.saved && context_.duty.env.clock().Monotonic() < returns_until_) {
+      context_.duty.offsets.Commit(queue.key(), queue.committed);
+      return true;
+    }
   }
-  return *committed == queue.committed || FollowForward(queue, *committed);
+  Drop(queue);
+  return false;
 }
 
 // Consumers that pull, another broker or a purge have dealt with everything before `committed`.
@@ -341,6 +348,7 @@ Status PopLedger::Recover() {
     while (!queues_.empty()) Forget(queues_.begin()->second);
   }
   for (auto it = queues_.begin(); it != queues_.end();) Resume((it++)->second);
+  returns_until_ = context_.duty.env.clock().Monotonic() + kOffsetsReturnWithin;
   BeginSnapshot();
   return {};
 }
@@ -356,7 +364,8 @@ void PopLedger::Resume(PopQueue& queue) {
     offsets.Reset(queue.key(), *reset);
     return Drop(queue);
   }
-  if (!FollowForward(queue, offsets.Query(queue.key()).value_or(0))) return;
+  queue.saved = offsets.Query(queue.key()).value_or(0);
+  if (!FollowForward(queue, queue.saved)) return;
   queue.committed = queue.oldest();
   if (!offsets.Commit(queue.key(), queue.committed)) Drop(queue);
 }

@@ -48,6 +48,7 @@ struct PopQueue {
   bool ordered = false;                     // The last pop was ordered.
   std::string attempt{};                    // Of that pop.
   int64_t committed = 0;                    // What ConsumerOffsets has, unless somebody else changed it.
+  int64_t saved = INT64_MAX;                // What it had when the journal was replayed.
   MonoTime used{};
   bool changed = false;
 
@@ -145,6 +146,7 @@ class PopLedger final {
   size_t size_ = 0;
   NameMap<size_t> size_by_group_;
   std::vector<uint64_t> changed_;
+  MonoTime returns_until_{};  // So long, offsets may come back from slaves.
   // What the last entries of the journal's page have named.
   uint64_t logged_queue_ = 0;
   std::optional<InFlight> logged_message_;

@@ -473,6 +473,17 @@ TEST_F(PopsTest, Restart_AfterALongHistory_ReadsOnlyTheLastSnapshot) {
   EXPECT_EQ(EndAt(kMaster, 0, "%RETRY%G_T"), 1240);
 }
 
+TEST_F(PopsTest, Restart_OlderOffsetFromASlave_IsIgnoredUnlikeALaterCommit) {
+  StartWith("abc");
+  Ask(BatchAckRequest(Pop()));
+  CrashAndStart();
+  CommitOffset("T", 2);
+  EXPECT_EQ(Next(), "");
+  Run(minutes(1));
+  CommitOffset("T", 2);
+  EXPECT_EQ(Next(), "c0");
+}
+
 TEST_F(PopsTest, Restart_DamagedJournal_RepeatsFromTheCommittedOffset) {
   StartWith("abc");
   const auto popped = Pop();
