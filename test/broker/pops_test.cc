@@ -207,7 +207,8 @@ TEST_F(PopsTest, Ack_ManyAtOnce_ShareWrites) {
   for (const Popped& one : popped) caller_->Begin(AckRequest(one), seconds(3));
   Run(seconds(1));
   EXPECT_EQ(Offset("T"), 32);
-  EXPECT_LE(JournalRecords() - before, 2);
+  // A simulated sync delays what comes after it. So it is the second record that the other acks wait for.
+  EXPECT_LE(JournalRecords() - before, 3);
 }
 
 TEST_F(PopsTest, Renew_LongerShorterOrSuspended_MovesTheExpiry) {
