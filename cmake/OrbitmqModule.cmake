@@ -118,7 +118,12 @@ function(orbitmq_unite variable name)
   if(ORBITMQ_UNITE AND ARGC GREATER 3)
     find_package(Python3 REQUIRED COMPONENTS Interpreter)
     set(script "${PROJECT_SOURCE_DIR}/cmake/unite_sources.py")
-    list(TRANSFORM ARGN PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/" OUTPUT_VARIABLE sources)
+    set(sources)
+    foreach(source IN LISTS ARGN)
+      # Ninja refuses two spellings of one file.
+      cmake_path(ABSOLUTE_PATH source NORMALIZE)
+      list(APPEND sources "${source}")
+    endforeach()
     execute_process(COMMAND "${Python3_EXECUTABLE}" "${script}" ${ORBITMQ_UNITE}
         "${CMAKE_CURRENT_BINARY_DIR}/${name}_united" ${sources}
       OUTPUT_VARIABLE united COMMAND_ERROR_IS_FATAL ANY)

@@ -75,7 +75,7 @@ class Tests:
                         self._add_script(folder, name, words)
 
     def _add_program(self, folder, name, words):
-        for source in re.findall(r'[\w/]+\.cc', words):
+        for source in re.findall(r'[\w/.]+\.cc', words):
             for case in GTEST_CASE.findall(read(folder, source)):
                 self._programs['.'.join(case)] = name
 
