@@ -81,6 +81,8 @@ orbitmq_module(NAME broker
     state/pop_retries.cc
     state/pop_search.cc
     state/pops.cc
+    state/requesters.cc
+    requests/reply_handler.cc
   DEPS stubs remoting protocol store common)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

@@ -173,6 +173,8 @@ void AddTopics(Rows& rows) {
                                            "The topic named after the broker is readable and writable."),
        BoolOption<&B::auto_create_subscription_group>("autoCreateSubscriptionGroup", Reload::kYes,
                                                       "Unknown consumer groups are created when used."),
+       BoolOption<&B::store_reply_message_enable>("storeReplyMessageEnable", Reload::kYes,
+                                                  "Keeps a copy of each reply to a request."),
        BoolOption<&B::trace_topic_enable>("traceTopicEnable", Reload::kNo,
                                           "Creates the topic that clients send message traces to."),
        TextOption<&B::msg_trace_topic_name>("msgTraceTopicName", Reload::kNo, "Its name."),

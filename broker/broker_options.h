@@ -85,6 +85,7 @@ struct BrokerOptions {
   bool cluster_topic_enable = true;
   bool broker_topic_enable = true;
   bool auto_create_subscription_group = true;
+  bool store_reply_message_enable = true;
   bool trace_topic_enable = false;
   std::string msg_trace_topic_name{names::kTraceTopic};
   bool enable_retry_topic_v2 = false;

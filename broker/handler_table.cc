@@ -104,6 +104,8 @@ constexpr std::array kRows = {
     ROW(kSendBatchMessage, kPub, kTopicOfV2, kInline, kSend, send, Handle),
     ROW(kQueryConsumeQueue, kGet, kTopicAndConsumers, kAdmin, kEachRole, broker_admin, QueryConsumeQueue),
     ROW(kResumeCheckHalfMessage, kUpdate, kTopic, kInline, kEachRole, duties, Serve),
+    ROW(kSendReplyMessage, kPub, kTopic, kInline, kSend, reply, Handle),
+    ROW(kSendReplyMessageV2, kPub, kTopicOfV2, kInline, kSend, reply, Handle),
     ROW(kGetAllProducerInfo, kGet, kCluster, kAdmin, kEachRole, group_admin, AllProducers),
     ROW(kDeleteExpiredCommitlog, kDelete, kCluster, kAdmin, kEachRole, broker_admin, DeleteExpiredLog),
     ROW(kQueryTopicsByConsumer, kGet, kGroup, kAdmin, kEachRole, group_admin, TopicsOfGroup),
@@ -183,6 +185,7 @@ Handlers::Handlers(const Parts& p)
       retry({p.env, p.options, p.identity, p.topics, p.groups, p.store, p.stats, put}),
       assignment({p.options, p.groups.modes(), p.clients, p.role.routes(), *p.readers.back()}),
       query(p.options, p.store),
+      reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats}),
       topic_admin({p.env, p.identity, p.topics, p.offsets, p.clients, p.store, p.stats, p.parked, p.closing,
                    [&gate = p.gate, &role = p.role] {
                      if (gate.state() != RoleGate::State::kSlave) return false;

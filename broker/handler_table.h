@@ -19,6 +19,7 @@
 #include "broker/requests/pull_handler.h"
 #include "broker/requests/query_handler.h"
 #include "broker/requests/queue_reads.h"
+#include "broker/requests/reply_handler.h"
 #include "broker/requests/retry_router.h"
 #include "broker/requests/send_handler.h"
 #include "broker/state/master_duties.h"
@@ -67,6 +68,7 @@ struct Handlers final {
   RetryRouter retry;
   AssignmentHandler assignment;
   QueryHandler query;
+  ReplyHandler reply;
   TopicAdmin topic_admin;
   GroupAdmin group_admin;
   OffsetAdmin offset_admin;

@@ -208,7 +208,6 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
     "storePathDLedgerCommitLog",
     "storePathEpochFile",
     "storePathIndex",
-    "storeReplyMessageEnable",
     "subscriptionExpiredTimeout",
     "syncBrokerMemberGroupPeriod",
     "syncBrokerMetadataPeriod",

@@ -40,6 +40,11 @@ orbitmq_module(NAME client
     offset_file.cc
     ordered_delivery.cc
     queue_leases.cc
+    awaited_replies.cc
+    producer_requests.cc
+    client_observer.cc
+    trace_context.cc
+    trace_writer.cc
   DEPS stubs)
 
 orbitmq_sdk(MODULES common protocol remoting stubs client)

@@ -20,8 +20,8 @@ inline constexpr Duration kApplicationPatience = std::chrono::seconds(10);
 
 // Lets a thread of the application wait for an asynchronous call. Wait needs no timeout, because every
 // Completion is called in the end, at least with kCancelled. If the call needs code of the application
-// meanwhile (a queue selector), that code runs on the waiting thread. Threads: done() and here() on any
-// thread; Wait on any thread but the client's loop.
+// meanwhile (a queue selector, a hook), that code runs on the waiting thread. Threads: done() and here() on
+// any thread; Wait on any thread but the client's loop.
 template <class T>
 class BlockingWait final {
  public:
@@ -36,7 +36,8 @@ class BlockingWait final {
       state->changed.notify_all();
     };
   }
-  // Returns a function that runs a task on the waiting thread, unless the call ends first.
+  // Returns a function that runs a task on the waiting thread, unless Wait has returned. It replaces a task
+  // that has not begun.
   std::function<void(Task)> here() {
     return [state = state_](Task task) {
       const std::lock_guard<std::mutex> lock(state->mutex);
@@ -48,7 +49,7 @@ class BlockingWait final {
     std::unique_lock<std::mutex> lock(state_->mutex);
     for (;;) {
       state_->changed.wait(lock, [this] { return state_->result || state_->task; });
-      if (state_->result) return *std::move(state_->result);
+      if (!state_->task) return *std::move(state_->result);
       Task task = std::move(state_->task);
       lock.unlock();
       task();

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/client_observer.h"
 #include "client/client_tls.h"
 #include "client/option_ranges.h"
+#include "client/received_rep.h"
 #include "common/check.h"
 #include "common/message_codec.h"
 #include "common/message_properties.h"
@@ -42,6 +44,19 @@ class Countdown final {
   Completion<Done> done_;
 };
 
+Status CheckObserving(const ClientOptions& options) {
+  const auto empty = [](const auto& hook) { return !hook; };
+  if (std::ranges::any_of(options.send_hooks, empty) || std::ranges::any_of(options.consume_hooks, empty)) {
+    return {StatusCode::kInvalidArgument, "ClientOptions::send_hooks or consume_hooks has an empty function"};
+  }
+  const Status topic = CheckTopicName(options.trace.topic);
+  if (!topic.ok()) return topic.Annotate("ClientOptions::trace.topic");
+  return CheckRanges(
+      "ClientOptions",
+      {{"trace.buffer_bytes_max", static_cast<int64_t>(options.trace.buffer_bytes_max), 4 << 10, 1 << 30},
+       {"metrics_interval (ms)", options.metrics_interval.count(), 100, kLongestTime.count()}});
+}
+
 }  // namespace
 
 Status InstanceSettings::Prepare() {
@@ -61,6 +76,7 @@ Status InstanceSettings::Prepare() {
        {"heartbeat_interval (ms)", options.heartbeat_interval.count(), 1000, kMillisMax},
        {"offset_persist_interval (ms)", options.offset_persist_interval.count(), 1000, kMillisMax}});
   if (!times.ok()) return times;
+  if (Status observing = CheckObserving(options); !observing.ok()) return observing;
   if (options.instance_name.empty() || options.instance_name.find('@') != std::string::npos) {
     return {StatusCode::kInvalidArgument, "ClientOptions::instance_name must not be empty or contain '@'"};
   }
@@ -144,6 +160,7 @@ void ClientInstance::Start() {
 void ClientInstance::Attach(InstanceMember* member) {
   ORBITMQ_CHECK(members_.emplace(member->key(), member).second, "a group is a member of its instance once");
   log_.Add(&member->log());
+  if (ClientObserver* observer = member->observer()) observer->Start();
   PollRoutes(/*only_missing=*/true);
   HeartbeatSoon();
 }
@@ -166,7 +183,9 @@ void ClientInstance::Detach(InstanceMember* member, Duration timeout, Completion
     broker_stub_->UnregisterClient(endpoint, header, timeout,
                                    [countdown](Result<Done>) { countdown->Part(); });
   }
-  countdown->Part();
+  ClientObserver* observer = member->observer();
+  if (observer == nullptr) return countdown->Part();
+  observer->End([countdown](Result<Done>) { countdown->Part(); });
 }
 
 void ClientInstance::Forget(const InstanceMember* member) {
@@ -418,10 +437,10 @@ void ClientInstance::InstallHandlers() {
   rpc_->OnConnectionClosed([weak = weak_from_this()](const Endpoint& endpoint) {
     if (const auto self = weak.lock()) self->OnClosed(endpoint);
   });
-  for (const int32_t code :
-       {RequestCode::kCheckTransactionState, RequestCode::kNotifyConsumerIdsChanged,
-        RequestCode::kResetConsumerClientOffset, RequestCode::kGetConsumerStatusFromClient,
-        RequestCode::kGetConsumerRunningInfo, RequestCode::kConsumeMessageDirectly}) {
+  for (const int32_t code : {RequestCode::kCheckTransactionState, RequestCode::kNotifyConsumerIdsChanged,
+                             RequestCode::kResetConsumerClientOffset,
+                             RequestCode::kGetConsumerStatusFromClient, RequestCode::kGetConsumerRunningInfo,
+                             RequestCode::kConsumeMessageDirectly, RequestCode::kPushReplyMessageToClient}) {
     rpc_->HandleIncoming(code, [weak = weak_from_this()](net::RpcClient::Incoming incoming) {
       if (const auto self = weak.lock()) self->OnIncoming(std::move(incoming));
     });
@@ -432,6 +451,7 @@ void ClientInstance::OnIncoming(net::RpcClient::Incoming incoming) {
   const proto::CommandView& command = incoming.command;
   if (closed()) return;
   if (command.code == RequestCode::kCheckTransactionState) return OnCheck(incoming);
+  if (command.code == RequestCode::kPushReplyMessageToClient) return OnPushedReply(std::move(incoming));
   const bool by_group = command.code == RequestCode::kResetConsumerClientOffset ||
                         command.code == RequestCode::kGetConsumerStatusFromClient;
   const std::string_view group = command.Ext(by_group ? "group" : "consumerGroup").value_or("");
@@ -444,6 +464,24 @@ void ClientInstance::OnIncoming(net::RpcClient::Incoming incoming) {
   response.code = proto::ResponseCode::kSystemError;
   response.remark = StrCat("The Consumer Group <", Printable(group), "> not exist in this consumer");
   incoming.reply(std::move(response));
+}
+
+void ClientInstance::OnPushedReply(net::RpcClient::Incoming incoming) {
+  const auto reply = DecodeReply(incoming.command);
+  // As in Java, a reply that nobody waits for is confirmed too: sending it again would not help.
+  proto::Command response;
+  if (!reply.ok()) {
+    response.code = proto::ResponseCode::kSystemError;
+    response.remark = reply.status().text();
+  }
+  if (!incoming.command.oneway()) incoming.reply(std::move(response));
+  for (const auto& [key, member] : members_) {
+    // The member that takes it may leave members_ at once.
+    if (reply.ok() && member->TakeReply(*reply)) return;
+  }
+  log_.Warn("a reply is dropped", {{"broker", incoming.from.ToString()},
+                                   {"why", reply.ok() ? "its request has timed out or has a reply already"
+                                                      : reply.status().text()}});
 }
 
 void ClientInstance::OnCheck(const net::RpcClient::Incoming& incoming) {

@@ -14,6 +14,7 @@
 #include "common/completion.h"
 #include "common/env.h"
 #include "orbitmq/client_options.h"
+#include "orbitmq/received_message.h"
 #include "remoting/protocol/heartbeat.h"
 #include "remoting/rpc_client.h"
 #include "remoting/stubs/admin_stub.h"
@@ -21,6 +22,8 @@
 #include "remoting/stubs/namesrv_stub.h"
 
 namespace orbitmq::client {
+
+class ClientObserver;
 
 // The settings of an instance. Prepare() checks them and creates the parts whose creation can fail.
 struct InstanceSettings {
@@ -63,6 +66,8 @@ class InstanceMember {
   virtual ~InstanceMember() = default;
   virtual const MemberKey& key() const = 0;
   virtual ClientLog& log() = 0;
+  // Null = none. Attach starts it, and Detach ends it.
+  virtual ClientObserver* observer() const { return nullptr; }
   // Adds the topics whose routes this member needs, including topics that do not exist yet.
   virtual void AddTopics(std::set<std::string>& topics) const = 0;
   virtual void FillHeartbeat(proto::HeartbeatData& heartbeat) const = 0;
@@ -72,6 +77,8 @@ class InstanceMember {
   virtual void OnConnectionClosed(const Endpoint& broker) = 0;
   virtual void PersistOffsets() = 0;
   virtual void OnBrokerRequest(BrokerRequest request) = 0;
+  // Returns whether a request of this member waited for the reply.
+  virtual bool TakeReply(const ReceivedMessage&) { return false; }
 };
 
 // A topic whose route is wanted, and what to do if the NameServer does not know the topic.
@@ -130,6 +137,8 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   // Sends heartbeats to every known broker in the next turn of the loop. Several calls before that turn count
   // as one.
   void HeartbeatSoon();
+  // The body of a heartbeat for all members.
+  Bytes HeartbeatBody() const;
 
  private:
   struct PendingLookup {
@@ -159,7 +168,6 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   void ArmRoutePoll(Duration delay);
   void PollRoutes(bool only_missing);
   void ArmHeartbeat(Duration delay);
-  Bytes HeartbeatBody() const;
   void SendHeartbeats();
   void SendHeartbeat(const Endpoint& broker, const Bytes& body);
   void OnHeartbeat(const Endpoint& broker, const Status& status);
@@ -168,6 +176,8 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   void OnIncoming(net::RpcClient::Incoming incoming);
   // A broker asks what became of a transaction.
   void OnCheck(const net::RpcClient::Incoming& incoming);
+  // A broker passes on the reply to a request.
+  void OnPushedReply(net::RpcClient::Incoming incoming);
   std::vector<Endpoint> BrokerEndpoints() const;
   // Calls `tell` with every member, except those that leave during the call of another one.
   template <class Tell>

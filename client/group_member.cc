@@ -31,6 +31,7 @@ GroupMember::GroupMember(GroupConsumer& consumer, std::shared_ptr<ClientInstance
       options_(std::move(options)),
       key_{MemberKind::kConsumer, options_.group},
       log_(client, instance_->env().clock(), instance_->env().log()),
+      observer_(ClientObserver::New(*instance_, client, key_, log_)),
       start_time_(instance_->env().clock().Wall()),
       queues_(*this, consumer),
       random_(instance_->env().NewRandom("rebalance")),

@@ -10,6 +10,7 @@
 
 #include "client/assigned_queues.h"
 #include "client/client_instance.h"
+#include "client/client_observer.h"
 #include "client/consume_stats.h"
 #include "client/consumer_options.h"
 #include "client/group_watch.h"
@@ -119,6 +120,7 @@ class GroupMember final : public InstanceMember {
   // InstanceMember.
   const MemberKey& key() const override { return key_; }
   ClientLog& log() override { return log_; }
+  ClientObserver* observer() const override { return observer_.get(); }  // Any thread.
   void AddTopics(std::set<std::string>& topics) const override;
   void FillHeartbeat(proto::HeartbeatData& heartbeat) const override;
   void OnRouteChanged(const std::string& topic) override;
@@ -150,6 +152,7 @@ class GroupMember final : public InstanceMember {
   const ConsumerSettings options_;
   const MemberKey key_;
   ClientLog log_;
+  const std::shared_ptr<ClientObserver> observer_;  // Null: no hooks, traces or metrics.
   const WallTime start_time_;
   std::weak_ptr<void> owner_;  // Set in Start.
   std::atomic<bool> open_{true};

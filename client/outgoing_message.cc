@@ -177,6 +177,43 @@ Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& gr
   return out;
 }
 
+Result<OutgoingMessage> EncodeRequest(Message message, const ReplyAddress& reply_to,
+                                      const EncodingRules& rules, UniqueIdGenerator& ids) {
+  auto out = EncodeMessage(std::move(message), rules, ids);
+  if (!out.ok()) return out;
+  AppendProperty(out->properties, property::kCorrelationId, out->message_id);
+  AppendProperty(out->properties, property::kReplyToClient, reply_to.client_id);
+  AppendProperty(out->properties, property::kTtl, StrCat(reply_to.timeout / Millis(1)));
+  const Status size = CheckPropertiesSize(out->properties);
+  if (!size.ok()) return size;
+  out->awaits_reply = true;
+  return out;
+}
+
+Result<OutgoingMessage> EncodeReply(Message reply, const ReceivedMessage& request, const EncodingRules& rules,
+                                    UniqueIdGenerator& ids) {
+  for (const std::string_view name :
+       {property::kReplyToClient, property::kCorrelationId, property::kCluster}) {
+    if (request.Property(name)) continue;
+    return Status(StatusCode::kInvalidArgument,
+                  StrCat("message '", Printable(request.message_id()), "' has no property ", name,
+                         "; only a message that was sent as a request can get a reply"));
+  }
+  if (!reply.topic.empty()) return Invalid("topic", "of a reply must be empty: it goes to the requester");
+  if (IsDelayed(reply)) return Invalid(DelayingField(reply), "is not possible in a reply");
+  reply.topic = ReplyTopic(request.Property(property::kCluster).value_or(""));
+  auto out = EncodeMessage(std::move(reply), rules, ids);
+  if (!out.ok()) return out;
+  AppendProperty(out->properties, property::kMessageType, "reply");
+  for (const std::string_view name : {property::kCorrelationId, property::kReplyToClient, property::kTtl}) {
+    if (const auto value = request.Property(name)) AppendProperty(out->properties, name, *value);
+  }
+  const Status size = CheckPropertiesSize(out->properties);
+  if (!size.ok()) return size;
+  out->kind = net::SendKind::kReply;
+  return out;
+}
+
 Result<OutgoingMessage> EncodeMessages(const std::vector<Message>& messages, const EncodingRules& rules,
                                        UniqueIdGenerator& ids) {
   if (messages.empty()) return Status(StatusCode::kInvalidArgument, "the batch is empty");

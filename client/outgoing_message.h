@@ -4,12 +4,14 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/bytes.h"
 #include "common/message_id.h"
 #include "orbitmq/message.h"
 #include "orbitmq/producer.h"
+#include "orbitmq/received_message.h"
 #include "orbitmq/result.h"
 #include "remoting/stubs/broker_stub.h"
 
@@ -27,6 +29,7 @@ struct OutgoingMessage {
   int32_t reconsume_times = 0;
   std::optional<int32_t> max_reconsume_times;  // For sends to a retry topic.
   std::string message_id;                      // From EncodeMessages: all ids, joined by commas.
+  bool awaits_reply = false;
 };
 
 // The options of a producer that encoding needs. Threads: any.
@@ -48,6 +51,17 @@ Result<OutgoingMessage> EncodeMessage(Message message, const EncodingRules& rule
 // would lose its topic.
 Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& group,
                                           const EncodingRules& rules, UniqueIdGenerator& ids);
+// Who waits for the reply to a request, and how long.
+struct ReplyAddress {
+  std::string_view client_id;
+  Duration timeout{0};
+};
+// The correlation id of a request is its message id.
+Result<OutgoingMessage> EncodeRequest(Message message, const ReplyAddress& reply_to,
+                                      const EncodingRules& rules, UniqueIdGenerator& ids);
+// The request decides the topic. kInvalidArgument also if `request` is no request.
+Result<OutgoingMessage> EncodeReply(Message reply, const ReceivedMessage& request, const EncodingRules& rules,
+                                    UniqueIdGenerator& ids);
 // The messages of a batch must have the same topic and the same wait_store_ok, and must not be delayed. They
 // are not compressed. These are the Java client's rules.
 Result<OutgoingMessage> EncodeMessages(const std::vector<Message>& messages, const EncodingRules& rules,

@@ -8,6 +8,7 @@
 #include "client/option_ranges.h"
 #include "client/process_world.h"
 #include "client/producer_core.h"
+#include "client/received_rep.h"
 
 namespace orbitmq {
 namespace {
@@ -45,7 +46,8 @@ Producer::~Producer() {
 Result<SendResult> Producer::Send(Message message, SendOptions options) {
   if (const Status can = client::ProcessWorld::MayWait(world_); !can.ok()) return can;
   client::BlockingWait<SendResult> wait;
-  client::SelectorThread here = options.selector ? wait.here() : client::SelectorThread();
+  const bool calls_back = options.selector || !core_->options().client.send_hooks.empty();
+  client::SelectorThread here = calls_back ? wait.here() : client::SelectorThread();
   core_->Send(std::move(message), std::move(options), wait.done(), std::move(here));
   return wait.Wait();
 }
@@ -79,6 +81,40 @@ void Producer::SendBatchAsync(std::vector<Message> messages, SendOptions options
   }
   auto room = core_->AwaitRoom(client::ProducerCore::BodyBytes(messages), options);
   core_->SendBatchAsync(std::move(messages), std::move(options), std::move(callback), std::move(room));
+}
+
+Result<ReceivedMessage> Producer::Request(Message message, SendOptions options) {
+  if (const Status can = client::ProcessWorld::MayWait(world_); !can.ok()) return can;
+  client::BlockingWait<ReceivedMessage> wait;
+  core_->Request(std::move(message), std::move(options), wait.done(), wait.here());
+  return client::UnpackReply(wait.Wait());
+}
+
+void Producer::RequestAsync(Message message, SendOptions options, ReplyCallback callback) {
+  if (const Status can = client::ProcessWorld::Usable(world_); !can.ok()) {
+    if (callback) callback(can);
+    return;
+  }
+  auto room = core_->AwaitRoom(message.body.size(), options);
+  core_->RequestAsync(std::move(message), std::move(options), std::move(callback), std::move(room));
+}
+
+Result<SendResult> Producer::Reply(const ReceivedMessage& request, Message reply) {
+  if (const Status can = client::ProcessWorld::MayWait(world_); !can.ok()) return can;
+  client::BlockingWait<SendResult> wait;
+  core_->Reply(request, std::move(reply), core_->options().send_timeout, wait.done(), wait.here());
+  return wait.Wait();
+}
+
+void Producer::ReplyAsync(const ReceivedMessage& request, Message reply, SendCallback callback) {
+  if (const Status can = client::ProcessWorld::Usable(world_); !can.ok()) {
+    if (callback) callback(can);
+    return;
+  }
+  SendOptions options;
+  auto room = core_->AwaitRoom(reply.body.size(), options);
+  core_->ReplyAsync(request, std::move(reply), core_->TimeoutOf(options), std::move(callback),
+                    std::move(room));
 }
 
 Result<std::vector<MessageQueue>> Producer::PublishQueues(const std::string& topic) {

@@ -107,7 +107,8 @@ ProducerCore::ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_p
       on_check_(std::move(on_check)),
       log_(std::make_shared<ClientLog>(options_.client, runtime_->env().clock(), runtime_->env().log())),
       budget_(std::make_shared<AsyncBudget>(options_.async_count_max, options_.async_bytes_max)),
-      callbacks_(std::make_shared<CallbackThread>(runtime_->env(), log_)) {}
+      callbacks_(std::make_shared<CallbackThread>(runtime_->env(), log_)),
+      observer_(ClientObserver::New(*instance_, options_.client, key_, *log_)) {}
 
 ProducerCore::~ProducerCore() {
   // Only a process that the simulator kills destroys this object without a shutdown.
@@ -210,8 +211,29 @@ void ProducerCore::Enqueue(OutgoingMessage message, SendTarget target, Duration 
       });
 }
 
+Completion<SendResult> ProducerCore::Observed(const ClientObserver::Sending& sending,
+                                              const SelectorThread& hook_thread,
+                                              Completion<SendResult> done) {
+  auto run = [hook_thread, callbacks = callbacks_](std::function<void()> hooks) {
+    if (hook_thread) return hook_thread(std::move(hooks));
+    // As a callback, so that it keeps its place before that of the send.
+    callbacks->Tell({[call = std::move(hooks)](const Result<SendResult>&) { call(); }, {}, SendResult{}});
+  };
+  return [observed = observer_->BeforeSend(sending, std::move(run)),
+          done = std::move(done)](Result<SendResult> result) mutable {
+    observed(result);
+    if (done) done(std::move(result));
+  };
+}
+
 void ProducerCore::Send(Message message, SendOptions options, Completion<SendResult> done,
                         SelectorThread selector_thread) {
+  if (observer_) done = Observed({{&message, 1}}, selector_thread, std::move(done));
+  SendAlone(std::move(message), std::move(options), std::move(done), std::move(selector_thread));
+}
+
+void ProducerCore::SendAlone(Message&& message, SendOptions&& options, Completion<SendResult> done,
+                             SelectorThread selector_thread) {
   const Status open = CheckOpen();
   if (!open.ok()) return done(open);
   auto target = TargetOf(options, &message, std::move(selector_thread));
@@ -224,6 +246,7 @@ void ProducerCore::Send(Message message, SendOptions options, Completion<SendRes
 
 void ProducerCore::SendBatch(std::vector<Message> messages, SendOptions options, Completion<SendResult> done,
                              SelectorThread selector_thread) {
+  if (observer_) done = Observed({messages}, selector_thread, std::move(done));
   const Status open = CheckOpen();
   if (!open.ok()) return done(open);
   auto target = TargetOf(options, messages.empty() ? nullptr : &messages.front(), std::move(selector_thread));
@@ -236,6 +259,7 @@ void ProducerCore::SendBatch(std::vector<Message> messages, SendOptions options,
 
 void ProducerCore::SendHalf(Message message, SendOptions options, Completion<SendResult> done,
                             SelectorThread selector_thread) {
+  if (observer_) done = Observed({.messages = {&message, 1}, .half = true}, selector_thread, std::move(done));
   const Status open = CheckOpen();
   if (!open.ok()) return done(open);
   auto target = TargetOf(options, &message, std::move(selector_thread));
@@ -267,9 +291,10 @@ void ProducerCore::SendAsync(Message message, SendOptions options, SendCallback 
   if (!CanCallBack(callback)) return;
   const bool fits = room.has_value();
   Completion<SendResult> done = ToCallbackThread(std::move(callback), std::move(room));
+  if (observer_) done = Observed({{&message, 1}}, {}, std::move(done));
   if (!fits) return done(Full());
   if (MayLinger(message, options)) return Collect(std::move(message), std::move(options), std::move(done));
-  Send(std::move(message), std::move(options), std::move(done));
+  SendAlone(std::move(message), std::move(options), std::move(done), {});
 }
 
 bool ProducerCore::MayLinger(const Message& message, const SendOptions& options) const {
@@ -303,29 +328,48 @@ void ProducerCore::SendBatchAsync(std::vector<Message> messages, SendOptions opt
   if (!CanCallBack(callback)) return;
   const bool fits = room.has_value();
   Completion<SendResult> done = ToCallbackThread(std::move(callback), std::move(room));
+  if (!fits && observer_) done = Observed({messages}, {}, std::move(done));
   if (!fits) return done(Full());
   SendBatch(std::move(messages), std::move(options), std::move(done));
 }
 
 Status ProducerCore::SendOneway(Message message, SendOptions options, Room room) {
+  const bool fits = room.has_value();
+  Completion<SendResult> observed;
+  if (!options_.client.send_hooks.empty()) {
+    if (const Status thread = callbacks_->Start(); !thread.ok()) return NotStored(thread);
+    // The send keeps its room until its hooks have run, so that slow hooks cannot pile up.
+    observed = ToCallbackThread({}, std::move(room));
+    room.reset();
+  }
+  if (observer_) observed = Observed({{&message, 1}}, {}, std::move(observed));
+  const auto refuse = [&observed](const Status& why) {
+    if (observed) observed(why);
+    return why;
+  };
   const Status open = CheckOpen();
-  if (!open.ok()) return open;
+  if (!open.ok()) return refuse(open);
   auto target = TargetOf(options, &message, {});
-  if (!target.ok()) return target.status();
-  if (!room) return Full();
+  if (!target.ok()) return refuse(target.status());
+  if (!fits) return refuse(Full());
   auto outgoing = EncodeMessage(std::move(message), rules_, runtime_->ids());
-  if (!outgoing.ok()) return NotStored(outgoing.status());
+  if (!outgoing.ok()) return refuse(NotStored(outgoing.status()));
   FlushBatches(outgoing->topic);
-  const bool posted = runtime_->loop().Post([self = shared_from_this(), message = *std::move(outgoing),
-                                             target = *std::move(target), timeout = TimeoutOf(options),
-                                             room = std::move(room)]() mutable {
-    if (self->phase_ != Phase::kRunning) return;
-    self->sender_->SendOneway(std::move(message), std::move(target), timeout,
-                              [self, room = std::move(room)](Result<Done> sent) {
-                                if (!sent.ok())
-                                  self->log().Warn("oneway send", {{"why", sent.status().ToString()}});
-                              });
-  });
+  const bool posted = runtime_->loop().Post(
+      [self = shared_from_this(), message = *std::move(outgoing), target = *std::move(target),
+       timeout = TimeoutOf(options), room = std::move(room), observed = std::move(observed)]() mutable {
+        if (self->phase_ != Phase::kRunning) return;
+        Completion<Done> done = [self, room = std::move(room)](Result<Done> sent) {
+          if (!sent.ok()) self->log().Warn("oneway send", {{"why", sent.status().ToString()}});
+        };
+        if (observed) {
+          done = [first = std::move(observed), then = std::move(done)](Result<Done> sent) mutable {
+            first(sent.ok() ? Result<SendResult>(SendResult{}) : sent.status());
+            then(std::move(sent));
+          };
+        }
+        self->sender_->SendOneway(std::move(message), std::move(target), timeout, std::move(done));
+      });
   return posted ? Status() : Refused();
 }
 
@@ -367,6 +411,12 @@ void ProducerCore::Recall(const std::string& topic, const std::string& handle, C
         StatusCode::kInvalidArgument,
         StrCat("the handle is of a message to topic '", target->topic, "', not '", Printable(topic), "'")));
   }
+  if (observer_) {
+    done = [observer = observer_, recalled = *target, then = std::move(done)](Result<Done> reply) mutable {
+      observer->Recalled(recalled.topic, recalled.unique_key, reply.status());
+      then(std::move(reply));
+    };
+  }
   proto::RecallMessageRequestHeader header;
   header.producer_group = options_.group;
   header.topic = topic;
@@ -404,18 +454,28 @@ void ProducerCore::BeginDrain(Duration drain) {
   runtime_->Keep(shared_from_this());
   drain_timer_ = runtime_->loop().PostAt(instance_->Now() + drain, [this] {
     const size_t pending = sender_->pending();
-    if (pending == 0) return;
+    const size_t requests = replies_.pending();
+    if (pending + requests == 0) return;
     shutdown_status_ =
-        Status(StatusCode::kTimeout, StrCat(pending, " sends had not ended and were cancelled"));
+        Status(StatusCode::kTimeout,
+               StrCat(pending, " sends", requests > 0 ? StrCat(" and ", requests, " requests") : "",
+                      " had not ended and were cancelled"));
     sender_->CancelAll();
+    replies_.CancelAll();
   });
   sender_->WhenIdle([weak = weak_from_this()](Result<Done>) {
     const auto self = weak.lock();
     if (!self) return;
-    self->drain_timer_.Cancel();
-    self->instance_->Detach(self.get(), kUnregisterTimeout, [weak](Result<Done>) {
-      if (const auto still = weak.lock()) still->EndShutdown();
+    self->replies_.WhenIdle([weak](Result<Done>) {
+      if (const auto still = weak.lock()) still->Unregister();
     });
+  });
+}
+
+void ProducerCore::Unregister() {
+  drain_timer_.Cancel();
+  instance_->Detach(this, kUnregisterTimeout, [weak = weak_from_this()](Result<Done>) {
+    if (const auto self = weak.lock()) self->EndShutdown();
   });
 }
 

@@ -9,10 +9,12 @@
 #include <vector>
 
 #include "client/async_budget.h"
+#include "client/awaited_replies.h"
 #include "client/batch_collector.h"
 #include "client/blocking_wait.h"
 #include "client/callback_thread.h"
 #include "client/client_instance.h"
+#include "client/client_observer.h"
 #include "client/client_runtime.h"
 #include "client/outgoing_message.h"
 #include "client/sender.h"
@@ -34,7 +36,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   ~ProducerCore() override;
 
   // Calls `done` on the loop, or at once if the message or the options are refused. `selector_thread` runs
-  // the selector, if there is one; empty = the callback thread.
+  // the selector and what hooks do after the send; empty = the callback thread.
   void Send(Message message, SendOptions options, Completion<SendResult> done,
             SelectorThread selector_thread = {});
   void SendBatch(std::vector<Message> messages, SendOptions options, Completion<SendResult> done,
@@ -64,6 +66,15 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
     Room room = TakeRoom(message.body.size());
     return SendOneway(std::move(message), std::move(options), std::move(room));
   }
+  // Like Send. The body of the reply may still be compressed: see UnpackReply.
+  void Request(Message message, SendOptions options, Completion<ReceivedMessage> done,
+               SelectorThread selector_thread = {});
+  void RequestAsync(Message message, SendOptions options, ReplyCallback callback, Room room);
+  void Reply(const ReceivedMessage& request, Message reply, Duration timeout, Completion<SendResult> done,
+             SelectorThread selector_thread = {});
+  void ReplyAsync(const ReceivedMessage& request, Message reply, Duration timeout, SendCallback callback,
+                  Room room);
+  Duration TimeoutOf(const SendOptions& options) const;
   static size_t BodyBytes(const std::vector<Message>& messages);
   void PublishQueues(const std::string& topic, Completion<std::vector<MessageQueue>> done);
   // Calls `done` on the loop, or at once if the topic or the handle is refused.
@@ -91,6 +102,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   // InstanceMember, on the loop.
   const MemberKey& key() const override { return key_; }
   ClientLog& log() override { return *log_; }
+  ClientObserver* observer() const override { return observer_.get(); }
   void AddTopics(std::set<std::string>& topics) const override;
   void FillHeartbeat(proto::HeartbeatData& heartbeat) const override;
   void OnRouteChanged(const std::string& topic) override;
@@ -98,6 +110,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   void OnConnectionClosed(const Endpoint&) override {}
   void PersistOffsets() override {}
   void OnBrokerRequest(BrokerRequest request) override;
+  bool TakeReply(const ReceivedMessage& reply) override { return replies_.Take(reply); }
 
  private:
   ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_ptr<ClientInstance> instance,
@@ -105,9 +118,15 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   struct Question;
 
   Status CheckOpen() const;
+  // Shows the observer, which must exist, a send. Returns a completion that tells it the result before `done`
+  // (may be empty) gets it.
+  Completion<SendResult> Observed(const ClientObserver::Sending& sending, const SelectorThread& hook_thread,
+                                  Completion<SendResult> done);
+  // Send, without the observer.
+  void SendAlone(Message&& message, SendOptions&& options, Completion<SendResult> done,
+                 SelectorThread selector_thread);
   Result<SendTarget> TargetOf(SendOptions& options, const Message* message,
                               SelectorThread selector_thread) const;
-  Duration TimeoutOf(const SendOptions& options) const;
   Status Full() const;
   // Whether automatic batching may hold the message back.
   bool MayLinger(const Message& message, const SendOptions& options) const;
@@ -122,6 +141,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   Completion<SendResult> ToCallbackThread(SendCallback callback, Room room);
   void AskQueues(const std::string& topic, std::shared_ptr<Question> question);
   void BeginDrain(Duration drain);
+  void Unregister();
   void EndShutdown();
   Result<Done> ShutdownResult() const;
 
@@ -138,9 +158,11 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   std::shared_ptr<BatchCollector> collector_;  // Null: no automatic batches. Set before the start.
   // Shared with sends that have not ended.
   const std::shared_ptr<CallbackThread> callbacks_;
+  const std::shared_ptr<ClientObserver> observer_;  // Null: no hooks, traces or metrics.
 
   // Owned by the loop.
   std::unique_ptr<Sender> sender_;
+  AwaitedReplies replies_{runtime_->loop()};
   enum class Phase : uint8_t { kRunning, kDraining, kClosed };
   Phase phase_ = Phase::kRunning;
   Timer drain_timer_;

@@ -221,6 +221,7 @@ Result<Polled> PullConsumerCore::Poll(Millis timeout, size_t messages_max) {
   std::optional<Polled> polled = buffer_.Take(std::min(timeout, kLongestTime), messages_max);
   if (!polled) return member_.CheckOpen();
   if (std::ranges::any_of(polled->messages, IsPacked)) Decompress(*polled);
+  if (ClientObserver* observer = member_.observer()) observer->HandedOver(polled->messages);
   return *std::move(polled);
 }
 

@@ -57,6 +57,7 @@ void PushConsumerCore::Open(MessageListener listener) {
   ConsumePoolOptions pool;
   pool.thread_name = "orbitmq-use";
   pool.threads = options_.consume_threads;
+  if (ClientObserver* observer = member_.observer()) listener = observer->Around(std::move(listener));
   pool.listener = std::move(listener);
   pool.executor = options_.listener_executor;
   pool.on_refused = [weak = weak_from_this()](const Status& why) {

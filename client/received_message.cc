@@ -5,11 +5,13 @@
 
 #include "client/received_rep.h"
 #include "common/compression.h"
+#include "common/endpoint.h"
 #include "common/limits.h"
 #include "common/message_id.h"
 #include "common/message_properties.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
+#include "remoting/protocol/headers.h"
 
 namespace orbitmq {
 namespace client {
@@ -20,6 +22,14 @@ void FillDerived(ReceivedRep& rep) {
   rep.topic = FindProperty(properties, property::kRetryTopic).value_or(rep.view.topic);
   rep.unique_id = FindProperty(properties, property::kUniqueKey).value_or("");
   rep.body = rep.view.body;
+}
+
+// Zeros if the text is not "ip:port": a reply is good without its hosts.
+HostAddress HostOfReply(std::string_view text) {
+  const auto endpoint = ParseEndpoint(text);
+  if (!endpoint.ok()) return {};
+  const auto host = ParseHostAddress(endpoint->host, endpoint->port);
+  return host.ok() ? *host : HostAddress{};
 }
 
 bool HoldsBatch(const MessageView& view) {
@@ -97,6 +107,38 @@ PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t
     }
   }
   return out;
+}
+
+Result<ReceivedMessage> DecodeReply(const proto::CommandView& command) {
+  const auto header = proto::DecodeHeader<proto::ReplyMessageRequestHeader>(command);
+  if (!header.ok()) return header.status();
+  ReceivedRep rep;
+  rep.bytes = Bytes(StrCat(header->topic, header->properties, command.body));
+  const std::string_view all = rep.bytes.view();
+  rep.view.topic = all.substr(0, header->topic.size());
+  rep.view.properties = all.substr(header->topic.size(), header->properties.size());
+  rep.view.body = all.substr(all.size() - command.body.size());
+  rep.view.flag = header->flag;
+  rep.view.sys_flag = header->sys_flag;
+  rep.view.born_time = FromEpochMillis(header->born_timestamp);
+  rep.view.born_host = HostOfReply(header->born_host);
+  rep.view.store_time = FromEpochMillis(header->store_timestamp);
+  rep.view.store_host = HostOfReply(header->store_host);
+  FillDerived(rep);
+  return ReceivedRep::Make(std::move(rep));
+}
+
+Result<ReceivedMessage> UnpackReply(const Result<ReceivedMessage>& reply) {
+  if (!reply.ok()) return reply;
+  auto plain = Unpack(*reply);
+  if (plain.ok()) return plain;
+  // The Go client marks long replies as compressed, without a type, but sends them plain. Java's client takes
+  // them as they are (test/interop/suite_replies.py).
+  const bool untyped = (reply->sys_flag() & sys_flag::kCompressionMask) == 0;
+  if (untyped && plain.status().code() == StatusCode::kCorrupt) return reply;
+  return Status(StatusCode::kCorrupt, plain.status().text())
+      .Annotate("the body of the reply")
+      .WithPersisted(Persisted::kYes);
 }
 
 bool IsPacked(const ReceivedMessage& message) {

@@ -10,6 +10,7 @@
 #include "common/message_codec.h"
 #include "orbitmq/received_message.h"
 #include "orbitmq/result.h"
+#include "remoting/protocol/command.h"
 #include "remoting/protocol/headers_message.h"
 
 namespace orbitmq::client {
@@ -43,6 +44,11 @@ struct PulledRecords {
 // Decodes the records of a pull reply from `queue`; `offset_delta` is added to every queue offset. A record
 // that holds a batch is expanded. Bodies stay compressed: see Unpack.
 PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t offset_delta);
+
+// Decodes a reply that a broker passes on (request code 326). Its body stays compressed: see UnpackReply.
+Result<ReceivedMessage> DecodeReply(const proto::CommandView& command);
+// Like Unpack, and passes an error on.
+Result<ReceivedMessage> UnpackReply(const Result<ReceivedMessage>& reply);
 
 // Whether the body is still compressed.
 bool IsPacked(const ReceivedMessage& message);

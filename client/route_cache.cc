@@ -55,6 +55,7 @@ Result<TopicRoute> BuildTopicRoute(const std::string& topic, const proto::TopicR
   TopicRoute route;
   route.topic = topic;
   route.brokers = ParseBrokers(data);
+  for (const proto::BrokerData& broker : data.broker_datas) route.clusters.insert(broker.cluster);
   const bool ordered = data.order_topic_conf && !data.order_topic_conf->empty();
   if (ordered && !AddOrderedQueues(topic, *data.order_topic_conf, route.publish_queues)) {
     return TooManyQueues(topic);

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,7 @@ struct TopicRoute {
   std::vector<MessageQueue> subscribe_queues;  // Readable; sorted.
   bool masterless = false;  // There are writable queues, but none whose broker has a master.
   std::map<std::string, BrokerAddresses> brokers;
+  std::set<std::string> clusters;  // Of the brokers.
   friend bool operator==(const TopicRoute&, const TopicRoute&) = default;
 };
 using RoutePtr = std::shared_ptr<const TopicRoute>;

@@ -256,6 +256,7 @@ void Sender::Try(const OperationPtr& op, const MessageQueue& queue) {
     op->asked.insert(queue.broker_name);
     if (op->target.fixed() || !Elsewhere(*op)) return AwaitBroker(op, queue.broker_name, outage->second.why);
   }
+  if (op->message.awaits_reply && !KnownTo(*master, op, queue)) return;
   const Duration timeout = AttemptTimeout(*op, queue.broker_name);
   ++op->tries;
   op->last_broker = queue.broker_name;
@@ -270,6 +271,49 @@ void Sender::Try(const OperationPtr& op, const MessageQueue& queue) {
                                [self = self_, op, began = instance_.Now()](Result<net::SendReply> reply) {
                                  if (*self != nullptr) (*self)->OnReply(op, std::move(reply), began);
                                });
+}
+
+bool Sender::KnownTo(const Endpoint& master, const OperationPtr& op, const MessageQueue& queue) {
+  Introduction& introduction = introductions_[master];
+  if (introduction.valid_at == instance_.connection_losses()) return true;
+  op->timer = instance_.loop().PostAt(op->deadline, [this, op, master] {
+    Fail(op, Status(StatusCode::kTimeout, StrCat(master.ToString(), " did not answer a heartbeat in time")));
+  });
+  introduction.waiting.emplace_back(op, queue);
+  if (introduction.waiting.size() > 1) return false;
+  // Apache's clients send a reply to any broker of the cluster. The route of the reply topic makes the
+  // instance send heartbeats to all of them.
+  if (const RoutePtr route = instance_.routes().Find(op->message.topic)) {
+    for (const std::string& cluster : route->clusters) {
+      if (topics_.insert(ReplyTopic(cluster)).second) instance_.RefreshRoute({ReplyTopic(cluster)});
+    }
+  }
+  const Duration timeout =
+      std::min<Duration>(AttemptTimeout(*op, queue.broker_name), instance_.options().request_timeout);
+  instance_.broker().Heartbeat(master, instance_.HeartbeatBody(), timeout,
+                               [self = self_, master, began = instance_.Now()](Result<Done> heard) {
+                                 if (*self != nullptr) (*self)->OnIntroduced(master, heard.status(), began);
+                               });
+  return false;
+}
+
+void Sender::OnIntroduced(const Endpoint& master, const Status& outcome, MonoTime began) {
+  Introduction& introduction = introductions_[master];
+  if (outcome.ok()) introduction.valid_at = instance_.connection_losses();
+  for (const auto& [op, queue] : std::exchange(introduction.waiting, {})) {
+    if (op->ended()) continue;
+    op->timer.Cancel();
+    if (outcome.ok()) {
+      Try(op, queue);
+      continue;
+    }
+    op->last_broker = queue.broker_name;
+    NoteHealth(queue.broker_name, outcome, instance_.Now() - began);
+    // Whatever became of the heartbeat, the request was not sent.
+    const Status why =
+        outcome.code() == StatusCode::kUnknown ? Status(StatusCode::kTimeout, outcome.text()) : outcome;
+    RetryOrFail(op, why.Annotate("the heartbeat before a request").WithPersisted(Persisted::kNo));
+  }
 }
 
 Status Sender::NoMaster(const Operation& op) {
@@ -432,6 +476,7 @@ void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoT
       header.msg_region.empty() ? std::string(names::kDefaultRegion) : std::move(header.msg_region);
   result.transaction_id = std::move(header.transaction_id);
   result.recall_handle = std::move(header.recall_handle);
+  result.trace_on = header.trace_on.value_or(true);
   const bool want_better =
       result.status != SendStatus::kOk && settings_.retry_when_not_stored_ok && !op->target.fixed();
   if (want_better) op->NoteFailure();

@@ -91,6 +91,10 @@ class Sender final {
   void RunSelector(const OperationPtr& op, RoutePtr route);
   void PickQueue(const OperationPtr& op, const RoutePtr& route, std::optional<size_t> selected);
   void Try(const OperationPtr& op, const MessageQueue& queue);
+  // A broker can pass a reply on only if it has had a heartbeat on the current connection. False: the request
+  // waits for one, and is then tried again.
+  bool KnownTo(const Endpoint& master, const OperationPtr& op, const MessageQueue& queue);
+  void OnIntroduced(const Endpoint& master, const Status& outcome, MonoTime began);
   // Lets a send wait until a route has a master for its queues, or until its time is up. If the message is
   // already stored, the send ends and does not wait.
   void AwaitRoute(const OperationPtr& op, const Status& why);
@@ -145,6 +149,12 @@ class Sender final {
     Timer timer;
   };
   std::map<std::string, Outage> outages_;  // By broker name.
+  // The heartbeat that goes to a broker before the first request.
+  struct Introduction {
+    std::optional<uint64_t> valid_at;  // ClientInstance::connection_losses() when it was answered.
+    std::vector<std::pair<OperationPtr, MessageQueue>> waiting;
+  };
+  std::map<Endpoint, Introduction> introductions_;
   Completion<Done> idle_;
   // The destructor sets the pointer to null, so that late replies do not use this object.
   std::shared_ptr<Sender*> self_;

@@ -159,6 +159,9 @@ void TransactionCore::EndOnLoop(const SendResult& half, TransactionState state, 
   header.msg_id = half.message_id;
   header.transaction_id = half.transaction_id.empty() ? half.message_id : half.transaction_id;
   header.rpc.bname = half.queue.broker_name;
+  if (ClientObserver* observer = producer_->observer(); observer != nullptr && half.trace_on) {
+    observer->EndedTransaction(header, id->store_host.ToString());
+  }
   MasterCall call{half.queue.topic, half.queue.broker_name, options().send_timeout, {}};
   call.send = [instance = std::weak_ptr(producer_->instance()), header = std::move(header),
                why = std::move(why)](const Endpoint& master, Duration timeout, Completion<Done> sent) {
@@ -223,6 +226,9 @@ void TransactionCore::Answer(const QuestionKey& key, TransactionState state, std
   header.msg_id = key.second;
   header.transaction_id = question.header.transaction_id;
   header.rpc.bname = question.header.rpc.bname;
+  if (ClientObserver* observer = producer_->observer()) {
+    observer->EndedTransaction(header, question.from.ToString());
+  }
   ++answers_under_way_;
   producer_->instance()->broker().EndTransaction(
       question.from, header, std::move(why), producer_->instance()->options().request_timeout,

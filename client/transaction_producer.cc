@@ -104,7 +104,8 @@ Result<TransactionResult> TransactionProducer::Send(Message message, const Local
 Result<Transaction> TransactionProducer::Begin(Message message, SendOptions options) {
   if (const Status can = client::ProcessWorld::MayWait(world_); !can.ok()) return can;
   client::BlockingWait<SendResult> wait;
-  client::SelectorThread here = options.selector ? wait.here() : client::SelectorThread();
+  const bool calls_back = options.selector || !core_->options().client.send_hooks.empty();
+  client::SelectorThread here = calls_back ? wait.here() : client::SelectorThread();
   core_->Begin(std::move(message), std::move(options), wait.done(), std::move(here));
   auto half = wait.Wait();
   if (!half.ok()) return half.status();

@@ -48,6 +48,7 @@ void ClientTable::Left(uint64_t peer_id, std::string_view group) {
 
 ClientTable::Membership ClientTable::SeenProducer(const std::string& group, ClientEntry client) {
   const uint64_t id = client.peer->id();
+  requesters_.Seen(client.client_id, client.peer);
   {
     Shard& shard = ShardOf(group);
     MutexLock lock(shard.mutex);
@@ -289,6 +290,7 @@ bool ClientTable::RemoveConsumer(std::string_view group, uint64_t peer_id) {
 }
 
 std::vector<std::string> ClientTable::RemovePeer(uint64_t peer_id) {
+  requesters_.Remove(peer_id);
   std::set<std::string> groups;
   {
     PeerShard& shard = ShardOf(peer_id);

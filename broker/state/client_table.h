@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/state/requesters.h"
 #include "broker/state/topic_table.h"
 #include "common/clock.h"
 #include "common/limits.h"
@@ -119,6 +120,7 @@ class ClientTable final {
   };
   std::vector<Twins> AllTwins() const;
   std::optional<ConsumerGroupDetails> Details(std::string_view group) const;  // nullopt: nobody is online.
+  const Requesters& requesters() const { return requesters_; }
   std::vector<ClientEntry> Producers(std::string_view group) const;
   std::map<std::string, std::vector<ClientEntry>> AllProducers() const;
   std::map<std::string, ConsumerGroupDetails> AllConsumers() const;
@@ -203,6 +205,7 @@ class ClientTable final {
   MemoryBudget room_;
   mutable std::array<Shard, kShards> shards_;
   std::array<PeerShard, kShards> peers_;
+  Requesters requesters_;
   std::atomic<bool> removing_{false};  // RemoveLargest runs on one thread at a time.
 };
 

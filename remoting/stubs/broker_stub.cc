@@ -14,6 +14,7 @@ using proto::RequestCode;
 using proto::ResponseCode;
 
 int32_t CodeOf(SendKind kind) {
+  if (kind == SendKind::kReply) return RequestCode::kSendReplyMessageV2;
   return kind == SendKind::kBatch ? RequestCode::kSendBatchMessage : RequestCode::kSendMessageV2;
 }
 

@@ -27,8 +27,8 @@ struct PullReply {
   Bytes body;  // With kFound: records one after the other (common/message_codec.h).
 };
 
-// Whether a request has one message or several.
-enum class SendKind : uint8_t { kSingle, kBatch };
+// Whether a request has one message or several, or the reply to a message.
+enum class SendKind : uint8_t { kSingle, kBatch, kReply };
 
 struct SendReply {
   // SUCCESS, FLUSH_DISK_TIMEOUT, FLUSH_SLAVE_TIMEOUT or SLAVE_NOT_AVAILABLE. With each of them the message is

@@ -179,6 +179,8 @@ const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetEndedTransactions, Bare},
     {Code::kGetOpenTransactions, Bare},
     {Code::kSendMessageV2, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},
+    {Code::kSendReplyMessage, Sample<proto::SendMessageRequestHeader>},
+    {Code::kSendReplyMessageV2, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},
     {Code::kSendBatchMessage, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},
 };
 

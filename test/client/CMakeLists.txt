@@ -44,6 +44,11 @@ orbitmq_test(NAME client_ordered_threads_test SRCS fake_broker.cc ordered_thread
   DEPS client temp_directory
   LABEL unit tsan)
 
+# With the real broker, in virtual time.
+orbitmq_test(NAME served_client_test
+  SRCS ../broker/broker_fixture.cc observing_test.cc request_test.cc
+  DEPS client broker namesrv sim)
+
 # Forks, which the thread sanitizer does not follow.
 orbitmq_test(NAME client_process_test
   SRCS

@@ -215,6 +215,7 @@ dead_letters dead letter: no street, no town
 exactly_once transfer-4711: delivered twice, balance 1250
 lag handled 1000, of them again 0, the oldest had waited [0-9]+ ms
 logging .*\[info\] sent [0-9A-F]{32}
+observed 1 sent, 1 consumed, [0-3] trace records
 order_service 3 of 3 orders announced
 ordered_by_key order-3 shipped  queue [0-3], offset 2
 ordered_consumer order-1: created paid shipped
@@ -224,6 +225,7 @@ pipeline 20000 of 20000 lines stored
 plugin_host round 2: loaded, used, unloaded
 poll_loop read again: [0-9] kWh
 prefork 0 workers failed
+price_request tea costs 12 EUR
 reminder reminded: cart-2
 share_queues cook 2: 2 queues, [0-9]+ dishes
 sql_filter customs: 31.5 kg to CH

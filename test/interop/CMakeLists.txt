@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 add_executable(sdk_peer sdk_allocate.cc sdk_command.cc sdk_consume.cc sdk_load.cc sdk_peer.cc sdk_send.cc
-  sdk_transaction.cc)
+  sdk_transaction.cc sdk_replies.cc)
 target_link_libraries(sdk_peer PRIVATE orbitmq_flags OrbitMQ::client ZLIB::ZLIB)
 set_target_properties(sdk_peer PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 

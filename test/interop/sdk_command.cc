@@ -93,6 +93,8 @@ ClientOptions Command::Client(const std::string& role) const {
   options.offset_persist_interval = Millis(1000);
   options.tls.enabled = Text("tls") == "on";
   options.tls.trusted_ca_path = Text("ca");
+  options.trace.enabled = !Text("trace").empty();
+  options.trace.topic = Text("trace", options.trace.topic);
   options.log_level = ClientLogLevel::kWarn;
   options.log = [](ClientLogLevel, std::string_view line) {
     std::fprintf(stderr, "%.*s\n", static_cast<int>(line.size()), line.data());

@@ -42,7 +42,8 @@ class Command final {
   void End();
   void WaitEnded();
 
-  // The options that both clients take from namesrv=, tls= and ca=; `role` makes the client id unique.
+  // The options that both clients take from namesrv=, tls=, ca= and trace=TOPIC; `role` makes the client id
+  // unique.
   ClientOptions Client(const std::string& role) const;
 
  private:
@@ -69,6 +70,8 @@ void AllocateQueues(Command& command);
 void Transact(Command& command);
 // poll namesrv= group= topic= [seek_ms=]: polls until "stop"; with seek_ms, all queues from that time
 void Poll(Command& command);
+// request, respond: see java/src/Replies.java
+void RequestOrRespond(Command& command);
 // recall namesrv= group= topic= handle=
 void Recall(Command& command);
 // load mode=async|sync|consume|poll|latency namesrv= topic= count= [width=] [linger_ms=] [group=]: see

@@ -33,6 +33,8 @@ class Commands {
       Consume(command);
     } else if (command.name() == "transact") {
       Transact(command);
+    } else if (command.name() == "request" || command.name() == "respond") {
+      RequestOrRespond(command);
     } else if (command.name() == "recall") {
       Recall(command);
     } else if (command.name() == "allocate") {

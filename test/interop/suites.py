@@ -13,9 +13,11 @@ from suite_mixed import mixed, polling
 from suite_mqadmin import mqadmin
 from suite_ordered import ordered
 from suite_replication import replication
+from suite_replies import replies
 from suite_switch import switch
 from suite_timers import timers
 from suite_tls import tls
+from suite_traces import traces
 from suite_transactions import transactions
 
 SUITES = {
@@ -32,6 +34,8 @@ SUITES = {
     'polling': polling,
     'later': later,
     'ordered': ordered,
+    'replies': replies,
+    'traces': traces,
     'timers': timers,
     'crossed': crossed,
     'replication': replication,

@@ -5,7 +5,9 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "orbitmq/observing.h"
 #include "orbitmq/time.h"
 
 namespace orbitmq {
@@ -37,7 +39,7 @@ struct ClientCredentials {
 };
 
 // Options that producers and consumers have in common. Clients of one process with the same client id share
-// connections, routes and heartbeats. They must agree on all options except `log` and `log_level`.
+// connections, routes and heartbeats. They must agree on all options except `log` and those after it.
 //
 // Threads: all clients of a process share one thread for their connections. Each producer has one more thread
 // for its callbacks, which starts with the first asynchronous send. Each consumer has threads that run its
@@ -75,6 +77,14 @@ struct ClientOptions {
   // destructor has returned. It logs a repeated warning once a minute, with a count.
   ClientLogCallback log;
   ClientLogLevel log_level = ClientLogLevel::kInfo;
+  // See orbitmq/observing.h. Producers use the first list, consumers the second; no entry may be empty. Keep
+  // what hooks and `metrics` use alive as long as what the client's callbacks or listener use.
+  std::vector<SendHook> send_hooks{};
+  std::vector<ConsumeHook> consume_hooks{};
+  TraceOptions trace{};
+  // Gets the figures of this client every `metrics_interval` (100 ms .. 1 day). Unset = nothing is counted.
+  MetricsCallback metrics{};
+  Millis metrics_interval{10000};
 };
 
 }  // namespace orbitmq

@@ -13,6 +13,7 @@
 #include "orbitmq/export.h"
 #include "orbitmq/message.h"
 #include "orbitmq/message_queue.h"
+#include "orbitmq/received_message.h"
 #include "orbitmq/result.h"
 #include "orbitmq/send_result.h"
 #include "orbitmq/time.h"
@@ -109,6 +110,7 @@ struct SendOptions {
 };
 
 using SendCallback = std::function<void(Result<SendResult>)>;
+using ReplyCallback = std::function<void(Result<ReceivedMessage>)>;
 
 // Sends messages. Can be moved, not copied.
 //
@@ -164,6 +166,26 @@ class ORBITMQ_EXPORT Producer final {
   // not compressed.
   Result<SendResult> SendBatch(std::vector<Message> messages, SendOptions options = {});
   void SendBatchAsync(std::vector<Message> messages, SendOptions options, SendCallback callback);
+
+  // Sends a message and waits for the first reply that a consumer gives to it with Reply. The timeout is for
+  // both together. The reply comes over this producer's connection, so it has no queue, offset or
+  // offset_message_id, and it is lost if that connection is down. Errors are those of a send, and:
+  //   kTimeout  with Persisted::kYes: no reply came in time. A consumer may still get and handle the request.
+  //   kCorrupt  the body of the reply cannot be decompressed
+  Result<ReceivedMessage> Request(Message message, SendOptions options = {});
+  // The same with a callback, under the rules of SendAsync. The request counts against async_count_max and
+  // async_bytes_max until its callback begins. Shutdown waits for replies as it does for sends.
+  void RequestAsync(Message message, SendOptions options, ReplyCallback callback);
+
+  // Answers a message that was sent with Request, or as a request of Apache's clients. `reply` must have no
+  // topic and no delay. OK: the requester's client has got the reply, though perhaps after its timeout. The
+  // time limit is ProducerOptions::send_timeout. Errors are those of a send, and:
+  //   kInvalidArgument  `request` was not sent as a request
+  //   kNotFound         the requester is not connected to the broker any more
+  //   kInternal         the requester did not confirm the reply
+  Result<SendResult> Reply(const ReceivedMessage& request, Message reply);
+  // The same with a callback, under the rules of SendAsync.
+  void ReplyAsync(const ReceivedMessage& request, Message reply, SendCallback callback);
 
   // Returns the queues that a send to `topic` can choose from, sorted. If the route is not known, it asks the
   // NameServers until one answers, for at most ProducerOptions::send_timeout. kNotFound: the topic does not

@@ -32,6 +32,7 @@ struct SendResult {
   std::string transaction_id;
   // For Producer::Recall, if the message has a delivery time; empty if the broker gave none.
   std::string recall_handle;
+  bool trace_on = false;  // Whether the broker allows trace records of this message (its option traceOn).
 };
 
 }  // namespace orbitmq

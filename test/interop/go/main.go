@@ -85,6 +85,8 @@ func (c *command) run() {
 		err = transact(c)
 	case "load":
 		err = load(c)
+	case "request", "respond":
+		err = replies(c)
 	case "stop":
 		if other, found := running.Load(c.text("of", "")); found {
 			close(other.(*command).stopped)

@@ -48,6 +48,7 @@ public final class Peer {
                 case "load" -> new Load(command).run();
                 case "poll" -> Poller.run(command);
                 case "allocate" -> Allocator.run(command);
+                case "request", "respond" -> Replies.run(command);
                 case "admin" -> Admin.run(command);
                 case "stop" -> {
                     Command other = RUNNING.get(command.text("of"));

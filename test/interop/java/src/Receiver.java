@@ -23,7 +23,7 @@ import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /**
  * consume namesrv= group= topic= [expression=|sql=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
- * [ordered=on] [offset_file=] [tls=on]
+ * [ordered=on] [offset_file=] [tls=on] [trace=TOPIC]
  *
  * <p>Ends after `expect` deliveries, after the timeout, or by "stop". With fail=on every delivery is answered
  * with RECONSUME_LATER. Prints "assigned" when the set of its queues changes, "received" for each delivery.
@@ -40,7 +40,8 @@ final class Receiver {
     }
 
     void run() throws Exception {
-        DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(command.text("group"));
+        DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(command.text("group"),
+            command.has("trace"), command.text("trace", null));
         consumer.setNamesrvAddr(command.text("namesrv"));
         consumer.setInstanceName(command.instance("receiver"));
         consumer.setUseTLS("on".equals(command.text("tls", "off")));

@@ -13,7 +13,7 @@ import org.apache.rocketmq.common.message.Message;
 
 /**
  * send namesrv= group= topic= prefix= [mode=sync|async|oneway|batch|compressed] [compression=ZLIB|LZ4|ZSTD]
- * [count=] [tag=] [tls=on] [after_s=|after_ms=|at_ms=]
+ * [count=] [tag=] [tls=on] [after_s=|after_ms=|at_ms=] [trace=TOPIC]
  *
  * <p>recall namesrv= group= topic= handle=
  *
@@ -54,7 +54,8 @@ final class Sender {
     private DefaultMQProducer makeProducer() {
         synchronized (COMPRESSION_PROPERTY) {
             System.setProperty(COMPRESSION_PROPERTY, command.text("compression", "ZLIB"));
-            return new DefaultMQProducer(command.text("group"));
+            return new DefaultMQProducer(command.text("group"), command.has("trace"),
+                command.text("trace", null));
         }
     }
 

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "broker/broker_identity.h"
+#include "broker/broker_options.h"
+#include "broker/state/broker_stats.h"
+#include "broker/state/requesters.h"
+#include "broker/state/topic_table.h"
+#include "common/limits.h"
+#include "common/memory_budget.h"
+#include "remoting/protocol/headers.h"
+#include "remoting/rpc_server.h"
+#include "store/message_store.h"
+
+namespace orbitmq::broker {
+
+// SEND_REPLY_MESSAGE (324) and SEND_REPLY_MESSAGE_V2 (325): passes a responder's reply on to the connection
+// of its requester (326), and keeps a copy in the reply topic for people who look for it later.
+//
+// Threads: Handle on any executor; it never blocks.
+// Invariants:
+// 1. The responder gets SUCCESS only if the requester has confirmed the reply. The copy plays no part in
+// that,
+//    as in Apache's broker (test/broker/reply_handler_test.cc).
+// 2. A requester that does not confirm holds no thread, and only its own share of the memory for replies.
+class ReplyHandler final {
+ public:
+  struct Parts {
+    const Clock& clock;
+    const SnapshotCell<BrokerOptions>& options;
+    const BrokerIdentity& identity;
+    TopicTable& topics;
+    const Requesters& requesters;
+    store::LogAppender& log;
+    BrokerStats& stats;
+  };
+  explicit ReplyHandler(Parts parts) : parts_(parts) {}
+
+  void Handle(net::ServerRequest request);
+
+ private:
+  using Header = proto::SendMessageRequestHeaderView;
+  struct Outcome;
+
+  void PassOn(const Header& header, const std::shared_ptr<Outcome>& outcome);
+  proto::Command PushOf(const Header& header, const net::ServerRequest& request) const;
+  void KeepCopy(const Header& header, const BrokerOptions& options, const std::shared_ptr<Outcome>& outcome);
+
+  Parts parts_;
+  MemoryBudget unconfirmed_{kRepliesBytesMax};
+};
+
+}  // namespace orbitmq::broker

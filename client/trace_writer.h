@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <initializer_list>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "client/client_runtime.h"
+#include "common/completion.h"
+#include "common/log.h"
+#include "common/mutex.h"
+#include "orbitmq/producer.h"
+
+namespace orbitmq::client {
+
+class ProducerCore;
+
+// Collects the trace records of one client and sends them, many in one message. It has a producer with a
+// client id of its own: otherwise a consumer would join its group at brokers that only store traces.
+//
+// Threads: Add and the counters on any thread; the rest on the loop.
+// Invariants: (1) Add never waits for the network; (2) each record is counted as written or as dropped.
+// Format: that of tools/mqadmin/trace_record.h.
+class TraceWriter final : public std::enable_shared_from_this<TraceWriter> {
+ public:
+  // `log` must live until End has ended.
+  TraceWriter(std::shared_ptr<ClientRuntime> runtime, ClientOptions client, const MemberKey& key,
+              Logger& log);
+
+  // The message that a record is about. Readers find the record by its id and by each of its keys.
+  struct Subject {
+    std::string_view id;
+    std::string_view keys{};
+  };
+  // An empty field is written as "null", as Java does. A very long one is cut.
+  void Add(const Subject& subject, std::initializer_list<std::string_view> fields);
+  // Sends what waits, for a limited time. Later records are dropped.
+  void End(Completion<Done> done);
+
+  uint64_t written() const { return written_.load(std::memory_order_relaxed); }
+  uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
+
+ private:
+  // The records of one trace message.
+  struct Batch {
+    std::string body;
+    std::string keys;  // Each with a space after it.
+    size_t key_count = 0;
+    uint64_t records = 0;
+  };
+  void SendWaiting();
+  void Send(Batch batch);
+  void OnSent(size_t bytes, uint64_t records, const Status& outcome);
+
+  const std::shared_ptr<ClientRuntime> runtime_;
+  const TraceOptions options_;
+  Logger& log_;
+  std::atomic<uint64_t> written_{0};
+  std::atomic<uint64_t> dropped_{0};
+
+  Mutex mutex_;
+  std::deque<Batch> waiting_ ORBITMQ_GUARDED_BY(mutex_);
+  size_t bytes_ ORBITMQ_GUARDED_BY(mutex_) = 0;  // Of batches that wait or are under way.
+  bool overflowed_ ORBITMQ_GUARDED_BY(mutex_) = false;
+  bool ended_ ORBITMQ_GUARDED_BY(mutex_) = false;
+  Timer linger_ ORBITMQ_GUARDED_BY(mutex_);
+
+  // Owned by the loop.
+  ProducerOptions producer_options_;
+  std::shared_ptr<ProducerCore> producer_;  // Started for the first batch.
+};
+
+}  // namespace orbitmq::client
