@@ -142,6 +142,9 @@ class Bench:
                     # One second from the first message on, so that the backlog cannot run out.
                     self.note("consume a backlog", self.perf(namesrv, "--mode", "consume", "--seconds", "1",
                                                              "--warmup-seconds", "0"))
+                    for acks in ("single", "batch"):
+                        self.note(f"pop with {acks} acks",
+                                  self.perf(namesrv, "--mode", "consume", "--from", "loop", "--pop", acks))
                     self.note("end to end, 5,000 msgs/s offered",
                               self.perf(namesrv, "--mode", "e2e", "--rate", "5000", "--topic", "e2e"))
 

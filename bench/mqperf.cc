@@ -51,6 +51,9 @@ DEFINE_bool(until_input_ends, false, "measure until standard input ends, not for
 DEFINE_double(warmup_seconds, 1, "how long to run before that");
 DEFINE_int32(threads, 1, "event loops");
 DEFINE_int32(pull_batch, 32, "messages of a pull at most");
+DEFINE_string(pop, "",
+              "pop instead of pulling, with 'single' acks or a 'batch' of acks for each pop; leaves groups "
+              "named GROUP-NUMBER-NUMBER behind");
 DEFINE_string(from, "",
               "where pulling begins: first, last, or loop (first, and again from there at the end); default: "
               "first for consume, last for e2e");
@@ -239,6 +242,7 @@ class Run final {
     plan_.send_rate = FLAGS_rate / FLAGS_connections;
     plan_.send_count = (FLAGS_count + static_cast<uint64_t>(FLAGS_connections) - 1) /
                        static_cast<uint64_t>(FLAGS_connections);
+    if (!FLAGS_pop.empty()) plan_.pop = FLAGS_pop == "batch" ? PerfPop::kBatchAcks : PerfPop::kSingleAcks;
     plan_.pull_batch = FLAGS_pull_batch;
     plan_.topic_queue_count = FLAGS_queues;
     plan_.backlog = static_cast<int64_t>(FLAGS_backlog / plan_.queues.size());
@@ -372,6 +376,11 @@ int Main() {
   if (!FLAGS_from.empty() && FLAGS_from != "first" && FLAGS_from != "last" && FLAGS_from != "loop")
     return Usage(StrCat("--from=", FLAGS_from, " is not first, last or loop"));
   if (FLAGS_mode == "e2e" && FLAGS_from == "loop") return Usage("--from=loop does not go with --mode=e2e");
+  if (!FLAGS_pop.empty()) {
+    if (FLAGS_pop != "single" && FLAGS_pop != "batch") return Usage("--pop must be single or batch");
+    if (FLAGS_pull_batch > proto::kPopMessagesMax) return Usage("with --pop, --pull-batch must be 1..32");
+    if (!FLAGS_broker.empty() && FLAGS_broker_name.empty()) return Usage("--pop needs --broker-name");
+  }
   const auto env = net::NewRealEnv(NullLogger());
   Run run(*env);
   const Status ready = run.Prepare();

@@ -34,6 +34,10 @@ struct PerfTimers {
   bool wanted() const { return at_ms > 0 || delay_ms > 0; }
 };
 
+// Whether messages are popped, and how they are acknowledged then: each by itself, or those of a pop
+// together.
+enum class PerfPop : uint8_t { kNo, kSingleAcks, kBatchAcks };
+
 struct PerfPlan {
   std::string topic;
   std::string group;
@@ -45,6 +49,7 @@ struct PerfPlan {
   double send_rate = 0;       // Of each connection, messages a second; 0 = as fast as answers come.
   Duration send_timeout = std::chrono::seconds(10);
   PerfTimers timers;
+  PerfPop pop = PerfPop::kNo;
   int32_t pull_batch = 32;
   int32_t topic_queue_count = 8;  // For a topic that the broker makes.
   uint64_t run_id = 0;            // Of this run's messages.

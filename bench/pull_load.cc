@@ -10,6 +10,8 @@
 #include "common/sys_flag.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/headers.h"
+#include "remoting/stubs/broker_stub.h"
+#include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::bench {
 namespace {
@@ -18,6 +20,8 @@ using proto::RequestCode;
 using proto::ResponseCode;
 
 constexpr Duration kPullTimeout = std::chrono::seconds(30);
+// Apache's broker reads each ack again when this time is over. That must not disturb a later measurement.
+constexpr int64_t kInvisibleMs = 3'600'000;
 constexpr Duration kErrorPause = std::chrono::milliseconds(100);
 
 }  // namespace
@@ -74,6 +78,7 @@ void PullLoad::Locate(size_t index) {
                  tally_.CountError(status);
                }
                if (--unlocated_ == 0) ready_(Done{});
+               if (plan_.pop != PerfPop::kNo) return BeginLap(index);
                Pull(index);
              });
 }
@@ -106,9 +111,9 @@ void PullLoad::OnReply(size_t index, const Result<proto::Command>& reply) {
       (reply->code == ResponseCode::kSuccess || reply->code == ResponseCode::kPullNotFound ||
        reply->code == ResponseCode::kPullRetryImmediately || reply->code == ResponseCode::kPullOffsetMoved);
   if (!answered) {
-    tally_.CountError(reply.ok() ? proto::StatusFromResponse(reply->code, reply->remark) : reply.status());
-    again_[index] = loop_.PostAt(env_.clock().Monotonic() + kErrorPause, [this, index] { Pull(index); });
-    return;
+    return TryAgain(index,
+                    reply.ok() ? proto::StatusFromResponse(reply->code, reply->remark) : reply.status(),
+                    &PullLoad::Pull);
   }
   if (reply->code == ResponseCode::kSuccess) CountRecords(reply->JoinedBody().view());
   auto header = proto::DecodeHeader<proto::PullMessageResponseHeader>(*reply);
@@ -117,6 +122,108 @@ void PullLoad::OnReply(size_t index, const Result<proto::Command>& reply) {
     if (from_ == From::kLoop && queue.next >= header->max_offset) queue.next = queue.first;
   }
   Pull(index);
+}
+
+void PullLoad::TryAgain(size_t index, const Status& error, void (PullLoad::*step)(size_t)) {
+  if (closed_) return;
+  tally_.CountError(error);
+  again_[index] =
+      loop_.PostAt(env_.clock().Monotonic() + kErrorPause, [this, index, step] { (this->*step)(index); });
+}
+
+void PullLoad::BeginLap(size_t index) {
+  if (closed_) return;
+  Queue& queue = queues_[index];
+  queue.group = StrCat(plan_.group, "-", plan_.run_id % 1'000'000'000, "-", queue.laps);
+  const auto placed = [this, index](const Result<Done>& done) {
+    if (!done.ok()) return TryAgain(index, done.status(), &PullLoad::BeginLap);
+    Pop(index);
+  };
+  const auto made = [this, index, &queue, placed](const Result<Done>& group) {
+    if (!group.ok()) return TryAgain(index, group.status(), &PullLoad::BeginLap);
+    proto::UpdateConsumerOffsetRequestHeader header;
+    header.consumer_group = queue.group;
+    header.topic = plan_.topic;
+    header.queue_id = queue.where.queue_id;
+    header.commit_offset = queue.first;
+    net::BrokerStub(*rpc_).UpdateConsumerOffset(queue.where.address, header, kPullTimeout, placed);
+  };
+  // A broker makes a group when it is asked for it.
+  proto::GetSubscriptionGroupConfigRequestHeader asked;
+  asked.group = queue.group;
+  net::Ask(*rpc_, queue.where.address, proto::MakeRequest(RequestCode::kGetSubscriptiongroupConfig, asked),
+           kPullTimeout, Completion<Done>(made));
+}
+
+void PullLoad::Pop(size_t index) {
+  if (closed_) return;
+  Queue& queue = queues_[index];
+  const bool may_end_lap = from_ == From::kLoop && queue.next > queue.first;
+  const proto::PopMessageRequestHeaderView header{.consumer_group = queue.group,
+                                                  .topic = plan_.topic,
+                                                  .queue_id = queue.where.queue_id,
+                                                  .max_msg_nums = plan_.pull_batch,
+                                                  .invisible_time = kInvisibleMs,
+                                                  .poll_time = may_end_lap ? 0 : 15000};
+  const auto answered = [this, index, &queue, may_end_lap](Result<net::PopReply> reply) {
+    if (!reply.ok()) return TryAgain(index, reply.status(), &PullLoad::Pop);
+    if (!reply->body.empty()) return Acknowledge(index, *std::move(reply));
+    if (!may_end_lap) return Pop(index);
+    ++queue.laps;
+    queue.next = queue.first;
+    BeginLap(index);
+  };
+  net::PopStub(*rpc_).Pop(queue.where.address, header, kPullTimeout, answered);
+}
+
+void PullLoad::Acknowledge(size_t index, net::PopReply reply) {
+  const auto taken = proto::ParsePoppedQueues(reply.header);
+  if (!taken.ok()) return TryAgain(index, taken.status(), &PullLoad::Pop);
+  if (taken->size() != 1 || taken->front().offsets.empty()) {
+    return TryAgain(index, {StatusCode::kCorrupt, "a pop's messages are not of one queue"}, &PullLoad::Pop);
+  }
+  const proto::PoppedQueue& from = taken->front();
+  Queue& queue = queues_[index];
+  queue.popped = std::move(reply.body);
+  queue.next = from.offsets.back() + 1;
+  const auto answered = [this, index](const Result<Done>& done) { OnAcknowledged(index, done.status()); };
+  net::PopStub stub(*rpc_);
+  if (plan_.pop == PerfPop::kBatchAcks) {
+    queue.acks_left = 1;
+    const proto::BatchAck acks{.consumer_group = queue.group,
+                               .topic = plan_.topic,
+                               .queue_id = from.queue_id,
+                               .start_offset = from.start_offset,
+                               .pop_time_ms = reply.header.pop_time,
+                               .invisible_ms = reply.header.invisible_time,
+                               .revive_queue = reply.header.revive_qid,
+                               .offsets = from.offsets};
+    return stub.AckBatch(queue.where.address, {queue.where.broker_name, {acks}}, kPullTimeout, answered);
+  }
+  queue.acks_left = from.offsets.size();
+  for (const int64_t offset : from.offsets) {
+    const std::string handle = proto::EncodePopHandle({.start_offset = from.start_offset,
+                                                       .pop_time_ms = reply.header.pop_time,
+                                                       .invisible_ms = reply.header.invisible_time,
+                                                       .revive_queue = reply.header.revive_qid,
+                                                       .broker_name = queue.where.broker_name,
+                                                       .queue_id = from.queue_id,
+                                                       .offset = offset});
+    stub.Ack(queue.where.address, {queue.group, plan_.topic, from.queue_id, handle, offset}, kPullTimeout,
+             answered);
+  }
+}
+
+void PullLoad::OnAcknowledged(size_t index, const Status& status) {
+  if (closed_) return;
+  Queue& queue = queues_[index];
+  if (!status.ok()) {
+    tally_.CountError(status);
+    queue.popped = {};  // No message of this pop counts.
+  }
+  if (--queue.acks_left > 0) return;
+  CountRecords(queue.popped.view());
+  Pop(index);
 }
 
 void PullLoad::CountRecords(std::string_view records) {

@@ -3,15 +3,17 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "bench/perf_plan.h"
 #include "common/env.h"
 #include "remoting/rpc_client.h"
+#include "remoting/stubs/pop_stub.h"
 
 namespace orbitmq::bench {
 
-// One connection that pulls some of the queues.
+// One connection that pulls or pops some of the queues. A popped message counts when its ack is answered.
 // Threads: owned by its loop.
 class PullLoad final {
  public:
@@ -32,10 +34,21 @@ class PullLoad final {
     PerfQueue where;
     int64_t first = 0;
     int64_t next = 0;
+    // Only for pop. A group cannot pop a message twice, so each lap through the queue has a new one.
+    std::string group{};
+    int64_t laps = 0;
+    Bytes popped{};
+    size_t acks_left = 0;
   };
   void Locate(size_t index);
   void Pull(size_t index);
   void OnReply(size_t index, const Result<proto::Command>& reply);
+  void BeginLap(size_t index);
+  void Pop(size_t index);
+  void Acknowledge(size_t index, net::PopReply reply);
+  void OnAcknowledged(size_t index, const Status& status);
+  // Counts the error, and calls `step` after a pause.
+  void TryAgain(size_t index, const Status& error, void (PullLoad::*step)(size_t));
   void CountRecords(std::string_view records);
 
   Env& env_;
