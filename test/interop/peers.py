@@ -156,6 +156,12 @@ def java(version, peers, work, flags=()):
     return Peer(name, ['java', *servers.JVM, *options, *flags, '-cp', classpath, 'Peer'], work)
 
 
+def grpc(peers, work):
+    """Knows only the commands of java/src/Grpc.java."""
+    options = ['-Duser.home=.', '-Drocketmq.log.level=WARN', '-cp', '%s/java-peer:%s/grpc/*' % (peers, peers)]
+    return Peer('grpc', ['java', *servers.JVM, *options, 'Peer'], work)
+
+
 def go(peers, work):
     return Peer('go', [os.path.join(peers, 'go-peer')], work)
 

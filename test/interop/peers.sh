@@ -3,8 +3,8 @@
 # Fetches and builds the official peers of the interop and golden tests; quick when everything is there.
 #   peers.sh [DIRECTORY]   default: $ORBITMQ_PEERS, else build/peers in the repository
 # Needs a JDK 17, Maven and Go >= 1.19 (Debian 12: openjdk-17-jdk-headless maven golang-go), Maven Central and
-# the Go module proxy. Leaves there java-5.5.0/, java-4.9.7/ and server-4.9.7/ (official jars), java-peer/
-# (classes of java/src) and go-peer.
+# the Go module proxy. Leaves there java-5.5.0/, java-4.9.7/, server-4.9.7/, proxy/ and grpc/ (official jars),
+# java-peer/ (classes of java/src), loopback.so and go-peer.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -12,6 +12,7 @@ target=${1:-${ORBITMQ_PEERS:-$here/../../build/peers}}
 mkdir -p "$target"
 target=$(cd "$target" && pwd)
 export PATH="$PATH:/usr/local/go/bin"
+export MAVEN_OPTS=${MAVEN_OPTS:--XX:TieredStopAtLevel=1 -XX:+UseSerialGC}
 plugin=org.apache.maven.plugins:maven-dependency-plugin:3.6.1
 
 fail() {
@@ -19,9 +20,9 @@ fail() {
   exit 1
 }
 
-for tool in java javac mvn go flock sha256sum; do
+for tool in java javac mvn go cc flock sha256sum; do
   command -v "$tool" >/dev/null ||
-    fail "$tool is missing; Debian 12: apt-get install openjdk-17-jdk-headless maven golang-go"
+    fail "$tool is missing; Debian 12: apt-get install openjdk-17-jdk-headless maven golang-go gcc"
 done
 
 # Two test suites may start at once.
@@ -53,30 +54,37 @@ attempt() {
   fail "gave up: $*"
 }
 
-# jars NAME VERSION [MAVEN OPTION...]
+# jars NAME FOLDER_OF_POM VERSION [MAVEN OPTION...]
 jars() {
-  local name=$1 version=$2
-  shift 2
-  if stamp "$name" "$here/java/pom.xml"; then
+  local name=$1 pom=$here/$2/pom.xml version=$3
+  shift 3
+  if stamp "$name" "$pom"; then
     return
   fi
   rm -rf "${target:?}/$name"
-  attempt mvn -B -q -f "$here/java/pom.xml" "$@" "-Drocketmq.version=$version" \
+  attempt mvn -B -q -f "$pom" "$@" "-Drocketmq.version=$version" \
     "$plugin:copy-dependencies" "-DoutputDirectory=$target/$name"
   stamped "$name"
 }
 
-jars java-5.5.0 5.5.0 -P servers
-jars java-4.9.7 4.9.7
+jars java-5.5.0 java 5.5.0 -P servers
+jars java-4.9.7 java 4.9.7
 # Apart from the client's, whose logging would change beside them.
-jars server-4.9.7 4.9.7 -P servers
+jars server-4.9.7 java 4.9.7 -P servers
+jars proxy grpc 5.5.0 -Drocketmq.artifact=rocketmq-proxy
+jars grpc grpc 5.2.0 -Drocketmq.artifact=rocketmq-client-java
+
+if ! stamp loopback "$here/grpc/loopback.c"; then
+  cc -Wall -Werror -shared -fPIC -o "$target/loopback.so" "$here/grpc/loopback.c"
+  stamped loopback
+fi
 
 # One set of classes, compiled against 5.5.0, runs with both versions.
 if ! stamp java-peer "$here"/java/pom.xml "$here"/java/src/*.java; then
   rm -rf "$target/java-peer"
   mkdir -p "$target/java-peer"
-  javac -Xlint:all,-classfile -Werror --release 17 -cp "$target/java-5.5.0/*" -d "$target/java-peer" \
-    "$here"/java/src/*.java
+  javac -Xlint:all,-classfile -Werror --release 17 -cp "$target/java-5.5.0/*:$target/grpc/*" \
+    -d "$target/java-peer" "$here"/java/src/*.java
   stamped java-peer
 fi
 

@@ -12,6 +12,7 @@ from suite_metrics import metrics
 from suite_mixed import mixed, polling
 from suite_mqadmin import mqadmin
 from suite_ordered import ordered
+from suite_proxy import pop_mode, proxy
 from suite_replication import replication
 from suite_replies import replies
 from suite_switch import switch
@@ -37,6 +38,8 @@ SUITES = {
     'replies': replies,
     'traces': traces,
     'timers': timers,
+    'pop-mode': pop_mode,
+    'proxy': proxy,
     'crossed': crossed,
     'replication': replication,
     'cluster': cluster,

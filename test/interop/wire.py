@@ -238,7 +238,7 @@ def read_queue(connection, topic, group):
         at = int(reply.ext['nextBeginOffset'])
 
 
-def create_topic(connection, topic, queues):
+def create_topic(connection, topic, queues, **more):
     """Sends UPDATE_AND_CREATE_TOPIC as Java's mqadmin does; returns the reply."""
     return connection.call(
         17,
@@ -251,6 +251,7 @@ def create_topic(connection, topic, queues):
             'topicFilterType': 'SINGLE_TAG',
             'topicSysFlag': 0,
             'order': 'false',
+            **more,
         },
     )
 

@@ -49,6 +49,7 @@ public final class Peer {
                 case "poll" -> Poller.run(command);
                 case "allocate" -> Allocator.run(command);
                 case "request", "respond" -> Replies.run(command);
+                case "grpc-send", "grpc-push", "grpc-simple" -> new Grpc(command).run();
                 case "admin" -> Admin.run(command);
                 case "stop" -> {
                     Command other = RUNNING.get(command.text("of"));

@@ -2,6 +2,7 @@
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -28,6 +29,7 @@ import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
  * <p>Ends after `expect` deliveries, after the timeout, or by "stop". With fail=on every delivery is answered
  * with RECONSUME_LATER. Prints "assigned" when the set of its queues changes, "received" for each delivery.
  * With offset_file= (5.5.0 only) it broadcasts; the file is moved to where the client looks, and back.
+ * With assign=broker (5.5.0 only) the broker says which queues it has, and whether it pops them.
  */
 final class Receiver {
     private final Command command;
@@ -73,6 +75,9 @@ final class Receiver {
             consumer.setAwaitTerminationMillisWhenShutdown(5000);
             move(Path.of(command.text("offset_file")), offsets);
         }
+        if (command.has("assign")) {
+            askBroker(consumer);
+        }
         consumer.start();
         try {
             await(consumer);
@@ -90,6 +95,15 @@ final class Receiver {
             Files.createDirectories(to.getParent());
             Files.move(from, to);
         }
+    }
+
+    @SuppressWarnings("deprecation") // No option shortens the waits between tries, which begin at 10 s.
+    private static void askBroker(DefaultMQPushConsumer consumer) throws ReflectiveOperationException {
+        consumer.setClientRebalance(false);
+        Object inner = consumer.getDefaultMQPushConsumerImpl();
+        java.lang.reflect.Field seconds = inner.getClass().getDeclaredField("popDelayLevel");
+        seconds.setAccessible(true);
+        Arrays.fill((int[]) seconds.get(inner), 1);
     }
 
     private void await(DefaultMQPushConsumer consumer) throws InterruptedException {
@@ -121,6 +135,10 @@ final class Receiver {
             if (queue.getTopic().equals(command.text("topic"))) {
                 queues.add(queue.getBrokerName() + ":" + queue.getQueueId());
             }
+        }
+        if (command.has("assign")) {
+            consumer.getDefaultMQPushConsumerImpl().getRebalanceImpl().getPopProcessQueueTable().keySet()
+                .forEach(queue -> queues.add("pop " + queue.getBrokerName() + ":" + queue.getQueueId()));
         }
         return queues;
     }
