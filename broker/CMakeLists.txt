@@ -83,6 +83,7 @@ orbitmq_module(NAME broker
     state/pops.cc
     state/requesters.cc
     requests/reply_handler.cc
+    state/apache_revive_log.cc
   DEPS stubs remoting protocol store common)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/state/apache_revive_log.h"
 #include "common/limits.h"
 #include "common/names.h"
 #include "common/strings.h"
@@ -205,6 +206,8 @@ MonoTime Pops::BeginTerm() {
 Status Pops::Recover(Term& term) {
   if (Status read = term.ledger.Recover(); !read.ok()) return read;
   if (Status read = term.retries.Recover(); !read.ok()) return read;
+  const Status taken = TakeOverApachePops({parts_, *store_, pulse_}, term.ledger, term.journal, leads_);
+  if (!taken.ok()) return taken;
   parts_.env.log().Info("pop is served", {{"in_flight", static_cast<uint64_t>(term.ledger.size())},
                                           {"records_replayed", term.journal.replayed()}});
   return {};

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/state/apache_revive_log.h"
+
 namespace orbitmq::broker {
 namespace {
 
@@ -23,6 +25,7 @@ void UnreadLosses::Look() {
   std::map<QueueKey, int64_t> begins;
   std::map<std::string, int64_t> lost;
   for (const auto& [key, queues] : parts_.offsets.All().offset_table) {
+    if (IsReviveGroup(SplitKey(key).group)) continue;
     for (const auto& [id, committed] : queues) {
       const QueueKey queue{std::string(SplitKey(key).topic), id};
       const auto range = parts_.store.Range(queue);

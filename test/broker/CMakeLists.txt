@@ -47,7 +47,7 @@ orbitmq_test(NAME timers_test
   SRCS broker_fixture.cc timers_test.cc
   DEPS broker sim remoting protocol store common)
 orbitmq_test(NAME assignment_test
-  SRCS broker_fixture.cc assignment_test.cc
+  SRCS broker_fixture.cc assignment_test.cc apache_revive_log_test.cc
   DEPS broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME pops_test
   SRCS broker_fixture.cc pop_model_test.cc pops_test.cc

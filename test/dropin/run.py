@@ -18,10 +18,11 @@ sys.path[:0] = [os.path.join(HERE, '..', 'interop'), os.path.join(HERE, '..', 'g
 import chains  # noqa: E402
 import command_line  # noqa: E402
 import peers  # noqa: E402
+from pop_chain import PopChain  # noqa: E402
 from report import Report  # noqa: E402
 from timer_chain import TimerChain  # noqa: E402
 
-CHAINS = {**chains.CHAINS, 'timers': TimerChain}
+CHAINS = {**chains.CHAINS, 'timers': TimerChain, 'pop': PopChain}
 
 
 class Context:
