@@ -40,7 +40,6 @@ class Context:
                 # ended. Until then it asks about it.
                 recallMessageEnable='true',
                 transactionOpBatchInterval=100,
-                enablePropertyFilter='true',
             )
             self._servers[kind] = pair
             pair.start()

@@ -14,6 +14,7 @@ from popping import PATIENCE
 from reminders import SLOT_MS, now_ms
 from report import check, wait_until
 from suite_cluster import route
+from suite_filters import switch
 
 JAVA = 'java-5.5.0'
 QUEUES, RETRIES = 2, 2
@@ -151,6 +152,8 @@ def everything(scene, kind):
 
 def filtered(scene, expression, wanted):
     scene.make()
+    if scene.pair.kind == 'apache':
+        switch(scene.pair, b'true')
     scene.send('a', 3)
     scene.send('b', 3, tag='TagB')
     scene.finish(scene.begin('simple', **expression), wanted)
