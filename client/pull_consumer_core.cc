@@ -267,12 +267,8 @@ Status PullConsumerCore::ForEach(const std::vector<MessageQueue>& queues,
 void PullConsumerCore::Queues(const std::string& topic, Completion<std::vector<MessageQueue>> done) {
   OnLoop(std::move(done), [this, topic](auto end) {
     if (Status valid = CheckTopicName(topic); !valid.ok()) return end(valid);
-    const auto sorted = [](const RoutePtr& route, auto last) {
-      std::vector<MessageQueue> queues = route->subscribe_queues;
-      std::sort(queues.begin(), queues.end());
-      last(std::move(queues));
-    };
-    instance().LookupExisting(topic, Then<RoutePtr>(std::move(end), sorted));
+    const auto readable = [](const RoutePtr& route, auto last) { last(route->subscribe_queues); };
+    instance().LookupExisting(topic, Then<RoutePtr>(std::move(end), readable));
   });
 }
 
@@ -280,7 +276,7 @@ void PullConsumerCore::FindBroker(const MessageQueue& queue, Completion<Endpoint
   if (Status valid = CheckTopicName(queue.topic); !valid.ok()) return done(valid);
   const auto find = [this, queue](const RoutePtr& route, Completion<Endpoint> end) {
     const auto broker = instance().routes().Nearest(queue.broker_name, kMasterId);
-    if (broker && std::ranges::count(route->subscribe_queues, queue) > 0) return end(broker->endpoint);
+    if (broker && std::ranges::binary_search(route->subscribe_queues, queue)) return end(broker->endpoint);
     end(Status(StatusCode::kNotFound, StrCat("the NameServer knows no readable ", QueueInError(queue),
                                              "; Queues() tells which there are")));
   };

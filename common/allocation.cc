@@ -125,12 +125,14 @@ std::vector<MessageQueue> ByConfig(const AllocationInput& input, std::vector<Mes
   return named;
 }
 
-}  // namespace
+// Routes have their queues sorted already, and sorting a thousand again would be most of a rebalance.
+void SortQueues(std::vector<MessageQueue>& queues) {
+  if (!std::is_sorted(queues.begin(), queues.end())) std::sort(queues.begin(), queues.end());
+}
 
-std::vector<MessageQueue> Allocate(AllocationStrategy strategy, std::vector<MessageQueue> queues,
-                                   std::vector<std::string> client_ids, std::string_view client_id) {
-  std::sort(queues.begin(), queues.end());
-  std::sort(client_ids.begin(), client_ids.end());
+std::vector<MessageQueue> AllocateSorted(AllocationStrategy strategy, const std::vector<MessageQueue>& queues,
+                                         const std::vector<std::string>& client_ids,
+                                         std::string_view client_id) {
   const auto me = std::find(client_ids.begin(), client_ids.end(), client_id);
   if (me == client_ids.end()) return {};
   const auto index = static_cast<size_t>(me - client_ids.begin());
@@ -143,6 +145,15 @@ std::vector<MessageQueue> Allocate(AllocationStrategy strategy, std::vector<Mess
       return ByConsistentHash(queues, client_ids, client_id, kVirtualNodes);
   }
   return {};
+}
+
+}  // namespace
+
+std::vector<MessageQueue> Allocate(AllocationStrategy strategy, std::vector<MessageQueue> queues,
+                                   std::vector<std::string> client_ids, std::string_view client_id) {
+  SortQueues(queues);
+  std::sort(client_ids.begin(), client_ids.end());
+  return AllocateSorted(strategy, queues, client_ids, client_id);
 }
 
 std::string_view AllocationName(AllocationStrategy strategy) {
@@ -169,7 +180,7 @@ Allocation::Allocation(std::string name, Share share) : name_(std::move(name)), 
 
 Allocation::Allocation(AllocationStrategy strategy)
     : Allocation(std::string(AllocationName(strategy)), [strategy](const AllocationInput& input) {
-        return orbitmq::Allocate(strategy, input.queues, input.client_ids, input.client_id);
+        return AllocateSorted(strategy, input.queues, input.client_ids, input.client_id);
       }) {}
 
 Allocation Allocation::Invalid(std::string_view why) {
@@ -224,7 +235,7 @@ Allocation Allocation::Custom(std::string name, Function function) {
 
 Result<std::vector<MessageQueue>> Allocation::Allocate(AllocationInput input) const {
   if (!status_.ok()) return status_;
-  std::sort(input.queues.begin(), input.queues.end());
+  SortQueues(input.queues);
   std::sort(input.client_ids.begin(), input.client_ids.end());
   Result<std::vector<MessageQueue>> mine = std::vector<MessageQueue>();
   if (input.queues.empty() || MemberIndex(input) == input.client_ids.size()) return mine;
