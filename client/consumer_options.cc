@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "client/option_ranges.h"
@@ -29,27 +30,18 @@ ConsumerSettings CommonSettings(const Options& options) {
           .rebalance_interval = options.rebalance_interval};
 }
 
-}  // namespace
-
-ConsumerSettings SettingsOf(const PushConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file) {
-  ConsumerSettings settings = CommonSettings(options);
-  settings.offset_file = std::move(offset_file);
-  return settings;
-}
-
-ConsumerSettings SettingsOf(const PullConsumerOptions& options) {
-  ConsumerSettings settings = CommonSettings(options);
-  settings.consume_type = proto::ConsumeType::kConsumeActively;
-  settings.auto_commit = options.auto_commit;
-  return settings;
-}
-
-Status CheckSettings(std::string_view owner, const ConsumerSettings& options) {
+template <class Options>
+Status CheckCommonOptions(std::string_view owner, const Options& options) {
   const Status group = CheckGroupName(options.group);
   if (!group.ok()) return group.Annotate(StrCat(owner, "::group"));
   if (options.group == names::kDefaultConsumerGroup) {
     return {StatusCode::kInvalidArgument,
             StrCat(owner, "::group must not be DEFAULT_CONSUMER; choose a name of your own")};
+  }
+  if (!options.offset_file.empty() && options.model != MessageModel::kBroadcasting) {
+    return {StatusCode::kInvalidArgument,
+            StrCat(owner,
+                   "::offset_file is only for kBroadcasting; with kClustering the broker keeps the offsets")};
   }
   const Status& allocation = options.allocation.status();
   if (!allocation.ok()) return allocation.Annotate(StrCat(owner, "::allocation"));
@@ -61,16 +53,31 @@ Status CheckSettings(std::string_view owner, const ConsumerSettings& options) {
               {"rebalance_interval (ms)", options.rebalance_interval.count(), 1000, kLongestTime.count()}});
 }
 
+}  // namespace
+
+ConsumerSettings SettingsOf(const PushConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file) {
+  ConsumerSettings settings = CommonSettings(options);
+  settings.offset_file = std::move(offset_file);
+  return settings;
+}
+
+ConsumerSettings SettingsOf(const PullConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file) {
+  ConsumerSettings settings = CommonSettings(options);
+  settings.consume_type = proto::ConsumeType::kConsumeActively;
+  settings.offset_file = std::move(offset_file);
+  settings.auto_commit = options.auto_commit;
+  return settings;
+}
+
+Status CheckConsumerOptions(const PullConsumerOptions& options) {
+  return CheckCommonOptions("PullConsumerOptions", options);
+}
+
 Status CheckConsumerOptions(const PushConsumerOptions& options) {
-  if (Status s = CheckSettings("PushConsumerOptions", CommonSettings(options)); !s.ok()) return s;
+  if (Status s = CheckCommonOptions("PushConsumerOptions", options); !s.ok()) return s;
   if (options.subscriptions.empty()) {
     return {StatusCode::kInvalidArgument,
             "PushConsumerOptions::subscriptions is empty; name at least one topic"};
-  }
-  if (!options.offset_file.empty() && options.model != MessageModel::kBroadcasting) {
-    return {StatusCode::kInvalidArgument,
-            "PushConsumerOptions::offset_file is only for kBroadcasting; with kClustering the broker keeps "
-            "the offsets"};
   }
   constexpr int64_t kDayMillis = kLongestTime.count();
   return CheckRanges("PushConsumerOptions",

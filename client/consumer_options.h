@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "common/subscription.h"
@@ -39,11 +38,11 @@ struct ConsumerSettings {
   std::shared_ptr<OffsetFile> offset_file{};  // Open; null = none.
 };
 
-ConsumerSettings SettingsOf(const PullConsumerOptions& options);
+ConsumerSettings SettingsOf(const PullConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file);
 ConsumerSettings SettingsOf(const PushConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file);
 
 // The text of kInvalidArgument names the option and the allowed range.
-Status CheckSettings(std::string_view owner, const ConsumerSettings& options);
+Status CheckConsumerOptions(const PullConsumerOptions& options);
 Status CheckConsumerOptions(const PushConsumerOptions& options);
 Result<SubscriptionData> ParseSubscription(const Subscription& subscription);
 Result<std::vector<SubscriptionData>> ParseSubscriptions(const std::vector<Subscription>& subscriptions);

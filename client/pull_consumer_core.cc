@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "client/offset_file.h"
 #include "client/option_ranges.h"
 #include "client/received_rep.h"
 #include "common/names.h"
@@ -81,18 +82,22 @@ void PullConsumerCore::OnLoop(Completion<To> done, Step step) {
   instance().loop().Post([run = std::move(begin)]() mutable { run(Done{}); });
 }
 
-PullConsumerCore::PullConsumerCore(std::shared_ptr<ClientInstance> joined, const PullConsumerOptions& given)
+PullConsumerCore::PullConsumerCore(std::shared_ptr<ClientInstance> joined, const PullConsumerOptions& given,
+                                   std::shared_ptr<OffsetFile> offset_file)
     : mode_(given.subscriptions.empty() ? Mode::kUndecided : Mode::kSubscribed),
-      member_(*this, std::move(joined), given.client, SettingsOf(given)) {}
+      member_(*this, std::move(joined), given.client, SettingsOf(given, std::move(offset_file))) {}
 
 Result<std::shared_ptr<PullConsumerCore>> PullConsumerCore::Start(
     const std::shared_ptr<ClientRuntime>& runtime, const PullConsumerOptions& options) {
-  if (Status valid = CheckSettings("PullConsumerOptions", SettingsOf(options)); !valid.ok()) return valid;
+  if (Status valid = CheckConsumerOptions(options); !valid.ok()) return valid;
   auto subscriptions = ParseSubscriptions(options.subscriptions);
   if (!subscriptions.ok()) return subscriptions.status();
+  auto offset_file = OffsetFile::Open(*runtime, options.client, options.offset_file);
+  if (!offset_file.ok()) return offset_file.status();
   auto joined = runtime->Join(options.client, {MemberKind::kConsumer, options.group});
   if (!joined.ok()) return joined.status();
-  auto core = std::shared_ptr<PullConsumerCore>(new PullConsumerCore(*std::move(joined), options));
+  auto core = std::shared_ptr<PullConsumerCore>(
+      new PullConsumerCore(*std::move(joined), options, *std::move(offset_file)));
   core->member_.Start(core, *std::move(subscriptions), {});
   return core;
 }

@@ -51,7 +51,7 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   void WhenPlaced(Completion<Done> done) { member_.WhenPlaced(std::move(done)); }
   const std::string& client_id() const { return instance().client_id(); }
 
-  // For EndHandle. This consumer has no threads and nothing to drain.
+  // For EndHandle. This consumer runs no listener, so it has nothing to drain.
   void Shutdown(Duration drain, Completion<Done> done);
   bool OnOwnThread() const { return instance().loop().Current(); }
   bool let_go() const { return false; }
@@ -76,7 +76,8 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   };
   using AssignedTopics = std::map<std::string, AssignedTopic>;
 
-  PullConsumerCore(std::shared_ptr<ClientInstance> joined, const PullConsumerOptions& given);
+  PullConsumerCore(std::shared_ptr<ClientInstance> joined, const PullConsumerOptions& given,
+                   std::shared_ptr<OffsetFile> offset_file);
   ClientInstance& instance() const { return member_.instance(); }
   Duration request_timeout() const { return instance().options().request_timeout; }
 

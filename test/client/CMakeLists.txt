@@ -32,7 +32,9 @@ orbitmq_test(NAME client_threads_test
   LABEL unit tsan)
 
 orbitmq_test(NAME pull_consumer_core_test SRCS fake_broker.cc pull_consumer_core_test.cc DEPS client sim)
-orbitmq_test(NAME pull_consumer_test SRCS pull_consumer_test.cc recent_ids_test.cc LIBS OrbitMQ::testing
+orbitmq_test(NAME pull_threads_test SRCS fake_broker.cc pull_threads_test.cc recent_ids_test.cc DEPS client
+  LABEL unit tsan)
+orbitmq_test(NAME pull_consumer_test SRCS pull_consumer_test.cc DEPS temp_directory LIBS OrbitMQ::testing
   LABEL e2e)
 orbitmq_label_test(pull_consumer_test e2e mqbroker)
 

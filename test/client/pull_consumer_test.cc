@@ -13,6 +13,7 @@
 #include "orbitmq/producer.h"
 #include "orbitmq/pull_consumer.h"
 #include "orbitmq/testing.h"
+#include "test/common/temp_directory.h"
 
 namespace orbitmq {
 namespace {
@@ -72,6 +73,24 @@ TEST_F(PullConsumerTest, Commit_NextMemberGoesOnThere_AlsoAfterARestartOfTheBrok
   ASSERT_TRUE(broker_.Restart().ok());
   Send("One", "third");
   EXPECT_EQ(Next(consumer).body(), "third");
+}
+
+TEST_F(PullConsumerTest, Broadcasting_CommitsToItsFile) {
+  for (const char* body : {"first", "second", "third"}) Send("One", body);
+  const TempDirectory folder;
+  PullConsumerOptions options = Options({{"One"}});
+  options.auto_commit = false;
+  options.consume_from = ConsumeFrom::kFirstOffset;
+  options.offset_file = folder.path() + "/offsets.json";
+  EXPECT_EQ(PullConsumer::Start(options).status().code(), StatusCode::kInvalidArgument);
+  options.model = MessageModel::kBroadcasting;
+  PullConsumer consumer = PullConsumer::Start(options).value();
+  ASSERT_TRUE(consumer.Commit(Next(consumer)).ok());
+  EXPECT_EQ(consumer.Committed(Next(consumer).queue()).status().code(), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(Next(consumer).body(), "third");
+  ASSERT_TRUE(consumer.Shutdown().ok());
+  consumer = PullConsumer::Start(options).value();
+  EXPECT_EQ(Next(consumer).body(), "second");
 }
 
 TEST_F(PullConsumerTest, Assign_FiltersAndSeeks) {

@@ -40,6 +40,7 @@ struct PullConsumerOptions {
 
   // The rest has the same meaning and range as in PushConsumerOptions.
   MessageModel model = MessageModel::kClustering;
+  std::string offset_file{};
   ConsumeFrom consume_from = ConsumeFrom::kLastOffset;
   std::optional<WallTime> consume_timestamp;
   bool young_queues_from_first = true;
@@ -85,8 +86,9 @@ struct OffsetRange {
 // Delivery is at least once. There are no retries and no dead letters: to get a message again, Seek to it. A
 // member keeps its queues however seldom it polls.
 //
-// Threads: you may call every method on any thread, but poll in one loop only. The consumer has no threads of
-// its own. Methods that ask a server wait up to ClientOptions::request_timeout for each answer (Commit: 5 s).
+// Threads: you may call every method on any thread, but poll in one loop only. The consumer has a thread of
+// its own only for `offset_file`. Methods that ask a server wait up to ClientOptions::request_timeout for
+// each answer (Commit: 5 s).
 //
 // Errors of all methods, besides those of servers and connections:
 //   kFailedPrecondition  the consumer was shut down, moved from, or inherited by fork()
@@ -158,7 +160,8 @@ class ORBITMQ_EXPORT PullConsumer final {
 
   // Ends a waiting Poll, commits what is finished and leaves the group. The messages of the last Poll are not
   // finished unless you have called Commit: the group gets them again. You may call it again. It takes up to
-  // 4 s if brokers do not answer.
+  // 4 s if brokers do not answer, which is no error. Returns the error of the disk if `offset_file` could not
+  // be written.
   Status Shutdown();
 
   // The name by which brokers know this client. Empty after a move.

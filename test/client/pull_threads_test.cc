@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// A poll loop that other threads disturb, for the thread sanitizer.
+#include <thread>
+
+#include "orbitmq/pull_consumer.h"
+#include "test/client/real_client_fixture.h"
+
+namespace orbitmq::client {
+namespace {
+
+using PullThreadsTest = RealClientTest;
+
+TEST_F(PullThreadsTest, CallsOfAnotherThread_DisturbNeitherOrderNorCommits) {
+  constexpr int64_t kCount = 300;
+  const MessageQueue steady{"T", "a", 0};
+  const MessageQueue sought{"T", "a", 1};
+  for (int64_t i = 0; i < kCount; ++i) fake_->Store(steady, "body");
+  fake_->Store(sought, "body");
+  PullConsumerOptions options;
+  options.client = ConsumerOptions().client;
+  options.group = "g";
+  options.consume_from = ConsumeFrom::kFirstOffset;
+  options.pull_batch_size = options.queue_messages_max = 4;
+  PullConsumer consumer = PullConsumer::Start(options).value();
+  ASSERT_TRUE(consumer.Assign({steady}).ok());
+  std::thread other([&] {
+    for (bool last = false; !last;) {
+      last = consumer.Position(steady).value() == kCount;
+      for (const Status& status :
+           {consumer.Pause({steady}), consumer.Assign({steady, sought}), consumer.Resume({steady}),
+            consumer.SeekToBegin(sought), consumer.Commit(), consumer.Assign({steady})}) {
+        EXPECT_TRUE(status.ok()) << status.ToString();
+      }
+    }
+    EXPECT_TRUE(consumer.Shutdown().ok());
+  });
+  int64_t next = 0;
+  for (Result<Polled> polled = Polled(); polled.ok(); polled = consumer.Poll(Millis::max(), 3)) {
+    for (const ReceivedMessage& message : polled->messages) {
+      EXPECT_EQ(message.queue_offset(), message.queue() == steady ? next++ : 0);
+    }
+  }
+  other.join();
+  EXPECT_EQ(next, kCount);
+  EXPECT_EQ(fake_->Committed("g", steady), kCount);
+}
+
+}  // namespace
+}  // namespace orbitmq::client
