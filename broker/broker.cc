@@ -218,14 +218,15 @@ Status BrokerProcess::Open() {
   parked_ = std::make_unique<ParkedRequests>(
       env_, *house_, [this](uint64_t peer, Task task) { io_[peer % io_.size()]->Post(std::move(task)); });
   if (Status made = BrokerTables::MakeDirectory(env_.files(), *options); !made.ok()) return made;
+  store::StoreOptions of_store = ToStoreOptions(*options);
+  of_store.is_batch_topic = tables_.BatchTopics(env_.files(), *options);
   // The store locks the directory, so it comes before anything that writes files into it.
-  auto store =
-      store::MessageStore::Open(env_, ToStoreOptions(*options), [this](const store::Arrival& arrival) {
-        parked_->Arrived(arrival);
-        if (!hears_arrivals_.load()) return;
-        tables_.duties->Arrived(arrival);
-        FollowUnknownTopic(arrival);
-      });
+  auto store = store::MessageStore::Open(env_, std::move(of_store), [this](const store::Arrival& arrival) {
+    parked_->Arrived(arrival);
+    if (!hears_arrivals_.load()) return;
+    tables_.duties->Arrived(arrival);
+    FollowUnknownTopic(arrival);
+  });
   if (!store.ok()) return store.status().Annotate("store");
   store_ = *std::move(store);
   if (Status loaded = tables_.Load({env_, *disk_, options_, identity_, *clients_, *stats_}); !loaded.ok()) {

@@ -197,6 +197,8 @@ void AddTopics(Rows& rows) {
                                             "goes to TRANS_CHECK_MAX_TIME_TOPIC."),
        BoolOption<&B::enable_property_filter>("enablePropertyFilter", Reload::kYes,
                                               "Whether consumers may filter by SQL92 conditions."),
+       BoolOption<&B::enable_lmq>("enableLmq", Reload::kNo, "Light message queues; set it on slaves too."),
+       BoolOption<&B::enable_multi_dispatch>("enableMultiDispatch", Reload::kNo, "Must equal enableLmq."),
        BoolOption<&B::notify_consumer_ids_changed_enable>(
            "notifyConsumerIdsChangedEnable", Reload::kYes,
            "Tells the members of a group at once when one comes or goes."),
@@ -264,6 +266,9 @@ void AddStore(Rows& rows) {
        IntOption<&B::mapped_file_size_consume_queue>("mappedFileSizeConsumeQueue", {20, int64_t{1} << 30},
                                                      Reload::kNo,
                                                      "Bytes of one ConsumeQueue file, rounded up to 20."),
+       IntOption<&B::mapped_file_size_batch_queue>("mapperFileSizeBatchConsumeQueue", {46, int64_t{1} << 30},
+                                                   Reload::kNo,
+                                                   "The same for topics of type BatchCQ, rounded up to 46."),
        IntOption<&B::max_message_size>("maxMessageSize", {10, limits::kMessageBodyBytesMax}, Reload::kYes,
                                        "Bytes of a message body."),
        BoolOption<&B::enabled_append_prop_crc>(
@@ -383,6 +388,9 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) 
   if (options.broker_ip2.empty()) options.broker_ip2 = options.broker_ip1;
   if (options.store_path_root_dir.empty()) options.store_path_root_dir = "./data";
   if (Status s = CheckReplication(options); !s.ok()) return s;
+  if (options.enable_lmq != options.enable_multi_dispatch) {
+    return Bad("enableLmq", "differs from enableMultiDispatch; light message queues need both to be true");
+  }
   if (options.store_path_commit_log.find(',') != std::string::npos) {
     return Bad("storePathCommitLog", StrCat("'", options.store_path_commit_log,
                                             "' names several directories, as Apache takes them; only one is "
@@ -438,6 +446,8 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.flush_mode = options.flush_disk_type;
   store.segment_bytes = options.mapped_file_size_commit_log;
   store.queue_file_units = (options.mapped_file_size_consume_queue + 19) / 20;
+  store.batch_queue_file_units = (options.mapped_file_size_batch_queue + 45) / 46;
+  store.light_queues = options.enable_lmq;
   store.index_slots = options.max_hash_slot_num;
   store.index_entries = options.max_index_num;
   store.index_enabled = options.message_index_enable;

@@ -127,6 +127,9 @@ struct BrokerOptions {
   std::string read_only_commit_log_store_paths;
   int64_t mapped_file_size_commit_log = int64_t{1} << 30;
   int64_t mapped_file_size_consume_queue = 6'000'000;
+  int64_t mapped_file_size_batch_queue = 13'800'000;
+  bool enable_lmq = false;
+  bool enable_multi_dispatch = false;
   int32_t max_message_size = limits::kMessageBodyBytesDefault;
   int32_t max_hash_slot_num = 5'000'000;
   int32_t max_index_num = 20'000'000;

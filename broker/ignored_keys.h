@@ -125,7 +125,6 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
     "loadBalanceThreadPoolQueueCapacity",
     "logicalDiskSpaceCleanForciblyThreshold",
     "mappedFileSizeConsumeQueueExt",
-    "mapperFileSizeBatchConsumeQueue",
     "maxAsyncPutMessageRequests",
     "maxChecksumRange",
     "maxConsumeQueueScan",
@@ -260,8 +259,6 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
 inline constexpr std::string_view kNoAccessControl =
     "there is no access control here: close the port to strangers by TLS with client certificates or a "
     "firewall";
-inline constexpr std::string_view kNoLightQueues =
-    "there are no light message queues here: what a message names in INNER_MULTI_DISPATCH would never get it";
 inline constexpr std::string_view kNoLookUp =
     "NameServers are not looked up here: name all of them in namesrvAddr";
 inline constexpr RefusedKey kRefusedBrokerKeys[] = {
@@ -277,8 +274,6 @@ inline constexpr RefusedKey kRefusedBrokerKeys[] = {
      "no controller elects masters here: use brokerRole, and mqadmin switchMaster to change it"},
     {"enableDLegerCommitLog", "false",
      "the log is not replicated by Raft here: use brokerRole SYNC_MASTER with slaves"},
-    {"enableLmq", "false", kNoLightQueues},
-    {"enableMultiDispatch", "false", kNoLightQueues},
     {"fetchNameSrvAddrByDnsLookup", "false", kNoLookUp},
     {"fetchNamesrvAddrByAddressServer", "false", kNoLookUp},
     {"lockInStrictMode", "false",

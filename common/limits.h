@@ -82,6 +82,8 @@ inline constexpr size_t kDispatchBehindBytesMax = size_t{256} << 20;
 // Groups that clients create. Above: new ones are refused with a text.
 inline constexpr size_t kGroupsMax = 100000;
 inline constexpr size_t kTopicsMax = 100000;  // The same for topics.
+// Those that have messages. Above: sends that name a new light queue get LMQ_QUOTA_EXCEEDED.
+inline constexpr size_t kTopicsAndLightQueuesMax = 200000;
 // Pairs of topic and group with a consume mode; so many fit into one frame. Above: refused with a text.
 inline constexpr size_t kRequestModesMax = 20000;
 // Above: heartbeats of further clients are refused with a text.

@@ -128,6 +128,9 @@ struct RecordDraft {
   int32_t record_count = 0;
   // Whether AppendRecord leaves room for a CRC. The store makes the final decision.
   RecordCrc crc = RecordCrc::kWhole;
+  // Whether the store must put queue offsets into the properties: for an inner batch, which is then the only
+  // record, and for light message queues. It encodes such records again.
+  bool names_offsets = false;
 };
 
 inline constexpr size_t kTopicBytesMaxV1 = 127;

@@ -35,4 +35,8 @@ orbitmq_module(NAME store
     store_reader.cc
     write_gate.cc
     write_path.cc
+    consume_queue_batches.cc
+    inner_batch.cc
+    light_queues.cc
+    numbered_draft.cc
   DEPS common)

@@ -14,8 +14,6 @@ namespace {
 
 // A larger gap than this in a queue's offsets comes from damage, not from lost units.
 constexpr int64_t kGapUnitsMax = 300'000;
-// Keeps byte positions far from overflow, whatever a damaged record says.
-constexpr int64_t kQueueOffsetMax = int64_t{1} << 56;
 // A tail of this size is written to its file without waiting for the timer.
 constexpr size_t kLargeTailBytes = 4096;
 
@@ -43,7 +41,7 @@ QueueUnit DecodeUnit(const char* bytes) {
 std::string ConsumeQueue::Directory() const { return StrCat(files_.root, "/", *topic_, "/", id_); }
 
 std::string ConsumeQueue::Path(int64_t file_begin) const {
-  return StrCat(Directory(), "/", OffsetFileName(file_begin * kUnitBytes));
+  return StrCat(Directory(), "/", OffsetFileName(file_begin * files_.unit_bytes));
 }
 
 Result<std::shared_ptr<File>> ConsumeQueue::FileAt(int64_t file_begin) const {
@@ -53,6 +51,11 @@ Result<std::shared_ptr<File>> ConsumeQueue::FileAt(int64_t file_begin) const {
 }
 
 OffsetRange ConsumeQueue::range() const {
+  const MutexLock lock(mutex_);
+  return offsets_ != nullptr ? *offsets_ : OffsetRange{{min_}, {max_}};
+}
+
+OffsetRange ConsumeQueue::unit_range() const {
   const MutexLock lock(mutex_);
   return {{min_}, {max_}};
 }
@@ -81,19 +84,34 @@ std::string& ConsumeQueue::tail() {
   return *tail_;
 }
 
-ConsumeQueue::PutResult ConsumeQueue::Put(const QueueUnit& unit, QueueOffset at) {
+void ConsumeQueue::Add(const BatchUnit& record) {
+  const QueueUnit& unit = record.unit;
+  end_log_offset_ = unit.log_offset.value + unit.record_bytes;
+  if (offsets_ != nullptr) {
+    if (min_ == max_) offsets_->min = record.first;
+    offsets_->max = record.end();
+    EncodeBatchUnit(record, tail());
+    ++max_;
+    return;
+  }
+  for (int32_t i = 0; i < record.count; ++i) EncodeUnit(unit, tail());
+  max_ += record.count;
+}
+
+ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record) {
   PutResult result;
-  const int64_t end = unit.log_offset.value + unit.record_bytes;
+  const QueueOffset at = record.first;
+  const int64_t end = record.unit.log_offset.value + record.unit.record_bytes;
   {
     const MutexLock lock(mutex_);
     if (end <= end_log_offset_ && !Planted(Bug::kDoubleDispatch)) return {.outcome = PutOutcome::kRepeated};
     if (at.value < 0 || at.value > kQueueOffsetMax) return {.outcome = PutOutcome::kRefused};
     const size_t before = tail_ == nullptr ? 0 : tail_->size();
-    if (at.value < max_) {
+    if (at.value < max_ || (offsets_ != nullptr && at < offsets_->max)) {
       // A newer record with an older offset: only a topic that was deleted and made anew starts again at 0.
       if (at.value != 0) return {.outcome = PutOutcome::kRefused};
       result.outcome = PutOutcome::kRestarted;
-    } else if (at.value > max_) {
+    } else if (at.value > max_ && offsets_ == nullptr) {
       if (max_ != 0 && at.value - max_ > kGapUnitsMax) return {.outcome = PutOutcome::kRefused};
       if (max_ == 0) {
         min_ = max_ = written_ = at.value;
@@ -106,9 +124,7 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const QueueUnit& unit, QueueOffset at)
     result.became_changed = MarkChanged();
     result.became_dirty = before == 0;
     if (result.outcome == PutOutcome::kStored) {
-      EncodeUnit(unit, tail());
-      ++max_;
-      end_log_offset_ = end;
+      Add(record);
       result.became_large = before < kLargeTailBytes && tail_->size() >= kLargeTailBytes;
       return result;
     }
@@ -118,11 +134,9 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const QueueUnit& unit, QueueOffset at)
   }
   const MutexLock lock(mutex_);
   removed_ = unswept_ = false;
-  min_ = written_ = fresh_ = 0;
-  max_ = 1;
-  end_log_offset_ = end;
+  min_ = max_ = written_ = fresh_ = 0;
   tail().clear();
-  EncodeUnit(unit, tail());
+  Add(record);
   return result;
 }
 
@@ -132,6 +146,20 @@ std::vector<QueueUnit> ConsumeQueue::Read(QueueOffset from, size_t count) const 
 }
 
 Result<std::vector<QueueUnit>> ConsumeQueue::TryRead(QueueOffset from, size_t count) const {
+  if (offsets_ == nullptr) return TryReadUnits(from, count);
+  auto messages = ReadMessages(from, count);
+  if (messages.ok() || ShortageOf(messages.status()) != Shortage::kNone) return messages;
+  files_.log.Error("a batch queue cannot be read; if this lasts, run mqstore repair",
+                   {{"directory", Directory()}, {"status", messages.status().ToString()}});
+  return std::vector<QueueUnit>();
+}
+
+std::vector<QueueUnit> ConsumeQueue::ReadUnits(QueueOffset from, size_t count) const {
+  auto units = TryReadUnits(from, count);
+  return units.ok() ? *std::move(units) : std::vector<QueueUnit>();
+}
+
+Result<std::vector<QueueUnit>> ConsumeQueue::TryReadUnits(QueueOffset from, size_t count) const {
   int64_t in_files = 0;
   std::vector<QueueUnit> in_tail;
   {
@@ -142,8 +170,8 @@ Result<std::vector<QueueUnit>> ConsumeQueue::TryRead(QueueOffset from, size_t co
     const int64_t tail_from = std::max(from.value, written_);
     if (end > tail_from) {
       in_tail.reserve(static_cast<size_t>(end - tail_from));
-      const char* at = tail_->data() + (tail_from - written_) * kUnitBytes;
-      for (int64_t i = tail_from; i < end; ++i, at += kUnitBytes) in_tail.push_back(DecodeUnit(at));
+      const char* at = tail_->data() + (tail_from - written_) * files_.unit_bytes;
+      for (int64_t i = tail_from; i < end; ++i, at += files_.unit_bytes) in_tail.push_back(DecodeUnit(at));
     }
   }
   if (in_files == 0) return in_tail;
@@ -170,14 +198,15 @@ Result<std::vector<QueueUnit>> ConsumeQueue::TryReadFiles(int64_t from, int64_t 
       if (units.empty() && ShortageOf(file.status()) != Shortage::kNone) return file.status();
       break;
     }
-    buffer.resize(static_cast<size_t>(here * kUnitBytes));
-    auto read = (*file)->ReadAt(static_cast<uint64_t>((from - begin) * kUnitBytes), buffer);
+    buffer.resize(static_cast<size_t>(here * files_.unit_bytes));
+    auto read = (*file)->ReadAt(static_cast<uint64_t>((from - begin) * files_.unit_bytes), buffer);
     if (!read.ok()) {
       files_.log.Error("a consume queue file cannot be read", {{"status", read.status().ToString()}});
       break;
     }
-    const size_t whole = *read / kUnitBytes;
-    for (size_t i = 0; i < whole; ++i) units.push_back(DecodeUnit(buffer.data() + i * kUnitBytes));
+    const auto unit_bytes = static_cast<size_t>(files_.unit_bytes);
+    const size_t whole = *read / unit_bytes;
+    for (size_t i = 0; i < whole; ++i) units.push_back(DecodeUnit(buffer.data() + i * unit_bytes));
     if (whole < static_cast<size_t>(here)) break;
     from += here;
     count -= here;
@@ -186,12 +215,12 @@ Result<std::vector<QueueUnit>> ConsumeQueue::TryReadFiles(int64_t from, int64_t 
 }
 
 QueueOffset ConsumeQueue::FirstFrom(LogOffset at) const {
-  const OffsetRange all = range();
+  const OffsetRange all = unit_range();
   int64_t low = all.min.value;
   int64_t high = all.max.value;
   while (low < high) {
     const int64_t middle = low + (high - low) / 2;
-    const auto units = Read({middle}, 1);
+    const auto units = ReadUnits({middle}, 1);
     // An unreadable unit counts as below `at`, because readers cannot use it either.
     const bool below = units.empty() || IsFiller(units[0]) || units[0].log_offset < at;
     if (below) {
@@ -204,6 +233,7 @@ QueueOffset ConsumeQueue::FirstFrom(LogOffset at) const {
 }
 
 QueueOffset ConsumeQueue::NextFileBegin(QueueOffset at) const {
+  if (offsets_ != nullptr) return at;  // Only the units would tell.
   return {FileBegin(at.value) + files_.file_units};
 }
 
@@ -216,16 +246,17 @@ Status ConsumeQueue::OpenNew(int64_t file_begin, Touched& touched) {
     touched.directories.insert(directory);
     touched.directories.insert(StrCat(files_.root, "/", *topic_));
     touched.directories.insert(files_.root);
+    if (batched()) touched.directories.insert(files_.root.substr(0, files_.root.rfind('/')));
   }
-  auto file =
-      files_.cache.Create(CacheKey(file_begin), path, static_cast<uint64_t>(files_.file_units * kUnitBytes));
+  auto file = files_.cache.Create(CacheKey(file_begin), path,
+                                  static_cast<uint64_t>(files_.file_units * files_.unit_bytes));
   return file.ok() ? Status() : file.status();
 }
 
 Status ConsumeQueue::WriteUnits(int64_t from, std::string_view units, Touched& touched) {
   while (!units.empty()) {
     const int64_t begin = FileBegin(from);
-    const auto room = static_cast<size_t>((begin + files_.file_units - from) * kUnitBytes);
+    const auto room = static_cast<size_t>((begin + files_.file_units - from) * files_.unit_bytes);
     const std::string_view piece[] = {units.substr(0, room)};
     auto file = FileAt(begin);
     if (!file.ok() || from == begin) {
@@ -233,10 +264,11 @@ Status ConsumeQueue::WriteUnits(int64_t from, std::string_view units, Touched& t
       file = FileAt(begin);
       if (!file.ok()) return file.status();
     }
-    if (Status s = (*file)->WriteAt(static_cast<uint64_t>((from - begin) * kUnitBytes), piece); !s.ok())
+    if (Status s = (*file)->WriteAt(static_cast<uint64_t>((from - begin) * files_.unit_bytes), piece);
+        !s.ok())
       return s;
     touched.files.insert(Path(begin));
-    from += static_cast<int64_t>(piece[0].size()) / kUnitBytes;
+    from += static_cast<int64_t>(piece[0].size()) / files_.unit_bytes;
     units.remove_prefix(piece[0].size());
   }
   return {};
@@ -261,7 +293,7 @@ Status ConsumeQueue::WriteOut(Touched& touched) {
   if (Status s = WriteUnits(from, units, touched); !s.ok()) return s;
   const MutexLock lock(mutex_);
   prefill_ = false;
-  written_ += static_cast<int64_t>(units.size()) / kUnitBytes;
+  written_ += static_cast<int64_t>(units.size()) / files_.unit_bytes;
   tail_->erase(0, units.size());
   if (tail_->empty()) tail_.reset();
   return {};
@@ -273,29 +305,33 @@ bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
     if (min_ == max_) return false;
     if (end_log_offset_ != 0 && end_log_offset_ <= log_min.value) {
       min_ = max_;  // All its records are gone; this is known without a read.
+      if (offsets_ != nullptr) offsets_->min = offsets_->max;
       return MarkChanged();
     }
   }
-  const OffsetRange before = range();
-  const auto oldest = Read(before.min, 1);
+  const OffsetRange before = unit_range();
+  const auto oldest = ReadUnits(before.min, 1);
   if (!oldest.empty() && !IsFiller(oldest[0]) && oldest[0].log_offset >= log_min) return false;
   const QueueOffset min = FirstFrom(log_min);
   if (min > before.min) {
     // FirstFrom took a unit that it could not read for one below `log_min`, which may be wrong.
-    const auto below = Read(min + -1, 1);
+    const auto below = ReadUnits(min + -1, 1);
     const bool unknown = below.empty() ? files_.cache.files().Exists(Path(FileBegin(min.value - 1)))
                                        : !IsFiller(below[0]) && below[0].log_offset >= log_min;
     if (unknown) return false;
   }
+  const auto offset = OffsetOfUnit(min.value);
+  if (!offset.ok()) return false;
   const MutexLock lock(mutex_);
   const int64_t raised = std::max(min_, std::min(min.value, max_));
   if (raised == min_) return false;
   min_ = raised;
+  if (offsets_ != nullptr) offsets_->min = std::min(*offset, offsets_->max);
   return MarkChanged();
 }
 
 Status ConsumeQueue::RemoveExpired() {
-  const int64_t min = range().min.value;
+  const int64_t min = unit_range().min.value;
   if (min < files_.file_units) return {};  // Unit `min` lies in the first file.
   auto listed = ListFiles();
   if (!listed.ok()) return listed.status();
@@ -324,7 +360,7 @@ Status ConsumeQueue::RemoveFiles() {
   for (auto it = listed->rbegin(); it != listed->rend(); ++it) {
     const auto begin = ParseOffsetFileName(it->name);
     if (it->is_directory || !begin) continue;
-    files_.cache.Forget(CacheKey(*begin / kUnitBytes));
+    files_.cache.Forget(CacheKey(*begin / files_.unit_bytes));
     const Status s = files.Remove(StrCat(directory, "/", it->name));
     // The file may have expired at the same time.
     if (!s.ok() && s.code() != StatusCode::kNotFound) return s;

@@ -28,18 +28,36 @@ inline bool IsFiller(const QueueUnit& unit) {
   return unit.log_offset.value == 0 && unit.record_bytes == kFillerRecordBytes;
 }
 
-// What all queues of a store share.
+// Keeps byte positions far from overflow, whatever a damaged record says.
+inline constexpr int64_t kQueueOffsetMax = int64_t{1} << 56;
+// In the place of a tags code: only the record tells the tags.
+inline constexpr int64_t kTagsInRecord = INT64_MIN;
+
+// A record and the queue offsets that it takes. Batch queues store all of this, others only `unit`.
+struct BatchUnit {
+  QueueUnit unit;
+  QueueOffset first;
+  int32_t count = 1;
+  WallTime store_time{};
+  QueueOffset end() const { return first + count; }
+};
+inline constexpr int64_t kBatchUnitBytes = 46;
+void EncodeBatchUnit(const BatchUnit& batch, std::string& out);
+BatchUnit DecodeBatchUnit(const char* bytes);
+
+// What all queues of one kind in a store share.
 struct QueueFiles {
   FileCache& cache;
   Logger& log;
-  std::string root;  // <store>/consumequeue
+  std::string root;  // <store>/consumequeue or batchconsumequeue
   int64_t file_units = 0;
+  int64_t unit_bytes = kUnitBytes;
   // Queues share these locks; a queue's number chooses its lock. A lock for each queue would take a third of
   // the memory of an idle queue.
   std::array<Mutex, 64> locks{};
 };
 
-// The begin and end of one queue, as checkpoints store them.
+// The begin and end of one queue, as checkpoints store them: numbers of units.
 struct QueueEnds {
   QueueKey queue;
   QueueOffset min;
@@ -55,6 +73,11 @@ struct QueueEnds {
 // mapping or buffer, and shares its topic's name and its lock with other queues, so that it costs about 130
 // bytes (bench/store_bench open).
 //
+// A batch queue (docs/STORE_FORMAT.md "Batch queues") has a longer unit for each record, so there the numbers
+// of units are not queue offsets. Its readers do not notice: they get a record's unit for each message in it.
+// An ordinary queue takes inner batches too, by storing the unit so many times. A slave needs that when it
+// gets a topic's first message before its configuration.
+//
 // Threads: Put, WriteOut, Sweep on the dispatch executor (recovery before that); RemoveExpired on the disk
 // executor; AdvanceMin on either; reads from any. Invariants: (1) unit n stands at byte n * 20; (2) [min,
 // max) is readable, from files below `written` and from the tail above; (3) log offsets rise.
@@ -66,11 +89,13 @@ class ConsumeQueue final {
         mutex_(files.locks[number % files.locks.size()]),
         topic_(std::move(topic)),
         id_(id),
-        number_(number) {}
+        number_(number),
+        offsets_(files.unit_bytes == kBatchUnitBytes ? std::make_unique<OffsetRange>() : nullptr) {}
 
   const std::string& topic() const { return *topic_; }
   QueueId id() const { return id_; }
   QueueKey key() const { return {*topic_, id_}; }
+  bool batched() const { return offsets_ != nullptr; }
   OffsetRange range() const;
   QueueEnds ends() const;
 
@@ -89,15 +114,14 @@ class ConsumeQueue final {
     bool became_large = false;
     bool became_changed = false;
   };
-  PutResult Put(const QueueUnit& unit, QueueOffset at);
+  PutResult Put(const BatchUnit& record);
+  PutResult Put(const QueueUnit& unit, QueueOffset at) { return Put(BatchUnit{unit, at}); }
 
   // Units from `from` on, at most `count`; fewer at the end, none when they cannot be read.
   std::vector<QueueUnit> Read(QueueOffset from, size_t count) const;
   // As Read, but returns an error if no descriptor or memory is left to read the units. A reader that took
   // them for missing would skip them.
   Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
-  // The first queue offset whose unit lies at or above `at` in the log; max() when there is none.
-  QueueOffset FirstFrom(LogOffset at) const;
   QueueOffset NextFileBegin(QueueOffset at) const;
 
   // Files written since the last sync, and directories that got new entries.
@@ -129,11 +153,11 @@ class ConsumeQueue final {
   // Begins with an earlier file if the units there may belong to records at or above `synced_below`, because
   // a power cut may have left holes instead of them.
   Status Load(LogOffset synced_below);
-  void Restore(const QueueEnds& ends);
+  Status Restore(const QueueEnds& ends);
   // Notes that an earlier process wrote the present units; see fresh().
   void StartFresh();
   // Drops units of records at or above `log_end`.
-  void TruncateAbove(LogOffset log_end);
+  Status TruncateAbove(LogOffset log_end);
   // Zeroes the files above max, so that stale units can never be taken for real ones. Files that are clean
   // there are not written.
   Status ClearAbove(Touched& touched);
@@ -149,6 +173,17 @@ class ConsumeQueue final {
     int64_t begin = 0;  // In units.
     uint64_t bytes = 0;
   };
+  Result<std::vector<QueueUnit>> ReadMessages(QueueOffset from, size_t count) const;
+  // From here on, numbers of units take the place of queue offsets.
+  OffsetRange unit_range() const;
+  Result<std::vector<QueueUnit>> TryReadUnits(QueueOffset from, size_t count) const;
+  std::vector<QueueUnit> ReadUnits(QueueOffset from, size_t count) const;
+  // The first unit that lies at or above `at` in the log; the end when there is none.
+  QueueOffset FirstFrom(LogOffset at) const;
+  Result<std::vector<BatchUnit>> ReadBatchUnits(int64_t from, int64_t count) const;
+  Result<QueueOffset> OffsetOfUnit(int64_t number) const;
+  Status FindOffsets();
+  void Add(const BatchUnit& record) ORBITMQ_REQUIRES(mutex_);
   int64_t FileBegin(int64_t unit) const { return unit - unit % files_.file_units; }
   std::string Directory() const;
   std::string Path(int64_t file_begin) const;
@@ -169,6 +204,7 @@ class ConsumeQueue final {
   const std::shared_ptr<const std::string> topic_;
   const QueueId id_;
   const uint32_t number_;
+  const std::unique_ptr<OffsetRange> offsets_;  // Of a batch queue, else null. The values are under mutex_.
   int64_t min_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t max_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t written_ ORBITMQ_GUARDED_BY(mutex_) = 0;

@@ -12,6 +12,10 @@ constexpr int64_t kScanUnits = 4096;
 // Apache looks for the end of a queue from the third-last file on.
 constexpr size_t kFilesScanned = 3;
 constexpr size_t kBlockBytes = 4096;
+
+std::string_view SizeOptionOf(const QueueFiles& files) {
+  return files.unit_bytes == kUnitBytes ? "mappedFileSizeConsumeQueue" : "mapperFileSizeBatchConsumeQueue";
+}
 }  // namespace
 
 Result<std::vector<ConsumeQueue::FileEntry>> ConsumeQueue::ListFiles() const {
@@ -24,12 +28,12 @@ Result<std::vector<ConsumeQueue::FileEntry>> ConsumeQueue::ListFiles() const {
   for (const DirEntry& entry : *listed) {
     const auto begin = ParseOffsetFileName(entry.name);
     if (entry.is_directory || !begin) continue;
-    if (*begin % (files_.file_units * kUnitBytes) != 0) {
-      return Status(StatusCode::kCorrupt, StrCat(directory, "/", entry.name,
-                                                 ": its name is no multiple of mappedFileSizeConsumeQueue ",
-                                                 files_.file_units * kUnitBytes));
+    if (*begin % (files_.file_units * files_.unit_bytes) != 0) {
+      return Status(StatusCode::kCorrupt,
+                    StrCat(directory, "/", entry.name, ": its name is no multiple of ", SizeOptionOf(files_),
+                           " ", files_.file_units * files_.unit_bytes));
     }
-    found.push_back({*begin / kUnitBytes, entry.size});
+    found.push_back({*begin / files_.unit_bytes, entry.size});
   }
   return found;
 }
@@ -37,13 +41,13 @@ Result<std::vector<ConsumeQueue::FileEntry>> ConsumeQueue::ListFiles() const {
 Status ConsumeQueue::Load(LogOffset synced_below) {
   auto listed = ListFiles();
   if (!listed.ok()) return listed.status();
-  const auto file_bytes = static_cast<uint64_t>(files_.file_units * kUnitBytes);
+  const auto file_bytes = static_cast<uint64_t>(files_.file_units * files_.unit_bytes);
   size_t first = 0;
   for (size_t i = 0; i < listed->size(); ++i) {
     const FileEntry& entry = (*listed)[i];
     if (entry.bytes > file_bytes) {
-      return {StatusCode::kCorrupt, StrCat(Path(entry.begin), ": has ", entry.bytes,
-                                           " bytes, mappedFileSizeConsumeQueue says ", file_bytes)};
+      return {StatusCode::kCorrupt, StrCat(Path(entry.begin), ": has ", entry.bytes, " bytes, ",
+                                           SizeOptionOf(files_), " says ", file_bytes)};
     }
     if (entry.bytes < file_bytes) {
       auto mended = files_.cache.Create(CacheKey(entry.begin), Path(entry.begin), file_bytes);
@@ -54,7 +58,8 @@ Status ConsumeQueue::Load(LogOffset synced_below) {
       first = i;
     }
   }
-  return ScanForEnd(*listed, first, synced_below);
+  if (Status s = ScanForEnd(*listed, first, synced_below); !s.ok()) return s;
+  return FindOffsets();
 }
 
 Status ConsumeQueue::ScanForEnd(const std::vector<FileEntry>& listed, size_t first, LogOffset synced_below) {
@@ -90,45 +95,52 @@ Status ConsumeQueue::ScanForEnd(const std::vector<FileEntry>& listed, size_t fir
   return {};
 }
 
-void ConsumeQueue::Restore(const QueueEnds& ends) {
-  const MutexLock lock(mutex_);
-  min_ = ends.min.value;
-  max_ = written_ = ends.max.value;
-  end_log_offset_ = ends.end_log_offset.value;
+Status ConsumeQueue::Restore(const QueueEnds& ends) {
+  {
+    const MutexLock lock(mutex_);
+    min_ = ends.min.value;
+    max_ = written_ = ends.max.value;
+    end_log_offset_ = ends.end_log_offset.value;
+  }
+  return FindOffsets();
 }
 
 void ConsumeQueue::StartFresh() {
   const MutexLock lock(mutex_);
-  fresh_ = max_;
+  fresh_ = offsets_ != nullptr ? offsets_->max.value : max_;
 }
 
-void ConsumeQueue::TruncateAbove(LogOffset log_end) {
-  if (ends().end_log_offset <= log_end) return;
+Status ConsumeQueue::TruncateAbove(LogOffset log_end) {
+  if (ends().end_log_offset <= log_end) return {};
   const QueueOffset keep = FirstFrom(log_end);
+  const auto end = OffsetOfUnit(keep.value);
+  if (!end.ok()) return end.status();
   int64_t end_log_offset = 0;
-  if (const auto last = Read(keep + -1, 1); !last.empty() && !IsFiller(last[0])) {
+  if (const auto last = ReadUnits(keep + -1, 1); !last.empty() && !IsFiller(last[0])) {
     end_log_offset = last[0].log_offset.value + last[0].record_bytes;
   }
   const MutexLock lock(mutex_);
   max_ = keep.value;
-  fresh_ = std::min(fresh_, max_);
+  fresh_ = std::min(fresh_, end->value);
+  if (offsets_ != nullptr) *offsets_ = {std::min(offsets_->min, *end), *end};
   end_log_offset_ = end_log_offset;
   written_ = std::min(written_, max_);
   if (written_ == max_) {
     tail_.reset();
   } else {
-    tail().resize(static_cast<size_t>((max_ - written_) * kUnitBytes));
+    tail().resize(static_cast<size_t>((max_ - written_) * files_.unit_bytes));
   }
+  return {};
 }
 
 // Whether the file holds nothing but zeros from unit `end` on. Asks the file system where there are any
 // bytes, so that it does not read megabytes of holes.
 Result<bool> ConsumeQueue::IsClean(const FileEntry& entry, int64_t end) const {
-  const auto file_bytes = static_cast<uint64_t>(files_.file_units * kUnitBytes);
+  const auto file_bytes = static_cast<uint64_t>(files_.file_units * files_.unit_bytes);
   if (entry.bytes != file_bytes) return false;
   auto file = FileAt(entry.begin);
   if (!file.ok()) return file.status();
-  auto at = static_cast<uint64_t>(std::max<int64_t>(0, end - entry.begin) * kUnitBytes);
+  auto at = static_cast<uint64_t>(std::max<int64_t>(0, end - entry.begin) * files_.unit_bytes);
   char block[kBlockBytes];
   while (at < file_bytes) {
     auto found = (*file)->FindBytes(at);
@@ -153,7 +165,7 @@ Status ConsumeQueue::ClearAbove(Touched& touched) {
     end = written_;
     unswept_ = false;
   }
-  const auto file_bytes = static_cast<uint64_t>(files_.file_units * kUnitBytes);
+  const auto file_bytes = static_cast<uint64_t>(files_.file_units * files_.unit_bytes);
   for (auto it = listed->rbegin(); it != listed->rend(); ++it) {
     const bool first = std::next(it) == listed->rend();
     const std::string path = Path(it->begin);
@@ -169,7 +181,7 @@ Status ConsumeQueue::ClearAbove(Touched& touched) {
     auto file = FileAt(it->begin);
     if (!file.ok()) return file.status();
     const int64_t kept = std::max<int64_t>(0, end - it->begin);
-    if (Status s = (*file)->Truncate(static_cast<uint64_t>(kept * kUnitBytes)); !s.ok()) return s;
+    if (Status s = (*file)->Truncate(static_cast<uint64_t>(kept * files_.unit_bytes)); !s.ok()) return s;
     if (Status s = (*file)->Truncate(file_bytes); !s.ok()) return s;
     touched.files.insert(path);
   }

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "store/inner_batch.h"
+
 namespace orbitmq::store {
 namespace {
 
@@ -187,16 +189,21 @@ Status Dispatcher::DispatchOne(const MessageView& record) {
   auto derived = parts_.builder.Derive(record);
   if (!derived.ok()) return derived.status();
   last_ = {record.log_offset, record.store_time};
-  if (!derived->entered_queue || !parts_.on_arrival) return {};
-  arrival_key_.topic.assign(record.topic);
-  arrival_key_.queue_id = record.queue_id;
-  parts_.on_arrival({.queue = arrival_key_,
-                     .queue_offset = record.queue_offset,
-                     .log_offset = record.log_offset,
-                     .tags_code = derived->tags_code,
-                     .store_time = record.store_time,
-                     .properties = record.properties,
-                     .body_crc = record.body_crc});
+  if (!parts_.on_arrival) return {};
+  const auto announce = [&](std::string_view topic, QueueId id, QueueOffset first) {
+    arrival_key_.topic.assign(topic);
+    arrival_key_.queue_id = id;
+    parts_.on_arrival({.queue = arrival_key_,
+                       .queue_offset = first + (derived->message_count - 1),
+                       .log_offset = record.log_offset,
+                       .tags_code = derived->tags_code,
+                       .store_time = record.store_time,
+                       .properties = record.properties,
+                       .body_crc = record.body_crc,
+                       .batch = IsInnerBatch(record.sys_flag)});
+  };
+  if (derived->entered_queue) announce(record.topic, record.queue_id, record.queue_offset);
+  for (const LightPlace& place : derived->light_places) announce(place.queue, 0, place.offset);
   return {};
 }
 

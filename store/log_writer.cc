@@ -34,6 +34,7 @@ void LogWriter::Begin() {
   run_.store_time = parts_.clock.Wall();
   run_.pieces.clear();
   run_.placed.clear();
+  run_.numbered.clear();
 }
 
 LogWriter::Written LogWriter::WriteSome(std::span<AppendRequest> batch, MonoTime now) {
@@ -55,11 +56,15 @@ LogWriter::Written LogWriter::WriteSome(std::span<AppendRequest> batch, MonoTime
     }
     const auto bytes = static_cast<int64_t>(request.draft.bytes.size());
     const int64_t left = active->end() - run_.end;
-    if (bytes + kFillerHeaderBytes > left) {
-      AddFiller(run_, left);
-      break;
+    const int64_t room = left - kFillerHeaderBytes;
+    if (request.draft.names_offsets) {
+      if (PlaceNumbered(run_, request, room)) continue;
+    } else if (bytes <= room) {
+      Place(run_, request, request.draft, request.draft.record_count);
+      continue;
     }
-    Place(run_, request);
+    AddFiller(run_, left);
+    break;
   }
   if (!run_.pieces.empty()) Commit(run_, *active, now);
   return written;
@@ -83,15 +88,30 @@ void LogWriter::AddFiller(Run& run, int64_t left) {
   run.end += left;
 }
 
-void LogWriter::Place(Run& run, AppendRequest& request) {
-  RecordDraft& draft = request.draft;
+// Places or refuses the request. False: it needs more than `room` bytes, and nothing was changed.
+bool LogWriter::PlaceNumbered(Run& run, AppendRequest& request, int64_t room) {
+  auto numbered = NumberDraft(request, offsets_, parts_.options);
+  if (!numbered.ok()) {
+    request.done(numbered.status());
+    return true;
+  }
+  if (std::ssize(numbered->draft.bytes) > room) {
+    numbered->GiveBack(offsets_);
+    return false;
+  }
+  NumberedDraft& kept = run.numbered.emplace_back(*std::move(numbered));
+  Place(run, request, kept.draft, kept.message_count);
+  return true;
+}
+
+void LogWriter::Place(Run& run, AppendRequest& request, RecordDraft& draft, int64_t message_count) {
   // Recovery would take a record without a record CRC for damaged where CrcRanges promises one.
   ORBITMQ_CHECK(draft.crc == parts_.options.record_crc, "a draft and the store differ in their record CRC");
   Placed& placed = run.placed.emplace_back();
   placed.request = &request;
   placed.receipt.store_time = run.store_time;
   const bool queued = TakesQueueOffset(draft.bytes);
-  if (queued) placed.queue_offsets_taken = draft.record_count;
+  if (queued) placed.queue_offsets_taken = message_count;
   QueueOffset next = offsets_.Take(request.queue, placed.queue_offsets_taken);
   if (!queued) next = {0};
   placed.receipt.queue_offset = next;
@@ -154,6 +174,7 @@ void LogWriter::Commit(Run& run, SegmentFile& active, MonoTime before) {
 }
 
 void LogWriter::Abandon(Run& run, const Status& why) {
+  for (const NumberedDraft& numbered : run.numbered) numbered.GiveBack(offsets_);
   for (Placed& placed : run.placed) {
     offsets_.GiveBack(placed.request->queue, placed.queue_offsets_taken);
   }

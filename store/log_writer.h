@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <list>
 #include <span>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "store/commit_log.h"
 #include "store/commit_waiters.h"
 #include "store/message_store.h"
+#include "store/numbered_draft.h"
 #include "store/queue_offsets.h"
 #include "store/replica_acks.h"
 #include "store/write_gate.h"
@@ -68,12 +70,14 @@ class LogWriter final {
     std::string filler;
     std::vector<std::string_view> pieces;
     std::vector<Placed> placed;
+    std::list<NumberedDraft> numbered;  // Pieces point into them.
   };
 
   bool Refused(AppendRequest& request);
   void Begin();
   void AddFiller(Run& run, int64_t left);
-  void Place(Run& run, AppendRequest& request);
+  bool PlaceNumbered(Run& run, AppendRequest& request, int64_t room);
+  void Place(Run& run, AppendRequest& request, RecordDraft& draft, int64_t message_count);
   static Status Wipe(SegmentFile& active, LogOffset begin, LogOffset end);
   void Commit(Run& run, SegmentFile& active, MonoTime before);
   void Abandon(Run& run, const Status& why);

@@ -74,6 +74,12 @@ enum class Room : uint8_t {
   kReserveToo,  // For records that are needed before an old file can be deleted.
 };
 
+// What becomes of a message that names a new light queue above StoreOptions::topics_and_light_queues_max.
+enum class IfTooManyQueues : uint8_t {
+  kAccept,  // For copies of messages that were accepted before.
+  kRefuse,  // With kNotSupported.
+};
+
 struct AppendRequest {
   QueueKey queue;
   RecordDraft draft;  // Encoded by AppendRecord; all records for `queue`.
@@ -85,6 +91,7 @@ struct AppendRequest {
   Completion<AppendReceipt> done;
   IfUnsure if_unsure = IfUnsure::kFail;
   Room room = Room::kBelowLimit;
+  IfTooManyQueues if_too_many_queues = IfTooManyQueues::kAccept;
   MonoTime queued_at{};  // Set by the store.
 };
 
@@ -101,6 +108,9 @@ struct ReadLimits {
   int32_t bytes_max_hot = 256 * 1024;  // Records within the last hot_bytes of the log ("in memory").
   int32_t bytes_max_cold = 64 * 1024;
   int32_t messages_max_cold = 8;
+  // The reader can split inner batches, and takes a whole one even if it exceeds messages_max. Otherwise,
+  // with a filter, and from the middle of a batch, each message comes as a record of its own.
+  bool whole_batches = false;
 };
 
 // How a read of a queue ended. Names and next offsets are those of Apache's GetMessageStatus.
@@ -125,6 +135,7 @@ struct QueueSlice {
   int32_t record_count = 0;
   std::vector<QueueOffset> offsets;  // Queue offset of each record.
   bool cold = false;                 // Some bytes came from far behind the end of the log.
+  int32_t message_count = 0;         // More than record_count if there are whole batches.
 };
 
 struct OffsetRange {
@@ -185,6 +196,8 @@ struct Arrival {
   WallTime store_time;
   std::string_view properties;
   uint32_t body_crc = 0;
+  // An inner batch: queue_offset is that of its last message, and tag and properties say nothing about them.
+  bool batch = false;
 };
 using ArrivalListener = UniqueFunction<void(const Arrival&)>;
 

@@ -9,6 +9,7 @@
 #include "common/names.h"
 #include "common/planted_bug.h"
 #include "common/sys_flag.h"
+#include "store/inner_batch.h"
 
 namespace orbitmq::store {
 namespace {
@@ -36,23 +37,31 @@ int64_t TagsCodeOf(const MessageView& record, const std::vector<Duration>& delay
 QueueBuilder::Derived QueueBuilder::PutIntoQueue(const MessageView& record) {
   Derived derived;
   const TransactionType type = TransactionTypeOf(record.sys_flag);
-  const bool queued = type == TransactionType::kNone || type == TransactionType::kCommit;
-  if (queued && !deleted_.Covers(record)) {
-    derived.tags_code = TagsCodeOf(record, options_.delay_levels);
+  if (type != TransactionType::kNone && type != TransactionType::kCommit) return derived;
+  using Record = QueueTable::Record;
+  const Record kind = IsInnerBatch(record.sys_flag) ? Record::kInnerBatch : Record::kSingle;
+  if (kind == Record::kInnerBatch) derived.message_count = MessageCountOf(record);
+  derived.tags_code = TagsCodeOf(record, options_.delay_levels);
+  const auto enter = [&](std::string_view topic, QueueId id, QueueOffset at) {
+    if (deleted_.Covers(topic, record)) return false;
     const QueueUnit unit{record.log_offset, record.total_bytes, derived.tags_code};
-    const auto outcome = queues_.Put(record.topic, record.queue_id, unit, record.queue_offset);
-    derived.entered_queue =
-        outcome == ConsumeQueue::PutOutcome::kStored || outcome == ConsumeQueue::PutOutcome::kRestarted;
-    if (Planted(Bug::kDoubleDispatch) &&
-        static_cast<uint64_t>(record.queue_offset.value) % kDoubleDispatchEvery == kDoubleDispatchEvery - 1) {
-      (void)queues_.Put(record.topic, record.queue_id, unit, record.queue_offset + 1);
-    }
+    const auto outcome = queues_.Put(topic, id, {unit, at, derived.message_count, record.store_time}, kind);
+    return outcome == ConsumeQueue::PutOutcome::kStored || outcome == ConsumeQueue::PutOutcome::kRestarted;
+  };
+  derived.entered_queue = enter(record.topic, record.queue_id, record.queue_offset);
+  if (Planted(Bug::kDoubleDispatch) &&
+      static_cast<uint64_t>(record.queue_offset.value) % kDoubleDispatchEvery == kDoubleDispatchEvery - 1) {
+    enter(record.topic, record.queue_id, record.queue_offset + 1);
+  }
+  if (!options_.light_queues) return derived;
+  for (const LightPlace& place : LightPlacesOf(record)) {
+    if (enter(place.queue, 0, place.offset)) derived.light_places.push_back(place);
   }
   return derived;
 }
 
 Result<QueueBuilder::Derived> QueueBuilder::Derive(const MessageView& record) {
-  const Derived derived = PutIntoQueue(record);
+  Derived derived = PutIntoQueue(record);
   if (Status s = index_.Put(record); !s.ok()) return s;
   return derived;
 }

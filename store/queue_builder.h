@@ -4,6 +4,7 @@
 #include "common/message_codec.h"
 #include "store/deleted_topics.h"
 #include "store/key_index.h"
+#include "store/light_queues.h"
 #include "store/queue_table.h"
 
 namespace orbitmq::store {
@@ -24,6 +25,8 @@ class QueueBuilder final {
   struct Derived {
     bool entered_queue = false;
     int64_t tags_code = 0;
+    int32_t message_count = 1;
+    std::vector<LightPlace> light_places{};  // Those that it entered.
   };
   // After an error call it again later with the same record: the record is in its queue, but perhaps not in
   // the index. Repeating is safe.

@@ -22,6 +22,8 @@ class QueueOffsets final {
   void GiveBack(const QueueKey& queue, int64_t count) { Next(queue) -= count; }
   void Forget(const std::string& topic) { topics_.erase(topic); }
   void Clear() { topics_.clear(); }
+  bool Has(const std::string& topic) const { return topics_.contains(topic); }
+  size_t topic_count() const { return topics_.size(); }
 
  private:
   struct Entry {

@@ -25,7 +25,11 @@ bool IsDirectoryName(std::string_view topic) {
 
 QueueTable::QueueTable(FileSystem& files, Logger& log, const StoreOptions& options)
     : cache_(files, kOpenQueueFilesMax),
-      shared_{cache_, log, options.root + "/consumequeue", options.queue_file_units} {}
+      shared_{cache_, log, options.root + "/consumequeue", options.queue_file_units},
+      batch_{cache_, log, options.root + "/batchconsumequeue", options.batch_queue_file_units,
+             kBatchUnitBytes},
+      any_batch_(files.Exists(batch_.root)),
+      is_batch_topic_(options.is_batch_topic) {}
 
 std::shared_ptr<ConsumeQueue> QueueTable::Find(std::string_view topic, QueueId id) const {
   const Shard& shard = ShardOf(topic);
@@ -72,7 +76,19 @@ std::vector<std::shared_ptr<const std::string>> QueueTable::Topics() const {
   return names;
 }
 
-std::shared_ptr<ConsumeQueue> QueueTable::Make(std::string_view topic, QueueId id) {
+QueueFiles& QueueTable::FilesOf(std::string_view topic, QueueId id) {
+  return any_batch_ && cache_.files().Exists(StrCat(batch_.root, "/", topic, "/", id)) ? batch_ : shared_;
+}
+
+// A directory that a crash has left decides first, so that no queue ever has two.
+std::shared_ptr<ConsumeQueue> QueueTable::MakeFor(Record first, std::string_view topic, QueueId id) {
+  const bool batch = first == Record::kInnerBatch || (is_batch_topic_ && is_batch_topic_(topic));
+  if (!batch || cache_.files().Exists(StrCat(shared_.root, "/", topic, "/", id))) return Make(topic, id);
+  any_batch_ = true;
+  return Make(batch_, topic, id);
+}
+
+std::shared_ptr<ConsumeQueue> QueueTable::Make(QueueFiles& kind, std::string_view topic, QueueId id) {
   Shard& shard = ShardOf(topic);
   const MutexLock lock(shard.mutex);
   auto it = shard.topics.find(topic);
@@ -85,11 +101,11 @@ std::shared_ptr<ConsumeQueue> QueueTable::Make(std::string_view topic, QueueId i
   const auto at = std::lower_bound(queues.begin(), queues.end(), id, BelowId);
   if (at != queues.end() && (*at)->id() == id) return *at;
   const uint32_t number = next_number_.fetch_add(1, std::memory_order_relaxed);
-  return *queues.insert(at, std::make_shared<ConsumeQueue>(shared_, it->second.name, id, number));
+  return *queues.insert(at, std::make_shared<ConsumeQueue>(kind, it->second.name, id, number));
 }
 
-ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, const QueueUnit& unit,
-                                         QueueOffset at) {
+ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, BatchUnit record, Record kind) {
+  QueueUnit& unit = record.unit;
   auto queue = Find(topic, id);
   if (queue == nullptr) {
     if (!IsDirectoryName(topic) || id < 0) {
@@ -98,14 +114,15 @@ ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, con
           {{"topic", Printable(topic)}, {"queue_id", id}, {"log_offset", unit.log_offset.value}});
       return ConsumeQueue::PutOutcome::kRefused;
     }
-    queue = Make(topic, id);
+    queue = MakeFor(kind, topic, id);
   }
-  const ConsumeQueue::PutResult result = queue->Put(unit, at);
+  if (kind == Record::kInnerBatch && !queue->batched()) unit.tags_code = kTagsInRecord;
+  const ConsumeQueue::PutResult result = queue->Put(record);
   if (result.outcome == ConsumeQueue::PutOutcome::kRefused) {
     shared_.log.Error("a record's queue offset contradicts its queue; consumers will not see it",
                       {{"topic", Printable(topic)},
                        {"queue_id", id},
-                       {"queue_offset", at.value},
+                       {"queue_offset", record.first.value},
                        {"queue_max", queue->range().max.value},
                        {"log_offset", unit.log_offset.value}});
   }
@@ -123,7 +140,7 @@ void QueueTable::NoteChanged(const std::shared_ptr<ConsumeQueue>& queue) {
 Status QueueTable::Cut(const std::shared_ptr<ConsumeQueue>& queue, LogOffset log_end,
                        ConsumeQueue::Touched& touched) {
   if (queue->ends().end_log_offset <= log_end) return {};
-  queue->TruncateAbove(log_end);
+  if (Status s = queue->TruncateAbove(log_end); !s.ok()) return s;
   NoteChanged(queue);
   return queue->ClearAbove(touched);
 }
@@ -184,7 +201,6 @@ QueueTable::Parted QueueTable::TakeOut(const std::string& topic, LogOffset below
 }
 
 Status QueueTable::Remove(const std::string& topic, LogOffset below) {
-  FileSystem& files = cache_.files();
   auto [removed, left] = TakeOut(topic, below);
   if (!removed.empty()) {
     const MutexLock lock(changes_mutex_);
@@ -192,7 +208,14 @@ Status QueueTable::Remove(const std::string& topic, LogOffset below) {
     // A checkpoint first removes the whole topic, so it must get the queues that are left again.
     changed_.insert(changed_.end(), left.begin(), left.end());
   }
-  const std::string directory = StrCat(shared_.root, "/", topic);
+  if (Status s = RemoveFiles(shared_, topic, removed); !s.ok()) return s;
+  return any_batch_ ? RemoveFiles(batch_, topic, std::move(removed)) : Status();
+}
+
+Status QueueTable::RemoveFiles(QueueFiles& kind, const std::string& topic,
+                               std::vector<std::shared_ptr<ConsumeQueue>> removed) {
+  FileSystem& files = cache_.files();
+  const std::string directory = StrCat(kind.root, "/", topic);
   if (!IsDirectoryName(topic) || !files.Exists(directory)) {
     for (const auto& queue : removed) queue->MarkRemoved();
     return {};
@@ -206,12 +229,14 @@ Status QueueTable::Remove(const std::string& topic, LogOffset below) {
         std::any_of(removed.begin(), removed.end(), [&id](const auto& queue) { return queue->id() == *id; });
     if (known) continue;
     // Left by a deletion that was interrupted, or made by another program.
-    removed.push_back(std::make_shared<ConsumeQueue>(shared_, std::make_shared<const std::string>(topic), *id,
+    removed.push_back(std::make_shared<ConsumeQueue>(kind, std::make_shared<const std::string>(topic), *id,
                                                      next_number_.fetch_add(1, std::memory_order_relaxed)));
   }
   for (const auto& queue : removed) {
     if (Status s = queue->RemoveFiles(); !s.ok()) return s;
   }
+  // An empty directory that came back after a power cut would decide the kind of a new queue.
+  if (Status s = any_batch_ ? files.SyncDirectory(directory) : Status(); !s.ok()) return s;
   (void)files.Remove(directory);
   return {};
 }
@@ -235,18 +260,23 @@ Status QueueTable::SweepSome(size_t count, ConsumeQueue::Touched& touched) {
 }
 
 Status QueueTable::LoadFromFiles(LogOffset synced_below) {
+  if (Status s = any_batch_ ? Load(batch_, synced_below) : Status(); !s.ok()) return s;
+  return Load(shared_, synced_below);
+}
+
+Status QueueTable::Load(QueueFiles& kind, LogOffset synced_below) {
   FileSystem& files = cache_.files();
-  if (!files.Exists(shared_.root)) return {};
-  auto topics = files.List(shared_.root);
+  if (!files.Exists(kind.root)) return {};
+  auto topics = files.List(kind.root);
   if (!topics.ok()) return topics.status();
   for (const DirEntry& topic : *topics) {
     if (!topic.is_directory) continue;
-    auto ids = files.List(StrCat(shared_.root, "/", topic.name));
+    auto ids = files.List(StrCat(kind.root, "/", topic.name));
     if (!ids.ok()) return ids.status();
     for (const DirEntry& id : *ids) {
       const auto number = ParseInt<QueueId>(id.name);
       if (!id.is_directory || !number || *number < 0) continue;
-      if (Status s = Make(topic.name, *number)->Load(synced_below); !s.ok()) return s;
+      if (Status s = Make(kind, topic.name, *number)->Load(synced_below); !s.ok()) return s;
     }
   }
   return {};

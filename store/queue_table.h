@@ -4,6 +4,7 @@
 #include <array>
 #include <atomic>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -33,7 +34,8 @@ class QueueTable final {
   std::vector<std::shared_ptr<const std::string>> Topics() const;
 
   // Creates the queue if it is missing. kRefused if the topic cannot be the name of a directory.
-  ConsumeQueue::PutOutcome Put(std::string_view topic, QueueId id, const QueueUnit& unit, QueueOffset at);
+  enum class Record : uint8_t { kSingle, kInnerBatch };
+  ConsumeQueue::PutOutcome Put(std::string_view topic, QueueId id, BatchUnit record, Record kind);
 
   // Writes the tails of at most `count` queues to their files; true when none is left.
   Result<bool> WriteOutSome(size_t count, ConsumeQueue::Touched& touched);
@@ -62,7 +64,11 @@ class QueueTable final {
   // Loads every queue that has a directory. Units of records below `synced_below` are known to be on the
   // disk.
   Status LoadFromFiles(LogOffset synced_below);
-  std::shared_ptr<ConsumeQueue> Make(std::string_view topic, QueueId id);
+  // A batch queue if it has a directory among those, else an ordinary one.
+  std::shared_ptr<ConsumeQueue> Make(std::string_view topic, QueueId id) {
+    return Make(FilesOf(topic, id), topic, id);
+  }
+  QueueFiles& FilesOf(std::string_view topic, QueueId id);
   const std::string& root() const { return shared_.root; }
 
   // After a crash any queue may have units of lost records behind its end. To look for them in 80,000 files
@@ -93,10 +99,18 @@ class QueueTable final {
     std::vector<std::shared_ptr<ConsumeQueue>> left;
   };
   Parted TakeOut(const std::string& topic, LogOffset below);
+  std::shared_ptr<ConsumeQueue> Make(QueueFiles& kind, std::string_view topic, QueueId id);
+  std::shared_ptr<ConsumeQueue> MakeFor(Record first, std::string_view topic, QueueId id);
+  Status Load(QueueFiles& kind, LogOffset synced_below);
+  Status RemoveFiles(QueueFiles& kind, const std::string& topic,
+                     std::vector<std::shared_ptr<ConsumeQueue>> removed);
   void NoteChanged(const std::shared_ptr<ConsumeQueue>& queue);
 
   FileCache cache_;
   QueueFiles shared_;
+  QueueFiles batch_;
+  bool any_batch_;  // False spares other stores the search for the directories of batch queues.
+  const std::function<bool(std::string_view)> is_batch_topic_;
   std::array<Shard, kShards> shards_;
   std::atomic<uint32_t> next_number_{0};
 

@@ -7,6 +7,7 @@
 #include "common/planted_bug.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
+#include "store/inner_batch.h"
 #include "store/segment_file.h"
 
 namespace orbitmq::store {
@@ -180,7 +181,7 @@ Status Recovery::CheckQueuesAreOfThisLog(LogOffset synced_below) const {
 // Where the queue of `record` has another message in its place; nothing if it has this one or none.
 std::optional<LogOffset> Recovery::OtherInItsPlace(const MessageView& record) const {
   const auto queue = IsQueued(record) ? parts_.queues.Find(record.topic, record.queue_id) : nullptr;
-  if (!queue || record.queue_offset < queue->ends().min || record.queue_offset >= queue->ends().max)
+  if (!queue || record.queue_offset < queue->range().min || record.queue_offset >= queue->range().max)
     return {};
   const auto units = queue->Read(record.queue_offset, 1);
   if (units.empty() || IsFiller(units[0])) return {};
@@ -193,7 +194,8 @@ std::optional<LogOffset> Recovery::OtherInItsPlace(const MessageView& record) co
   LogScanner scanner(parts_.commit_log, place, LogScanner::BodyChecks::kTrust);
   const bool again = scanner.Next() == LogScanner::Found::kRecord && scanner.record().topic == record.topic &&
                      scanner.record().queue_id == record.queue_id &&
-                     scanner.record().queue_offset == record.queue_offset;
+                     scanner.record().queue_offset <= record.queue_offset &&
+                     record.queue_offset < scanner.record().queue_offset + MessageCountOf(scanner.record());
   return again ? std::nullopt : std::optional(place);
 }
 
@@ -221,7 +223,9 @@ bool Recovery::Contradicted(const ExactCheckpoint& exact) {
     const MessageView& last = scanner.record();
     for (const QueueEnds& ends : exact.queues) {
       if (ends.queue.queue_id != last.queue_id || ends.queue.topic != last.topic) continue;
-      const bool newest = ends.end_log_offset == end && ends.max == last.queue_offset + 1;
+      const bool batched = parts_.queues.FilesOf(last.topic, last.queue_id).unit_bytes != kUnitBytes;
+      const bool newest =
+          ends.end_log_offset == end && (batched || ends.max == last.queue_offset + MessageCountOf(last));
       if (!newest && IsQueued(last) && !parts_.deleted.Covers(last)) return true;
     }
   }
@@ -230,10 +234,10 @@ bool Recovery::Contradicted(const ExactCheckpoint& exact) {
   bool missing = false;
   for (const QueueEnds& ends : exact.queues) {
     if (ends.max == ends.min || ends.end_log_offset <= parts_.deleted.Below(ends.queue.topic)) continue;
-    const int64_t units = parts_.options.queue_file_units;
-    const int64_t file_begin = (ends.max.value - 1) / units * units * kUnitBytes;
-    if (!parts_.files.Exists(StrCat(parts_.queues.root(), "/", ends.queue.topic, "/", ends.queue.queue_id,
-                                    "/", OffsetFileName(file_begin)))) {
+    const QueueFiles& kind = parts_.queues.FilesOf(ends.queue.topic, ends.queue.queue_id);
+    const int64_t file_begin = (ends.max.value - 1) / kind.file_units * kind.file_units * kind.unit_bytes;
+    if (!parts_.files.Exists(StrCat(kind.root, "/", ends.queue.topic, "/", ends.queue.queue_id, "/",
+                                    OffsetFileName(file_begin)))) {
       missing = true;
       // Nobody can delete these topics, and delayed, timer and half messages wait in them.
       system_queue_lost_ |= IsSystemTopic(ends.queue.topic);
@@ -267,7 +271,8 @@ Result<bool> Recovery::TryExact(const Result<ExactCheckpoint>& exact) {
     return false;
   }
   for (const QueueEnds& ends : exact->queues) {
-    parts_.queues.Make(ends.queue.topic, ends.queue.queue_id)->Restore(ends);
+    if (Status s = parts_.queues.Make(ends.queue.topic, ends.queue.queue_id)->Restore(ends); !s.ok())
+      return s;
   }
   scan_begin_ = derive_from_ = exact->dispatched;
   log_min_before_ = exact->log_min;
@@ -310,7 +315,9 @@ Status Recovery::StartFromFiles() {
   // reached the disk looks whole.
   derive_from_ = out_.report.clean_shutdown ? complete : scan_begin_;
   if (!out_.report.clean_shutdown) {
-    for (const auto& queue : parts_.queues.All()) queue->TruncateAbove(scan_begin_);
+    for (const auto& queue : parts_.queues.All()) {
+      if (Status s = queue->TruncateAbove(scan_begin_); !s.ok()) return s;
+    }
   }
   log_min_before_ = {-1};
   if (scan_begin_.value > 0) out_.last = {scan_begin_, FromEpochMillis(out_.apache.logics_time_ms)};
@@ -454,7 +461,7 @@ Status Recovery::CutLog() {
 Status Recovery::CutQueues() {
   const LogOffset log_min = parts_.commit_log.min();
   for (const auto& queue : parts_.queues.All()) {
-    queue->TruncateAbove(log_end_);
+    if (Status s = queue->TruncateAbove(log_end_); !s.ok()) return s;
     if (source_ == Source::kFiles) {
       if (Status s = queue->ClearAbove(out_.touched); !s.ok()) return s;
     }
@@ -472,7 +479,9 @@ Status Recovery::CutQueues() {
     for (const std::string& file : out_.touched.files) {
       const std::string queue = file.substr(0, file.rfind('/'));
       out_.touched.directories.insert(queue);
-      out_.touched.directories.insert(queue.substr(0, queue.rfind('/')));
+      const std::string topic = queue.substr(0, queue.rfind('/'));
+      out_.touched.directories.insert(topic);
+      out_.touched.directories.insert(topic.substr(0, topic.rfind('/')));
     }
     out_.touched.directories.insert(parts_.queues.root());
   }

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -70,6 +71,12 @@ struct StoreOptions {
   bool in_sync_replicas_adapt = false;                 // enableAutoInSyncReplicas
   Duration replica_timeout = std::chrono::seconds(3);  // slaveTimeout
   std::vector<Duration> delay_levels;  // messageDelayLevel; deliver times of the schedule topic
+  bool light_queues = false;           // enableLmq
+  size_t topics_and_light_queues_max = limits::kTopicsAndLightQueuesMax;
+  int64_t batch_queue_file_units = 300000;  // mapperFileSizeBatchConsumeQueue / 46
+  // Whether a topic has queue.type=BatchCQ; asked by recovery and dispatch for each new queue. Null = none
+  // has.
+  std::function<bool(std::string_view topic)> is_batch_topic{};
 };
 
 }  // namespace orbitmq::store

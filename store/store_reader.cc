@@ -7,6 +7,7 @@
 #include "common/limits.h"
 #include "common/shortage.h"
 #include "common/strings.h"
+#include "store/inner_batch.h"
 #include "store/log_view.h"
 
 namespace orbitmq::store {
@@ -62,14 +63,64 @@ struct StoreReader::Scan {
   size_t filter_work = 0;
   bool full = false;
 
-  // Asks the filter about the properties of the record, if it cannot decide by the tags code.
-  bool Matches(std::string_view record) {
-    if (filter == nullptr || filter->codes() != nullptr) return true;
-    const auto message = DecodeMessage(record, BodyCheck::kTrust);
-    if (!message.ok()) return true;
-    filter_work += record.size() + filter->Work(message->properties);
+  bool HasRoom(size_t more, bool cold) const {
+    const int32_t count_max =
+        cold ? std::min(limits.messages_max, limits.messages_max_cold) : limits.messages_max;
+    const auto bytes_max = static_cast<size_t>(cold ? limits.bytes_max_cold : limits.bytes_max_hot);
+    return slice.record_count == 0 || (slice.message_count < count_max && bytes + more <= bytes_max);
+  }
+
+  // Asks the filter about a message, whose body had to be read for it.
+  bool Matches(std::string_view properties, std::string_view body) {
+    if (filter == nullptr) return true;
+    filter_work += body.size() + filter->Work(properties);
     full = filter_work > orbitmq::limits::kFilterWorkMax;
-    return filter->MatchesProperties(message->properties);
+    if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
+    return filter->MatchesProperties(properties);
+  }
+
+  void Add(Bytes record, bool cold) {
+    slice.status = ReadStatus::kFound;
+    slice.cold = slice.cold || cold;
+    bytes += record.size();
+    slice.records.push_back(std::move(record));
+    slice.offsets.push_back(at);
+    ++slice.record_count;
+    ++slice.message_count;
+  }
+
+  // Takes what is wanted of a record whose unit does not tell enough. Leaves `at` at the last message that it
+  // has dealt with.
+  void Examine(const Bytes& record, bool cold) {
+    const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
+    if (!view.ok()) return Add(record, cold);
+    const bool whole = limits.whole_batches && filter == nullptr && at == view->queue_offset;
+    const auto messages = whole ? std::vector<BatchEntry>() : InnerMessagesOf(*view);
+    const int32_t count = MessageCountOf(*view);
+    const bool inside = at >= view->queue_offset && at.value - count < view->queue_offset.value;
+    if (inside && !messages.empty()) {
+      return Split(*view, std::span(messages).subspan(static_cast<size_t>(at - view->queue_offset)), cold);
+    }
+    if (Matches(view->properties, view->body)) {
+      Add(record, cold);
+      slice.message_count += count - 1;
+    }
+    if (inside) at = view->queue_offset + (count - 1);
+  }
+
+  void Split(const MessageView& batch, std::span<const BatchEntry> messages, bool cold) {
+    for (size_t i = 0; i < messages.size() && !full; ++i) {
+      const BatchEntry& message = messages[i];
+      full = i > 0 && !HasRoom(message.body.size(), cold);
+      if (full) return;
+      if (i > 0) at += 1;
+      if (!Matches(message.properties, message.body)) continue;
+      RecordDraft single{.bytes = {}, .record_count = 0, .crc = RecordCrc::kNone};
+      // Fails only for a message that no reply could carry.
+      if (!AppendRecord(FieldsOf(AsSingle(batch, message)), single).ok()) continue;
+      PatchRecord(single.bytes.data(), {at, batch.log_offset, batch.store_time}, single.crc);
+      Add(Bytes(std::move(single.bytes)), cold);
+    }
   }
 };
 
@@ -110,7 +161,7 @@ std::optional<QueueSlice> StoreReader::Read(const Wanted& wanted) const {
       return slice;
     }
     const LogOffset log_end = parts_.commit_log.appended();
-    const bool reads_all = filtered && wanted.filter->codes() == nullptr;
+    const bool reads_all = filtered && (wanted.filter->codes() == nullptr || queue->batched());
     const size_t touched = reads_all ? units.size() : std::min(count, units.size());
     // The other units are of newer records, so the first one decides.
     const bool in_memory = parts_.commit_log.LeavesByReference(units.front().log_offset, log_end) &&
@@ -153,8 +204,9 @@ bool StoreReader::Stayed(std::span<const QueueUnit> units, LogOffset log_end) co
 }
 
 void StoreReader::Collect(std::span<const QueueUnit> units, Scan& scan) const {
-  for (size_t i = 0; i < units.size(); ++i) {
-    if (scan.full || !Take(units.subspan(i), scan)) return;
+  // An inner batch moves the scan on by more than one.
+  for (const QueueOffset first = scan.at; scan.at - first < std::ssize(units);) {
+    if (scan.full || !Take(units.subspan(static_cast<size_t>(scan.at - first)), scan)) return;
     scan.at += 1;
     scan.slice.next_begin = scan.at;
   }
@@ -171,15 +223,7 @@ bool StoreReader::Take(std::span<const QueueUnit> units, Scan& scan) const {
   }
   const bool cold = scan.log_end - unit.log_offset > parts_.options.hot_bytes;
   const auto bytes = static_cast<size_t>(std::max(0, unit.record_bytes));
-  if (slice.record_count > 0) {
-    const int32_t count_max =
-        cold ? std::min(scan.limits.messages_max, scan.limits.messages_max_cold) : scan.limits.messages_max;
-    const auto bytes_max = static_cast<size_t>(cold ? scan.limits.bytes_max_cold : scan.limits.bytes_max_hot);
-    if (slice.record_count >= count_max || scan.bytes + bytes > bytes_max) {
-      scan.full = true;
-      return false;
-    }
-  }
+  if (!scan.HasRoom(bytes, cold)) return false;
   if (scan.filter != nullptr && !IsExtAddress(unit.tags_code) && !scan.filter->MatchesCode(unit.tags_code)) {
     if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
     return true;
@@ -200,16 +244,11 @@ bool StoreReader::Take(std::span<const QueueUnit> units, Scan& scan) const {
     }
     return true;
   }
-  if (!scan.Matches(record->view())) {
-    if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
-    return true;
+  if (unit.tags_code == kTagsInRecord || (scan.filter != nullptr && scan.filter->codes() == nullptr)) {
+    scan.Examine(*record, cold);
+  } else {
+    scan.Add(*std::move(record), cold);
   }
-  slice.status = ReadStatus::kFound;
-  slice.cold = slice.cold || cold;
-  slice.records.push_back(*std::move(record));
-  slice.offsets.push_back(scan.at);
-  ++slice.record_count;
-  scan.bytes += bytes;
   return true;
 }
 

@@ -12,7 +12,9 @@
 #include "common/limits.h"
 #include "common/names.h"
 #include "common/strings.h"
+#include "common/sys_flag.h"
 #include "remoting/replies.h"
+#include "store/light_queues.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -74,6 +76,13 @@ net::Response KeepAssignment(std::string why) {
 void AssignmentHandler::Query(net::ServerRequest request) {
   auto asked = BodyOrReply<proto::QueryAssignmentRequestBody>(request);
   if (!asked) return;
+  if (const auto options = parts_.options.Get(); options->enable_lmq && store::IsLightName(asked->topic)) {
+    // No NameServer knows a light message queue.
+    proto::TopicRouteData own;
+    own.queue_datas.push_back(
+        {.broker_name = options->broker_name, .perm = perm::kRead, .read_queue_nums = 1});
+    return request.Reply(Answer(*asked, own));
+  }
   if (const Status named = CheckTopicName(asked->topic); !named.ok()) {
     return ReplyError(request, proto::ResponseCode::kInvalidParameter, std::string(named.text()));
   }

@@ -28,6 +28,13 @@ constexpr int32_t kSubscriptionForbidden = 5;
 // The longest wait of a pull, whatever the client asks for. Clients usually ask for 15 to 30 s.
 constexpr int64_t kWaitMsMax = 600'000;
 
+// Java's client from 5.0.0 on, and ours. Others would take an inner batch for one message.
+bool SplitsBatches(const proto::CommandView& request) {
+  constexpr int32_t kVersion5 = 413;
+  return request.version >= kVersion5 &&
+         (request.language == proto::Language::kJava || request.language == proto::Language::kCpp);
+}
+
 std::string_view StatusName(ReadStatus status) {
   switch (status) {
     case ReadStatus::kFound:
@@ -110,6 +117,7 @@ void PullHandler::Handle(net::ServerRequest request) {
               .own_filter = (header.sys_flag & pull_flag::kSubscription) != 0,
               .by_tags = IsTagExpression(header.expression_type),
               .sub_version = header.sub_version.value_or(0)};
+  job.read.whole_batches = SplitsBatches(job.request.command());
   auto refusal = Admit(job);
   if (!refusal && job.own_filter) {
     refusal = SetFilter(filters_.Of(header.topic, header.subscription, header.expression_type), job);
@@ -334,7 +342,7 @@ void PullHandler::Answer(PullJob job, store::QueueSlice slice, const Verdict& ve
   parts_.offsets.NotePull({job.group, job.read.queue.topic, job.read.queue.queue_id}, job.read.offset,
                           slice.next_begin.value);
   if (slice.record_count > 0) {
-    parts_.stats.Got(job.read.queue.topic, job.group, slice.record_count,
+    parts_.stats.Got(job.read.queue.topic, job.group, slice.message_count,
                      static_cast<int64_t>(ChainBytes(slice.records)));
   } else {
     parts_.stats.GotNothing();

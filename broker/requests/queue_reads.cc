@@ -32,7 +32,8 @@ store::ReadLimits QueueReads::LimitsOf(const QueueRead& read) const {
   return {.messages_max = read.messages_max,
           .bytes_max_hot = options->max_transfer_bytes_in_memory,
           .bytes_max_cold = options->max_transfer_bytes_in_disk,
-          .messages_max_cold = options->max_transfer_count_in_disk};
+          .messages_max_cold = options->max_transfer_count_in_disk,
+          .whole_batches = read.whole_batches};
 }
 
 }  // namespace orbitmq::broker

@@ -20,7 +20,8 @@ struct QueueRead {
   QueueKey queue;
   int64_t offset = 0;
   int32_t messages_max = 0;
-  FilterRef filter{};  // Null: every message.
+  FilterRef filter{};          // Null: every message.
+  bool whole_batches = false;  // As in store::ReadLimits.
 };
 
 // Reads queues for requests of consumers. No thread that serves connections may wait for the disk, because

@@ -12,6 +12,7 @@
 #include "common/strings.h"
 #include "common/sys_flag.h"
 #include "remoting/replies.h"
+#include "store/inner_batch.h"
 
 namespace orbitmq::broker {
 
@@ -22,6 +23,19 @@ namespace {
 // Properties for information only: a consumer can process the message again without them.
 constexpr std::string_view kDispensable[] = {property::kCluster, property::kMsgRegion, property::kTraceSwitch,
                                              property::kOriginMessageId, property::kWaitStoreMsgOk};
+
+// The messages of an inner batch share a log offset, so only the id tells which one is meant. After an error
+// clients send the message to their retry topic themselves.
+Result<MessageView> MessageIn(std::string_view record, std::string_view id) {
+  auto view = DecodeMessage(record, BodyCheck::kTrust);
+  if (!view.ok() || !store::IsInnerBatch(view->sys_flag)) return view;
+  auto messages = store::InnerMessagesOf(*view);
+  std::erase_if(messages, [id](const BatchEntry& one) {
+    return FindProperty(one.properties, property::kUniqueKey) != id;
+  });
+  if (messages.size() == 1) return store::AsSingle(*view, messages[0]);
+  return Status(StatusCode::kNotFound, "originMsgId names no single message of this inner batch");
+}
 
 }  // namespace
 
@@ -50,7 +64,7 @@ void RetryRouter::Handle(net::ServerRequest request) {
         request, ResponseCode::kSystemError,
         StrCat("look message by offset failed, ", header->offset, ": ", record.status().text()));
   }
-  auto message = DecodeMessage(record->view(), BodyCheck::kTrust);
+  auto message = MessageIn(record->view(), header->origin_msg_id);
   if (!message.ok()) {
     return ReplyError(
         request, ResponseCode::kSystemError,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/requests/send_handler.h"
 
+#include <algorithm>
 #include <span>
 #include <utility>
 
@@ -12,8 +13,10 @@
 #include "common/shortage.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
+#include "remoting/protocol/batch_topics.h"
 #include "remoting/replies.h"
 #include "remoting/typed_reply.h"
+#include "store/inner_batch.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -33,6 +36,14 @@ PutRefusal TooLong(int32_t body_bytes_max) {
       StrCat(
           "the message is illegal, maybe msg body or properties length not matched. msg body length limit ",
           body_bytes_max, "B, msg properties length limit 32KB.")};
+}
+
+// A light message queue can only point to a whole record.
+bool FitInnerBatch(std::span<const BatchEntry> entries) {
+  return std::ssize(entries) <= store::kInnerBatchMessagesMax &&
+         std::ranges::none_of(entries, [](const BatchEntry& entry) {
+           return FindProperty(entry.properties, property::kInnerMultiDispatch).has_value();
+         });
 }
 
 // Clients treat the last three as successes with a warning, and read the whole reply.
@@ -60,6 +71,8 @@ struct SendHandler::Outcome {
   MonoTime began;
   BrokerStats::Stored stored;
   std::shared_ptr<const BrokerOptions> options;
+  bool own_key = false;    // The producer made unique_key.
+  size_t inner_count = 0;  // The messages of an inner batch.
 };
 
 PutRefusal RefusalOf(const Status& status, int32_t message_bytes_max) {
@@ -80,6 +93,8 @@ PutRefusal RefusalOf(const Status& status, int32_t message_bytes_max) {
           status.text().starts_with("[")
               ? std::string(status.text())
               : StrCat("[TIMEOUT_CLEAN_QUEUE]broker busy, start flow control for a while, ", status.text())};
+    case StatusCode::kNotSupported:
+      return {ResponseCode::kLmqQuotaExceeded, std::string(status.text())};
     case StatusCode::kInvalidArgument:
       return TooLong(message_bytes_max);
     case StatusCode::kResourceExhausted:
@@ -223,7 +238,8 @@ void SendHandler::Place(net::ServerRequest request, const Header& header, TopicR
                   .unique_key = std::move(unique_key),
                   .began = parts_.env.clock().Monotonic(),
                   .stored = {.type = message.system.type},
-                  .options = std::move(options)};
+                  .options = std::move(options),
+                  .own_key = !message.system.unique_key.empty()};
   message.system.unique_key = outcome.unique_key;  // Hooks need the key even if the broker made it.
   const auto durability =
       message.system.wait ? store::Durability::kStoreDefault : store::Durability::kAppended;
@@ -238,7 +254,7 @@ void SendHandler::Place(net::ServerRequest request, const Header& header, TopicR
   RecordDraft draft{.bytes = {}, .record_count = 0, .crc = RecordCrcOf(*outcome.options)};
   const int32_t body_bytes_max = outcome.options->max_message_size;
   if (batch) {
-    if (auto refusal = EncodeBatch(message, body_bytes_max, draft)) {
+    if (auto refusal = EncodeBatch(message, outcome, draft)) {
       return Refuse(request, *std::move(refusal));
     }
   } else if (!EncodeMessage(message, draft).ok()) {
@@ -316,25 +332,38 @@ std::string SendHandler::StoredProperties(std::string_view given, const SystemPr
 }
 
 // Encodes the messages of the batch one by one, each with its own properties. The properties of the batch
-// itself are not stored.
-std::optional<PutRefusal> SendHandler::EncodeBatch(PutMessage& message, int32_t body_bytes_max,
+// itself are not stored. For a topic of type BatchCQ the batch becomes one record, if that can hold it.
+std::optional<PutRefusal> SendHandler::EncodeBatch(PutMessage& message, Outcome& outcome,
                                                    RecordDraft& draft) const {
   if ((message.sys_flag & sys_flag::kCompressed) != 0) {
-    return Refusal(ResponseCode::kMessageIllegal, "a compressed batch needs a topic with queue.type=BatchCQ");
+    return Refusal(ResponseCode::kMessageIllegal,
+                   "a compressed batch cannot be stored; send it uncompressed");
   }
   auto entries = DecodeBatch(message.body, limits::kBatchEntriesMax);
   if (!entries.ok()) return Refusal(ResponseCode::kMessageIllegal, std::string(entries.status().text()));
   if (entries->empty()) return Refusal(ResponseCode::kMessageIllegal, "the batch holds no message");
+  const int32_t body_bytes_max = outcome.options->max_message_size;
+  std::optional<PutMessage> whole;
+  // Clients that give a batch no id of its own expect one id for each message in the reply.
+  if (outcome.own_key && proto::IsBatchTopic(outcome.topic->config) && FitInnerBatch(*entries))
+    whole = message;
   for (const BatchEntry& entry : *entries) {
     message.flag = entry.flag;
     message.body = entry.body;
     message.properties = entry.properties;
     message.system = ReadSystemProperties(entry.properties);
     if (auto refusal = RunPutHooks(kBatchEntryHooks, message, parts_.put)) return refusal;
+    if (whole) continue;
     // All other properties are stored unchanged, as Apache's broker does.
     if (message.system.brokers_own) RemoveProperty(message.properties, property::kCrc32);
     if (!EncodeMessage(message, draft).ok()) return TooLong(body_bytes_max);
   }
+  if (!whole) return std::nullopt;
+  outcome.inner_count = entries->size();
+  whole->sys_flag |= sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
+  whole->system.inner_batch = true;
+  AppendProperty(whole->properties, property::kInnerNum, StrCat(entries->size()));
+  if (!EncodeMessage(*whole, draft).ok()) return TooLong(body_bytes_max);
   return std::nullopt;
 }
 
@@ -345,6 +374,7 @@ void SendHandler::Append(net::ServerRequest request, QueueKey queue, RecordDraft
   append.queue = std::move(queue);
   append.draft = std::move(draft);
   append.if_unsure = store::IfUnsure::kReceipt;
+  append.if_too_many_queues = store::IfTooManyQueues::kRefuse;
   append.done = [this, request = std::move(request),
                  outcome = std::move(outcome)](Result<store::AppendReceipt> receipt) mutable {
     if (Planted(Bug::kAckRefused) && !receipt.ok()) receipt = store::AppendReceipt{};
@@ -357,7 +387,7 @@ void SendHandler::Append(net::ServerRequest request, QueueKey queue, RecordDraft
 
 void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
                               Outcome& outcome, int32_t code) {
-  outcome.stored.messages = static_cast<int64_t>(receipt.log_offsets.size());
+  outcome.stored.messages = static_cast<int64_t>(std::max(outcome.inner_count, receipt.log_offsets.size()));
   parts_.stats.Put(*outcome.topic, outcome.stored, parts_.env.clock().Monotonic() - outcome.began);
   proto::SendMessageResponseHeader header;
   for (const LogOffset offset : receipt.log_offsets) {
@@ -375,6 +405,7 @@ void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendRe
     header.recall_handle =
         EncodeRecallHandle({topic, parts_.identity.name, outcome.due_ms, outcome.unique_key});
   }
+  if (outcome.inner_count > 0) header.batch_uniq_id = outcome.unique_key;
   header.transaction_id = std::move(outcome.unique_key);
   header.msg_region = outcome.options->region_id;
   header.trace_on = outcome.options->trace_on;

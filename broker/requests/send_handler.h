@@ -57,8 +57,7 @@ class SendHandler final {
   PutMessage MessageOf(const Header& header, const net::ServerRequest& request) const;
   std::string StoredProperties(std::string_view given, const SystemProperties& system,
                                std::string_view unique_key, const BrokerOptions& options) const;
-  std::optional<PutRefusal> EncodeBatch(PutMessage& message, int32_t body_bytes_max,
-                                        RecordDraft& draft) const;
+  std::optional<PutRefusal> EncodeBatch(PutMessage& message, Outcome& outcome, RecordDraft& draft) const;
   void Append(net::ServerRequest request, QueueKey queue, RecordDraft draft, Outcome outcome,
               store::Durability durability);
   void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt, Outcome& outcome,

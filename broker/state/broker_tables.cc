@@ -7,6 +7,7 @@
 
 #include "broker/state/saves.h"
 #include "common/strings.h"
+#include "remoting/protocol/batch_topics.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -39,19 +40,31 @@ Status BrokerTables::MakeDirectory(FileSystem& files, const BrokerOptions& optio
   return CreateDirectoriesDurably(files, config);
 }
 
+std::function<bool(std::string_view)> BrokerTables::BatchTopics(FileSystem& files,
+                                                                const BrokerOptions& options) const {
+  return [this, in_file = proto::ReadBatchTopics(files, options.store_path_root_dir)](std::string_view name) {
+    if (!topics_loaded_.load()) return in_file.contains(name);
+    const TopicRef topic = topics->Find(name);
+    return topic != nullptr && proto::IsBatchTopic(topic->config);
+  };
+}
+
 Status BrokerTables::Load(const Parts& parts) {
   const std::string config = DirectoryOf(*parts.options.Get());
   auto loaded_topics =
       TopicTable::Load({parts.env, parts.disk, parts.options, StrCat(config, "/topics.json")});
   if (!loaded_topics.ok()) return loaded_topics.status();
   topics = *std::move(loaded_topics);
+  topics_loaded_.store(true);
   auto loaded_groups =
       GroupTable::Load({parts.env, parts.disk, parts.options, StrCat(config, "/subscriptionGroup.json")},
                        StrCat(config, "/messageRequestMode.json"));
   if (!loaded_groups.ok()) return loaded_groups.status();
   groups = *std::move(loaded_groups);
-  auto loaded_offsets =
-      ConsumerOffsets::Load({parts.env, parts.disk, StrCat(config, "/consumerOffset.json")});
+  ConsumerOffsets::Parts of_offsets{parts.env, parts.disk, StrCat(config, "/consumerOffset.json"),
+                                    StrCat(config, "/lmqConsumerOffset.json")};
+  if (parts.options.Get()->enable_lmq) std::swap(of_offsets.path, of_offsets.other_path);
+  auto loaded_offsets = ConsumerOffsets::Load(std::move(of_offsets));
   if (!loaded_offsets.ok()) return loaded_offsets.status();
   offsets = *std::move(loaded_offsets);
   auto loaded_duties = MasterDuties::Load({parts.env, parts.disk, parts.options, parts.identity, *topics,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <memory>
 
 #include "broker/broker_options.h"
@@ -40,6 +42,13 @@ struct BrokerTables final {
   std::unique_ptr<GroupTable> groups{};
   std::unique_ptr<ConsumerOffsets> offsets{};
   std::unique_ptr<MasterDuties> duties{};
+
+  // For StoreOptions::is_batch_topic. The store opens before Load, so until then the answers come from the
+  // file. The function may be called on any thread, as long as this object lives.
+  std::function<bool(std::string_view)> BatchTopics(FileSystem& files, const BrokerOptions& options) const;
+
+ private:
+  std::atomic<bool> topics_loaded_{false};
 };
 
 }  // namespace orbitmq::broker

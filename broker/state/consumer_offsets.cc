@@ -7,6 +7,7 @@
 #include "common/limits.h"
 #include "common/planted_bug.h"
 #include "common/strings.h"
+#include "store/light_queues.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -28,23 +29,38 @@ constexpr uint64_t kCostOfQueue = 6 * kCostOfValue + 3 * 40;
 // A key is in these tables and in the list of topics by group.
 uint64_t CostOf(std::string_view key_text) { return 9 * kCostOfValue + 4 * (key_text.size() + 16); }
 
+// Apache's broker looks for the offsets of groups with %LMQ% in a table of their own.
+proto::ConsumerOffsetSerializeWrapper WithLightGroups(proto::ConsumerOffsetSerializeWrapper all) {
+  for (const auto& [key, queues] : all.offset_table) {
+    if (!store::IsLightName(SplitKey(key).group) || !queues.contains(0)) continue;
+    if (!all.lmq_offset_table) all.lmq_offset_table.emplace();
+    all.lmq_offset_table->emplace(key, queues.at(0));
+  }
+  return all;
+}
+
 }  // namespace
 
 KeyParts SplitKey(std::string_view key) {
-  const size_t at = key.find('@');
+  const size_t at = std::min(key.find("@%LMQ%"), key.rfind('@'));
   if (at == key.npos) return {key, {}};
   return {key.substr(0, at), key.substr(at + 1)};
 }
 
 ConsumerOffsets::ConsumerOffsets(Parts parts)
     : parts_(std::move(parts)), file_(parts_.env, parts_.disk, parts_.path, [this] {
-        return proto::EncodeBody(All(), proto::JsonStyle::kPretty);
+        return proto::EncodeBody(WithLightGroups(All()), proto::JsonStyle::kPretty);
       }) {}
 
 Result<std::unique_ptr<ConsumerOffsets>> ConsumerOffsets::Load(Parts parts) {
   auto offsets = std::make_unique<ConsumerOffsets>(std::move(parts));
-  const Status read = PersistedFile::Load(offsets->parts_.env, offsets->parts_.path,
-                                          [&offsets](std::string_view text) { return offsets->Read(text); });
+  const auto written = [&files = offsets->parts_.env.files()](const std::string& path) {
+    return !path.empty() && (files.Exists(path) || files.Exists(path + ".bak"));
+  };
+  const Parts& own = offsets->parts_;
+  const Status read =
+      PersistedFile::Load(own.env, written(own.other_path) && !written(own.path) ? own.other_path : own.path,
+                          [&offsets](std::string_view text) { return offsets->Read(text); });
   if (!read.ok()) return read;
   return offsets;
 }
@@ -52,6 +68,9 @@ Result<std::unique_ptr<ConsumerOffsets>> ConsumerOffsets::Load(Parts parts) {
 Status ConsumerOffsets::Read(std::string_view text) {
   auto wrapper = proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(text);
   if (!wrapper.ok()) return wrapper.status();
+  if (wrapper->lmq_offset_table) {
+    for (const auto& [key, offset] : *wrapper->lmq_offset_table) wrapper->offset_table[key][0] = offset;
+  }
   if (wrapper->data_version) {
     version_counter_ = wrapper->data_version->counter;
     version_time_ = wrapper->data_version->timestamp;

@@ -19,7 +19,7 @@
 
 namespace orbitmq::broker {
 
-// "topic@group", the keys of the file and of the statistics; neither may contain '@'.
+// "topic@group", the keys of the file and of the statistics; only names with %LMQ% may contain '@'.
 struct KeyParts {
   std::string_view topic;
   std::string_view group;
@@ -48,6 +48,8 @@ class ConsumerOffsets final {
     Env& env;
     Executor& disk;
     std::string path;
+    // Read if `path` was never written: with enableLmq the offsets of all groups move to another file.
+    std::string other_path{};
   };
   // The highest cost of the table. It keeps the file, and the table that slaves fetch, within the limits of
   // those who read them. One queue of one group costs about 700.

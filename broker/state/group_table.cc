@@ -8,6 +8,7 @@
 #include "common/limits.h"
 #include "common/names.h"
 #include "common/strings.h"
+#include "store/light_queues.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -109,6 +110,12 @@ void GroupTable::Touch() {
 }
 
 GroupRef GroupTable::Find(std::string_view group) const {
+  // MQTT front ends have a group for each device. Those exist without being in the table.
+  if (store::IsLightName(group) && parts_.options.Get()->enable_lmq) {
+    auto light = std::make_shared<proto::SubscriptionGroupConfig>();
+    light->group_name = group;
+    return light;
+  }
   MutexLock lock(mutex_);
   const auto found = groups_.find(group);
   return found == groups_.end() ? nullptr : found->second;

@@ -46,6 +46,12 @@ std::vector<uint64_t> ParkedRequests::WhoWants(const store::Arrival& arrival) co
     const auto queue = topic->second.find(queue_id);
     if (queue == topic->second.end()) continue;
     const std::set<Want>& wants = queue->second;
+    if (arrival.batch) {
+      for (const auto& [tag, offset, id] : wants) {
+        if (offset <= arrival.queue_offset.value) ids.push_back(id);
+      }
+      continue;
+    }
     for (const int64_t tag : {int64_t{static_cast<int32_t>(arrival.tags_code)}, kAnyTag}) {
       for (auto one = wants.lower_bound(Want(tag, INT64_MIN, 0)); one != wants.end(); ++one) {
         const auto& [wanted_tag, offset, id] = *one;
@@ -55,6 +61,7 @@ std::vector<uint64_t> ParkedRequests::WhoWants(const store::Arrival& arrival) co
     }
   }
   std::sort(ids.begin(), ids.end());  // In the order in which they came.
+  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
   return ids;
 }
 

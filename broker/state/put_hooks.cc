@@ -11,6 +11,7 @@
 #include "common/strings.h"
 #include "common/sys_flag.h"
 #include "remoting/protocol/codes.h"
+#include "store/light_queues.h"
 
 namespace orbitmq::broker {
 
@@ -70,7 +71,24 @@ std::optional<PutRefusal> RefuseInnerBatch(PutMessage& message, const PutContext
   const bool flagged = (message.sys_flag & (sys_flag::kInnerBatch | sys_flag::kNeedUnwrap)) != 0;
   if (!flagged && !message.system.inner_batch) return std::nullopt;
   return PutRefusal{proto::ResponseCode::kMessageIllegal,
-                    "the message is an inner batch, and no topic here has queue.type=BatchCQ"};
+                    "the message says that it is an inner batch; only the broker makes those, of the batches "
+                    "for a topic with queue.type=BatchCQ"};
+}
+
+std::optional<PutRefusal> RefuseBadLightQueues(PutMessage& message, const PutContext& context) {
+  const bool direct = message.topic.starts_with(names::kLmqPrefix);
+  if (!(direct || message.system.light_queues) || !context.options.Get()->enable_lmq) return std::nullopt;
+  constexpr int32_t kIllegal = proto::ResponseCode::kMessageIllegal;
+  if (direct) return PutRefusal{kIllegal, "send to a topic, and name light queues in INNER_MULTI_DISPATCH"};
+  const auto queues = store::LightQueuesOf(message.properties);
+  if (!queues.ok()) return PutRefusal{kIllegal, std::string(queues.status().text())};
+  // The offsets must fit also when they are added much later, after a commit and a delay.
+  constexpr size_t kOffsetBytes = 14;
+  constexpr size_t kSpareBytes = 1024;
+  if (message.properties.size() + queues->size() * kOffsetBytes + kSpareBytes <= kPropertiesBytesMax)
+    return std::nullopt;
+  return PutRefusal{kIllegal, StrCat("the properties leave no room for the offsets of ", queues->size(),
+                                     " light queues; send several messages with fewer of them")};
 }
 
 std::optional<PutRefusal> RefuseBadTimer(PutMessage& message, const PutContext& context) {

@@ -37,6 +37,8 @@ using PutHook = std::optional<PutRefusal> (*)(PutMessage& message, const PutCont
 std::optional<PutRefusal> RouteTransaction(PutMessage& message, const PutContext& context);
 std::optional<PutRefusal> RefuseTransaction(PutMessage& message, const PutContext& context);
 std::optional<PutRefusal> RefuseInnerBatch(PutMessage& message, const PutContext& context);
+// Refuses wrong names in INNER_MULTI_DISPATCH, too many of them, and a light message queue as the topic.
+std::optional<PutRefusal> RefuseBadLightQueues(PutMessage& message, const PutContext& context);
 // Refuses a delivery time that is unreadable or too far away. A delay level wins over a delivery time, which
 // is removed then.
 std::optional<PutRefusal> RefuseBadTimer(PutMessage& message, const PutContext& context);
@@ -53,14 +55,15 @@ std::optional<PutRefusal> RefuseDelayedBatch(PutMessage& message, const PutConte
 std::optional<PutRefusal> RefuseDelayedEntry(PutMessage& message, const PutContext& context);
 
 // For a message that a client sends.
-inline constexpr PutHook kSendHooks[] = {RouteTransaction,    RefuseInnerBatch, RefuseBadTimer,
-                                         RefuseBadDelayLevel, RouteTimer,       RouteDelayed};
+inline constexpr PutHook kSendHooks[] = {RefuseBadLightQueues, RouteTransaction,    RefuseInnerBatch,
+                                         RefuseBadTimer,       RefuseBadDelayLevel, RouteTimer,
+                                         RouteDelayed};
 // For a batch, and then for each of its messages. The whole batch goes to one queue, so the hooks refuse
 // every property that would send a single message elsewhere.
 inline constexpr PutHook kBatchHooks[] = {RefuseTransaction, RefuseInnerBatch, RefuseTimer,
                                           RefuseBadDelayLevel, RefuseDelayedBatch};
-inline constexpr PutHook kBatchEntryHooks[] = {RefuseDelayedEntry, RefuseTransaction, RefuseInnerBatch,
-                                               RefuseTimer, RefuseBadDelayLevel};
+inline constexpr PutHook kBatchEntryHooks[] = {RefuseDelayedEntry, RefuseTransaction,   RefuseInnerBatch,
+                                               RefuseTimer,        RefuseBadDelayLevel, RefuseBadLightQueues};
 // For a message that a consumer sends back. The broker has accepted it before, so nothing is refused.
 inline constexpr PutHook kSendBackHooks[] = {RouteDelayed};
 // For the copy of a half message that its producer has committed.

@@ -31,6 +31,8 @@ SystemProperties ReadSystemProperties(std::string_view properties) {
         break;
       case 'I':
         found.inner_batch |= name == property::kInnerNum;
+        found.light_queues |=
+            name == property::kInnerMultiDispatch || name == property::kInnerMultiQueueOffset;
         break;
       case 'T':
         found.brokers_own |= name == property::kTraceSwitch;
@@ -87,6 +89,7 @@ Status EncodeMessage(const PutMessage& message, RecordDraft& draft) {
   fields.prepared_transaction_offset = message.prepared_transaction_offset;
   fields.body = message.body;
   fields.properties = message.properties;
+  draft.names_offsets |= message.system.light_queues || message.system.inner_batch;
   return AppendRecord(fields, draft);
 }
 

@@ -28,8 +28,9 @@ struct SystemProperties {
   bool timer = false;                       // TIMER_...: it asks for a delivery time, or recalls a message.
   bool prepared = false;                    // TRAN_MSG=true: the first half of a transaction.
   bool inner_batch = false;                 // INNER_NUM: many messages in one record.
-  bool wait = true;                         // False with WAIT=false: the producer does not wait for the disk.
-  bool brokers_own = false;                 // It has some of kBrokersOwn.
+  bool light_queues = false;  // INNER_MULTI_...: it names light message queues, or offsets in them.
+  bool wait = true;           // False with WAIT=false: the producer does not wait for the disk.
+  bool brokers_own = false;   // It has some of kBrokersOwn.
 };
 
 // One pass, without allocating. Of two properties with one name the last one counts, as everywhere. The

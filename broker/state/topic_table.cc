@@ -9,6 +9,7 @@
 #include "common/names.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
+#include "store/light_queues.h"
 
 namespace orbitmq::broker {
 
@@ -85,6 +86,12 @@ void TopicTable::AddSystemTopics() {
 }
 
 TopicRef TopicTable::Find(std::string_view topic) const {
+  if (topic.starts_with('%') && store::IsLightName(topic) && parts_.options.Get()->enable_lmq) {
+    proto::TopicConfig light;
+    light.topic_name = topic;
+    light.read_queue_nums = light.write_queue_nums = 1;
+    return std::make_shared<const TopicEntry>(std::move(light), 0);
+  }
   MutexLock lock(mutex_);
   const auto found = topics_.find(topic);
   return found == topics_.end() ? nullptr : found->second;
@@ -354,8 +361,7 @@ Status CheckValue(const AttributeRule& rule, std::string_view piece, std::string
     return {};
   }
   if (std::find(rule.values.begin(), rule.values.end(), value) != rule.values.end()) {
-    // This broker has only one kind of queue and of cleanup, and refuses the others.
-    if (value == "BatchCQ" || value == "COMPACTION") return BadAttribute(piece, "not supported yet");
+    if (value == "COMPACTION") return BadAttribute(piece, "not supported yet");
     return {};
   }
   return BadAttribute(piece, StrCat("the value must be one of ", Join(rule.values, ", ")));

@@ -86,7 +86,7 @@ class TopicTable final {
   static Result<std::unique_ptr<TopicTable>> Load(Parts parts);
   explicit TopicTable(Parts parts);
 
-  // Null when there is none.
+  // Null when there is none. With enableLmq every light message queue exists, without being in the table.
   TopicRef Find(std::string_view topic) const;
   // The queue for a message that was meant for queue `wanted`, perhaps when the topic had other queues. It is
   // `wanted` if that queue is written and read now, else one that is, always the same for each `wanted`. For

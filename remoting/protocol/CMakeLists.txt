@@ -23,6 +23,7 @@ orbitmq_module(NAME protocol
     subscription_group.cc
     topic_config.cc
     pop_codec.cc
+    batch_topics.cc
   DEPS common)
 # The name of this variable depends on the RapidJSON package.
 target_include_directories(orbitmq_protocol SYSTEM PRIVATE

@@ -30,11 +30,13 @@ struct ConsumerOffsetSerializeWrapper {
   std::optional<std::map<std::string, QueueOffsetMap>> begin_again_table{};
   std::optional<DataVersion> data_version{};
   std::optional<std::map<std::string, std::set<std::string>>> group_topic_map{};
+  std::optional<std::map<std::string, int64_t>> lmq_offset_table{};
   std::map<std::string, QueueOffsetMap> offset_table{};  // The key is "topic@group".
   std::optional<std::map<std::string, QueueOffsetMap>> pull_offset_table{};
   ORBITMQ_FIELDS(ConsumerOffsetSerializeWrapper, ORBITMQ_OPTIONAL(begin_again_table),
                  ORBITMQ_OPTIONAL(data_version), ORBITMQ_OPTIONAL(group_topic_map),
-                 ORBITMQ_OPTIONAL(offset_table), ORBITMQ_OPTIONAL(pull_offset_table))
+                 ORBITMQ_OPTIONAL(lmq_offset_table), ORBITMQ_OPTIONAL(offset_table),
+                 ORBITMQ_OPTIONAL(pull_offset_table))
 };
 
 // The file delayOffset.json and the reply of GET_ALL_DELAY_OFFSET (45).

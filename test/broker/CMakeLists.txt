@@ -43,6 +43,9 @@ orbitmq_test(NAME ha_test
 orbitmq_test(NAME request_filters_test
   SRCS broker_fixture.cc request_filters_test.cc
   DEPS broker sim remoting protocol store common)
+orbitmq_test(NAME queue_kinds_test
+  SRCS broker_fixture.cc queue_kinds_test.cc
+  DEPS store_model broker sim remoting protocol store common)
 orbitmq_test(NAME timers_test
   SRCS broker_fixture.cc timers_test.cc
   DEPS broker sim remoting protocol store common)

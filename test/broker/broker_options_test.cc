@@ -40,10 +40,10 @@ TEST(BrokerOptionsTest, Apply_KeysThatAskForWhatIsNotHere_EndTheStart) {
   EXPECT_NE(acl.errors[0].find("no access control"), std::string::npos) << acl.errors[0];
   for (const char* line :
        {"authenticationEnabled=TRUE", "authorizationEnabled=true", "storeType=defaultRocksDB",
-        "enableControllerMode=true", "enableDLegerCommitLog=true", "messageStorePlugIn=x.Y", "enableLmq=true",
-        "enableMultiDispatch=true", "configManagerVersion=v2", "fetchNameSrvAddrByDnsLookup=true",
-        "fetchNamesrvAddrByAddressServer=true", "lockInStrictMode=true", "rejectPullConsumerEnable=true",
-        "disableConsumeIfConsumerReadSlowly=true", "useStaticSubscription=true"}) {
+        "enableControllerMode=true", "enableDLegerCommitLog=true", "messageStorePlugIn=x.Y",
+        "configManagerVersion=v2", "fetchNameSrvAddrByDnsLookup=true", "fetchNamesrvAddrByAddressServer=true",
+        "lockInStrictMode=true", "rejectPullConsumerEnable=true", "disableConsumeIfConsumerReadSlowly=true",
+        "useStaticSubscription=true"}) {
     EXPECT_FALSE(apply(line).status().ok()) << line;
   }
   const ConfigReport harmless = apply(

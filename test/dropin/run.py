@@ -19,10 +19,11 @@ import chains  # noqa: E402
 import command_line  # noqa: E402
 import peers  # noqa: E402
 from pop_chain import PopChain  # noqa: E402
+from queue_kinds_chain import QueueKindsChain  # noqa: E402
 from report import Report  # noqa: E402
 from timer_chain import TimerChain  # noqa: E402
 
-CHAINS = {**chains.CHAINS, 'timers': TimerChain, 'pop': PopChain}
+CHAINS = {**chains.CHAINS, 'timers': TimerChain, 'pop': PopChain, 'queue-kinds': QueueKindsChain}
 
 
 class Context:

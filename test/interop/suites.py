@@ -2,6 +2,7 @@
 """The suites of run.py, in their order."""
 
 from suite_admin import admin
+from suite_batches import batches
 from suite_clients import clients, sdk
 from suite_cluster import cluster
 from suite_compression import compression
@@ -31,6 +32,7 @@ SUITES = {
     'mixed': mixed,
     'tls': tls,
     'sdk': sdk,
+    'batches': batches,
     'filters': filters,
     'polling': polling,
     'later': later,

@@ -69,7 +69,7 @@ TEST_F(ManyQueuesTest, AnIdleQueue_CostsLittleHeap) {
   for (int topic = 0; topic < kTopics; ++topic) {
     for (QueueId id = 0; id < kQueues; ++id) {
       const auto queue = table.Make(StrCat("ATopicOfSomeLength", topic), id);
-      queue->Restore({queue->key(), {5}, {700}, {1 << 20}});
+      ASSERT_TRUE(queue->Restore({queue->key(), {5}, {700}, {1 << 20}}).ok());
       queue->StartFresh();
       offsets.Set(queue->key(), queue->range().max);
     }

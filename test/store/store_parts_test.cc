@@ -243,7 +243,8 @@ class QueueTableTest : public StoreTest {
   }
   void Put(const std::string& topic, QueueId id, int64_t at) {
     next_log_offset_ += 100;
-    EXPECT_EQ(table_->Put(topic, id, {{next_log_offset_}, 100, 0}, {at}), ConsumeQueue::PutOutcome::kStored);
+    EXPECT_EQ(table_->Put(topic, id, {{{next_log_offset_}, 100, 0}, {at}}, QueueTable::Record::kSingle),
+              ConsumeQueue::PutOutcome::kStored);
   }
   std::string Changed() {
     const QueueTable::Changes changes = table_->TakeChanges();
@@ -307,7 +308,7 @@ TEST_F(ConsumeQueueTest, Load_FindsTheEnd_TruncateCutsIt) {
   ASSERT_TRUE(again.Load({INT64_MAX}).ok());
   EXPECT_EQ(again.range().max.value, 33);
   EXPECT_EQ(again.ends().end_log_offset.value, 3300);
-  again.TruncateAbove({1500});
+  ASSERT_TRUE(again.TruncateAbove({1500}).ok());
   EXPECT_EQ(again.range().max.value, 15);
   ConsumeQueue::Touched touched;
   ASSERT_TRUE(again.ClearAbove(touched).ok());

@@ -5,6 +5,7 @@
 #include "common/strings.h"
 #include "remoting/protocol/json.h"
 #include "store/checkpoint.h"
+#include "store/light_queues.h"
 #include "tools/mqstore/verify.h"
 
 namespace orbitmq::tools {
@@ -111,7 +112,7 @@ void CheckConfig(StoreDirectory& store, const LogFacts& facts, Findings& finding
     const proto::JsonRef topics = document->root()["topicConfigTable"];
     std::string_view told;
     for (const auto& [key, end] : facts.queue_ends) {
-      if (key.topic == told || !topics[key.topic].missing()) continue;
+      if (key.topic == told || store::IsLightName(key.topic) || !topics[key.topic].missing()) continue;
       told = key.topic;
       findings.Add("unknown topics", {Severity::kNote, config->path, -1,
                                       StrCat("does not know the topic ", Printable(key.topic),
@@ -119,7 +120,9 @@ void CheckConfig(StoreDirectory& store, const LogFacts& facts, Findings& finding
                                       "none needed if it was deleted; else create the topic again"});
     }
   }
-  if (const auto config = ReadOne(store, "consumerOffset.json", findings)) {
+  for (const char* name : {"consumerOffset.json", "lmqConsumerOffset.json"}) {
+    const auto config = ReadOne(store, name, findings);
+    if (!config) continue;
     if (const auto document = Parse(*config, findings)) {
       CheckOffsets(*config, document->root()["offsetTable"], facts, findings);
     }

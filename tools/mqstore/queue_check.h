@@ -42,7 +42,17 @@ class QueueCheck final {
     int64_t first = 0;  // The number of the first entry concerned.
     std::string what;
   };
+  struct Layout {
+    std::string_view folder;
+    int64_t unit_bytes = 0;
+    int64_t file_units = 0;
+    bool batched() const { return unit_bytes == store::kBatchUnitBytes; }
+    int64_t ByteOf(int64_t unit) const { return unit % file_units * unit_bytes; }
+    std::string NameOf(int64_t unit) const;
+  };
   struct Queue {
+    Layout layout;
+    int64_t next_unit = -1;  // The entry after that of the newest record; `next` unless it is a batch queue.
     std::vector<int64_t> files;  // The first entry of each file, in ascending order.
     int64_t window_begin = 0;    // As the number of an entry.
     std::string window;
@@ -52,7 +62,10 @@ class QueueCheck final {
     int64_t missing_to = 0;
   };
   static void Note(Disagreement& disagreement, int64_t unit, std::string_view what);
-  std::optional<store::QueueUnit> UnitAt(const QueueKey& key, Queue& queue, int64_t unit);
+  Status Load(const Layout& layout);
+  void Look(const MessageView& record, QueueKey key, int64_t at);
+  void Compare(const MessageView& record, const QueueKey& key, Queue& queue);
+  std::optional<store::BatchUnit> UnitAt(const QueueKey& key, Queue& queue, int64_t unit);
   std::string FileOf(const QueueKey& key, int64_t unit) const;
   void Tell(const QueueKey& key, Queue& queue, LogOffset log_end);
   void TellStale(const QueueKey& key, Queue& queue, LogOffset log_end);

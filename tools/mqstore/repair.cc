@@ -70,8 +70,9 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
   }
   rebuild_ = rebuild == Rebuild::kAlways || !found_.log_damage.empty();
   for (const Finding& finding : found_.findings.list()) {
-    const bool derived =
-        finding.file.starts_with(store.Path("consumequeue")) || finding.file.starts_with(store.Path("index"));
+    const bool derived = finding.file.starts_with(store.Path("consumequeue")) ||
+                         finding.file.starts_with(store.Path("batchconsumequeue")) ||
+                         finding.file.starts_with(store.Path("index"));
     if (derived && finding.severity == Severity::kDamage) rebuild_ = true;
   }
   if (rebuild_) {
@@ -181,8 +182,8 @@ bool StoreRepair::KeepsQueue(const QueueKey& queue, const std::string& directory
 
 Status StoreRepair::MoveDerived(StoreDirectory& store) {
   FileSystem& files = env_.files();
-  const std::string root = store.Path("consumequeue");
-  if (files.Exists(root)) {
+  for (const std::string& root : {store.Path("consumequeue"), store.Path("batchconsumequeue")}) {
+    if (!files.Exists(root)) continue;
     auto topics = files.List(root);
     if (!topics.ok()) return topics.status();
     for (const DirEntry& topic : *topics) {

@@ -8,6 +8,7 @@
 #include "common/bytes.h"
 #include "common/delay_levels.h"
 #include "common/strings.h"
+#include "remoting/protocol/batch_topics.h"
 #include "store/checkpoint.h"
 #include "store/consume_queue.h"
 #include "store/index_file.h"
@@ -48,8 +49,7 @@ Status FindSegmentBytes(FileSystem& files, const StorePlace& place, store::Store
   return {};
 }
 
-Status FindQueueUnits(FileSystem& files, store::StoreOptions& options) {
-  const std::string root = options.root + "/consumequeue";
+Status FindQueueUnits(FileSystem& files, const std::string& root, int64_t unit_bytes, int64_t& file_units) {
   if (!files.Exists(root)) return {};
   auto topics = files.List(root);
   if (!topics.ok()) return topics.status();
@@ -59,12 +59,24 @@ Status FindQueueUnits(FileSystem& files, store::StoreOptions& options) {
     if (!ids.ok()) return ids.status();
     for (const DirEntry& id : *ids) {
       auto length = FirstLength(files, StrCat(root, "/", topic.name, "/", id.name));
-      if (!length.ok() || !*length || **length < store::kUnitBytes) continue;
-      options.queue_file_units = **length / store::kUnitBytes;
+      if (!length.ok() || !*length || **length < unit_bytes) continue;
+      file_units = **length / unit_bytes;
       return {};
     }
   }
   return {};
+}
+
+Status FindQueueShapes(FileSystem& files, store::StoreOptions& options) {
+  options.light_queues = true;  // Only records that were stored with enableLmq have places in them.
+  options.is_batch_topic = [topics = proto::ReadBatchTopics(files, options.root)](std::string_view topic) {
+    return topics.contains(topic);
+  };
+  const Status s =
+      FindQueueUnits(files, options.root + "/consumequeue", store::kUnitBytes, options.queue_file_units);
+  if (!s.ok()) return s;
+  return FindQueueUnits(files, options.root + "/batchconsumequeue", store::kBatchUnitBytes,
+                        options.batch_queue_file_units);
 }
 
 // The position after the last byte that is not zero.
@@ -188,7 +200,7 @@ Result<std::unique_ptr<StoreDirectory>> StoreDirectory::Open(FileSystem& files, 
     lock = *std::move(taken);
   }
   if (Status s = FindSegmentBytes(files, place, options); !s.ok()) return s;
-  if (Status s = FindQueueUnits(files, options); !s.ok()) return s;
+  if (Status s = FindQueueShapes(files, options); !s.ok()) return s;
   auto has_index = FindIndexShape(files, place, options);
   if (!has_index.ok()) return has_index.status();
   const auto levels = ParseDelayLevels(kDelayLevelsDefault);

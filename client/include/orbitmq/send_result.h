@@ -23,7 +23,7 @@ struct SendResult {
   // batch: the ids of its messages, joined by commas.
   std::string message_id;
   // The id that the broker assigned: its address and the log offset. For a batch: one per message, joined by
-  // commas.
+  // commas. In a topic of type BatchCQ a batch is one record: then both ids are those of the whole batch.
   std::string offset_message_id;
   MessageQueue queue;
   // The position in the queue; for a batch, the position of its first message.
