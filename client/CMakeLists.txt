@@ -45,6 +45,12 @@ orbitmq_module(NAME client
     client_observer.cc
     trace_context.cc
     trace_writer.cc
+    popped_message.cc
+    pop_calls.cc
+    pop_receiver.cc
+    pop_mode.cc
+    simple_consumer.cc
+    simple_consumer_core.cc
   DEPS stubs)
 
 orbitmq_sdk(MODULES common protocol remoting stubs client)

@@ -114,6 +114,7 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   MonoTime Now() { return env().clock().Monotonic(); }
   net::BrokerStub& broker() { return *broker_stub_; }
   net::AdminStub admin() { return net::AdminStub(*rpc_); }
+  net::RpcClient& rpc() { return *rpc_; }
   const RouteCache& routes() const { return routes_; }
   // How many connections to servers have ended.
   uint64_t connection_losses() const { return connection_losses_; }

@@ -16,6 +16,9 @@
 
 namespace orbitmq::client {
 
+// The delay level of a message that is given back for the first time, as in the Java client.
+inline constexpr int32_t kFirstRetryLevel = 3;
+
 // Where the messages of a batch come from.
 struct ConsumeSource {
   MessageQueue queue;

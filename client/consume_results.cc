@@ -19,7 +19,6 @@ constexpr Duration kSendBackTimeout = std::chrono::seconds(5);
 constexpr Duration kRetryPublishTimeout = std::chrono::seconds(3);
 constexpr Duration kLocalRetryDelay = std::chrono::seconds(5);
 constexpr int32_t kReconsumeTimesDefault = 16;
-constexpr int32_t kFirstRetryLevel = 3;
 constexpr int32_t kTimedOutLevel = 3;
 constexpr size_t kTimeoutScanCountMax = 16;
 constexpr Duration kTimeoutScanPeriodMin = std::chrono::milliseconds(100);
@@ -41,6 +40,9 @@ void LogFault(ClientLog& log, const ConsumeTask& task) {
 
 void PushConsumerCore::OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) {
   if (ordered_) return ordered_->OnPulled(queue);
+  if (pop_ && IsRetryTopic(queue->queue().topic)) {
+    for (ReceivedMessage& message : messages) message = WithPoppedTopic(message, options_.group);
+  }
   Submit(queue, std::move(messages));
 }
 
@@ -65,6 +67,11 @@ void PushConsumerCore::OnTaskDone(const ConsumeTaskPtr& task) {
   --tasks_out_;
   if (task->source->queue_serial == 0) {
     EndDirectCall(*task);
+    return CheckDrained();
+  }
+  if (pop_ && ReceiptOf(task->messages.front()) != nullptr) {
+    LogFault(log(), *task);
+    pop_->OnTaskDone(*task);
     return CheckDrained();
   }
   const QueuePtr queue = member_.queues().Find(task->source->queue);

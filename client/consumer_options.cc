@@ -32,12 +32,7 @@ ConsumerSettings CommonSettings(const Options& options) {
 
 template <class Options>
 Status CheckCommonOptions(std::string_view owner, const Options& options) {
-  const Status group = CheckGroupName(options.group);
-  if (!group.ok()) return group.Annotate(StrCat(owner, "::group"));
-  if (options.group == names::kDefaultConsumerGroup) {
-    return {StatusCode::kInvalidArgument,
-            StrCat(owner, "::group must not be DEFAULT_CONSUMER; choose a name of your own")};
-  }
+  if (Status s = CheckConsumerGroup(owner, options.group); !s.ok()) return s;
   if (!options.offset_file.empty() && options.model != MessageModel::kBroadcasting) {
     return {StatusCode::kInvalidArgument,
             StrCat(owner,
@@ -69,12 +64,31 @@ ConsumerSettings SettingsOf(const PullConsumerOptions& options, std::shared_ptr<
   return settings;
 }
 
+Status CheckConsumerGroup(std::string_view owner, const std::string& name) {
+  const Status group = CheckGroupName(name);
+  if (!group.ok()) return group.Annotate(StrCat(owner, "::group"));
+  if (name == names::kDefaultConsumerGroup) {
+    return {StatusCode::kInvalidArgument,
+            StrCat(owner, "::group must not be DEFAULT_CONSUMER; choose a name of your own")};
+  }
+  return {};
+}
+
 Status CheckConsumerOptions(const PullConsumerOptions& options) {
   return CheckCommonOptions("PullConsumerOptions", options);
 }
 
 Status CheckConsumerOptions(const PushConsumerOptions& options) {
   if (Status s = CheckCommonOptions("PushConsumerOptions", options); !s.ok()) return s;
+  for (const auto& [set, name] :
+       {std::pair(options.ordered, "ordered"),
+        std::pair(options.model == MessageModel::kBroadcasting, "kBroadcasting"),
+        std::pair(options.consume_from == ConsumeFrom::kTimestamp, "kTimestamp"),
+        std::pair(!options.young_queues_from_first, "young_queues_from_first = false")}) {
+    if (!options.allow_pop || !set) continue;
+    return {StatusCode::kInvalidArgument,
+            StrCat("PushConsumerOptions::allow_pop does not work with ", name, "; choose one of them")};
+  }
   if (options.subscriptions.empty()) {
     return {StatusCode::kInvalidArgument,
             "PushConsumerOptions::subscriptions is empty; name at least one topic"};
@@ -86,6 +100,7 @@ Status CheckConsumerOptions(const PushConsumerOptions& options) {
                       {"reconsume_times_max", options.reconsume_times_max, -1, INT32_MAX},
                       {"ordered_pause (ms)", options.ordered_pause.count(), kOrderedPauseMin.count(),
                        kOrderedPauseMax.count()},
+                      {"pop_invisible_time (ms)", options.pop_invisible_time.count(), 1000, kDayMillis},
                       {"consume_timeout (ms)", options.consume_timeout.count(), 1, 7 * kDayMillis},
                       {"shutdown_drain (ms)", options.shutdown_drain.count(), 0, kDayMillis}});
 }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/subscription.h"
@@ -42,6 +43,7 @@ ConsumerSettings SettingsOf(const PullConsumerOptions& options, std::shared_ptr<
 ConsumerSettings SettingsOf(const PushConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file);
 
 // The text of kInvalidArgument names the option and the allowed range.
+Status CheckConsumerGroup(std::string_view owner, const std::string& name);
 Status CheckConsumerOptions(const PullConsumerOptions& options);
 Status CheckConsumerOptions(const PushConsumerOptions& options);
 Result<SubscriptionData> ParseSubscription(const Subscription& subscription);

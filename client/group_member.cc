@@ -93,14 +93,18 @@ Status GroupMember::Subscribe(const Subscription& subscription) {
   if (!parsed.ok()) return parsed.status();
   instance_->loop().Post([self = Hold(this), parsed = *std::move(parsed)]() mutable {
     if (!self->running()) return;
-    const std::string topic = parsed.topic;
-    self->SetSubscription(std::move(parsed));
-    self->queues_.LookAtFirst(topic);
-    self->instance_->RefreshRoute({topic});
-    self->instance_->HeartbeatSoon();
-    self->RebalanceSoon(Duration::zero());
+    self->AddSubscription(std::move(parsed));
   });
   return {};
+}
+
+void GroupMember::AddSubscription(SubscriptionData subscription) {
+  const std::string topic = subscription.topic;
+  SetSubscription(std::move(subscription));
+  queues_.LookAtFirst(topic);
+  instance_->RefreshRoute({topic});
+  instance_->HeartbeatSoon();
+  RebalanceSoon(Duration::zero());
 }
 
 Status GroupMember::Unsubscribe(const std::string& topic) {

@@ -100,6 +100,8 @@ class GroupMember final : public InstanceMember {
 
   // Asks a broker for the members of the group, and divides the topic's queues among them.
   void Divide(const std::string& topic, Completion<QueueShare> done);
+  // What Subscribe does after its checks.
+  void AddSubscription(SubscriptionData subscription);
   void RebalanceSoon(Duration delay);
   // A suspended member neither pulls nor rebalances.
   void Suspend() { suspended_ = true; }

@@ -37,7 +37,7 @@ void TryLater(ClientInstance& instance, const PendingPtr& pending, const Status&
 void Try(const PendingPtr& pending) {
   const auto instance = pending->instance.lock();
   if (!instance || instance->closed()) {
-    return pending->done(Status(StatusCode::kCancelled, "the producer was shut down before the call ended"));
+    return pending->done(Status(StatusCode::kCancelled, "the client was shut down before the call ended"));
   }
   const MasterCall& call = pending->call;
   const auto master = instance->routes().Master(call.broker_name);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/push_consumer_core.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/blocking_wait.h"
@@ -82,6 +83,12 @@ void PushConsumerCore::Open(MessageListener listener) {
   if (options_.ordered) {
     ordered_ = std::make_unique<OrderedDelivery>(member_, *pool_, options_, [this] { CheckDrained(); });
   }
+  if (options_.allow_pop) {
+    pop_ = std::make_unique<PopMode>(member_, options_, ReconsumeTimesMax(), [this](ConsumeBatchPtr batch) {
+      tasks_out_ += batch->tasks().size();
+      pool_->Submit(std::move(batch));
+    });
+  }
 }
 
 bool PushConsumerCore::OnOwnThread() const { return runtime_->loop().Current() || pool_->InListener(); }
@@ -100,9 +107,27 @@ void PushConsumerCore::EndThreads(Duration patience) {
   });
 }
 
+Status PushConsumerCore::Unsubscribe(const std::string& topic) {
+  Status status = member_.Unsubscribe(topic);
+  if (status.ok() && pop_)
+    runtime_->loop().Post([self = shared_from_this()] { self->pop_->OnMemberChanged(); });
+  return status;
+}
+
+std::vector<MessageQueue> PushConsumerCore::Assignment() const {
+  std::vector<MessageQueue> queues = member_.queues().Assignment();
+  if (!pop_) return queues;
+  for (MessageQueue& queue : pop_->Assignment()) queues.push_back(std::move(queue));
+  std::sort(queues.begin(), queues.end());
+  return queues;
+}
+
 void PushConsumerCore::Suspend() {
   pool_->Suspend(true);
-  runtime_->loop().Post([self = shared_from_this()] { self->member_.Suspend(); });
+  runtime_->loop().Post([self = shared_from_this()] {
+    self->member_.Suspend();
+    if (self->pop_) self->pop_->OnMemberChanged();
+  });
 }
 
 void PushConsumerCore::Resume() {
@@ -110,10 +135,12 @@ void PushConsumerCore::Resume() {
   runtime_->loop().Post([self = shared_from_this()] {
     self->pool_->WakeAll();
     self->member_.Resume();
+    if (self->pop_) self->pop_->OnMemberChanged();
   });
 }
 
 void PushConsumerCore::FindShare(const std::string& topic, Completion<QueueShare> done) {
+  if (pop_) return pop_->FindShare(topic, std::move(done));
   member_.Divide(topic, std::move(done));
 }
 
@@ -137,6 +164,7 @@ void PushConsumerCore::Describe(proto::ConsumerRunningInfo& info) {
   if (ordered_) ordered_->Describe(info);
   info.properties["consumeMessageBatchMaxSize"] = StrCat(options_.consume_batch_size);
   info.properties["maxReconsumeTimes"] = StrCat(options_.reconsume_times_max);
+  if (pop_) pop_->Describe(info);
 }
 
 void PushConsumerCore::ConsumeDirectly(BrokerRequest request) {
@@ -197,6 +225,7 @@ void PushConsumerCore::Shutdown(Duration drain, Completion<Done> done) {
 }
 
 void PushConsumerCore::BeginDrain(Duration drain) {
+  if (pop_) pop_->OnMemberChanged();
   timeout_timer_.Cancel();
   if (ordered_) ordered_->Review();
   pool_->StopStarting();
@@ -217,6 +246,7 @@ void PushConsumerCore::Close(Status outcome) {
   member_.Close([this, outcome = std::move(outcome)] {
     retry_sender_->CancelAll();
     if (ordered_) return ordered_->Close([this, outcome] { member_.Leave(outcome); });
+    if (pop_) return pop_->Close([this, outcome] { member_.Leave(outcome); });
     member_.Leave(outcome);
   });
 }

@@ -14,6 +14,7 @@
 #include "client/consume_pool.h"
 #include "client/group_member.h"
 #include "client/ordered_delivery.h"
+#include "client/pop_mode.h"
 #include "client/sender.h"
 #include "orbitmq/push_consumer.h"
 
@@ -33,10 +34,10 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
                                                          MessageListener listener);
 
   Status Subscribe(const Subscription& subscription) { return member_.Subscribe(subscription); }
-  Status Unsubscribe(const std::string& topic) { return member_.Unsubscribe(topic); }
+  Status Unsubscribe(const std::string& topic);
   void Suspend();
   void Resume();
-  std::vector<MessageQueue> Assignment() const { return member_.queues().Assignment(); }
+  std::vector<MessageQueue> Assignment() const;
   // Calls `done` on the loop. A second call ends together with the first.
   void Shutdown(Duration drain, Completion<Done> done);
   void WhenPlaced(Completion<Done> done) { member_.WhenPlaced(std::move(done)); }
@@ -90,6 +91,7 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
   const PushConsumerOptions options_;
   GroupMember member_;
   std::unique_ptr<ConsumePool> pool_;  // Set in Start.
+  std::unique_ptr<PopMode> pop_;       // Set in Start, if the options allow pop.
   std::atomic<bool> let_go_{false};
 
   // Owned by the loop.

@@ -9,9 +9,11 @@
 #include "common/limits.h"
 #include "common/message_id.h"
 #include "common/message_properties.h"
+#include "common/names.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
 #include "remoting/protocol/headers.h"
+#include "remoting/protocol/pop_codec.h"
 
 namespace orbitmq {
 namespace client {
@@ -20,6 +22,10 @@ namespace {
 void FillDerived(ReceivedRep& rep) {
   const std::string_view properties = rep.view.properties;
   rep.topic = FindProperty(properties, property::kRetryTopic).value_or(rep.view.topic);
+  // If a popped message is sent back at its second or a later try, brokers note pop's retry topic as its
+  // origin.
+  if (IsRetryTopic(rep.topic))
+    rep.topic = proto::PoppedTopic(rep.topic, GroupOfRetryOrDlqTopic(rep.view.topic));
   rep.unique_id = FindProperty(properties, property::kUniqueKey).value_or("");
   rep.body = rep.view.body;
 }
@@ -80,7 +86,8 @@ ReceivedMessage ReceivedRep::Make(ReceivedRep rep) {
   return ReceivedMessage(std::make_shared<const ReceivedRep>(std::move(rep)));
 }
 
-PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t offset_delta) {
+PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t offset_delta,
+                           const std::function<void(ReceivedRep&)>& amend) {
   PulledRecords out;
   std::string_view rest = body.view();
   while (!rest.empty()) {
@@ -99,6 +106,7 @@ PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t
     rep.reconsume_times = view->reconsume_times;
     rep.offset_message_id = EncodeOffsetMessageId({view->store_host, view->log_offset});
     FillDerived(rep);
+    if (amend) amend(rep);
     if (HoldsBatch(*view)) {
       out.status = ExpandBatch(rep, out.messages);
       if (!out.status.ok()) return out;

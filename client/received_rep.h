@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,6 +16,8 @@
 
 namespace orbitmq::client {
 
+struct PopReceipt;
+
 // The content of a ReceivedMessage: the decoded record and the bytes that it points into. Immutable.
 struct ReceivedRep {
   Bytes bytes;  // Owns what `view` points into.
@@ -27,6 +30,7 @@ struct ReceivedRep {
   std::string_view body;
   Bytes plain_body;  // Owns `body` once it has been decompressed.
   std::string offset_message_id;
+  std::shared_ptr<const PopReceipt> receipt;  // Null unless the message was popped.
 
   // Returns the content of `message`; if that was moved from, the content of an empty message.
   static const ReceivedRep& Of(const ReceivedMessage& message);
@@ -42,8 +46,10 @@ struct PulledRecords {
 };
 
 // Decodes the records of a pull reply from `queue`; `offset_delta` is added to every queue offset. A record
-// that holds a batch is expanded. Bodies stay compressed: see Unpack.
-PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t offset_delta);
+// that holds a batch is expanded. Bodies stay compressed: see Unpack. `amend` may change each
+// record before it becomes immutable.
+PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t offset_delta,
+                           const std::function<void(ReceivedRep&)>& amend = {});
 
 // Decodes a reply that a broker passes on (request code 326). Its body stays compressed: see UnpackReply.
 Result<ReceivedMessage> DecodeReply(const proto::CommandView& command);

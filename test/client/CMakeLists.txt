@@ -51,6 +51,13 @@ orbitmq_test(NAME served_client_test
   SRCS ../broker/broker_fixture.cc observing_test.cc request_test.cc
   DEPS client broker namesrv sim)
 
+# Consumers that pop, with real brokers: in virtual time, and with real threads.
+orbitmq_test(NAME pop_consumers_test
+  SRCS pop_consumers_test.cc
+  DEPS sim_nodes sim broker client namesrv store stubs remoting protocol common)
+orbitmq_test(NAME simple_consumer_test SRCS simple_consumer_test.cc LIBS OrbitMQ::testing LABEL e2e tsan)
+add_dependencies(simple_consumer_test mqbroker)
+
 # Forks, which the thread sanitizer does not follow.
 orbitmq_test(NAME client_process_test
   SRCS

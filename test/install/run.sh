@@ -213,6 +213,7 @@ broadcast_file display: train 7 is late
 coroutines good night, Grace: [0-9A-F]{32}
 dead_letters dead letter: no street, no town
 exactly_once transfer-4711: delivered twice, balance 1250
+job_queue encoded: film
 lag handled 1000, of them again 0, the oldest had waited [0-9]+ ms
 logging .*\[info\] sent [0-9A-F]{32}
 observed 1 sent, 1 consumed, [0-3] trace records

@@ -64,6 +64,9 @@ void Send(Command& command);
 void Consume(Command& command);
 // allocate: see java/src/Allocator.java
 void AllocateQueues(Command& command);
+// receive namesrv= group= topic= [expression=] [fifo=on] [count=] [invisible_ms=]: a simple consumer, until
+// it is stopped. For a push consumer that may pop, give pop=on to `consume` or `load`.
+void Receive(Command& command);
 // transact namesrv= group= topic= [count= prefix= end=commit|rollback|unknown|throw] [answer=commit|rollback|
 // unknown|throw] [timeout_ms=]: ends `count` transactions with `end`, then stays and gives `answer` to
 // brokers

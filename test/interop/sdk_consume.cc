@@ -9,6 +9,7 @@
 
 #include "orbitmq/pull_consumer.h"
 #include "orbitmq/push_consumer.h"
+#include "orbitmq/simple_consumer.h"
 #include "test/interop/sdk_command.h"
 
 namespace orbitmq::interop {
@@ -69,6 +70,18 @@ Status AssignAndSeek(const Command& command, PullConsumer& consumer) {
   return status;
 }
 
+// At its first delivery, the key of a message says what to do with it.
+Status Settle(SimpleConsumer& consumer, const ReceivedMessage& message, Millis invisible) {
+  const std::string_view key = message.reconsume_times() == 0 ? message.keys() : "ack";
+  if (key == "background") return consumer.AckInBackground(message);
+  if (key == "return") return consumer.ChangeInvisibleTime(message, Millis(0)).status();
+  // Apache's broker takes messages back up to 4 s late.
+  if (key == "outlast") return consumer.ChangeInvisibleTime(message, invisible + Millis(4000)).status();
+  if (key != "renew") return consumer.Ack(message);
+  const auto renewed = consumer.ChangeInvisibleTime(message, invisible);
+  return renewed.ok() ? consumer.Ack(*renewed) : renewed.status();
+}
+
 }  // namespace
 
 void Poll(Command& command) {
@@ -96,6 +109,30 @@ void Poll(Command& command) {
   command.Print("done", {});
 }
 
+void Receive(Command& command) {
+  SimpleConsumerOptions options;
+  options.client = command.Client("receiver");
+  options.client.request_timeout = Millis(60000);
+  options.group = command.Text("group");
+  options.subscriptions = {{command.Text("topic"), command.Text("expression", "*")}};
+  options.consume_from = ConsumeFrom::kFirstOffset;
+  options.fifo = command.Text("fifo") == "on";
+  auto consumer = SimpleConsumer::Start(std::move(options));
+  if (!consumer.ok()) return command.Fail(consumer.status().ToString());
+  const ReceiveOptions ask{static_cast<int>(command.Number("count", 16)),
+                           Millis(command.Number("invisible_ms", 30000)), Millis(500)};
+  while (!command.WaitStopped(Millis(0))) {
+    const auto messages = consumer->Receive(ask);
+    if (!messages.ok()) return command.Fail(messages.status().ToString());
+    for (const ReceivedMessage& message : *messages) {
+      Report(command, message);
+      const Status settled = Settle(*consumer, message, ask.invisible_time);
+      if (!settled.ok()) return command.Fail(settled.ToString());
+    }
+  }
+  command.Print("done", {});
+}
+
 void Consume(Command& command) {
   PushConsumerOptions options;
   options.client = command.Client("receiver");
@@ -112,6 +149,7 @@ void Consume(Command& command) {
   options.ordered_pause = Millis(50);
   options.offset_file = command.Text("offset_file");
   if (!options.offset_file.empty()) options.model = MessageModel::kBroadcasting;
+  options.allow_pop = command.Text("pop") == "on";
   const bool fails = command.Text("fail") == "on";
   std::atomic<int64_t> deliveries{0};
   const auto listener = [&](std::span<const ReceivedMessage> messages, ConsumeContext& context) {

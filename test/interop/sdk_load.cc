@@ -17,6 +17,7 @@
 #include "orbitmq/producer.h"
 #include "orbitmq/pull_consumer.h"
 #include "orbitmq/push_consumer.h"
+#include "orbitmq/simple_consumer.h"
 #include "test/interop/sdk_command.h"
 
 namespace orbitmq::interop {
@@ -145,6 +146,31 @@ class Load {
     measurement.Print(command_, count_);
   }
 
+  // A simple consumer that asks for `width` messages at a time.
+  void ReceiveAndAck() {
+    SimpleConsumerOptions options;
+    options.client = command_.Client("load");
+    options.group = command_.Text("group");
+    options.subscriptions = {{topic_, "*"}};
+    options.consume_from = ConsumeFrom::kFirstOffset;
+    SimpleConsumer consumer = SimpleConsumer::Start(std::move(options)).value();
+    const auto take = [&] {
+      for (int64_t left = count_; left > 0;) {
+        const auto messages =
+            consumer.Receive({.messages_max = static_cast<int>(std::min(width_, left))}).value();
+        for (const ReceivedMessage& message : messages) {
+          if (message.body().size() != kBodyBytes) throw std::runtime_error("a body of another size");
+        }
+        if (const Status acked = consumer.AckInBackground(messages); !acked.ok()) throw Error(acked);
+        left -= std::ssize(messages);
+      }
+    };
+    take();
+    const Measurement measurement;
+    take();
+    measurement.Print(command_, count_);
+  }
+
  private:
   Message NewMessage() const {
     Message message;
@@ -166,6 +192,7 @@ class Load {
   template <class OnMessage>
   PushConsumer NewConsumer(OnMessage on_message) const {
     PushConsumerOptions options;
+    options.allow_pop = command_.Text("pop") == "on";
     options.client = command_.Client("load");
     options.group = command_.Text("group");
     options.subscriptions = {{topic_, "*"}};
@@ -226,6 +253,8 @@ void Measure(Command& command) {
       load.Latency();
     } else if (mode == "poll") {
       load.Poll();
+    } else if (mode == "receive") {
+      load.ReceiveAndAck();
     } else {
       command.Fail("unknown mode " + mode);
     }

@@ -35,6 +35,8 @@ class Commands {
       Transact(command);
     } else if (command.name() == "request" || command.name() == "respond") {
       RequestOrRespond(command);
+    } else if (command.name() == "receive") {
+      Receive(command);
     } else if (command.name() == "recall") {
       Recall(command);
     } else if (command.name() == "allocate") {

@@ -16,6 +16,7 @@ from suite_ordered import ordered
 from suite_proxy import pop_mode, proxy
 from suite_replication import replication
 from suite_replies import replies
+from suite_sdk_pop import sdk_pop
 from suite_switch import switch
 from suite_timers import timers
 from suite_tls import tls
@@ -35,6 +36,7 @@ SUITES = {
     'batches': batches,
     'filters': filters,
     'polling': polling,
+    'sdk-pop': sdk_pop,
     'later': later,
     'ordered': ordered,
     'replies': replies,

@@ -3,7 +3,7 @@ add_library(orbitmq_sim STATIC file_damage.cc sim_scheduler.cc sim_disk.cc sim_n
 target_link_libraries(orbitmq_sim PUBLIC orbitmq_flags orbitmq_common)
 
 # Our servers and clients on simulated machines, also for tests of other folders.
-add_library(orbitmq_sim_nodes STATIC facts.cc node.cc order_stage.cc)
+add_library(orbitmq_sim_nodes STATIC facts.cc node.cc order_stage.cc pop_cluster.cc)
 target_link_libraries(orbitmq_sim_nodes PUBLIC orbitmq_sim orbitmq_broker orbitmq_client orbitmq_namesrv)
 
 orbitmq_test(NAME sim_env_test SRCS sim_env_test.cc DEPS sim common LABEL unit)
@@ -39,6 +39,8 @@ orbitmq_program(NAME orbitmq_sim_run
     filter_simulation.cc
     checkers/consume_order.cc
     order_simulation.cc
+    checkers/pop.cc
+    pop_simulation.cc
   DEPS sim_nodes sim broker client namesrv store stubs remoting protocol common)
 # In a source of its own, so that a new commit compiles nothing else.
 file(CONFIGURE OUTPUT commit.cc CONTENT "extern const char kSimulatedCommit[] = \"${ORBITMQ_COMMIT}\";\n")
@@ -87,6 +89,12 @@ orbitmq_script_test(NAME sim_standby LABEL sim PARALLEL TIMEOUT 1200 TARGETS orb
   COMMAND orbitmq_sim_run --standby --seeds ${standby_seeds})
 orbitmq_script_test(NAME sim_ordered LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --ordered --seeds 1..6)
+set(pop_seeds 1..12)
+if(ORBITMQ_SANITIZE)
+  set(pop_seeds 1..2)
+endif()
+orbitmq_script_test(NAME sim_pop LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --pop --seeds ${pop_seeds})
 set(quorum_seeds 1..48)
 if(ORBITMQ_SANITIZE)
   set(quorum_seeds 1..12)

@@ -8,7 +8,7 @@
 namespace orbitmq::sim {
 
 // Which simulation a seed runs.
-enum class Scene : uint8_t { kWhole, kFilters, kOrdered, kReplication, kStandby, kQuorum };
+enum class Scene : uint8_t { kWhole, kFilters, kOrdered, kReplication, kStandby, kPop, kQuorum };
 
 // The names by which orbitmq_sim knows the planted bugs; every one of common/planted_bug.h stands here.
 struct BugName {
@@ -59,6 +59,9 @@ inline constexpr BugName kBugNames[] = {
     {"forget-give-back", Bug::kForgetGiveBack, Scene::kWhole, 45},
     {"believe-any-report", Bug::kBelieveAnyReport, Scene::kReplication, 124},
     {"forget-transactions", Bug::kForgetTransactions, Scene::kWhole, 1},
+    {"pop-forget-in-flight", Bug::kPopForgetInFlight, Scene::kPop},
+    {"pop-expire-early", Bug::kPopExpireEarly, Scene::kPop},
+    {"pop-ack-not-logged", Bug::kPopAckNotLogged, Scene::kPop},
     {"commit-again", Bug::kCommitAgain, Scene::kWhole, 49},
     {"all-wait-for-readers", Bug::kAllWaitForReaders, Scene::kWhole, 198},
     {"timer-at-slot-begin", Bug::kTimerAtSlotBegin, Scene::kWhole, 6},

@@ -18,6 +18,7 @@
 #include "test/sim/bug_names.h"
 #include "test/sim/filter_simulation.h"
 #include "test/sim/order_simulation.h"
+#include "test/sim/pop_simulation.h"
 #include "test/sim/quorum_simulation.h"
 #include "test/sim/replication_simulation.h"
 #include "test/sim/simulation.h"
@@ -38,6 +39,7 @@ constexpr char kUsage[] =
     "  --filters       groups with SQL92 conditions\n"
     "  --standby       consumers between a master and its slave\n"
     "  --ordered       ordered and broadcasting consumers\n"
+    "  --pop           consumers that pop\n"
     "  --quorum        a master and two slaves\n"
     "  --seeds A..B    one line per seed, each in a process of its own (default 1..50)\n"
     "  --more-seeds L  these seeds as well\n"
@@ -103,6 +105,8 @@ SimulationReport RunScene(Scene scene, const SimulationOptions& options) {
       return RunOrderSimulation(options);
     case Scene::kStandby:
       return RunStandbySimulation(options);
+    case Scene::kPop:
+      return RunPopSimulation(options);
     case Scene::kQuorum:
       return RunQuorumSimulation(options);
     case Scene::kWhole:
@@ -306,6 +310,8 @@ bool Parse(int argc, char** argv, Arguments& arguments) {
       arguments.scene = Scene::kOrdered;
     } else if (name == "--standby") {
       arguments.scene = Scene::kStandby;
+    } else if (name == "--pop") {
+      arguments.scene = Scene::kPop;
     } else if (name == "--quorum") {
       arguments.scene = Scene::kQuorum;
     } else if (i + 1 >= argc || !ParseOption(name, argv[i + 1], arguments)) {

@@ -75,6 +75,14 @@ struct PushConsumerOptions {
   // that hangs does not hold back the queue's offset forever. An ordered consumer only logs a warning. 1 ms
   // .. 7 days.
   Millis consume_timeout{15 * 60 * 1000};
+  // True: the consumer pops a topic instead of pulling it while the brokers say so (mqadmin setConsumeMode),
+  // and follows a change within rebalance_interval. Members that pop share all queues, and acknowledge each
+  // message as a SimpleConsumer does. The same in all members of the group. Refused together
+  // with `ordered`, kBroadcasting, kTimestamp, or young_queues_from_first = false.
+  bool allow_pop = false;
+  // For popped messages, in place of consume_timeout: the group gets a message again if the listener has not
+  // finished it so long after it was popped. 1 s .. 1 day.
+  Millis pop_invisible_time{60000};
   // How often the members check how they divide the queues: 1 s .. 1 day.
   Millis rebalance_interval{20000};
   // How long the destructor waits for running calls of the listener; 0 .. 1 day. The messages of calls that
@@ -127,6 +135,7 @@ class ORBITMQ_EXPORT PushConsumer final {
   void Resume();
 
   // The queues that this member has at the moment, sorted. An ordered one may still wait for their locks.
+  // If it pops, the id -1 means all queues of a broker.
   std::vector<MessageQueue> Assignment() const;
 
   // Stops delivering, waits up to `drain` for running listeners, commits what is finished and unregisters the

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+// The public class with real threads and a real broker.
+#include <atomic>
+#include <latch>
+#include <mutex>
+#include <set>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "orbitmq/producer.h"
+#include "orbitmq/push_consumer.h"
+#include "orbitmq/simple_consumer.h"
+#include "orbitmq/testing.h"
+
+namespace orbitmq {
+namespace {
+
+constexpr Millis kLong{600'000};
+
+template <class Options>
+Options OptionsFor(const std::string& namesrv_addr) {
+  Options options;
+  options.client.namesrv_addr = namesrv_addr;
+  options.client.request_timeout = kLong;
+  options.group = "g";
+  options.subscriptions = {{"T"}};
+  return options;
+}
+
+TEST(SimpleConsumerTest, Threads_ShareAConsumer_GetEachMessageOnceUntilShutdown) {
+  constexpr int kCount = 60;
+  const TestBroker broker = TestBroker::Start({.topics = {{"T", 2}}, .start_timeout = kLong}).value();
+  std::atomic<int> hooked{0};
+  auto wanted = OptionsFor<SimpleConsumerOptions>(broker.namesrv_addr());
+  wanted.client.consume_hooks.push_back(
+      [&hooked](const ReceivedMessage&) { return [&hooked](ConsumeOutcome) { ++hooked; }; });
+  SimpleConsumer consumer = SimpleConsumer::Start(wanted).value();
+  std::mutex mutex;
+  std::multiset<std::string> got, sent;
+  std::latch all(kCount);
+  const auto work = [&] {
+    for (;;) {
+      const auto messages = consumer.Receive({4, kLong, Millis::max()});
+      if (!messages.ok()) {
+        EXPECT_EQ(messages.status().code(), StatusCode::kFailedPrecondition);
+        return;
+      }
+      for (const ReceivedMessage& message : *messages) {
+        const ReceivedMessage renewed = consumer.ChangeInvisibleTime(message, kLong).value();
+        EXPECT_TRUE(
+            (message.queue_offset() % 2 == 0 ? consumer.Ack(renewed) : consumer.AckInBackground(renewed))
+                .ok());
+        const std::lock_guard<std::mutex> lock(mutex);
+        got.emplace(renewed.body());
+        all.count_down();
+      }
+    }
+  };
+  std::vector<std::thread> threads;
+  for (int i = 0; i < 3; ++i) threads.emplace_back(work);
+  ProducerOptions options;
+  options.client.namesrv_addr = broker.namesrv_addr();
+  options.group = "p";
+  options.send_timeout = kLong;
+  Producer producer = Producer::Start(options).value();
+  for (size_t i = 1; i <= kCount; ++i) {
+    Message message;
+    message.topic = "T";
+    message.body = *sent.emplace(i * 100, 'x');  // The long ones are compressed.
+    (void)producer.Send(message).value();
+  }
+  all.wait();
+  EXPECT_TRUE(consumer.Shutdown(kLong).ok());
+  for (std::thread& thread : threads) thread.join();
+  EXPECT_TRUE(got == sent);
+  EXPECT_EQ(hooked.load(), kCount);
+  SimpleConsumer moved = std::move(consumer);
+  EXPECT_EQ(consumer.Receive().status().code(), StatusCode::kFailedPrecondition);
+  EXPECT_TRUE(moved.Shutdown(kLong).ok());
+}
+
+TEST(SimpleConsumerTest, Start_OptionsThatPopCannotServe_AreNamed) {
+  const auto names = [](const Status& status, const char* option) {
+    EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
+    EXPECT_NE(status.text().find(option), std::string::npos) << status.text();
+  };
+  auto simple = OptionsFor<SimpleConsumerOptions>("127.0.0.1:1");
+  simple.consume_from = ConsumeFrom::kTimestamp;
+  names(SimpleConsumer::Start(simple).status(), "consume_from");
+  simple.subscriptions.clear();
+  names(SimpleConsumer::Start(simple).status(), "subscriptions");
+  const auto push = [](void (*change)(PushConsumerOptions&)) {
+    auto options = OptionsFor<PushConsumerOptions>("127.0.0.1:1");
+    options.allow_pop = true;
+    change(options);
+    return PushConsumer::Start(options, [](auto, auto&) { return ConsumeResult::kSuccess; }).status();
+  };
+  names(push([](auto& wrong) { wrong.ordered = true; }), "ordered");
+  names(push([](auto& wrong) { wrong.model = MessageModel::kBroadcasting; }), "kBroadcasting");
+  names(push([](auto& wrong) { wrong.consume_from = ConsumeFrom::kTimestamp; }), "kTimestamp");
+  names(push([](auto& wrong) { wrong.young_queues_from_first = false; }), "young_queues_from_first");
+  names(push([](auto& wrong) { wrong.pop_invisible_time = Millis(1); }), "pop_invisible_time");
+}
+
+}  // namespace
+}  // namespace orbitmq

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "test/sim/pop_cluster.h"
+
+#include "common/strings.h"
+#include "remoting/protocol/headers_admin.h"
+#include "remoting/stubs/stub_call.h"
+
+namespace orbitmq::sim {
+
+Status SimpleConsumerNode::BootMember(const std::shared_ptr<client::ClientRuntime>& runtime) {
+  auto started = client::SimpleConsumerCore::Start(runtime, options_);
+  if (started.ok()) consumer_ = *started;
+  return started.status();
+}
+
+template <class Kind, class... Args>
+Kind& PopCluster::Add(Args&&... args) {
+  nodes_.push_back(std::make_unique<Kind>(world_, std::forward<Args>(args)...));
+  nodes_.back()->Start();
+  return static_cast<Kind&>(*nodes_.back());
+}
+
+PopCluster::PopCluster(uint64_t seed) : world_(seed), probe_(world_) {
+  namesrv_addr_ = Add<NamesrvNode>(NextSpec("ns")).address().ToString();
+}
+
+void PopCluster::KillAll() {
+  for (const auto& node : nodes_) node->Kill(SimEnv::Loss::kProcess);
+}
+
+NodeSpec PopCluster::NextSpec(const std::string& kind) const {
+  return {StrCat(kind, "-", nodes_.size() + 1), StrCat("10.0.0.", nodes_.size() + 1), {}};
+}
+
+BrokerNode& PopCluster::AddBroker(const std::string& name, broker::BrokerRole role, bool retry_topic_v2) {
+  const NodeSpec spec = NextSpec(name);
+  broker::BrokerOptions options = PairedBrokerOptions(role, spec.ip, namesrv_addr_);
+  options.broker_name = name;
+  options.enable_retry_topic_v2 = retry_topic_v2;
+  return Add<BrokerNode>(spec, std::move(options), [](BrokerNode&, bool) {});
+}
+
+SimpleConsumerNode& PopCluster::AddSimple(SimpleConsumerOptions options) {
+  options.client = SmallClientOptions(namesrv_addr_);
+  return Add<SimpleConsumerNode>(NextSpec(options.group), options);
+}
+
+ConsumerNode& PopCluster::AddPush(PushConsumerOptions options, MessageListener listener) {
+  options.client = SmallClientOptions(namesrv_addr_);
+  options.allow_pop = true;
+  options.rebalance_interval = Millis(1000);
+  return Add<ConsumerNode>(NextSpec(options.group), options, std::move(listener));
+}
+
+void PopCluster::Order(BrokerNode& broker, const proto::Command& request) {
+  Status last;
+  for (int tries = 0; tries < 100; ++tries) {
+    last = Await<Done>([&](Completion<Done> done) {
+             probe_.Call(broker.address(), request, net::ExpectSuccess(std::move(done)));
+           }).status();
+    if (last.ok()) return;
+    RunFor(Millis(300));
+  }
+  world_.facts.findings.Add("liveness",
+                            StrCat(broker.name(), " refuses request ", request.code, ": ", last.text()));
+}
+
+void PopCluster::MakeTopic(BrokerNode& broker, const std::string& topic, int32_t queues) {
+  proto::CreateTopicRequestHeader header;
+  header.topic = topic;
+  header.default_topic = "TBW102";
+  header.read_queue_nums = header.write_queue_nums = queues;
+  header.perm = 6;
+  Order(broker, proto::MakeRequest(proto::RequestCode::kUpdateAndCreateTopic, header));
+}
+
+void PopCluster::SetMode(BrokerNode& broker, const std::string& topic, const std::string& group,
+                         proto::MessageRequestMode mode) {
+  const proto::SetMessageRequestModeRequestBody body{.consumer_group = group, .mode = mode, .topic = topic};
+  Order(broker, net::BareRequest(proto::RequestCode::kSetMessageRequestMode, proto::EncodeBody(body)));
+}
+
+}  // namespace orbitmq::sim
