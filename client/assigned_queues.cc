@@ -58,6 +58,13 @@ void AssignedQueues::OnConnectionClosed(const Endpoint& broker) {
 
 void AssignedQueues::BeginPlacing() {
   if (first_looks_.empty()) return;
+  // Queues that the file does not name may have been created while the application was away.
+  if (const auto& file = options().offset_file; file && file->left_at()) {
+    for (auto& [topic, look] : first_looks_) {
+      look.since = *file->left_at();
+      look.resumed = true;
+    }
+  }
   placing_ = true;
   placing_timer_ = instance().loop().PostAt(instance().Now() + instance().options().request_timeout, [this] {
     log().Warn("it is not known yet where the queues end; what is sent meanwhile is looked for by its time",
@@ -98,7 +105,7 @@ NewsBegin AssignedQueues::NewsBeginIn(const MessageQueue& queue) const {
   // A broker that was not in the route may be new, or have been down.
   if (count == first.queue_counts.end()) return {NewsBegin::At::kSince, first.since};
   if (queue.queue_id >= count->second) return {NewsBegin::At::kFirst};
-  return {placing_ ? NewsBegin::At::kEnd : NewsBegin::At::kSince, first.since};
+  return {placing_ && !first.resumed ? NewsBegin::At::kEnd : NewsBegin::At::kSince, first.since};
 }
 
 void AssignedQueues::CheckPlaced() {

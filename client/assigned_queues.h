@@ -73,7 +73,8 @@ class AssignedQueues final : public ConsumerQueueOwner {
 
  private:
   struct FirstLook {
-    WallTime since{};  // When the topic was subscribed to.
+    WallTime since{};      // When the topic was subscribed to.
+    bool resumed = false;  // An earlier consumer with the same offset file ran until `since` or later.
     bool done = false;
     bool no_topic = false;                          // The topic did not exist then.
     std::map<std::string, int32_t> queue_counts{};  // By broker.

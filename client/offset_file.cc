@@ -14,6 +14,19 @@ namespace {
 
 constexpr uint64_t kOffsetFileBytesMax = uint64_t{64} << 20;
 
+Result<WallTime> LastWriteOf(FileSystem& files, const std::string& path) {
+  const size_t slash = path.rfind('/');
+  const auto entries = files.List(slash == std::string::npos ? "."
+                                  : slash == 0               ? "/"
+                                                             : path.substr(0, slash));
+  if (!entries.ok()) return entries.status();
+  const std::string name = slash == std::string::npos ? path : path.substr(slash + 1);
+  for (const DirEntry& entry : *entries) {
+    if (entry.name == name) return FromEpochMillis(entry.modified_ms);
+  }
+  return Status(StatusCode::kNotFound, StrCat(path, " was removed while it was being read"));
+}
+
 }  // namespace
 
 OffsetFile::OffsetFile(ClientRuntime& runtime, std::string path)
@@ -56,7 +69,14 @@ Status OffsetFile::Load(Logger& log) {
         std::erase_if(offsets_, [](const auto& entry) { return entry.second < 0; });
         return Status();
       });
-  return version.ok() ? WriteFileAtomically(files, path_, Text()) : version.status();
+  if (!version.ok()) return version.status();
+  if (*version == FileVersion::kNone) return WriteFileAtomically(files, path_, Text());
+  const auto written = LastWriteOf(files, *version == FileVersion::kCurrent ? path_ : path_ + ".bak");
+  if (!written.ok()) return written.status();
+  left_at_ = *written;
+  // Writing the file itself would change its time.
+  const Status writable = files.Open(path_ + ".tmp", OpenMode::kCreate).status();
+  return writable.ok() ? files.Remove(path_ + ".tmp") : writable;
 }
 
 std::string OffsetFile::Text() const { return proto::EncodeBody(proto::ResetOffsetBody{offsets_}); }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,13 +24,14 @@ namespace orbitmq::client {
 // is under way at a time, and it serves all commits before it; (3) only one consumer has the file open.
 class OffsetFile final : public std::enable_shared_from_this<OffsetFile> {
  public:
-  // Locks and reads the file, and writes it, so that a wrong path shows at the start. Null if `path` is
-  // empty.
+  // Locks and reads the file, or creates it. Fails if it cannot be replaced. Null if `path` is empty.
   static Result<std::shared_ptr<OffsetFile>> Open(ClientRuntime& runtime, const ClientOptions& client,
                                                   const std::string& path);
   OffsetFile(ClientRuntime& runtime, std::string path);
 
   const std::map<MessageQueue, int64_t>& offsets() const { return offsets_; }
+  // When an earlier consumer last wrote the file; nothing = the file is new.
+  std::optional<WallTime> left_at() const { return left_at_; }
   // Calls `done` when the offset is on the disk, or with the disk's error. The next commit then tries again.
   void Commit(const MessageQueue& queue, int64_t offset, Completion<Done> done);
   // The next write leaves out the queues of this topic.
@@ -48,6 +50,7 @@ class OffsetFile final : public std::enable_shared_from_this<OffsetFile> {
   Executor& loop_;
   const std::string path_;
   std::map<MessageQueue, int64_t> offsets_;
+  std::optional<WallTime> left_at_;
   bool changed_ = false;  // Since the last write began.
   bool writing_ = false;
   bool closed_ = false;

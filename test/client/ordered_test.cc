@@ -324,6 +324,20 @@ TEST_F(BroadcastTest, Restart_GoesOnWhereItStopped) {
   EXPECT_EQ(CallsWithin(2), (Calls{"a1"}));
 }
 
+TEST_F(BroadcastTest, TopicCreatedWhileItWasAway_IsNotSkipped) {
+  options_.subscriptions = {{"Later"}};
+  ConsumerNode& a = Started("a");
+  stage_.RunFor(seconds(2));
+  a.Stop();
+  stage_.RunFor(seconds(1));
+  SentMessage message;
+  message.body_bytes = kBodyBytesMin;
+  ASSERT_EQ(stage_.Ask(stage_.master().address(), NumberedSend(1, "Later", message))->code, 0);
+  stage_.RunFor(seconds(2));
+  a.Start();
+  EXPECT_EQ(CallsWithin(2), (Calls{"a0"}));
+}
+
 TEST_F(BroadcastTest, PowerCut_BeforeOrAfterTheFirstInterval_MissesNothing) {
   Send(1);
   ConsumerNode& a = Started("a");
