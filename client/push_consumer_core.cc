@@ -2,6 +2,7 @@
 #include "client/push_consumer_core.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "client/blocking_wait.h"
@@ -13,6 +14,21 @@
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::client {
+namespace {
+
+// An ordered consumer repeats all messages from the first one that is given back. The returned listener says
+// so in its context, where the observer looks.
+MessageListener GivingBackTheRest(MessageListener listener) {
+  return [inner = std::move(listener)](std::span<const ReceivedMessage> messages, ConsumeContext& context) {
+    const ConsumeResult result = inner(messages, context);
+    for (size_t i = 0; i < std::min(messages.size(), context.acked_count); ++i) {
+      if (std::ranges::count(context.given_back, messages[i].queue_offset()) > 0) context.acked_count = i;
+    }
+    return result;
+  };
+}
+
+}  // namespace
 
 PushConsumerCore::PushConsumerCore(std::shared_ptr<ClientRuntime> runtime,
                                    std::shared_ptr<ClientInstance> instance, PushConsumerOptions options,
@@ -58,7 +74,10 @@ void PushConsumerCore::Open(MessageListener listener) {
   ConsumePoolOptions pool;
   pool.thread_name = "orbitmq-use";
   pool.threads = options_.consume_threads;
-  if (ClientObserver* observer = member_.observer()) listener = observer->Around(std::move(listener));
+  if (ClientObserver* observer = member_.observer()) {
+    listener =
+        observer->Around(options_.ordered ? GivingBackTheRest(std::move(listener)) : std::move(listener));
+  }
   pool.listener = std::move(listener);
   pool.executor = options_.listener_executor;
   pool.on_refused = [weak = weak_from_this()](const Status& why) {

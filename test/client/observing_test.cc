@@ -181,6 +181,19 @@ TEST_F(ObservingTest, Listener_OutcomeOfEachMessage_ReachesHooksTracesAndMetrics
   EXPECT_EQ(reports_.back().trace_records_written, 6U);
 }
 
+TEST_F(ObservingTest, OrderedListener_GivesOneBack_ThoseAfterItCountAsGivenBack) {
+  Serve();
+  ProducerCore& producer = New<ProducerCore>(Producing("p"));
+  ASSERT_TRUE(ProduceBatch(producer, {Saying("first"), Saying("back"), Saying("last")}).ok());
+  PushConsumerOptions options = Consuming();
+  options.client.consume_hooks = {NotingDeliveries()};
+  options.consume_batch_size = 3;
+  options.ordered = true;
+  Consume(options);
+  ASSERT_TRUE(Got(3));
+  EXPECT_EQ(events_, (Lines{"last: given back", "back: given back", "first: success"}));
+}
+
 TEST_F(ObservingTest, PullConsumer_ShowsAMessageWhenItIsPolled) {
   Serve();
   ASSERT_TRUE(Produce(New<ProducerCore>(Producing("p")), Saying("x")).ok());
