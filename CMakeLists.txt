@@ -9,6 +9,7 @@ option(ORBITMQ_BUILD_TESTS "Configure and build the tests (./test.sh installs wh
 option(ORBITMQ_SDK_ONLY "Configure the SDK alone, for package managers; needs no library of the servers" OFF)
 option(ORBITMQ_PLANTED_BUGS "Compile the planted bugs that the simulation must catch (tests only)" OFF)
 set(ORBITMQ_UNITE 0 CACHE STRING "How many sources are compiled together; 0: each by itself")
+set(ORBITMQ_COLD_OPTIMIZATION "" CACHE STRING "For code whose speed does not matter, such as -O1")
 set(ORBITMQ_SANITIZE "" CACHE STRING "Comma separated sanitizers: address,undefined or thread")
 
 set(CMAKE_CXX_STANDARD 20)

@@ -5,8 +5,10 @@ include(GNUInstallDirs)
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # Without this ccache does not keep what was compiled with a precompiled header.
-  set(_ccache "${CMAKE_COMMAND}" -E env CCACHE_SLOPPINESS=pch_defines,time_macros "${CCACHE_PROGRAM}")
+  # Without the first, ccache does not keep what was compiled with a precompiled header. With the second, the
+  # compiler's heap has huge pages (decision 0101).
+  set(_ccache env CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1
+    "${CCACHE_PROGRAM}")
   set(CMAKE_C_COMPILER_LAUNCHER "${_ccache}" CACHE STRING "" FORCE)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${_ccache}" CACHE STRING "" FORCE)
 endif()
@@ -70,6 +72,13 @@ set(ORBITMQ_PRECOMPILED
 add_library(orbitmq_precompiled OBJECT "${CMAKE_CURRENT_LIST_DIR}/precompiled.cc")
 target_link_libraries(orbitmq_precompiled PRIVATE orbitmq_flags)
 target_precompile_headers(orbitmq_precompiled PRIVATE ${ORBITMQ_PRECOMPILED})
+
+# Cold code takes longer to compile than it will ever run in the tests: mqadmin, and the tests themselves.
+set(ORBITMQ_COLD_OPTIONS ${ORBITMQ_COLD_OPTIMIZATION})
+if(ORBITMQ_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # The same checks, as calls instead of inline code.
+  list(APPEND ORBITMQ_COLD_OPTIONS --param=asan-instrumentation-with-call-threshold=0)
+endif()
 if(ORBITMQ_BUILD_TESTS)
   find_package(GTest)
   if(NOT GTest_FOUND)
@@ -77,7 +86,7 @@ if(ORBITMQ_BUILD_TESTS)
       "-DORBITMQ_BUILD_TESTS=OFF leaves them out.")
   endif()
   # Optimizing what a test itself does costs half of the time to compile it, and saves seconds when it runs.
-  set(ORBITMQ_TEST_OPTIONS -O0)
+  set(ORBITMQ_TEST_OPTIONS ${ORBITMQ_COLD_OPTIONS} -O0)
   # A program of its own: the code of programs is compiled for -fPIE, that of libraries for -fPIC.
   add_executable(orbitmq_test_precompiled "${CMAKE_CURRENT_LIST_DIR}/precompiled.cc")
   target_link_libraries(orbitmq_test_precompiled PRIVATE orbitmq_flags GTest::gtest)
@@ -133,14 +142,19 @@ function(orbitmq_unite variable name)
   endif()
 endfunction()
 
-# orbitmq_module(NAME store SRCS a.cc b.cc DEPS common [LIBS ZLIB::ZLIB ...])
-# makes the internal static library orbitmq_<name>.
+# orbitmq_module(NAME store SRCS a.cc b.cc DEPS common [LIBS ZLIB::ZLIB ...] [COLD])
+# makes the internal static library orbitmq_<name>. COLD: its speed does not matter.
 function(orbitmq_module)
-  cmake_parse_arguments(M "" "NAME" "SRCS;DEPS;LIBS" ${ARGN})
+  cmake_parse_arguments(M "COLD" "NAME" "SRCS;DEPS;LIBS" ${ARGN})
   orbitmq_unite(M_SRCS ${M_NAME} ${M_SRCS})
   add_library(orbitmq_${M_NAME} STATIC ${M_SRCS})
   target_link_libraries(orbitmq_${M_NAME} PUBLIC orbitmq_flags orbitmq_planted)
-  target_precompile_headers(orbitmq_${M_NAME} REUSE_FROM orbitmq_precompiled)
+  if(M_COLD)
+    target_compile_options(orbitmq_${M_NAME} PRIVATE ${ORBITMQ_COLD_OPTIONS})
+    target_precompile_headers(orbitmq_${M_NAME} PRIVATE ${ORBITMQ_PRECOMPILED})
+  else()
+    target_precompile_headers(orbitmq_${M_NAME} REUSE_FROM orbitmq_precompiled)
+  endif()
   foreach(dep IN LISTS M_DEPS)
     target_link_libraries(orbitmq_${M_NAME} PUBLIC orbitmq_${dep})
   endforeach()
@@ -167,6 +181,10 @@ function(orbitmq_program)
   orbitmq_unite(P_SRCS ${P_NAME} ${P_SRCS})
   add_executable(${P_NAME} ${P_SRCS})
   target_link_libraries(${P_NAME} PRIVATE orbitmq_flags)
+  # -fPIC instead of -fPIE, so that the precompiled headers of the libraries fit.
+  set_target_properties(${P_NAME} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+  target_compile_options(${P_NAME} PRIVATE -fPIC)
+  target_precompile_headers(${P_NAME} REUSE_FROM orbitmq_precompiled)
   foreach(dep IN LISTS P_DEPS)
     target_link_libraries(${P_NAME} PRIVATE orbitmq_${dep})
   endforeach()
@@ -181,6 +199,13 @@ function(orbitmq_program)
     orbitmq_installed(${P_COMPONENT} "$<TARGET_FILE:${P_NAME}>")
     add_dependencies(${P_COMPONENT} ${P_NAME})
   endif()
+endfunction()
+
+# The same for a program that only tests use: <build>/test-bin/<name>.
+function(orbitmq_test_program)
+  cmake_parse_arguments(P "" "NAME" "" ${ARGN})
+  orbitmq_program(${ARGN})
+  set_target_properties(${P_NAME} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
 endfunction()
 
 # The servers' allocator (decision 0022). A sanitizer has one of its own.

@@ -31,6 +31,9 @@ DROPPED_WITH_VALUE = {"-o", "-MF", "-MT", "-MQ", "-include"}
 DROPPED_PREFIXES = ("-fsanitize", "-M", "-fuse-ld", "-O", "-g", "-fPI")
 COMPILER = re.compile(r"(^|-)(clang|g|c)\+\+(-\d+)?$")
 ADDED = ["-Werror", "-Wno-unused-command-line-argument"]
+# The templates that these headers use are instantiated once, too.
+PRECOMPILE = ["-fpch-instantiate-templates", "-x", "c++-header"]
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 
 
 def clang_words(entry):
@@ -54,7 +57,7 @@ def run_clang(words, folder):
     """None, or what clang said."""
     try:
         result = subprocess.run(words, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                                check=False)
+                                env=os.environ | HUGE_PAGES, check=False)
     except OSError as error:
         return f"cannot run clang++: {error}\n"
     return None if result.returncode == 0 else result.stderr
@@ -68,7 +71,7 @@ def check(group):
         header, precompiled = pathlib.Path(scratch) / "shared.h", f"{scratch}/shared.pch"
         header.write_text(shared_includes.header_text(shared))
         # A header with a warning is not precompiled: the files that include it will tell.
-        if shared and run_clang([*words, "-x", "c++-header", str(header), "-o", precompiled], folder) is None:
+        if shared and run_clang([*words, *PRECOMPILE, str(header), "-o", precompiled], folder) is None:
             words = [*words, "-include-pch", precompiled]
         return [(entry["file"], run_clang([*words, "-fsyntax-only", entry["file"]], folder))
                 for entry in entries]

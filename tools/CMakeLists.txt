@@ -18,7 +18,7 @@ orbitmq_program(NAME mqstore
   DEPS mqstore_parts remoting command_line
   LIBS gflags INSTALL)
 target_compile_definitions(mqstore PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
-orbitmq_module(NAME mqadmin_parts
+orbitmq_module(NAME mqadmin_parts COLD
   SRCS
     mqadmin/admin_client.cc
     mqadmin/arguments.cc

@@ -31,8 +31,9 @@ class Fifo final {
   std::string ReadUntil(const std::string& last) const {
     std::string text;
     char buffer[4096];
-    for (;;) {
-      const size_t at = text.rfind(last);
+    for (size_t line = 0;;) {  // Lines before this place have been searched.
+      const size_t at = text.find(last, line);
+      line = text.rfind('\n') + 1;
       if (at != std::string::npos && text.find('\n', at) != std::string::npos) return text;
       const ssize_t got = read(descriptor_, buffer, sizeof buffer);
       if (got <= 0) return text;

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # A small application of the SDK, and the script that runs it against real processes on loopback.
-add_executable(e2e_client e2e_client.cc journal_sender.cc)
-target_link_libraries(e2e_client PRIVATE orbitmq_flags OrbitMQ::client)
-set_target_properties(e2e_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
+orbitmq_test_program(NAME e2e_client SRCS e2e_client.cc journal_sender.cc LIBS OrbitMQ::client)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME e2e_processes LABEL e2e OWN_NETWORK TIMEOUT 500

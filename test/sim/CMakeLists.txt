@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-add_library(orbitmq_sim STATIC file_damage.cc sim_scheduler.cc sim_disk.cc sim_network.cc sim_env.cc)
-target_link_libraries(orbitmq_sim PUBLIC orbitmq_flags orbitmq_common)
+orbitmq_module(NAME sim SRCS file_damage.cc sim_scheduler.cc sim_disk.cc sim_network.cc sim_env.cc
+  DEPS common)
 
 # Our servers and clients on simulated machines, also for tests of other folders.
 add_library(orbitmq_sim_nodes STATIC facts.cc node.cc order_stage.cc pop_cluster.cc)
@@ -45,6 +45,7 @@ orbitmq_program(NAME orbitmq_sim_run
 # In a source of its own, so that a new commit compiles nothing else.
 file(CONFIGURE OUTPUT commit.cc CONTENT "extern const char kSimulatedCommit[] = \"${ORBITMQ_COMMIT}\";\n")
 target_sources(orbitmq_sim_run PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/commit.cc")
+orbitmq_server_allocator(orbitmq_sim_run)
 set_target_properties(orbitmq_sim_run PROPERTIES
   OUTPUT_NAME orbitmq_sim
   RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")

@@ -5,8 +5,8 @@ orbitmq_module(NAME store_model
   DEPS store sim common)
 target_link_libraries(orbitmq_store_model PUBLIC GTest::gtest)
 
-orbitmq_program(NAME store_campaign SRCS store_campaign.cc DEPS store_model)
-set_target_properties(store_campaign PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
+orbitmq_test_program(NAME store_campaign SRCS store_campaign.cc DEPS store_model)
+orbitmq_server_allocator(store_campaign)
 
 orbitmq_test(NAME store_test
   SRCS

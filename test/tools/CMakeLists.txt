@@ -15,9 +15,7 @@ orbitmq_script_test(NAME big_store_slice LABEL e2e
   COMMAND Python3::Interpreter "${PROJECT_SOURCE_DIR}/bench/big_store.py"
           --build "${PROJECT_BINARY_DIR}" --slice
   TARGETS mqbroker store_bench mqperf)
-add_executable(group_member group_member.cc)
-target_link_libraries(group_member PRIVATE orbitmq_flags OrbitMQ::client)
-set_target_properties(group_member PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
+orbitmq_test_program(NAME group_member SRCS group_member.cc LIBS OrbitMQ::client)
 orbitmq_script_test(NAME mqadmin_program LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_program_test.py"
           "${PROJECT_BINARY_DIR}/bin"
