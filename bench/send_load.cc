@@ -183,8 +183,9 @@ size_t SendLoad::OnInput(std::string_view input) {
 void SendLoad::OnReply(const proto::FrameView& frame, MonoTime now) {
   std::optional<ScannedReply> scanned;
   if (frame.serialize == proto::SerializeType::kJson) scanned = ScanReplyHeader(frame.header);
-  if (scanned && scanned->code == proto::ResponseCode::kSuccess && !plan_.transactions) {
-    return Settle(scanned->opaque, Status(), now);
+  if (scanned && scanned->code == proto::ResponseCode::kSuccess) {
+    const Slot* slot = plan_.transactions ? SlotOf(scanned->opaque) : nullptr;
+    if (slot == nullptr || slot->committing) return Settle(scanned->opaque, Status(), now);
   }
   const auto view = decoder_.Decode(frame);
   if (!view.ok()) return tally_.CountError(view.status());
@@ -211,9 +212,10 @@ bool SendLoad::Commit(const proto::CommandView& reply) {
   header.commit_log_offset = id->log_offset.value;
   header.commit_or_rollback = static_cast<int32_t>(TransactionType::kCommit);
   header.msg_id = stored->transaction_id;
-  proto::Command commit = proto::MakeRequest(RequestCode::kEndTransaction, header);
+  proto::Command commit;
+  commit.code = RequestCode::kEndTransaction;
   commit.opaque = reply.opaque;
-  const auto head = proto::EncodeFrameHead(commit, proto::SerializeType::kJson);
+  const auto head = proto::EncodeFrameHead(commit, header, proto::SerializeType::kJson);
   if (!head.ok()) return false;
   commits_ += *head;
   slot->committing = true;

@@ -138,8 +138,13 @@ void RemoveProperty(std::string& properties, std::string_view name) {
 }
 
 void RemoveProperties(std::string& properties, std::span<const std::string_view> names) {
-  std::string_view rest = properties;
-  size_t kept = 0;  // The number of bytes at the front that stay. Later pieces move down to them.
+  // Most messages lack the names or have them near the end, and searching is quicker than splitting.
+  size_t first = std::string::npos;
+  for (const std::string_view name : names) first = std::min(first, properties.find(name));
+  if (first == std::string::npos) return;
+  // The number of bytes at the front that stay. Later pieces move down to them.
+  size_t kept = std::string_view(properties).substr(0, first).rfind(kPropertyEnd) + 1;
+  std::string_view rest = std::string_view(properties).substr(kept);
   while (!rest.empty()) {
     const size_t begin = properties.size() - rest.size();
     const std::string_view piece = TakePiece(rest);

@@ -7,6 +7,7 @@
 
 #include "common/limits.h"
 #include "common/strings.h"
+#include "common/wake_batch.h"
 #include "remoting/connection_router.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/frame_decoder.h"
@@ -127,6 +128,7 @@ size_t ServerConnection::OnInput(std::string_view input) {
     if (first == First::kRedirected) return 0;
     if (first == First::kRefused) return input.size();
   }
+  const WakeBatch wakes;  // Requests that came together go on together.
   const size_t consumed = ReadFrames(input);
   return closed() ? input.size() : consumed;
 }

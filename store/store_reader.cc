@@ -259,16 +259,21 @@ Result<Bytes> StoreReader::ReadAt(LogOffset at) const {
                          parts_.commit_log.visible().value));
   }
   const auto segment = parts_.commit_log.Find(at);
-  const Status absent(StatusCode::kNotFound, StrCat("there is no record at log offset ", at.value));
-  if (segment == nullptr || segment->end() - at < kHeadBytes) return absent;
-  const auto bytes = parts_.commit_log.Read(at, kRecordHeadBytes);
+  const auto absent = [at] {
+    return Status(StatusCode::kNotFound, StrCat("there is no record at log offset ", at.value));
+  };
+  if (segment == nullptr || segment->end() - at < kHeadBytes) return absent();
+  const LogOffset end = std::min(segment->end(), parts_.commit_log.visible());
+  const bool mapped = parts_.commit_log.LeavesByReference(at, parts_.commit_log.appended());
+  const auto bytes = mapped ? segment->Pin(at, static_cast<size_t>(segment->end() - at))
+                            : parts_.commit_log.Read(at, kRecordHeadBytes);
   if (!bytes.ok()) return bytes;
   const auto head = ReadRecordHead(bytes->view());
-  const LogOffset end = std::min(segment->end(), parts_.commit_log.visible());
   if (!head || head->log_offset != at || head->total_bytes < kHeadBytes || head->total_bytes > end - at) {
-    return absent;
+    return absent();
   }
-  return parts_.commit_log.Read(at, static_cast<size_t>(head->total_bytes));
+  const auto count = static_cast<size_t>(head->total_bytes);
+  return mapped ? bytes->Slice(0, count) : parts_.commit_log.Read(at, count);
 }
 
 Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {

@@ -99,6 +99,7 @@ void HaMaster::Accept(std::unique_ptr<Connection> connection) {
   if (serving_) {
     parts_.env.log().Info("a slave has connected", {{"slave", session->connection->remote().ToString()}});
   }
+  visited_.store(true);
   Session& kept = *sessions_.emplace_back(std::move(session));
   if (!ticking_) ArmTick();
   kept.connection->Start(&kept);

@@ -59,7 +59,9 @@ class HaMaster final {
   void Start();
   void Stop();
   // The log grew.
-  void Signal() { pulse_.Signal(); }
+  void Signal() {
+    if (visited_.load()) pulse_.Signal();
+  }
   // Calls `done` on the loop once every slave in sync has acknowledged the whole log, or after `patience`.
   void AwaitSlaves(Duration patience, Completion<Done> done);
   void AddStatus(HaStatus& status) const;
@@ -118,6 +120,7 @@ class HaMaster final {
   bool told_away_ = false;  // The log file already says that slaves are refused.
   mutable Mutex mutex_;
   HaStatus status_ ORBITMQ_GUARDED_BY(mutex_);
+  std::atomic<bool> visited_{false};  // Until the first connection, no append needs to wake the loop.
   Lifetime lifetime_;
   Pulse pulse_;
 };

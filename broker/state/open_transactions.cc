@@ -17,6 +17,33 @@ constexpr int64_t kOpsTogether = 32;
 
 void AppendOffset(std::string& body, int64_t value) { StrAppend(body, value, ","); }
 
+// The properties that matter for a transaction, found in one pass.
+struct HalfProperties {
+  HalfProperties(std::string_view own_topic, std::string_view properties) : topic(own_topic) {
+    PropertyCursor cursor(properties);
+    while (const auto entry = cursor.Next()) {
+      const auto [name, value] = *entry;
+      if (name == property::kRealTopic) topic = value;
+      if (name == property::kUniqueKey) unique_key = value;
+      if (name == property::kProducerGroup) group = value;
+      if (name == property::kTags) tag = value;
+      if (name == property::kKeys) keys = value;
+      if (name == property::kTransactionCheckTimes) asked = ParseInt<int32_t>(value).value_or(0);
+      if (name == property::kCheckImmunityTime) immunity = ParseInt<int32_t>(value).value_or(0);
+    }
+  }
+  uint64_t Key(uint32_t body_crc) const {
+    uint64_t key = body_crc;
+    for (const std::string_view value : {topic, unique_key, group, tag, keys}) {
+      key = key * 31 + std::hash<std::string_view>()(value);
+    }
+    return key;
+  }
+  std::string_view topic, unique_key, group, tag, keys;
+  int32_t asked = 0;
+  int32_t immunity = 0;
+};
+
 }  // namespace
 
 std::string_view NameOf(TransactionAnswer answer) {
@@ -58,18 +85,7 @@ std::optional<TransactionReach> DecodeReach(std::string_view text) {
 }
 
 uint64_t TransactionKeyOf(std::string_view topic, std::string_view properties, uint32_t body_crc) {
-  constexpr std::array kNames = {property::kRealTopic, property::kUniqueKey, property::kProducerGroup,
-                                 property::kTags, property::kKeys};
-  std::array<std::string_view, kNames.size()> values = {topic};
-  PropertyCursor cursor(properties);
-  while (const auto entry = cursor.Next()) {
-    for (size_t i = 0; i < kNames.size(); ++i) {
-      if (entry->name == kNames[i]) values[i] = entry->value;
-    }
-  }
-  uint64_t key = body_crc;
-  for (const std::string_view value : values) key = key * 31 + std::hash<std::string_view>()(value);
-  return key;
+  return HalfProperties(topic, properties).Key(body_crc);
 }
 
 void OpenTransactions::Begin(const TransactionReach& reach) {
@@ -101,41 +117,34 @@ std::vector<int64_t> OpenTransactions::Twins(const OpenTransaction& half) const 
 
 OpenTransaction OpenTransactions::Read(int64_t offset, LogOffset log_offset, WallTime stored,
                                        std::string_view properties, uint32_t body_crc) {
-  OpenTransaction half{.offset = offset,
-                       .log_offset = log_offset,
-                       .stored = stored,
-                       .key = TransactionKeyOf({}, properties, body_crc)};
-  std::string_view group;
-  std::string_view topic;
-  const auto number = [](std::string_view text) { return ParseInt<int32_t>(text).value_or(0); };
-  PropertyCursor cursor(properties);
-  while (const auto entry = cursor.Next()) {
-    if (entry->name == property::kProducerGroup) group = entry->value;
-    if (entry->name == property::kRealTopic) topic = entry->value;
-    if (entry->name == property::kTransactionCheckTimes) half.asked = number(entry->value);
-    if (entry->name == property::kCheckImmunityTime) half.immunity = number(entry->value);
+  const HalfProperties read({}, properties);
+  auto known = parties_.find({read.topic, read.group});
+  if (known == parties_.end()) {
+    const auto parties = std::make_shared<TransactionParties>(
+        TransactionParties{.group = std::string(read.group), .topic = std::string(read.topic)});
+    known = parties_.emplace(TopicAndGroup(parties->topic, parties->group), parties).first;
   }
-  auto& parties = parties_[StrCat(topic, "@", group)];
-  if (parties == nullptr) {
-    parties = std::make_shared<TransactionParties>(
-        TransactionParties{.group = std::string(group), .topic = std::string(topic)});
-  }
-  half.parties = parties;
-  return half;
+  return {.offset = offset,
+          .log_offset = log_offset,
+          .stored = stored,
+          .key = read.Key(body_crc),
+          .immunity = read.immunity,
+          .parties = known->second,
+          .asked = read.asked};
 }
 
 OpenTransaction& OpenTransactions::Add(OpenTransaction half) {
   Skip(half.offset);
-  OpenTransaction& added = open_.emplace(half.offset, std::move(half)).first->second;
-  due_.emplace(added.due, added.offset);
+  OpenTransaction& added = open_.emplace_hint(open_.end(), half.offset, std::move(half))->second;
+  Wait(added, std::exchange(added.due, kNever));
   by_key_.emplace(added.key, added.offset);
   return added;
 }
 
 void OpenTransactions::Wait(OpenTransaction& half, MonoTime until) {
-  due_.erase({half.due, half.offset});
+  if (half.due != kNever) due_.erase(due_.find({half.due, half.offset}));
   half.due = until;
-  due_.emplace(half.due, half.offset);
+  if (until != kNever) due_.emplace_hint(due_.end(), until, half.offset);
 }
 
 OpenTransaction* OpenTransactions::Due(MonoTime now) {
@@ -144,7 +153,7 @@ OpenTransaction* OpenTransactions::Due(MonoTime now) {
 }
 
 std::optional<MonoTime> OpenTransactions::next_due() const {
-  if (due_.empty() || due_.begin()->first == MonoTime::max()) return std::nullopt;
+  if (due_.empty()) return std::nullopt;
   return due_.begin()->first;
 }
 
@@ -161,13 +170,13 @@ void OpenTransactions::End(int64_t offset) {
 void OpenTransactions::Forget(int64_t offset) {
   const auto found = open_.find(offset);
   if (found == open_.end()) return;
-  due_.erase({found->second.due, offset});
+  Wait(found->second, kNever);
   const auto [begin, end] = by_key_.equal_range(found->second.key);
   by_key_.erase(std::find_if(begin, end, [offset](const auto& one) { return one.second == offset; }));
   const TransactionParties& parties = *found->second.parties;
   constexpr int64_t kThisAndTheTable = 2;
   if (found->second.parties.use_count() == kThisAndTheTable) {
-    parties_.erase(StrCat(parties.topic, "@", parties.group));
+    parties_.erase({parties.topic, parties.group});
   }
   open_.erase(found);
 }

@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -73,7 +74,7 @@ struct OpenTransaction {
   bool committed = false;  // The producer has committed it; its copy is not stored yet.
   bool expiring = false;   // Its log file is to be deleted.
   bool in_turn = false;    // The next question to the group is about this one.
-  MonoTime due{};          // When it needs the next step; maximum: it waits for the log.
+  MonoTime due{};          // When it needs the next step; kNever: it waits for the log.
 };
 
 // The open transactions of a broker, and the marks that are not in the log yet. The memory and the time for
@@ -133,10 +134,11 @@ class OpenTransactions final {
   };
   void Trim();
 
-  std::map<std::string, std::shared_ptr<TransactionParties>, std::less<>> parties_;
+  using TopicAndGroup = std::pair<std::string_view, std::string_view>;  // Point into the value.
+  std::map<TopicAndGroup, std::shared_ptr<TransactionParties>> parties_;
   std::map<int64_t, OpenTransaction> open_;
-  std::set<std::pair<MonoTime, int64_t>> due_;
-  std::multimap<uint64_t, int64_t> by_key_;
+  std::set<std::pair<MonoTime, int64_t>> due_;  // Without those that wait for the log.
+  std::unordered_multimap<uint64_t, int64_t> by_key_;
   std::set<int64_t> ended_;  // Not marked yet.
   std::vector<int64_t> asked_;
   std::optional<TransactionMarks> taken_;

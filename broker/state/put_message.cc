@@ -101,6 +101,15 @@ Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at) {
   return StoredMessage{*std::move(record), *view};
 }
 
+BytesChain RecordsWithKey(std::string_view topic, std::string_view unique_key, store::MessageStore& store) {
+  auto found = store.Query({.topic = std::string(topic),
+                            .key = std::string(unique_key),
+                            .type = store::KeyType::kUnique,
+                            .begin = WallTime{},  // Any time: the clock may have been set since.
+                            .end = WallTime::max()});
+  return found.ok() ? std::move(found->records) : BytesChain();
+}
+
 Result<QueueKey> DestinationOf(const MessageView& held) {
   const auto topic = FindProperty(held.properties, property::kRealTopic);
   const auto queue = FindProperty(held.properties, property::kRealQueueId);

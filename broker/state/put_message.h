@@ -72,6 +72,9 @@ struct StoredMessage {
 // DecodeMessage. Blocks.
 Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at);
 
+// The newest records of a topic with this UNIQ_KEY, as far as the key index knows them. Blocks.
+BytesChain RecordsWithKey(std::string_view topic, std::string_view unique_key, store::MessageStore& store);
+
 // Where a half, delayed or timer message was sent to. kCorrupt: it does not say that.
 Result<QueueKey> DestinationOf(const MessageView& held);
 // The same, but a queue that the topic has now. kFailedPrecondition: the topic was deleted meanwhile.

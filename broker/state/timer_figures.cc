@@ -54,19 +54,12 @@ void TimerFigures::Finished(const TimerEntry& entry, std::optional<int64_t> late
   ++out_.count;
 }
 
-bool TimerFigures::MayLog(MonoTime& quiet_until) const {
-  const MonoTime now = env_.clock().Monotonic();
-  if (now < quiet_until) return false;
-  quiet_until = now + std::chrono::seconds(10);
-  return true;
-}
-
 void TimerFigures::Lost(LogOffset at, const Status& why) {
   int64_t lost = 0;
   {
     MutexLock lock(mutex_);
     lost = ++lost_;
-    if (!MayLog(losses_quiet_until_)) return;
+    if (!loss_lines_.Allows(env_.clock())) return;
   }
   env_.log().Error("a timer message is lost: its record is damaged or gone",
                    {{"log_offset", at.value}, {"why", why.ToString()}, {"lost_since_start", lost}});
@@ -76,7 +69,7 @@ void TimerFigures::SetProblem(const Status& why) {
   {
     MutexLock lock(mutex_);
     problem_ = why.text();
-    if (why.ok() || !MayLog(problems_quiet_until_)) return;
+    if (why.ok() || !problem_lines_.Allows(env_.clock())) return;
   }
   env_.log().Warn("timer messages have to wait; will try again", {{"why", why.ToString()}});
 }

@@ -10,6 +10,7 @@
 #include "broker/state/timer_progress.h"
 #include "common/env.h"
 #include "common/exposition.h"
+#include "common/log_throttle.h"
 #include "common/metrics.h"
 #include "common/mutex.h"
 #include "remoting/protocol/offset_bodies.h"
@@ -69,7 +70,6 @@ class TimerFigures final {
   int64_t PendingOf(const OfTopic& topic) const ORBITMQ_REQUIRES(mutex_);
   int64_t AllPending() const ORBITMQ_REQUIRES(mutex_);
   int64_t BehindMs() const ORBITMQ_REQUIRES(mutex_);
-  bool MayLog(MonoTime& quiet_until) const;
 
   Env& env_;
   Histogram late_ms_;
@@ -83,8 +83,8 @@ class TimerFigures final {
   int64_t version_ ORBITMQ_GUARDED_BY(mutex_) = 0;  // Raised whenever a balance changes.
   int64_t lost_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   std::string problem_ ORBITMQ_GUARDED_BY(mutex_);
-  MonoTime losses_quiet_until_ ORBITMQ_GUARDED_BY(mutex_);
-  MonoTime problems_quiet_until_ ORBITMQ_GUARDED_BY(mutex_);
+  LogThrottle loss_lines_ ORBITMQ_GUARDED_BY(mutex_);
+  LogThrottle problem_lines_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace orbitmq::broker

@@ -44,16 +44,6 @@ void SetIfItFits(PutMessage& message, std::string_view name, int64_t value) {
   SetProperty(message.properties, name, StrCat(value));
 }
 
-// The newest records of the timer queue with this UNIQ_KEY.
-BytesChain TimerRecordsOf(std::string_view unique_key, store::MessageStore& store) {
-  auto found = store.Query({.topic = std::string(names::kWheelTimerTopic),
-                            .key = std::string(unique_key),
-                            .type = store::KeyType::kUnique,
-                            .begin = WallTime{},
-                            .end = WallTime::max()});
-  return found.ok() ? std::move(found->records) : BytesChain();
-}
-
 }  // namespace
 
 QueueKey TimerQueue() { return {std::string(names::kWheelTimerTopic), 0}; }
@@ -105,7 +95,7 @@ void MoveToTimerQueue(PutMessage& message, int64_t due_ms, const TimerWheel& whe
 RecallEffect EffectOfRecall(const RecallTarget& target, const TimerWheel& wheel, store::MessageStore& store) {
   bool sent = false;
   bool recalled = false;
-  for (const Bytes& bytes : TimerRecordsOf(target.unique_key, store)) {
+  for (const Bytes& bytes : RecordsWithKey(names::kWheelTimerTopic, target.unique_key, store)) {
     const auto record = DecodeMessage(bytes.view(), BodyCheck::kTrust);
     const auto entry = record.ok() ? TimerEntryOf(*record, wheel) : record.status();
     if (entry.ok() && entry->topic_hash == JavaStringHash(target.topic) &&
@@ -175,7 +165,8 @@ uint64_t RecallKeyOf(const MessageView& record) {
 TimerFate TimerFateOf(const MessageView& record, store::MessageStore& store) {
   TimerFate fate;
   for (const Bytes& bytes :
-       TimerRecordsOf(FindProperty(record.properties, property::kUniqueKey).value_or(""), store)) {
+       RecordsWithKey(names::kWheelTimerTopic,
+                      FindProperty(record.properties, property::kUniqueKey).value_or(""), store)) {
     const auto other = DecodeMessage(bytes.view(), BodyCheck::kTrust);
     if (!other.ok() || other->log_offset == record.log_offset) continue;
     const auto same = [&](std::string_view name) {

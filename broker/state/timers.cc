@@ -276,11 +276,13 @@ Status Timers::Publish() {
   return {};
 }
 
+// Whether the position may have moved since the last checkpoint.
+bool Timers::unsettled() const { return checkpoint_at_ - kLookEvery < settled_at_; }
+
 // Once a second while something happens.
 Status Timers::Checkpoint() {
   if (index_->end() == 0 || delivery_->role() == Role::kActingMaster) return {};
   const MonoTime now = parts_.env.clock().Monotonic();
-  const auto unsettled = [this] { return checkpoint_at_ - kLookEvery < settled_at_; };
   if (!unflushed_ && unsettled() && now >= checkpoint_at_) {
     checkpoint_at_ = now + kLookEvery;
     unflushed_ = PositionNow();
@@ -325,7 +327,7 @@ void Timers::Save(Completion<Done> done) {
     figures_.Sample(soon);
     // The broker stops, or gives up its role: no later step will bring the position up to date.
     if (open && !begun_ && !delivery_->busy() && delivery_->role() != Role::kActingMaster &&
-        (unflushed_ || checkpoint_at_ - kLookEvery < settled_at_)) {
+        (unflushed_ || unsettled())) {
       unflushed_ = PositionNow();
       if (!Publish().ok()) Close();
     }

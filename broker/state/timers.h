@@ -83,6 +83,7 @@ class Timers final : public MasterDuty {
   void NoteRescued(int64_t file_bytes);
   bool RescuePauses();
   Status Checkpoint();
+  bool unsettled() const;
   Status Publish();
   Unflushed PositionNow();
   void ShowStanding();

@@ -20,18 +20,12 @@ namespace {
 // Whether the topic has a message of this type that belongs to the same transaction as `copy`.
 bool TopicHas(std::string_view topic, TransactionType type, const PutMessage& copy,
               store::MessageStore& store) {
-  const auto found =
-      store.Query({.topic = std::string(topic),
-                   .key = std::string(copy.system.unique_key),
-                   .type = store::KeyType::kUnique,
-                   .begin = WallTime{},  // The clock may have been set back since the half message came.
-                   .end = WallTime::max()});
-  return found.ok() && std::ranges::any_of(found->records, [&](const Bytes& record) {
-           const auto other = DecodeMessage(record.view(), BodyCheck::kTrust);
-           return other.ok() && TransactionTypeOf(other->sys_flag) == type && other->body == copy.body &&
-                  TransactionKeyOf(other->topic, other->properties, 0) ==
-                      TransactionKeyOf(copy.topic, copy.properties, 0);
-         });
+  return std::ranges::any_of(RecordsWithKey(topic, copy.system.unique_key, store), [&](const Bytes& record) {
+    const auto other = DecodeMessage(record.view(), BodyCheck::kTrust);
+    return other.ok() && TransactionTypeOf(other->sys_flag) == type && other->body == copy.body &&
+           TransactionKeyOf(other->topic, other->properties, 0) ==
+               TransactionKeyOf(copy.topic, copy.properties, 0);
+  });
 }
 
 }  // namespace

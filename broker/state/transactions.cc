@@ -11,6 +11,7 @@
 #include "common/names.h"
 #include "common/planted_bug.h"
 #include "common/strings.h"
+#include "common/wake_batch.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/replies.h"
@@ -25,6 +26,7 @@ constexpr Duration kRetryAfter = std::chrono::seconds(1);
 // A producer gets its questions one by one: after an outage thousands may be due at once.
 constexpr Duration kBetweenQuestions = std::chrono::milliseconds(1);
 constexpr int kStepsAtOnce = 256;
+constexpr size_t kCopyBytesTogether = size_t{128} << 10;
 
 constexpr int32_t kCodes[] = {RequestCode::kEndTransaction, RequestCode::kResumeCheckHalfMessage,
                               RequestCode::kGetOpenTransactions};
@@ -128,7 +130,7 @@ void Transactions::BeginNow() {
 }
 
 void Transactions::EndNow() {
-  if (begun_) WriteMarks();
+  if (begun_) Write();
   begun_ = false;
   turn_.Renew();
   timer_.Cancel();
@@ -154,10 +156,10 @@ Duration Transactions::Immunity(int32_t seconds) const {
 }
 
 void Transactions::AddNew(const New& half) {
-  OpenTransaction& added =
-      open_.Add(open_.Read(half.offset, half.log_offset, half.stored, half.properties, half.body_crc));
-  figures_.Opened(added.parties->topic);
-  open_.Wait(added, parts_.env.clock().Monotonic() + Immunity(added.immunity));
+  OpenTransaction read =
+      open_.Read(half.offset, half.log_offset, half.stored, half.properties, half.body_crc);
+  read.due = parts_.env.clock().Monotonic() + Immunity(read.immunity);
+  figures_.Opened(open_.Add(std::move(read)).parties->topic);
 }
 
 void Transactions::TakeArrivals() {
@@ -187,7 +189,7 @@ Progress Transactions::Step() {
     if (half == nullptr) break;
     NextStepOf(*half, now);
   }
-  WriteMarks();
+  Write();
   LetFilesGo();
   WakeUp();
   return steps == kStepsAtOnce ? Progress::kMore : Progress::kIdle;
@@ -202,9 +204,7 @@ void Transactions::WakeUp() {
 
 // Whether a copy of the message is on its way into the log, or has to be.
 bool Transactions::UnderWay(const OpenTransaction& half) {
-  const auto under_way = [](const OpenTransaction& one) {
-    return one.committed || one.due == MonoTime::max();
-  };
+  const auto under_way = [](const OpenTransaction& one) { return one.committed || one.due == kNever; };
   return under_way(half) ||
          std::ranges::any_of(open_.Twins(half), [&](int64_t twin) { return under_way(*open_.Find(twin)); });
 }
@@ -234,28 +234,40 @@ void Transactions::Append(PutMessage message, OpenTransaction& half,
     Answer(asked_by, ResponseCode::kMessageIllegal, std::string(append.status().text()));
     return Ended(half, TransactionFigures::End::kGivenUp);
   }
-  open_.Wait(half, MonoTime::max());
+  open_.Wait(half, kNever);
   if (half.expiring) append->room = store::Room::kReserveToo;
   // The mark follows the copy in the log, so a crash loses the mark first.
   append->durability = store::Durability::kAppended;
-  append->done = turn_.GuardOn(parts_.executor, [this, offset = half.offset, asked_by = std::move(asked_by)](
-                                                    Result<store::AppendReceipt> receipt) mutable {
-    Appended(offset, std::move(receipt), std::move(asked_by));
-  });
-  copies_->Append(*std::move(append));
+  auto appended =
+      turn_.GuardOn(parts_.executor, [this, offset = half.offset](bool ok) { Appended(offset, ok); });
+  append->done = [appended = std::move(appended),
+                  asked_by = std::move(asked_by)](const Result<store::AppendReceipt>& receipt) mutable {
+    appended(receipt.ok());  // First, so that the producer's next request finds the transaction ended.
+    if (receipt.ok()) return Answer(asked_by, ResponseCode::kSuccess, {});
+    Answer(asked_by, ResponseCode::kServiceNotAvailable,
+           StrCat("not committed yet, the broker tries again: ", receipt.status().text()));
+  };
+  unwritten_bytes_ += append->draft.bytes.size();
+  unwritten_.push_back(*std::move(append));
+  unwritten_bytes_ >= kCopyBytesTogether ? Write() : pulse_.Signal();
 }
 
-void Transactions::Appended(int64_t offset, Result<store::AppendReceipt> receipt,
-                            std::optional<net::ServerRequest> asked_by) {
+// Copies and marks that have come up together share a write to the log.
+void Transactions::Write() {
+  const WakeBatch one_write;
+  for (store::AppendRequest& copy : unwritten_) copies_->Append(std::move(copy));
+  unwritten_.clear();
+  unwritten_bytes_ = 0;
+  WriteMarks();
+}
+
+void Transactions::Appended(int64_t offset, bool stored) {
   // No twin has ended it meanwhile, because they wait while one is under way.
   OpenTransaction& half = *open_.Find(offset);
-  if (receipt.ok()) {
-    Answer(asked_by, ResponseCode::kSuccess, {});
+  if (stored) {
     return Ended(half,
                  half.committed ? TransactionFigures::End::kCommitted : TransactionFigures::End::kGivenUp);
   }
-  Answer(asked_by, ResponseCode::kServiceNotAvailable,
-         StrCat("not committed yet, the broker tries again: ", receipt.status().text()));
   half.inherited = true;  // The copy may be in the log all the same.
   open_.Wait(half, parts_.env.clock().Monotonic() + kRetryAfter);
   pulse_.Signal();
@@ -348,8 +360,7 @@ void Transactions::Ask(const MessageView& message, OpenTransaction& half, net::P
 void Transactions::GiveUp(const MessageView& message, OpenTransaction& half) {
   const std::string topic(names::kTransCheckMaxTimeTopic);
   if (parts_.topics.Find(topic) == nullptr) parts_.topics.CreatePlain(topic, 1, perm::kReadWrite, 0);
-  if (const MonoTime now = parts_.env.clock().Monotonic(); now >= quiet_until_) {
-    quiet_until_ = now + std::chrono::seconds(10);
+  if (given_up_lines_.Allows(parts_.env.clock())) {
     parts_.env.log().Error(
         "transactions are given up: no producer ended them. Their messages are in TRANS_CHECK_MAX_TIME_TOPIC",
         {{"group", half.parties->group}, {"topic", half.parties->topic}, {"asked", half.asked}});
@@ -409,7 +420,7 @@ void Transactions::LetFilesGo() {
     for (const int64_t offset : old) {
       OpenTransaction& half = *open_.Find(offset);
       half.expiring = true;
-      if (half.due != MonoTime::max()) open_.Wait(half, MonoTime{});
+      if (half.due != kNever) open_.Wait(half, MonoTime{});
     }
     if (!old.empty()) pulse_.Signal();
     if (needed) return;

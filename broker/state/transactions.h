@@ -19,6 +19,7 @@
 #include "broker/state/put_hooks.h"
 #include "broker/state/transaction_figures.h"
 #include "common/lifetime.h"
+#include "common/log_throttle.h"
 #include "common/mutex.h"
 #include "common/pulse.h"
 #include "common/sys_flag.h"
@@ -81,8 +82,8 @@ class Transactions final : public MasterDuty {
   void Commit(const MessageView& message, OpenTransaction& half, std::optional<net::ServerRequest> asked_by);
   // Ends the transaction when the message is in the log; `asked_by` gets the answer.
   void Append(PutMessage message, OpenTransaction& half, std::optional<net::ServerRequest> asked_by);
-  void Appended(int64_t offset, Result<store::AppendReceipt> receipt,
-                std::optional<net::ServerRequest> asked_by);
+  void Write();
+  void Appended(int64_t offset, bool stored);
   void SetAnswer(OpenTransaction& half, TransactionAnswer answer);
   bool UnderWay(const OpenTransaction& half);
   void Remove(OpenTransaction& half, TransactionFigures::End how);
@@ -127,8 +128,10 @@ class Transactions final : public MasterDuty {
   Timer marks_retry_;
   std::set<int64_t>
       ended_elsewhere_;  // Log offsets of what an acting master ended; this log does not say how.
-  MonoTime conflicts_quiet_until_{};
-  MonoTime quiet_until_{};  // No line in the log about further transactions that are given up.
+  std::vector<store::AppendRequest> unwritten_;  // Copies for the next Write.
+  size_t unwritten_bytes_ = 0;
+  LogThrottle conflict_lines_;
+  LogThrottle given_up_lines_;
   TransactionFigures figures_;
   PersistedFile file_;
   mutable Mutex mutex_;

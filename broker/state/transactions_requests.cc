@@ -153,8 +153,7 @@ void Transactions::EndAgain(LogOffset half, TransactionType told, net::ServerReq
   std::string why =
       StrCat(kEndedAlready, commit ? ", and was not committed at this broker" : ", and was committed",
              ": a checker or an operator decided first");
-  if (const MonoTime now = parts_.env.clock().Monotonic(); now >= conflicts_quiet_until_) {
-    conflicts_quiet_until_ = now + std::chrono::seconds(10);
+  if (conflict_lines_.Allows(parts_.env.clock())) {
     parts_.env.log().Warn("a producer's decision came too late",
                           {{"id", copy->system.unique_key}, {"why", why}});
   }
