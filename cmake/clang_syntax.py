@@ -25,7 +25,8 @@ import tempfile
 import shared_includes
 
 # What only GCC knows, what would write files, and the precompiled headers (each source must do without).
-DROPPED = {"-c", "-Wshadow=local", "-Wno-restrict", "-Wno-maybe-uninitialized", "-Winvalid-pch"}
+DROPPED = {"-c", "-Wshadow=local", "-Wno-restrict", "-Wno-maybe-uninitialized", "-Winvalid-pch",
+           "-Wno-subobject-linkage"}
 DROPPED_WITH_VALUE = {"-o", "-MF", "-MT", "-MQ", "-include"}
 # What makes no difference to a check, but would need a precompiled header of its own.
 DROPPED_PREFIXES = ("-fsanitize", "-M", "-fuse-ld", "-O", "-g", "-fPI")

@@ -17,7 +17,9 @@ EXPORTS = [
     '--add-opens=java.base/java.nio=ALL-UNNAMED',
     '--add-exports=java.base/sun.security.action=ALL-UNNAMED',
 ]
-JVM = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData', '-Xshare:auto']
+JVM = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData', '-Xshare:auto',
+       # These make a JVM start sooner.
+       '-XX:+UnlockDiagnosticVMOptions', '-XX:-BytecodeVerificationRemote', '-XX:MetaspaceSize=128m']
 
 
 class BootError(Exception):
@@ -158,6 +160,10 @@ class Servers:
             'autoCreateTopicEnable': 'true',
             'mappedFileSizeCommitLog': 16 << 20,
         }
+        if kind == 'apache' and build:
+            # An idle broker of Apache's spends an eighth of a processor on saving its timer wheel each second.
+            # Captures (test/golden, no build) keep the default.
+            self.conf['timerFlushIntervalMs'] = 20000
         self.conf.update(conf or {})
         self.trust = None  # An SSLContext when the NameServer enforces TLS.
         self.name_server = self.broker_process = None

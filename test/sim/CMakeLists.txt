@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_module(NAME sim SRCS file_damage.cc sim_scheduler.cc sim_disk.cc sim_network.cc sim_env.cc
   DEPS common)
+# GCC takes a source that is compiled together with others for a header, whose types must not be file-local.
+target_compile_options(orbitmq_sim PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 
 # Our servers and clients on simulated machines, also for tests of other folders.
 add_library(orbitmq_sim_nodes STATIC facts.cc node.cc order_stage.cc pop_cluster.cc)

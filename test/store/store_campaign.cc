@@ -110,7 +110,7 @@ struct FaultTally {
 bool RunFaultKind(const FaultKind& kind, FlushMode mode, uint64_t every, uint64_t only) {
   ErrorSite peace({.mode = mode, .fault = {}});
   auto complaints = peace.Run();
-  if (!peace.opened_always() || !peace.wrote_always()) complaints.push_back("it fails without a fault");
+  if (!peace.opened_always() || !peace.wrote_always()) complaints.emplace_back("it fails without a fault");
   FaultTally tally;
   tally.calls = peace.plan().calls;
   for (uint64_t at = only != 0 ? only : 1; at <= tally.calls && complaints.empty(); at += every) {
