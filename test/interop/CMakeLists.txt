@@ -1,8 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-add_executable(sdk_peer sdk_allocate.cc sdk_command.cc sdk_consume.cc sdk_load.cc sdk_peer.cc sdk_send.cc
-  sdk_transaction.cc sdk_replies.cc)
-target_link_libraries(sdk_peer PRIVATE orbitmq_flags OrbitMQ::client ZLIB::ZLIB)
-set_target_properties(sdk_peer PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
+orbitmq_program(NAME sdk_peer
+  SRCS
+    sdk_allocate.cc
+    sdk_command.cc
+    sdk_consume.cc
+    sdk_load.cc
+    sdk_peer.cc
+    sdk_send.cc
+    sdk_transaction.cc
+    sdk_replies.cc
+  LIBS OrbitMQ::client ZLIB::ZLIB)
 
 orbitmq_program(NAME sql_verdicts SRCS sql_verdicts.cc DEPS common)
 set_target_properties(sql_verdicts PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
