@@ -92,6 +92,10 @@ inline constexpr size_t kClientsPerGroupMax = 65536;
 // closed that need the most.
 inline constexpr size_t kClientsBytesMax = size_t{512} << 20;
 inline constexpr size_t kQueueLocksBytesMax = size_t{64} << 20;  // Above: no further queues are locked.
+// Replies that the broker has passed on and that one requester, or all of them, have not confirmed yet.
+// Above: SYSTEM_BUSY.
+inline constexpr size_t kRepliesPerRequesterBytesMax = kFrameBytesMax;
+inline constexpr size_t kRepliesBytesMax = size_t{256} << 20;
 inline constexpr size_t kNamesrvBrokersMax = 100000;
 // Parts in which a broker registers its topics. Above: refused.
 inline constexpr int32_t kRegistrationPartsMax = 64;

@@ -49,7 +49,7 @@ class ReplyHandler final {
   void KeepCopy(const Header& header, const BrokerOptions& options, const std::shared_ptr<Outcome>& outcome);
 
   Parts parts_;
-  MemoryBudget unconfirmed_{kRepliesBytesMax};
+  MemoryBudget unconfirmed_{limits::kRepliesBytesMax};
 };
 
 }  // namespace orbitmq::broker

@@ -15,11 +15,6 @@
 
 namespace orbitmq::broker {
 
-// Replies that the broker has passed on and that one requester, or all of them, have not confirmed yet.
-// Above: SYSTEM_BUSY.
-inline constexpr size_t kRepliesPerRequesterBytesMax = limits::kFrameBytesMax;
-inline constexpr size_t kRepliesBytesMax = size_t{256} << 20;
-
 // The connections of producers by client id, which is how a reply names its requester.
 //
 // Threads: any; a leaf mutex.
@@ -29,7 +24,7 @@ class Requesters final {
  public:
   struct Requester {
     std::shared_ptr<net::Peer> peer{};
-    MemoryBudget unconfirmed{kRepliesPerRequesterBytesMax};  // Replies that were passed on to it.
+    MemoryBudget unconfirmed{limits::kRepliesPerRequesterBytesMax};  // Replies that were passed on to it.
   };
 
   // A heartbeat with a producer has come.
