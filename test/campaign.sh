@@ -55,7 +55,7 @@ case $command in
     ;;
   pop)
     build pops_test
-    ORBITMQ_OPERATIONS=${number:-1000000} ORBITMQ_SEED=$seed exec "$tree/test-bin/pops_test" \
+    ORBITMQ_OPERATIONS=${number:-1000000} ORBITMQ_SEED=$seed exec "$tree/test-bin/broker_features_test" \
       --gtest_filter='PopModel.*'
     ;;
   fuzz)

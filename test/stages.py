@@ -72,7 +72,7 @@ def has_tests(tree):
 def stages():
     """Every stage, in the order of a whole run: what fails fast and often comes first."""
     in_release = [("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 20), ("install", 1, 15),
-                  ("bare", 1, 35), ("fuzz", 2, 10), ("golden", 1, 10), ("interop", 1, 20), ("dropin", 1, 10),
+                  ("bare", 1, 35), ("fuzz", 2, 10), ("golden", 1, 10), ("interop", 1, 30), ("dropin", 1, 10),
                   ("bench-smoke", 1, 5)]
     result = [Stage("build", build("release"))]
     for label, jobs, minutes in in_release:

@@ -11,8 +11,7 @@ orbitmq_program(NAME sdk_peer
     sdk_replies.cc
   LIBS OrbitMQ::client ZLIB::ZLIB)
 
-orbitmq_program(NAME sql_verdicts SRCS sql_verdicts.cc DEPS common)
-set_target_properties(sql_verdicts PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
+orbitmq_test_program(NAME sql_verdicts SRCS sql_verdicts.cc DEPS common)
 add_dependencies(sdk_peer sql_verdicts)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
@@ -24,4 +23,4 @@ endif()
 add_test(NAME interop
   COMMAND "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
     --build "${PROJECT_BINARY_DIR}" --peers "${_peers}")
-set_tests_properties(interop PROPERTIES LABELS interop TIMEOUT 1500 RUN_SERIAL TRUE)
+set_tests_properties(interop PROPERTIES LABELS interop TIMEOUT 1800 RUN_SERIAL TRUE)

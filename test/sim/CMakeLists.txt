@@ -5,8 +5,8 @@ orbitmq_module(NAME sim SRCS file_damage.cc sim_scheduler.cc sim_disk.cc sim_net
 target_compile_options(orbitmq_sim PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 
 # Our servers and clients on simulated machines, also for tests of other folders.
-add_library(orbitmq_sim_nodes STATIC facts.cc node.cc order_stage.cc pop_cluster.cc)
-target_link_libraries(orbitmq_sim_nodes PUBLIC orbitmq_sim orbitmq_broker orbitmq_client orbitmq_namesrv)
+orbitmq_module(NAME sim_nodes SRCS facts.cc node.cc order_stage.cc pop_cluster.cc
+  DEPS sim broker client namesrv)
 
 orbitmq_test(NAME sim_env_test SRCS sim_env_test.cc DEPS sim common LABEL unit)
 
