@@ -41,17 +41,15 @@ std::vector<uint64_t> ParkedRequests::WhoWants(const store::Arrival& arrival) co
   std::vector<uint64_t> ids;
   const auto topic = wants_.find(arrival.queue.topic);
   if (topic == wants_.end()) return ids;
-  size_t work = 0;
-  for (const QueueId queue_id : {arrival.queue.queue_id, kAnyQueue}) {
-    const auto queue = topic->second.find(queue_id);
-    if (queue == topic->second.end()) continue;
-    const std::set<Want>& wants = queue->second;
-    if (arrival.batch) {
-      for (const auto& [tag, offset, id] : wants) {
-        if (offset <= arrival.queue_offset.value) ids.push_back(id);
-      }
-      continue;
+  const auto queue = topic->second.find(arrival.queue.queue_id);
+  if (queue == topic->second.end()) return ids;
+  const std::set<Want>& wants = queue->second;
+  if (arrival.batch) {
+    for (const auto& [tag, offset, id] : wants) {
+      if (offset <= arrival.queue_offset.value) ids.push_back(id);
     }
+  } else {
+    size_t work = 0;
     for (const int64_t tag : {int64_t{static_cast<int32_t>(arrival.tags_code)}, kAnyTag}) {
       for (auto one = wants.lower_bound(Want(tag, INT64_MIN, 0)); one != wants.end(); ++one) {
         const auto& [wanted_tag, offset, id] = *one;

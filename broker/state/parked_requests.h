@@ -38,12 +38,10 @@ class ParkedRequests final {
   // Runs a wake-up on one of several executors.
   using PostFor = UniqueFunction<void(uint64_t peer, Task task)>;
 
-  // As the id of a queue: a message in any queue of the topic ends the wait.
-  static constexpr QueueId kAnyQueue = -1;
   // What a request waits for, and until when.
   struct Wait {
     QueueKey queue;
-    int64_t offset = 0;    // Messages before it do not count. 0 with kAnyQueue.
+    int64_t offset = 0;    // Messages before it do not count.
     FilterRef filter{};    // Null: every message counts.
     std::string group{};   // Whose subscription it is about.
     uint64_t changes = 0;  // What changes() was before the request looked at its group and topic.

@@ -85,16 +85,16 @@ TEST_F(ParkedRequestsTest, Arrival_BeforeTheOffset_WakesNobody) {
   EXPECT_EQ(*woken, Reason::kArrived);
 }
 
-TEST_F(ParkedRequestsTest, Arrival_WhoWaitsForAnyQueue_IsWokenByEachOfItsTopic) {
-  const Woken any = Park(For(ParkedRequests::kAnyQueue));
-  const Woken tagged = Park(For(ParkedRequests::kAnyQueue, *NewFilter("T", "A", "TAG")));
+TEST_F(ParkedRequestsTest, Arrival_OtherTopicQueueOrTag_WakesNobody) {
+  const Woken any = Park(For(3));
+  const Woken tagged = Park(For(3, *NewFilter("T", "A", "TAG")));
   const Woken one = Park(For(0));
   Arrive({"U", 3}, "A");
   EXPECT_FALSE(any->has_value());
   Arrive({"T", 3}, "B");
   EXPECT_EQ(*any, Reason::kArrived);
   EXPECT_FALSE(tagged->has_value());
-  Arrive({"T", 2}, "A");
+  Arrive({"T", 3}, "A");
   EXPECT_EQ(*tagged, Reason::kArrived);
   EXPECT_FALSE(one->has_value());
 }
@@ -102,7 +102,7 @@ TEST_F(ParkedRequestsTest, Arrival_WhoWaitsForAnyQueue_IsWokenByEachOfItsTopic) 
 TEST_F(ParkedRequestsTest, Park_MessageCameSinceTheLook_WakesAtOnce) {
   std::optional<Reason> woken;
   const auto wake = [&woken](Reason reason) { woken = reason; };
-  EXPECT_TRUE(parked_->Park(For(ParkedRequests::kAnyQueue), wake, [] { return true; }));
+  EXPECT_TRUE(parked_->Park(For(3), wake, [] { return true; }));
   EXPECT_FALSE(woken.has_value()) << "on its executor only";
   Run(milliseconds(1));
   EXPECT_EQ(woken, Reason::kArrived);
@@ -110,7 +110,7 @@ TEST_F(ParkedRequestsTest, Park_MessageCameSinceTheLook_WakesAtOnce) {
 
 TEST_F(ParkedRequestsTest, LookAgain_WakesTheGroupOfTheTopic) {
   const Wait before = For(1);
-  const Woken any = Park(For(ParkedRequests::kAnyQueue));
+  const Woken any = Park(For(3));
   const Woken tagged = Park(For(0, *NewFilter("T", "A || B", "TAG")));
   Wait of_other = For(0);
   of_other.group = "Other";
@@ -131,7 +131,7 @@ TEST_F(ParkedRequestsTest, LookAgain_WakesTheGroupOfTheTopic) {
 
 TEST_F(ParkedRequestsTest, Deadline_WakesEachAtItsOwn) {
   const Woken late = Park(For(0));
-  Wait soon = For(ParkedRequests::kAnyQueue);
+  Wait soon = For(3);
   soon.deadline = scheduler_.now() + seconds(1);
   const Woken early = Park(std::move(soon));
   Run(milliseconds(999));
@@ -144,7 +144,7 @@ TEST_F(ParkedRequestsTest, Deadline_WakesEachAtItsOwn) {
 }
 
 TEST_F(ParkedRequestsTest, RoleChanges_WakesAll_AndTheEndLetsNobodyWaitAnyMore) {
-  const Woken sent_on = Park(For(ParkedRequests::kAnyQueue));
+  const Woken sent_on = Park(For(3));
   parked_->SendOn();
   const Woken last = Park(For(0));
   parked_->WakeAll();
