@@ -76,7 +76,9 @@ Result<TopicRoute> BuildTopicRoute(const std::string& topic, const proto::TopicR
                      std::any_of(data.queue_datas.begin(), data.queue_datas.end(), [](const auto& queues) {
                        return perm::Writable(queues.perm) && queues.write_queue_nums > 0;
                      });
-  std::sort(route.publish_queues.begin(), route.publish_queues.end());
+  // Java's client keeps the order of orderTopicConf, and a key must choose the same queue in both clients
+  // (OutageTest.OrderedTopic_OneOfTwoBrokersAway_NoKeyMoves).
+  if (!ordered) std::sort(route.publish_queues.begin(), route.publish_queues.end());
   std::sort(route.subscribe_queues.begin(), route.subscribe_queues.end());
   return route;
 }

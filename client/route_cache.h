@@ -30,7 +30,8 @@ enum class RouteSource : uint8_t {
 struct TopicRoute {
   std::string topic;
   RouteSource source = RouteSource::kTopic;
-  std::vector<MessageQueue> publish_queues;    // Writable, of brokers with a master; sorted.
+  // Writable, of brokers with a master; sorted. With orderTopicConf: those that it names, in its order.
+  std::vector<MessageQueue> publish_queues;
   std::vector<MessageQueue> subscribe_queues;  // Readable; sorted.
   bool masterless = false;  // There are writable queues, but none whose broker has a master.
   std::map<std::string, BrokerAddresses> brokers;

@@ -348,6 +348,47 @@ TEST_F(OutageTest, Heartbeat_OneBrokerHangs_TheOtherIsNotFlooded) {
   EXPECT_EQ(b_->fake.last_heartbeat()->consumer_data_set.at(0).subscription_data_set.size(), 3u);
 }
 
+TEST_F(OutageTest, OrderedTopic_OneOfTwoBrokersAway_NoKeyMoves) {
+  const auto route_to = [this](const std::vector<FakeBroker*>& brokers) {
+    proto::TopicRouteData route;
+    route.order_topic_conf = "b:1;a:1";
+    for (const FakeBroker* broker : brokers) {
+      proto::BrokerData& data = route.broker_datas.emplace_back();
+      data.broker_name = broker->name();
+      data.broker_addrs[0] = broker->address().ToString();
+      proto::QueueData& queues = route.queue_datas.emplace_back();
+      queues.broker_name = broker->name();
+      queues.perm = 6;
+      queues.read_queue_nums = queues.write_queue_nums = 1;
+    }
+    ns_->fake.Override(RequestCode::kGetRouteinfoByTopic, [route](const proto::CommandView&) {
+      net::Response response;
+      response.body.push_back(Bytes(proto::EncodeBody(route, proto::JsonStyle::kStandard)));
+      return response;
+    });
+    Run(Client().route_poll_interval + seconds(1));
+  };
+  // The hash code of "0" is even, that of "1" odd.
+  const auto broker_of = [this](const char* key) {
+    SendOptions options;
+    options.sharding_key = key;
+    const auto sent = Send(NewMessage(key), options);
+    return sent.ok() ? sent->queue.broker_name : "none";
+  };
+  route_to({&a_->fake, &b_->fake});
+  StartProducer(Options());
+  EXPECT_EQ(broker_of("0"), "b");
+  EXPECT_EQ(broker_of("1"), "a");
+  KillA();
+  route_to({&b_->fake});
+  EXPECT_EQ(broker_of("0"), "b");
+  EXPECT_EQ(broker_of("1"), "none");
+  ReturnA();
+  route_to({&a_->fake, &b_->fake});
+  EXPECT_EQ(broker_of("1"), "a");
+  EXPECT_EQ(b_->fake.StoredBodies(kTopic), (std::vector<std::string>{"0", "0"}));
+}
+
 TEST_F(OutageTest, Shutdown_AmidTheWait_CancelsTheSends) {
   StartWithA();
   KillA();
