@@ -215,6 +215,8 @@ void AssignedQueues::DropUnsubscribed() {
 void AssignedQueues::OnUnsubscribed(const std::string& topic) {
   first_looks_.erase(topic);
   DropUnsubscribed();
+  // A later Assign goes on at the commits, whether or not other queues of the topic stayed assigned.
+  if (!in_group()) return;
   std::erase_if(left_at_, [&topic](const auto& left) { return left.first.topic == topic; });
   if (options().offset_file) options().offset_file->Forget(topic);
 }

@@ -234,6 +234,18 @@ TEST_F(PullCoreTest, Assign_StaysOutOfTheGroup_AndKeepsPositions) {
   EXPECT_EQ(Committed(), 1);
 }
 
+TEST_F(PullCoreTest, Assign_BroadcastTopicLeftAndTakenAgain_GoesOnAtItsCommit) {
+  options_.subscriptions.clear();
+  options_.model = MessageModel::kBroadcasting;
+  Start();
+  ASSERT_TRUE(Assign({Queue(0)}).ok());
+  EXPECT_EQ(Bodies(1), "q0-0 ");
+  ASSERT_TRUE(Commit().ok());
+  ASSERT_TRUE(Assign({}).ok());
+  ASSERT_TRUE(Assign({Queue(0)}).ok());
+  EXPECT_EQ(Bodies(1), "q0-1 ");
+}
+
 TEST_F(PullCoreTest, Administrator_ResetsTheOffset_AndSeesIt) {
   options_.auto_commit = false;
   Join();
