@@ -144,8 +144,7 @@ void ConsumerQueue::OnLocated(const Result<int64_t>& offset) {
 
 void ConsumerQueue::Seek(int64_t offset) {
   // The broker may hold the last pull for long, so do not wait for it.
-  ++seek_count_;
-  pulling_ = false;
+  awaited_pull_.reset();
   timer_.Cancel();
   // Pulls commit too, so the broker may be past the commit that it has confirmed last.
   ForgetPersisted();
@@ -160,7 +159,7 @@ bool ConsumerQueue::Full() const {
 }
 
 void ConsumerQueue::Pump() {
-  if (dropped() || stopped_ || pulling_ || !located() || owner_.suspended()) return;
+  if (dropped() || stopped_ || awaited_pull_ || !located() || owner_.suspended()) return;
   full_ = Full();
   if (full_) return;
   ClientInstance& instance = owner_.instance();
@@ -191,17 +190,20 @@ void ConsumerQueue::Pump() {
   header.expression_type = subscription->data.expression_type;
   header.max_msg_bytes = kPullBytesMax;
   header.rpc.bname = queue().broker_name;
-  pulling_ = true;
+  const std::pair<int64_t, int64_t> pull(header.queue_offset, subscription->data.sub_version);
+  awaited_pull_ = pull;
   timer_.Cancel();
   pull_began_ = instance.Now();
   last_pull_ms_ = instance.env().clock().WallMillis();
+  // Otherwise each Seek would leave a pull at the end of the queue, and each would bring the next message.
+  if (!pulls_out_.insert(pull).second) return;
   instance.broker().Pull(broker->endpoint, header, kPullTimeout,
-                         [weak = weak_from_this(), seeks = seek_count_,
-                          asked = header.queue_offset](Result<net::PullReply> reply) {
+                         [weak = weak_from_this(), pull](Result<net::PullReply> reply) {
                            const auto self = weak.lock();
                            if (!self || self->dropped() || self->stopped_) return;
-                           if (seeks != self->seek_count_) return self->OnReplyBeforeSeek(asked, reply);
-                           self->pulling_ = false;
+                           self->pulls_out_.erase(pull);
+                           if (self->awaited_pull_ != pull) return self->OnReplyBeforeSeek(pull.first, reply);
+                           self->awaited_pull_.reset();
                            self->OnPullReply(reply);
                          });
 }

@@ -4,8 +4,10 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/client_instance.h"
@@ -74,7 +76,7 @@ struct ConsumerQueueOptions {
 // keeps the window of unfinished messages and commits offsets.
 //
 // Threads: owned by the client's loop.
-// Invariants: (1) only the last pull brings messages; (2) after Drop it pulls and delivers nothing, and the
+// Invariants: (1) only one pull brings messages; (2) after Drop it pulls and delivers nothing, and the
 // commit point does not move; (3) if the request for the group's offset fails, the queue asks again and never
 // takes the failure for "no offset"; (4) it commits only commit_point(); (5) it pulls a record that does not
 // decode kUndecodablePullsMax times, then skips it with a log line of level ERROR, so that the record does
@@ -156,8 +158,9 @@ class ConsumerQueue final : public std::enable_shared_from_this<ConsumerQueue> {
   std::optional<ProcessQueue> window_;
   int64_t began_at_ = 0;
   std::optional<int64_t> set_commit_;
-  uint64_t seek_count_ = 0;
-  bool pulling_ = false;
+  // A pull is known by its offset and the version of its subscription.
+  std::set<std::pair<int64_t, int64_t>> pulls_out_;  // Also those from before a Seek.
+  std::optional<std::pair<int64_t, int64_t>> awaited_pull_;
   bool stopped_ = false;
   bool full_ = false;  // Waits for room in the window.
   BrokerId pull_from_ = kMasterId;

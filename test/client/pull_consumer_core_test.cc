@@ -154,6 +154,19 @@ TEST_F(PullCoreTest, Seek_BrokerTellsNoOffsetOfTheGroup_ReadsAllTheSame) {
   EXPECT_EQ(Bodies(9), "q0-9 ");
 }
 
+TEST_F(PullCoreTest, Seek_ToWhereAPullIsHeld_SendsNoFurtherOne) {
+  Join();
+  a_->fake.Ignore(RequestCode::kPullMessage);
+  Run(milliseconds(200));
+  const size_t before = a_->fake.RequestCount(RequestCode::kPullMessage);
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(Seek(QueueEdge::kEnd).ok());
+  EXPECT_EQ(a_->fake.RequestCount(RequestCode::kPullMessage), before);
+  a_->fake.Clear(RequestCode::kPullMessage);
+  StoreMany(0, 1);
+  Run(seconds(35));
+  EXPECT_EQ(Bodies(9), "q0-0 ");
+}
+
 TEST_F(PullCoreTest, Shutdown_DuringSeek_EndsIt) {
   Join();
   a_->fake.Ignore(RequestCode::kGetMaxOffset);
