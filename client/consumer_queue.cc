@@ -163,6 +163,7 @@ void ConsumerQueue::Pump() {
   full_ = Full();
   if (full_) return;
   ClientInstance& instance = owner_.instance();
+  if (offset_refused_ && instance.Now() < quiet_until_) return Again(quiet_until_ - instance.Now());
   const TopicSubscription* subscription = owner_.SubscriptionOf(queue().topic);
   const auto broker = instance.routes().Nearest(queue().broker_name, pull_from_);
   if (subscription == nullptr || !broker) {
@@ -219,6 +220,10 @@ void ConsumerQueue::OnReplyBeforeSeek(int64_t asked, const Result<net::PullReply
 void ConsumerQueue::OnPullReply(const Result<net::PullReply>& reply) {
   if (!reply.ok()) return OnPullFailed(reply.status());
   pull_from_ = reply->header.suggest_which_broker_id;
+  // A broker that also refuses the offset that it has named must not cause a busy loop.
+  const bool refused = reply->status == net::PullStatus::kOffsetIllegal;
+  if (std::exchange(offset_refused_, refused) && refused)
+    quiet_until_ = owner_.instance().Now() + kErrorDelay;
   switch (reply->status) {
     case net::PullStatus::kFound:
       return OnFound(*reply);

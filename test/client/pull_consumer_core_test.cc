@@ -167,6 +167,20 @@ TEST_F(PullCoreTest, Seek_ToWhereAPullIsHeld_SendsNoFurtherOne) {
   EXPECT_EQ(Bodies(9), "q0-0 ");
 }
 
+TEST_F(PullCoreTest, Broker_RefusesEveryOffset_IsNotFlooded) {
+  a_->fake.Override(RequestCode::kPullMessage, [](const proto::CommandView&) {
+    net::Response response = Answer(proto::ResponseCode::kPullOffsetMoved);
+    proto::EncodeHeader(proto::PullMessageResponseHeader{}, response.ext);
+    return response;
+  });
+  Join();
+  Run(seconds(2));
+  EXPECT_LT(a_->fake.RequestCount(RequestCode::kPullMessage), 20u);
+  a_->fake.ClearOverrides();
+  Run(seconds(2));
+  EXPECT_EQ(Bodies(1), "q0-0 ");
+}
+
 TEST_F(PullCoreTest, Shutdown_DuringSeek_EndsIt) {
   Join();
   a_->fake.Ignore(RequestCode::kGetMaxOffset);
