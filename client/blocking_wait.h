@@ -53,6 +53,8 @@ class BlockingWait final {
       Task task = std::move(state_->task);
       lock.unlock();
       task();
+      // Without the lock: the task may own objects of the application, whose destructors may call the SDK.
+      task = Task();
       lock.lock();
     }
   }

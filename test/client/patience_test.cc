@@ -20,6 +20,14 @@ namespace {
 
 class PatienceTest : public RealClientTest {};
 
+TEST(BlockingWaitTest, Task_OwnsObjectsOfTheApplication_DestroysThemWithoutTheLock) {
+  BlockingWait<Done> wait;
+  Completion<Done> done = wait.done();
+  std::shared_ptr<void> span(nullptr, [&done](void*) { done(Done{}); });
+  wait.here()([owned = std::move(span)] {});
+  EXPECT_TRUE(wait.Wait().ok());
+}
+
 // Who watches a service that does not stop sees that it still waits, and for what.
 TEST_F(PatienceTest, Destructor_ApplicationHangs_SaysSoAgainAndAgain) {
   constexpr int kLines = 3;
