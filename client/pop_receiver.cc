@@ -17,6 +17,8 @@ namespace {
 constexpr Millis kNotificationWait{5000};
 // After a notification that led to no message, so that the two do not become a busy loop.
 constexpr Duration kVainPopPause = std::chrono::milliseconds(20);
+// A call that waits less than this may be over before a new notification is answered.
+constexpr Millis kShortReceiveWait{200};
 constexpr Duration kFailedPopPause = std::chrono::milliseconds(500);
 
 }  // namespace
@@ -56,6 +58,11 @@ void PopReceiver::Receive(const ReceiveOptions& options, Completion<Messages> do
   ClientInstance& instance = member_.instance();
   calls_.push_back(
       std::make_shared<Call>(Call{options, instance.Now() + options.wait, std::move(done), sources_.size()}));
+  if (options.wait < kShortReceiveWait) {
+    for (const auto& [name, source] : sources_) {
+      if (!source->watched) LookAgain(name);
+    }
+  }
   if (sources_.empty() && !member_.subscriptions().empty()) {
     instance.Lookup({member_.subscriptions().begin()->first}, [weak = Weak()](const Result<RoutePtr>& route) {
       const auto self = weak.lock();

@@ -185,6 +185,15 @@ TEST_F(PopTest, Receive_Ended_TakesNothingFromOtherMembers) {
   EXPECT_EQ(Bodies(Receive(busy, 16, Millis(0))), "a");
 }
 
+TEST_F(PopTest, Receive_WithoutAWait_FindsWhatCameSinceTheLastCall) {
+  auto& node = Simple();
+  for (const char* letter : {"a", "b", "c"}) {
+    Send(letter);
+    cluster_.RunFor(Millis(200));
+    EXPECT_EQ(Bodies(Receive(node, 16, Millis(0))), letter);
+  }
+}
+
 TEST_F(PopTest, Receive_Backlog_ReturnsMoreThanOneRequestHolds) {
   auto& node = Simple();
   Send(std::string(110, 'a'));
