@@ -29,6 +29,7 @@ void OrderedDelivery::Acquire(const QueuePtr& queue) {
   Lane& lane = lanes_[queue->queue()];
   lane.queue = queue;
   lane.term = 0;
+  lane.singly_below = 0;
   lane.leaving = false;
   lane.paused = false;
   lane.pause_timer.Cancel();
@@ -94,8 +95,10 @@ void OrderedDelivery::Advance(Lane& lane) {
 void OrderedDelivery::BeginRun(Lane& lane) {
   const ConsumerQueue& queue = *lane.queue;
   const auto per_call = static_cast<size_t>(options_.consume_batch_size);
+  const bool singly = queue.window().entries().front().offset < lane.singly_below;
   const size_t count =
-      std::min(queue.window().count(), std::max(per_call, kRunMessagesMax / per_call * per_call));
+      singly ? 1
+             : std::min(queue.window().count(), std::max(per_call, kRunMessagesMax / per_call * per_call));
   std::vector<ReceivedMessage> messages;
   messages.reserve(count);
   // Messages finish in order, so the window has no finished ones.
@@ -141,7 +144,10 @@ void OrderedDelivery::OnRunEnded(const ConsumeTask& last) {
   if (OwnsRun(lane)) {
     for (const ConsumeTask* call = &lane.run->tasks()[lane.counted]; call != &last; ++call)
       Count(lane, *call);
-    if (last.outcome != ConsumeTask::Outcome::kSkipped) {
+    if (last.outcome == ConsumeTask::Outcome::kUnreadable && last.messages.size() > 1) {
+      // The listener has seen none of them, so the sound ones must not use up their tries.
+      lane.singly_below = last.messages.back().queue_offset() + 1;
+    } else if (last.outcome != ConsumeTask::Outcome::kSkipped) {
       const size_t done = Count(lane, last);
       lane.queue->NoteConsumed();
       if (done < last.messages.size()) OnFailed(lane, last, done);

@@ -56,7 +56,8 @@ class OrderedDelivery final {
     bool paused = false;
     Timer pause_timer{};
     ConsumeBatchPtr run{};
-    size_t counted = 0;  // How many calls of `run` are accounted for.
+    size_t counted = 0;        // How many calls of `run` are accounted for.
+    int64_t singly_below = 0;  // Each message below this offset gets a call of its own.
     bool told_slow = false;
     std::shared_ptr<std::atomic<MonoTime>> deadline = std::make_shared<std::atomic<MonoTime>>();
   };

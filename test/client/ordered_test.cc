@@ -11,6 +11,7 @@
 #include "client/consumer_options.h"
 #include "client/offset_file.h"
 #include "common/strings.h"
+#include "common/sys_flag.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/headers.h"
 #include "remoting/protocol/offset_bodies.h"
@@ -140,6 +141,22 @@ TEST_F(OrderedTest, Listener_GivesUpOneOfABatch_ThoseBehindItComeAgain) {
   Send(3);
   Started("a");
   EXPECT_EQ(CallsWithin(3), (Calls{"a012", "a2"}));
+  EXPECT_EQ(DeadLetterCount(), 1);
+}
+
+TEST_F(OrderedTest, Batch_OneBodyDoesNotDecompress_OnlyThatIsADeadLetter) {
+  options_.reconsume_times_max = 0;
+  options_.consume_batch_size = 3;
+  Send(1);
+  proto::SendMessageRequestHeader header;
+  header.producer_group = "P";
+  header.topic = "T";
+  header.default_topic = "TBW102";
+  header.sys_flag = sys_flag::kCompressed;
+  ASSERT_EQ(Ask(RequestCode::kSendMessage, header, "no zlib").code, 0);
+  Send(1);
+  Started("a");
+  EXPECT_EQ(CallsWithin(5), (Calls{"a0", "a2"}));
   EXPECT_EQ(DeadLetterCount(), 1);
 }
 
