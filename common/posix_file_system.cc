@@ -250,9 +250,17 @@ class PosixFile final : public File {
 class PosixLock final : public FileLock {
  public:
   explicit PosixLock(Descriptor fd) : fd_(std::move(fd)) {}
+  // Closing the descriptor does not release the lock while a child of fork() has a copy of it.
+  ~PosixLock() override {
+    struct flock whole = {};
+    whole.l_type = F_UNLCK;
+    whole.l_whence = SEEK_SET;
+    if (::getpid() == owner_) (void)Retry([&] { return ::fcntl(fd_.get(), F_OFD_SETLK, &whole); });
+  }
 
  private:
-  Descriptor fd_;  // Closing the descriptor releases the lock.
+  Descriptor fd_;
+  const pid_t owner_ = ::getpid();
 };
 
 class Directory final {

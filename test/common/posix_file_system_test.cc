@@ -216,6 +216,23 @@ TEST_F(PosixFiles, Lock_ExcludesAnotherProcess) {
   EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 }
 
+TEST_F(PosixFiles, Lock_ReleasedWhileAChildLives_IsFree) {
+  auto held = files_->Lock(dir_ / "lock");
+  ASSERT_TRUE(held.ok());
+  int ends[2];
+  ASSERT_EQ(::pipe(ends), 0);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::close(ends[1]);
+    char byte = 0;
+    ::_exit(static_cast<int>(::read(ends[0], &byte, 1)));
+  }
+  *held = nullptr;
+  EXPECT_TRUE(files_->Lock(dir_ / "lock").ok());
+  for (const int end : ends) ::close(end);
+  EXPECT_EQ(::waitpid(child, nullptr, 0), child);
+}
+
 TEST_F(PosixFiles, ReadWholeFile_RefusesLargerOnes) {
   Make("f", "12345");
   EXPECT_EQ(*ReadWholeFile(*files_, dir_ / "f", 5), "12345");
