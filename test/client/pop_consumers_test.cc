@@ -103,6 +103,7 @@ class PopTest : public testing::Test {
     PushConsumerOptions options;
     options.group = "g";
     options.subscriptions = {{"T"}};
+    options.client.consume_hooks = hooks_;
     options.consume_threads = 1;
     options.reconsume_times_max = 2;
     options.pop_invisible_time = seconds(4);
@@ -123,6 +124,7 @@ class PopTest : public testing::Test {
 
   Messages heard_;
   std::function<void()> on_heard_;
+  std::vector<ConsumeHook> hooks_;
   PopCluster cluster_{1};
   World& world_ = cluster_.world();
   BrokerNode& broker_;
@@ -347,6 +349,23 @@ TEST_F(PopTest, Push_ListenerRefuses_TriesAgainThenMakesOneDeadLetter) {
   const Messages dead = Receive(Simple({{"%DLQ%g"}}, "h"));
   ASSERT_EQ(Bodies(dead), "x");
   EXPECT_EQ(dead[0].topic(), "T");
+}
+
+TEST_F(PopTest, Push_Hooks_SurroundEachDeliveryAndLearnItsOutcome) {
+  const auto story = std::make_shared<std::string>();
+  hooks_.emplace_back([story](const ReceivedMessage& message) -> AfterConsume {
+    EXPECT_NE(client::ReceiptOf(message), nullptr);
+    StrAppend(*story, message.topic(), ":", message.body(), message.reconsume_times());
+    return [story](ConsumeOutcome outcome) {
+      if (outcome == ConsumeOutcome::kSuccess) *story += "done; ";
+      if (outcome == ConsumeOutcome::kGivenBack) *story += "back; ";
+    };
+  });
+  on_heard_ = [story] { *story += " heard "; };
+  Send("ay");
+  Push();
+  EXPECT_FALSE(Hears(4, seconds(12)));
+  EXPECT_EQ(*story, "T:a0 heard done; T:y0 heard back; T:y1 heard done; ");
 }
 
 TEST_F(PopTest, Push_ModeChanges_FollowsAndKeepsItsRetries) {

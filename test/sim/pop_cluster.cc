@@ -46,7 +46,9 @@ SimpleConsumerNode& PopCluster::AddSimple(SimpleConsumerOptions options) {
 }
 
 ConsumerNode& PopCluster::AddPush(PushConsumerOptions options, MessageListener listener) {
+  auto hooks = std::move(options.client.consume_hooks);
   options.client = SmallClientOptions(namesrv_addr_);
+  options.client.consume_hooks = std::move(hooks);
   options.allow_pop = true;
   options.rebalance_interval = Millis(1000);
   return Add<ConsumerNode>(NextSpec(options.group), options, std::move(listener));
