@@ -235,6 +235,8 @@ void PopRetries::Copied(const PopPlace& place, int64_t copy_offset) {
   if (message.copy == PopCopy::kDeadLetters) return parts_.duty.stats.GaveUp(topic, group);
   const PopQueue* retries = parts_.ledger.Open({group, target.topic, target.queue_id}, PopStart::kFirst);
   if (retries == nullptr) return;
+  // The retry topic is being deleted, and its offsets have begun anew. A late ack would go round in a circle.
+  if (retries->id == place.queue && copy_offset <= place.offset) return;
   forwards_.insert_or_assign(place, Forward{message, {retries->id, copy_offset}});
   forward_order_.push_back(place);
   if (forward_order_.size() <= limits::kPopLateAcksMax) return;

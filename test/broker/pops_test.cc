@@ -568,5 +568,17 @@ TEST_F(PopsTest, Figures_AgreeWithWhatWasDone) {
   }
 }
 
+TEST_F(PopsTest, Delete_RetryTopicWhileARetryExpires_LateAckIsAnswered) {
+  StartWith("a");
+  for (int i = 0; i < 100; ++i) {
+    const std::string group = StrCat("G", i);
+    const Popped first = Pop({.group = group, .invisible = Millis(0)}).at(0);
+    ASSERT_EQ(Next({.group = group, .invisible = Millis(20), .wait = seconds(2)}), "a1");
+    Run(std::chrono::microseconds(250 * i));
+    ASSERT_EQ(DeleteTopic(PopRetryTopic("T", group)).code, ResponseCode::kSuccess);
+    Ack(first);
+  }
+}
+
 }  // namespace
 }  // namespace orbitmq::broker
