@@ -175,7 +175,10 @@ Result<store::AppendRequest> PopRetries::CopyOf(const PopQueue& queue, int64_t o
   if (!original.ok()) return original.status();
   const auto options = parts_.duty.options.Get();
   const int64_t retries = int64_t{std::max(0, original->view.reconsume_times)} + message.repeats;
-  message.copy = options->enable_retry_topic_v2 ? PopCopy::kRetryV2 : PopCopy::kRetryV1;
+  // Handles tell the versions apart by the '+', which the name of a light queue or group may have, too.
+  const bool plus =
+      queue.queue.topic.find('+') != std::string::npos || queue.group.find('+') != std::string::npos;
+  message.copy = options->enable_retry_topic_v2 || plus ? PopCopy::kRetryV2 : PopCopy::kRetryV1;
   if (IsRetryTopic(queue.queue.topic)) message.copy = PopCopy::kSameTopic;
   const bool last = !message.uncounted && retries >= RetriesMax(queue);
   if (last || queue.ordered) message.copy = PopCopy::kDeadLetters;

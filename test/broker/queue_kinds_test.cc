@@ -388,5 +388,19 @@ TEST_F(QueueKindsSlaveTest, Slave_ThatDidNotKnowTheType_HasTheSameMessagesInAnOr
   EXPECT_TRUE(Has(slave_.host, "consumequeue/B/0"));
 }
 
+TEST_F(QueueKindsTest, Light_NameWithAPlus_HandleOfARetryNamesItsTopic) {
+  Begin();
+  One("a", {{kLight, "%LMQ%a+b"}});
+  const proto::PopMessageRequestHeader pop{.consumer_group = "G",
+                                           .topic = "%LMQ%a+b",
+                                           .max_msg_nums = 1,
+                                           .invisible_time = 1000,
+                                           .poll_time = 2000};
+  caller_->Call(RequestCode::kPopMessage, pop);
+  const Seen retry = Decode(caller_->Call(RequestCode::kPopMessage, pop)).at(0);
+  const auto handle = proto::ParsePopHandle(FindProperty(retry.properties, property::kPopCk).value()).value();
+  EXPECT_EQ(All(proto::StoredTopic(handle.source, pop.topic, "G")), Bodies{"a"});
+}
+
 }  // namespace
 }  // namespace orbitmq::broker
