@@ -19,6 +19,8 @@ using proto::ResponseCode;
 
 // The longest wait, whatever the client asks for.
 constexpr int64_t kPollMsMax = 600'000;
+// A condition that needs more memory than this for each byte of its text counts as a longer one.
+constexpr size_t kCompiledBytesPerByte = 16;
 
 std::string NoSuchTopic(std::string_view topic) {
   return StrCat("topic[", Printable(topic), "] not exist, apply first please! ", net::kFaq);
@@ -141,8 +143,9 @@ class AskDecoder final {
     if (header.exp.empty()) return poll;
     auto filter = filters_.Of(header.topic, header.exp, header.exp_type);
     if (!filter.ok()) return Refuse(filter.status().wire_code(), std::string(filter.status().text()));
-    poll.filter_bytes = header.exp.size();
     poll.filter = *std::move(filter);
+    const size_t compiled_bytes = poll.filter == nullptr ? 0 : poll.filter->cost().bytes;
+    poll.filter_bytes = std::max(header.exp.size(), compiled_bytes / kCompiledBytesPerByte);
     return poll;
   }
 
@@ -237,6 +240,11 @@ TopicRef PollTopicOrReply(net::ServerRequest& request, const PopPoll& poll,
   if (!IsRetryTopic(poll.topic) && retry_bytes > limits::kRetryTopicBytesMax) {
     return refuse(ResponseCode::kInvalidParameter, "the name of the retry topic would have ", retry_bytes,
                   " bytes, more than ", limits::kRetryTopicBytesMax, ": use a group with a shorter name");
+  }
+  // Only the names of light groups can be so long.
+  if (names::kDlqPrefix.size() + poll.group.size() > limits::kRetryTopicBytesMax) {
+    return refuse(ResponseCode::kInvalidParameter, "the name of the dead letter topic would have more than ",
+                  limits::kRetryTopicBytesMax, " bytes: use a group with a shorter name");
   }
   return topic;
 }

@@ -185,6 +185,8 @@ TopicRef TopicTable::CreateForSend(const Creation& creation) {
 }
 
 TopicRef TopicTable::CreatePlain(std::string_view topic, int32_t queue_nums, int32_t perm, int32_t sys_flag) {
+  // No record could name it. The name of a light group may leave no room for a prefix.
+  if (topic.size() > limits::kRetryTopicBytesMax) return nullptr;
   TopicRef created;
   {
     MutexLock lock(mutex_);

@@ -402,5 +402,17 @@ TEST_F(QueueKindsTest, Light_NameWithAPlus_HandleOfARetryNamesItsTopic) {
   EXPECT_EQ(All(proto::StoredTopic(handle.source, pop.topic, "G")), Bodies{"a"});
 }
 
+TEST_F(QueueKindsTest, Light_GroupTooLongForItsRetryTopic_IsRefused) {
+  Begin();
+  One("a", {});
+  One("b", {}, "%RETRY%X");
+  proto::ConsumerSendMsgBackRequestHeader back;
+  back.group = StrCat("%LMQ%", std::string(250, 'g'));
+  EXPECT_NE(caller_->Call(RequestCode::kConsumerSendMsgBack, back).code, ResponseCode::kSuccess);
+  const proto::PopMessageRequestHeader pop{
+      .consumer_group = back.group, .topic = "%RETRY%X", .max_msg_nums = 1};
+  EXPECT_EQ(caller_->Call(RequestCode::kPopMessage, pop).code, ResponseCode::kInvalidParameter);
+}
+
 }  // namespace
 }  // namespace orbitmq::broker

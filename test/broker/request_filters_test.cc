@@ -5,6 +5,7 @@
 #include "common/limits.h"
 #include "common/message_properties.h"
 #include "common/strings.h"
+#include "remoting/protocol/headers_pop.h"
 #include "remoting/protocol/heartbeat.h"
 #include "test/broker/broker_fixture.h"
 
@@ -165,6 +166,22 @@ TEST(RequestFiltersTest, Condition_IsCompiledOnceWhileThereIsRoom) {
     ASSERT_TRUE(filters.Of("T", StrCat("n = ", i, comment, "\n"), "SQL92").ok());
   }
   EXPECT_EQ(first.use_count(), 1);
+}
+
+TEST_F(SqlPullTest, WaitingPops_DenseConditions_CountByTheirMemory) {
+  Start();
+  CreateTopic("T");
+  proto::PopMessageRequestHeader pop{.consumer_group = "G",
+                                     .topic = "T",
+                                     .max_msg_nums = 1,
+                                     .poll_time = 20'000,
+                                     .exp_type = "SQL92",
+                                     .exp = "a=1"};
+  for (int i = 0; i < 1300; ++i) pop.exp += " OR a=1";
+  for (int i = 0; i < 400; ++i)
+    caller_->Begin(proto::MakeRequest(RequestCode::kPopMessage, pop), seconds(30));
+  Run(seconds(5));
+  EXPECT_EQ(caller_->Call(RequestCode::kPopMessage, pop).code, ResponseCode::kPollingFull);
 }
 
 }  // namespace
