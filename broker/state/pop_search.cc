@@ -125,6 +125,13 @@ class Searcher final {
                          poll_.filter.get());
   }
 
+  // Also true if it costs too much to find out. A pop will then move the group on.
+  bool MayMatch(const QueueKey& key, int64_t from) {
+    if (vain_reads_++ >= kVainReadsMax) return true;
+    const store::QueueSlice slice = Read(key, from, 1);
+    return slice.record_count > 0 || (slice.next_begin.value > from && slice.next_begin < slice.max);
+  }
+
   // For peeks and notifications.
   void Look(const QueueKey& key, const store::OffsetRange& range, const OffsetKey& of_group) {
     const PopQueue* queue = s_.ledger.Current(of_group);
@@ -134,8 +141,9 @@ class Searcher final {
     const int64_t rest = std::max<int64_t>(0, range.max.value - from);
     if (poll_.kind == PopPoll::Kind::kNotification) {
       const bool again = poll_.ordered && queue != nullptr && !queue->in_flight.empty();
-      found_.available = again || (rest > 0 && (poll_.filter == nullptr || rest > kNotificationScanMax ||
-                                                Read(key, from, 1).record_count > 0));
+      found_.available =
+          again ||
+          (rest > 0 && (poll_.filter == nullptr || rest > kNotificationScanMax || MayMatch(key, from)));
       return;
     }
     found_.header.rest_num += rest;

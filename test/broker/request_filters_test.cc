@@ -184,5 +184,15 @@ TEST_F(SqlPullTest, WaitingPops_DenseConditions_CountByTheirMemory) {
   EXPECT_EQ(caller_->Call(RequestCode::kPopMessage, pop).code, ResponseCode::kPollingFull);
 }
 
+TEST_F(SqlPullTest, Notification_ReadEndsBeforeTheMatch_TellsOfMessages) {
+  Start();
+  for (const int n : {1, 2}) SendNumber(n, std::string(10000, 'x'));
+  proto::NotificationRequestHeader ask{
+      .consumer_group = "G", .topic = "T", .exp_type = "SQL92", .exp = "n = 2"};
+  for (int i = 0; i < 500; ++i) ask.exp += " OR pad CONTAINS 'y'";
+  const Command reply = caller_->Call(RequestCode::kNotification, ask);
+  EXPECT_TRUE(proto::DecodeHeader<proto::NotificationResponseHeader>(reply).value().has_msg);
+}
+
 }  // namespace
 }  // namespace orbitmq::broker
