@@ -13,6 +13,8 @@ namespace {
 using proto::ResponseCode;
 
 constexpr int kDeadlinesAtOnce = 256;
+// Looks may be many and costly. After this time, other subscriptions, acks and expiries have their turn.
+constexpr Millis kLooksTime{5};
 
 void ReplyNothing(net::ServerRequest& request, const PopPoll& poll, PopFinding found) {
   const bool full = !found.full.empty();
@@ -138,23 +140,39 @@ void PopPolls::Unpark(uint64_t id) {
   by_subscription_.erase(ids);
 }
 
-void PopPolls::LookAgain(const PopSubscription& subscription) {
+// Returns whether the round is complete.
+bool PopPolls::LookAgain(const PopSubscription& subscription, Round& round, MonoTime until) {
   const auto found = by_subscription_.find(subscription);
-  if (found == by_subscription_.end()) return;
-  // Where one pop finds nothing, the next one does not either, unless it repeats a pop that found something.
-  std::set<std::pair<QueueId, bool>> drained;
-  std::set<std::string> attempts;
-  for (const uint64_t id : std::vector<uint64_t>(found->second.begin(), found->second.end())) {
-    if (parts_.journal.congested()) return Wake(subscription);
+  if (found == by_subscription_.end()) return true;
+  const std::vector<uint64_t> ids(found->second.lower_bound(round.next_id),
+                                  found->second.upper_bound(round.last_id));
+  bool tried = false;
+  for (const uint64_t id : ids) {
     Waiting& one = waiting_.find(id)->second;
     const std::pair scope(one.poll.queue_id, one.poll.ordered);
-    if (drained.contains(scope) && !attempts.contains(one.poll.attempt)) continue;
+    if (round.drained.contains(scope) && !round.attempts.contains(one.poll.attempt)) continue;
+    round.next_id = id;
+    if (parts_.journal.congested()) return false;
+    if (std::exchange(tried, true) && parts_.duty.env.clock().Monotonic() >= until) return false;
     if (Try(one) == Outcome::kNothing) {
-      if (one.poll.kind == PopPoll::Kind::kPop) drained.insert(scope);
+      if (one.poll.kind == PopPoll::Kind::kPop) round.drained.insert(scope);
       continue;
     }
-    if (!one.poll.attempt.empty()) attempts.insert(one.poll.attempt);
+    if (!one.poll.attempt.empty()) round.attempts.insert(one.poll.attempt);
     Unpark(id);
+  }
+  return true;
+}
+
+void PopPolls::RunRounds() {
+  const Clock& clock = parts_.duty.env.clock();
+  const MonoTime until = clock.Monotonic() + kLooksTime;
+  while (!turns_.empty() && !parts_.journal.congested() && clock.Monotonic() < until) {
+    const auto turn = turns_.front();
+    turns_.pop_front();
+    if (!LookAgain(turn->first, turn->second, until)) return turns_.push_back(turn);
+    if (turn->second.woken_again) Wake(turn->first);
+    rounds_.erase(turn);
   }
 }
 
@@ -164,19 +182,25 @@ void PopPolls::WakeAll() {
 
 void PopPolls::Step() {
   woken_.merge(parts_.arrivals.Take());
-  for (const PopSubscription& subscription : std::exchange(woken_, {})) LookAgain(subscription);
+  for (const PopSubscription& subscription : std::exchange(woken_, {})) {
+    const auto [round, added] = rounds_.try_emplace(subscription, Round{.last_id = last_id_});
+    round->second.woken_again = !added;
+    if (added) turns_.push_back(round);
+  }
+  RunRounds();
   const MonoTime now = parts_.duty.env.clock().Monotonic();
   for (int i = 0; i < kDeadlinesAtOnce && !deadlines_.empty() && !parts_.journal.congested(); ++i) {
     const auto [deadline, id] = *deadlines_.begin();
     if (deadline > now) return;
     Try(waiting_.find(id)->second);
     Unpark(id);
+    if (parts_.duty.env.clock().Monotonic() - now >= kLooksTime) return;
   }
 }
 
 MonoTime PopPolls::next_due() const {
   if (deadlines_.empty() || parts_.journal.congested()) return kNever;
-  return woken_.empty() ? deadlines_.begin()->first : MonoTime{};
+  return woken_.empty() && turns_.empty() ? deadlines_.begin()->first : MonoTime{};
 }
 
 void PopPolls::AnswerAll() {

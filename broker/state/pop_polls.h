@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -58,7 +59,7 @@ class PopPolls final {
   // The next Step lets these polls look again.
   void Wake(PopSubscription subscription) { woken_.insert(std::move(subscription)); }
   void WakeAll();
-  // Serves polls that were woken or whose time is over.
+  // Serves polls that were woken or whose time is over, for a few milliseconds.
   void Step();
   // When Step has work; kNever also while it waits for the log.
   MonoTime next_due() const;
@@ -71,11 +72,23 @@ class PopPolls final {
     net::ServerRequest request;
     PopPoll poll;
   };
+  // One look of each waiting poll of a subscription. It may take several steps.
+  struct Round {
+    uint64_t next_id = 0;
+    uint64_t last_id = 0;
+    // Where one pop finds nothing, the next one does not either, unless it repeats a pop that found
+    // something.
+    std::set<std::pair<QueueId, bool>> drained{};
+    std::set<std::string> attempts{};
+    bool woken_again = false;
+  };
+  using Rounds = std::map<PopSubscription, Round>;
   enum class Outcome : uint8_t { kAnswered, kNothing };
   Outcome Try(Waiting& one);
   void Park(Waiting one);
   void Unpark(uint64_t id);
-  void LookAgain(const PopSubscription& subscription);
+  bool LookAgain(const PopSubscription& subscription, Round& round, MonoTime until);
+  void RunRounds();
   int32_t CountWaiting(const PopPoll& poll) const;
 
   const Parts parts_;
@@ -86,6 +99,8 @@ class PopPolls final {
   std::map<PopSubscription, std::set<uint64_t>> by_subscription_;
   std::set<std::pair<MonoTime, uint64_t>> deadlines_;
   std::set<PopSubscription> woken_;
+  Rounds rounds_;
+  std::deque<Rounds::iterator> turns_;  // Each round once.
 };
 
 }  // namespace orbitmq::broker
