@@ -257,7 +257,7 @@ void AssignedQueues::OnOffsetMoved(ConsumerQueue& queue, int64_t offset) {
   moved->Drop();
   const MessageQueue name = moved->queue();
   if (options().model == MessageModel::kBroadcasting) {
-    if (!releasing_.contains(name)) Add({.queue = name, .begin_offset = offset});
+    if (!releasing_.contains(name)) Add({.queue = name, .begin_offset = offset, .moved = true});
     return;
   }
   const auto remove = [weak = Weak(), moved](Result<Done>) {

@@ -47,7 +47,7 @@ struct ConsumeTask {
   size_t acked_count = 0;
   std::vector<int64_t> given_back{};
   Duration took{0};
-  std::string error;  // With kThrew and kUnreadable.
+  std::string error;  // What the listener threw, or why a message is unreadable.
 
   // Whether the listener has processed the message with this index. If not, the message is given back.
   bool Done(size_t index) const {

@@ -349,16 +349,22 @@ void ConsumePool::Run(State& state, ConsumeTask& task) {
   task.started_ns.store(std::max<int64_t>(1, began.time_since_epoch().count()), std::memory_order_release);
   // The task keeps its compressed messages, which need less memory; the listener gets decompressed copies.
   std::vector<ReceivedMessage> plain;
+  std::vector<int64_t> unreadable;
   if (std::any_of(task.messages.begin(), task.messages.end(), IsPacked)) {
     for (const ReceivedMessage& message : task.messages) {
       auto unpacked = Unpack(message);
-      if (!unpacked.ok()) {
-        task.outcome = ConsumeTask::Outcome::kUnreadable;
+      if (unpacked.ok()) {
+        plain.push_back(*std::move(unpacked));
+      } else {
+        unreadable.push_back(message.queue_offset());
         task.error = unpacked.status().ToString();
-        return;
       }
-      plain.push_back(*std::move(unpacked));
     }
+  }
+  // The sound messages go on without the others, unless they must stay in order.
+  if (!unreadable.empty() && (plain.empty() || task.source->run_deadline)) {
+    task.outcome = ConsumeTask::Outcome::kUnreadable;
+    return;
   }
   ConsumeContext context{task.source->queue};
   const ListenerCall call{&state, innermost_call};
@@ -370,6 +376,12 @@ void ConsumePool::Run(State& state, ConsumeTask& task) {
   if (!ran.ok()) {
     task.result = ConsumeResult::kReconsumeLater;
     task.error = ran.text();
+  }
+  if (!unreadable.empty()) {
+    // The listener has counted in a shorter list.
+    for (size_t i = context.acked_count; i < plain.size(); ++i) context.GiveBack(plain[i]);
+    context.acked_count = task.messages.size();
+    context.given_back.insert(context.given_back.end(), unreadable.begin(), unreadable.end());
   }
   task.delay_level = context.delay_level;
   task.pause = context.pause;

@@ -29,8 +29,8 @@ constexpr Duration kBlockedToldEvery = std::chrono::minutes(10);
 
 void LogFault(ClientLog& log, const ConsumeTask& task) {
   if (task.error.empty()) return;
-  log.Error(task.outcome == ConsumeTask::Outcome::kUnreadable ? "a message cannot be decompressed"
-                                                              : "the message listener threw",
+  log.Error(task.outcome == ConsumeTask::Outcome::kThrew ? "the message listener threw"
+                                                         : "a message cannot be decompressed",
             {{"queue", QueueText(task.source->queue)},
              {"offset", task.messages.front().queue_offset()},
              {"what", task.error}});

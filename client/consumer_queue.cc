@@ -40,6 +40,8 @@ ConsumerQueue::ConsumerQueue(ConsumerQueueOwner& owner, ConsumerQueueOptions opt
     : owner_(owner), options_(std::move(options)) {}
 
 void ConsumerQueue::Start() {
+  offset_refused_ = options_.moved;
+  if (options_.moved) quiet_until_ = owner_.instance().Now() + kErrorDelay;
   if (options_.begin_offset) return OnLocated(*options_.begin_offset);
   const Duration delay = taken_over() ? kTakeoverDelay : Duration::zero();
   timer_ = owner_.instance().loop().PostAt(owner_.instance().Now() + delay, [this] { Locate(); });

@@ -70,6 +70,7 @@ struct ConsumerQueueOptions {
   uint64_t serial = 0;                    // Unique in its consumer, from 1.
   std::optional<int64_t> begin_offset{};  // If set, do not ask the broker.
   bool taken_over = false;                // Another member had the queue a moment ago and may still commit.
+  bool moved = false;                     // The broker has refused the offset before, and named begin_offset.
 };
 
 // One queue that this member of the group has at the moment. It finds out where to begin, pulls messages,

@@ -43,6 +43,21 @@ TEST_F(ConsumerTest, Pull_RecordThatDecodesTheNextTime_IsDelivered) {
   EXPECT_EQ(seen_["q0-1"], 1);
 }
 
+TEST_F(ConsumerTest, Broadcast_BrokerRefusesEveryOffset_IsNotFlooded) {
+  RouteToA(1);
+  a_->fake.Override(RequestCode::kPullMessage, [](const proto::CommandView&) {
+    net::Response response = Answer(proto::ResponseCode::kPullOffsetMoved);
+    proto::EncodeHeader(proto::PullMessageResponseHeader{}, response.ext);
+    return response;
+  });
+  PushConsumerOptions options = ConsumerOptions();
+  options.model = MessageModel::kBroadcasting;
+  StartConsumer(options, Collect());
+  Run(seconds(5));
+  EXPECT_GT(a_->fake.RequestCount(RequestCode::kPullMessage), 1u);
+  EXPECT_LT(a_->fake.RequestCount(RequestCode::kPullMessage), 20u);
+}
+
 // The simulation found this: the calls that the connections of a dropped instance end asked stubs that were
 // gone already.
 TEST_F(ConsumerTest, Drop_WithCallsUnderWay_TouchesNothingThatIsGone) {

@@ -144,7 +144,11 @@ TEST_F(OrderedTest, Listener_GivesUpOneOfABatch_ThoseBehindItComeAgain) {
   EXPECT_EQ(DeadLetterCount(), 1);
 }
 
-TEST_F(OrderedTest, Batch_OneBodyDoesNotDecompress_OnlyThatIsADeadLetter) {
+class BatchDamageTest : public OrderedTest, public ::testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Ordered, BatchDamageTest, ::testing::Bool());
+
+TEST_P(BatchDamageTest, OneBodyDoesNotDecompress_OnlyThatIsADeadLetter) {
+  options_.ordered = GetParam();
   options_.reconsume_times_max = 0;
   options_.consume_batch_size = 3;
   Send(1);

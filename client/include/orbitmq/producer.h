@@ -91,9 +91,10 @@ struct ProducerOptions {
   size_t batch_bytes_max = size_t{32} << 10;
 };
 
-// Chooses one of `queues`, which is never empty and is sorted by broker and number. It returns an index,
-// which is taken modulo the number of queues. Send and SendBatch call it on the thread that called them, the
-// other methods on the producer's callback thread. If it throws, the send fails with kInvalidArgument.
+// Chooses one of `queues`, which is never empty and is in the order of Producer::PublishQueues. It returns an
+// index, which is taken modulo the number of queues. Send and SendBatch call it on the thread that called
+// them, the other methods on the producer's callback thread. If it throws, the send fails with
+// kInvalidArgument.
 using QueueSelector = std::function<size_t(const std::vector<MessageQueue>& queues, const Message& message)>;
 
 // Options of one send. At most one of `queue`, `sharding_key` and `selector` may be set.
@@ -187,9 +188,10 @@ class ORBITMQ_EXPORT Producer final {
   // The same with a callback, under the rules of SendAsync.
   void ReplyAsync(const ReceivedMessage& request, Message reply, SendCallback callback);
 
-  // Returns the queues that a send to `topic` can choose from, sorted. If the route is not known, it asks the
-  // NameServers until one answers, for at most ProducerOptions::send_timeout. kNotFound: the topic does not
-  // exist, even if the brokers would create it at the first send.
+  // Returns the queues that a send to `topic` can choose from: sorted by broker and number, or for a globally
+  // ordered topic as its orderTopicConf lists them. If the route is not known, it asks the NameServers until
+  // one answers, for at most ProducerOptions::send_timeout. kNotFound: the topic does not exist, even if the
+  // brokers would create it at the first send.
   Result<std::vector<MessageQueue>> PublishQueues(const std::string& topic);
 
   // Withdraws a message that waits for its Message::deliver_at or deliver_after, so that nobody gets it;
