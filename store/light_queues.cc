@@ -25,7 +25,9 @@ bool IsLightName(std::string_view name) {
   constexpr size_t kNameBytesMax = 255;
   const auto illegal = [](char c) { return c == '/' || static_cast<unsigned char>(c) < ' '; };
   return name.starts_with(names::kLmqPrefix) && name.size() <= kNameBytesMax &&
-         std::ranges::none_of(name, illegal) && IsUtf8(name);
+         std::ranges::none_of(name, illegal) && IsUtf8(name) &&
+         name.find("@%LMQ%") ==
+             std::string_view::npos;  // It parts the queue from the group in keys of offsets.
 }
 
 Result<std::vector<std::string_view>> LightQueuesOf(std::string_view properties) {
@@ -37,7 +39,7 @@ Result<std::vector<std::string_view>> LightQueuesOf(std::string_view properties)
         StatusCode::kInvalidArgument,
         StrCat("property INNER_MULTI_DISPATCH names '", Printable(queue),
                "'; name each queue once, with %LMQ% in front, in at most 255 bytes of UTF-8 without "
-               "'/' and control characters"));
+               "'/', '@%LMQ%' and control characters"));
   }
   return queues;
 }

@@ -19,7 +19,6 @@ constexpr size_t kCopyingBytesMax = 4 << 20;
 // More copies than fit into kCopyingBytesMax. So far behind its announced offset a copy is looked for.
 constexpr int64_t kCopySearchMax = 100'000;
 constexpr Duration kCopyAgainAfter = std::chrono::seconds(1);
-constexpr Duration kBetweenComplaints = std::chrono::seconds(10);
 // A copy must not enter the light queues of its original again.
 constexpr std::string_view kNotCopied[] = {property::kInnerMultiDispatch, property::kInnerMultiQueueOffset,
                                            kPopOriginProperty};
@@ -259,8 +258,7 @@ void PopRetries::TryAgain(const PopPlace& place, Duration after) {
 void PopRetries::Failed(const PopPlace& place, const Status& why) {
   PopQueue* queue = parts_.ledger.Find(place.queue);
   if (queue == nullptr) return;
-  if (const MonoTime now = parts_.duty.env.clock().Monotonic(); now >= quiet_until_) {
-    quiet_until_ = now + kBetweenComplaints;
+  if (complaints_.Allows(parts_.duty.env.clock())) {
     parts_.duty.env.log().Error(
         IsGone(why) ? "popped messages that nobody acknowledged cannot be read any more"
                     : "expired messages of pop cannot be copied; will try again",

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/state/pop_ledger.h"
+#include "common/log_throttle.h"
 #include "common/metrics.h"
 
 namespace orbitmq::broker {
@@ -86,7 +87,7 @@ class PopRetries final {
   std::deque<PopPlace> forward_order_;
   LogOffset rescue_end_;
   std::set<PopPlace> to_rescue_;  // Their log file is to be deleted.
-  MonoTime quiet_until_{};
+  LogThrottle complaints_;
   Lifetime lifetime_;
 };
 

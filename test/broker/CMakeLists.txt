@@ -38,19 +38,18 @@ orbitmq_test(NAME broker_test
   DEPS broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME ha_test
   SRCS broker_fixture.cc replication/ha_faults_test.cc replication/ha_heal_test.cc
-    replication/ha_pieces_test.cc replication/ha_test.cc
-  DEPS broker namesrv sim remoting protocol store common)
+    replication/ha_pieces_test.cc replication/ha_test.cc queue_kinds_test.cc
+  DEPS store_model broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME broker_features_test
   SRCS
     broker_fixture.cc
     pop_model_test.cc
     pops_test.cc
     request_filters_test.cc
-    queue_kinds_test.cc
     timers_test.cc
     assignment_test.cc
     apache_revive_log_test.cc
-  DEPS store_model broker namesrv sim remoting protocol store common)
+  DEPS broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME client_limits_test
   SRCS client_limits_test.cc
   DEPS broker sim remoting protocol store common)

@@ -119,7 +119,7 @@ class GroupTableTest : public testing::Test {
   sim::SimEnv env_{scheduler_, network_, host_, log_};
   std::unique_ptr<Executor> disk_ = env_.NewExecutor({"disk", ExecutorKind::kCpu});
   const SnapshotCell<BrokerOptions> options_{BrokerOptions{}};
-  GroupTable groups_{{env_, *disk_, options_, "/groups.json"}};
+  GroupTable groups_{{env_, *disk_, options_, "/groups.json"}, "/modes.json"};
 };
 
 // A longer file would stop the next start.

@@ -111,7 +111,8 @@ TEST_F(PutHooksTest, WhatIsNotSupported_IsRefusedInEachList) {
     flagged.sys_flag = sys_flag::kInnerBatch;
     EXPECT_EQ(Run(hooks, flagged), ResponseCode::kMessageIllegal);
   }
-  for (const std::span<const PutHook> hooks : {std::span(kBatchHooks), std::span(kBatchEntryHooks)}) {
+  for (const std::span<const PutHook> hooks :
+       {std::span<const PutHook>(kBatchHooks), std::span<const PutHook>(kBatchEntryHooks)}) {
     EXPECT_EQ(Run(hooks, {{"TIMER_DELIVER_MS", "2"}}), ResponseCode::kMessageIllegal);
     EXPECT_EQ(Run(hooks, {{"TRAN_MSG", "true"}}), ResponseCode::kNoPermission);
   }

@@ -131,8 +131,8 @@ TEST_F(QueueKindsTest, Light_BadNames_AreRefused) {
   Begin();
   std::string many;
   for (int i = 0; i < 2000; ++i) StrAppend(many, "%LMQ%", i, ",");
-  for (const std::string& names :
-       Bodies{"T", "%LMQ%/../x", "%LMQ%a,%LMQ%a", ",%LMQ%a", "%LMQ%" + std::string(251, 'x'), many}) {
+  for (const std::string& names : Bodies{"T", "%LMQ%/../x", "%LMQ%a@%LMQ%b", "%LMQ%a,%LMQ%a", ",%LMQ%a",
+                                         "%LMQ%" + std::string(251, 'x'), many}) {
     EXPECT_EQ(One("1", {{kLight, names}}).code, ResponseCode::kMessageIllegal) << Printable(names);
   }
   EXPECT_EQ(One("1", {}, "%LMQ%a").code, ResponseCode::kMessageIllegal);
