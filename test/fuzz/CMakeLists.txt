@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-orbitmq_module(NAME fuzz_driver SRCS fuzz_driver.cc DEPS common)
+add_library(orbitmq_fuzz_driver STATIC fuzz_driver.cc)
+target_link_libraries(orbitmq_fuzz_driver PUBLIC orbitmq_flags orbitmq_common)
 
 # orbitmq_fuzz(NAME record_fuzz SRCS record_fuzz.cc DEPS common [SECONDS 5])
 # A fuzz program; ctest runs a short slice of it with the fixed seed.
@@ -8,7 +9,12 @@ function(orbitmq_fuzz)
   if(NOT F_SECONDS)
     set(F_SECONDS 5)
   endif()
-  orbitmq_test_program(NAME ${F_NAME} SRCS ${F_SRCS} DEPS fuzz_driver ${F_DEPS})
+  add_executable(${F_NAME} ${F_SRCS})
+  target_link_libraries(${F_NAME} PRIVATE orbitmq_flags orbitmq_fuzz_driver)
+  foreach(dep IN LISTS F_DEPS)
+    target_link_libraries(${F_NAME} PRIVATE orbitmq_${dep})
+  endforeach()
+  set_target_properties(${F_NAME} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
   orbitmq_script_test(NAME ${F_NAME} LABEL fuzz TARGETS ${F_NAME} TIMEOUT 180 PARALLEL
     COMMAND ${F_NAME} --seconds=${F_SECONDS})
 endfunction()

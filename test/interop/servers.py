@@ -161,7 +161,7 @@ class Servers:
             'mappedFileSizeCommitLog': 16 << 20,
         }
         if kind == 'apache' and build:
-            # An idle broker of Apache's spends an eighth of a processor on saving its timer wheel each second.
+            # Apache's idle broker spends an eighth of a processor on saving its timer wheel each second.
             # Captures (test/golden, no build) keep the default.
             self.conf['timerFlushIntervalMs'] = 20000
         self.conf.update(conf or {})
