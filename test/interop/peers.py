@@ -163,7 +163,8 @@ def grpc(peers, work):
 
 
 def go(peers, work):
-    return Peer('go', [os.path.join(peers, 'go-peer')], work)
+    # A broadcasting consumer keeps its offsets in the home directory.
+    return Peer('go', ['env', 'HOME=' + work, os.path.join(peers, 'go-peer')], work)
 
 
 def sdk(build, work):

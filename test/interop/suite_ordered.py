@@ -31,7 +31,7 @@ def ordered(context, report):
             report.case(title + name + ' tries in place, then gives up', tries, context, kind, name)
 
 
-def same_shares(context, strategy, more):
+def same_shares(context, strategy, more, other=JAVA):
     draw = random.Random(strategy)
     for _ in range(INPUTS):
         brokers = draw.sample(BROKERS, draw.randint(1, 5))
@@ -43,7 +43,7 @@ def same_shares(context, strategy, more):
         words['config'] = ','.join(draw.sample(queues, draw.randint(1, len(queues))))
         if strategy == 'CONSISTENT_HASH' and draw.random() < 0.5:
             words['nodes'] = draw.randint(1, 40)
-        ours, theirs = (context.peer(name).run('allocate', **words)[-1] for name in BOTH)
+        ours, theirs = (context.peer(name).run('allocate', **words)[-1] for name in ('sdk', other))
         same = (ours['name'], ours['shares']) == (theirs['name'], theirs['shares'])
         check(same, 'the results differ', (words, ours, theirs))
 

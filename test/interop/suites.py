@@ -8,6 +8,7 @@ from suite_cluster import cluster
 from suite_compression import compression
 from suite_crossed import crossed
 from suite_filters import filters
+from suite_go_consumers import go_consumers
 from suite_later import later
 from suite_metrics import metrics
 from suite_mixed import mixed, polling
@@ -41,6 +42,7 @@ SUITES = {
     'ordered': ordered,
     'replies': replies,
     'traces': traces,
+    'go-consumers': go_consumers,
     'timers': timers,
     'pop-mode': pop_mode,
     'proxy': proxy,

@@ -13,16 +13,28 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 )
 
-// consume ends after `expect` deliveries, after the timeout, or by "stop".
-// With fail=on every delivery is retried.
-func consume(c *command) error {
+func (c *command) consumerOptions() []consumer.Option {
 	options := []consumer.Option{consumer.WithNameServer([]string{c.text("namesrv", "")}),
 		consumer.WithGroupName(c.text("group", "")), consumer.WithInstance(c.instance("receiver")),
-		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset), consumer.WithConsumerOrder(false)}
+		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
+		consumer.WithConsumerOrder(c.text("ordered", "off") == "on")}
 	if times := c.number("max_reconsume", -1); times >= 0 {
 		options = append(options, consumer.WithMaxReconsumeTimes(int32(times)))
 	}
-	pusher, err := rocketmq.NewPushConsumer(options...)
+	if c.text("broadcast", "off") == "on" {
+		options = append(options, consumer.WithConsumerModel(consumer.BroadCasting))
+	}
+	if topic, found := c.values["trace"]; found {
+		options = append(options, consumer.WithTrace(&primitive.TraceConfig{TraceTopic: topic,
+			GroupName: c.text("group", ""), NamesrvAddrs: []string{c.text("namesrv", "")}}))
+	}
+	return options
+}
+
+// consume ends after `expect` deliveries, after the timeout, or by "stop".
+// With fail=on every delivery is retried.
+func consume(c *command) error {
+	pusher, err := rocketmq.NewPushConsumer(c.consumerOptions()...)
 	if err != nil {
 		return err
 	}
@@ -30,6 +42,9 @@ func consume(c *command) error {
 	deliveries, expect := 0, c.number("expect", 1<<30)
 	enough := make(chan struct{})
 	selector := consumer.MessageSelector{Type: consumer.TAG, Expression: c.text("expression", "*")}
+	if condition, found := c.values["sql"]; found {
+		selector = consumer.MessageSelector{Type: consumer.SQL92, Expression: condition}
+	}
 	listener := func(ctx context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 		lock.Lock()
 		defer lock.Unlock()
@@ -42,6 +57,10 @@ func consume(c *command) error {
 		if c.text("fail", "off") == "off" {
 			return consumer.ConsumeSuccess, nil
 		}
+		if orderly, found := primitive.GetOrderlyCtx(ctx); found {
+			orderly.SuspendCurrentQueueTimeMillis = 50
+			return consumer.SuspendCurrentQueueAMoment, nil
+		}
 		if concurrent, found := primitive.GetConcurrentlyCtx(ctx); found {
 			concurrent.DelayLevelWhenNextConsume = 1
 		}
@@ -52,6 +71,9 @@ func consume(c *command) error {
 	}
 	if err = pusher.Start(); err != nil {
 		return err
+	}
+	if c.text("ordered", "off") == "on" {
+		go commitOften(c, pusher.(committer))
 	}
 	select {
 	case <-enough:
@@ -66,6 +88,22 @@ func consume(c *command) error {
 	defer lock.Unlock()
 	c.event("done", pairs{"deliveries": deliveries})
 	return nil
+}
+
+type committer interface{ PersistConsumerOffset() error }
+
+// commitOften spares the 10 s before the client's first commit, for which it has no option.
+func commitOften(c *command, pusher committer) {
+	for {
+		select {
+		case <-c.stopped:
+			return
+		case <-c.ended:
+			return
+		case <-time.After(200 * time.Millisecond):
+			_ = pusher.PersistConsumerOffset()
+		}
+	}
 }
 
 func (c *command) received(message *primitive.MessageExt) {

@@ -81,6 +81,10 @@ func (c *command) run() {
 		err = send(c)
 	case "consume":
 		err = consume(c)
+	case "poll":
+		err = poll(c)
+	case "allocate":
+		allocate(c)
 	case "transact":
 		err = transact(c)
 	case "load":

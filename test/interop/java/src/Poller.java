@@ -35,7 +35,8 @@ final class Poller {
         while (command.stopped.getCount() > 0) {
             List<MessageExt> messages = consumer.poll(50);
             for (MessageExt message : messages) {
-                Output.event(command.id, "received", "key", message.getKeys(), "queue", message.getQueueId());
+                Output.event(command.id, "received", "key", message.getKeys(), "queue", message.getQueueId(),
+                    "offset", message.getQueueOffset());
             }
             if (!messages.isEmpty()) {
                 consumer.commit(consumer.assignment(), true);

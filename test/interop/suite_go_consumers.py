@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The consumers of the Go client beside our SDK: ordered, pulling, filtered, broadcasting and traced."""
+
+import os
+import subprocess
+
+import wire
+from report import check, wait_until
+from suite_clients import dead_letters
+from suite_filters import choose
+from suite_ordered import Topic, same_shares
+
+COUNT = 20
+
+
+def go_consumers(context, report):
+    context.begin_peers('go', 'sdk')
+    pair = context.servers()
+    for strategy in ('AVG', 'AVG_BY_CIRCLE'):
+        report.case('go: allocates %s as the SDK does' % strategy, same_shares, context, strategy, {}, 'go')
+    report.case('go: an orderly consumer takes turns with the SDK', ordered_turns, context)
+    report.case('go: an orderly consumer tries in place, then gives up', tries, context)
+    report.case('go: a pull consumer takes turns with the SDK', polled_turns, context)
+    report.case('go: a pull consumer reads from an offset', pull_from, context)
+    report.case('go: a condition chooses old and new messages', choose, context, pair, 'go')
+    report.case('go: each broadcasting member gets everything', broadcast, context)
+    report.case('go: our mqadmin reads the trace of a consumer', traced, context)
+
+
+class FedTopic(Topic):
+    """Our SDK sends to it."""
+
+    def __init__(self, context, name, queues):
+        super().__init__(context, context.kind, name, queues)
+        self.where = {'namesrv': self.pair.namesrv, 'group': name, 'topic': name}
+
+    def feed(self, count):
+        job = self.context.peer('sdk').begin('send', **self.where, count=count, prefix='m')
+        job.wait()
+        return job.of('sent')
+
+    def await_commits(self, sent):
+        ends = {event['queue']: str(event['offset'] + 1) for event in sent}
+        ask = {'consumerGroup': self.name, 'topic': self.name}
+        with wire.Connection(self.pair.broker) as broker:
+
+            def offsets():
+                return {queue: broker.call(14, {**ask, 'queueId': queue}).ext.get('offset') for queue in ends}
+
+            wait_until(lambda: offsets() == ends, 30, lambda: 'the offsets %s are %s' % (offsets(), ends))
+
+
+def by_queue(events):
+    """Keeps the order within each queue."""
+    return [(e['queue'], e['offset'], e['key']) for e in sorted(events, key=lambda event: event['queue'])]
+
+
+def received(job, count):
+    job.until(lambda job: len(job.of('received')) >= count, 40, '%d messages' % count)
+    return by_queue(job.of('received'))
+
+
+def ordered_turns(context):
+    topic = FedTopic(context, 'Go-ordered', 2)
+    for name in ('sdk', 'go', 'sdk'):
+        sent, job = topic.feed(COUNT), topic.member(name, ordered='on')
+        try:
+            check(received(job, COUNT) == by_queue(sent), name + ' got others, or out of order', job.events)
+            check(not topic.free_queues(), name + ' has not locked every queue')
+            topic.await_commits(sent)
+        finally:
+            job.stop()
+
+
+def tries(context):
+    topic = FedTopic(context, 'Go-tries', 1)
+    topic.feed(2)
+    job = topic.member('go', ordered='on', fail='on', max_reconsume=0)
+    try:
+        dead = wait_until(lambda: dead_letters(topic.pair.broker, topic.name), 40, 'both are dead letters')
+    finally:
+        job.stop()
+    # This client tries once more than Java's. It does not tell the broker of these tries, so with another
+    # maximum than 0 the messages would go through the retry topic first.
+    calls = [(event['key'], event['reconsume']) for event in job.of('received')]
+    check(calls == [('m-0', 0), ('m-0', 1), ('m-1', 0), ('m-1', 1)], 'other calls', calls)
+    check([record['properties']['KEYS'] for record in dead] == ['m-0', 'm-1'], 'other dead letters', dead)
+
+
+def polled_turns(context):
+    topic = FedTopic(context, 'Go-polled', 2)
+    for name in ('sdk', 'go', 'sdk'):
+        sent, job = topic.feed(COUNT), context.peer(name).begin('poll', **topic.where)
+        try:
+            check(received(job, COUNT) == by_queue(sent), name + ' did not get just the new ones', job.events)
+            topic.await_commits(sent)
+        finally:
+            job.stop()
+
+
+def pull_from(context):
+    topic = FedTopic(context, 'Go-offset', 1)
+    sent = topic.feed(5)
+    with wire.Connection(topic.pair.broker) as broker:
+        queue = {'topic': topic.name, 'queueId': 0}
+        wait_until(lambda: broker.call(30, queue).ext['offset'] == '5', 30, 'all can be read')
+    job = context.peer('go').begin('poll', **topic.where, broker='broker-a', queue=0, offset=2)
+    job.wait()
+    check(by_queue(job.of('received')) == by_queue(sent[2:]), 'other messages', job.events)
+
+
+def broadcast(context):
+    topic = FedTopic(context, 'Go-broadcast', 2)
+    sent, path = topic.feed(COUNT), os.path.join(context.work, 'beside-go.json')
+    jobs = [topic.member('sdk', offset_file=path), topic.member('go', broadcast='on')]
+    try:
+        for job in jobs:
+            check(sorted(received(job, COUNT)) == by_queue(sent), job.peer.name + ' got others', job.events)
+    finally:
+        for job in jobs:
+            job.stop()
+
+
+def traced(context):
+    topic, trace = FedTopic(context, 'Go-traced', 1), Topic(context, context.kind, 'Go-trace', 1).name
+    message_id = topic.feed(1)[0]['msgId']
+    command = [os.path.join(context.build, 'bin', 'mqadmin'), 'queryMsgTraceById']
+    command += ['-i', message_id, '-t', trace, '-n', topic.pair.namesrv]
+
+    def shown():
+        return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False).stdout
+
+    def rows():
+        return [line.split()[:2] for line in shown().splitlines() if line.strip().endswith('success')]
+
+    job, expected = topic.member('go', trace=trace), [['Sub', topic.name]]
+    try:
+        wait_until(lambda: rows() == expected, 30, lambda: 'the trace is shown: ' + shown())
+    finally:
+        job.stop()
