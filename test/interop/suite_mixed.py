@@ -125,7 +125,7 @@ class Mixed:
         wait_until(is_balanced, 45, lambda: 'the queues are shared: %s' % self._assigned())
 
     def _send(self, sender, prefix):
-        self.context.peer(sender).run(
+        job = self.context.peer(sender).begin(
             'send',
             namesrv=self.pair.namesrv,
             group='MixedProducer',
@@ -133,6 +133,9 @@ class Mixed:
             count=COUNT,
             prefix=prefix,
         )
+        # Not until its end: the shutdown of Java's producer idles for up to 3 s.
+        job.until(lambda _: len(job.of('sent')) == COUNT or job.of('error'), 60, 'all its sends')
+        check(not job.of('error'), 'a send failed', job.of('error'))
 
     def _exchange(self, sender='java-5.5.0'):
         before = {name: len(job.of('received')) for name, job in self.jobs.items()}

@@ -25,6 +25,7 @@ def ordered(context, report):
         report.case(title, same_shares, context, strategy, {'nearby': 'on'})
     report.case('broadcast: each client goes on from the file of the other', offset_file, context)
     for kind in dict.fromkeys((context.kind, 'apache')):
+        context.servers(kind)  # Outside the first case, where a slow start looks like a wait for a lock.
         title = 'ordered, %s: ' % SERVERS[kind]
         report.case(title + 'queues pass between Java and the SDK under load', hand_over, context, kind)
         for name in BOTH:
