@@ -160,7 +160,7 @@ TEST_P(BatchDamageTest, OneBodyDoesNotDecompress_OnlyThatIsADeadLetter) {
   ASSERT_EQ(Ask(RequestCode::kSendMessage, header, "no zlib").code, 0);
   Send(1);
   Started("a");
-  EXPECT_EQ(CallsWithin(5), (Calls{"a0", "a2"}));
+  EXPECT_EQ(CallsWithin(5), (options_.ordered ? Calls{"a0", "a2"} : Calls{"a02"}));
   EXPECT_EQ(DeadLetterCount(), 1);
 }
 
