@@ -292,6 +292,7 @@ void ClientInstance::OnRouteReply(Ask ask, Result<proto::TopicRouteData> reply) 
   const int32_t template_count = lookups_[ask.topic].template_queue_count;
   const bool from_template = ask.asked != ask.topic;
   if (unknown_topic) {
+    if (!from_template) TellMembers([&ask](InstanceMember& member) { member.OnTopicMissing(ask.topic); });
     if (template_count > 0 && !from_template) {
       return StartAsk(ask.topic, std::string(names::kAutoCreateTopic));
     }

@@ -72,6 +72,8 @@ class InstanceMember {
   virtual void AddTopics(std::set<std::string>& topics) const = 0;
   virtual void FillHeartbeat(proto::HeartbeatData& heartbeat) const = 0;
   virtual void OnRouteChanged(const std::string& topic) = 0;
+  // A NameServer has answered that it does not know the topic.
+  virtual void OnTopicMissing(const std::string& /*topic*/) {}
   // A broker has accepted its first heartbeat from this client, or the first one after a lost connection.
   virtual void OnBrokerJoined() = 0;
   virtual void OnConnectionClosed(const Endpoint& broker) = 0;

@@ -68,7 +68,7 @@ struct ClientObserver::SentMessage {
 template <class Fn>
 void ClientObserver::RunHook(Fn&& hook) {
   const Status ran = RunUserCode(hook);
-  if (!ran.ok()) log_.Error("a hook or metrics callback threw", {{"group", group_}, {"what", ran.text()}});
+  if (!ran.ok()) log_.Warn("a hook or metrics callback threw", {{"group", group_}, {"what", ran.text()}});
 }
 
 // Observes one call of a listener. The destructor does the second half, so that it is also done if the

@@ -161,6 +161,13 @@ void GroupMember::OnRouteChanged(const std::string& topic) {
   if (subscriptions_.contains(topic)) RebalanceSoon(Duration::zero());
 }
 
+void GroupMember::OnTopicMissing(const std::string& topic) {
+  // Brokers create retry topics when they are needed.
+  if (!running() || !subscriptions_.contains(topic) || IsRetryTopic(topic)) return;
+  log().Warn("a subscribed topic does not exist, or its brokers are down; check the name, or create it",
+             {{"group", options_.group}, {"topic", topic}});
+}
+
 void GroupMember::OnBrokerJoined() { RebalanceSoon(Duration::zero()); }
 
 void GroupMember::PersistOffsets() {

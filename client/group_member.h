@@ -126,6 +126,7 @@ class GroupMember final : public InstanceMember {
   void AddTopics(std::set<std::string>& topics) const override;
   void FillHeartbeat(proto::HeartbeatData& heartbeat) const override;
   void OnRouteChanged(const std::string& topic) override;
+  void OnTopicMissing(const std::string& topic) override;
   void OnBrokerJoined() override;
   void OnConnectionClosed(const Endpoint& broker) override;
   void PersistOffsets() override;

@@ -135,7 +135,7 @@ std::vector<MessageQueue> PopMode::Assignment() const {
   return assignment_;
 }
 
-// A message that waits for a thread uses up its invisible time, and no other member can have it. So beyond
+// While a message waits for a thread, no other member can have it, and it may need renewals. So beyond
 // one call for each thread, the member holds only as many as the listener has finished in a tick.
 size_t PopMode::Room() const {
   if (!member_.running() || member_.suspended()) return 0;
@@ -175,21 +175,26 @@ void PopMode::Take() {
 }
 
 void PopMode::Submit(std::vector<ReceivedMessage> messages) {
-  const MonoTime expires = member_.instance().Now() + options_.pop_invisible_time;
+  const MonoTime now = member_.instance().Now();
   for (auto begin = messages.begin(), end = begin; begin != messages.end(); begin = end) {
     // A call of the listener gets messages of one queue.
     const PopReceipt* receipt = ReceiptOf(*begin);
     for (; end != messages.end() && ReceiptOf(*end) == receipt; ++end) held_bytes_ += end->body().size();
     const bool unsubscribed = member_.SubscriptionOf(receipt->ack.topic) == nullptr;
-    Held held{begin->queue(), expires, static_cast<size_t>(end - begin),
+    Held held{begin->queue(), now, static_cast<size_t>(end - begin),
               std::make_shared<std::atomic<bool>>(unsubscribed)};
     held.from.topic = receipt->ack.topic;
     ConsumeSource source{begin->queue(), ++last_serial_, held.dropped};
     held_count_ += held.message_count;
-    held_.emplace(last_serial_, std::move(held));
     std::vector<ReceivedMessage> part(std::make_move_iterator(begin), std::make_move_iterator(end));
-    submit_(std::make_shared<ConsumeBatch>(std::move(source), std::move(part),
-                                           static_cast<size_t>(options_.consume_batch_size)));
+    held.batch = std::make_shared<ConsumeBatch>(std::move(source), std::move(part),
+                                                static_cast<size_t>(options_.consume_batch_size));
+    held.leases.reserve(held.message_count);
+    for (const ConsumeTask& task : held.batch->tasks()) {
+      for (size_t i = 0; i < task.messages.size(); ++i)
+        held.leases.push_back({&task, i, now + options_.pop_invisible_time});
+    }
+    submit_(held_.emplace(last_serial_, std::move(held)).first->second.batch);
   }
   ArmTick();
 }
@@ -199,33 +204,80 @@ void PopMode::OnTaskDone(const ConsumeTask& task) {
   const auto found = held_.find(task.source->queue_serial);
   Held& held = found->second;
   const MonoTime now = member_.instance().Now();
-  const bool skipped = task.outcome == ConsumeTask::Outcome::kSkipped;
-  // The broker has taken such a message back. Apache's would make a second copy if it were delayed now.
-  const bool expired = now >= held.expires;
+  const auto first = static_cast<size_t>(task.messages.data() - held.batch->tasks().front().messages.data());
   int64_t done = 0;
   for (size_t i = 0; i < task.messages.size(); ++i) {
-    const ReceivedMessage& message = task.messages[i];
-    held_bytes_ -= message.body().size();
-    if (task.Done(i)) {
-      ++done;
-      requests_.AckSoon(message);
-    } else if (!expired) {
-      skipped ? requests_.Release(message) : GiveBack(message, task.delay_level);
-    }
+    Lease& lease = held.leases[first + i];
+    lease.task_done = true;
+    if (task.Done(i)) ++done;
+    if (!lease.renewing) Settle(held, lease, now);
   }
-  if (!skipped) {
+  if (task.outcome != ConsumeTask::Outcome::kSkipped) {
     finished_now_ += task.messages.size();
     member_.stats().Consumed(held.from.topic, {done, std::ssize(task.messages) - done, task.took}, now);
-    if (expired) {
-      member_.log().Warn(
-          "a listener returned after pop_invisible_time, so its messages may come again; raise it",
-          {{"group", options_.group}, {"topic", held.from.topic}});
-    }
   }
-  held_count_ -= task.messages.size();
-  held.message_count -= task.messages.size();
   if (held.message_count == 0) held_.erase(found);
   TakeSoon();
+}
+
+void PopMode::Settle(Held& held, const Lease& lease, MonoTime now) {
+  const ReceivedMessage& message = lease.message();
+  const bool skipped = lease.task->outcome == ConsumeTask::Outcome::kSkipped;
+  // The broker has taken such a message back. Apache's would make a second copy if it were delayed now.
+  const bool expired = now >= lease.expires;
+  if (lease.task->Done(lease.index)) {
+    requests_.AckSoon(message);
+  } else if (!expired) {
+    skipped ? requests_.Release(message) : GiveBack(message, lease.task->delay_level);
+  }
+  if (expired && !skipped) {
+    member_.log().Warn(
+        "a popped message may come again: its listener outlasted consume_timeout, or a renewal failed",
+        {{"group", options_.group}, {"topic", held.from.topic}});
+  }
+  held_bytes_ -= message.body().size();
+  --held_count_;
+  --held.message_count;
+}
+
+// In the last tick before half of the invisible time is over. After a failure, again in each tick.
+void PopMode::RenewDue() {
+  const MonoTime now = member_.instance().Now();
+  const MonoTime soon = now + kPopTick + options_.pop_invisible_time / 2;
+  for (const auto& [serial, held] : held_) {
+    for (size_t i = 0; i < held.leases.size(); ++i) {
+      const Lease& lease = held.leases[i];
+      if (lease.task_done || lease.renewing || lease.expires > soon || lease.expires <= now) continue;
+      const int64_t started_ns = lease.task->started_ns.load();
+      const MonoTime since = started_ns == 0 ? held.popped : MonoTime(Duration(started_ns));
+      if (lease.expires < since + options_.consume_timeout) Renew(serial, i);
+    }
+  }
+}
+
+void PopMode::Renew(uint64_t serial, size_t index) {
+  const MonoTime expires = member_.instance().Now() + options_.pop_invisible_time;
+  auto answered = [weak = Weak(), serial, index, expires](Result<ReceivedMessage> renewed) {
+    const auto self = weak.lock();
+    if (!self || self->member_.phase() == MemberPhase::kClosed) return;
+    const MonoTime now = self->member_.instance().Now();
+    Held& held = self->held_.at(serial);
+    Lease& lease = held.leases[index];
+    lease.renewing = false;
+    if (renewed.ok()) {
+      lease.renewed = *std::move(renewed);
+      lease.expires = expires;
+    } else if (renewed.status().code() == StatusCode::kNotFound) {  // The receipt is void.
+      lease.expires = now;
+    }
+    if (!lease.task_done) return;
+    self->Settle(held, lease, now);
+    if (held.message_count == 0) self->held_.erase(serial);
+    self->TakeSoon();
+  };
+  Lease& due = held_.at(serial).leases[index];
+  due.renewing = true;
+  requests_.ChangeInvisibleTime(due.message(), options_.pop_invisible_time, std::move(answered));
 }
 
 void PopMode::GiveBack(const ReceivedMessage& message, int32_t delay_level) {
@@ -239,19 +291,25 @@ void PopMode::GiveBack(const ReceivedMessage& message, int32_t delay_level) {
 // No call begins for a message that another member may have by the next tick.
 void PopMode::DropStale() {
   const MonoTime next_tick = member_.instance().Now() + kPopTick;
+  const auto stale = [next_tick](const Lease& lease) {
+    return lease.expires <= next_tick && lease.task->started_ns.load() == 0;
+  };
   for (const auto& [serial, held] : held_) {
-    if (held.expires <= next_tick || member_.SubscriptionOf(held.from.topic) == nullptr)
+    if (std::ranges::any_of(held.leases, stale) || member_.SubscriptionOf(held.from.topic) == nullptr)
       held.dropped->store(true);
   }
 }
 
 void PopMode::ArmTick() {
-  if (ticking_ || !member_.running() || (held_.empty() && finished_before_ == 0)) return;
+  if (ticking_ || (held_.empty() && finished_before_ == 0)) return;
   ticking_ = true;
   const auto tick = [weak = Weak()] {
     const auto self = weak.lock();
     if (!self) return;
     self->ticking_ = false;
+    // Listeners that a shutdown waits for still need renewals.
+    if (!self->member_.running() && self->member_.phase() != MemberPhase::kDraining) return;
+    self->RenewDue();
     self->finished_before_ = std::exchange(self->finished_now_, 0);
     self->DropStale();
     self->ArmTick();

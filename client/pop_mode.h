@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,7 +23,8 @@ namespace orbitmq::client {
 //
 // Threads: owned by the loop, except Assignment.
 // Invariants: (1) a message is acknowledged only after the listener has processed it, or the broker has made
-// a dead letter of it; (2) messages that it holds are settled even if the group has returned to pulling.
+// a dead letter of it; (2) messages that it holds are settled even if the group has returned to pulling;
+// (3) a message is not settled while its invisible time is being renewed, because that replaces its receipt.
 class PopMode final {
  public:
   // The references and this object belong to the member's owner. `submit` hands calls to the listener's
@@ -43,12 +45,24 @@ class PopMode final {
   void Describe(proto::ConsumerRunningInfo& info) const;
 
  private:
-  // A batch whose tasks are not all done.
+  // The member's hold on one message.
+  struct Lease {
+    const ConsumeTask* task;
+    size_t index;  // Among the task's messages.
+    MonoTime expires;
+    std::optional<ReceivedMessage> renewed{};  // With the newest receipt.
+    bool renewing = false;
+    bool task_done = false;
+    const ReceivedMessage& message() const { return renewed ? *renewed : task->messages[index]; }
+  };
+  // A batch whose messages are not all settled.
   struct Held {
     MessageQueue from;  // With the subscribed topic.
-    MonoTime expires;
-    size_t message_count;
+    MonoTime popped;
+    size_t message_count;  // Not settled yet.
     std::shared_ptr<std::atomic<bool>> dropped;
+    ConsumeBatchPtr batch{};
+    std::vector<Lease> leases{};  // In the order of the batch.
   };
 
   std::weak_ptr<PopMode> Weak() { return member_.Hold(this); }
@@ -61,6 +75,9 @@ class PopMode final {
   void Take();
   void Submit(std::vector<ReceivedMessage> messages);
   void GiveBack(const ReceivedMessage& message, int32_t delay_level);
+  void Settle(Held& held, const Lease& lease, MonoTime now);
+  void RenewDue();
+  void Renew(uint64_t serial, size_t index);
   void DropStale();
   void ArmTick();
 

@@ -29,9 +29,17 @@ void PopReceiver::SetSources(const std::string& topic, const std::vector<Message
                 [&](const auto& one) { return one.first.topic == topic && !wanted.contains(one.first); });
   for (const MessageQueue& name : wanted) {
     SourcePtr& source = sources_[name];
-    if (!source) source = std::make_shared<Source>(Source{.name = name});
+    if (!source) {
+      source = std::make_shared<Source>(Source{.name = name});
+      for (const CallPtr& call : calls_) ++call->visits_left;
+    }
     LookAgain(name);  // The filter or the master may be new.
   }
+}
+
+void PopReceiver::EndLookup() {
+  --lookups_out_;
+  StepSoon();
 }
 
 std::vector<MessageQueue> PopReceiver::Sources() const {
@@ -108,7 +116,7 @@ void PopReceiver::Step() {
     if (const SourcePtr source = over && call->visits_left == 0 ? nullptr : NextReady()) {
       Visit(source, call);
     } else if (over) {
-      call->done(Nothing());
+      if (lookups_out_ == 0) call->done(Nothing());
     } else {
       due = std::min(due, call->deadline);
     }

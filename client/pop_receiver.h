@@ -31,6 +31,9 @@ class PopReceiver final {
 
   // Replaces the sources of `topic`. Those of a topic that is no longer subscribed go by themselves.
   void SetSources(const std::string& topic, const std::vector<MessageQueue>& names);
+  // Between these two, sources may still come, so no call ends for lack of messages. Pairs may overlap.
+  void BeginLookup() { ++lookups_out_; }
+  void EndLookup();
   std::vector<MessageQueue> Sources() const;
   // As SimpleConsumer::Receive, but the messages may be compressed. The options must be valid.
   void Receive(const ReceiveOptions& options, Completion<Messages> done);
@@ -83,6 +86,7 @@ class PopReceiver final {
   MessageQueue last_visited_;
   Status no_route_;             // Why there is no source.
   std::vector<CallPtr> calls_;  // The oldest first.
+  size_t lookups_out_ = 0;
   bool step_posted_ = false;
   MonoTime timer_due_ = kNever;
   Timer timer_;

@@ -401,19 +401,42 @@ void PullConsumerCore::Commit(const std::map<MessageQueue, int64_t>& offsets, Co
       return end(Status(StatusCode::kInvalidArgument, StrCat("cannot commit offset ", offset, " in ",
                                                              QueueInError(name), "; it must be 0 or more")));
     }
-    const auto all = std::make_shared<FirstError>(std::move(end));
-    std::vector<QueuePtr> queues;
-    for (const auto& [name, offset] : offsets) {
-      if (const QueuePtr queue = member_.queues().Find(name)) {
-        queue->SetCommitPoint(offset);
-        queue->ForgetPersisted();
-        queues.push_back(queue);
-      } else {
-        all->Note(NotAssigned(name));
-      }
-    }
-    Persist(queues, [all](Result<Done> result) { all->Note(result.status()); });
+    const auto commit = [this, offsets](Done, Completion<Done> last) {
+      CommitChecked(offsets, std::move(last));
+    };
+    CheckNotPastEnd(offsets, Then<Done>(std::move(end), commit));
   });
+}
+
+void PullConsumerCore::CheckNotPastEnd(const std::map<MessageQueue, int64_t>& offsets,
+                                       Completion<Done> done) {
+  const auto all = std::make_shared<FirstError>(std::move(done));
+  for (const auto& [name, offset] : offsets) {
+    const QueuePtr queue = member_.queues().Find(name);
+    // The usual commit, of what was fetched, needs no request.
+    if (!queue || (queue->located() && offset <= queue->window().read_up_to())) continue;
+    Offsets(name, [all, where = QueueInError(name), wanted = offset](const Result<OffsetRange>& range) {
+      if (!range.ok()) return all->Note(range.status().Annotate(StrCat("commit in ", where)));
+      if (wanted <= range->end) return;
+      all->Note({StatusCode::kInvalidArgument,
+                 StrCat("cannot commit offset ", wanted, " in ", where, "; it must be 0..", range->end)});
+    });
+  }
+}
+
+void PullConsumerCore::CommitChecked(const std::map<MessageQueue, int64_t>& offsets, Completion<Done> done) {
+  const auto all = std::make_shared<FirstError>(std::move(done));
+  std::vector<QueuePtr> queues;
+  for (const auto& [name, offset] : offsets) {
+    if (const QueuePtr queue = member_.queues().Find(name)) {
+      queue->SetCommitPoint(offset);
+      queue->ForgetPersisted();
+      queues.push_back(queue);
+    } else {
+      all->Note(NotAssigned(name));
+    }
+  }
+  Persist(queues, [all](Result<Done> result) { all->Note(result.status()); });
 }
 
 void PullConsumerCore::Persist(const std::vector<QueuePtr>& queues, Completion<Done> done) {

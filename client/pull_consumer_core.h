@@ -98,6 +98,8 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   void FindBroker(const MessageQueue& queue, Completion<Endpoint> done);
   void FindOffset(const MessageQueue& queue, SeekTarget target, Completion<int64_t> done);
   void AwaitPosition(const MessageQueue& name, MonoTime deadline, Completion<int64_t> done);
+  void CheckNotPastEnd(const std::map<MessageQueue, int64_t>& offsets, Completion<Done> done);
+  void CommitChecked(const std::map<MessageQueue, int64_t>& offsets, Completion<Done> done);
   void Persist(const std::vector<QueuePtr>& queues, Completion<Done> done);
 
   std::atomic<Mode> mode_;

@@ -66,8 +66,32 @@ void SimpleConsumerCore::Receive(ReceiveOptions options, Completion<Messages> do
                          {"invisible_time (ms)", options.invisible_time.count(), 10, kLongestTime.count()},
                          {"wait (ms)", options.wait.count(), 0, kLongestTime.count()}});
   if (!valid.ok()) return done(valid);
-  OnLoop(std::move(done),
-         [this, options](Completion<Messages> then) { receiver_.Receive(options, std::move(then)); });
+  OnLoop(std::move(done), [this, options](Completion<Messages> then) {
+    LookUpNewTopics();
+    receiver_.Receive(options, std::move(then));
+  });
+}
+
+// A short Receive would be over before the first rebalance of a subscription has found its brokers.
+void SimpleConsumerCore::LookUpNewTopics() {
+  std::erase_if(looked_up_, [this](const auto& one) { return !member_.SubscriptionOf(one.first); });
+  for (const auto& [name, subscription] : member_.subscriptions()) {
+    const int64_t version = subscription.data.sub_version;
+    if (std::exchange(looked_up_[name], version) == version) continue;
+    receiver_.BeginLookup();
+    member_.instance().Lookup({name}, [weak = weak_from_this()](const Result<RoutePtr>& route) {
+      const auto self = weak.lock();
+      if (!self || !self->member_.running()) return;
+      if (route.ok()) self->UseRoute(**route);
+      self->receiver_.EndLookup();
+    });
+  }
+}
+
+void SimpleConsumerCore::UseRoute(const TopicRoute& route) {
+  std::vector<MessageQueue> sources = route.subscribe_queues;
+  for (MessageQueue& source : sources) source.queue_id = proto::kPopAnyQueue;
+  receiver_.SetSources(route.topic, sources);
 }
 
 SimpleConsumerCore::Messages SimpleConsumerCore::HandOver(Messages messages) {
@@ -146,9 +170,7 @@ void SimpleConsumerCore::ChangeInvisibleTime(const ReceivedMessage& message, Mil
 }
 
 void SimpleConsumerCore::FindShare(const std::string& topic, Completion<QueueShare> done) {
-  std::vector<MessageQueue> sources = member_.instance().routes().Find(topic)->subscribe_queues;
-  for (MessageQueue& source : sources) source.queue_id = proto::kPopAnyQueue;
-  receiver_.SetSources(topic, sources);
+  UseRoute(*member_.instance().routes().Find(topic));
   done(QueueShare{});
 }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -52,12 +54,15 @@ class SimpleConsumerCore final : public GroupConsumer,
   // Calls work(done) on the loop, unless the consumer is shut down by then.
   template <class T, class Work>
   void OnLoop(Completion<T> done, Work work);
+  void LookUpNewTopics();
+  void UseRoute(const TopicRoute& route);
   void AckOnLoop(const Messages& messages, Completion<Done> done);
 
   const SimpleConsumerOptions options_;
   GroupMember member_;
   PopCalls requests_;
   PopReceiver receiver_;
+  std::map<std::string, int64_t> looked_up_;  // By topic, the version of its subscription.
 };
 
 }  // namespace orbitmq::client

@@ -122,6 +122,31 @@ TEST_F(ObservingTest, SendHooks_AreNestedBeforeTheCallbackAndMayThrow) {
   EXPECT_TRUE(log_.Has("threw", "early") && log_.Has("threw", "late"));
 }
 
+TEST_F(ObservingTest, Hook_ThrowsEachTime_IsLoggedOnce) {
+  Serve();
+  ClientOptions client = Client();
+  client.send_hooks = {[](Message&) -> AfterSend { throw std::runtime_error("again"); }};
+  client.log = [this](ClientLogLevel, std::string_view line) {
+    if (line.find("threw") != line.npos) events_.emplace_back(line);
+  };
+  ProducerCore& producer = New<ProducerCore>(Producing("p", client));
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(Produce(producer, Saying("1")).ok());
+  EXPECT_EQ(events_.size(), 1u);
+}
+
+TEST_F(ObservingTest, Subscription_TopicDoesNotExist_WarnsOnce) {
+  Serve();
+  PushConsumerOptions options = Consuming();
+  options.subscriptions = {{"typo"}};
+  options.client.log = [this](ClientLogLevel level, std::string_view line) {
+    if (level == ClientLogLevel::kWarn) events_.emplace_back(line);
+  };
+  Consume(options);
+  Run(Millis(10000));
+  ASSERT_EQ(events_.size(), 1u);
+  EXPECT_NE(events_[0].find("typo"), std::string::npos);
+}
+
 TEST_F(ObservingTest, SendHooks_SeeEachMessageOfEachKindOfSendOnce) {
   Serve();
   ProducerOptions options = Producing("p", Counting());

@@ -107,6 +107,8 @@ class PopTest : public testing::Test {
     options.consume_threads = 1;
     options.reconsume_times_max = 2;
     options.pop_invisible_time = seconds(4);
+    options.consume_timeout = seconds(20);
+    options.listener_executor = executor_;
     ConsumerNode& node = cluster_.AddPush(
         options, [this, delay_level](std::span<const ReceivedMessage> messages, ConsumeContext& context) {
           const ReceivedMessage& message = heard_.emplace_back(messages.front());
@@ -122,6 +124,18 @@ class PopTest : public testing::Test {
     return Within(time, [&] { return heard_.size() >= count; });
   }
 
+  // Pops "a" and keeps its call from beginning until RunHeldCall.
+  ConsumerNode& PushAndHoldCall() {
+    executor_ = [this](std::function<void()> call) { held_call_ = std::move(call); };
+    Send("a");
+    ConsumerNode& node = Push();
+    EXPECT_TRUE(Within(seconds(10), [&] { return held_call_ != nullptr; }));
+    return node;
+  }
+  void RunHeldCall() { std::exchange(held_call_, {})(); }
+
+  ListenerExecutor executor_;
+  std::function<void()> held_call_;
   Messages heard_;
   std::function<void()> on_heard_;
   std::vector<ConsumeHook> hooks_;
@@ -194,6 +208,15 @@ TEST_F(PopTest, Receive_WithoutAWait_FindsWhatCameSinceTheLastCall) {
     cluster_.RunFor(Millis(200));
     EXPECT_EQ(Bodies(Receive(node, 16, Millis(0))), letter);
   }
+}
+
+TEST_F(PopTest, Receive_WithoutAWaitBeforeTheRouteIsKnown_FindsTheBacklog) {
+  cluster_.MakeTopic(broker_, "U", 1);
+  Send("a", {.topic = "U"});
+  auto& node = Simple();
+  EXPECT_TRUE(node.consumer().Unsubscribe("T").ok());
+  EXPECT_TRUE(node.consumer().Subscribe({"U"}).ok());
+  EXPECT_EQ(Bodies(Receive(node, 16, Millis(0))), "a");
 }
 
 TEST_F(PopTest, Receive_Backlog_ReturnsMoreThanOneRequestHolds) {
@@ -408,6 +431,40 @@ TEST_F(PopTest, Push_SlowListeners_ShareOneQueueWithoutRepeats) {
   Push();
   EXPECT_TRUE(Hears(12, seconds(8)));
   EXPECT_FALSE(Hears(13, seconds(5)));
+}
+
+TEST_F(PopTest, Push_ListenerSlowerThanTheInvisibleTime_GetsEachMessageOnce) {
+  on_heard_ = [this] { world_.scheduler.Spend(seconds(6)); };
+  Send("abcd");
+  Push();
+  EXPECT_FALSE(Hears(5, seconds(40)));
+  EXPECT_EQ(Bodies(heard_), "abcd");
+  for (const ReceivedMessage& message : heard_) EXPECT_EQ(message.reconsume_times(), 0);
+}
+
+TEST_F(PopTest, Push_ListenerReturnsDuringARenewal_AcknowledgesWithTheNewReceipt) {
+  auto& other = Simple();
+  ConsumerNode& node = PushAndHoldCall();
+  cluster_.RunFor(Millis(1500));
+  world_.network.Block(broker_.host().ip, node.host().ip);
+  cluster_.RunFor(Millis(700));
+  RunHeldCall();
+  node.consumer().Suspend();
+  cluster_.RunFor(Millis(100));
+  world_.network.HealAll();
+  EXPECT_EQ(Bodies(heard_), "a");
+  EXPECT_EQ(Bodies(Receive(other, 1, seconds(10))), "");
+}
+
+TEST_F(PopTest, Push_MessageWaits_IsRenewedUntilConsumeTimeout) {
+  auto& other = Simple();
+  PushAndHoldCall();
+  EXPECT_EQ(Bodies(Receive(other, 1, seconds(18))), "");
+  const Messages got = Receive(other, 1, seconds(10));
+  EXPECT_EQ(Bodies(got), "a");
+  EXPECT_TRUE(Ack(other, got).ok());
+  RunHeldCall();
+  EXPECT_EQ(Bodies(heard_), "");
 }
 
 TEST_F(PopTest, Push_SuspendedOrUnsubscribed_LeavesMessagesToOthers) {

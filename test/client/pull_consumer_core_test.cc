@@ -118,6 +118,19 @@ TEST_F(PullCoreTest, ManualCommit_NewGroup_KeepsWhereItBegan) {
   EXPECT_EQ(Committed(), 10);
 }
 
+TEST_F(PullCoreTest, Commit_PastTheEnd_IsRefusedAndCommitsNothing) {
+  options_.auto_commit = false;
+  Join();
+  EXPECT_TRUE(Commit({{Queue(0), 2}}).ok());
+  EXPECT_EQ(Commit({{Queue(0), 11}}).code(), StatusCode::kInvalidArgument);
+  EXPECT_EQ(Commit({{Queue(0), 3}, {Queue(1), 9999}}).code(), StatusCode::kInvalidArgument);
+  Run(seconds(2));
+  EXPECT_EQ(Committed(), 2);
+  StoreMany(0, 1);
+  EXPECT_TRUE(Commit({{Queue(0), 11}}).ok());
+  EXPECT_EQ(Committed(), 11);
+}
+
 TEST_F(PullCoreTest, Commit_Fails_SaysSoAndGoesOnTrying) {
   options_.auto_commit = false;
   Join();

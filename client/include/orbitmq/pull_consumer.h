@@ -93,8 +93,7 @@ struct OffsetRange {
 // Errors of all methods, besides those of servers and connections:
 //   kFailedPrecondition  the consumer was shut down, moved from, or inherited by fork()
 //   kNotFound            there is no such queue, or (Seek, Position, Pause, Resume, Commit) this consumer
-//   does
-//                        not have it, which a rebalance can cause at any time
+//                        does not have it, which a rebalance can cause at any time
 class ORBITMQ_EXPORT PullConsumer final {
  public:
   // Waits and fails like PushConsumer::Start.
@@ -148,6 +147,8 @@ class ORBITMQ_EXPORT PullConsumer final {
   Status Commit(const ReceivedMessage& message);
   // Commits for each queue the offset of the first message that is not finished (0 and up). Positions do not
   // change. With kNotFound, the other queues were still committed. kFailedPrecondition with `auto_commit`.
+  // kInvalidArgument: an offset is negative or past the end of Offsets(queue). Nothing is committed then, nor
+  // if that end cannot be learned; the broker is asked for it only if an offset is past what was fetched.
   Status Commit(const std::map<MessageQueue, int64_t>& offsets);
 
   // These three work for any topic and queue.

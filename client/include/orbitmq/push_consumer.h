@@ -80,8 +80,9 @@ struct PushConsumerOptions {
   // message as a SimpleConsumer does. The same in all members of the group. Refused together
   // with `ordered`, kBroadcasting, kTimestamp, or young_queues_from_first = false.
   bool allow_pop = false;
-  // For popped messages, in place of consume_timeout: the group gets a message again if the listener has not
-  // finished it so long after it was popped. 1 s .. 1 day.
+  // How long the messages of a member that has died stay hidden from the group. A live member renews this
+  // time when about half of it is over: for up to consume_timeout while a message waits for a thread, and as
+  // long again from the start of its call. 1 s .. 1 day.
   Millis pop_invisible_time{60000};
   // How often the members check how they divide the queues: 1 s .. 1 day.
   Millis rebalance_interval{20000};

@@ -72,7 +72,7 @@ class ORBITMQ_EXPORT SimpleConsumer final {
 
   // Returns messages as soon as any subscribed topic has some at any broker; none if `wait` is over. Topics
   // and brokers take turns. If a broker stops answering, a call can take ClientOptions::request_timeout
-  // longer.
+  // longer. Even with a `wait` of 0, the first call for a subscription waits for the topic's route.
   //
   // Errors: kInvalidArgument names the option. If no broker could be asked when `wait` is over, the reason,
   // such as kNotFound (topic, group), kPermissionDenied or kUnavailable; you may call again. If only some
