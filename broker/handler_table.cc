@@ -194,7 +194,7 @@ Handlers::Handlers(const Parts& p)
                    }}),
       group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats}),
       offset_admin({p.env, p.options, p.identity, p.topics, p.groups, p.clients, p.offsets, p.store, p.stats,
-                    p.losses}),
+                    p.losses, p.parked}),
       broker_admin({p.env, p.options, p.topics, p.identity, p.clients, p.duties, p.store, p.stats, p.ha,
                     p.role_change, p.env.clock().Wall(), [&publisher = p.publisher] { publisher.Changed(); },
                     p.offsets_lowered}),

@@ -150,6 +150,15 @@ bool GivesOffset(const proto::ResetOffsetRequestHeader& header) {
   return header.queue_id >= 0 && header.offset && *header.offset != -1;
 }
 
+// Only one pull of a queue gets a reset as its answer, but in broadcasting every member pulls that queue.
+// Java's pull consumers ignore request 220, so that answer is all that can reach them.
+bool MustTellEachMember(const ConsumerGroupDetails& group) {
+  if (group.message_model != proto::MessageModel::kBroadcasting || group.members.size() < 2) return false;
+  return group.consume_type != proto::ConsumeType::kConsumeActively ||
+         std::ranges::any_of(group.members,
+                             [](const ClientEntry& one) { return one.language == proto::Language::kCpp; });
+}
+
 }  // namespace
 
 Result<proto::ResetOffsetBody> OffsetAdmin::ResetTargets(const proto::ResetOffsetRequestHeader& header,
@@ -206,10 +215,20 @@ void OffsetAdmin::Reset(net::ServerRequest request) {
   if (!parts_.options.Get()->use_server_side_reset_offset) {
     return PushReset(std::move(request), *header, *std::move(targets));
   }
+  const auto details = parts_.clients.Details(header->group);
+  const bool tell_each = details && MustTellEachMember(*details);
   for (const auto& [queue, offset] : targets->offset_table) {
-    if (!parts_.offsets.Reset({header->group, header->topic, queue.queue_id}, offset)) {
+    const OffsetKey key{header->group, header->topic, queue.queue_id};
+    if (!parts_.offsets.Reset(key, offset)) {
       return ReplyError(request, ResponseCode::kSystemError, std::string(kOffsetTableFull));
     }
+    // Otherwise the member that pulls next would go back twice.
+    if (tell_each) (void)parts_.offsets.TakeReset(key, offset);
+  }
+  if (tell_each) {
+    TellOffsets(details->members, *header, *targets);
+  } else {
+    parts_.parked.LookAgain(header->topic, header->group);
   }
   ReplyBody(request, proto::EncodeBody(*targets));
 }

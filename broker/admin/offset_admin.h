@@ -12,6 +12,7 @@
 #include "broker/state/client_table.h"
 #include "broker/state/consumer_offsets.h"
 #include "broker/state/group_table.h"
+#include "broker/state/parked_requests.h"
 #include "broker/state/topic_table.h"
 #include "broker/state/unread_losses.h"
 #include "remoting/protocol/headers.h"
@@ -35,6 +36,7 @@ class OffsetAdmin final {
     store::MessageStore& store;
     BrokerStats& stats;
     const UnreadLosses& losses;
+    ParkedRequests& parked;
   };
   explicit OffsetAdmin(Parts parts) : parts_(parts) {}
 

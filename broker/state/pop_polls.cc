@@ -15,6 +15,9 @@ using proto::ResponseCode;
 constexpr int kDeadlinesAtOnce = 256;
 // Looks may be many and costly. After this time, other subscriptions, acks and expiries have their turn.
 constexpr Millis kLooksTime{5};
+// A connection may hold this many times what is still free: four fifths if it is alone. So a proxy gets much,
+// and yet there is room for the next connection.
+constexpr size_t kHeldPerFreeMax = 4;
 
 void ReplyNothing(net::ServerRequest& request, const PopPoll& poll, PopFinding found) {
   const bool full = !found.full.empty();
@@ -115,6 +118,15 @@ void PopPolls::Park(Waiting one) {
       filter_bytes_ + one.poll.filter_bytes > limits::kParkedPopFiltersBytesMax) {
     return ReplyNothing(one.request, one.poll, {.full = "too many pops wait at this broker"});
   }
+  one.peer = one.request.peer()->id();
+  Share& share = by_peer_[one.peer];  // A new one is never refused, so no empty one stays.
+  if (share.poll_count >= kHeldPerFreeMax * (limits::kParkedPullsMax - waiting_.size()) ||
+      share.filter_bytes > kHeldPerFreeMax * (limits::kParkedPopFiltersBytesMax - filter_bytes_)) {
+    return ReplyNothing(one.request, one.poll,
+                        {.full = "too many pops of this connection wait at this broker"});
+  }
+  ++share.poll_count;
+  share.filter_bytes += one.poll.filter_bytes;
   one.request.ReleaseFrame();
   const PopSubscription subscription(one.poll.group, one.poll.topic);
   std::set<uint64_t>& ids = by_subscription_[subscription];
@@ -132,6 +144,9 @@ void PopPolls::Unpark(uint64_t id) {
   const auto node = waiting_.extract(id);
   const PopPoll& poll = node.mapped().poll;
   filter_bytes_ -= poll.filter_bytes;
+  const auto share = by_peer_.find(node.mapped().peer);
+  share->second.filter_bytes -= poll.filter_bytes;
+  if (--share->second.poll_count == 0) by_peer_.erase(share);
   deadlines_.erase({poll.deadline, id});
   const auto ids = by_subscription_.find({poll.group, poll.topic});
   ids->second.erase(id);

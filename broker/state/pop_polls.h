@@ -71,6 +71,12 @@ class PopPolls final {
   struct Waiting {
     net::ServerRequest request;
     PopPoll poll;
+    uint64_t peer = 0;  // The id of the connection; `request` is gone once it is answered.
+  };
+  // What the waiting polls of one connection hold.
+  struct Share {
+    size_t poll_count = 0;
+    size_t filter_bytes = 0;
   };
   // One look of each waiting poll of a subscription. It may take several steps.
   struct Round {
@@ -96,6 +102,7 @@ class PopPolls final {
   std::map<uint64_t, Waiting> waiting_;  // By an id that grows.
   uint64_t last_id_ = 0;
   size_t filter_bytes_ = 0;
+  std::map<uint64_t, Share> by_peer_;
   std::map<PopSubscription, std::set<uint64_t>> by_subscription_;
   std::set<std::pair<MonoTime, uint64_t>> deadlines_;
   std::set<PopSubscription> woken_;

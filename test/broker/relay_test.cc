@@ -18,12 +18,14 @@ using std::chrono::seconds;
 class RelayTest : public BrokerFixture {
  protected:
   // A consumer of group G on topic T that reports itself as written in `language`.
-  std::unique_ptr<Caller> Join(const std::string& name, const std::string& ip, proto::Language language) {
+  std::unique_ptr<Caller> Join(const std::string& name, const std::string& ip, proto::Language language,
+                               proto::MessageModel model = proto::MessageModel::kClustering) {
     auto consumer = NewCaller(name, ip);
     proto::HeartbeatData data;
     data.client_id = name;
     proto::ConsumerData member;
     member.group_name = "G";
+    member.message_model = model;
     member.subscription_data_set.push_back(*BuildSubscription("T", "*"));
     data.consumer_data_set.push_back(std::move(member));
     Command beat = proto::MakeRequest(RequestCode::kHeartBeat, proto::HeartbeatRequestHeader{});
@@ -177,6 +179,39 @@ TEST_F(RelayTest, Relay_ConsumerThatNeverAnswers_IsConsumeMessageTimeout) {
       proto::MakeRequest(RequestCode::kConsumeMessageDirectly, Directly(*sent.ext.Find("msgId"))),
       seconds(15));
   EXPECT_EQ(reply.code, ResponseCode::kConsumeMsgTimeout) << reply.remark;
+}
+
+TEST_F(RelayTest, Reset_BroadcastingGroup_ReachesEachMemberOnce) {
+  Start();
+  ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  auto one = Join("c1", "10.0.0.3", proto::Language::kJava, proto::MessageModel::kBroadcasting);
+  auto other = Join("c2", "10.0.0.4", proto::Language::kCpp, proto::MessageModel::kBroadcasting);
+  const auto to_one = one->Record(RequestCode::kResetConsumerClientOffset, std::nullopt);
+  const auto to_other = other->Record(RequestCode::kResetConsumerClientOffset, std::nullopt);
+  proto::ResetOffsetRequestHeader reset;
+  reset.topic = "T";
+  reset.group = "G";
+  ASSERT_EQ(caller_->Call(RequestCode::kInvokeBrokerToResetOffset, reset).code, ResponseCode::kSuccess);
+  Run(milliseconds(500));
+  EXPECT_EQ(to_one->size(), 1u);
+  EXPECT_EQ(to_other->size(), 1u);
+  EXPECT_EQ(Pull({}).code, ResponseCode::kSuccess);
+}
+
+TEST_F(RelayTest, Reset_WaitingPull_IsAnsweredAtOnce) {
+  Start();
+  ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  Run(milliseconds(200));
+  const auto pull = caller_->Begin(PullRequest({.offset = 1, .wait = seconds(15)}), seconds(30));
+  Run(milliseconds(200));
+  ASSERT_FALSE(pull->has_value());
+  proto::ResetOffsetRequestHeader reset;
+  reset.topic = "T";
+  reset.group = "G";
+  ASSERT_EQ(caller_->Call(RequestCode::kInvokeBrokerToResetOffset, reset).code, ResponseCode::kSuccess);
+  Run(milliseconds(200));
+  ASSERT_TRUE(pull->has_value());
+  EXPECT_EQ((*pull)->code, ResponseCode::kPullOffsetMoved);
 }
 
 TEST_F(RelayTest, PushedReset_GoesToEveryMemberInTheFormOfItsLanguage) {

@@ -182,6 +182,12 @@ TEST_F(SqlPullTest, WaitingPops_DenseConditions_CountByTheirMemory) {
     caller_->Begin(proto::MakeRequest(RequestCode::kPopMessage, pop), seconds(30));
   Run(seconds(5));
   EXPECT_EQ(caller_->Call(RequestCode::kPopMessage, pop).code, ResponseCode::kPollingFull);
+  pop.poll_time = 500;
+  const auto other = NewCaller("other", "10.0.0.9");
+  EXPECT_EQ(other->Call(RequestCode::kPopMessage, pop).code, ResponseCode::kPollingTimeout)
+      << "one connection cannot take all room";
+  Run(seconds(20));
+  EXPECT_EQ(caller_->Call(RequestCode::kPopMessage, pop).code, ResponseCode::kPollingTimeout);
 }
 
 TEST_F(SqlPullTest, Notification_ReadEndsBeforeTheMatch_TellsOfMessages) {
