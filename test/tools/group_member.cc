@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A member of a consumer group that takes every message, until its input ends; but not the message "later",
-// which it wants again in two hours.
+// which it wants again in two hours. The group "everybody" is broadcasting.
 //   group_member NAMESERVER TOPIC GROUP [TAGS]
 #include <cstdio>
 
@@ -11,6 +11,7 @@ int main(int argc, char** argv) {
   orbitmq::PushConsumerOptions options;
   options.client.namesrv_addr = argv[1];
   options.group = argv[3];
+  if (options.group == "everybody") options.model = orbitmq::MessageModel::kBroadcasting;
   options.subscriptions = {{argv[2], argc == 5 ? argv[4] : "*"}};
   options.consume_from = orbitmq::ConsumeFrom::kFirstOffset;
   const auto consumer = orbitmq::PushConsumer::Start(

@@ -129,5 +129,13 @@ def why_tells_of_retries_and_tags(setting):
         typist.communicate(b"\n", timeout=WAIT)
 
 
+@case
+def progress_of_a_broadcasting_group_is_with_its_members(setting):
+    with subprocess.Popen([str(setting.binaries.parent / "test-bin/group_member"), setting.namesrv,
+                           setting.topic("Broadcast"), "everybody"], stdin=subprocess.PIPE) as member:
+        setting.until(lambda: "is broadcasting" in setting.call("consumerProgress", "-g", "everybody").stderr)
+        member.communicate(b"\n", timeout=WAIT)
+
+
 if __name__ == "__main__":
     sys.exit(main(CASES))

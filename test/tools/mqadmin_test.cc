@@ -11,6 +11,7 @@
 #include "remoting/protocol/codes.h"
 #include "tools/mqadmin/arguments.h"
 #include "tools/mqadmin/driver.h"
+#include "tools/mqadmin/group_facts.h"
 #include "tools/mqadmin/group_verdict.h"
 #include "tools/mqadmin/java_format.h"
 #include "tools/mqadmin/java_text.h"
@@ -377,6 +378,53 @@ TEST(Why, HealthyGroup_IsFine) {
   EXPECT_EQ(Judge(facts).text, "fine: 3 messages wait, none for long");
   EXPECT_EQ(Judge(facts).remedy, "");
   EXPECT_EQ(SlowestQueue(facts), &facts.queues[1]);
+}
+
+// The verdict on a queue whose 100 old messages were all delivered, and none committed.
+std::string VerdictWith(const RunningInfos& members) {
+  GroupFacts facts{.members = members.size(), .members_that_answer = members.size()};
+  facts.queues.push_back({.queue = {"T", "b", 0},
+                          .end = 100,
+                          .pulled_to = 100,
+                          .committed = false,
+                          .lag = 100,
+                          .in_flight = 100,
+                          .waited_ms = 68'000});
+  AddMembers("G", members, facts);
+  return Judge(facts).text;
+}
+
+TEST(Why, OrderedMemberWithoutTheLock_Waits_UnlessBroadcasting) {
+  RunningInfos members;
+  members["a"].properties["PROP_CONSUMEORDERLY"] = "true";
+  members["a"].mq_table[{"T", "b", 0}].locked = false;
+  EXPECT_EQ(VerdictWith(members), "waiting for a lock: a cannot lock T queue 0 of b, 100 messages wait");
+  members["a"].properties["messageModel"] = "BROADCASTING";
+  EXPECT_EQ(VerdictWith(members), "fine: nothing waits");
+}
+
+TEST(Why, PoppedButNotAcknowledged_IsNoSlowConsumer) {
+  RunningInfos members;
+  members["a"].mq_pop_table[{"T", "b", -1}] = {};
+  EXPECT_TRUE(VerdictWith(members).starts_with("not acknowledged: ")) << VerdictWith(members);
+}
+
+TEST(Why, MembersOfDifferentKinds_AreNamed) {
+  RunningInfos members;
+  members["a"].mq_table[{"T", "b", 0}] = {};
+  members["b"].properties = {{"PROP_CONSUME_TYPE", "CONSUME_POP"}};
+  EXPECT_TRUE(VerdictWith(members).starts_with("mixed group: b pops and a pulls"));
+  members["b"].properties = {{"PROP_CONSUMEORDERLY", "true"}};
+  EXPECT_TRUE(VerdictWith(members).starts_with("mixed group: b consumes in order and a does not"));
+}
+
+TEST(Why, UnownedQueue_NamesStrategiesOnlyIfTheyDiffer) {
+  RunningInfos members;
+  members["a"].properties["allocateMessageQueueStrategy"] = "org.AllocateMessageQueueAveragely@19c6";
+  members["b"].properties["allocateMessageQueueStrategy"] = "AVG";
+  EXPECT_EQ(VerdictWith(members), "queue without an owner: T queue 0 of b");
+  members["b"].properties["allocateMessageQueueStrategy"] = "AVG_BY_CIRCLE";
+  EXPECT_TRUE(VerdictWith(members).ends_with("strategies: AVG, AVG_BY_CIRCLE"));
 }
 
 TEST(Why, MessagesDeletedUnread_AreToldWhateverElse) {

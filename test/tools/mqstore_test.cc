@@ -445,6 +445,22 @@ TEST_F(MqstoreTest, TopicDeleted_StaysDeletedWhenQueuesAreRebuilt) {
   EXPECT_EQ(after.queues, 3) << "Alpha's one, which was made anew, and Beta's";
 }
 
+TEST_F(MqstoreTest, InternalTopics_NotInTheTable_AreNotUnknown) {
+  OpenStore();
+  for (const char* topic :
+       {"rmq_sys_ORBITMQ_POP", "rmq_sys_REVIVE_LOG_c", "RMQ_SYS_TRANS_OP_HALF_TOPIC", "Gone"}) {
+    Append(topic, 0, "body");
+  }
+  CloseStore();
+  fs::create_directories(options_.root + "/config");
+  ASSERT_TRUE(
+      WriteFileAtomically(env_->files(), options_.root + "/config/topics.json", R"({"topicConfigTable":{}})")
+          .ok());
+  const std::string told = Told(Verify());
+  EXPECT_NE(told.find("know the topic Gone"), std::string::npos) << told;
+  EXPECT_EQ(told.find("know the topic"), told.rfind("know the topic")) << told;
+}
+
 TEST_F(MqstoreTest, ConfigThatIsNoJson_IsDamage_OffsetsAheadAreANote) {
   MakeStore();
   fs::create_directories(options_.root + "/config");

@@ -68,29 +68,28 @@ std::vector<std::string> EqualIds(const proto::ConsumerConnection& members) {
   return equal;
 }
 
-void AddMembers(const std::string& group, const RunningInfos& infos, GroupFacts& facts) {
-  for (const auto& [client, info] : infos) {
-    const int64_t clock_ms = ClockOf(info, 0);
-    for (const auto& [queue, state] : info.mq_table) {
-      auto at = std::find_if(facts.queues.begin(), facts.queues.end(),
-                             [&queue = queue](const QueueProgress& one) { return one.queue == queue; });
-      if (at == facts.queues.end()) at = facts.queues.insert(at, {.queue = queue, .committed = false});
-      if (!at->committed) NoteBegin(state, *at);
-      at->owner = client;
-      at->last_pull_ms = state.last_pull_timestamp;
-      at->idle_ms = state.last_consume_timestamp > 0 ? clock_ms - state.last_consume_timestamp : 0;
-      at->cached = state.cached_msg_count;
-    }
-    for (const auto& [queue, state] : info.mq_pop_table) {
-      for (QueueProgress& one : facts.queues) {
-        if (PopReaches(queue, group, one.queue)) one.owner = client;
-      }
-    }
-    for (const auto& [topic, status] : info.status_table) {
-      facts.ok_tps += status.consume_ok_tps;
-      facts.failed_tps += status.consume_failed_tps;
-    }
-  }
+bool IsOrdered(const proto::ConsumerRunningInfo& info) {
+  return EqualsIgnoreCase(Property(info, "PROP_CONSUMEORDERLY"), "true");
+}
+
+// Our SDK reports the strategy's name, Java "package.Class@hash".
+std::string StrategyOf(const proto::ConsumerRunningInfo& info) {
+  const std::string told = Property(info, "allocateMessageQueueStrategy");
+  const std::string name = told.substr(0, told.find('@'));
+  if (name.ends_with(".AllocateMessageQueueAveragely")) return "AVG";
+  if (name.ends_with(".AllocateMessageQueueAveragelyByCircle")) return "AVG_BY_CIRCLE";
+  if (name.ends_with(".AllocateMessageQueueConsistentHash")) return "CONSISTENT_HASH";
+  return Printable(name);
+}
+
+void NoteKind(const std::string& client, const proto::ConsumerRunningInfo& info, GroupFacts& facts) {
+  // A push consumer may pop one topic and pull another, and always pulls its retry topic.
+  const bool pulls =
+      std::ranges::any_of(info.mq_table, [](const auto& entry) { return !IsRetryTopic(entry.first.topic); });
+  const bool pops = !info.mq_pop_table.empty() || Property(info, "PROP_CONSUME_TYPE") == "CONSUME_POP";
+  if (pops != pulls) (pops ? facts.popping_member : facts.pulling_member) = client;
+  (IsOrdered(info) ? facts.ordered_member : facts.unordered_member) = client;
+  if (const std::string name = StrategyOf(info); !pops && !name.empty()) facts.strategies.insert(name);
 }
 
 // The number of messages in the group's dead letter topic; 0 if there is no such topic.
@@ -168,6 +167,37 @@ std::vector<std::string> SwitchedOff(Session& session, const std::string& group)
 }
 
 }  // namespace
+
+void AddMembers(const std::string& group, const RunningInfos& infos, GroupFacts& facts) {
+  for (const auto& [client, info] : infos) {
+    const int64_t clock_ms = ClockOf(info, 0);
+    const bool shares = Property(info, "messageModel") != "BROADCASTING";
+    if (shares) NoteKind(Printable(client), info, facts);
+    for (const auto& [queue, state] : info.mq_table) {
+      auto at = std::find_if(facts.queues.begin(), facts.queues.end(),
+                             [&queue = queue](const QueueProgress& one) { return one.queue == queue; });
+      if (at == facts.queues.end()) at = facts.queues.insert(at, {.queue = queue, .committed = false});
+      at->awaits_lock = shares && IsOrdered(info) && !state.locked;
+      // Without the lock it has not begun: what the broker has delivered went to an earlier owner.
+      if (!at->committed && !at->awaits_lock) NoteBegin(state, *at);
+      at->owner = client;
+      at->last_pull_ms = state.last_pull_timestamp;
+      at->idle_ms = state.last_consume_timestamp > 0 ? clock_ms - state.last_consume_timestamp : 0;
+      at->cached = state.cached_msg_count;
+    }
+    for (const auto& [queue, state] : info.mq_pop_table) {
+      for (QueueProgress& one : facts.queues) {
+        if (!PopReaches(queue, group, one.queue)) continue;
+        one.owner = client;
+        one.popped = true;
+      }
+    }
+    for (const auto& [topic, status] : info.status_table) {
+      facts.ok_tps += status.consume_ok_tps;
+      facts.failed_tps += status.consume_failed_tps;
+    }
+  }
+}
 
 int64_t RetriesLater(Session& session, const std::string& group) {
   const auto brokers = BrokersOfGroup(session, group, "");

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "tools/mqadmin/group_verdict.h"
+#include "tools/mqadmin/group_view.h"
 #include "tools/mqadmin/session.h"
 
 namespace orbitmq::tools {
@@ -11,6 +12,9 @@ namespace orbitmq::tools {
 // Asks brokers and members for the data that `Judge` needs about a group. It warns about members that do not
 // answer. kNotFound if no broker has offsets of the group and no member is online.
 Result<GroupFacts> FactsOfGroup(Session& session, const std::string& group);
+
+// Adds what the members report to the queues that the brokers have reported. Does no I/O.
+void AddMembers(const std::string& group, const RunningInfos& infos, GroupFacts& facts);
 
 // How many messages that the group has refused wait at the brokers until the next try is due. It reads the
 // delayed messages, at most 2,000 of each broker; what is behind them, or at brokers that do not answer, is

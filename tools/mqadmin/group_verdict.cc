@@ -2,6 +2,7 @@
 #include "tools/mqadmin/group_verdict.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "common/names.h"
 #include "common/strings.h"
@@ -70,10 +71,53 @@ GroupVerdict JudgeLag(const GroupFacts& facts) {
   if (slowest->waited_ms <= kSlowMs) {
     return {GroupState::kFine, StrCat("fine: ", Waiting(TotalLag(facts)), ", none for long")};
   }
+  // If most of the lag has not even been delivered, the members are slow, whatever they acknowledge.
+  if (slowest->popped && slowest->in_flight > slowest->lag / 2) {
+    return {
+        GroupState::kStuck,
+        StrCat("not acknowledged: a delivered message of ", Name(slowest->queue), " is ",
+               Seconds(slowest->waited_ms),
+               " s old; the lag counts all behind it, acknowledged or not; not yet delivered: ",
+               std::max<int64_t>(slowest->lag - slowest->in_flight, 0)),
+        "it comes again when its invisible time ends; see the members' logs for why it is not acknowledged"};
+  }
   return {GroupState::kSlow,
           StrCat("slow consumer: ", Waiting(TotalLag(facts)), ", the slowest queue is ", Name(slowest->queue),
                  ", at messages that are ", Seconds(slowest->waited_ms), " s old"),
-          "start more members (at most as many as queues), give them more threads, or speed the listener up"};
+          StrCat("start more members", slowest->popped ? "" : " (at most as many as queues)",
+                 ", give them more threads, or speed the listener up")};
+}
+
+// Members that get in each other's way.
+std::optional<GroupVerdict> JudgeSharing(const GroupFacts& facts) {
+  if (!facts.popping_member.empty() && !facts.pulling_member.empty()) {
+    return GroupVerdict{GroupState::kConflict,
+                        StrCat("mixed group: ", facts.popping_member, " pops and ", facts.pulling_member,
+                               " pulls, so that messages may come twice"),
+                        "give each kind of consumer its own group; if the mode was just changed, look again"};
+  }
+  if (!facts.ordered_member.empty() && !facts.unordered_member.empty()) {
+    return GroupVerdict{GroupState::kConflict,
+                        StrCat("mixed group: ", facts.ordered_member, " consumes in order and ",
+                               facts.unordered_member, " does not, so that the order is not kept"),
+                        "make all members ordered or none, or give each kind its own group"};
+  }
+  if (const QueueProgress* unowned = UnownedQueue(facts); unowned != nullptr && facts.strategies.size() > 1) {
+    const std::vector<std::string> names(facts.strategies.begin(), facts.strategies.end());
+    return GroupVerdict{GroupState::kUnowned,
+                        StrCat("queue without an owner: ", Name(unowned->queue),
+                               "; the members have different allocation strategies: ", Join(names, ", ")),
+                        "give every member the same allocation strategy"};
+  }
+  for (const QueueProgress& queue : facts.queues) {
+    if (!queue.awaits_lock || queue.lag == 0) continue;
+    return GroupVerdict{
+        GroupState::kStuck,
+        StrCat("waiting for a lock: ", queue.owner, " cannot lock ", Name(queue.queue), ", ",
+               Waiting(TotalLag(facts))),
+        "the lock of a dead member ends after 60 s; if it stays, look for a listener that hangs"};
+  }
+  return std::nullopt;
 }
 
 GroupVerdict JudgeKnown(const GroupFacts& facts) {
@@ -104,6 +148,7 @@ GroupVerdict JudgeKnown(const GroupFacts& facts) {
             "subscription conflict: members of the group subscribe to different things",
             "give every member the same topics and tags, or another group"};
   }
+  if (const auto verdict = JudgeSharing(facts)) return *verdict;
   if (const QueueProgress* stuck = StuckQueue(facts)) {
     return {GroupState::kStuck,
             StrCat("stuck queue: ", Name(stuck->queue), ", ", stuck->owner, " has ",

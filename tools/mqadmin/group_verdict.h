@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,8 @@ struct QueueProgress {
   int64_t last_pull_ms = 0;    // These last three values come from the owner.
   int64_t idle_ms = 0;         // The minimum time since the owner finished a message, by its own clock.
   int64_t cached = 0;          // Pulled but not finished.
+  bool awaits_lock = false;    // The owner consumes in order and does not have the broker's lock.
+  bool popped = false;         // Then `lag` and `in_flight` include acknowledged messages behind an open one.
 };
 
 struct GroupFacts {
@@ -36,7 +39,13 @@ struct GroupFacts {
   size_t members_that_answer = 0;
   std::vector<std::string> equal_ids{};  // Client ids that several members share.
   bool same_subscriptions = true;
-  double ok_tps = 0;  // The sum over the listeners of all members.
+  // How members that share the queues consume: the client id of one member of each kind; empty = none.
+  std::string popping_member{};
+  std::string pulling_member{};
+  std::string ordered_member{};
+  std::string unordered_member{};
+  std::set<std::string> strategies{};  // The names of their allocation strategies.
+  double ok_tps = 0;                   // The sum over the listeners of all members.
   double failed_tps = 0;
   int64_t dead_letters = 0;
   // Refused messages that the brokers keep until their next delivery is due; not part of the lag.

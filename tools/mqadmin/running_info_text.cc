@@ -13,11 +13,6 @@ namespace {
 constexpr int64_t kStuckMs = 60 * 1000;
 constexpr int64_t kSettledMs = 120 * 1000;
 
-std::string Property(const proto::ConsumerRunningInfo& info, const std::string& name) {
-  const auto at = info.properties.find(name);
-  return at == info.properties.end() ? std::string() : at->second;
-}
-
 bool IsPush(const proto::ConsumerRunningInfo& info) {
   return Property(info, "PROP_CONSUME_TYPE") == "CONSUME_PASSIVELY";
 }
@@ -73,6 +68,11 @@ void AppendQueues(const proto::ConsumerRunningInfo& info, std::string& out) {
 }
 
 }  // namespace
+
+std::string Property(const proto::ConsumerRunningInfo& info, const std::string& name) {
+  const auto at = info.properties.find(name);
+  return at == info.properties.end() ? std::string() : at->second;
+}
 
 std::string RunningInfoText(const proto::ConsumerRunningInfo& info) {
   std::string out = "#Consumer Properties#\n";

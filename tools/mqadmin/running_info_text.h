@@ -10,6 +10,9 @@
 
 namespace orbitmq::tools {
 
+// Empty if the consumer does not report it.
+std::string Property(const proto::ConsumerRunningInfo& info, const std::string& name);
+
 // Formats a consumer's report about itself like Java's ConsumerRunningInfo.formatString.
 std::string RunningInfoText(const proto::ConsumerRunningInfo& info);
 

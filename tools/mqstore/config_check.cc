@@ -2,6 +2,7 @@
 // The part of `verify` that checks the checkpoints and the JSON files in config/.
 #include <algorithm>
 
+#include "common/names.h"
 #include "common/strings.h"
 #include "remoting/protocol/json.h"
 #include "store/checkpoint.h"
@@ -112,7 +113,9 @@ void CheckConfig(StoreDirectory& store, const LogFacts& facts, Findings& finding
     const proto::JsonRef topics = document->root()["topicConfigTable"];
     std::string_view told;
     for (const auto& [key, end] : facts.queue_ends) {
-      if (key.topic == told || store::IsLightName(key.topic) || !topics[key.topic].missing()) continue;
+      // The broker makes these by itself, and need not list them.
+      if (IsSystemTopic(key.topic) || store::IsLightName(key.topic)) continue;
+      if (key.topic == told || !topics[key.topic].missing()) continue;
       told = key.topic;
       findings.Add("unknown topics", {Severity::kNote, config->path, -1,
                                       StrCat("does not know the topic ", Printable(key.topic),

@@ -56,6 +56,12 @@ Status WithoutOffsets(Session& session, const std::string& group, const Status& 
   if (why.code() != StatusCode::kNotFound || why.wire_code() >= 0) return why;
   const auto members = ConsumersOfGroup(session, group);
   if (!members.ok()) return why;
+  if (members->message_model == proto::MessageModel::kBroadcasting) {
+    return {
+        StatusCode::kNotFound,
+        StrCat("Not found the consumer group consume stats: the group ", group,
+               " is broadcasting, so its members keep their offsets themselves; see mqadmin why ", group)};
+  }
   return {StatusCode::kNotFound,
           StrCat("Not found the consumer group consume stats: the group ", group, " has members online (",
                  members->connection_set.size(), "), but none has committed an offset yet")};
