@@ -43,7 +43,12 @@ void PopStub::Peek(const Endpoint& to, const proto::PeekMessageRequestHeader& he
 
 void PopStub::Ack(const Endpoint& to, const proto::AckMessageRequestHeaderView& header, Duration timeout,
                   Completion<Done> done) {
-  Ask(rpc_, to, MakeRequest(RequestCode::kAckMessage, header), timeout, std::move(done));
+  rpc_.CallEncoded(to, Encode(rpc_, RequestCode::kAckMessage, header, proto::NameForm::kLong), timeout,
+                   [done = std::move(done)](const Result<proto::CommandView>& reply) mutable {
+                     const Status status =
+                         reply.ok() ? proto::StatusFromResponse(reply->code, reply->remark) : reply.status();
+                     status.ok() ? done(Done{}) : done(status);
+                   });
 }
 
 void PopStub::AckBatch(const Endpoint& to, const proto::BatchAcks& acks, Duration timeout,
