@@ -13,9 +13,9 @@
 namespace orbitmq {
 namespace {
 
-class Listener final {
+class Hearer final {
  public:
-  Listener(ManualExecutor& executor, std::vector<std::string>& heard) : executor_(executor), heard_(heard) {}
+  Hearer(ManualExecutor& executor, std::vector<std::string>& heard) : executor_(executor), heard_(heard) {}
 
   UniqueFunction<void(std::string)> Here() {
     return lifetime_.Guard([this](std::string text) { heard_.push_back(std::move(text)); });
@@ -39,7 +39,7 @@ class LifetimeTest : public testing::Test {
  protected:
   ManualExecutor executor_;
   std::vector<std::string> heard_;
-  std::optional<Listener> listener_{std::in_place, executor_, heard_};
+  std::optional<Hearer> listener_{std::in_place, executor_, heard_};
 };
 
 TEST_F(LifetimeTest, Guard_CallsUntilTheObjectIsGone) {
