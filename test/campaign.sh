@@ -54,7 +54,7 @@ case $command in
       --gtest_filter='DutiesModel.*'
     ;;
   pop)
-    build pops_test
+    build broker_features_test
     ORBITMQ_OPERATIONS=${number:-1000000} ORBITMQ_SEED=$seed exec "$tree/test-bin/broker_features_test" \
       --gtest_filter='PopModel.*'
     ;;
