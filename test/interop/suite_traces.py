@@ -31,6 +31,8 @@ class Traces(Part):
         topic, trace = self.make_topic('Traced-' + word), self.make_topic('Trace-' + word)
         peer, where = self.context.peer(name), dict(self.where(topic), trace=trace)
         consumer = peer.begin('consume', **where, timeout_ms=120000)
+        # Java's consumer sets up its tracing last in start(), and does not trace what it gets before that.
+        consumer.until(lambda job: job.of('assigned'), 40, 'the end of its start')
         sent = self._event(peer.run('send', **where, prefix='key'), 'sent')
         wait_until(lambda: len(self._written(trace)) == 3, 40, lambda: '3 of %s' % self._written(trace))
         consumer.stop()
