@@ -36,10 +36,8 @@ class Context:
                 metricsExporterType='PROM',
                 metricsPromExporterHost='127.0.0.1',
                 metricsPromExporterPort=pair.metrics_port,
-                # By default Apache's broker allows no recalls, and notes 3 s late that a transaction has
-                # ended. Until then it asks about it.
-                recallMessageEnable='true',
-                transactionOpBatchInterval=100,
+                recallMessageEnable='true',  # By default Apache's broker allows no recalls.
+                **servers.MARKS_AT_ONCE,
             )
             self._servers[kind] = pair
             pair.start()

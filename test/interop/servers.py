@@ -20,6 +20,9 @@ EXPORTS = [
 JVM = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData', '-Xshare:auto',
        # These make a JVM start sooner.
        '-XX:+UnlockDiagnosticVMOptions', '-XX:-BytecodeVerificationRemote', '-XX:MetaspaceSize=128m']
+# Apache's broker marks the end of transactions in batches, 3 s late, and asks about them meanwhile. Once that
+# interval has passed without a transaction, one of its threads spins for ever. These keys avoid both.
+MARKS_AT_ONCE = {'transactionOpMsgMaxSize': 1, 'transactionOpBatchInterval': 86_400_000}
 
 
 class BootError(Exception):
@@ -164,6 +167,7 @@ class Servers:
             # Apache's idle broker spends an eighth of a processor on saving its timer wheel each second.
             # Captures (test/golden, no build) keep the default.
             self.conf['timerFlushIntervalMs'] = 20000
+            self.conf['transactionMetricFlushInterval'] = 500  # A thread spins until its first one.
         self.conf.update(conf or {})
         self.trust = None  # An SSLContext when the NameServer enforces TLS.
         self.name_server = self.broker_process = None
