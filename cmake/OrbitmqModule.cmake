@@ -27,6 +27,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   get_target_property(_flags orbitmq_flags INTERFACE_COMPILE_OPTIONS)
   list(REMOVE_ITEM _flags -Wshadow=local)
   set_target_properties(orbitmq_flags PROPERTIES INTERFACE_COMPILE_OPTIONS "${_flags}")
+  # Otherwise a precompiled header differs each time, and ccache finds nothing that was compiled with it.
+  target_compile_options(orbitmq_flags INTERFACE "SHELL:-Xclang -fno-pch-timestamp")
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
@@ -64,7 +66,7 @@ elseif(NOT ORBITMQ_SANITIZE)
 endif()
 
 # The standard headers, and GoogleTest's for test programs, are parsed once per tree and not once per source.
-# Sources still include all that they use: Clang's stage (clang_syntax.py) compiles each without these.
+# Sources still include all that they use: the lint rule standard-includes checks that.
 set(ORBITMQ_PRECOMPILED
   <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <cstdio> <cstring> <deque>
   <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <string_view> <thread>
@@ -73,12 +75,6 @@ add_library(orbitmq_precompiled OBJECT "${CMAKE_CURRENT_LIST_DIR}/precompiled.cc
 target_link_libraries(orbitmq_precompiled PRIVATE orbitmq_flags)
 target_precompile_headers(orbitmq_precompiled PRIVATE ${ORBITMQ_PRECOMPILED})
 
-# Cold code takes longer to compile than it will ever run in the tests: mqadmin, and the tests themselves.
-set(ORBITMQ_COLD_OPTIONS ${ORBITMQ_COLD_OPTIMIZATION})
-if(ORBITMQ_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # The same checks, as calls instead of inline code.
-  list(APPEND ORBITMQ_COLD_OPTIONS --param=asan-instrumentation-with-call-threshold=0)
-endif()
 if(ORBITMQ_BUILD_TESTS)
   find_package(GTest)
   if(NOT GTest_FOUND)
@@ -86,7 +82,7 @@ if(ORBITMQ_BUILD_TESTS)
       "-DORBITMQ_BUILD_TESTS=OFF leaves them out.")
   endif()
   # Optimizing what a test itself does costs half of the time to compile it, and saves seconds when it runs.
-  set(ORBITMQ_TEST_OPTIONS ${ORBITMQ_COLD_OPTIONS} -O0)
+  set(ORBITMQ_TEST_OPTIONS -O0)
   # A program of its own: the code of programs is compiled for -fPIE, that of libraries for -fPIC.
   add_executable(orbitmq_test_precompiled "${CMAKE_CURRENT_LIST_DIR}/precompiled.cc")
   target_link_libraries(orbitmq_test_precompiled PRIVATE orbitmq_flags GTest::gtest)
@@ -150,7 +146,7 @@ function(orbitmq_module)
   add_library(orbitmq_${M_NAME} STATIC ${M_SRCS})
   target_link_libraries(orbitmq_${M_NAME} PUBLIC orbitmq_flags orbitmq_planted)
   if(M_COLD)
-    target_compile_options(orbitmq_${M_NAME} PRIVATE ${ORBITMQ_COLD_OPTIONS})
+    target_compile_options(orbitmq_${M_NAME} PRIVATE ${ORBITMQ_COLD_OPTIMIZATION})
     target_precompile_headers(orbitmq_${M_NAME} PRIVATE ${ORBITMQ_PRECOMPILED})
   else()
     target_precompile_headers(orbitmq_${M_NAME} REUSE_FROM orbitmq_precompiled)

@@ -1,18 +1,19 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks every translation unit of ours with Clang's front end, warnings as errors.
+"""Checks every source of ours with Clang's front end: no warning, and no include missing.
 
 usage: clang_syntax.py BUILD_DIR [PATH_PREFIX...]
 
-Reads BUILD_DIR/compile_commands.json (a configured tree is enough, nothing needs to be built) and runs
-`clang++ -fsyntax-only` on each file below the given prefixes, or on all of them.
+Reads BUILD_DIR/compile_commands.json (a configured tree is enough, nothing needs to be built) and checks each
+file below the given prefixes, or all of them.
 
-Headers that many files of a folder include are parsed once for them. Each file gets only what it includes
-itself, so that a forgotten include is found.
+Parsing headers is most of the work, so the sources of a target are checked in one run. Each source and each
+header is a submodule there, and sees only what it includes itself (decision 0103). The precompiled standard
+headers are visible to all; the lint rule standard-includes checks that they are included.
 """
 
 import collections
-import concurrent.futures
+import functools
 import json
 import os
 import pathlib
@@ -21,103 +22,167 @@ import shlex
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 
-import shared_includes
+sys.dont_write_bytecode = True
 
-# What only GCC knows, what would write files, and the precompiled headers (each source must do without).
-DROPPED = {"-c", "-Wshadow=local", "-Wno-restrict", "-Wno-maybe-uninitialized", "-Winvalid-pch",
-           "-Wno-subobject-linkage"}
-DROPPED_WITH_VALUE = {"-o", "-MF", "-MT", "-MQ", "-include"}
-# What makes no difference to a check, but would need a precompiled header of its own.
-DROPPED_PREFIXES = ("-fsanitize", "-M", "-fuse-ld", "-O", "-g", "-fPI")
-COMPILER = re.compile(r"(^|-)(clang|g|c)\+\+(-\d+)?$")
-ADDED = ["-Werror", "-Wno-unused-command-line-argument"]
-# The templates that these headers use are instantiated once, too.
-PRECOMPILE = ["-fpch-instantiate-templates", "-x", "c++-header"]
+import unite_sources  # noqa: E402
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+GCC_ONLY = {"-Wshadow=local", "-Wno-restrict", "-Wno-maybe-uninitialized", "-Wno-subobject-linkage"}
+ADDED = ["-Werror", "-Xclang", "-fmodules-local-submodule-visibility"]
+# These are no submodules: tables that are included several times, and headers that do not stand alone.
+TEXTUAL = re.compile(r"\.def$|^spdlog/")
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 
-
-def clang_words(entry):
-    """The clang++ command line for one entry of compile_commands.json, without the file."""
-    words = shlex.split(entry["command"]) if "command" in entry else list(entry["arguments"])
-    while not COMPILER.search(pathlib.Path(words[0]).name):
-        words.pop(0)  # A launcher such as ccache, and its settings.
-    kept = []
-    skip = False
-    for word in words[1:]:
-        if skip:
-            skip = False
-        elif word in DROPPED_WITH_VALUE:
-            skip = True
-        elif word not in DROPPED and word != entry["file"] and not word.startswith(DROPPED_PREFIXES):
-            kept.append(word)
-    return [os.environ.get("CLANGXX", "clang++"), *kept, *ADDED]
+# files: paths. precompiled: the text of the header that their build puts before each of them.
+Batch = collections.namedtuple("Batch", "files precompiled")
 
 
-def run_clang(words, folder):
+def words_of(entry):
+    """The command line of an entry of compile_commands.json."""
+    return shlex.split(entry["command"])
+
+
+def clang_words(entries):
+    """One command line for all entries: every warning, macro and folder of headers that any of them has."""
+    options = {}
+    for entry in entries:
+        words = words_of(entry)
+        for word, following in zip(words, words[1:]):
+            if word == "-isystem":
+                options[word + following] = None
+            elif word.startswith(("-W", "-D", "-I", "-std=")) and word not in GCC_ONLY:
+                options[word] = None
+    # An option such as -Wno-sign-conversion must come after the one that it narrows.
+    ordered = sorted(options, key=lambda option: option.startswith("-Wno-"))
+    return [os.environ.get("CLANGXX", "clang++"), *ordered, *ADDED]
+
+
+def precompiled_of(entry):
+    """The includes of the precompiled header of an entry. One that has none gets that of the libraries,
+    because Clang cannot parse the standard library anew for each submodule."""
+    words = words_of(entry)
+    libraries = pathlib.Path(entry["directory"], "CMakeFiles/orbitmq_precompiled.dir/cmake_pch.hxx")
+    text = pathlib.Path(words[words.index("-include") + 1] if "-include" in words else libraries).read_text()
+    return "".join(re.findall(r"^#include <.*\n", text, re.MULTILINE))
+
+
+def batches(entries):
+    """Divides entries into what is checked in one run, the largest first."""
+    targets = collections.defaultdict(list)
+    for entry in entries:
+        target = re.search(r" -o (\S+?)\.dir/", entry["command"])[1]
+        targets[target, precompiled_of(entry)].append(pathlib.Path(entry["file"]))
+    found = [Batch(files, precompiled) for (_, precompiled), sources in targets.items()
+             for files in unite_sources.grouped(sources, len(sources))]
+    return sorted(found, key=lambda batch: -len(batch.files))
+
+
+@functools.cache
+def system_folders(compiler):
+    """Where the compiler looks for <headers> by itself."""
+    said = subprocess.run([compiler, "-x", "c++", "-E", "-v", os.devnull], capture_output=True, text=True,
+                          check=False).stderr
+    return [pathlib.Path(folder) for folder in re.findall(r"^ (/\S+)$", said, re.MULTILINE)]
+
+
+def headers_of(files, words):
+    """The headers that these files include, themselves or through headers of ours."""
+    folders = [pathlib.Path(word[2:]) for word in words if word.startswith("-I")] + system_folders(words[0])
+    seen, waiting = set(), list(files)
+    while waiting:
+        for quote, name in re.findall(r'^#include ([<"])([^>"]+)', waiting.pop().read_text(), re.MULTILINE):
+            if TEXTUAL.search(name):
+                continue
+            header = next((folder / name for folder in folders if (folder / name).is_file()), None)
+            if quote == '"' and header is not None and header not in seen:
+                waiting.append(header)
+            seen.add(header)
+    return sorted(seen - {None})
+
+
+def joined(files):
+    """One source with each file as a submodule. The text is copied, because Clang warns of unused constants
+    in the main file only."""
+    texts = [path.read_text() for path in files]
+    # Otherwise the first file that opens an unnamed namespace would be the only one to see into it.
+    names = {name for text in texts for name in re.findall(r"^namespace (\S+) \{$", text, re.MULTILINE)}
+    parts = ["namespace {}\n", *(f"namespace {name} {{ namespace {{}} }}\n" for name in sorted(names))]
+    for number, (path, text) in enumerate(zip(files, texts)):
+        parts.append(f'#pragma clang module begin all.source{number}\n#line 1 "{path}"\n{text}'
+                     "#pragma clang module end\n")
+    # Templates are instantiated at the end, and need the types of every file.
+    parts += [f"#pragma clang module import all.source{number}\n" for number in range(len(files))]
+    return "".join(parts)
+
+
+def run_clang(words):
     """None, or what clang said."""
     try:
-        result = subprocess.run(words, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        result = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True,
                                 env=os.environ | HUGE_PAGES, check=False)
     except OSError as error:
         return f"cannot run clang++: {error}\n"
     return None if result.returncode == 0 else result.stderr
 
 
-def check(group):
-    """Checks files of one folder and the same flags; returns [(file, None or what clang said)]."""
-    words, shared, entries = group
-    folder = entries[0]["directory"]
+def check(words, files):
+    """Checks files in one run. Returns None, or what clang said."""
+    modules = [f'module header{number} {"" if path.is_relative_to(ROOT) else "[system]"} '
+               f'{{ header "{path}" export * }}' for number, path in enumerate(headers_of(files, words))]
+    modules += [f"module source{number} {{ export * }}" for number in range(len(files))]
     with tempfile.TemporaryDirectory() as scratch:
-        header, precompiled = pathlib.Path(scratch) / "shared.h", f"{scratch}/shared.pch"
-        header.write_text(shared_includes.header_text(shared))
-        # A header with a warning is not precompiled: the files that include it will tell.
-        if shared and run_clang([*words, *PRECOMPILE, str(header), "-o", precompiled], folder) is None:
-            words = [*words, "-include-pch", precompiled]
-        return [(entry["file"], run_clang([*words, "-fsyntax-only", entry["file"]], folder))
-                for entry in entries]
+        source, table = pathlib.Path(scratch, "all.cc"), pathlib.Path(scratch, "all.modulemap")
+        source.write_text(joined(files))
+        table.write_text("module all {\n" + "\n".join(modules) + "\n}\n")
+        return run_clang([*words, "-fmodule-name=all", f"-fmodule-map-file={table}", "-fsyntax-only", source])
 
 
-def grouped(entries):
-    """Divides entries of compile_commands.json into groups for check(), the largest first."""
-    alike = collections.defaultdict(list)
-    for entry in entries:
-        alike[(pathlib.Path(entry["file"]).parent, *clang_words(entry))].append(entry)
-    groups = []
-    for (_, *words), members in alike.items():
-        folders = tuple(pathlib.Path(word[2:]) for word in words if word.startswith("-I"))
-        by_path = {pathlib.Path(entry["file"]): entry for entry in members}
-        includes = {path: shared_includes.own_includes(path, folders) for path in by_path}
-        groups += [(words, shared, [by_path[path] for path in paths])
-                   for shared, paths in shared_includes.share(includes)]
-    return sorted(groups, key=lambda group: -len(group[2]))
+def precompile(words, text, path):
+    """Returns the options that put `text` before a source."""
+    header, made, mentions = (path.with_suffix(ending) for ending in (".h", ".pch", ".macros"))
+    header.write_text(text)
+    problem = (run_clang([*words, "-fpch-instantiate-templates", "-x", "c++-header", header, "-o", made])
+               or run_clang([*words, "-x", "c++", "-dM", "-E", header, "-o", mentions]))
+    if problem:
+        sys.exit(f"error: the standard headers cannot be precompiled:\n{problem}")
+    # Clang loads a precompiled macro when it is first mentioned, and submodules get only those loaded before.
+    macros = re.findall(r"^#define (\w+)", mentions.read_text(), re.MULTILINE)
+    mentions.write_text("".join(f"#ifdef {name}\n#endif\n" for name in macros))
+    return ["-include-pch", str(made), "-include", str(mentions)]
+
+
+def chosen_entries(build, prefixes):
+    """An entry for each file below the prefixes."""
+    table = build / "compile_commands.json"
+    if not table.exists():
+        sys.exit(f"error: {build} is not configured; for example: cmake --preset dev")
+    entries = {}
+    for entry in json.loads(table.read_text()):
+        path = os.path.relpath(entry["file"], ROOT)
+        if not path.startswith("build/") and (not prefixes or path.startswith(tuple(prefixes))):
+            entries.setdefault(path, entry)
+    if not entries:
+        sys.exit(f"error: {table} names no such source")
+    return list(entries.values())
 
 
 def main():
     """Checks all chosen files in parallel and prints what failed."""
     if len(sys.argv) < 2 or sys.argv[1].startswith("-"):
         sys.exit(__doc__)
-    root = pathlib.Path(__file__).resolve().parent.parent
-    table = pathlib.Path(sys.argv[1]) / "compile_commands.json"
-    if not (table.parent / "CMakeCache.txt").exists():
-        sys.exit(f"error: {table.parent} is not configured; for example: cmake --preset release")
-    prefixes = sys.argv[2:]
-    entries = {}
-    # CMake writes no table while no target has a source file.
-    for entry in json.loads(table.read_text()) if table.exists() else []:
-        path = os.path.relpath(entry["file"], root)
-        if path.startswith("build/"):
-            continue  # The precompiled headers themselves.
-        if not prefixes or path.startswith(tuple(prefixes)):
-            entries[path] = entry
+    entries = chosen_entries(pathlib.Path(sys.argv[1]), sys.argv[2:])
+    words, work = clang_words(entries), batches(entries)
     failed = 0
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for results in pool.map(check, grouped(entries.values())):
-            for path, problem in results:
-                if problem is not None:
-                    failed += 1
-                    print(f"FAILED: {os.path.relpath(path, root)}\n{problem}", flush=True)
-    print(f"{len(entries) - failed} files without a warning, {failed} with")
+    with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(os.cpu_count()) as pool:
+        before = {text: precompile(words, text, pathlib.Path(folder, str(number)))
+                  for number, text in enumerate({batch.precompiled for batch in work})}
+        for problem in pool.map(lambda batch: check(words + before[batch.precompiled], batch.files), work):
+            if problem is not None:
+                failed += 1
+                print(f"FAILED:\n{problem}", flush=True)
+    print(f"{len(entries)} files in {len(work)} runs, of which {failed} failed")
     return 1 if failed else 0
 
 

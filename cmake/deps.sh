@@ -20,7 +20,7 @@ ORBITMQ_BUILD_LIBRARIES=(
   libspdlog-dev libmimalloc-dev
 )
 # Maven Central and the Go module proxy are asked over TLS.
-ORBITMQ_TEST_LIBRARIES=(libgtest-dev libsqlite3-dev ca-certificates)
+ORBITMQ_TEST_LIBRARIES=(libgtest-dev libclang-rt-dev libsqlite3-dev ca-certificates)
 
 # A Go that is not in PATH yet may stand where its own installer puts it.
 if ! command -v go >/dev/null 2>&1 && [ -x /usr/local/go/bin/go ]; then

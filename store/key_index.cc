@@ -2,6 +2,7 @@
 #include "store/key_index.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <ctime>
 
 #include "common/message_properties.h"

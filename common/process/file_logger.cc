@@ -2,6 +2,7 @@
 #include "common/process/file_logger.h"
 
 #include <atomic>
+#include <chrono>
 #include <exception>
 #include <future>
 #include <mutex>

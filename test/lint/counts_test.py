@@ -11,7 +11,7 @@ import tempfile
 TEST_FOLDER = pathlib.Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TEST_FOLDER), str(TEST_FOLDER.parent / "cmake")]
 
-import shared_includes  # noqa: E402
+import clang_syntax  # noqa: E402
 from build_times import BuildTimes  # noqa: E402
 from failure_reasons import reasons  # noqa: E402
 from test_counts import count_ctest_log, read_expected_counts, shortfall  # noqa: E402
@@ -139,13 +139,24 @@ def check_united_sources():
     return members == [["a.cc", "c.cc"], ["b.cc", "d.cc"]]
 
 
-def check_shared_includes():
-    """Headers are shared by sources that include all of them, and by no other."""
-    common = frozenset(f"<{number}>" for number in range(9))
-    sources = {name: common | {f'"{name}.h"'} for name in "abcdef"}
-    sources["needy"] = frozenset({"<7>"})
-    groups = shared_includes.share(sources)
-    return groups[0] == (common, list("abcdef")) and groups[1] == (frozenset(), ["needy"])
+def check_clang():
+    """Clang's check refuses a source that is faulty by itself, whatever its neighbour in the run includes."""
+    neighbour = '#include <unistd.h>\n#include "a.h"\nnamespace {\nint B() { return A() + getpid(); }\n}\n' \
+                'int C() { return B(); }\n'
+    sources = {'#include "a.h"\nnamespace {\nint D() { return A(); }\n}\nint E() { return D(); }\n': None,
+               "int D() { return A(); }\n": "b.cc:1:", "int D() { return getpid(); }\n": "b.cc:1:",
+               "\nnamespace {\nconstexpr int kUnused = 1;\n}\n": "b.cc:3:"}
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name)
+        words = clang_syntax.clang_words([{"command": f"c++ -Wall -std=c++20 -I{folder} -c a.cc"}])
+        (folder / "a.h").write_text("#pragma once\nint A();\n")
+        (folder / "a.cc").write_text(neighbour)
+        for text, place in sources.items():
+            (folder / "b.cc").write_text(text)
+            said = clang_syntax.check(words, [folder / "a.cc", folder / "b.cc"])
+            if (said is not None) if place is None else place not in (said or ""):
+                return False
+    return True
 
 
 def check_unknown_stage():
@@ -165,7 +176,7 @@ def main():
     problems.append(None if check_reasons() else "reasons of failures")
     problems.append(None if check_build_times() else "compile seconds per target")
     problems.append(None if check_united_sources() else "sources that are compiled together")
-    problems.append(None if check_shared_includes() else "headers that are parsed once for many sources")
+    problems.append(None if check_clang() else "Clang's check of sources in one run")
     problems.append(None if check_unknown_stage() else "unknown stage is not refused")
     failed = [problem for problem in problems if problem]
     for problem in failed:

@@ -46,6 +46,11 @@ OFFENCES = {
         {"store/a.cc": C + '#include <string>\n\n#include "store/a.h"\n', "store/a.h": H},
     ],
     "pragma-once": [{"store/a.h": C + "int a;\n"}, {"store/a.h": C + "// #pragma once\n"}],
+    "standard-includes": [
+        {"store/a.cc": C + "std::vector<int> a;\n"},
+        {"store/a.cc": C + '#include "store/b.h"\nint a = std::min(1, 2);\n',
+         "store/b.h": H + "#include <vector>\n", "store/c.h": H + "#include <algorithm>\n"},
+    ],
     "light-headers": [{"store/a.h": H + "#include <iostream>\n"}],
     "registered-sources": [
         {"test/store/a_test.cc": C, "test/store/CMakeLists.txt": "SRCS b_test.cc"},
@@ -131,7 +136,7 @@ INNOCENT = [
         "store/CMakeLists.txt": C.replace("//", "#") + "orbitmq_module(SRCS a.cc)\n"}),
     ("the seam itself", {
         "common/posix_file_system.cc": C + "int fd = ::open(p, 0);\n",
-        "remoting/event_loop.cc": C + "#include <event2/event.h>\nstd::thread t;\n",
+        "remoting/event_loop.cc": C + "#include <event2/event.h>\n#include <thread>\nstd::thread t;\n",
         "common/CMakeLists.txt": C.replace("//", "#") + "SRCS posix_file_system.cc\n",
         "remoting/CMakeLists.txt": C.replace("//", "#") + "SRCS event_loop.cc\n"}),
     ("allowed edges", {
@@ -154,7 +159,7 @@ INNOCENT = [
     ("listed from another folder", {
         "test/a.cc": C, "bench/CMakeLists.txt": C.replace("//", "#") + "${PROJECT_SOURCE_DIR}/test/a.cc\n"}),
     ("threads and paths in tests", {
-        "test/a.cc": C + 'std::thread t; auto p = "data/tmp/x";\n',
+        "test/a.cc": C + '#include <thread>\nstd::thread t; auto p = "data/tmp/x";\n',
         "CMakeLists.txt": C.replace("//", "#") + "test/a.cc\n"}),
     ("public and loopback hosts", {
         "docs/A.md": "http://www.apache.org/licenses https://repo.maven.apache.org/x http://127.0.0.1:80\n"}),

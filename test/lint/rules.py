@@ -6,6 +6,7 @@ import collections
 import re
 
 import cxx_text
+from standard_names import DECLARED_BY
 from tree import CODE_ENDINGS, MODULES, is_code, is_cxx, matches
 
 Offence = collections.namedtuple("Offence", "rule path line text")
@@ -154,6 +155,25 @@ def pragma_once(tree):
     for path in tree.cxx():
         if path.endswith(".h") and not re.search(r"^#pragma once$", tree.files[path], re.MULTILINE):
             yield path, 1, "no `#pragma once`"
+
+
+@rule
+def standard_includes(tree):
+    """A file includes the standard headers that it uses, itself or through headers of ours."""
+    included = {}
+
+    def all_includes(path):
+        if path not in included:
+            found = included[path] = set()
+            for _, name, _ in includes(tree, path):
+                found |= all_includes(target) if (target := tree.resolve(name)) else {name}
+        return included[path]
+
+    for path in tree.cxx():
+        for header in sorted(DECLARED_BY.keys() - all_includes(path)):
+            use = next(grep(tree, [path], rf"\bstd::({DECLARED_BY[header]})\b"), None)
+            if use:
+                yield path, use[1], f"{use[2][0]} needs #include <{header}>"
 
 
 @rule

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reading what is old: hints for the page cache, and records that are copied instead of referenced.
+#include <algorithm>
 #include <fstream>
 
 #include "store/cold_reads.h"

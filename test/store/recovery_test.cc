@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+
 #include "store/recovery.h"
 #include "test/store/store_fixture.h"
 

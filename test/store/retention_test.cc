@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What is deleted when, and what a disk that fills up leads to.
+#include <algorithm>
+
 #include "store/retention.h"
 #include "test/store/store_fixture.h"
 

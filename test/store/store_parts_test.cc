@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Parts of the store on their own: waiters, consume queues, index files.
+#include <algorithm>
+
 #include "store/commit_waiters.h"
 #include "store/consume_queue.h"
 #include "store/index_file.h"

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A deleted topic stays deleted, wholly, whatever stops the broker at whichever of its steps.
+#include <algorithm>
+
 #include "store/deleted_topics.h"
 #include "test/store/log_shipping.h"
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // mqstore on real files: stores that our own store wrote, Apache's golden one, and damaged ones.
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
 #include <future>

@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the precompiled standard headers declare. No compiler notices that one of these is not included."""
+
+# Header -> a pattern of the names behind `std::`. std::size_t and the like come with every header.
+DECLARED_BY = {
+    "algorithm": r"(ranges::)?(min|max|minmax|clamp|(all|any|none)_of|"
+                 r"(find|count|copy|replace)(_if|_if_not|_n)?|"
+                 r"(stable_)?(sort|partition)|is_sorted|(lower|upper)_bound|binary_search|equal|includes|"
+                 r"reverse|rotate|unique|fill(_n)?|transform|mismatch|adjacent_find|is_permutation|"
+                 r"(min|max|nth)_element|(push|pop|make)_heap|remove_if|for_each)",
+    "array": r"array|to_array",
+    "atomic": r"atomic\w*|memory_order\w*",
+    "chrono": r"chrono",
+    "condition_variable": r"condition_variable(_any)?|cv_status",
+    "cstdint": r"u?int(8|16|32|64|ptr)_t",
+    "cstdio": r"FILE|v?(f|sn)?printf|f?puts|f?scanf|sscanf|f(re)?open|f(close|flush|gets|read|write)|getchar|"
+              r"perror",
+    "cstring": r"mem(chr|cmp|cpy|move|set)|str(chr|n?cmp|error|len)",
+    "deque": r"deque",
+    "functional": r"function|bind_front|invoke|c?ref",
+    "map": r"(multi)?map",
+    "memory": r"(shared|unique|weak)_ptr|make_(shared|unique)\w*|enable_shared_from_this|\w+_pointer_cast",
+    "mutex": r"mutex|lock_guard|(unique|scoped)_lock|once_flag|call_once",
+    "optional": r"optional|nullopt(_t)?",
+    "set": r"(multi)?set",
+    "span": r"span",
+    "string": r"string|to_string|sto(i|l|ll|ul|ull|d)",
+    "string_view": r"string_view",
+    "thread": r"j?thread|this_thread",
+    "unordered_map": r"unordered_(multi)?map",
+    "utility": r"move|forward|exchange|as_const|pair|in_range|cmp_\w+|index_sequence\w*",
+    "variant": r"variant|visit|get_if|holds_alternative",
+    "vector": r"vector",
+}
