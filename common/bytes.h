@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <memory>
@@ -49,30 +50,28 @@ inline size_t ChainBytes(const BytesChain& chain) {
   return total;
 }
 
+namespace bytes_internal {
+// Built-ins, because GCC does not turn a loop over the bytes into one instruction.
+template <class U>
+inline U SwapUnlessBig(U bits) {
+  if constexpr (std::endian::native == std::endian::big || sizeof(U) == 1) return bits;
+  if constexpr (sizeof(U) == 2) return __builtin_bswap16(bits);
+  if constexpr (sizeof(U) == 4) return __builtin_bswap32(bits);
+  if constexpr (sizeof(U) == 8) return __builtin_bswap64(bits);
+}
+}  // namespace bytes_internal
+
 // Big-endian loads and stores at unaligned addresses.
 template <class T>
 inline T LoadBig(const char* from) {
-  using U = std::make_unsigned_t<T>;
-  U value = 0;
-  for (size_t i = 0; i < sizeof(T); ++i)
-    value = static_cast<U>((value << 8) | static_cast<unsigned char>(from[i]));
-  return static_cast<T>(value);
-}
-template <>
-inline uint8_t LoadBig<uint8_t>(const char* from) {
-  return static_cast<uint8_t>(*from);
-}
-template <>
-inline int8_t LoadBig<int8_t>(const char* from) {
-  return static_cast<int8_t>(*from);
+  std::make_unsigned_t<T> bits;
+  std::memcpy(&bits, from, sizeof(T));
+  return static_cast<T>(bytes_internal::SwapUnlessBig(bits));
 }
 template <class T>
 inline void StoreBig(char* to, T value) {
-  auto bits = static_cast<std::make_unsigned_t<T>>(value);
-  for (size_t i = sizeof(T); i-- > 0;) {
-    to[i] = static_cast<char>(bits & 0xFF);
-    if constexpr (sizeof(T) > 1) bits = static_cast<std::make_unsigned_t<T>>(bits >> 8);
-  }
+  const auto bits = bytes_internal::SwapUnlessBig(static_cast<std::make_unsigned_t<T>>(value));
+  std::memcpy(to, &bits, sizeof(T));
 }
 
 // Reads big-endian values from untrusted bytes. After the first read past the end, ok() is false and every
@@ -92,7 +91,7 @@ class ByteReader final {
       ok_ = false;
       return {};
     }
-    const std::string_view out = bytes_.substr(position_, static_cast<size_t>(count));
+    const std::string_view out(bytes_.data() + position_, static_cast<size_t>(count));
     position_ += static_cast<size_t>(count);
     return out;
   }

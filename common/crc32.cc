@@ -30,22 +30,21 @@ constexpr std::array<uint32_t, 256> kByteTable = MakeByteTable();
 
 uint32_t TimesX8ByTable(uint32_t value) { return (value >> 8) ^ kByteTable[value & 0xFF]; }
 
-// Multiplies in about 20 ns: the four chains, one per byte of `a`, do not depend on each other.
+// Multiplies without carries, four bits of `a` at a time, and then reduces the upper 32 coefficients.
 uint32_t Multiply(uint32_t a, uint32_t b) {
-  uint32_t b0 = b;
-  uint32_t b1 = TimesX8ByTable(b0);
-  uint32_t b2 = TimesX8ByTable(b1);
-  uint32_t b3 = TimesX8ByTable(b2);
-  uint32_t product = 0;
-  for (int step = 0; step < 8; ++step) {
-    const auto mask = [a, step](int top) { return 0u - ((a >> (top - step)) & 1u); };
-    product ^= (b0 & mask(31)) ^ (b1 & mask(23)) ^ (b2 & mask(15)) ^ (b3 & mask(7));
-    b0 = TimesX(b0);
-    b1 = TimesX(b1);
-    b2 = TimesX(b2);
-    b3 = TimesX(b3);
+  std::array<uint64_t, 16> multiples;
+  multiples[0] = 0;
+#pragma GCC unroll 8
+  for (size_t i = 0; i < multiples.size(); i += 2) {
+    multiples[i] = multiples[i / 2] << 1;
+    multiples[i + 1] = multiples[i] ^ b;
   }
-  return product;
+  uint64_t product = 0;
+#pragma GCC unroll 8
+  for (int shift = 0; shift < 32; shift += 4) product ^= multiples[(a >> shift) & 15] << (shift + 1);
+  auto upper = static_cast<uint32_t>(product);
+  for (int i = 0; i < 4; ++i) upper = TimesX8ByTable(upper);
+  return upper ^ static_cast<uint32_t>(product >> 32);
 }
 
 // `low` has x^(8n) for n < 4096, `high` has x^(8 * 4096n). So lengths up to 16 MiB need at most one

@@ -3,7 +3,10 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
+#include <cstdint>
 
+#include "common/byte_block.h"
 #include "common/strings.h"
 
 namespace orbitmq {
@@ -64,11 +67,19 @@ constexpr auto kReserved = std::to_array<std::string_view>({
     property::kCrc32,
 });
 
+// The first `wanted` from `at` on, or `end`.
+inline const char* FindByte(const char* at, const char* end, char wanted) {
+  for (; static_cast<size_t>(end - at) >= ByteBlock::kBytes; at += ByteBlock::kBytes) {
+    if (const uint32_t found = ByteBlock(at).Equal(wanted)) return at + std::countr_zero(found);
+  }
+  while (at != end && *at != wanted) ++at;
+  return at;
+}
+
 // Returns the piece up to the next 0x02 or the end, and removes it and its separator from `rest`.
-std::string_view TakePiece(std::string_view& rest) {
-  const size_t end = rest.find(kPropertyEnd);
-  const std::string_view piece = rest.substr(0, end);
-  rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
+inline std::string_view TakePiece(std::string_view& rest) {
+  const std::string_view piece(rest.data(), FindByte(rest.data(), rest.data() + rest.size(), kPropertyEnd));
+  rest.remove_prefix(std::min(piece.size() + 1, rest.size()));
   return piece;
 }
 
@@ -76,28 +87,52 @@ bool PieceHasName(std::string_view piece, std::string_view name) {
   return piece.size() > name.size() && piece[name.size()] == kPropertyNameEnd && piece.starts_with(name);
 }
 
+// Where the next piece with this name begins, or npos. Most messages lack most properties, so this does not
+// split the string: it looks for the first letter with a 0x01 at the right distance behind it.
+size_t FindPiece(std::string_view properties, std::string_view name, size_t from) {
+  if (name.empty() || properties.size() <= name.size()) return std::string_view::npos;
+  const char* const text = properties.data();
+  const size_t end = properties.size() - name.size();  // Of the places where such a piece can begin.
+  const auto begins_at = [&](size_t at) {
+    return (at == 0 || text[at - 1] == kPropertyEnd) &&
+           PieceHasName({text + at, text + properties.size()}, name);
+  };
+  if (end < ByteBlock::kBytes) {
+    while (from < end && !begins_at(from)) ++from;
+    return from < end ? from : std::string_view::npos;
+  }
+  for (; from < end; from += ByteBlock::kBytes) {
+    const size_t block = std::min(from, end - ByteBlock::kBytes);  // The last one overlaps.
+    const uint32_t marked = ByteBlock(text + block).Equal(name.front()) &
+                            ByteBlock(text + block + name.size()).Equal(kPropertyNameEnd);
+    for (uint32_t left = marked >> (from - block); left != 0; left &= left - 1) {
+      if (const size_t at = from + std::countr_zero(left); begins_at(at)) return at;
+    }
+  }
+  return std::string_view::npos;
+}
+
 }  // namespace
 
 std::optional<PropertyEntry> PropertyCursor::Next() {
   while (!rest_.empty()) {
-    const std::string_view piece = TakePiece(rest_);
-    const size_t at = piece.find(kPropertyNameEnd);
-    if (at == std::string_view::npos || at == 0 || at + 1 == piece.size()) continue;
-    return PropertyEntry{piece.substr(0, at), piece.substr(at + 1)};
+    const char* const begin = rest_.data();
+    const char* const end = begin + TakePiece(rest_).size();
+    // The bytes behind the piece let a short one be searched as a block.
+    const char* const name_end =
+        FindByte(begin, end + std::min(rest_.size(), ByteBlock::kBytes), kPropertyNameEnd);
+    if (name_end > begin && end - name_end > 1) return PropertyEntry{{begin, name_end}, {name_end + 1, end}};
   }
   return std::nullopt;
 }
 
 std::optional<std::string_view> FindProperty(std::string_view properties, std::string_view name) {
   std::optional<std::string_view> found;
-  if (name.empty() || name.find(kPropertyEnd) != std::string_view::npos) return found;
-  // Searches for the name instead of splitting the string, because most messages lack most properties.
-  for (size_t at = properties.find(name); at != std::string_view::npos; at = properties.find(name, at + 1)) {
-    if (at > 0 && properties[at - 1] != kPropertyEnd) continue;
-    const size_t separator = at + name.size();
-    if (separator >= properties.size() || properties[separator] != kPropertyNameEnd) continue;
-    const std::string_view rest = properties.substr(separator + 1);
-    if (const auto value = rest.substr(0, rest.find(kPropertyEnd)); !value.empty()) found = value;
+  for (size_t at = 0; (at = FindPiece(properties, name, at)) != std::string_view::npos;) {
+    std::string_view rest = properties.substr(at);
+    const std::string_view piece = TakePiece(rest);
+    if (piece.size() > name.size() + 1) found = piece.substr(name.size() + 1);
+    at = properties.size() - rest.size();
   }
   return found;
 }
@@ -138,12 +173,10 @@ void RemoveProperty(std::string& properties, std::string_view name) {
 }
 
 void RemoveProperties(std::string& properties, std::span<const std::string_view> names) {
-  // Most messages lack the names or have them near the end, and searching is quicker than splitting.
-  size_t first = std::string::npos;
-  for (const std::string_view name : names) first = std::min(first, properties.find(name));
-  if (first == std::string::npos) return;
   // The number of bytes at the front that stay. Later pieces move down to them.
-  size_t kept = std::string_view(properties).substr(0, first).rfind(kPropertyEnd) + 1;
+  size_t kept = std::string::npos;
+  for (const std::string_view name : names) kept = std::min(kept, FindPiece(properties, name, 0));
+  if (kept == std::string::npos) return;
   std::string_view rest = std::string_view(properties).substr(kept);
   while (!rest.empty()) {
     const size_t begin = properties.size() - rest.size();

@@ -14,13 +14,13 @@
 #include <array>
 #include <cerrno>
 #include <chrono>
-#include <condition_variable>
 #include <exception>
 #include <mutex>
 #include <utility>
 
 #include <event2/event.h>
 #include <sched.h>
+#include <semaphore.h>
 
 #include "common/strings.h"
 
@@ -34,35 +34,27 @@ constexpr int64_t kNanosPerSecond = 1'000'000'000;
 // The executor that owns the current thread.
 thread_local const ThreadExecutor* current_executor = nullptr;
 
-std::chrono::steady_clock::time_point ToSteady(MonoTime when) {
-  return std::chrono::steady_clock::time_point(
-      std::chrono::duration_cast<std::chrono::steady_clock::duration>(when.time_since_epoch()));
+timespec TimespecOf(MonoTime when) {
+  const auto nanos = when.time_since_epoch().count();
+  return {static_cast<time_t>(nanos / kNanosPerSecond), static_cast<long>(nanos % kNanosPerSecond)};
 }
 
-// Waits on a condition variable. For executors without sockets.
-class ConditionWaiter final : public Waiter {
+// For executors without sockets. A semaphore, because a thread that a condition variable wakes runs into the
+// mutex of its waker, which costs both of them a further system call.
+class SemaphoreWaiter final : public Waiter {
  public:
+  SemaphoreWaiter() { sem_init(&wakes_, 0, 0); }
+  ~SemaphoreWaiter() override { sem_destroy(&wakes_); }
   void OnTurnEnd() override {}
   void Wait(MonoTime until) override {
-    std::unique_lock<std::mutex> lock(mutex_);
-    const auto woken = [this] { return woken_; };
-    if (until == kNever) {
-      condition_.wait(lock, woken);
-    } else {
-      condition_.wait_until(lock, ToSteady(until), woken);
-    }
-    woken_ = false;
+    const timespec at = TimespecOf(until);
+    // Any result will do: the executor looks at its queue and its timers next.
+    (void)(until == kNever ? sem_wait(&wakes_) : sem_clockwait(&wakes_, CLOCK_MONOTONIC, &at));
   }
-  void Wake() override {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    woken_ = true;
-    condition_.notify_one();
-  }
+  void Wake() override { sem_post(&wakes_); }
 
  private:
-  std::mutex mutex_;
-  std::condition_variable condition_;
-  bool woken_ = false;
+  sem_t wakes_;
 };
 
 // Returns "now 1024" or "now unlimited".
@@ -237,10 +229,7 @@ bool EventLoop::Look(Duration span) {
 
 void EventLoop::ArmTimer(MonoTime until) {
   itimerspec at{};  // All zero stops the timer.
-  if (until != kNever) {
-    const auto nanos = until.time_since_epoch().count();
-    at.it_value = {static_cast<time_t>(nanos / kNanosPerSecond), static_cast<long>(nanos % kNanosPerSecond)};
-  }
+  if (until != kNever) at.it_value = TimespecOf(until);
   const int armed = timerfd_settime(timer_fd_, TFD_TIMER_ABSTIME, &at, nullptr);
   ORBITMQ_CHECK(armed == 0, "a timerfd refuses a time");
   timer_at_ = until;
@@ -316,7 +305,7 @@ Result<std::unique_ptr<ThreadExecutor>> ThreadExecutor::New(ExecutorOptions opti
     own_loop = loop->get();
     waiter = *std::move(loop);
   } else {
-    waiter = std::make_shared<ConditionWaiter>();
+    waiter = std::make_shared<SemaphoreWaiter>();
   }
   std::unique_ptr<ThreadExecutor> executor(
       new ThreadExecutor(std::move(options), std::move(waiter), own_loop));

@@ -15,6 +15,17 @@ constexpr size_t kWriteOutQueues = 64;
 constexpr size_t kSweptBusy = 2;
 constexpr size_t kSweptIdle = 32;
 
+// Another processor wrote the records, so waiting for their bytes is much of the work. This asks for the head
+// of the record after the first one of `records`, and for its properties if it is of the same size.
+void PrefetchNext(std::string_view records, int32_t first_bytes) {
+  constexpr int64_t kLineBytes = 64;
+  const int64_t next = first_bytes;
+  for (const int64_t at : {next, next + kLineBytes, 2 * next - 3 * kLineBytes, 2 * next - 2 * kLineBytes,
+                           2 * next - kLineBytes}) {
+    if (at >= 0 && at < std::ssize(records)) __builtin_prefetch(records.data() + at);
+  }
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(Parts parts)
@@ -160,6 +171,7 @@ Result<LogOffset> Dispatcher::Walk(LogOffset at, LogOffset limit) {
   for (int64_t records = 0; at < end && at - begin < kStepBytes && records < kStepRecords; ++records) {
     const std::string_view rest = bytes->view().substr(static_cast<size_t>(at - begin));
     const auto peek = PeekRecord(rest);
+    if (peek.ok()) PrefetchNext(rest, peek->total_bytes);
     if (peek.ok() && peek->IsFiller()) {
       at = segment->end();
     } else if (auto record = DecodeMessage(rest, BodyCheck::kTrust);

@@ -16,7 +16,8 @@ namespace {
 // Apache's maxFilterMessageSize: how many units one read examines when a filter drops most of them.
 constexpr size_t kUnitsExaminedMax = 16000 / kUnitBytes;
 constexpr auto kHeadBytes = static_cast<int64_t>(kRecordHeadBytes);
-constexpr size_t kQueryRecordsMax = 64;  // maxMsgsNumBatch
+constexpr int64_t kFirstReadBytes = 512;  // Of a record of unknown size: a small one needs no second read.
+constexpr size_t kQueryRecordsMax = 64;   // maxMsgsNumBatch
 // How many bytes one query may read in vain: a client may store many records whose keys have the same hash as
 // a key that others look for.
 constexpr size_t kQueryWasteMax = size_t{128} << 20;
@@ -266,14 +267,15 @@ Result<Bytes> StoreReader::ReadAt(LogOffset at) const {
   const LogOffset end = std::min(segment->end(), parts_.commit_log.visible());
   const bool mapped = parts_.commit_log.LeavesByReference(at, parts_.commit_log.appended());
   const auto bytes = mapped ? segment->Pin(at, static_cast<size_t>(segment->end() - at))
-                            : parts_.commit_log.Read(at, kRecordHeadBytes);
+                            : parts_.commit_log.Read(
+                                  at, static_cast<size_t>(std::clamp(end - at, kHeadBytes, kFirstReadBytes)));
   if (!bytes.ok()) return bytes;
   const auto head = ReadRecordHead(bytes->view());
   if (!head || head->log_offset != at || head->total_bytes < kHeadBytes || head->total_bytes > end - at) {
     return absent();
   }
   const auto count = static_cast<size_t>(head->total_bytes);
-  return mapped ? bytes->Slice(0, count) : parts_.commit_log.Read(at, count);
+  return count <= bytes->size() ? bytes->Slice(0, count) : parts_.commit_log.Read(at, count);
 }
 
 Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {

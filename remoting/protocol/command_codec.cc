@@ -2,6 +2,8 @@
 #include "remoting/protocol/command_codec.h"
 
 #include <algorithm>
+#include <charconv>
+#include <iterator>
 #include <limits>
 #include <utility>
 #include <vector>
@@ -77,23 +79,25 @@ Result<CommandView> ReadBinaryHeader(std::string_view header, std::vector<ExtEnt
   return view;
 }
 
-void AppendJsonNumber(std::string& out, std::string_view key, int32_t value) {
-  out += key;
-  out += header_detail::NumberText(value).view();
-}
+// Gathers short pieces on the stack, because each append to a string is a call with several checks.
+class ShortText final {
+ public:
+  static constexpr size_t kBytesMax = 256;  // Of all pieces; the caller sees to that.
+  ShortText() {}                            // NOLINT: "= default" would fill the bytes with zeros
+  ShortText& operator<<(std::string_view text) {
+    end_ = std::copy(text.begin(), text.end(), end_);
+    return *this;
+  }
+  ShortText& operator<<(int32_t number) {
+    end_ = std::to_chars(end_, std::end(bytes_), number).ptr;
+    return *this;
+  }
+  std::string_view view() const { return {bytes_, end_}; }
 
-// Appends "key":"value". Neither may need an escape.
-void AppendPlainField(std::string& out, std::string_view key, std::string_view value) {
-  constexpr size_t kPunctuation = 5;
-  const size_t at = out.size();
-  out.resize(at + key.size() + value.size() + kPunctuation);
-  char* to = out.data() + at;
-  *to++ = '"';
-  to = std::copy(key.begin(), key.end(), to);
-  to = std::copy_n("\":\"", 3, to);
-  to = std::copy(value.begin(), value.end(), to);
-  *to = '"';
-}
+ private:
+  char bytes_[kBytesMax];
+  char* end_ = bytes_;
+};
 
 template <class T>
 void AppendBig(std::string& out, T value) {
@@ -148,7 +152,7 @@ FrameHeadWriter::FrameHeadWriter(const Command& command, SerializeType serialize
   out_.reserve(512);
   out_.assign(kFrameWords, '\0');
   if (serialize_ == SerializeType::kJson) {
-    AppendJsonNumber(out_, "{\"code\":", command.code);
+    out_ += (ShortText() << "{\"code\":" << command.code).view();
     return;
   }
   AppendBig(out_, static_cast<int16_t>(command.code));
@@ -166,10 +170,13 @@ FrameHeadWriter::FrameHeadWriter(const Command& command, SerializeType serialize
 
 void FrameHeadWriter::Field(std::string_view key, std::string_view value) {
   if (serialize_ == SerializeType::kJson) {
-    out_ += any_field_ ? "," : ",\"extFields\":{";
-    if (PlainJsonBytes(key) == key.size() && PlainJsonBytes(value) == value.size()) {
-      AppendPlainField(out_, key, value);
+    constexpr size_t kPunctuationMax = 32;
+    const std::string_view before = any_field_ ? std::string_view(",") : std::string_view(",\"extFields\":{");
+    if (key.size() + value.size() + kPunctuationMax <= ShortText::kBytesMax &&
+        PlainJsonBytes(key) == key.size() && PlainJsonBytes(value) == value.size()) {
+      out_ += (ShortText() << before << "\"" << key << "\":\"" << value << "\"").view();
     } else {
+      out_ += before;
       AppendJsonString(key, JsonWriter::NonAscii::kRaw, out_);
       out_ += ':';
       AppendJsonString(value, JsonWriter::NonAscii::kRaw, out_);
@@ -191,17 +198,15 @@ void FrameHeadWriter::Fields(const ExtFields& fields) {
 Result<std::string> FrameHeadWriter::Finish() {
   if (serialize_ == SerializeType::kJson) {
     if (any_field_) out_ += '}';
-    AppendJsonNumber(out_, ",\"flag\":", command_.flag);
-    out_ += ",\"language\":\"";
-    out_ += LanguageName(command_.language);
-    AppendJsonNumber(out_, "\",\"opaque\":", command_.opaque);
+    out_ += (ShortText() << ",\"flag\":" << command_.flag << ",\"language\":\""
+                         << LanguageName(command_.language) << "\",\"opaque\":" << command_.opaque)
+                .view();
     if (!command_.remark.empty()) {
       out_ += ",\"remark\":";
       AppendJsonString(command_.remark, JsonWriter::NonAscii::kRaw, out_);
     }
-    out_ += ",\"serializeTypeCurrentRPC\":\"JSON\"";
-    AppendJsonNumber(out_, ",\"version\":", command_.version);
-    out_ += '}';
+    out_ += (ShortText() << ",\"serializeTypeCurrentRPC\":\"JSON\",\"version\":" << command_.version << "}")
+                .view();
   } else {
     StoreBig<int32_t>(out_.data() + ext_at_, static_cast<int32_t>(out_.size() - ext_at_ - 4));
   }

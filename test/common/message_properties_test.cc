@@ -154,13 +154,34 @@ TEST(CheckUserProperty, ReservedNames_AreRefused) {
 }
 
 // What the in-place editors do must agree with what a map would do, on any bytes.
+// Byte by byte, as Java reads them.
+PropertyMap SplitSlowly(const std::string& text) {
+  PropertyMap map;
+  std::string piece;
+  for (const char c : text + kPropertyEnd) {
+    if (c != kPropertyEnd) {
+      piece += c;
+      continue;
+    }
+    const size_t at = piece.find(kPropertyNameEnd);
+    if (at != std::string::npos && at > 0 && at + 1 < piece.size())
+      map[piece.substr(0, at)] = piece.substr(at + 1);
+    piece.clear();
+  }
+  return map;
+}
+
 TEST(Properties, RandomText_EditorsAgreeWithTheMap) {
   Random random(7);
   for (int round = 0; round < 5000; ++round) {
     std::string text;
-    for (uint64_t n = random.Below(24); n > 0; --n) text += "AB\x01\x02"[random.Below(4)];
-    PropertyMap map = PropertiesToMap(text);
-    for (const char* name : {"A", "B", "AB"}) {
+    // Of all lengths around those of the blocks in which they are searched.
+    const std::string long_name(19, 'A');
+    const std::string parts[] = {"A", "B", "\x01", "\x02", "\x01", "\x02", long_name};
+    for (uint64_t n = random.Below(40); n > 0; --n) text += parts[random.Below(std::size(parts))];
+    PropertyMap map = SplitSlowly(text);
+    EXPECT_EQ(PropertiesToMap(text), map);
+    for (const char* name : {"A", "B", "AB", long_name.c_str()}) {
       const auto found = FindProperty(text, name);
       EXPECT_EQ(found.has_value(), map.contains(name));
       if (found) {

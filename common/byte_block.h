@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#if defined(__SSE2__)
+#include <emmintrin.h>
+#endif
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+
+namespace orbitmq {
+
+// Sixteen bytes of a text that are compared at once. In each answer, bit i stands for byte i. Headers and
+// properties consist of pieces so short that a call of memchr costs more than the search.
+class ByteBlock final {
+ public:
+  static constexpr size_t kBytes = 16;
+  // All kBytes from `at` on must be readable.
+  explicit ByteBlock(const char* at) { std::memcpy(&bytes_, at, kBytes); }
+
+  uint32_t Equal(char wanted) const { return BitsOf(bytes_ == static_cast<uint8_t>(wanted)); }
+  uint32_t Below(uint8_t limit) const { return BitsOf(bytes_ < limit); }
+
+ private:
+  using Vector = uint8_t __attribute__((vector_size(kBytes)));
+  template <class Answers>
+  static uint32_t BitsOf(Answers answers) {
+#if defined(__SSE2__)
+    return static_cast<uint32_t>(_mm_movemask_epi8(reinterpret_cast<__m128i>(answers)));
+#else
+    uint32_t bits = 0;
+    for (size_t i = 0; i < kBytes; ++i) bits |= (answers[i] != 0 ? 1u : 0u) << i;
+    return bits;
+#endif
+  }
+
+  Vector bytes_;
+};
+
+}  // namespace orbitmq
