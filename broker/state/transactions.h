@@ -23,7 +23,6 @@
 #include "common/mutex.h"
 #include "common/pulse.h"
 #include "common/sys_flag.h"
-#include "remoting/protocol/headers_message.h"
 #include "remoting/protocol/transaction_bodies.h"
 
 namespace orbitmq::broker {
@@ -60,7 +59,14 @@ class Transactions final : public MasterDuty {
   void AddFigures(Exposition& page, const MetricLabels& node) const override;
 
  private:
-  using EndHeader = proto::EndTransactionRequestHeader;
+  // What counts of an END_TRANSACTION.
+  struct Decision {
+    std::string group;
+    int64_t offset = 0;  // Of the half message in its queue.
+    LogOffset log_offset;
+    TransactionType type = TransactionType::kNone;
+    bool was_asked = false;  // It answers a question of the broker.
+  };
   // A half message that has just come into its queue.
   struct New {
     int64_t offset = 0;
@@ -77,8 +83,8 @@ class Transactions final : public MasterDuty {
   Duration Immunity(int32_t seconds) const;
   void WakeUp();
 
-  void EndAsTold(net::ServerRequest request);
-  std::optional<PutRefusal> CheckEnd(const EndHeader& header, const MessageView& half) const;
+  void EndAsTold(const Decision& told, net::ServerRequest request);
+  std::optional<PutRefusal> CheckEnd(const Decision& told, const MessageView& half) const;
   void Commit(const MessageView& message, OpenTransaction& half, std::optional<net::ServerRequest> asked_by);
   // Ends the transaction when the message is in the log; `asked_by` gets the answer.
   void Append(PutMessage message, OpenTransaction& half, std::optional<net::ServerRequest> asked_by);

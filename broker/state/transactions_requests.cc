@@ -14,6 +14,7 @@
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers_admin.h"
+#include "remoting/protocol/headers_message.h"
 #include "remoting/replies.h"
 
 namespace orbitmq::broker {
@@ -28,11 +29,23 @@ constexpr size_t kListedMax = 1000;
 }  // namespace
 
 void Transactions::Serve(net::ServerRequest request) {
+  if (request.command().code == RequestCode::kEndTransaction) {
+    // Decoded here, where the frame is still in the cache and needs no copy.
+    auto header = net::HeaderOrReply<proto::EndTransactionRequestHeader>(request);
+    if (!header) return;
+    Decision told{.group = std::move(header->producer_group),
+                  .offset = header->tran_state_table_offset,
+                  .log_offset = LogOffset{header->commit_log_offset},
+                  .type = static_cast<TransactionType>(header->commit_or_rollback),
+                  .was_asked = header->from_transaction_check};
+    parts_.executor.Post([this, told = std::move(told), request = std::move(request)]() mutable {
+      EndAsTold(told, std::move(request));
+    });
+    return;
+  }
   request.Retain();
   parts_.executor.Post([this, request = std::move(request)]() mutable {
     switch (request.command().code) {
-      case RequestCode::kEndTransaction:
-        return EndAsTold(std::move(request));
       case RequestCode::kResumeCheckHalfMessage:
         return Resume(std::move(request));
       case RequestCode::kGetOpenTransactions:
@@ -43,25 +56,22 @@ void Transactions::Serve(net::ServerRequest request) {
   });
 }
 
-void Transactions::EndAsTold(net::ServerRequest request) {
-  const auto header = net::HeaderOrReply<EndHeader>(request);
-  if (!header) return;
+void Transactions::EndAsTold(const Decision& told, net::ServerRequest request) {
   if (!begun_) {
     return net::ReplyError(request, ResponseCode::kSlaveNotAvailable,
                            "this broker is no master now; the master will ask the producer");
   }
-  const auto told = static_cast<TransactionType>(header->commit_or_rollback);
-  if (told != TransactionType::kCommit && told != TransactionType::kRollback) {
-    OpenTransaction* half = open_.Find(header->tran_state_table_offset);
+  if (told.type != TransactionType::kCommit && told.type != TransactionType::kRollback) {
+    OpenTransaction* half = open_.Find(told.offset);
     if (half != nullptr) SetAnswer(*half, TransactionAnswer::kUnknown);
     return request.Abandon();  // As Apache's broker does.
   }
-  const auto message = ReadMessage(*store_, LogOffset{header->commit_log_offset});
+  const auto message = ReadMessage(*store_, told.log_offset);
   if (!message.ok() || message->view.topic != names::kTransHalfTopic) {
     return net::ReplyError(request, ResponseCode::kSystemError, "Find prepared transaction message failed");
   }
   const MessageView& view = message->view;
-  if (auto refusal = CheckEnd(*header, view)) {
+  if (auto refusal = CheckEnd(told, view)) {
     return net::ReplyError(request, refusal->code, std::move(refusal->remark));
   }
   TakeArrivals();
@@ -74,14 +84,14 @@ void Transactions::EndAsTold(net::ServerRequest request) {
     // An Apache broker has stored it again, and its producer knows the earlier one.
     half = open_.FindByKey(TransactionKeyOf(view.topic, view.properties, view.body_crc));
   }
-  const bool commit = told == TransactionType::kCommit;
+  const bool commit = told.type == TransactionType::kCommit;
   if (half == nullptr) {
     return WhenIndexed(
         parts_, *store_,
-        [this, at = view.log_offset, told, request = std::move(request)](bool indexed) mutable {
+        [this, at = view.log_offset, type = told.type, request = std::move(request)](bool indexed) mutable {
           if (!indexed || away_ || ended_elsewhere_.contains(at.value))
             return net::ReplyOk(request, std::string(kEndedAlready));
-          EndAgain(at, told, std::move(request));
+          EndAgain(at, type, std::move(request));
         });
   }
   if (UnderWay(*half)) {
@@ -100,9 +110,9 @@ void Transactions::EndAsTold(net::ServerRequest request) {
 }
 
 // In Apache's order, with its codes and texts.
-std::optional<PutRefusal> Transactions::CheckEnd(const EndHeader& header, const MessageView& half) const {
+std::optional<PutRefusal> Transactions::CheckEnd(const Decision& told, const MessageView& half) const {
   const auto immunity = FindProperty(half.properties, property::kCheckImmunityTime);
-  if (immunity && !header.from_transaction_check) {
+  if (immunity && !told.was_asked) {
     const Duration age = parts_.env.clock().Wall() - half.store_time;
     if (age > Immunity(ParseInt<int32_t>(*immunity).value_or(0))) {
       return PutRefusal{ResponseCode::kIllegalOperation,
@@ -113,10 +123,10 @@ std::optional<PutRefusal> Transactions::CheckEnd(const EndHeader& header, const 
   const auto wrong = [](std::string_view text) {
     return PutRefusal{ResponseCode::kSystemError, std::string(text)};
   };
-  if (FindProperty(half.properties, property::kProducerGroup).value_or("") != header.producer_group) {
+  if (FindProperty(half.properties, property::kProducerGroup).value_or("") != told.group) {
     return wrong("The producer group wrong");
   }
-  if (half.queue_offset.value != header.tran_state_table_offset) {
+  if (half.queue_offset.value != told.offset) {
     return wrong("The transaction state table offset wrong");
   }
   return std::nullopt;
