@@ -22,6 +22,7 @@ using proto::ResponseCode;
 constexpr Duration kPullTimeout = std::chrono::seconds(30);
 // Apache's broker reads each ack again when this time is over. That must not disturb a later measurement.
 constexpr int64_t kInvisibleMs = 3'600'000;
+constexpr int kUnackedPopsMax = 2;  // Of a queue.
 constexpr Duration kErrorPause = std::chrono::milliseconds(100);
 
 }  // namespace
@@ -184,12 +185,16 @@ void PullLoad::Acknowledge(size_t index, net::PopReply reply) {
   }
   const proto::PoppedQueue& from = taken->front();
   Queue& queue = queues_[index];
-  queue.popped = std::move(reply.body);
+  const bool batch = plan_.pop == PerfPop::kBatchAcks;
+  const auto popped =
+      std::make_shared<Popped>(Popped{std::move(reply.body), batch ? 1 : from.offsets.size()});
   queue.next = from.offsets.back() + 1;
-  const auto answered = [this, index](const Result<Done>& done) { OnAcknowledged(index, done.status()); };
+  const auto answered = [this, index, popped](const Result<Done>& done) {
+    OnAcknowledged(index, *popped, done.status());
+  };
+  if (++queue.unacked_pops < kUnackedPopsMax) Pop(index);
   net::PopStub stub(*rpc_);
-  if (plan_.pop == PerfPop::kBatchAcks) {
-    queue.acks_left = 1;
+  if (batch) {
     const proto::BatchAck acks{.consumer_group = queue.group,
                                .topic = plan_.topic,
                                .queue_id = from.queue_id,
@@ -200,7 +205,6 @@ void PullLoad::Acknowledge(size_t index, net::PopReply reply) {
                                .offsets = from.offsets};
     return stub.AckBatch(queue.where.address, {queue.where.broker_name, {acks}}, kPullTimeout, answered);
   }
-  queue.acks_left = from.offsets.size();
   for (const int64_t offset : from.offsets) {
     const std::string handle = proto::EncodePopHandle({.start_offset = from.start_offset,
                                                        .pop_time_ms = reply.header.pop_time,
@@ -214,16 +218,15 @@ void PullLoad::Acknowledge(size_t index, net::PopReply reply) {
   }
 }
 
-void PullLoad::OnAcknowledged(size_t index, const Status& status) {
+void PullLoad::OnAcknowledged(size_t index, Popped& popped, const Status& status) {
   if (closed_) return;
-  Queue& queue = queues_[index];
   if (!status.ok()) {
     tally_.CountError(status);
-    queue.popped = {};  // No message of this pop counts.
+    popped.records = {};  // No message of this pop counts.
   }
-  if (--queue.acks_left > 0) return;
-  CountRecords(queue.popped.view());
-  Pop(index);
+  if (--popped.acks_left > 0) return;
+  CountRecords(popped.records.view());
+  if (queues_[index].unacked_pops-- == kUnackedPopsMax) Pop(index);
 }
 
 void PullLoad::CountRecords(std::string_view records) {

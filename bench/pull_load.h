@@ -14,6 +14,7 @@
 namespace orbitmq::bench {
 
 // One connection that pulls or pops some of the queues. A popped message counts when its ack is answered.
+// As in Java's push consumer, the next pop of a queue does not wait for the acks of the one before.
 // Threads: owned by its loop.
 class PullLoad final {
  public:
@@ -37,7 +38,11 @@ class PullLoad final {
     // Only for pop. A group cannot pop a message twice, so each lap through the queue has a new one.
     std::string group{};
     int64_t laps = 0;
-    Bytes popped{};
+    int unacked_pops = 0;
+  };
+  // The messages of a pop whose acks are under way.
+  struct Popped {
+    Bytes records;
     size_t acks_left = 0;
   };
   void Locate(size_t index);
@@ -46,7 +51,7 @@ class PullLoad final {
   void BeginLap(size_t index);
   void Pop(size_t index);
   void Acknowledge(size_t index, net::PopReply reply);
-  void OnAcknowledged(size_t index, const Status& status);
+  void OnAcknowledged(size_t index, Popped& popped, const Status& status);
   // Counts the error, and calls `step` after a pause.
   void TryAgain(size_t index, const Status& error, void (PullLoad::*step)(size_t));
   void CountRecords(std::string_view records);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/bytes.h"
+#include "common/check.h"
 #include "common/message_id.h"
 #include "common/message_properties.h"
 #include "common/names.h"
@@ -32,6 +33,13 @@ constexpr size_t kBytesPerWrite = size_t{256} << 10;
 constexpr int64_t kBornPlaceholder = 9'999'999'999'999;
 constexpr std::string_view kDeliverPlaceholder = "9898989898989";
 constexpr int32_t kOpaquePlaceholder = 1'999'999'999;
+constexpr int64_t kQueueOffsetPlaceholder = 979'797'979'797'979;
+constexpr int64_t kLogOffsetPlaceholder = 969'696'969'696'969;
+constexpr size_t kOffsetDigits = 15;
+
+void PutOffset(char* to, int64_t offset) {
+  for (size_t i = kOffsetDigits; i-- > 0; offset /= 10) to[i] = static_cast<char>('0' + offset % 10);
+}
 
 }  // namespace
 
@@ -82,6 +90,32 @@ void SendFrame::AppendTo(std::string& out, const Variable& variable) const {
   if (bytes_.size() - body_at_ >= kStampBytes) StoreBig<uint64_t>(at + body_at_ + kDueBytes, variable.run_id);
 }
 
+CommitFrame::CommitFrame(const PerfPlan& plan) {
+  proto::EndTransactionRequestHeader header;
+  header.producer_group = plan.group;
+  header.tran_state_table_offset = kQueueOffsetPlaceholder;
+  header.commit_log_offset = kLogOffsetPlaceholder;
+  header.commit_or_rollback = static_cast<int32_t>(TransactionType::kCommit);
+  header.msg_id.assign(32, '0');  // As long as a real one. Brokers only log it.
+  proto::Command commit;
+  commit.code = RequestCode::kEndTransaction;
+  commit.opaque = kOpaquePlaceholder;
+  auto head = proto::EncodeFrameHead(commit, header, proto::SerializeType::kJson);
+  ORBITMQ_CHECK(head.ok(), "a flag's value fits into a header");
+  bytes_ = *std::move(head);
+  opaque_at_ = bytes_.rfind(StrCat(kOpaquePlaceholder));
+  queue_offset_at_ = bytes_.rfind(StrCat(kQueueOffsetPlaceholder));
+  log_offset_at_ = bytes_.rfind(StrCat(kLogOffsetPlaceholder));
+}
+
+void CommitFrame::AppendTo(std::string& out, const Variable& variable) const {
+  out += bytes_;
+  char* const at = out.data() + out.size() - bytes_.size();
+  std::to_chars(at + opaque_at_, at + opaque_at_ + 10, variable.opaque);
+  PutOffset(at + queue_offset_at_, variable.queue_offset);
+  PutOffset(at + log_offset_at_, variable.log_offset.value);
+}
+
 std::optional<ScannedReply> ScanReplyHeader(std::string_view json_header) {
   constexpr std::string_view kCode = "{\"code\":";
   constexpr std::string_view kOpaque = ",\"opaque\":";
@@ -99,7 +133,12 @@ std::optional<ScannedReply> ScanReplyHeader(std::string_view json_header) {
 }
 
 SendLoad::SendLoad(Env& env, Executor& loop, const PerfPlan& plan, size_t index)
-    : env_(env), loop_(loop), plan_(plan), next_frame_(index), random_(env.NewRandom("mqperf-timers")) {
+    : env_(env),
+      loop_(loop),
+      plan_(plan),
+      next_frame_(index),
+      commit_(plan),
+      random_(env.NewRandom("mqperf-timers")) {
   // The brokers in the order of their first queues.
   std::vector<Endpoint> brokers;
   for (const PerfQueue& queue : plan.queues) {
@@ -203,21 +242,10 @@ SendLoad::Slot* SendLoad::SlotOf(int32_t opaque) {
 bool SendLoad::Commit(const proto::CommandView& reply) {
   Slot* slot = SlotOf(reply.opaque);
   if (slot == nullptr || reply.code != proto::ResponseCode::kSuccess || slot->committing) return false;
-  const auto stored = proto::DecodeHeader<proto::SendMessageResponseHeader>(reply);
-  const auto id = DecodeOffsetMessageId(stored.ok() ? stored->msg_id : "");
-  if (!id.ok()) return false;
-  proto::EndTransactionRequestHeader header;
-  header.producer_group = plan_.group;
-  header.tran_state_table_offset = stored->queue_offset;
-  header.commit_log_offset = id->log_offset.value;
-  header.commit_or_rollback = static_cast<int32_t>(TransactionType::kCommit);
-  header.msg_id = stored->transaction_id;
-  proto::Command commit;
-  commit.code = RequestCode::kEndTransaction;
-  commit.opaque = reply.opaque;
-  const auto head = proto::EncodeFrameHead(commit, header, proto::SerializeType::kJson);
-  if (!head.ok()) return false;
-  commits_ += *head;
+  const auto id = DecodeOffsetMessageId(reply.Ext("msgId").value_or(""));
+  const auto queue_offset = ParseInt<int64_t>(reply.Ext("queueOffset").value_or(""));
+  if (!id.ok() || !queue_offset) return false;
+  commit_.AppendTo(commits_, {reply.opaque, *queue_offset, id->log_offset});
   slot->committing = true;
   return true;
 }

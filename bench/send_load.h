@@ -9,6 +9,7 @@
 
 #include "bench/perf_plan.h"
 #include "common/env.h"
+#include "common/ids.h"
 #include "common/network.h"
 #include "common/random.h"
 #include "remoting/protocol/command_codec.h"
@@ -38,6 +39,24 @@ class SendFrame final {
   size_t born_at_ = 0;
   size_t deliver_at_ = 0;  // 0 = no timer message.
   size_t body_at_ = 0;
+};
+
+// The bytes of a request that commits a half message, made once. Its numbers are filled up with zeros.
+class CommitFrame final {
+ public:
+  explicit CommitFrame(const PerfPlan& plan);
+  struct Variable {
+    int32_t opaque = 0;  // SendFrame::kFirstOpaque or above.
+    int64_t queue_offset = 0;
+    LogOffset log_offset;
+  };
+  void AppendTo(std::string& out, const Variable& variable) const;
+
+ private:
+  std::string bytes_;
+  size_t opaque_at_ = 0;
+  size_t queue_offset_at_ = 0;
+  size_t log_offset_at_ = 0;
 };
 
 // What a load generator needs of a reply: which request it answers, and whether that went well.
@@ -97,6 +116,7 @@ class SendLoad final : private ConnectionEvents {
   Endpoint address_;
   std::vector<SendFrame> frames_;  // One for each queue of the broker.
   size_t next_frame_;
+  CommitFrame commit_;
   Random random_;
   std::vector<Slot> slots_;
   std::vector<size_t> free_slots_;

@@ -74,6 +74,22 @@ TEST(SendFrame, SeveralStandOneBehindTheOther) {
   EXPECT_EQ(decoder.Decode(**second)->opaque, SendFrame::kFirstOpaque + 1);
 }
 
+TEST(CommitFrame, NamesItsHalfMessage) {
+  std::string bytes;
+  CommitFrame(Plan(8)).AppendTo(bytes, {SendFrame::kFirstOpaque + 5, 42, LogOffset{1'234'567'890'123}});
+  const auto frame = proto::NextFrame(bytes);
+  ASSERT_TRUE(frame.ok() && frame->has_value());
+  proto::CommandDecoder decoder;
+  const auto command = decoder.Decode(**frame);
+  ASSERT_TRUE(command.ok());
+  EXPECT_EQ(command->opaque, SendFrame::kFirstOpaque + 5);
+  const auto header = proto::DecodeHeader<proto::EndTransactionRequestHeader>(*command);
+  ASSERT_TRUE(header.ok());
+  EXPECT_EQ(header->producer_group, "G");
+  EXPECT_EQ(header->tran_state_table_offset, 42);
+  EXPECT_EQ(header->commit_log_offset, 1'234'567'890'123);
+}
+
 TEST(ScanReplyHeader, ReadsWhatBrokersWrite) {
   const auto scanned = ScanReplyHeader(
       R"({"code":0,"extFields":{"msgId":"A"},"flag":1,"language":"JAVA","opaque":1000000007,"version":513})");
