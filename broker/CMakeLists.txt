@@ -67,6 +67,7 @@ orbitmq_module(NAME broker
     state/timer_index.cc
     state/timer_log.cc
     state/timer_messages.cc
+    state/timer_pace.cc
     state/timer_progress.cc
     state/timers.cc
     state/transactions_requests.cc

@@ -46,6 +46,7 @@ struct BrokerOptions {
   Millis register_name_server_period{10'000};
   Millis register_broker_timeout{24'000};
   int32_t server_selector_threads = 0;
+  int32_t processor_count = 1;  // Of this machine. No option: main finds it out.
   int32_t server_channel_max_idle_seconds = 120;
 
   net::TlsServerSettings tls;    // Has its own option table, TlsServerOptionTable.
@@ -96,6 +97,7 @@ struct BrokerOptions {
   int32_t transaction_check_max = 15;
   bool timer_wheel_enable = true;
   int32_t timer_max_delay_sec = kTimerMaxDelaySecDefault;
+  int32_t timer_burst_per_second = 0;
   int32_t timer_precision_ms = 1000;
   int32_t timer_roll_window_slot = 2 * 86'400;
   int32_t mapped_file_size_timer_log = 100 << 20;

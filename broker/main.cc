@@ -144,7 +144,9 @@ Result<Configured> ReadOptions(FileSystem& files) {
   if (!FLAGS_data_dir.empty()) options.store_path_root_dir = FLAGS_data_dir;
   if (options.store_path_root_dir.empty()) options.store_path_root_dir = "./data";
   if (get_phys_pages() > 0) options.machine_memory_bytes = int64_t{get_phys_pages()} * getpagesize();
-  if (options.server_selector_threads == 0) options.server_selector_threads = std::clamp(get_nprocs(), 1, 4);
+  options.processor_count = std::max(1, get_nprocs());
+  if (options.server_selector_threads == 0)
+    options.server_selector_threads = std::min(options.processor_count, 4);
   return configured;
 }
 

@@ -91,6 +91,7 @@ class BrokerStats final {
     int64_t got_yesterday_morning = 0;
   };
   Totals totals() const;
+  uint64_t put_count() const { return put_.value(); }
   double put_ms_quantile(double q) const { return static_cast<double>(put_us_.Quantile(q)) / 1000.0; }
 
   // Rates over the last 10 s, 1 min and 10 min, as Apache writes them: Java doubles with a space between. A

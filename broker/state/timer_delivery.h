@@ -45,6 +45,7 @@ class TimerDelivery final {
   Role role() const { return parts_.role; }
   // While a batch is under way, nothing else may be called.
   bool busy() const { return !batch_.empty(); }
+  size_t batch_size() const { return batch_.size(); }
   // Whether the index has all that was in the queue at the start, and all that was appended again since.
   // Before that a recall could be missed. The next two need it.
   bool in_step() const { return parts_.index.end() >= needed_; }

@@ -169,7 +169,9 @@ Status TimerIndex::AddToLoaded(const TimerEntry& entry, TimerKey from) {
   std::vector<TimerEntry>& heap = loaded_->heap;
   heap.push_back(entry);
   std::ranges::push_heap(heap, kEarliestOnTop);
-  if (heap.size() < parts_.loaded_max) return {};
+  if (heap.size() + loaded_->sorted.size() < parts_.loaded_max) return {};
+  heap.insert(heap.end(), loaded_->sorted.begin(), loaded_->sorted.end());
+  loaded_->sorted = std::vector<TimerEntry>();
   const auto middle = heap.begin() + std::ssize(heap) / 2;
   std::ranges::nth_element(heap, middle, {}, &TimerEntry::key);
   loaded_->limit = middle->key();
@@ -190,7 +192,14 @@ Status TimerIndex::Load(int64_t slot, TimerKey from) {
     then = offset - unit->previous <= kDenseUnits ? TimerLog::Then::kEarlier : TimerLog::Then::kNone;
     offset = unit->previous;
   }
+  loaded_->sorted.swap(loaded_->heap);
+  std::ranges::sort(loaded_->sorted, kEarliestOnTop);
   return {};
+}
+
+const TimerEntry* TimerIndex::Loaded::earliest() const {
+  if (heap.empty()) return sorted.empty() ? nullptr : &sorted.back();
+  return sorted.empty() || heap.front().key() < sorted.back().key() ? &heap.front() : &sorted.back();
 }
 
 Result<const TimerEntry*> TimerIndex::Front(int64_t now_ms) {
@@ -198,8 +207,8 @@ Result<const TimerEntry*> TimerIndex::Front(int64_t now_ms) {
     const int64_t slot = slots_.begin()->first;
     if (!loaded_ || loaded_->slot != slot) {
       if (Status s = Load(slot, {}); !s.ok()) return s;
-    } else if (!loaded_->heap.empty()) {
-      if (!progress_.Covers(loaded_->heap.front())) return &std::as_const(loaded_->heap).front();
+    } else if (const TimerEntry* earliest = loaded_->earliest()) {
+      if (!progress_.Covers(*earliest)) return earliest;
       Pop();
     } else if (loaded_->limit != kLastTimerKey) {
       if (Status s = Load(slot, loaded_->limit); !s.ok()) return s;
@@ -212,6 +221,7 @@ Result<const TimerEntry*> TimerIndex::Front(int64_t now_ms) {
 }
 
 void TimerIndex::Pop() {
+  if (loaded_->earliest() != loaded_->heap.data()) return loaded_->sorted.pop_back();
   std::ranges::pop_heap(loaded_->heap, kEarliestOnTop);
   loaded_->heap.pop_back();
 }
@@ -224,7 +234,8 @@ bool TimerIndex::IsRecalled(const MessageView& message) const {
 std::optional<int64_t> TimerIndex::next_ms() const {
   if (slots_.empty()) return std::nullopt;
   const int64_t slot = slots_.begin()->first;
-  return loaded_ && loaded_->slot == slot && !loaded_->heap.empty() ? loaded_->heap.front().at_ms : slot + 1;
+  const TimerEntry* earliest = loaded_ && loaded_->slot == slot ? loaded_->earliest() : nullptr;
+  return earliest != nullptr ? earliest->at_ms : slot + 1;
 }
 
 int64_t TimerIndex::CountBetween(int64_t from_ms, int64_t to_ms) const {

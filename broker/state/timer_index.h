@@ -70,10 +70,14 @@ class TimerIndex final {
   // The slot that is being worked off.
   struct Loaded {
     int64_t slot = 0;
-    std::vector<TimerEntry> heap{};
-    // The entries from this one on did not fit into the heap. They are loaded when it is empty.
+    // What Load has found, the earliest last: taking from a large heap would miss the cache at each level.
+    std::vector<TimerEntry> sorted{};
+    std::vector<TimerEntry> heap{};  // What has come since.
+    // The entries from this one on did not fit into memory. They are loaded when the others are gone.
     TimerKey limit = kLastTimerKey;
     std::unordered_set<uint64_t> recalls{};
+
+    const TimerEntry* earliest() const;  // Null if there is none.
   };
   Result<Progress> Replay(int64_t queue_end);
   Result<TimerLog::Unit> Derive(int64_t offset, const store::QueueUnit& in_queue);

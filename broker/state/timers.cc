@@ -26,6 +26,8 @@ constexpr Duration kLookEvery = std::chrono::seconds(1);
 constexpr Duration kLookSoon = std::chrono::milliseconds(100);
 // If the log consists of pending messages, appending them again makes no room. Then it is done slowly.
 constexpr Duration kPauseAfterChurn = std::chrono::seconds(60);
+// Messages a second. With this, two processors deliver a million in 18 s and stay two thirds idle.
+constexpr int64_t kBurstPerProcessor = 29'000;
 
 }  // namespace
 
@@ -204,6 +206,18 @@ Status Timers::FollowLog() {
   return index_->Front(parts_.env.clock().WallMillis()).status();  // Drops the slots that are finished.
 }
 
+TimerPace::Situation Timers::SituationAt(int64_t now_ms) const {
+  const auto options = parts_.options.Get();
+  const int64_t oldest_ms = index_->next_ms().value_or(now_ms);
+  const int64_t from_ms = wheel_.SlotOf(oldest_ms);
+  const int64_t span_ms = std::max<int64_t>(1000, wheel_.precision_ms);
+  return {.rate = options->timer_burst_per_second > 0 ? options->timer_burst_per_second
+                                                      : kBurstPerProcessor * options->processor_count,
+          .due_per_second = index_->CountBetween(from_ms, from_ms + span_ms) * 1000 / span_ms,
+          .late = Millis(std::clamp<int64_t>(now_ms - oldest_ms, 0, INT32_MAX)),
+          .send_count = parts_.stats.put_count()};
+}
+
 Result<Progress> Timers::DeliverDue() {
   if (delivery_->role() == Role::kFollower) return Progress::kIdle;
   while (!recalls_stored_.empty() && recalls_stored_.begin()->first < index_->end()) {
@@ -211,8 +225,14 @@ Result<Progress> Timers::DeliverDue() {
     recalls_stored_.erase(recalls_stored_.begin());
   }
   const int64_t now_ms = parts_.env.clock().WallMillis();
+  const MonoTime now = parts_.env.clock().Monotonic();
+  if (const Duration pause = pace_.Pause(now, SituationAt(now_ms)); pause > Duration{}) {
+    WakeIn(std::min(pause, kLookSoon));
+    return Progress::kIdle;
+  }
   const Result<Progress> begun =
       delivery_->Deliver(recalling_.empty() ? now_ms : std::min(now_ms, *recalling_.begin() - 1));
+  pace_.Delivered(now, delivery_->batch_size());
   if (!begun.ok() || *begun == Progress::kMore) return begun;
   if (const auto next_ms = delivery_->next_ms()) {
     const Millis look = std::chrono::duration_cast<Millis>(kLookEvery);

@@ -18,6 +18,7 @@
 #include "broker/state/timer_delivery.h"
 #include "broker/state/timer_figures.h"
 #include "broker/state/timer_index.h"
+#include "broker/state/timer_pace.h"
 #include "common/lifetime.h"
 #include "common/pulse.h"
 #include "common/recall_handle.h"
@@ -78,6 +79,7 @@ class Timers final : public MasterDuty {
   Status Open(Role role);
   void Close();
   Status FollowLog();
+  TimerPace::Situation SituationAt(int64_t now_ms) const;
   Result<Progress> DeliverDue();
   Result<Progress> LetFilesGo();
   void NoteRescued(int64_t file_bytes);
@@ -113,6 +115,7 @@ class Timers final : public MasterDuty {
   std::multimap<int64_t, int64_t> recalls_stored_;  // Those of them that are stored, by queue offset.
   std::deque<Expiring> expiring_;
   Churn churn_;
+  TimerPace pace_;
   bool rescues_next_ = false;  // Rescues and deliveries take turns.
   std::optional<Unflushed> unflushed_;
   MonoTime checkpoint_at_{};

@@ -66,6 +66,20 @@ class TimersTest : public BrokerFixture {
   void Fill(int kilobytes) {
     for (int i = 0; i < kilobytes; i += 16) Send({.topic = "Other", .body = std::string(16'000, 'x')});
   }
+  // Sends messages that are all due at once, and lets the time pass until just before that.
+  void AwaitBurst(int count) {
+    const int64_t due = Now() / 1000 * 1000 + 30'500;
+    for (int i = 0; i < count; ++i) SendIn(Millis(due - Now()), "m");
+    Run(Millis(due - Now() - 100));
+  }
+  // How many have come after so many seconds in which a producer sends.
+  size_t CountAfterSends(int second_count) {
+    for (int i = 0; i < 2 * second_count; ++i) {
+      Send({.topic = "Other"});
+      Run(milliseconds(500));
+    }
+    return After({}).size();
+  }
   size_t IndexFiles() { return broker_env_->files().List("/data/timerlog")->size(); }
 
   BrokerOptions options_ = Options();
@@ -216,6 +230,47 @@ TEST_F(TimersTest, Stop_AmidABurst_RepeatsNothingAndKeepsTheOrder) {
   SendIn(seconds(1), "last");
   Run(seconds(5));
   EXPECT_EQ(IndexFiles(), 1u);
+}
+
+TEST_F(TimersTest, Burst_WhileAProducerSends_ComesAtItsRateAndThenAtOnce) {
+  options_.timer_burst_per_second = 64;
+  Open();
+  AwaitBurst(400);
+  const size_t paced = CountAfterSends(3);
+  EXPECT_GE(paced, 160u);
+  EXPECT_LE(paced, 256u);
+  EXPECT_EQ(paced + After(seconds(1)).size(), 400u);  // Nobody sends any more.
+}
+
+TEST_F(TimersTest, Burst_IsVeryLate_TheRestComesAtOnce) {
+  options_.timer_burst_per_second = 1;
+  Open();
+  AwaitBurst(100);
+  const size_t paced = CountAfterSends(17);
+  EXPECT_LE(paced, 32u);
+  EXPECT_EQ(paced + CountAfterSends(2), 100u);
+}
+
+TEST_F(TimersTest, BacklogOfASteadyFlow_IsNoBurst) {
+  options_.timer_burst_per_second = 20;
+  Open();
+  const int64_t first = Now() + 60'000;
+  for (int i = 0; i < 400; ++i) SendIn(Millis(first + 25 * i - Now()), "m");
+  const Millis until_all_are_due(first + 10'000 - Now());
+  Stop();
+  Run(until_all_are_due);
+  Open();
+  EXPECT_EQ(CountAfterSends(1), 400u);
+}
+
+TEST_F(TimersTest, SlotIsBeingWorkedOff_NewOnesComeInTheOrderOfTheirTimes) {
+  Open();
+  const int64_t slot = Now() / 1000 * 1000 + 5000;
+  for (const int ms : {500, 900, 700}) SendIn(Millis(slot + ms - Now()), StrCat(ms));
+  Run(Millis(slot + 100 - Now()));
+  for (const int ms : {800, 400, 950, 600}) SendIn(Millis(slot + ms - Now()), StrCat(ms));
+  EXPECT_EQ(After(Millis(slot + 450 - Now())), Bodies{"400"});
+  EXPECT_EQ(After(seconds(1)), (Bodies{"500", "600", "700", "800", "900", "950"}));
 }
 
 TEST_F(TimersTest, IndexIsDamagedOrGone_IsDerivedAgain) {
