@@ -37,8 +37,12 @@ class Context:
                 metricsPromExporterHost='127.0.0.1',
                 metricsPromExporterPort=pair.metrics_port,
                 recallMessageEnable='true',  # By default Apache's broker allows no recalls.
+                enableLmq='true',
+                enableMultiDispatch='true',
+                traceTopicEnable='true',
                 **servers.MARKS_AT_ONCE,
             )
+            pair.namesrv_conf.update(orderMessageEnable='true')
             self._servers[kind] = pair
             pair.start()
         return self._servers[kind]

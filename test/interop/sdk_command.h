@@ -57,7 +57,7 @@ class Command final {
 };
 
 // send namesrv= group= topic= prefix= [mode=sync|async|oneway|batch|compressed] [compression=ZLIB|LZ4|ZSTD]
-// [count=] [tag=] [at_ms=] [after_ms=] [tls=on ca=]
+// [count=] [tag=] [at_ms=] [after_ms=] [light=QUEUE,...] [tls=on ca=]
 void Send(Command& command);
 // consume namesrv= group= topic= [expression=|sql=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
 // [ordered=on] [offset_file=] [tls=on ca=]

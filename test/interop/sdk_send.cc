@@ -40,6 +40,9 @@ Message MakeMessage(const Command& command, const std::string& key) {
   message.body = "body of " + key;
   message.deliver_at = FromEpochMillis(command.Number("at_ms", 0));
   message.deliver_after = Millis(command.Number("after_ms", 0));
+  if (const std::string queues = command.Text("light"); !queues.empty()) {
+    message.properties = {{"INNER_MULTI_DISPATCH", queues}};
+  }
   if (command.Text("mode") == "compressed") {
     message.body.clear();
     while (message.body.size() < kCompressedBodySize) message.body += key + " ";

@@ -17,14 +17,17 @@ def batches(context, report):
         report.case('BatchCQ, %s: gets each message' % name, consume, context, pair, name, NAMES, 1)
     for name in ('java-5.5.0', 'sdk'):
         report.case('BatchCQ, %s: chooses by tag, retries' % name, consume, context, pair, name, [name], 2)
+    pair, title = context.servers('apache'), 'BatchCQ, Apache servers, sdk: '
+    report.case(title + 'its batch becomes one record', fill, context, pair, ['sdk'])
+    report.case(title + 'gets each message', consume, context, pair, 'sdk', ['sdk'], 1)
 
 
-def fill(context, pair):
+def fill(context, pair, senders=NAMES):
     with wire.Connection(pair.broker) as broker, wire.Connection(pair.namesrv) as namesrv:
         check(wire.create_topic(broker, TOPIC, 1, attributes='+queue.type=BatchCQ').code == 0, 'no topic')
         wait_until(lambda: namesrv.call(105, {'topic': TOPIC}).code == 0, 60, 'its route')
         where = {'namesrv': pair.namesrv, 'group': 'P-batches', 'topic': TOPIC}
-        for name in NAMES:
+        for name in senders:
             job = context.peer(name).begin('send', mode='batch', count=COUNT, prefix=name, tag=name, **where)
             job.wait()
             ids = job.of('batch')[0]['offsetMsgId'].split(',')

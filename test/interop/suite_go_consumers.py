@@ -25,6 +25,7 @@ def go_consumers(context, report):
     report.case('go: a condition chooses old and new messages', choose, context, pair, 'go')
     report.case('go: each broadcasting member gets everything', broadcast, context)
     report.case('go: our mqadmin reads the trace of a consumer', traced, context)
+    report.case('go: our mqadmin reads the trace of a producer', traced_send, context)
 
 
 class FedTopic(Topic):
@@ -124,7 +125,19 @@ def broadcast(context):
 def traced(context):
     topic, trace = FedTopic(context, 'Go-traced', 1), Topic(context, context.kind, 'Go-trace', 1).name
     message_id = topic.feed(1)[0]['msgId']
-    command = [os.path.join(context.build, 'bin', 'mqadmin'), 'queryMsgTraceById']
+    await_trace(topic.member('go', trace=trace), topic, trace, message_id, 'Sub')
+
+
+def traced_send(context):
+    topic, trace = FedTopic(context, 'Go-sent', 1), Topic(context, context.kind, 'Go-send-trace', 1).name
+    job = context.peer('go').begin('send', **topic.where, prefix='m', trace=trace)
+    job.until(lambda job: job.of('sent'), 40, 'its send')
+    await_trace(job, topic, trace, job.of('sent')[0]['msgId'], 'Pub')
+
+
+def await_trace(job, topic, trace, message_id, kind):
+    """Stops the job afterwards."""
+    command = [os.path.join(topic.context.build, 'bin', 'mqadmin'), 'queryMsgTraceById']
     command += ['-i', message_id, '-t', trace, '-n', topic.pair.namesrv]
 
     def shown():
@@ -133,8 +146,7 @@ def traced(context):
     def rows():
         return [line.split()[:2] for line in shown().splitlines() if line.strip().endswith('success')]
 
-    job, expected = topic.member('go', trace=trace), [['Sub', topic.name]]
     try:
-        wait_until(lambda: rows() == expected, 30, lambda: 'the trace is shown: ' + shown())
+        wait_until(lambda: rows() == [[kind, topic.name]], 30, lambda: 'the trace is shown: ' + shown())
     finally:
         job.stop()

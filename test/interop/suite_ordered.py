@@ -4,10 +4,11 @@
 import json
 import os
 import random
+import subprocess
 
 import wire
 from report import check, wait_until
-from suite_clients import SERVERS, dead_letters
+from suite_clients import COUNT, SERVERS, dead_letters
 
 JAVA = 'java-5.5.0'
 BOTH = ('sdk', JAVA)
@@ -30,6 +31,7 @@ def ordered(context, report):
         report.case(title + 'queues pass between Java and the SDK under load', hand_over, context, kind)
         for name in BOTH:
             report.case(title + name + ' tries in place, then gives up', tries, context, kind, name)
+            report.case(title + name + ' reads a globally ordered topic', whole_topic, context, kind, name)
 
 
 def same_shares(context, strategy, more, other=JAVA):
@@ -138,3 +140,21 @@ def tries(context, kind, name):
     check(calls == [(key, at) for key in ('m-0', 'm-1') for at in range(3)], 'other calls', calls)
     found = [(record['properties']['KEYS'], record['properties']['RETRY_TOPIC']) for record in dead]
     check(found == [('m-0', topic.name), ('m-1', topic.name)], 'other dead letters', dead)
+
+
+def whole_topic(context, kind, name):
+    """The other client sends. The broker has four queues, so only the order conf keeps the sends in one."""
+    pair, topic = context.servers(kind), 'Ordered-whole-' + name.replace('.', '-')
+    command = [os.path.join(context.build, 'bin', 'mqadmin'), 'updateTopic', '-n', pair.namesrv, '-t', topic]
+    command += ['-c', 'DefaultCluster', '-r', '1', '-w', '1', '-o', 'true']
+    made = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    check(made.returncode == 0, 'the topic was not made', made)
+    with wire.Connection(pair.broker) as broker, wire.Connection(pair.namesrv) as namesrv:
+        check(wire.create_topic(broker, topic, 4, order='true').code == 0, 'the topic did not grow')
+        wait_until(lambda: b'"writeQueueNums":4' in namesrv.call(105, {'topic': topic}).body, 60, 'its route')
+    where = {'namesrv': pair.namesrv, 'group': topic, 'topic': topic}
+    context.peer(JAVA if name == 'sdk' else 'sdk').run('send', **where, count=COUNT, prefix='m')
+    job = context.peer(name).begin('consume', **where, ordered='on', expect=COUNT, timeout_ms=90000)
+    job.wait(120)
+    calls = [(event['queue'], event['key']) for event in job.of('received')]
+    check(calls == [(0, 'm-%d' % at) for at in range(COUNT)], 'other calls', calls)

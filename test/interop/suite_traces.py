@@ -15,6 +15,8 @@ def traces(context, report):
     context.begin_peers(JAVA, 'sdk')
     for kind in ('ours', 'apache'):
         Traces(context, context.servers(kind)).run(report)
+    ours = Traces(context, context.servers('ours'))
+    report.case("our broker: Java's traces go to the default topic", ours.by_default)
 
 
 class Traces(Part):
@@ -39,6 +41,18 @@ class Traces(Part):
         self._shown(trace, sent['msgId'], [['Pub', 'G-' + topic], ['Sub', 'G-' + topic]])
         self.shapes[name] = sorted(self._shape(fields, word, sent) for fields in self._written(trace))
 
+    def by_default(self):
+        """Neither the client nor the mqadmins are told a topic, and only traceTopicEnable has made it."""
+        check(self._routed('RMQ_SYS_TRACE_TOPIC'), 'the default topic has no route')
+        topic, peer = self.make_topic('Traced-default'), self.context.peer(JAVA)
+        where = dict(self.where(topic), trace='default')
+        consumer = peer.begin('consume', **where, timeout_ms=120000)
+        consumer.until(lambda job: job.of('assigned'), 40, 'the end of its start')
+        sent = self._event(peer.run('send', **where, prefix='key'), 'sent')
+        wait_until(lambda: len(self._written('RMQ_SYS_TRACE_TOPIC')) == 3, 40, 'three records are written')
+        consumer.stop()
+        self._shown(None, sent['msgId'], [['Pub', 'G-' + topic], ['Sub', 'G-' + topic]])
+
     @staticmethod
     def _event(events, name):
         return [event for event in events if event['event'] == name][0]
@@ -59,7 +73,8 @@ class Traces(Part):
         check(self.shapes['sdk'] == self.shapes[JAVA], 'they differ', self.shapes)
 
     def _shown(self, trace, message_id, expected):
-        words = ['queryMsgTraceById', '-i', message_id, '-t', trace, '-n', self.pair.namesrv]
+        words = ['queryMsgTraceById', '-i', message_id, '-n', self.pair.namesrv]
+        words += ['-t', trace] if trace else []
         command = [os.path.join(self.context.build, 'bin', 'mqadmin'), *words]
 
         def ours():

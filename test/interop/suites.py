@@ -10,10 +10,12 @@ from suite_crossed import crossed
 from suite_filters import filters
 from suite_go_consumers import go_consumers
 from suite_later import later
+from suite_light_queues import light_queues
 from suite_metrics import metrics
 from suite_mixed import mixed, polling
 from suite_mqadmin import mqadmin
 from suite_ordered import ordered
+from suite_pop_queries import pop_queries
 from suite_proxy import pop_mode, proxy
 from suite_replication import replication
 from suite_replies import replies
@@ -35,9 +37,11 @@ SUITES = {
     'tls': tls,
     'sdk': sdk,
     'batches': batches,
+    'light-queues': light_queues,
     'filters': filters,
     'polling': polling,
     'sdk-pop': sdk_pop,
+    'pop-queries': pop_queries,
     'later': later,
     'ordered': ordered,
     'replies': replies,

@@ -48,9 +48,15 @@ func (c *command) report(key string, result *primitive.SendResult) {
 }
 
 func send(c *command) error {
-	p, err := rocketmq.NewProducer(producer.WithNameServer([]string{c.text("namesrv", "")}),
+	options := []producer.Option{producer.WithNameServer([]string{c.text("namesrv", "")}),
 		producer.WithGroupName(c.text("group", "")), producer.WithInstanceName(c.instance("sender")),
-		producer.WithSendMsgTimeout(10*time.Second), producer.WithRetry(2))
+		producer.WithSendMsgTimeout(10 * time.Second), producer.WithRetry(2)}
+	topic, traced := c.values["trace"]
+	if traced {
+		options = append(options, producer.WithTrace(&primitive.TraceConfig{TraceTopic: topic,
+			GroupName: c.text("group", ""), NamesrvAddrs: []string{c.text("namesrv", "")}}))
+	}
+	p, err := rocketmq.NewProducer(options...)
 	if err != nil {
 		return err
 	}
@@ -63,6 +69,9 @@ func send(c *command) error {
 		messages = append(messages, c.message(fmt.Sprintf("%s-%d", c.text("prefix", ""), i)))
 	}
 	sent, err := dispatch(c, p, messages)
+	if err == nil && traced {
+		<-c.stopped // A shutdown drops the records that still wait to be written.
+	}
 	if err == nil {
 		c.event("done", pairs{"sent": sent})
 	}

@@ -47,6 +47,11 @@ final class Command {
         return role + "-" + id + "-" + ProcessHandle.current().pid();
     }
 
+    /** Null leaves the choice to the client. */
+    String traceTopic() {
+        return text("trace", "default").equals("default") ? null : text("trace");
+    }
+
     int number(String key, int otherwise) {
         return Integer.parseInt(values.getOrDefault(key, Integer.toString(otherwise)));
     }

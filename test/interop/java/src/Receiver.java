@@ -24,12 +24,13 @@ import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /**
  * consume namesrv= group= topic= [expression=|sql=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
- * [ordered=on] [offset_file=] [tls=on] [trace=TOPIC]
+ * [ordered=on] [offset_file=] [tls=on] [trace=TOPIC|default] [parent=TOPIC]
  *
  * <p>Ends after `expect` deliveries, after the timeout, or by "stop". With fail=on every delivery is answered
  * with RECONSUME_LATER. Prints "assigned" when the set of its queues changes, "received" for each delivery.
  * With offset_file= (5.5.0 only) it broadcasts; the file is moved to where the client looks, and back.
  * With assign=broker (5.5.0 only) the broker says which queues it has, and whether it pops them.
+ * With parent= (5.5.0 only) the topic is a light queue at the broker of that topic.
  */
 final class Receiver {
     private final Command command;
@@ -43,7 +44,7 @@ final class Receiver {
 
     void run() throws Exception {
         DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(command.text("group"),
-            command.has("trace"), command.text("trace", null));
+            command.has("trace"), command.traceTopic());
         consumer.setNamesrvAddr(command.text("namesrv"));
         consumer.setInstanceName(command.instance("receiver"));
         consumer.setUseTLS("on".equals(command.text("tls", "off")));
@@ -80,6 +81,9 @@ final class Receiver {
         }
         consumer.start();
         try {
+            if (command.has("parent")) {
+                borrowRoute(consumer);
+            }
             await(consumer);
         } finally {
             consumer.shutdown();
@@ -88,6 +92,22 @@ final class Receiver {
             move(offsets, Path.of(command.text("offset_file")));
         }
         Output.event(command.id, "done", "deliveries", deliveries);
+    }
+
+    /** NameServers do not know light queues, so Apache's example LMQPushConsumer fills in the route too. */
+    @SuppressWarnings("deprecation")
+    private void borrowRoute(DefaultMQPushConsumer consumer) {
+        String light = command.text("topic");
+        var inner = consumer.getDefaultMQPushConsumerImpl();
+        var client = inner.getmQClientFactory();
+        client.updateTopicRouteInfoFromNameServer(command.text("parent"));
+        var route = client.getTopicRouteTable().get(command.text("parent"));
+        client.getTopicRouteTable().put(light, route);
+        String broker = route.getBrokerDatas().get(0).getBrokerName();
+        inner.updateTopicSubscribeInfo(light, Set.of(new MessageQueue(light, broker, 0)));
+        // The one of start() found no broker, and the next would come after 30 s.
+        client.sendHeartbeatToAllBrokerWithLock();
+        client.rebalanceImmediately();
     }
 
     private static void move(Path from, Path to) throws Exception {

@@ -13,7 +13,7 @@ import org.apache.rocketmq.common.message.Message;
 
 /**
  * send namesrv= group= topic= prefix= [mode=sync|async|oneway|batch|compressed] [compression=ZLIB|LZ4|ZSTD]
- * [count=] [tag=] [tls=on] [after_s=|after_ms=|at_ms=] [trace=TOPIC]
+ * [count=] [tag=] [tls=on] [after_s=|after_ms=|at_ms=] [trace=TOPIC|default] [light=QUEUE,...]
  *
  * <p>recall namesrv= group= topic= handle=
  *
@@ -54,8 +54,7 @@ final class Sender {
     private DefaultMQProducer makeProducer() {
         synchronized (COMPRESSION_PROPERTY) {
             System.setProperty(COMPRESSION_PROPERTY, command.text("compression", "ZLIB"));
-            return new DefaultMQProducer(command.text("group"), command.has("trace"),
-                command.text("trace", null));
+            return new DefaultMQProducer(command.text("group"), command.has("trace"), command.traceTopic());
         }
     }
 
@@ -97,6 +96,9 @@ final class Sender {
         }
         byte[] bytes = body.getBytes(StandardCharsets.UTF_8);
         Message message = new Message(command.text("topic"), command.text("tag", "TagA"), key, bytes);
+        if (command.has("light")) {
+            message.putUserProperty("INNER_MULTI_DISPATCH", command.text("light"));
+        }
         if (command.has("after_s")) {
             message.setDelayTimeSec(Long.parseLong(command.text("after_s")));
         } else if (command.has("after_ms")) {

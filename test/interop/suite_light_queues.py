@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Light message queues: Java's client and our SDK name them in a send, and Java's consumer reads one."""
+
+import wire
+from report import check, wait_until
+from suite_clients import COUNT, SERVERS
+from suite_ordered import BOTH, JAVA, Topic
+
+
+def light_queues(context, report):
+    context.begin_peers(*BOTH)
+    for kind, name in (('ours', JAVA), ('ours', 'sdk'), ('apache', 'sdk')):
+        context.servers(kind)
+        title = 'light queues, %s: Java reads what %s sends' % (SERVERS[kind], name)
+        report.case(title, exchange, context, kind, name)
+
+
+def exchange(context, kind, name):
+    topic = Topic(context, kind, 'Light-' + name.replace('.', '-'), 2)
+    first, second = ('%LMQ%' + topic.name + end for end in ('-a', '-b'))
+    where = {'namesrv': topic.pair.namesrv, 'group': topic.name}
+    topic.send_to_each_queue()  # These must stay out of the light queues.
+    light = first + ',' + second
+    context.peer(name).run('send', **where, topic=topic.name, count=COUNT, prefix='m', light=light)
+    keys = ['m-%d' % at for at in range(COUNT)]
+
+    def stored(queue):
+        with wire.Connection(topic.pair.broker) as broker:
+            return [record['properties']['KEYS'] for record in wire.read_queue(broker, queue, 'Reader')]
+
+    for queue in (first, second):
+        wait_until(lambda: stored(queue) == keys, 60, lambda: 'all are in %s: %s' % (queue, stored(queue)))
+    where.update(topic=first, parent=topic.name, expect=COUNT, timeout_ms=90000)
+    job = context.peer(JAVA).begin('consume', **where)
+    job.wait(120)
+    check(sorted(event['key'] for event in job.of('received')) == keys, 'other messages', job.events)
