@@ -386,6 +386,8 @@ def main():
         print("\n".join(stage.name for stage in stages()))
         return 0
     expected = read_expected_counts(ROOT / "test/expected_counts", [stage.name for stage in stages()])
+    # Noting 30 frames for each allocation takes a fifth of the time. A test that is run by hand has them all.
+    os.environ.setdefault("ASAN_OPTIONS", "malloc_context_size=8")
     adopt_orphans()
     logs = ROOT / "build/logs"
     logs.mkdir(parents=True, exist_ok=True)

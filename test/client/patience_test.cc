@@ -93,6 +93,8 @@ TEST_F(PatienceTest, Destructor_ApplicationHangs_SaysSoAgainAndAgain) {
 
 // "As long as it takes" is said with the longest time that there is.
 TEST_F(PatienceTest, Shutdown_LongestTime_WaitsForSendsAndListeners) {
+  EventCount entered;
+  EventCount called;
   Producer producer = Start();
   SendOptions forever;
   forever.timeout = Millis::max();
@@ -100,7 +102,6 @@ TEST_F(PatienceTest, Shutdown_LongestTime_WaitsForSendsAndListeners) {
   fake_->Ignore(proto::RequestCode::kSendMessageV2);
   SendOptions brief;
   brief.timeout = Millis(300);
-  EventCount entered;
   PushConsumer consumer = Consume([&](std::span<const ReceivedMessage>, ConsumeContext&) {
     entered.Add();
     EXPECT_FALSE(producer.Send(NewMessage("y"), brief).ok());
@@ -108,7 +109,6 @@ TEST_F(PatienceTest, Shutdown_LongestTime_WaitsForSendsAndListeners) {
   });
   ASSERT_TRUE(entered.WaitFor(1));
   EXPECT_TRUE(consumer.Shutdown(Millis::max()).ok());
-  EventCount called;
   producer.SendAsync(NewMessage("y"), brief, [&](const Result<SendResult>& result) {
     EXPECT_EQ(result.status().code(), StatusCode::kUnknown) << result.status().ToString();
     called.Add();

@@ -469,10 +469,16 @@ TEST_F(ProcessTest, Exit_CheckerHangs_EndsTheProcess) {
 }  // namespace
 }  // namespace orbitmq::client
 
+// Clang links a sanitizer's own version into the program, where RTLD_NEXT would pass over it.
+extern "C" __attribute__((weak)) decltype(pthread_create) __interceptor_pthread_create;
+
 // In place of the C library's.
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*run)(void*),
                               void* argument) {
-  static const auto real = reinterpret_cast<decltype(&pthread_create)>(dlsym(RTLD_NEXT, "pthread_create"));
+  static const auto real =
+      &__interceptor_pthread_create != nullptr
+          ? &__interceptor_pthread_create
+          : reinterpret_cast<decltype(&pthread_create)>(dlsym(RTLD_NEXT, "pthread_create"));
   if (!orbitmq::client::no_threads) return real(thread, attributes, run, argument);
   orbitmq::client::RefusedThreads().Add();
   return EAGAIN;

@@ -101,11 +101,11 @@ TEST_F(ThreadsTest, Send_InsideACallback_Works) {
 }
 
 TEST_F(ThreadsTest, Callbacks_OneIsSlow_HoldsUpNoOtherProducer) {
-  Producer slow = Start();
-  Producer other = Start();
   EventCount entered;
   EventCount released;
   EventCount ended;
+  Producer slow = Start();
+  Producer other = Start();
   slow.SendAsync(NewMessage("x"), {}, [&](const Result<SendResult>&) {
     entered.Add();
     EXPECT_TRUE(released.WaitFor(1));
@@ -117,9 +117,9 @@ TEST_F(ThreadsTest, Callbacks_OneIsSlow_HoldsUpNoOtherProducer) {
 }
 
 TEST_F(ThreadsTest, Send_SelectorWhileACallbackHangs_IsAskedByTheCallerInTime) {
-  Producer producer = Start();
   EventCount entered;
   EventCount released;
+  Producer producer = Start();
   producer.SendAsync(NewMessage("x"), {}, [&](const Result<SendResult>&) {
     entered.Add();
     EXPECT_TRUE(released.WaitFor(1));
