@@ -110,8 +110,8 @@ def joined(files):
     names = {name for text in texts for name in re.findall(r"^namespace (\S+) \{$", text, re.MULTILINE)}
     parts = ["namespace {}\n", *(f"namespace {name} {{ namespace {{}} }}\n" for name in sorted(names))]
     for number, (path, text) in enumerate(zip(files, texts)):
-        parts.append(f'#pragma clang module begin all.source{number}\n#line 1 "{path}"\n{text}'
-                     "#pragma clang module end\n")
+        parts.append(f'#pragma clang module begin all.source{number}\n#pragma clang diagnostic push\n'
+                     f'#line 1 "{path}"\n{text}#pragma clang diagnostic pop\n#pragma clang module end\n')
     # Templates are instantiated at the end, and need the types of every file.
     parts += [f"#pragma clang module import all.source{number}\n" for number in range(len(files))]
     return "".join(parts)

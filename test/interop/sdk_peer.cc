@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Our SDK behind the line protocol that java/src/Peer.java describes.
 #include <cstdio>
+#include <cstdlib>
 #include <iostream>
 #include <map>
 #include <memory>

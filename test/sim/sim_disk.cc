@@ -2,6 +2,7 @@
 #include "test/sim/sim_disk.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 
 #include "common/check.h"
@@ -38,8 +39,7 @@ class Image final {
   void Resize(size_t bytes) {
     if (bytes > capacity_) {
       const size_t capacity = std::max(bytes, std::max(capacity_ * 2, size_t{1} << 16));
-      std::shared_ptr<char[]> grown(static_cast<char*>(std::calloc(capacity, 1)),
-                                    [](char* p) { std::free(p); });
+      std::shared_ptr<char[]> grown(static_cast<char*>(std::calloc(capacity, 1)), &std::free);
       if (size_ > 0) std::memcpy(grown.get(), data_.get(), size_);
       data_ = std::move(grown);
       capacity_ = capacity;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // A follower whose disk fails while it cuts its log: either nothing is cut, and the next try heals, or the
 // store takes nothing more until it is started again. It never follows with queues of the log before.
+#include <tuple>
+
 #include "store/cut_ends.h"
 #include "test/store/faulty_harness.h"
 #include "test/store/log_shipping.h"
