@@ -78,6 +78,7 @@ start_broker() {
     -subj /CN=localhost -addext subjectAltName=IP:127.0.0.1 || return 1
   settings+=",tls.server.certPath=$scratch/ca.pem,tls.server.keyPath=$scratch/key.pem"
   settings+=",messageDelayLevel=1s 1s 1s,transactionTimeOut=3000,transactionCheckInterval=500"
+  settings+=",traceTopicEnable=true"
   exec 3< <(exec "$prefix/bin/mqbroker" --standalone --namesrv-port=0 --set "$settings" \
     --data-dir "$scratch/data")
   broker=$!
@@ -216,7 +217,8 @@ exactly_once transfer-4711: delivered twice, balance 1250
 job_queue encoded: film
 lag handled 1000, of them again 0, the oldest had waited [0-9]+ ms
 logging .*\[info\] sent [0-9A-F]{32}
-observed 1 sent, 1 consumed, [0-3] trace records
+observed 1 sent, 1 consumed, 3 trace records
+once_is_enough 2 mails for 3 messages
 order_service 3 of 3 orders announced
 ordered_by_key order-3 shipped  queue [0-3], offset 2
 ordered_consumer order-1: created paid shipped
