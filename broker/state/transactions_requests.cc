@@ -24,7 +24,7 @@ using proto::RequestCode;
 using proto::ResponseCode;
 
 constexpr std::string_view kEndedAlready = "the transaction has ended already";
-constexpr size_t kListedMax = 1000;
+constexpr int64_t kListedMax = 1000;
 
 }  // namespace
 
@@ -187,10 +187,19 @@ void Transactions::Reopen(const MessageView& message, net::ServerRequest request
 }
 
 void Transactions::List(net::ServerRequest request) {
+  const auto header = net::HeaderOrReply<proto::OpenTransactionsRequestHeader>(request);
+  if (!header) return;
+  // The key index finds a message that is not among the oldest, without reading all that are open.
+  std::set<int64_t> with_id;
+  for (const Bytes& record : RecordsWithKey(names::kTransHalfTopic, header->msg_id, *store_)) {
+    const auto half = DecodeMessage(record.view(), BodyCheck::kTrust);
+    if (half.ok()) with_id.insert(half->queue_offset.value);
+  }
   proto::OpenTransactionList list;
-  list.count = static_cast<int64_t>(open_.all().size());
   for (const auto& [offset, half] : open_.all()) {
-    if (list.transactions.size() == kListedMax) break;
+    if (!header->producer_group.empty() && half.parties->group != header->producer_group) continue;
+    ++list.count_by_topic[half.parties->topic];
+    if (++list.count > kListedMax && !with_id.contains(offset)) continue;
     proto::OpenTransactionEntry& info = list.transactions.emplace_back();
     info.age_ms = ToEpochMillis(parts_.env.clock().Wall()) - ToEpochMillis(half.stored);
     info.answer = NameOf(half.answer);
@@ -204,6 +213,9 @@ void Transactions::List(net::ServerRequest request) {
     info.keys = Printable(FindProperty(message->view.properties, property::kKeys).value_or(""), 128);
     info.msg_id = FindProperty(message->view.properties, property::kUniqueKey).value_or("");
   }
+  std::erase_if(list.transactions, [&](const proto::OpenTransactionEntry& entry) {
+    return !header->msg_id.empty() && entry.msg_id != header->msg_id;
+  });
   net::ReplyBody(request, proto::EncodeBody(list));
 }
 

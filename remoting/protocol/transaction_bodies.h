@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -19,7 +20,14 @@ struct EndedTransactions {
   ORBITMQ_FIELDS(EndedTransactions, ORBITMQ_OPTIONAL(log_offsets))
 };
 
-// The reply of GET_OPEN_TRANSACTIONS (900217): the oldest ones.
+// The header of GET_OPEN_TRANSACTIONS (900217). An empty field chooses all.
+struct OpenTransactionsRequestHeader {
+  std::string msg_id{};
+  std::string producer_group{};
+  ORBITMQ_FIELDS(OpenTransactionsRequestHeader, ORBITMQ_OPTIONAL(msg_id), ORBITMQ_OPTIONAL(producer_group))
+};
+
+// Its reply: the oldest of those that were chosen.
 struct OpenTransactionEntry {
   int64_t age_ms = 0;
   std::string answer{};  // Of the last question: "none", "unknown" or "no producer".
@@ -36,9 +44,11 @@ struct OpenTransactionEntry {
                  ORBITMQ_OPTIONAL(topic))
 };
 struct OpenTransactionList {
-  int64_t count = 0;  // All that are open.
+  int64_t count = 0;  // All that are open in the chosen group.
+  std::map<std::string, int64_t> count_by_topic{};
   std::vector<OpenTransactionEntry> transactions{};
-  ORBITMQ_FIELDS(OpenTransactionList, ORBITMQ_OPTIONAL(count), ORBITMQ_OPTIONAL(transactions))
+  ORBITMQ_FIELDS(OpenTransactionList, ORBITMQ_OPTIONAL(count), ORBITMQ_OPTIONAL(count_by_topic),
+                 ORBITMQ_OPTIONAL(transactions))
 };
 
 }  // namespace orbitmq::proto

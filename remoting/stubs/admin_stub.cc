@@ -44,9 +44,9 @@ void AdminStub::PurgeTopic(const Endpoint& to, const std::string& topic, Duratio
       timeout, std::move(done));
 }
 
-void AdminStub::GetOpenTransactions(const Endpoint& to, Duration timeout,
-                                    Completion<proto::OpenTransactionList> done) {
-  Ask(rpc_, to, BareRequest(RequestCode::kGetOpenTransactions), timeout, std::move(done));
+void AdminStub::GetOpenTransactions(const Endpoint& to, const proto::OpenTransactionsRequestHeader& header,
+                                    Duration timeout, Completion<proto::OpenTransactionList> done) {
+  Ask(rpc_, to, proto::MakeRequest(RequestCode::kGetOpenTransactions, header), timeout, std::move(done));
 }
 
 void AdminStub::EndTransaction(const Endpoint& to, const proto::EndTransactionRequestHeader& header,

@@ -53,7 +53,8 @@ class AdminStub final {
 
   // ---- transactions
   // The oldest ones. Only OrbitMQ's brokers support it.
-  void GetOpenTransactions(const Endpoint& to, Duration timeout, Completion<proto::OpenTransactionList> done);
+  void GetOpenTransactions(const Endpoint& to, const proto::OpenTransactionsRequestHeader& header,
+                           Duration timeout, Completion<proto::OpenTransactionList> done);
   // Commits or rolls back; the broker does not answer a request that does neither.
   void EndTransaction(const Endpoint& to, const proto::EndTransactionRequestHeader& header, Duration timeout,
                       Completion<Done> done);

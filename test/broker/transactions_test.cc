@@ -348,6 +348,42 @@ TEST_F(TransactionsTest, LogFileIsDeleted_WhatIsOpenInItIsGivenUpFirst) {
   EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{"a"});
 }
 
+TEST_F(TransactionsTest, HalfMessageIsDamaged_StopsNoOther) {
+  for (const bool restart : {false, true}) {
+    Start();
+    const Half damaged = SendHalf(std::string(300, restart ? 'x' : 'y'));
+    const Half sound = SendHalf(restart ? "second" : "first");
+    Run(seconds(1));
+    if (restart) Stop();
+    broker_host_.disk.FlipBit("/data/commitlog/00000000000000000000", damaged.log_offset + 200, 1);
+    if (restart) Start();
+    const auto producer = NewCaller(restart ? "later" : "sooner", restart ? "10.0.0.8" : "10.0.0.7");
+    const auto questions = Connect(*producer);
+    Run(seconds(10));
+    ASSERT_EQ(questions->size(), 1u) << restart;
+    EXPECT_EQ(Decode((*questions)[0]).at(0).body, sound.key);
+    EXPECT_EQ(End(sound, kCommit).code, ResponseCode::kSuccess);
+    Run(seconds(1));
+    EXPECT_EQ(Bodies("T").back(), sound.key);
+    EXPECT_EQ(Open().count, 0);
+    Stop();
+  }
+}
+
+TEST_F(TransactionsTest, NothingIsOpen_NothingRuns) {
+  Start();
+  const auto idle_steps = [this] {
+    Run(seconds(600));
+    const uint64_t before = scheduler_.steps();
+    Run(seconds(600));
+    return scheduler_.steps() - before;
+  };
+  ASSERT_EQ(Send({.body = "plain"}).code, ResponseCode::kSuccess);
+  const uint64_t without_any = idle_steps();
+  EXPECT_EQ(End(SendHalf("a"), kCommit).code, ResponseCode::kSuccess);
+  EXPECT_LE(idle_steps(), without_any + 10) << "other timers may fall on either side of the span";
+}
+
 TEST_F(TransactionsTest, Rejected_IfTheBrokerIsToldSo) {
   BrokerOptions options = Options();
   options.reject_transaction_message = true;

@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "remoting/protocol/headers.h"
+#include "remoting/protocol/transaction_bodies.h"
 #include "test/remoting/protocol_fixtures.h"
 
 namespace orbitmq::proto {
@@ -43,12 +44,12 @@ using AllHeaders = std::tuple<
     QuerySubscriptionByConsumerRequestHeader, QueryConsumeQueueRequestHeader, QueryMessageRequestHeader,
     QueryMessageResponseHeader, ViewMessageRequestHeader, GetBrokerConfigResponseHeader,
     GetAllDelayOffsetResponseHeader, GetTimerCheckPointResponseHeader, GetAllProducerInfoRequestHeader,
-    ResumeCheckHalfMessageRequestHeader, ExchangeHAInfoRequestHeader, ExchangeHAInfoResponseHeader,
-    ResetMasterFlushOffsetHeader, StatisticsMessagesRequestHeader, SendMessageResponseHeader,
-    PullMessageResponseHeader, ConsumerSendMsgBackRequestHeader, EndTransactionRequestHeader,
-    CheckTransactionStateRequestHeader, ReplyMessageRequestHeader, RecallMessageRequestHeader,
-    RecallMessageResponseHeader, SendMessageRequestHeader, PullMessageRequestHeader, RpcRequestHeader,
-    TopicRequestHeader>;
+    ResumeCheckHalfMessageRequestHeader, OpenTransactionsRequestHeader, ExchangeHAInfoRequestHeader,
+    ExchangeHAInfoResponseHeader, ResetMasterFlushOffsetHeader, StatisticsMessagesRequestHeader,
+    SendMessageResponseHeader, PullMessageResponseHeader, ConsumerSendMsgBackRequestHeader,
+    EndTransactionRequestHeader, CheckTransactionStateRequestHeader, ReplyMessageRequestHeader,
+    RecallMessageRequestHeader, RecallMessageResponseHeader, SendMessageRequestHeader,
+    PullMessageRequestHeader, RpcRequestHeader, TopicRequestHeader>;
 
 // Gives every field a value of its own, so that none can be mistaken for another.
 class Filler final {

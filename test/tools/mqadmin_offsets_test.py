@@ -72,16 +72,20 @@ def a_slave_resets_nothing(setting):
     assert offset_of(setting, "led", topic) == 2
 
 
-@case
-def transactions_are_listed_and_ended_by_hand(setting):
-    topic = setting.topic("Payments")
+def open_transactions(setting, topic, group, names):
     with wire.Connection(setting.broker) as connection:
-        for name in ("paid", "refused"):
-            properties = wire.properties({"TRAN_MSG": "true", "PGROUP": "shop", "UNIQ_KEY": name})
-            header = {"a": "shop", "b": topic, "c": "TBW102", "d": 4, "e": 0, "f": 4, "g": 0, "h": 0,
+        for name in names:
+            properties = wire.properties({"TRAN_MSG": "true", "PGROUP": group, "UNIQ_KEY": name})
+            header = {"a": group, "b": topic, "c": "TBW102", "d": 4, "e": 0, "f": 4, "g": 0, "h": 0,
                       "i": properties, "j": 0}
             sent = connection.call(310, header, name.encode())
             assert sent.code == 0, sent
+
+
+@case
+def transactions_are_listed_and_ended_by_hand(setting):
+    topic = setting.topic("Payments")
+    open_transactions(setting, topic, "shop", ("paid", "refused"))
     listed = setting.run("transactions", "-c", CLUSTER).stdout.splitlines()
     assert [line.split()[1:4] for line in listed[1:]] == [[name, topic, "shop"]
                                                           for name in ("paid", "refused")], listed
@@ -93,6 +97,20 @@ def transactions_are_listed_and_ended_by_hand(setting):
     setting.run(*end, "paid", "-m", "commit", code=1)
     setting.until(lambda: "paid" in setting.run("consume", "-t", topic, "-e").stdout)
     assert "refused" not in setting.run("consume", "-t", topic, "-e").stdout
+
+
+@case
+def a_transaction_is_found_behind_more_than_are_listed(setting):
+    topic = setting.topic("Refunds", queues=1)
+    setting.run("produce", "-t", topic, feed="a\n")
+    setting.run("consume", "-t", topic, "-g", "bookkeeping", "-e")
+    open_transactions(setting, topic, "stuck", (f"old-{number}" for number in range(1010)))
+    open_transactions(setting, topic, "desk", ["young"])
+    setting.until(lambda: setting.json("why", "bookkeeping").get("uncommitted") == 1011)
+    of_desk = setting.run("transactions", "-b", setting.broker, "-g", "desk").stdout.splitlines()
+    assert [line.split()[1] for line in of_desk[1:]] == ["young"], of_desk
+    ended = setting.run("endTransaction", "-b", setting.broker, "-i", "young", "-m", "commit", "--yes")
+    assert ended.stdout == "committed young\n", ended
 
 
 @case

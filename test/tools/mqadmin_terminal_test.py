@@ -25,6 +25,7 @@ import time
 
 sys.dont_write_bytecode = True
 
+from mqadmin_offsets_test import open_transactions  # noqa: E402
 from mqadmin_program_test import CLUSTER, WAIT, main  # noqa: E402
 
 CASES = []
@@ -115,6 +116,19 @@ def colours_are_for_terminals(setting):
     with Terminal(setting, "clusterList", on=(0, 2)) as terminal:
         terminal.end()
         assert terminal.aside.read_text().startswith("#Cluster Name"), terminal.aside.read_text()
+
+
+@case
+def ending_a_transaction_asks_first(setting):
+    open_transactions(setting, setting.topic("Undecided"), "shop", ["doubtful"])
+    setting.until(lambda: "doubtful" in setting.run("transactions", "-b", setting.broker).stdout)
+    words = ("endTransaction", "-b", setting.broker, "-i", "doubtful", "-m", "rollback")
+    for answer, expected_code in (("n\n", 1), ("y\n", 0)):
+        with Terminal(setting, *words) as terminal:
+            terminal.wait_for(lambda text: "Go on? [y/N] " in text)
+            terminal.type(answer)
+            shown, code = terminal.end()
+            assert code == expected_code and ("rolled back doubtful" in shown) == (code == 0), shown
 
 
 @case

@@ -24,22 +24,21 @@ Status OnlyOurs(Status status) {
 Status RunTransactions(Session& session) {
   const auto brokers = session.TargetsOrAll("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
-  const std::string group = session.args().Text("producerGroup");
+  const proto::OpenTransactionsRequestHeader chosen{.producer_group = session.args().Text("producerGroup")};
   session.out().Head(kOpen);
   for (const Endpoint& broker : *brokers) {
-    const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, broker);
+    const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, broker, chosen);
     if (!list.ok()) {
       session.Unanswered(OnlyOurs(list.status()));
       continue;
     }
     for (const proto::OpenTransactionEntry& open : list->transactions) {
-      if (!group.empty() && open.group != group) continue;
       session.out().Row(
           kOpen, {broker.ToString(), open.msg_id, Cell::Front(open.topic, 24), Cell::Front(open.group, 20),
                   open.age_ms / 1000, open.asked, open.answer, open.keys});
     }
     if (const auto shown = static_cast<int64_t>(list->transactions.size()); list->count > shown) {
-      session.Incomplete(StrCat(broker.ToString(), " has ", list->count, " open transactions; these are the ",
+      session.Incomplete(StrCat(broker.ToString(), " has ", list->count, " such transactions; these are the ",
                                 shown, " oldest"));
     }
   }
@@ -50,7 +49,8 @@ Status RunEndTransaction(Session& session) {
   const auto broker = session.Address("brokerAddr");
   if (!broker.ok()) return broker.status();
   const std::string id = session.args().Text("msgId");
-  const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, *broker);
+  const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, *broker,
+                                         proto::OpenTransactionsRequestHeader{.msg_id = id});
   if (!list.ok()) return OnlyOurs(list.status());
   const auto open = std::ranges::find(list->transactions, id, &proto::OpenTransactionEntry::msg_id);
   if (open == list->transactions.end()) {

@@ -53,7 +53,8 @@ void TellFigures(Session& session, const GroupFacts& facts) {
   fact("lastCommit", "last commit:", Moment(last_commit_ms));
   if (!facts.filters.empty()) {
     const std::string filters = Join(facts.filters, ", ");
-    fact("filters", "filters:", Cell(StrCat(filters, " (the lag counts all tags)"), JsonText(filters)));
+    fact("filters",
+         "filters:", Cell(StrCat(filters, " (the lag also counts what they drop)"), JsonText(filters)));
   }
   const QueueProgress* slowest = SlowestQueue(facts);
   fact("slowestQueue", "slowest queue:",
@@ -85,10 +86,10 @@ void TellUncommitted(Session& session, const std::vector<Endpoint>& masters,
                      const std::set<std::string>& topics) {
   int64_t uncommitted = 0;
   for (const Endpoint& master : masters) {
-    const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, master);
+    const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, master,
+                                           proto::OpenTransactionsRequestHeader{});
     if (!list.ok()) continue;
-    uncommitted += std::ranges::count_if(list->transactions,
-                                         [&topics](const auto& open) { return topics.contains(open.topic); });
+    for (const auto& [topic, count] : list->count_by_topic) uncommitted += topics.contains(topic) ? count : 0;
   }
   if (uncommitted == 0) return;
   session.out().Fact("uncommitted", uncommitted,
