@@ -234,10 +234,11 @@ void AddTimers(Rows& rows) {
        IntOption<&B::timer_max_delay_sec>(
            "timerMaxDelaySec", {1, INT32_MAX}, Reload::kYes,
            "How far ahead a delivery time may be, s. Apache's default is 3 days."),
-       IntOption<&B::timer_burst_per_second>(
-           "timerBurstPerSecond", {0, INT32_MAX}, Reload::kYes,
-           "While producers send, a burst of timer messages (over three times this many due in a second) is "
-           "delivered at this rate until it is 18 s late. 0: 29,000 for each processor."),
+       IntOption<&B::timer_burst_per_second>("timerBurstPerSecond", {0, INT32_MAX}, Reload::kYes,
+                                             "While producers are busy, a burst of timer messages (over "
+                                             "three times this many due in a second) is "
+                                             "delivered at this rate until it is 18 s late. 0: 29,000 for "
+                                             "each processor; a huge value: no pacing."),
        IntOption<&B::timer_precision_ms>("timerPrecisionMs", {10, 10'000}, Reload::kNo,
                                          "The width of a slot in the files that Apache's broker reads, too. "
                                          "Ours delivers to the ms anyway."),

@@ -132,6 +132,7 @@ std::map<std::string, std::string> TimerFigures::RuntimeInfo() const {
                                              {"timerDequeueTps", proto::FormatJavaDouble(out_.per_second)}};
   // Apache's tools expect no further lines, so there are some only if there is something to tell.
   if (behind_ms > 0) info["timerBehindMs"] = StrCat(behind_ms);
+  if (standing_.paced_to > 0) info["timersPacedTo"] = StrCat(standing_.paced_to);
   if (!problem_.empty()) info["timerProblem"] = problem_;
   if (lost_ > 0) info["timersLost"] = StrCat(lost_);
   return info;

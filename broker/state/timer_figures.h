@@ -29,6 +29,7 @@ class TimerFigures final {
     std::optional<int64_t> next_ms{};  // The earliest time of what is pending.
     int64_t unindexed = 0;             // Records that the index has not taken in yet.
     int64_t unindexed_ms = 0;          // The age of the oldest of them.
+    int64_t paced_to = 0;              // Messages a second while a burst is paced.
   };
   explicit TimerFigures(Env& env) : env_(env) {}
 

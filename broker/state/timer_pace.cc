@@ -2,22 +2,42 @@
 #include "broker/state/timer_pace.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace orbitmq::broker {
 namespace {
 
+// A second with more than this many times the rate is a burst.
+constexpr int64_t kBurstFactor = 3;
+// What is this late goes at full speed.
+constexpr Duration kLateMax = std::chrono::seconds(18);
+constexpr Duration kFlowEndsAfter = std::chrono::seconds(5);
+// For fewer sends a second it is not worth making every timer message wait.
+constexpr double kBusySendsMin = 100;
+constexpr Duration kCountSendsEvery = std::chrono::milliseconds(500);
 // So much delay is made up for, so that timers of the system that fire late do not lower the rate.
 constexpr Duration kCatchUpMax = std::chrono::milliseconds(1);
 
 }  // namespace
 
+void TimerPace::WatchSends(MonoTime now, uint64_t send_count) {
+  if (now - counted_at_ < kCountSendsEvery) return;
+  const std::chrono::duration<double> span = now - std::exchange(counted_at_, now);
+  const uint64_t sends = send_count - std::exchange(send_count_, send_count);
+  producers_busy_ = static_cast<double>(sends) >= kBusySendsMin * span.count();
+}
+
 Duration TimerPace::Pause(MonoTime now, const Situation& situation) {
-  if (std::exchange(send_count_, situation.send_count) != situation.send_count)
-    senders_until_ = now + kSendersStay;
-  const bool burst = situation.due_per_second > kBurstFactor * situation.rate;
-  rate_ = burst && situation.late < kLateMax && now < senders_until_ ? situation.rate : 0;
-  return rate_ > 0 && next_ > now ? next_ - now : Duration{};
+  WatchSends(now, situation.send_count);
+  const bool many = situation.due_first > kBurstFactor * situation.rate;
+  // A flow above the rate would stay late for good. Once it is caught up with, its later seconds may not be
+  // sent yet, so the verdict holds for as long as the flow lasts.
+  if (many && (situation.due_later > situation.rate || now < flow_until_)) flow_until_ = now + kFlowEndsAfter;
+  const bool burst = many && now >= flow_until_;
+  const int64_t rate = burst && producers_busy_ && situation.late < kLateMax ? situation.rate : 0;
+  if (std::exchange(rate_, rate) != rate) next_ = now;
+  return std::max(next_ - now, Duration{});
 }
 
 void TimerPace::Delivered(MonoTime now, size_t count) {

@@ -211,9 +211,13 @@ TimerPace::Situation Timers::SituationAt(int64_t now_ms) const {
   const int64_t oldest_ms = index_->next_ms().value_or(now_ms);
   const int64_t from_ms = wheel_.SlotOf(oldest_ms);
   const int64_t span_ms = std::max<int64_t>(1000, wheel_.precision_ms);
+  const auto per_second = [&](int64_t at_ms) {
+    return index_->CountBetween(at_ms, at_ms + span_ms) * 1000 / span_ms;
+  };
   return {.rate = options->timer_burst_per_second > 0 ? options->timer_burst_per_second
                                                       : kBurstPerProcessor * options->processor_count,
-          .due_per_second = index_->CountBetween(from_ms, from_ms + span_ms) * 1000 / span_ms,
+          .due_first = per_second(from_ms),
+          .due_later = per_second(from_ms + 2 * span_ms),
           .late = Millis(std::clamp<int64_t>(now_ms - oldest_ms, 0, INT32_MAX)),
           .send_count = parts_.stats.put_count()};
 }
@@ -226,7 +230,13 @@ Result<Progress> Timers::DeliverDue() {
   }
   const int64_t now_ms = parts_.env.clock().WallMillis();
   const MonoTime now = parts_.env.clock().Monotonic();
-  if (const Duration pause = pace_.Pause(now, SituationAt(now_ms)); pause > Duration{}) {
+  const bool was_paced = pace_.rate() > 0;
+  const Duration pause = pace_.Pause(now, SituationAt(now_ms));
+  if (!was_paced && pace_.rate() > 0 && pace_lines_.Allows(parts_.env.clock())) {
+    parts_.env.log().Info("a burst of timer messages is paced, so that producers' sends stay quick",
+                          {{"timerBurstPerSecond", pace_.rate()}});
+  }
+  if (pause > Duration{}) {
     WakeIn(std::min(pause, kLookSoon));
     return Progress::kIdle;
   }
@@ -318,7 +328,8 @@ Status Timers::Checkpoint() {
 void Timers::ShowStanding() {
   TimerFigures::Standing standing{.delivers = delivery_->role() != Role::kFollower,
                                   .next_ms = index_->ready() ? delivery_->oldest_ms() : std::nullopt,
-                                  .unindexed = std::max<int64_t>(0, QueueEnd() - index_->end())};
+                                  .unindexed = std::max<int64_t>(0, QueueEnd() - index_->end()),
+                                  .paced_to = delivery_->role() != Role::kFollower ? pace_.rate() : 0};
   constexpr int64_t kWorthARead = 1000;
   if (standing.unindexed > kWorthARead) {
     const WallTime now = parts_.env.clock().Wall();

@@ -20,6 +20,7 @@
 #include "broker/state/timer_index.h"
 #include "broker/state/timer_pace.h"
 #include "common/lifetime.h"
+#include "common/log_throttle.h"
 #include "common/pulse.h"
 #include "common/recall_handle.h"
 #include "remoting/protocol/headers_message.h"
@@ -116,6 +117,7 @@ class Timers final : public MasterDuty {
   std::deque<Expiring> expiring_;
   Churn churn_;
   TimerPace pace_;
+  LogThrottle pace_lines_;
   bool rescues_next_ = false;  // Rescues and deliveries take turns.
   std::optional<Unflushed> unflushed_;
   MonoTime checkpoint_at_{};

@@ -46,6 +46,7 @@ orbitmq_test(NAME broker_features_test
     pop_model_test.cc
     pops_test.cc
     request_filters_test.cc
+    timer_pace_test.cc
     timers_test.cc
     assignment_test.cc
     apache_revive_log_test.cc

@@ -66,19 +66,13 @@ class TimersTest : public BrokerFixture {
   void Fill(int kilobytes) {
     for (int i = 0; i < kilobytes; i += 16) Send({.topic = "Other", .body = std::string(16'000, 'x')});
   }
-  // Sends messages that are all due at once, and lets the time pass until just before that.
-  void AwaitBurst(int count) {
-    const int64_t due = Now() / 1000 * 1000 + 30'500;
-    for (int i = 0; i < count; ++i) SendIn(Millis(due - Now()), "m");
-    Run(Millis(due - Now() - 100));
-  }
-  // How many have come after so many seconds in which a producer sends.
-  size_t CountAfterSends(int second_count) {
-    for (int i = 0; i < 2 * second_count; ++i) {
+  // Lets so many seconds pass in which a producer is busy.
+  void KeepSending(int second_count) {
+    const MonoTime end = scheduler_.now() + seconds(second_count);
+    while (scheduler_.now() < end) {
       Send({.topic = "Other"});
-      Run(milliseconds(500));
+      Run(milliseconds(5));
     }
-    return After({}).size();
   }
   size_t IndexFiles() { return broker_env_->files().List("/data/timerlog")->size(); }
 
@@ -232,35 +226,30 @@ TEST_F(TimersTest, Stop_AmidABurst_RepeatsNothingAndKeepsTheOrder) {
   EXPECT_EQ(IndexFiles(), 1u);
 }
 
-TEST_F(TimersTest, Burst_WhileAProducerSends_ComesAtItsRateAndThenAtOnce) {
+TEST_F(TimersTest, Burst_WhileAProducerIsBusy_ComesAtItsRateAndThenAtOnce) {
   options_.timer_burst_per_second = 64;
   Open();
-  AwaitBurst(400);
-  const size_t paced = CountAfterSends(3);
-  EXPECT_GE(paced, 160u);
-  EXPECT_LE(paced, 256u);
-  EXPECT_EQ(paced + After(seconds(1)).size(), 400u);  // Nobody sends any more.
+  const int64_t due = Now() / 1000 * 1000 + 30'500;
+  for (int i = 0; i < 400; ++i) SendIn(Millis(due - Now()), "m");
+  Run(Millis(due - Now() - 2000));
+  KeepSending(4);
+  EXPECT_EQ(Info("timersPacedTo"), "64");
+  EXPECT_TRUE(Logged("a burst of timer messages is paced"));
+  const size_t paced = After({}).size();
+  EXPECT_GE(paced, 128u);
+  EXPECT_LE(paced, 192u);
+  EXPECT_EQ(paced + After(seconds(2)).size(), 400u);  // Nobody sends any more.
+  EXPECT_EQ(Info("timersPacedTo"), "");
 }
 
-TEST_F(TimersTest, Burst_IsVeryLate_TheRestComesAtOnce) {
-  options_.timer_burst_per_second = 1;
+TEST_F(TimersTest, SteadyFlowAboveTheRateOfBursts_IsNotHeldBack) {
+  options_.timer_burst_per_second = 10;
   Open();
-  AwaitBurst(100);
-  const size_t paced = CountAfterSends(17);
-  EXPECT_LE(paced, 32u);
-  EXPECT_EQ(paced + CountAfterSends(2), 100u);
-}
-
-TEST_F(TimersTest, BacklogOfASteadyFlow_IsNoBurst) {
-  options_.timer_burst_per_second = 20;
-  Open();
-  const int64_t first = Now() + 60'000;
-  for (int i = 0; i < 400; ++i) SendIn(Millis(first + 25 * i - Now()), "m");
-  const Millis until_all_are_due(first + 10'000 - Now());
-  Stop();
-  Run(until_all_are_due);
-  Open();
-  EXPECT_EQ(CountAfterSends(1), 400u);
+  const int64_t first = Now() / 1000 * 1000 + 30'001;
+  for (int i = 0; i < 200; ++i) SendIn(Millis(first + 20 * i - Now()), "m");
+  Run(Millis(first - Now() - 2000));
+  KeepSending(6);
+  EXPECT_EQ(After(milliseconds(100)).size(), 200u);
 }
 
 TEST_F(TimersTest, SlotIsBeingWorkedOff_NewOnesComeInTheOrderOfTheirTimes) {
@@ -310,6 +299,21 @@ TEST_F(TimersTest, WheelOfAnotherSize_LosesAndRepeatsNothing) {
     Restart();
   }
   EXPECT_EQ(After(seconds(60)), Bodies{"far"});
+}
+
+TEST_F(TimersTest, PrecisionIsChanged_NothingIsLostOrEarly) {
+  Open();
+  for (const int32_t precision_ms : {100, 10'000, 10, 1000}) {
+    const std::string body = StrCat(precision_ms);
+    const int64_t due = Now() + 45'555;
+    SendIn(Millis(due - Now()), body);
+    options_.timer_precision_ms = precision_ms;
+    Restart();
+    // What was delivered in the last slot before may come again.
+    EXPECT_EQ(std::ranges::count(After(Millis(due - 50 - Now())), body), 0);
+    EXPECT_EQ(After(milliseconds(150)), Bodies{body});
+    Run(seconds(30));
+  }
 }
 
 TEST_F(TimersTest, TopicIsMadeAnew_DoesNotGetTheOldMessages) {

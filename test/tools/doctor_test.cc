@@ -129,6 +129,15 @@ TEST(Doctor, TimersThatCannotBeDelivered_TheCauseIsToldInsteadOfTheLateness) {
   EXPECT_EQ(Told(facts), "E a 10.0.0.1:10911: cannot deliver timer messages: the disk is full\n");
 }
 
+TEST(Doctor, PacedBurst_IsToldAsTheCauseOfTheLateness) {
+  ClusterFacts facts = HealthyCluster();
+  facts.brokers[0].runtime.insert(
+      {{"timerCongestNum", "5"}, {"timerBehindMs", "2500"}, {"timersPacedTo", "100"}});
+  EXPECT_EQ(Told(facts),
+            "W a 10.0.0.1:10911: paces a burst of timer messages to 100 a second for the sake of producers, "
+            "and is 2 s behind\n");
+}
+
 TEST(Doctor, LostTimers_AreTold) {
   ClusterFacts facts = HealthyCluster();
   facts.brokers[0].runtime["timersLost"] = "2";

@@ -28,7 +28,8 @@ TimerFacts TimerFactsOf(const std::map<std::string, std::string>& runtime) {
           .in_per_second = ParseDouble(text("timerEnqueueTps")).value_or(0),
           .out_per_second = ParseDouble(text("timerDequeueTps")).value_or(0),
           .problem = std::string(text("timerProblem")),
-          .lost = number("timersLost")};
+          .lost = number("timersLost"),
+          .paced_to = number("timersPacedTo")};
 }
 
 std::vector<Finding> ExamineTimers(const TimerFacts& facts, const std::string& where) {
@@ -37,6 +38,13 @@ std::vector<Finding> ExamineTimers(const TimerFacts& facts, const std::string& w
     findings.push_back({Severity::kError, where,
                         StrCat("cannot deliver timer messages: ", Printable(facts.problem, 1024)),
                         "remove that cause, see its log; the messages wait, and it tries again by itself"});
+  } else if (facts.paced_to > 0 && facts.behind_ms >= 1000) {
+    findings.push_back(
+        {Severity::kWarning, where,
+         StrCat("paces a burst of timer messages to ", facts.paced_to,
+                " a second for the sake of producers, and is ", facts.behind_ms / 1000, " s behind"),
+         "wait, it goes at full speed when it is 18 s behind; or raise timerBurstPerSecond with mqadmin "
+         "updateBrokerConfig"});
   } else if (facts.behind_ms > kBehindMsMax && facts.pending > 0) {
     findings.push_back({Severity::kWarning, where,
                         StrCat("its delivery of timer messages is ", facts.behind_ms / 1000, " s behind"),

@@ -20,6 +20,7 @@ struct TimerFacts {
   // Only our brokers tell these.
   std::string problem{};  // Why it cannot deliver.
   int64_t lost = 0;
+  int64_t paced_to = 0;  // Messages a second while it holds a burst back.
 };
 
 TimerFacts TimerFactsOf(const std::map<std::string, std::string>& runtime);
