@@ -220,8 +220,7 @@ TEST_F(ThreadsTest, Shutdown_ListenerStillRuns_IsBoundedAndSaysSo) {
 
 // An ordinary class: a consumer, and the state that its listener uses, which is destroyed after it.
 TEST_F(ThreadsTest, Destructor_ListenerRuns_WaitsUntilItHasReturned) {
-  Producer producer = Start();
-  ASSERT_TRUE(producer.Send(NewMessage("x")).ok());
+  ASSERT_TRUE(Start().Send(NewMessage("x")).ok());  // It unregisters now, not when `released` is gone.
   EventCount entered;
   EventCount released;
   std::atomic<bool> returned{false};
