@@ -16,7 +16,8 @@ class TimerPace final {
  public:
   struct Situation {
     int64_t rate = 0;  // For a burst, messages a second; above 0.
-    // How many messages are due in the second of the oldest one that waits, and in the next but one.
+    // How many messages are due in the second of the oldest overdue one (0: none is), and in the next but
+    // one.
     int64_t due_first = 0;
     int64_t due_later = 0;
     Duration late{};          // Of that oldest one.

@@ -216,7 +216,7 @@ TimerPace::Situation Timers::SituationAt(int64_t now_ms) const {
   };
   return {.rate = options->timer_burst_per_second > 0 ? options->timer_burst_per_second
                                                       : kBurstPerProcessor * options->processor_count,
-          .due_first = per_second(from_ms),
+          .due_first = oldest_ms <= now_ms ? per_second(from_ms) : 0,
           .due_later = per_second(from_ms + 2 * span_ms),
           .late = Millis(std::clamp<int64_t>(now_ms - oldest_ms, 0, INT32_MAX)),
           .send_count = parts_.stats.put_count()};

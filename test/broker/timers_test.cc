@@ -231,8 +231,10 @@ TEST_F(TimersTest, Burst_WhileAProducerIsBusy_ComesAtItsRateAndThenAtOnce) {
   Open();
   const int64_t due = Now() / 1000 * 1000 + 30'500;
   for (int i = 0; i < 400; ++i) SendIn(Millis(due - Now()), "m");
-  Run(Millis(due - Now() - 2000));
-  KeepSending(4);
+  Run(Millis(due - Now() - 3000));
+  KeepSending(2);
+  EXPECT_FALSE(Logged("a burst of timer messages is paced")) << "nothing is due yet";
+  KeepSending(3);
   EXPECT_EQ(Info("timersPacedTo"), "64");
   EXPECT_TRUE(Logged("a burst of timer messages is paced"));
   const size_t paced = After({}).size();
