@@ -100,6 +100,10 @@ UniqueIdGenerator::UniqueIdGenerator(const UniqueIdOptions& options, Random rand
   writer.Write<uint16_t>(static_cast<uint16_t>(options.pid));
   writer.Write<uint32_t>(static_cast<uint32_t>(random.Next()));
   prefix_ = ToHex(raw);
+  // The C library locks its time zone, and a child that is forked meanwhile would wait for that lock for
+  // ever. The SDK keeps fork() waiting while it makes this object, but not during an application's first
+  // send.
+  (void)MonthStart(clock_.WallMillis());
 }
 
 int64_t UniqueIdGenerator::MonthStart(int64_t now_ms) {

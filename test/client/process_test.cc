@@ -469,6 +469,33 @@ TEST_F(ProcessTest, Exit_CheckerHangs_EndsTheProcess) {
 }  // namespace
 }  // namespace orbitmq::client
 
+// AddressSanitizer does not take its own locks around fork() before Clang 18, so a child could find one held
+// by a thread that it does not have. These are null in other builds.
+namespace __asan {
+__attribute__((weak)) void asan_mz_force_lock();
+__attribute__((weak)) void asan_mz_force_unlock();
+}  // namespace __asan
+namespace __sanitizer {
+__attribute__((weak)) void StackDepotLockAll();
+__attribute__((weak)) void StackDepotUnlockAll();
+}  // namespace __sanitizer
+
+#if defined(__clang__) && __clang_major__ < 18
+// Before the SDK registers its handlers, which allocate: fork() then calls this one last.
+__attribute__((constructor(101))) static void LockSanitizerAroundFork() {
+  if (&__asan::asan_mz_force_lock == nullptr) return;
+  const auto unlock = [] {
+    __sanitizer::StackDepotUnlockAll();
+    __asan::asan_mz_force_unlock();
+  };
+  const auto lock = [] {
+    __asan::asan_mz_force_lock();
+    __sanitizer::StackDepotLockAll();
+  };
+  pthread_atfork(lock, unlock, unlock);
+}
+#endif
+
 // Clang links a sanitizer's own version into the program, where RTLD_NEXT would pass over it.
 extern "C" __attribute__((weak)) decltype(pthread_create) __interceptor_pthread_create;
 
