@@ -9,6 +9,7 @@ from report import check, wait_until
 from suite_later import NAMES, Part
 
 JAVA = 'java-5.5.0'
+DEFAULT_TOPIC = 'RMQ_SYS_TRACE_TOPIC'
 
 
 def traces(context, report):
@@ -31,27 +32,26 @@ class Traces(Part):
     def _exchange(self, name):
         word = name.split('-')[0]
         topic, trace = self.make_topic('Traced-' + word), self.make_topic('Trace-' + word)
-        peer, where = self.context.peer(name), dict(self.where(topic), trace=trace)
-        consumer = peer.begin('consume', **where, timeout_ms=120000)
-        # Java's consumer sets up its tracing last in start(), and does not trace what it gets before that.
-        consumer.until(lambda job: job.of('assigned'), 40, 'the end of its start')
-        sent = self._event(peer.run('send', **where, prefix='key'), 'sent')
-        wait_until(lambda: len(self._written(trace)) == 3, 40, lambda: '3 of %s' % self._written(trace))
-        consumer.stop()
-        self._shown(trace, sent['msgId'], [['Pub', 'G-' + topic], ['Sub', 'G-' + topic]])
+        sent = self._trace_one(name, topic, trace)
         self.shapes[name] = sorted(self._shape(fields, word, sent) for fields in self._written(trace))
 
     def by_default(self):
         """Neither the client nor the mqadmins are told a topic, and only traceTopicEnable has made it."""
-        check(self._routed('RMQ_SYS_TRACE_TOPIC'), 'the default topic has no route')
-        topic, peer = self.make_topic('Traced-default'), self.context.peer(JAVA)
-        where = dict(self.where(topic), trace='default')
+        check(self._routed(DEFAULT_TOPIC), 'the default topic has no route')
+        self._trace_one(JAVA, self.make_topic('Traced-default'), None)
+
+    def _trace_one(self, name, topic, trace):
+        """Sends and consumes a message, and returns the event of the send. trace: None for the default."""
+        peer, where = self.context.peer(name), dict(self.where(topic), trace=trace or 'default')
         consumer = peer.begin('consume', **where, timeout_ms=120000)
+        # Java's consumer sets up its tracing last in start(), and does not trace what it gets before that.
         consumer.until(lambda job: job.of('assigned'), 40, 'the end of its start')
         sent = self._event(peer.run('send', **where, prefix='key'), 'sent')
-        wait_until(lambda: len(self._written('RMQ_SYS_TRACE_TOPIC')) == 3, 40, 'three records are written')
+        stored = trace or DEFAULT_TOPIC
+        wait_until(lambda: len(self._written(stored)) == 3, 40, lambda: '3 of %s' % self._written(stored))
         consumer.stop()
-        self._shown(None, sent['msgId'], [['Pub', 'G-' + topic], ['Sub', 'G-' + topic]])
+        self._shown(trace, sent['msgId'], [['Pub', 'G-' + topic], ['Sub', 'G-' + topic]])
+        return sent
 
     @staticmethod
     def _event(events, name):
