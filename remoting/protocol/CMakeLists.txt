@@ -6,6 +6,7 @@ orbitmq_module(NAME protocol
     client_bodies.cc
     codes.cc
     command_codec.cc
+    controller.cc
     data_version.cc
     frame_decoder.cc
     header_codec.cc

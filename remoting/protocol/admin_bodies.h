@@ -145,12 +145,15 @@ struct HARuntimeInfo {
   // Our extension: another master of the same broker name, if one was found (split brain). If the broker that
   // answers is not a master, it stepped down for that one.
   std::optional<std::string> rival{};
+  // Our extension, only with enableControllerMode: the newest epoch of this broker's log; 0 = none yet.
+  std::optional<int32_t> epoch{};
   ORBITMQ_FIELDS(HARuntimeInfo, ORBITMQ_OPTIONAL(ha_client_runtime_info),
                  ORBITMQ_OPTIONAL(ha_connection_info), ORBITMQ_OPTIONAL(in_sync_slave_nums),
                  ORBITMQ_OPTIONAL(master), ORBITMQ_OPTIONAL(master_commit_log_max_offset),
                  ORBITMQ_OPTIONAL(in_sync_replicas_wanted), ORBITMQ_OPTIONAL(replicated_offset),
                  ORBITMQ_OPTIONAL(broker_name), ORBITMQ_OPTIONAL(cluster_name),
-                 ORBITMQ_OPTIONAL(broker_address), ORBITMQ_OPTIONAL(leads_since), ORBITMQ_OPTIONAL(rival))
+                 ORBITMQ_OPTIONAL(broker_address), ORBITMQ_OPTIONAL(leads_since), ORBITMQ_OPTIONAL(rival),
+                 ORBITMQ_OPTIONAL(epoch))
 };
 
 }  // namespace orbitmq::proto

@@ -264,8 +264,12 @@ struct ExchangeHAInfoResponseHeader {
   std::string master_ha_address{};
   std::optional<int64_t> master_flush_offset{};
   std::string master_address{};
+  // Our extensions, of a master that a controller has elected.
+  std::string broker_name{};
+  std::optional<int32_t> master_epoch{};
   ORBITMQ_FIELDS(ExchangeHAInfoResponseHeader, ORBITMQ_OPTIONAL(master_ha_address),
-                 ORBITMQ_OPTIONAL(master_flush_offset), ORBITMQ_OPTIONAL(master_address))
+                 ORBITMQ_OPTIONAL(master_flush_offset), ORBITMQ_OPTIONAL(master_address),
+                 ORBITMQ_OPTIONAL(broker_name), ORBITMQ_OPTIONAL(master_epoch))
 };
 
 struct ResetMasterFlushOffsetHeader {

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "remoting/protocol/controller.h"
+
+#include "remoting/protocol/body_binding.h"
+
+namespace orbitmq::proto {
+
+ORBITMQ_BODY_CODEC(SyncStateSet)
+ORBITMQ_BODY_CODEC(ElectMasterResponseBody)
+ORBITMQ_BODY_CODEC(BrokerNames)
+ORBITMQ_BODY_CODEC(BrokerReplicasInfo)
+ORBITMQ_BODY_CODEC(EpochEntryCache)
+
+}  // namespace orbitmq::proto
