@@ -3,7 +3,7 @@ orbitmq_module(NAME broker
   SRCS
     advertised_address.cc
     body_subjects.cc
-    broker.cc
+    broker.cc broker_ports.cc
     broker_options.cc
     handler_table.cc
     state/broker_stats.cc
@@ -85,6 +85,17 @@ orbitmq_module(NAME broker
     state/requesters.cc
     requests/reply_handler.cc
     state/apache_revive_log.cc
+    replication/whole_records.cc
+    replication/controller_link.cc
+    replication/elected_role.cc
+    replication/election_files.cc
+    replication/epoch_frames.cc
+    replication/epoch_history.cc
+    replication/epoch_slave.cc
+    replication/fitness.cc
+    replication/ha_master_epoch.cc
+    replication/in_sync_set.cc
+    state/offset_journal.cc
   DEPS stubs remoting protocol store common)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

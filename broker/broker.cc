@@ -10,7 +10,9 @@
 
 #include "broker/admin/broker_metrics.h"
 #include "broker/advertised_address.h"
+#include "broker/broker_ports.h"
 #include "broker/handler_table.h"
+#include "broker/replication/elected_role.h"
 #include "broker/replication/group_role.h"
 #include "broker/replication/ha_service.h"
 #include "broker/replication/read_referral.h"
@@ -24,7 +26,6 @@
 #include "broker/state/saves.h"
 #include "broker/state/unread_losses.h"
 #include "common/strings.h"
-#include "remoting/port_check.h"
 #include "remoting/replies.h"
 #include "remoting/rpc_client.h"
 
@@ -58,9 +59,10 @@ class BrokerProcess final : public Broker {
 
  private:
   void MakeExecutors();
-  Status CheckPorts() const;
   void MakeHandlers();
   void Register(const HandlerRow& row, size_t& reader);
+  void ServeWithoutLeading(const HandlerRow& row, Executor* where, net::ServerRequest request);
+  void MakeRoles(std::vector<Endpoint> nameservers, const std::shared_ptr<net::TlsContext>& tls);
   std::optional<RequestRefusal> RefusalOfRole(RoleRule rule) const;
   Status Listen();
   Status StartReplication();
@@ -79,6 +81,7 @@ class BrokerProcess final : public Broker {
   };
   void LeaveGroup();
   void AnswerParked();
+  void EndReplication();
   void CloseStore();
   void PersistTables();
   void CloseConnections();
@@ -106,6 +109,7 @@ class BrokerProcess final : public Broker {
   std::unique_ptr<QueueLocks> locks_;
   BrokerTables tables_;
   std::unique_ptr<LeaderClaim> claim_;
+  std::unique_ptr<ElectionFiles> election_files_;  // Null without a controller.
   std::unique_ptr<HaService> ha_;  // Outlives the store, which still calls it while it closes.
   std::unique_ptr<store::MessageStore> store_;
   std::unique_ptr<UnreadLosses> losses_;
@@ -118,6 +122,7 @@ class BrokerProcess final : public Broker {
   std::unique_ptr<SendRelay> relay_;
   std::unique_ptr<ReadReferral> referral_;
   std::unique_ptr<RoleChange> role_change_;
+  std::unique_ptr<ElectedRole> elected_;  // Null without a controller.
   std::unique_ptr<net::RpcServer> server_;
   std::unique_ptr<BrokerMetrics> metrics_;
   std::unique_ptr<net::HttpServer> metrics_server_;  // Null unless configured.
@@ -137,6 +142,7 @@ BrokerProcess::~BrokerProcess() {
   // store goes before the objects that its listener and completions call.
   metrics_server_.reset();
   server_.reset();
+  if (elected_ != nullptr) elected_->Halt();
   for (auto& executor : io_) executor->Stop();
   for (auto& executor : read_) executor->Stop();
   for (const auto* executor : {&house_, &admin_}) {
@@ -152,6 +158,7 @@ BrokerProcess::~BrokerProcess() {
   role_.reset();
   rpc_client_.reset();
   store_.reset();
+  elected_.reset();
 }
 
 void BrokerProcess::MakeExecutors() {
@@ -179,37 +186,10 @@ void BrokerProcess::FillIdentity(uint16_t port) {
   identity_.store_host = StoreHostOf(*options, env_.identity(), port);
 }
 
-// A taken port is found before the store is opened: otherwise the next start would find that of a broker that
-// did not stop in order.
-Status BrokerProcess::CheckPorts() const {
-  const auto options = options_.Get();
-  struct Wanted {
-    std::string_view option;
-    const std::string& host;
-    int32_t port;
-  };
-  // The port after listenPort need not be free, unless there must be slaves.
-  const bool needs_next = options->listen_port > 0 && options->broker_role == BrokerRole::kSyncMaster;
-  const int32_t ha = options->ha_listen_port > 0 ? options->ha_listen_port
-                     : needs_next                ? options->listen_port + 1
-                                                 : 0;
-  const net::MetricsSettings& metrics = options->metrics;
-  const bool shows = metrics.exporter == net::MetricsExporter::kProm;
-  for (const Wanted& one :
-       {Wanted{"--set listenPort=N", options->bind_address, options->listen_port},
-        Wanted{"--set haListenPort=N", options->bind_address, ha},
-        Wanted{"--set metricsPromExporterPort=N", metrics.host.empty() ? options->bind_address : metrics.host,
-               shows ? metrics.port : 0}}) {
-    const Endpoint at{one.host, static_cast<uint16_t>(one.port)};
-    if (Status free = net::CheckPort(env_.network(), *io_.front(), at, one.option); !free.ok()) return free;
-  }
-  return {};
-}
-
 // Locks the data directory and loads what is in it.
 Status BrokerProcess::Open() {
   MakeExecutors();
-  if (Status free = CheckPorts(); !free.ok()) return free;
+  if (Status free = CheckBrokerPorts(env_.network(), *io_.front(), *options_.Get()); !free.ok()) return free;
   const auto options = options_.Get();
   FillIdentity(static_cast<uint16_t>(options->listen_port));
   stats_ = std::make_unique<BrokerStats>(env_.clock(), options->broker_cluster_name);
@@ -217,6 +197,7 @@ Status BrokerProcess::Open() {
   locks_ = std::make_unique<QueueLocks>(env_.clock());
   parked_ = std::make_unique<ParkedRequests>(
       env_, *house_, [this](uint64_t peer, Task task) { io_[peer % io_.size()]->Post(std::move(task)); });
+  if (Status fits = ElectionFiles::CheckMode(env_, *options); !fits.ok()) return fits;
   if (Status made = BrokerTables::MakeDirectory(env_.files(), *options); !made.ok()) return made;
   store::StoreOptions of_store = ToStoreOptions(*options);
   of_store.is_batch_topic = tables_.BatchTopics(env_.files(), *options);
@@ -229,6 +210,9 @@ Status BrokerProcess::Open() {
   });
   if (!store.ok()) return store.status().Annotate("store");
   store_ = *std::move(store);
+  auto election_files = ElectionFiles::Load(env_, *options);
+  if (!election_files.ok()) return election_files.status();
+  election_files_ = *std::move(election_files);
   if (Status loaded = tables_.Load({env_, *disk_, options_, identity_, *clients_, *stats_}); !loaded.ok()) {
     return loaded;
   }
@@ -275,30 +259,44 @@ void BrokerProcess::MakeHandlers() {
                                                          .role_change = *role_change_,
                                                          .publisher = *publisher_,
                                                          .readers = std::move(readers),
-                                                         .offsets_lowered = offsets_lowered_});
+                                                         .offsets_lowered = offsets_lowered_,
+                                                         .elected = elected_.get()});
 }
 
 void BrokerProcess::Register(const HandlerRow& row, size_t& reader) {
   Executor* where = nullptr;
   if (row.where == ExecutionClass::kRead) where = read_[reader++ % read_.size()].get();
   if (row.where == ExecutionClass::kAdmin) where = admin_.get();
-  server_->Handle(row.request, where, [this, &row](net::ServerRequest request) {
+  server_->Handle(row.request, where, [this, &row, where](net::ServerRequest request) {
     if (Stores(row.rule) && refuse_sends_.load(std::memory_order_relaxed)) {
       return ReplyError(request, proto::ResponseCode::kServiceNotAvailable, "the broker is shutting down");
     }
-    if (gate_.state() != RoleGate::State::kMaster) {
-      if (Stores(row.rule) && gate_.HandsOver(env_.clock().Monotonic())) {
-        return relay_->Handle(std::move(request));
-      }
-      auto refusal = RefusalOfRole(row.rule);
-      if (refusal && row.rule == RoleRule::kPull && gate_.state() == RoleGate::State::kSlave) {
-        return referral_->Handle(std::move(request), *std::move(refusal),
-                                 [this, &row](net::ServerRequest r) { row.run(*handlers_, std::move(r)); });
-      }
-      if (refusal) return ReplyError(request, refusal->code, std::move(refusal->remark));
-    }
+    if (gate_.state() != RoleGate::State::kMaster) return ServeWithoutLeading(row, where, std::move(request));
     row.run(*handlers_, std::move(request));
   });
+}
+
+void BrokerProcess::ServeWithoutLeading(const HandlerRow& row, Executor* where, net::ServerRequest request) {
+  const auto run = [this, &row](net::ServerRequest r) { row.run(*handlers_, std::move(r)); };
+  if (elected_ != nullptr && (Stores(row.rule) || row.rule == RoleRule::kOfMaster)) {
+    return relay_->Handle(std::move(request), [run, where](net::ServerRequest r) {
+      if (where == nullptr) return run(std::move(r));
+      where->Post([run, r = std::move(r)]() mutable { run(std::move(r)); });
+    });
+  }
+  if (Stores(row.rule) && gate_.HandsOver(env_.clock().Monotonic()))
+    return relay_->Handle(std::move(request));
+  if (const store::Watermarks marks = store_->watermarks();
+      row.rule == RoleRule::kPull && marks.dispatched > marks.confirmed) {
+    return ReplyError(request, proto::ResponseCode::kServiceNotAvailable,
+                      "this broker serves no messages until a master has confirmed the end of its log");
+  }
+  auto refusal = RefusalOfRole(row.rule);
+  if (!refusal) return run(std::move(request));
+  if (row.rule == RoleRule::kPull && gate_.state() == RoleGate::State::kSlave) {
+    return referral_->Handle(std::move(request), *std::move(refusal), run);
+  }
+  ReplyError(request, refusal->code, std::move(refusal->remark));
 }
 
 std::optional<RequestRefusal> BrokerProcess::RefusalOfRole(RoleRule rule) const {
@@ -353,8 +351,9 @@ Status BrokerProcess::StartReplication() {
   const auto options = options_.Get();
   auto tls = ReplicationTls(*options);
   if (!tls.ok()) return tls.status();
-  ha_ = std::make_unique<HaService>(HaService::Parts{
-      env_, options_, *store_, [this] { disk_->Post([this] { AfterCut(); }); }, *std::move(tls)});
+  ha_ = std::make_unique<HaService>(HaService::Parts{env_, options_, *store_,
+                                                     [this] { disk_->Post([this] { AfterCut(); }); },
+                                                     *std::move(tls), election_files_.get()});
   int32_t port = options->ha_listen_port;
   if (port == 0 && options->listen_port != 0) port = options->listen_port + 1;
   if (Status s = ha_->Start(options->bind_address, static_cast<uint16_t>(port)); !s.ok()) return s;
@@ -377,9 +376,53 @@ void BrokerProcess::AfterCut() {
 // between, nobody could read the messages of a topic that it does not know. So it copies the tables at once
 // when such a message arrives. Only the first message of a queue is checked, so that the others cost nothing.
 void BrokerProcess::FollowUnknownTopic(const store::Arrival& arrival) {
-  if (arrival.queue_offset.value != 0 || gate_.state() != RoleGate::State::kSlave) return;
-  if (tables_.topics->Find(arrival.queue.topic) != nullptr) return;
+  if (gate_.state() != RoleGate::State::kSlave) return;
+  const bool unknown =
+      arrival.queue_offset.value == 0 && tables_.topics->Find(arrival.queue.topic) == nullptr;
+  if (!unknown && !OffsetJournal::TellsOfTables(arrival)) return;
   io_.front()->Post([this] { role_->FollowNow(); });
+}
+
+void BrokerProcess::MakeRoles(std::vector<Endpoint> nameservers,
+                              const std::shared_ptr<net::TlsContext>& tls) {
+  rpc_client_ = net::RpcClient::New(env_, {.backoff_max = kNameserverBackOffMax, .tls = tls}, *io_.front());
+  role_ = std::make_unique<GroupRole>(GroupRole::Parts{
+      env_, *io_.front(), *admin_, options_, identity_, *rpc_client_, nameservers, *tables_.topics,
+      *tables_.groups, *tables_.offsets, *tables_.duties, *store_, *ha_, *parked_, gate_, *claim_});
+  hears_arrivals_.store(true);
+  publisher_ = std::make_unique<RoutePublisher>(RoutePublisher::Parts{
+      env_, *io_.front(), options_, identity_, *tables_.topics, *rpc_client_, std::move(nameservers),
+      [this](const MasterAddresses& master) {
+        ha_->SetMaster(master.ha);
+        role_->replicas().Registered(master);
+      },
+      [this](const Endpoint& nameserver, Completion<Done> may) {
+        if (elected_ == nullptr) return role_->split_brain().Look(nameserver, std::move(may));
+        elected_->MayRegister() ? may(Done{})
+                                : may(Status(StatusCode::kFailedPrecondition, "its role changes"));
+      }});
+  role_->OnLeadChanged([this] { publisher_->Changed(); });
+  relay_ = std::make_unique<SendRelay>(
+      SendRelay::Parts{env_, *io_.front(), identity_, role_->replicas(), *rpc_client_, gate_});
+  referral_ = std::make_unique<ReadReferral>(*io_.front(), role_->replicas(), *rpc_client_);
+  const RoleChange::Parts of_role{env_,
+                                  *io_.front(),
+                                  *admin_,
+                                  options_,
+                                  *store_,
+                                  *ha_,
+                                  *role_,
+                                  *publisher_,
+                                  gate_,
+                                  *tables_.topics,
+                                  *tables_.groups,
+                                  *tables_.offsets,
+                                  *tables_.duties,
+                                  *parked_};
+  role_change_ = std::make_unique<RoleChange>(of_role);
+  if (election_files_ == nullptr) return;
+  elected_ = std::make_unique<ElectedRole>(
+      ElectedRole::Parts{of_role, *disk_, identity_, *rpc_client_, tls, *election_files_, *role_change_});
 }
 
 Status BrokerProcess::Serve() {
@@ -393,28 +436,7 @@ Status BrokerProcess::Serve() {
   }
   auto tls = net::NewOutgoingTlsContext(options->tls);
   if (!tls.ok()) return tls.status();
-  rpc_client_ =
-      net::RpcClient::New(env_, {.backoff_max = kNameserverBackOffMax, .tls = *std::move(tls)}, *io_.front());
-  role_ = std::make_unique<GroupRole>(GroupRole::Parts{
-      env_, *io_.front(), *admin_, options_, identity_, *rpc_client_, nameservers, *tables_.topics,
-      *tables_.groups, *tables_.offsets, *tables_.duties, *store_, *ha_, *parked_, gate_, *claim_});
-  hears_arrivals_.store(true);
-  publisher_ = std::make_unique<RoutePublisher>(RoutePublisher::Parts{
-      env_, *io_.front(), options_, identity_, *tables_.topics, *rpc_client_, std::move(nameservers),
-      [this](const MasterAddresses& master) {
-        ha_->SetMaster(master.ha);
-        role_->replicas().Registered(master);
-      },
-      [this](const Endpoint& nameserver, Completion<Done> may) {
-        role_->split_brain().Look(nameserver, std::move(may));
-      }});
-  role_->OnLeadChanged([this] { publisher_->Changed(); });
-  relay_ = std::make_unique<SendRelay>(
-      SendRelay::Parts{env_, *io_.front(), identity_, role_->replicas(), *rpc_client_});
-  referral_ = std::make_unique<ReadReferral>(*io_.front(), role_->replicas(), *rpc_client_);
-  role_change_ = std::make_unique<RoleChange>(
-      RoleChange::Parts{env_, *io_.front(), *admin_, options_, *store_, *ha_, *role_, *publisher_, gate_,
-                        *tables_.topics, *tables_.groups, *tables_.offsets, *tables_.duties, *parked_});
+  MakeRoles(std::move(nameservers), *tls);
   MakeHandlers();
   tables_.topics->OnChange([this] { publisher_->Changed(); });
   role_->replicas().OnChange([this](const ReplicaView& before, const ReplicaView& now) {
@@ -425,6 +447,7 @@ Status BrokerProcess::Serve() {
   if (Status listening = Listen(); !listening.ok()) return listening;
   if (Status showing = ShowFigures(); !showing.ok()) return showing;
   io_.front()->Post([this] {
+    if (elected_ != nullptr) return elected_->Start([this] { registered_.set_value(); });
     role_->Open([this](const Result<Done>& opened) {
       if (!opened.ok()) return;  // The broker is being stopped already.
       publisher_->Start([this](const Result<Done>&) { registered_.set_value(); });
@@ -474,6 +497,7 @@ Duration BrokerProcess::Left() const {
 void BrokerProcess::Shutdown(Duration deadline, Completion<Done> done) {
   refuse_sends_.store(true);
   role_change_->Stop();
+  if (elected_ != nullptr) elected_->BeginStop();
   io_.front()->Post([this, deadline, done = std::move(done)]() mutable {
     stopping_ = std::make_unique<Stopping>();
     stopping_->deadline = env_.clock().Monotonic() + deadline;
@@ -486,7 +510,8 @@ void BrokerProcess::Shutdown(Duration deadline, Completion<Done> done) {
 // Waits until a change of the role has ended, as long as more than kLeaveMax is left until the deadline.
 void BrokerProcess::LeaveGroup() {
   const MonoTime now = env_.clock().Monotonic();
-  if (role_change_->busy() && stopping_->deadline - now > kLeaveMax) {
+  const bool busy = role_change_->busy() || (elected_ != nullptr && elected_->busy());
+  if (busy && stopping_->deadline - now > kLeaveMax) {
     leave_timer_ = io_.front()->PostAt(now + kRoleChangeLook, [this] { LeaveGroup(); });
     return;
   }
@@ -497,9 +522,19 @@ void BrokerProcess::LeaveGroup() {
 void BrokerProcess::AnswerParked() {
   parked_->WakeAll();
   tables_.duties->AfterEnd([this] {
-    ha_->BeginStop(std::min<Duration>(kSlavesMax, Left() / 3), [this](const Result<Done>& waited) {
-      if (waited.ok()) CloseStore();  // An error: this object is being destroyed.
+    if (elected_ == nullptr) return EndReplication();
+    io_.front()->Post([this] {
+      elected_->EndWriting();
+      EndReplication();
     });
+  });
+}
+
+void BrokerProcess::EndReplication() {
+  ha_->BeginStop(std::min<Duration>(kSlavesMax, Left() / 3), [this](const Result<Done>& waited) {
+    if (!waited.ok()) return;  // This object is being destroyed.
+    if (elected_ != nullptr) elected_->Leave();
+    CloseStore();
   });
 }
 

@@ -26,7 +26,8 @@ void AddNetwork(Rows& rows) {
       {TextOption<&B::broker_name>("brokerName", Reload::kNo,
                                    "Name of the broker group; empty = the host name."),
        TextOption<&B::broker_cluster_name>("brokerClusterName", Reload::kNo, "Name of the cluster."),
-       IntOption<&B::broker_id>("brokerId", {0}, Reload::kYes, "0 = master; a slave's is above 0."),
+       IntOption<&B::broker_id>("brokerId", {-1}, Reload::kYes,
+                                "0 = master; a slave's is above 0. With a controller it is not read."),
        TextOption<&B::namesrv_addr>(
            "namesrvAddr", Reload::kNo,
            "NameServers, host:port separated by ';'; empty = $NAMESRV_ADDR, or none."),
@@ -62,6 +63,48 @@ void AddNetwork(Rows& rows) {
        IntOption<&B::server_channel_max_idle_seconds>("serverChannelMaxIdleTimeSeconds", {1, 86'400},
                                                       Reload::kNo,
                                                       "Silent connections are closed after it.")});
+}
+
+OptionOf<B> AllAckOption() {
+  auto option = BoolOption<&B::all_ack_in_sync_state_set>(
+      "allAckInSyncStateSet", Reload::kYes,
+      "SYNC_MASTER waits for every slave that has caught up, and for as many as inSyncReplicas says. With a "
+      "controller it is true unless it is set; false can lose acknowledged messages there.");
+  option.spec.set = [](void* object, OptionValue value) {
+    static_cast<B*>(object)->all_ack_in_sync_state_set = std::get<bool>(value);
+    static_cast<B*>(object)->all_ack_given = true;
+  };
+  return option;
+}
+
+void AddController(Rows& rows) {
+  rows.insert(
+      rows.end(),
+      {BoolOption<&B::enable_controller_mode>("enableControllerMode", Reload::kNo,
+                                              "Controllers elect the master among the brokers of this name; "
+                                              "brokerRole and brokerId are not read."),
+       TextOption<&B::controller_addr>("controllerAddr", Reload::kNo,
+                                       "All controllers, host:port separated by ';'."),
+       MillisOption<&B::controller_heartbeat_timeout>(
+           "controllerHeartBeatTimeoutMills", {500, 600'000}, Reload::kYes,
+           "A master that is silent for so long is replaced, after half of it if its slaves miss it too; a "
+           "slave "
+           "that acknowledges nothing for so long is no longer in sync, ms. Apache's default is 10 s."),
+       MillisOption<&B::sync_broker_metadata_period>(
+           "syncBrokerMetadataPeriod", {100, 600'000}, Reload::kYes,
+           "Between two questions who is master, ms; for the case that the controller's notice gets lost."),
+       IntOption<&B::broker_election_priority>(
+           "brokerElectionPriority", {}, Reload::kYes,
+           "Of in-sync replicas whose logs are equally long, the one with the smallest number is elected."),
+       BoolOption<&B::async_learner>("asyncLearner", Reload::kNo,
+                                     "With a controller: this broker copies the log, but is never in sync."),
+       BoolOption<&B::sync_from_last_file>(
+           "syncFromLastFile", Reload::kNo,
+           "With a controller: an empty broker copies only the master's last log file, not the whole log."),
+       TextOption<&B::store_path_epoch_file>("storePathEpochFile", Reload::kNo,
+                                             "Empty = storePathRootDir/epochFileCheckpoint."),
+       TextOption<&B::store_path_broker_identity>("storePathBrokerIdentity", Reload::kNo,
+                                                  "Empty = storePathRootDir/brokerIdentity.")});
 }
 
 void AddReplication(Rows& rows) {
@@ -106,9 +149,7 @@ void AddReplication(Rows& rows) {
        BoolOption<&B::enable_auto_in_sync_replicas>(
            "enableAutoInSyncReplicas", Reload::kYes,
            "SYNC_MASTER waits for no more brokers than are in sync, at least for minInSyncReplicas."),
-       BoolOption<&B::all_ack_in_sync_state_set>(
-           "allAckInSyncStateSet", Reload::kYes,
-           "SYNC_MASTER waits for every slave that has caught up, and for as many as inSyncReplicas says."),
+       AllAckOption(),
        MillisOption<&B::ha_max_time_slave_not_catchup>(
            "haMaxTimeSlaveNotCatchup", {100, 3'600'000}, Reload::kYes,
            "allAckInSyncStateSet: a slave that has not caught up for so long is not waited for, ms.")});
@@ -329,11 +370,42 @@ Status Bad(std::string_view key, std::string_view why) {
   return Status(StatusCode::kInvalidArgument, StrCat(key, ": ", why));
 }
 
+// Makes the broker a slave without an id, until the controllers say more.
+Status ResolveController(BrokerOptions& options) {
+  if (!options.enable_controller_mode) return {};
+  if (options.controller_addr.empty()) {
+    return Bad("controllerAddr",
+               "is empty; enableControllerMode needs all controllers, such as a:9878;b:9878;c:9878");
+  }
+  if (auto list = ParseEndpoints(options.controller_addr); !list.ok()) {
+    return list.status().Annotate("controllerAddr");
+  }
+  if (!options.ha_master_address.empty()) {
+    return Bad("haMasterAddress", "must be empty with enableControllerMode, where the master changes");
+  }
+  options.broker_role = BrokerRole::kSlave;
+  options.broker_id = -1;
+  if (!options.all_ack_given) options.all_ack_in_sync_state_set = true;
+  return {};
+}
+
 }  // namespace
+
+store::ReplicaDemand ToReplicaDemand(const BrokerOptions& options) {
+  store::ReplicaDemand demand{.in_sync = InSyncReplicas(options),
+                              .in_sync_min = options.min_in_sync_replicas,
+                              .adapt = options.enable_auto_in_sync_replicas,
+                              .elected = options.enable_controller_mode};
+  if (demand.elected && !options.all_ack_in_sync_state_set && !demand.adapt) {
+    demand.in_sync_min = std::max(demand.in_sync_min, demand.in_sync);
+  }
+  return demand;
+}
 
 Status CheckReplication(const BrokerOptions& options) {
   const bool slave = options.broker_role == BrokerRole::kSlave;
-  if (slave && options.broker_id == 0) {
+  const bool elected = options.enable_controller_mode;
+  if (slave && options.broker_id <= 0 && !elected) {
     return Bad("brokerId", "Slave's brokerId must be > 0: give each slave of a master a number of its own");
   }
   if (!slave && options.broker_id != 0) {
@@ -351,7 +423,7 @@ Status CheckReplication(const BrokerOptions& options) {
     return Bad("inSyncReplicas", StrCat("is ", wanted, ", above totalReplicas ", options.total_replicas,
                                         ": no send could ever be answered OK"));
   }
-  if (options.broker_role == BrokerRole::kSyncMaster && options.min_in_sync_replicas > wanted) {
+  if (options.broker_role == BrokerRole::kSyncMaster && options.min_in_sync_replicas > wanted && !elected) {
     return Bad("minInSyncReplicas", StrCat("is ", options.min_in_sync_replicas, ", above inSyncReplicas ",
                                            wanted, "; raise that or lower this"));
   }
@@ -371,6 +443,7 @@ const OptionTable<BrokerOptions>& BrokerOptionTable() {
         AddNetwork(rows);
         AddReplication(rows);
         AddStandby(rows);
+        AddController(rows);
         AddAssignment(rows);
         AddTopics(rows);
         AddTimers(rows);
@@ -392,6 +465,7 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) 
   if (options.broker_ip1.empty()) options.broker_ip1 = identity.ip;
   if (options.broker_ip2.empty()) options.broker_ip2 = options.broker_ip1;
   if (options.store_path_root_dir.empty()) options.store_path_root_dir = "./data";
+  if (Status s = ResolveController(options); !s.ok()) return s;
   if (Status s = CheckReplication(options); !s.ok()) return s;
   if (options.enable_lmq != options.enable_multi_dispatch) {
     return Bad("enableLmq", "differs from enableMultiDispatch; light message queues need both to be true");
@@ -468,6 +542,7 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.disk_ratio_force = options.disk_space_clean_forcibly_ratio / 100.0;
   store.delete_unexpired = options.clean_file_forcibly_enable;
   store.follower = options.broker_role == BrokerRole::kSlave;
+  store.needs_confirmation = options.enable_controller_mode;
   store.in_sync_replicas = InSyncReplicas(options);
   store.in_sync_replicas_min = options.min_in_sync_replicas;
   store.in_sync_replicas_adapt = options.enable_auto_in_sync_replicas;

@@ -67,7 +67,19 @@ struct BrokerOptions {
   int32_t min_in_sync_replicas = 1;
   bool enable_auto_in_sync_replicas = false;
   bool all_ack_in_sync_state_set = false;
+  bool all_ack_given = false;  // The option above was set. Otherwise it is true with a controller.
   Millis ha_max_time_slave_not_catchup{15'000};
+
+  // Elected masters. With them the broker itself sets broker_role and broker_id.
+  bool enable_controller_mode = false;
+  std::string controller_addr;
+  Millis controller_heartbeat_timeout{1500};
+  Millis sync_broker_metadata_period{1000};
+  int32_t broker_election_priority = INT32_MAX;
+  bool async_learner = false;
+  bool sync_from_last_file = false;
+  std::string store_path_epoch_file;
+  std::string store_path_broker_identity;
 
   // Reading from slaves, and slaves that act as master.
   bool slave_read_enable = false;
@@ -174,16 +186,17 @@ inline int32_t InSyncReplicas(const BrokerOptions& options) {
   return options.in_sync_replicas > 0 ? options.in_sync_replicas : 2;
 }
 
+// Whether sends may have to wait for slaves, so that the broker must be able to serve them.
+inline bool MayHaveSlaves(const BrokerOptions& options) {
+  return options.broker_role == BrokerRole::kSyncMaster || options.enable_controller_mode;
+}
+
 // Checks that the options of replication fit together. kInvalidArgument names the key and says what to do.
 // ResolveDefaults calls this function, too.
 Status CheckReplication(const BrokerOptions& options);
 
 // What a running store is told when these options change. ToStoreOptions has the same values for its start.
-inline store::ReplicaDemand ToReplicaDemand(const BrokerOptions& options) {
-  return {.in_sync = InSyncReplicas(options),
-          .in_sync_min = options.min_in_sync_replicas,
-          .adapt = options.enable_auto_in_sync_replicas};
-}
+store::ReplicaDemand ToReplicaDemand(const BrokerOptions& options);
 
 // The rules for deleting old files, for a running store. ToStoreOptions has the same values for its start.
 // kInvalidArgument names the key.

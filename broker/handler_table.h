@@ -56,6 +56,7 @@ struct Handlers final {
     RoutePublisher& publisher;
     std::vector<Executor*> readers;  // The executors of QueueReads.
     size_t offsets_lowered = 0;      // See BrokerAdmin::Parts.
+    ElectedRole* elected = nullptr;  // Null without a controller.
   };
   explicit Handlers(const Parts& parts);
 

@@ -28,6 +28,7 @@ orbitmq_module(NAME client
     queue_selector.cc
     received_message.cc
     route_cache.cc
+    master_watch.cc
     sender.cc
     transaction_core.cc
     transaction_producer.cc

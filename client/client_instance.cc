@@ -27,6 +27,7 @@ constexpr Duration kMissingRoutePoll = std::chrono::seconds(1);
 constexpr Duration kHeartbeatRetry = std::chrono::seconds(1);
 // How long the end of a client waits at most for one-way requests that are not written yet.
 constexpr Duration kFlushMax = std::chrono::seconds(1);
+constexpr Duration kUrgentRouteWithin = std::chrono::milliseconds(300);
 // Well below the usual send_timeout, so that a send that begins after a broker has returned does not fail
 // because of this pause.
 constexpr Duration kReconnectPauseMax = std::chrono::seconds(1);
@@ -258,6 +259,7 @@ void ClientInstance::AskFor(const RouteLookup& lookup, Completion<RoutePtr> done
   const auto [pending, first] = lookups_.try_emplace(lookup.topic);
   pending->second.template_queue_count =
       std::max(pending->second.template_queue_count, lookup.template_queue_count);
+  pending->second.urgent |= lookup.urgent;
   if (done) pending->second.waiters.push_back(std::move(done));
   if (first) StartAsk(lookup.topic, lookup.topic);
 }
@@ -270,8 +272,10 @@ void ClientInstance::AskNext(Ask ask) {
   --ask.tries_left;
   const Endpoint& namesrv = settings_.namesrvs[namesrv_index_ % settings_.namesrvs.size()];
   const std::string asked = ask.asked;
+  Duration timeout = settings_.options.request_timeout;
+  if (ask.tries_left > 0 && lookups_[ask.topic].urgent) timeout = std::min(timeout, kUrgentRouteWithin);
   namesrv_stub_->GetRoute(
-      namesrv, asked, settings_.options.request_timeout,
+      namesrv, asked, timeout,
       [weak = weak_from_this(), ask = std::move(ask)](Result<proto::TopicRouteData> reply) mutable {
         if (const auto self = weak.lock()) self->OnRouteReply(std::move(ask), std::move(reply));
       });

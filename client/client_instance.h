@@ -89,6 +89,8 @@ struct RouteLookup {
   // Above 0: a broker may create the topic, so use the route of TBW102 with at most this many queues per
   // broker.
   int32_t template_queue_count = 0;
+  // A master is silent, and the NameServer on its machine may be, too. The next one is asked soon.
+  bool urgent = false;
 };
 
 // One client as brokers see it, identified by its client id. It has the connections and routes, sends the
@@ -146,6 +148,7 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
  private:
   struct PendingLookup {
     int32_t template_queue_count = 0;
+    bool urgent = false;
     std::vector<Completion<RoutePtr>> waiters;
   };
   // A request for one route, which goes from NameServer to NameServer until one answers.

@@ -76,6 +76,7 @@ struct Sender::Operation {
   int failures = 0;  // Failed tries that count against `retries`.
   int pauses = 0;
   bool in_flight = false;
+  MasterWatch::Watched* watched = nullptr;  // Of the try that is in flight.
   std::string last_broker;
   std::set<std::string> brokers;  // All brokers that failed.
   std::set<std::string> asked;    // Brokers that failed since the last pause.
@@ -267,6 +268,7 @@ void Sender::Try(const OperationPtr& op, const MessageQueue& queue) {
     return written.ok() ? Succeed(op, {}) : RetryOrFail(op, written);
   }
   op->in_flight = true;
+  op->watched = masters_.Sent(*master, queue);
   instance_.broker().SendOften(*master, header, op->message.kind, BytesChain{op->message.body}, timeout,
                                [self = self_, op, began = instance_.Now()](Result<net::SendReply> reply) {
                                  if (*self != nullptr) (*self)->OnReply(op, std::move(reply), began);
@@ -452,6 +454,7 @@ void Sender::NoteHealth(const std::string& broker, const Status& outcome, Durati
 }
 
 void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoTime began) {
+  masters_.Ended(std::exchange(op->watched, nullptr), reply.status());
   if (op->ended()) return;
   op->in_flight = false;
   NoteHealth(op->last_broker, reply.status(), instance_.Now() - began);

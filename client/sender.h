@@ -13,6 +13,7 @@
 
 #include "client/broker_health.h"
 #include "client/client_instance.h"
+#include "client/master_watch.h"
 #include "client/outgoing_message.h"
 #include "client/queue_selector.h"
 #include "common/completion.h"
@@ -130,6 +131,7 @@ class Sender final {
   Random random_;
   BrokerHealth health_;
   QueueRotation rotation_;
+  MasterWatch masters_{instance_};
   std::set<std::string> topics_;
   uint64_t next_serial_ = 1;
   std::vector<OperationPtr> operations_;             // Each one knows its index.

@@ -17,6 +17,7 @@ if(ORBITMQ_SDK_ONLY)
   return()
 endif()
 find_package(gflags REQUIRED)
+pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft)
 # No version in the call: mimalloc's package takes that for the only major version that will do.
 find_package(mimalloc REQUIRED)
 if(mimalloc_VERSION VERSION_LESS 2)

@@ -17,7 +17,7 @@ ORBITMQ_TEST_TOOLS=(
 # Libraries are asked for by package name.
 ORBITMQ_BUILD_LIBRARIES=(
   libevent-dev rapidjson-dev libssl-dev zlib1g-dev liblz4-dev libzstd-dev libdeflate-dev libgflags-dev
-  libspdlog-dev libmimalloc-dev
+  libspdlog-dev libmimalloc-dev libraft-dev
 )
 # Maven Central and the Go module proxy are asked over TLS.
 ORBITMQ_TEST_LIBRARIES=(libgtest-dev libclang-rt-dev libsqlite3-dev ca-certificates)

@@ -126,6 +126,16 @@ inline constexpr size_t kClientBytesInFlightMax = size_t{256} << 20;  // Above: 
 // Lines that the log's thread has not written yet. Above: the oldest are dropped, and the log says how many.
 inline constexpr size_t kLogLinesInFlightMax = 8192;
 
+// --- Controllers. A request beyond these limits is refused.
+inline constexpr size_t kControllersMax = 7;
+inline constexpr size_t kReplicasPerGroupMax = 32;
+// Of all groups. Their records have to fit into one frame.
+inline constexpr size_t kControllerBrokersMax = 4096;
+inline constexpr size_t kControllerTextBytesMax = 300;  // A broker's address, or its check code.
+inline constexpr size_t kControllerRequestsMax = 4096;  // That wait for a decision.
+// A log's history keeps so many epochs, which is what Apache's master can send. Older ones are dropped.
+inline constexpr size_t kEpochsMax = 1000;
+
 // --- Files that are read as a whole.
 inline constexpr uint64_t kConfigFileBytesMax = uint64_t{1} << 20;
 inline constexpr uint64_t kTableFileBytesMax = uint64_t{256} << 20;  // config/*.json.

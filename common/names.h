@@ -28,6 +28,9 @@ inline constexpr std::string_view kOffsetMovedTopic = "OFFSET_MOVED_EVENT";
 inline constexpr std::string_view kCheckpointTopic = "CHECKPOINT_TOPIC";
 inline constexpr std::string_view kWheelTimerTopic = "rmq_sys_wheel_timer";
 inline constexpr std::string_view kPopJournalTopic = "rmq_sys_ORBITMQ_POP";  // Ours.
+// Ours, too: the journal of consumer offsets, and the group under which its position is kept.
+inline constexpr std::string_view kOffsetJournalTopic = "rmq_sys_ORBITMQ_OFFSETS";
+inline constexpr std::string_view kOffsetJournalGroup = "CID_RMQ_SYS_ORBITMQ_OFFSETS";
 inline constexpr std::string_view kReviveTopicPrefix = "rmq_sys_REVIVE_LOG_";
 inline constexpr std::string_view kSyncBrokerMemberPrefix = "rmq_sys_SYNC_BROKER_MEMBER_";
 inline constexpr std::string_view kReplyTopicSuffix = "_REPLY_TOPIC";

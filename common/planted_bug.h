@@ -68,6 +68,17 @@ enum class Bug : uint8_t {
   kKeepRevokedQueue,      // A member keeps the queues that a rebalance gives to another one.
   kCommitPastUnfinished,  // A consumer commits messages that it has received but not finished.
   kForgetGiveBack,        // A message counts as done although it could not be given back to the broker.
+  // elected masters
+  kVoteCountsTwice,      // A candidate among the controllers counts one vote for all other members.
+  kVoteWithEmptyDisk,    // A controller that has lost its disk comes back under its old id.
+  kElectUnclean,         // The controller elects brokers that are not in sync.
+  kDeposedAltersSet,     // The controller lets any broker change the in-sync replicas.
+  kShrinkAlone,          // No fencing: a master stops waiting for a slave before the controller has agreed.
+  kJoinEarly,            // A slave is proposed as in sync before it has all that was acknowledged.
+  kCutTooFar,            // A slave cuts its log back to the begin of the last common epoch.
+  kKeepDifferingEnd,     // A slave keeps records that its new master does not have.
+  kShowUnconfirmed,      // Consumers get records that not all in-sync replicas have.
+  kForgetOffsetJournal,  // A new master does not replay the offsets that were committed to the one before.
   // Add further bugs below.
 };
 

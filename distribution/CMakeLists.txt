@@ -2,13 +2,14 @@
 # Scripts and sample configurations, laid out as in Apache's distribution: PREFIX/share/orbitmq has bin/ and
 # conf/. The two scripts that are no program's launcher are in PREFIX/bin too (decision 0043).
 set(home "${CMAKE_INSTALL_DATADIR}/orbitmq")
-install(PROGRAMS bin/cluster.sh bin/mqbroker bin/mqnamesrv bin/mqshutdown
+install(PROGRAMS bin/cluster.sh bin/mqbroker bin/mqcontroller bin/mqnamesrv bin/mqshutdown
   DESTINATION "${home}/bin" COMPONENT server)
 install(PROGRAMS bin/mqadmin DESTINATION "${home}/bin" COMPONENT tools)
-install(FILES bin/cluster_members.sh bin/programs.sh DESTINATION "${home}/bin" COMPONENT server)
+install(FILES bin/cluster_controllers.sh bin/cluster_members.sh bin/cluster_report.sh bin/programs.sh
+  DESTINATION "${home}/bin" COMPONENT server)
 install(DIRECTORY conf DESTINATION "${home}" COMPONENT server)
-install(FILES systemd/orbitmq-broker@.service systemd/orbitmq-namesrv.service
-  DESTINATION lib/systemd/system COMPONENT server)
+install(FILES systemd/orbitmq-broker@.service systemd/orbitmq-controller.service
+  systemd/orbitmq-namesrv.service DESTINATION lib/systemd/system COMPONENT server)
 foreach(pair IN ITEMS mqcluster:cluster.sh mqshutdown:mqshutdown)
   string(REPLACE ":" ";" pair "${pair}")
   list(GET pair 0 name)

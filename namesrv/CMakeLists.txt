@@ -1,4 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
+orbitmq_module(NAME controller
+  SRCS
+    controller/consensus.cc
+    controller/controller.cc
+    controller/controller_options.cc
+    controller/group_records.cc
+    controller/group_rules.cc
+    controller/heartbeats.cc
+    controller/raft_engine.cc
+    controller/raft_types.cc
+    controller/supervisor.cc
+  DEPS remoting protocol common LIBS PkgConfig::RAFT)
+orbitmq_program(NAME mqcontroller SRCS controller/main.cc DEPS controller process LIBS gflags
+  INSTALL COMPONENT server)
+target_compile_definitions(mqcontroller PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
+
 orbitmq_module(NAME namesrv
   SRCS
     config_handlers.cc
@@ -8,7 +24,7 @@ orbitmq_module(NAME namesrv
     route_handlers.cc
     route_snapshot.cc
     route_table.cc
-  DEPS remoting protocol common)
+  DEPS controller remoting protocol common)
 orbitmq_program(NAME mqnamesrv SRCS main.cc DEPS namesrv process LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqnamesrv PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_server_allocator(mqnamesrv)

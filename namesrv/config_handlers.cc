@@ -84,6 +84,13 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
     return net::ErrorResponse(ResponseCode::kNoPermission,
                               "Can not update config in black list: " + entry.key);
   }
+  for (const ConfigEntry& entry : *entries) {
+    const auto& of_controller = controller::ControllerOptionTable().rows().options;
+    if (std::ranges::find(of_controller, entry.key, &OptionSpec::name) == of_controller.end()) continue;
+    return net::ErrorResponse(
+        ResponseCode::kSystemError,
+        StrCat(entry.key, " is an option of the controller: use updateControllerConfig"));
+  }
   NamesrvOptions next = *options_.Get();
   const auto tables = BindNamesrvOptions(next);
   const ConfigReport report = ApplyConfig(tables, *entries, ApplyMode::kReload);

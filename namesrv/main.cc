@@ -73,6 +73,7 @@ int Run() {
   }
   auto namesrv = Namesrv::Start(*env, *std::move(options));
   if (!namesrv.ok()) return Fail(**log, namesrv.status());
+  if (Status agreed = (*namesrv)->AwaitControllers(); !agreed.ok()) return Fail(**log, agreed);
   // Scripts wait for this line. It is the same as Apache's.
   std::printf("The Name Server boot success. serializeType=JSON, address %s\n",
               (*namesrv)->local().ToString().c_str());

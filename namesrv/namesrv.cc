@@ -6,6 +6,7 @@
 #include "common/exposition.h"
 #include "common/snapshot_cell.h"
 #include "namesrv/config_handlers.h"
+#include "namesrv/controller/controller.h"
 #include "namesrv/kv_config.h"
 #include "namesrv/route_handlers.h"
 #include "remoting/port_check.h"
@@ -56,6 +57,7 @@ class NamesrvProcess final : public Namesrv {
         !s.ok()) {
       return s;
     }
+    if (Status s = StartController(*options); !s.ok()) return s;
     server_ = net::RpcServer::New(env_, std::move(server), std::move(io));
     routes_.AddTo(*server_);
     configs_.AddTo(*server_);
@@ -73,6 +75,7 @@ class NamesrvProcess final : public Namesrv {
   }
 
   const Endpoint& local() const override { return local_; }
+  Status AwaitControllers() override { return controller_ == nullptr ? Status() : controller_->AwaitPeers(); }
 
   void Shutdown(Completion<Done> done) override {
     route_->Post([this, done = std::move(done)]() mutable {
@@ -82,6 +85,16 @@ class NamesrvProcess final : public Namesrv {
   }
 
  private:
+  Status StartController(const NamesrvOptions& options) {
+    if (!options.enable_controller) return {};
+    // Its figures are on this server's page.
+    auto started = controller::Controller::Start(
+        env_, options.controller, {options.bind_address, options.home, options.config_file, options.tls, {}});
+    if (!started.ok()) return started.status();
+    controller_ = *std::move(started);
+    return {};
+  }
+
   // Makes the page /metrics.
   std::string Figures() const {
     using Type = Exposition::Type;
@@ -99,7 +112,7 @@ class NamesrvProcess final : public Namesrv {
     page.Sample({}, static_cast<int64_t>(routes->Topics().size()));
     page.Family("rocketmq_namesrv_connections", Type::kGauge, "Connections of brokers, clients and tools.");
     page.Sample({}, static_cast<int64_t>(server_->connection_count()));
-    return page.Take();
+    return controller_ == nullptr ? page.Take() : page.Take() + controller_->Figures();
   }
 
   Env& env_;
@@ -109,6 +122,7 @@ class NamesrvProcess final : public Namesrv {
   std::unique_ptr<Executor> disk_;
   RouteHandlers routes_;
   ConfigHandlers configs_;
+  std::unique_ptr<controller::Controller> controller_;  // Null unless enabled.
   std::vector<std::unique_ptr<Executor>> io_;
   std::unique_ptr<net::RpcServer> server_;
   std::unique_ptr<net::HttpServer> metrics_server_;  // Null unless metrics are enabled.

@@ -11,7 +11,8 @@
 namespace orbitmq::namesrv {
 
 // A NameServer: knows which brokers are alive and which topics they serve, and tells clients. Only the KV
-// config is stored. After a restart it learns everything else from the brokers' next registrations.
+// config is stored. After a restart it learns everything else from the brokers' next registrations. It may
+// also run a controller, which shares nothing with the routes.
 //
 // Threads: Start and the destructor on any thread except its own executors; the rest from any thread. The
 // destructor closes everything at once; Shutdown sends pending replies first.
@@ -24,6 +25,8 @@ class Namesrv {
 
   // The address in use, with the real port if port 0 was requested.
   virtual const Endpoint& local() const = 0;
+  // With enableControllerInNamesrv: as Controller::AwaitPeers. Otherwise it returns at once.
+  virtual Status AwaitControllers() = 0;
   // Sends pending replies and closes all connections. `done` runs on an executor of this object. Destroy this
   // object only after that call has returned.
   virtual void Shutdown(Completion<Done> done) = 0;

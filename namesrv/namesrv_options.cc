@@ -29,11 +29,6 @@ constexpr std::string_view kIgnoredKeys[] = {
     "useEpollNativeSelector",
 };
 
-constexpr RefusedKey kRefusedKeys[] = {
-    {"enableControllerInNamesrv", "false",
-     "no controller elects masters here: a master is changed by mqadmin switchMaster"},
-};
-
 }  // namespace
 
 std::string NamesrvOptions::KvConfigPath() const {
@@ -86,14 +81,17 @@ const OptionTable<NamesrvOptions>& NamesrvOptionTable() {
               "serverChannelMaxIdleTimeSeconds", {1, 24 * 3600}, Reload::kNo,
               "Seconds after which a silent connection is closed."),
           IntOption<&O::io_threads>("serverSelectorThreads", {1, 64}, Reload::kNo, "Event loops."),
+          BoolOption<&O::enable_controller>("enableControllerInNamesrv", Reload::kNo,
+                                            "Run a controller in this process, on a port of its own."),
       },
-      kIgnoredKeys, kRefusedKeys);
+      kIgnoredKeys);
   return table;
 }
 
 std::vector<OptionBinding> BindNamesrvOptions(NamesrvOptions& options) {
   return {NamesrvOptionTable().Bind(options), net::TlsServerOptionTable().Bind(options.tls),
-          net::MetricsOptionTable().Bind(options.metrics)};
+          net::MetricsOptionTable().Bind(options.metrics),
+          controller::ControllerOptionTable().Bind(options.controller)};
 }
 
 }  // namespace orbitmq::namesrv

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/config.h"
+#include "namesrv/controller/controller_options.h"
 #include "remoting/metrics_server.h"
 #include "remoting/server_options.h"
 
@@ -35,6 +36,8 @@ struct NamesrvOptions {
   Millis scan_not_active_broker_interval{5000};
   int32_t server_channel_max_idle_time_seconds = 120;
   int32_t io_threads = 2;
+  bool enable_controller = false;
+  controller::ControllerOptions controller;
   net::TlsServerSettings tls;
   // Not 5557, the broker's default, because both often run on the same machine.
   net::MetricsSettings metrics = net::MetricsSettings::OnPort(5558);

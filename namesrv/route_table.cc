@@ -43,7 +43,11 @@ bool RouteTable::HoldsNewerState(const BrokerGroup& group, const BrokerReport& r
   const auto holder = group.addrs.find(report.broker_id);
   if (holder == group.addrs.end() || holder->second == report.broker_addr) return false;
   const auto live = live_.find({report.cluster, report.broker_name, holder->second});
-  return live != live_.end() && live->second.version.state_version > report.topics.data_version.state_version;
+  if (live == live_.end()) return false;
+  // An epoch has one master. A second one was elected by other controllers, through a wrong controllerAddr.
+  const int64_t held = live->second.version.state_version;
+  const int64_t claimed = report.topics.data_version.state_version;
+  return held > claimed || (held == claimed && held > 0 && report.broker_id == kMasterId);
 }
 
 RegisterResult RouteTable::Register(const BrokerReport& report, MonoTime now) {

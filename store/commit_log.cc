@@ -28,6 +28,7 @@ CommitLog::CommitLog(FileSystem& files, Logger& log, const StoreOptions& options
       segment_bytes_(options.segment_bytes),
       reference_bytes_(options.reference_bytes),
       sync_(options.flush_mode == FlushMode::kSync),
+      needs_confirmation_(options.needs_confirmation && !Planted(Bug::kShowUnconfirmed)),
       segments_(std::make_shared<const Segments>()) {}
 
 Result<std::shared_ptr<SegmentFile>> CommitLog::OpenListed(const DirEntry& entry, bool last) {
@@ -272,6 +273,8 @@ Status CommitLog::RemoveFrom(size_t first) {
 }
 
 void CommitLog::LowerTo(LogOffset end) {
+  if (needs_confirmation_) RaiseConfirmed(std::min(confirmed(), end));
+  Release({0});
   dispatched_.store(std::min(dispatched_.load(), end.value), std::memory_order_release);
   flushed_.store(end.value, std::memory_order_release);
   appended_.store(end.value, std::memory_order_release);
@@ -362,8 +365,11 @@ void CommitLog::UnmapOld() {
 }
 
 LogOffset CommitLog::visible() const {
-  if (!sync_ || Planted(Bug::kDispatchUnflushed)) return appended();
-  return std::min(flushed(), appended());
+  const bool waits_for_sync = sync_ && !Planted(Bug::kDispatchUnflushed);
+  const LogOffset safe = waits_for_sync ? std::min(flushed(), appended()) : appended();
+  if (!needs_confirmation_) return safe;
+  const LogOffset released{released_.load(std::memory_order_acquire)};
+  return std::min(safe, std::max({confirmed(), released, dispatched()}));
 }
 
 void CommitLog::Publish(Segments segments) {

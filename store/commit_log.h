@@ -58,6 +58,11 @@ class CommitLog final {
   Status SyncRange(LogOffset from, LogOffset to);
   void RaiseFlushed(LogOffset to) { flushed_.store(to.value, std::memory_order_release); }
 
+  // --- replication
+  void RaiseConfirmed(LogOffset to) { confirmed_.store(to.value, std::memory_order_release); }
+  // Makes the log visible up to `to` although it is not confirmed.
+  void Release(LogOffset to) { released_.store(to.value, std::memory_order_release); }
+
   // --- the dispatch executor
   void RaiseDispatched(LogOffset to) { dispatched_.store(to.value, std::memory_order_release); }
 
@@ -103,6 +108,7 @@ class CommitLog final {
   LogOffset appended() const { return {appended_.load(std::memory_order_acquire)}; }
   LogOffset flushed() const { return {flushed_.load(std::memory_order_acquire)}; }
   LogOffset dispatched() const { return {dispatched_.load(std::memory_order_acquire)}; }
+  LogOffset confirmed() const { return {confirmed_.load(std::memory_order_acquire)}; }
   // See Watermarks in message_store.h.
   LogOffset visible() const;
   int64_t segment_bytes() const { return segment_bytes_; }
@@ -128,12 +134,15 @@ class CommitLog final {
   const int64_t segment_bytes_;
   const int64_t reference_bytes_;
   const bool sync_;
+  const bool needs_confirmation_;
   LogOffset started_at_;  // Where the log ended when this process opened it; not changed afterwards.
 
   std::atomic<int64_t> min_{0};
   std::atomic<int64_t> appended_{0};
   std::atomic<int64_t> flushed_{0};
   std::atomic<int64_t> dispatched_{0};
+  std::atomic<int64_t> confirmed_{needs_confirmation_ ? 0 : INT64_MAX};
+  std::atomic<int64_t> released_{0};
 
   mutable Mutex mutex_;
   std::shared_ptr<const Segments> segments_ ORBITMQ_GUARDED_BY(mutex_);

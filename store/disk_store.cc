@@ -89,6 +89,7 @@ DiskStore::DiskStore(Env& env, StoreOptions options, CleaningRules cleaning, Arr
 
 DiskStore::~DiskStore() {
   executors_.Stop();
+  close_state_ = CloseState::kClosed;  // The checkpointer may still hold a step of Close.
   write_path_.Abandon();
 }
 
@@ -198,6 +199,7 @@ std::optional<WallTime> DiskStore::StoreTimeAt(const QueueKey& queue, QueueOffse
 Watermarks DiskStore::watermarks() const {
   Watermarks marks;
   marks.min = commit_log_.min();
+  marks.confirmed = commit_log_.confirmed();
   marks.dispatched = commit_log_.dispatched();
   marks.visible = commit_log_.visible();
   marks.flushed = commit_log_.flushed();
@@ -310,6 +312,7 @@ void DiskStore::CloseAsync(Duration deadline, Completion<Done> done) {
       return;
     }
     close_state_ = CloseState::kDraining;
+    commit_log_.Release({INT64_MAX});
     close_done_ = std::move(d);
     close_timer_ = executors_.disk->PostAt(env_.clock().Monotonic() + deadline, [this] {
       FinishClose(Status(StatusCode::kTimeout, "the store did not drain in time; the next start recovers"));

@@ -94,6 +94,11 @@ void Dispatcher::PutBack(ConsumeQueue::Touched touched) {
 
 Status Dispatcher::Cut(const LogCut& cut) {
   last_.log_offset = cut.last_record;
+  {
+    // Otherwise tasks behind the new end would hold up all later ones.
+    const MutexLock lock(delayed_mutex_);
+    for (Delayed& delayed : delayed_) delayed.at = std::min(delayed.at, cut.to);
+  }
   for (const auto& queue : parts_.queues.All()) {
     const Status s =
         cut.everything ? parts_.queues.Remove(queue->topic()) : parts_.queues.Cut(queue, cut.to, touched_);

@@ -31,12 +31,20 @@ namespace orbitmq::store {
 //
 // `visible` is `appended` under ASYNC_FLUSH and min(appended, flushed) under SYNC_FLUSH: there a consumer
 // never sees a record that a crash can take away. Always dispatched <= visible.
+//
+// With StoreOptions::needs_confirmation `visible` also waits for `confirmed`: a consumer never sees a record
+// that a change of the master can take away. Only a start, a stop and a change of the role dispatch the whole
+// log; ReadLimits::confirmed_only hides the rest then.
 struct Watermarks {
   LogOffset min;
   LogOffset dispatched;
   LogOffset visible;
   LogOffset flushed;
   LogOffset appended;
+  LogOffset confirmed;  // INT64_MAX without StoreOptions::needs_confirmation.
+
+  // Neither a crash nor the election of another master takes the records below this away.
+  LogOffset durable() const { return flushed < confirmed ? flushed : confirmed; }
 };
 
 enum class Durability : uint8_t {
@@ -92,6 +100,8 @@ struct AppendRequest {
   IfUnsure if_unsure = IfUnsure::kFail;
   Room room = Room::kBelowLimit;
   IfTooManyQueues if_too_many_queues = IfTooManyQueues::kAccept;
+  // Accepted even while fewer replicas than in_sync_replicas_min are in sync. It still waits for those.
+  bool despite_few_replicas = false;
   MonoTime queued_at{};  // Set by the store.
 };
 
@@ -111,6 +121,8 @@ struct ReadLimits {
   // The reader can split inner batches, and takes a whole one even if it exceeds messages_max. Otherwise,
   // with a filter, and from the middle of a batch, each message comes as a record of its own.
   bool whole_batches = false;
+  // The read ends before the first record that is not confirmed. If that is the first, ask again.
+  bool confirmed_only = false;
 };
 
 // How a read of a queue ended. Names and next offsets are those of Apache's GetMessageStatus.

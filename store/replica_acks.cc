@@ -20,6 +20,7 @@ void ReplicaAcks::SetDemand(const ReplicaDemand& demand) {
     wanted_.store(demand.in_sync, std::memory_order_relaxed);
     least_.store(demand.in_sync_min, std::memory_order_relaxed);
     adapt_.store(demand.adapt, std::memory_order_relaxed);
+    elected_.store(demand.elected, std::memory_order_relaxed);
     if (!required()) content.swap(waiting_);
   }
   for (CommitWaiters::Waiter& waiter : content) waiter.done(std::move(waiter.receipt));
@@ -41,7 +42,7 @@ void ReplicaAcks::Add(std::vector<CommitWaiters::Waiter>& waiters) {
     const MutexLock lock(mutex_);
     const bool enough = in_sync() >= Needed();
     for (CommitWaiters::Waiter& waiter : waiters) {
-      if (waiter.end > replicated() && enough && Needed() > 1) {
+      if (waiter.end > replicated() && (elected() || (enough && Needed() > 1))) {
         waiting_.push_back(std::move(waiter));
         continue;
       }
@@ -87,7 +88,12 @@ void ReplicaAcks::FailAll(const Status& why) {
     all.swap(waiting_);
   }
   for (CommitWaiters::Waiter& waiter : all) {
-    waiter.Fail(why.WithPersisted(Persisted::kMaybe), AppendOutcome::kNotReplicated);
+    if (elected()) {
+      // Not a receipt, which applications take for a success: the record will probably be cut off.
+      waiter.done(Status(StatusCode::kUnavailable, why.text()).WithPersisted(Persisted::kMaybe));
+    } else {
+      waiter.Fail(why.WithPersisted(Persisted::kMaybe), AppendOutcome::kNotReplicated);
+    }
   }
 }
 

@@ -26,7 +26,7 @@ class ReplicaAcks final {
         adapt_(options.in_sync_replicas_adapt) {}
 
   // Whether an append with Durability::kStoreDefault waits for replicas at all.
-  bool required() const { return wanted_.load(std::memory_order_relaxed) > 1; }
+  bool required() const { return wanted_.load(std::memory_order_relaxed) > 1 || elected(); }
   void SetDemand(const ReplicaDemand& demand);
   // An error while fewer than in_sync_replicas_min replicas are in sync. To be asked before an append is
   // queued.
@@ -50,11 +50,13 @@ class ReplicaAcks final {
 
  private:
   int32_t Needed() const;
+  bool elected() const { return elected_.load(std::memory_order_relaxed); }
 
   // The values of ReplicaDemand. Appends read them without the lock.
   std::atomic<int32_t> wanted_;
   std::atomic<int32_t> least_;
   std::atomic<bool> adapt_;
+  std::atomic<bool> elected_{false};
   std::atomic<int64_t> replicated_{0};
   std::atomic<int32_t> in_sync_{1};
   mutable Mutex mutex_;

@@ -23,6 +23,9 @@ struct ReplicaDemand {
   int32_t in_sync = 1;      // inSyncReplicas, this store included; 1 = no other.
   int32_t in_sync_min = 1;  // minInSyncReplicas: below that an append is refused.
   bool adapt = false;  // enableAutoInSyncReplicas: wait for no more than are in sync, but for in_sync_min.
+  // An append waits until ReplicaCount::replicated has passed it, however few replicas are in sync. If the
+  // leader steps down before, the append fails, because the next leader may not have it.
+  bool elected = false;
 };
 
 // Consecutive whole records of the leader's log, fillers at the ends of files included.
@@ -36,9 +39,8 @@ struct ReplicaChunk {
 enum class LogRole : uint8_t { kLeader, kFollower };
 
 // The store's side of log shipping. It handles bytes and watermarks, and knows neither the other brokers nor
-// the protocol between them: today Apache's HA protocol (broker/replication/), later perhaps elected leaders
-// with epochs. The code that speaks the protocol reports what replicas have, and changes the role of the log
-// when this broker is promoted or steps down.
+// the protocols between them (broker/replication/). The code that speaks the protocol reports what replicas
+// have, and changes the role of the log when this broker is promoted or steps down.
 //
 // Threads: any, except where noted.
 class ReplicatedLog {
@@ -90,6 +92,9 @@ class ReplicatedLog {
   virtual uint64_t generation() const = 0;
 
   // --- both
+  // All in-sync replicas have the log up to `offset`, so consumers may see it. It starts at 0, and only a cut
+  // lowers it. For a store with needs_confirmation; one caller at a time.
+  virtual void Confirm(LogOffset offset) = 0;
   virtual LogRole role() const = 0;
   // Changes the role while the store runs; `done` is called on an executor of the store when the change is
   // complete. The present role is no change. kFailedPrecondition during a cut or another change.

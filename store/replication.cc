@@ -229,6 +229,12 @@ void Replication::FollowChange(UniqueFunction<Status()> change, Completion<Done>
       });
 }
 
+void Replication::Confirm(LogOffset offset) {
+  if (offset <= parts_.commit_log.confirmed()) return;
+  parts_.commit_log.RaiseConfirmed(offset);
+  parts_.dispatcher.Signal();
+}
+
 // --- roles
 
 void Replication::ChangeRole(LogRole role, Completion<Done> done) {
@@ -261,6 +267,7 @@ void Replication::AwaitIdle(const std::shared_ptr<Change>& change) {
         change->status = parts_.gate.failure();
         return EndChange(change);
       }
+      parts_.commit_log.Release(parts_.commit_log.appended());
       parts_.dispatcher.RunAt(parts_.commit_log.appended(), [this, change] {
         Settle(change);
         return Status();

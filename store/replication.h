@@ -56,6 +56,7 @@ class Replication final : public ReplicatedLog {
   void DropTopic(const std::string& topic, LogOffset below, Completion<Done> done) override;
   void PurgeTopic(const std::string& topic, LogOffset below, Completion<Done> done) override;
   uint64_t generation() const override { return generation_.load(std::memory_order_acquire); }
+  void Confirm(LogOffset offset) override;
   LogRole role() const override { return parts_.writes.role(); }
   void ChangeRole(LogRole role, Completion<Done> done) override;
   void OnProgress(UniqueFunction<void()> listener) override;

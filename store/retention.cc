@@ -21,6 +21,8 @@ constexpr int kHoursPerDay = 24;
 std::string Percent(double ratio) { return StrCat(static_cast<int64_t>(ratio * 1000) / 10, "%"); }
 
 int64_t Hours(Duration span) { return std::chrono::duration_cast<std::chrono::hours>(span).count(); }
+// What a failover cuts off is usually too little to matter, so it is kept until messages must go, too.
+constexpr uint64_t kSmallCutsPerDisk = 100'000;
 
 }  // namespace
 
@@ -103,7 +105,7 @@ void Retention::ArmTimer() {
 
 bool Retention::HasRoomFor(int64_t bytes) const {
   const auto disk = Look(parts_.options.root);
-  if (!disk) return true;
+  if (!disk || bytes <= static_cast<int64_t>(disk->space.total_bytes / kSmallCutsPerDisk)) return true;
   const double more = static_cast<double>(bytes) / static_cast<double>(disk->space.total_bytes);
   return disk->used_ratio() + more <= rules_.Get()->disk_ratio_max;
 }
@@ -112,6 +114,11 @@ bool Retention::HasRoomFor(int64_t bytes) const {
 void Retention::DropCutEnd() {
   const std::vector<CutEnd> kept = ListCutEnds(parts_.files, parts_.options.root);
   if (kept.empty()) return;
+  int64_t bytes = 0;
+  for (const CutEnd& one : kept) bytes += one.end - one.begin;
+  const auto disk = Look(parts_.options.root);
+  const bool small = disk && bytes <= static_cast<int64_t>(disk->space.total_bytes / kSmallCutsPerDisk);
+  if (small && pressure_ != Pressure::kDeleteOldest) return;
   const CutEnd& oldest = kept.front();
   const Status removed = RemoveCutEnd(parts_.files, oldest);
   parts_.log.Warn("the disk is used above diskMaxUsedSpaceRatio: what was once cut off this log is deleted",

@@ -56,7 +56,8 @@ class Retention final {
   void SetRules(CleaningRules rules);
   // See MessageStore::BeforeDeletion. The disk executor.
   void AddListener(DeletionListener listener) { listeners_.push_back(std::move(listener)); }
-  // Whether the disk of the root stays within disk_ratio_max with `bytes` more. The disk executor.
+  // Whether `bytes` are few, or the disk of the root stays within disk_ratio_max with them. The disk
+  // executor.
   bool HasRoomFor(int64_t bytes) const;
   // How full the disk of the log is, and the disk of queues, index and tables.
   double log_used_ratio() const { return log_used_ratio_.load(std::memory_order_relaxed); }

@@ -66,6 +66,7 @@ struct StoreOptions {
   Duration clean_interval = std::chrono::seconds(10);       // cleanResourceInterval
   // Replication (message_store.h, store/replication.h). Only AppendReplica writes a follower's log.
   bool follower = false;                               // brokerRole SLAVE
+  bool needs_confirmation = false;                     // enableControllerMode: see ReplicatedLog::Confirm
   int32_t in_sync_replicas = 1;                        // inSyncReplicas, this store included
   int32_t in_sync_replicas_min = 1;                    // minInSyncReplicas
   bool in_sync_replicas_adapt = false;                 // enableAutoInSyncReplicas

@@ -222,6 +222,10 @@ bool StoreReader::Take(std::span<const QueueUnit> units, Scan& scan) const {
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return true;
   }
+  if (scan.limits.confirmed_only && unit.log_offset >= parts_.commit_log.confirmed()) {
+    if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
+    return false;
+  }
   const bool cold = scan.log_end - unit.log_offset > parts_.options.hot_bytes;
   const auto bytes = static_cast<size_t>(std::max(0, unit.record_bytes));
   if (!scan.HasRoom(bytes, cold)) return false;

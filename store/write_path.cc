@@ -33,7 +33,8 @@ void WritePath::Append(AppendRequest request) {
     request.done(AppendQueue::RefusalOfFollower());
     return;
   }
-  if (Status s = acks_.Admit(); !s.ok() && request.durability == Durability::kStoreDefault) {
+  if (Status s = acks_.Admit();
+      !s.ok() && request.durability == Durability::kStoreDefault && !request.despite_few_replicas) {
     request.done(s);
     return;
   }

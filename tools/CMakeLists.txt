@@ -30,6 +30,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/compaction.cc
     mqadmin/commands/connection.cc
     mqadmin/commands/consume.cc
+    mqadmin/commands/controller.cc
     mqadmin/commands/doctor.cc
     mqadmin/commands/export.cc
     mqadmin/commands/export_metrics.cc
@@ -55,6 +56,10 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/why.cc
     mqadmin/completion.cc
     mqadmin/contexts.cc
+    mqadmin/controller_facts.cc
+    mqadmin/controller_findings.cc
+    mqadmin/controller_search.cc
+    mqadmin/controller_view.cc
     mqadmin/driver.cc
     mqadmin/export_file.cc
     mqadmin/group_facts.cc

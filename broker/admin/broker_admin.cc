@@ -77,6 +77,14 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   const auto bindings = BindBrokerOptions(options);
   const ConfigReport report = ApplyConfig(bindings, *entries, ApplyMode::kReload);
   if (Status applied = report.status(); !applied.ok()) return ReplyBadRequest(request, applied);
+  const auto sets_role = [](const ConfigEntry& entry) {
+    return entry.key == "brokerRole" || entry.key == "brokerId";
+  };
+  if (before->enable_controller_mode && std::ranges::any_of(*entries, sets_role)) {
+    return ReplyError(
+        request, ResponseCode::kSystemError,
+        "nothing was changed: the controllers decide on this broker's role; use mqadmin electMaster");
+  }
   // Apache's mqadmin sends one key at a time, so brokerId is missing. A master's is always 0.
   if (options.broker_role != before->broker_role && options.broker_role != BrokerRole::kSlave &&
       !Contains(report.changed, "brokerId")) {
@@ -91,8 +99,8 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   options.broker_role = before->broker_role;
   options.broker_id = before->broker_id;
   const bool role_changes = role.role != before->broker_role || role.id != before->broker_id;
-  std::erase_if(*entries, [&role](const ConfigEntry& entry) {
-    if (entry.key != "brokerRole" && entry.key != "brokerId") return false;
+  std::erase_if(*entries, [&](const ConfigEntry& entry) {
+    if (!sets_role(entry)) return false;
     role.entries.push_back(entry);
     return true;
   });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/admin/ha_admin.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "remoting/protocol/headers.h"
@@ -25,7 +26,7 @@ proto::HAConnectionRuntimeInfo ConnectionInfo(const HaReplica& replica) {
 void HaAdmin::RuntimeInfo(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetBrokerHaStatusRequestHeader>(request);
   if (!header) return;
-  if (!header->asker_address.empty() && header->asker_leads_since) {
+  if (!header->asker_address.empty() && header->asker_leads_since && parts_.elected == nullptr) {
     parts_.split_brain.Introduced(header->asker_address, *header->asker_leads_since);
   }
   const HaStatus status = parts_.ha.status();
@@ -37,12 +38,17 @@ void HaAdmin::RuntimeInfo(net::ServerRequest request) {
   // A broker that waits until another master is gone does not count as master. Otherwise two of them would
   // wait for each other for ever.
   body.master = status.master && parts_.gate.state() == RoleGate::State::kMaster;
+  body.epoch = status.epoch;
   if (status.master) {
-    body.leads_since = parts_.claim.since_ms();
+    // A master without a claim never steps down for one that has only a claim.
+    if (parts_.elected == nullptr) body.leads_since = parts_.claim.since_ms();
     body.master_commit_log_max_offset = status.log_end.value;
     // Slaves only, as Apache counts them here.
     body.in_sync_slave_nums = status.in_sync_count - 1;
-    body.in_sync_replicas_wanted = InSyncReplicas(*parts_.options.Get());
+    const auto options = parts_.options.Get();
+    body.in_sync_replicas_wanted = parts_.elected != nullptr && options->all_ack_in_sync_state_set
+                                       ? std::max(status.in_sync_count, options->min_in_sync_replicas)
+                                       : InSyncReplicas(*options);
     body.replicated_offset = status.replicated.value;
     for (const HaReplica& replica : status.replicas) {
       body.ha_connection_info.push_back(ConnectionInfo(replica));
@@ -68,12 +74,39 @@ void HaAdmin::Exchange(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::ExchangeHAInfoRequestHeader>(request);
   if (!header) return;
   proto::ExchangeHAInfoResponseHeader reply;
-  if (parts_.ha.status().master && header->master_ha_address.empty()) {
+  const HaStatus status = parts_.ha.status();
+  if ((parts_.elected == nullptr ? status.master : status.in_office) && header->master_ha_address.empty()) {
+    reply.master_epoch = status.epoch;
+    if (status.epoch) reply.broker_name = parts_.identity.name;
     reply.master_address = parts_.identity.address;
     reply.master_ha_address = parts_.identity.ha_address;
     reply.master_flush_offset = parts_.store.watermarks().flushed.value;
   }
   ReplyHeader(request, reply);
+}
+
+void HaAdmin::Epochs(net::ServerRequest request) {
+  if (parts_.elected == nullptr) {
+    return ReplyError(request, proto::ResponseCode::kSystemError,
+                      "this broker has no epochs: its enableControllerMode is false");
+  }
+  proto::EpochEntryCache body{.broker_id = parts_.options.Get()->broker_id,
+                              .broker_name = parts_.identity.name,
+                              .cluster_name = parts_.identity.cluster,
+                              .max_offset = parts_.store.watermarks().appended.value};
+  const auto history = parts_.elected->history();
+  for (const Epoch& epoch : history->epochs()) {
+    if (epoch.start.value > body.max_offset) break;
+    if (!body.epoch_list.empty()) body.epoch_list.back().end_offset = epoch.start.value;
+    body.epoch_list.push_back({.epoch = epoch.number, .start_offset = epoch.start.value});
+  }
+  ReplyBody(request, proto::EncodeBody(body));
+}
+
+// Anybody can send this, so it only makes the broker ask its controllers.
+void HaAdmin::RoleChanged(net::ServerRequest request) {
+  if (parts_.elected != nullptr) parts_.elected->LookNow();
+  ReplyOk(request);
 }
 
 }  // namespace orbitmq::broker

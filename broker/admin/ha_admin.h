@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/broker_identity.h"
+#include "broker/replication/elected_role.h"
 #include "broker/replication/ha_service.h"
 #include "broker/replication/role_gate.h"
 #include "broker/replication/split_brain_watch.h"
@@ -15,7 +16,8 @@ namespace orbitmq::broker {
 proto::HAConnectionRuntimeInfo ConnectionInfo(const HaReplica& replica);
 
 // What others ask about replication: GET_BROKER_HA_STATUS (907) and EXCHANGE_BROKER_HA_INFO (906), by which a
-// slave asks its master for addresses. Threads: the admin executor.
+// slave asks its master for addresses; with a controller also GET_BROKER_EPOCH_CACHE (1007) and
+// NOTIFY_BROKER_ROLE_CHANGED (1008). Threads: any.
 class HaAdmin final {
  public:
   struct Parts {
@@ -26,11 +28,14 @@ class HaAdmin final {
     store::MessageStore& store;
     const LeaderClaim& claim;
     SplitBrainWatch& split_brain;
+    ElectedRole* elected = nullptr;  // Null without a controller.
   };
   explicit HaAdmin(Parts parts) : parts_(parts) {}
 
   void RuntimeInfo(net::ServerRequest request);
   void Exchange(net::ServerRequest request);
+  void Epochs(net::ServerRequest request);
+  void RoleChanged(net::ServerRequest request);
 
  private:
   Parts parts_;

@@ -14,7 +14,10 @@ namespace orbitmq::broker {
 using proto::ResponseCode;
 
 void OffsetAdmin::AllConsumerOffsets(net::ServerRequest request) {
-  ReplyBody(request, proto::EncodeBody(parts_.offsets.All()));
+  // Apache's slave cannot skip pullOffsetTable if its keys have no quotes, and it may be elected any time.
+  const bool elected = parts_.options.Get()->enable_controller_mode;
+  ReplyBody(request, proto::EncodeBody(parts_.offsets.All(),
+                                       elected ? proto::JsonStyle::kStandard : proto::JsonStyle::kFastjson));
 }
 
 // -1 when there is no such record.

@@ -33,6 +33,8 @@ namespace orbitmq::broker {
 // With enableSlaveActingMaster, the slave with the smallest id alive does the master's duties while that is
 // away.
 //
+// With a controller this object is never opened. ElectedRole takes its place, and uses its parts.
+//
 // Threads: everything on the loop of the RpcClient, except the constructor, the destructor and FollowNow.
 // Invariants: (1) a slave begins a duty only after the last master that it knew has not answered its
 // question, because a restarted NameServer knows no broker for a while; (2) two masters of one name do not
@@ -64,6 +66,7 @@ class GroupRole final {
 
   ReplicaGroup& replicas() { return replicas_; }
   TopicRoutes& routes() { return routes_; }
+  StandbySync& tables() { return sync_; }
   SplitBrainWatch& split_brain() { return split_brain_; }
   // Called when a running master steps down for another one, and when it leads again, because NameServers
   // must know. Set before Open.

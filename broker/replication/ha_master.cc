@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/replication/ha_pieces.h"
+#include "broker/replication/ha_master_session.h"
 #include "common/planted_bug.h"
 #include "common/strings.h"
 
@@ -20,41 +20,11 @@ int64_t MillisOf(Duration span) { return std::chrono::duration_cast<Millis>(span
 
 }  // namespace
 
-struct HaMaster::Session final : ConnectionEvents {
-  Session(HaMaster& owner, uint64_t given_number, std::unique_ptr<Connection> given)
-      : master(owner), number(given_number), connection(std::move(given)) {}
-
-  size_t OnInput(std::string_view input) override { return master.OnInput(*this, input); }
-  void OnDrained() override { master.Pump(*this); }
-  void OnClosed(const Status& why) override { master.Closed(this, why); }
-
-  HaMaster& master;
-  const uint64_t number;
-  std::unique_ptr<Connection> connection;
-  bool requested = false;
-  bool reader = false;  // A master that reads this log; no replica.
-  bool ahead = false;   // It asked for an offset beyond the log's end.
-  bool closing = false;
-  bool reading = false;    // The reader executor is reading a piece of the log.
-  bool caught_up = false;  // See Join.
-  LogOffset request;
-  LogOffset next;
-  HaPieces pieces;
-  LogOffset acked;
-  MonoTime heard;
-  MonoTime spoke;
-  // At `marked_at` the log ended at `mark`. Until the slave has acknowledged that, it counts as behind since
-  // then.
-  LogOffset mark;
-  MonoTime marked_at;
-  int64_t rate_bytes = 0;
-  int64_t bytes_per_second = 0;
-  MonoTime rate_since;
-};
-
 HaMaster::HaMaster(Parts parts)
-    : parts_(parts), pulse_(parts_.loop, [this] {
+    : parts_(parts), elected_(parts_.options.Get()->enable_controller_mode), pulse_(parts_.loop, [this] {
         for (auto& session : sessions_) Pump(*session);
+        // A master that is in sync alone has no acknowledgements to wait for.
+        if (term_) Publish();
         return Progress::kIdle;
       }) {}
 
@@ -81,6 +51,9 @@ void HaMaster::Stop() {
   tick_.Cancel();
   ticking_ = false;
   sessions_.clear();
+  term_.reset();
+  in_sync_.reset();
+  term_lifetime_.Renew();
   replicated_ = {};
   Publish();
   PublishReplicas();
@@ -88,7 +61,7 @@ void HaMaster::Stop() {
 
 // The timer runs only while there are connections, so that a broker without slaves does not wake up for them.
 void HaMaster::ArmTick() {
-  ticking_ = !sessions_.empty();
+  ticking_ = !sessions_.empty() || term_;
   if (!ticking_) return;
   tick_ = parts_.loop.PostAt(parts_.env.clock().Monotonic() + kTickEvery, [this] { Tick(); });
 }
@@ -106,6 +79,7 @@ void HaMaster::Accept(std::unique_ptr<Connection> connection) {
 }
 
 size_t HaMaster::OnInput(Session& session, std::string_view input) {
+  if (elected_) return OnEpochInput(session, input);
   const auto newest = NewestHaReport(input);
   if (!newest || session.closing) return session.closing ? input.size() : 0;
   session.heard = parts_.env.clock().Monotonic();
@@ -224,7 +198,7 @@ void HaMaster::Pump(Session& session) {
 
 HaMaster::Piece HaMaster::Next(const Session& session) const {
   const auto batch = static_cast<size_t>(parts_.options.Get()->ha_transfer_batch_size);
-  const LogOffset end = ShippedEnd();
+  const LogOffset end = term_ ? std::min(ShippedEnd(), term_->history->At(session.next).end) : ShippedEnd();
   return {session.next, end, session.pieces.Read(session.next, end, batch)};
 }
 
@@ -252,7 +226,9 @@ void HaMaster::Send(Session& session, const Piece& piece, const Bytes& read) {
   const size_t count = session.pieces.Ship(piece.at, piece.end, piece.bytes, read.view());
   if (count == 0) return;
   BytesChain chain;
-  chain.emplace_back(EncodeHaHeader({session.next, static_cast<int32_t>(count)}));
+  const auto body_bytes = static_cast<int32_t>(count);
+  chain.emplace_back(term_ ? EpochHeader(session.next, body_bytes)
+                           : EncodeHaHeader({session.next, body_bytes}));
   chain.push_back(read.Slice(0, count));
   session.next += static_cast<int64_t>(count);
   session.rate_bytes += static_cast<int64_t>(count);
@@ -269,7 +245,7 @@ void HaMaster::ExpectMore() {
 
 void HaMaster::SendHeartbeat(Session& session) {
   BytesChain chain;
-  chain.emplace_back(EncodeHaHeader({session.next, 0}));
+  chain.emplace_back(term_ ? EpochHeader(session.next, 0) : EncodeHaHeader({session.next, 0}));
   session.spoke = parts_.env.clock().Monotonic();
   session.connection->Write(std::move(chain));
 }
@@ -282,6 +258,7 @@ void HaMaster::Close(Session& session, std::string_view why) {
 }
 
 void HaMaster::Drop(Session& session) {
+  LeaveSet(session);
   session.closing = true;
   parts_.loop.Post(lifetime_.Guard([this, number = session.number] {
     sessions_.remove_if([number](const auto& other) { return other->number == number; });
@@ -294,9 +271,11 @@ void HaMaster::Closed(Session* session, const Status& why) {
   if (why.code() == StatusCode::kPermissionDenied) {
     parts_.env.log().Warn("a slave was refused", {{"slave", slave}, {"why", why.ToString()}});
   } else {
+    const std::string text = why.ok() ? "it closed the connection" : why.ToString();
     parts_.env.log().Info("a slave has gone",
-                          {{"slave", slave}, {"acked", session->acked.value}, {"why", why.ToString()}});
+                          {{"slave", slave}, {"acked", session->acked.value}, {"why", text}});
   }
+  LeaveSet(*session);
   sessions_.remove_if([session](const auto& other) { return other.get() == session; });
   Publish();
   PublishReplicas();
@@ -305,6 +284,8 @@ void HaMaster::Closed(Session* session, const Status& why) {
 void HaMaster::Tick() {
   const MonoTime now = parts_.env.clock().Monotonic();
   const auto options = parts_.options.Get();
+  // The slaves of an elected master tell the controller soon when they miss it.
+  const Duration beat_every = term_ ? kTickEvery / 2 : options->ha_send_heartbeat_interval;
   for (auto& session : sessions_) {
     if (session->closing) continue;
     if (now - session->rate_since >= kRateEvery) {
@@ -319,12 +300,11 @@ void HaMaster::Tick() {
     }
     // Not while a piece is being read: a heartbeat would say that nothing follows.
     const bool may_beat = session->requested && !session->reading;
-    if (may_beat && now - session->spoke >= options->ha_send_heartbeat_interval) {
-      SendHeartbeat(*session);
-    }
-    LeaveIfSlow(*session, now);
+    if (may_beat && now - session->spoke >= beat_every) SendHeartbeat(*session);
+    if (!term_) LeaveIfSlow(*session, now);
     Pump(*session);
   }
+  if (term_) Review();
   Publish();
   PublishReplicas();
   if (drain_ != nullptr && now >= drain_->until) {
@@ -335,12 +315,13 @@ void HaMaster::Tick() {
 }
 
 bool HaMaster::InSync(const Session& session, LogOffset end) const {
+  if (term_) return in_sync_->Contains(session.greeting->id);
   const LogOffset has = std::max(session.acked, session.request);
   return session.requested && !session.reader && !session.closing && !session.ahead &&
          end - has < parts_.options.Get()->ha_max_gap_not_in_sync;
 }
 
-void HaMaster::Publish() {
+HaMaster::Replicated HaMaster::CountSlaves() const {
   const LogOffset end = parts_.store.watermarks().appended;
   const auto options = parts_.options.Get();
   int32_t in_sync = 1;
@@ -359,12 +340,16 @@ void HaMaster::Publish() {
   if (Planted(Bug::kAckOneReplicaShort)) at = std::max<size_t>(1, at - 1);
   store::ReplicaCount count{.in_sync = in_sync, .replicated = {}};
   if (acks.size() >= at) count.replicated = acks[at - 1];
+  return {count, least >= end};
+}
+
+void HaMaster::Publish() {
+  const auto [count, drained] = elected_ ? CountInSync() : CountSlaves();
   replicated_ = std::max(replicated_, count.replicated);
   parts_.store.replication().SetReplicas(count);
-  if (drain_ != nullptr && least >= end) {
-    std::exchange(drain_, nullptr)->done(Done{});
-  }
+  if (drain_ != nullptr && drained) std::exchange(drain_, nullptr)->done(Done{});
   const MutexLock lock(mutex_);
+  status_.in_office = term_.has_value();
   status_.in_sync_count = count.in_sync;
   status_.replicated = replicated_;
   // The next tick updates the rest of each replica's state.
@@ -393,7 +378,7 @@ void HaMaster::PublishReplicas() {
     replica.lag_ms = session->acked >= end ? 0 : MillisOf(now - session->marked_at);
     replica.bytes_per_second = session->bytes_per_second;
     replica.in_sync = InSync(*session, end);
-    replica.caught_up = session->caught_up;
+    replica.caught_up = term_ ? replica.in_sync : session->caught_up;
   }
   const MutexLock lock(mutex_);
   status_.replicas = std::move(replicas);

@@ -2,15 +2,20 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "broker/broker_options.h"
+#include "broker/replication/epoch_frames.h"
 #include "broker/replication/ha_frames.h"
 #include "broker/replication/ha_status.h"
+#include "broker/replication/in_sync_set.h"
 #include "common/env.h"
 #include "common/lifetime.h"
+#include "common/log_throttle.h"
 #include "common/mutex.h"
 #include "common/pulse.h"
 #include "store/message_store.h"
@@ -31,6 +36,9 @@ namespace orbitmq::broker {
 // While this broker does not lead, it serves readers only: a reader is a master that starts and checks
 // whether its slave has more of the log (kHaReaderMark). Readers are no replicas, and their reports are no
 // acknowledgements.
+//
+// With a controller the frames are those of epoch_frames.h, there are no readers, and an InSyncSet says whom
+// the master waits for. That part is in ha_master_epoch.cc.
 //
 // Threads: its loop, where its connections live; AddStatus from any. Invariant: the first report on a
 // connection is a request, and each later one counts as an acknowledgement only up to what was sent on that
@@ -58,6 +66,18 @@ class HaMaster final {
   // call both on the loop.
   void Start();
   void Stop();
+  // With a controller, instead of Start: serves slaves in the last epoch of `history`.
+  struct Term {
+    BrokerId self = 0;
+    proto::SyncStateSet in_sync;
+    std::shared_ptr<const EpochHistory> history;
+    // Asks the controller for other in-sync replicas; see ControllerLink::Propose.
+    std::function<void(proto::SyncStateSet, Completion<proto::SyncStateSet>)> propose;
+    Task on_settled;  // Called on the loop once the in-sync replicas have all that the log held at first.
+  };
+  void Lead(Term term);
+  // What the controller says about the in-sync replicas in an epoch. Threads: the loop.
+  void Learn(int32_t epoch, const proto::SyncStateSet& in_sync);
   // The log grew.
   void Signal() {
     if (visited_.load()) pulse_.Signal();
@@ -96,6 +116,11 @@ class HaMaster final {
   bool InSync(const Session& session, LogOffset end) const;
   // Tells the store up to which offset enough slaves have the log.
   void Publish();
+  struct Replicated {
+    store::ReplicaCount count;
+    bool drained = false;  // The slaves that count have the whole log.
+  };
+  Replicated CountSlaves() const;
   // Join adds a slave to those that allAckInSyncStateSet waits for, once it has everything that the log held
   // when it connected and everything that was acknowledged to producers. LeaveIfSlow removes it when it has
   // been behind for haMaxTimeSlaveNotCatchup.
@@ -104,7 +129,24 @@ class HaMaster final {
   // Publishes the state of each slave for AddStatus.
   void PublishReplicas();
 
+  // With a controller.
+  size_t OnEpochInput(Session& session, std::string_view input);
+  void OnGreeting(Session& session, const SlaveGreeting& greeting);
+  void OnEpochRequest(Session& session, LogOffset offset);
+  void OnEpochAck(Session& session, LogOffset offset);
+  void LeaveSet(const Session& session);
+  // Proposes other in-sync replicas if that is due.
+  void Review();
+  Replicated CountInSync();
+  std::string EpochHeader(LogOffset offset, int32_t body_bytes) const;
+  InSyncSet::Now Now() const;
+
   Parts parts_;
+  const bool elected_;        // enableControllerMode.
+  std::optional<Term> term_;  // Both are set while an elected master serves slaves.
+  std::optional<InSyncSet> in_sync_;
+  Lifetime term_lifetime_;
+  LogThrottle refusal_throttle_;
   std::unique_ptr<Listener> listener_;
   std::list<std::unique_ptr<Session>> sessions_;
   uint64_t next_session_ = 1;

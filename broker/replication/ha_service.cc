@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "broker/replication/ha_master.h"
 #include "broker/replication/ha_slave.h"
 #include "common/strings.h"
 
@@ -36,8 +35,17 @@ HaService::HaService(Parts parts)
       master_(std::make_unique<HaMaster>(
           HaMaster::Parts{parts_.env, *network_, *loop_, *reader_, parts_.store, parts_.options})),
       slave_(std::make_unique<HaSlave>(HaSlave::Parts{parts_.env, *network_, *loop_, *reader_, parts_.store,
-                                                      parts_.options, std::move(parts_.on_cut)})),
-      role_(parts_.store.replication().role()) {}
+                                                      parts_.options, [this] { OnCut(); }})),
+      role_(parts_.store.replication().role()) {
+  if (parts_.files == nullptr) return;
+  epoch_slave_ =
+      std::make_unique<EpochSlave>(EpochSlave::Parts{parts_.env, *network_, *loop_, *reader_, parts_.store,
+                                                     parts_.options, *parts_.files, [this] { OnCut(); }});
+}
+
+void HaService::OnCut() {
+  if (parts_.on_cut) parts_.on_cut();
+}
 
 HaService::~HaService() {
   loop_->Stop();
@@ -47,12 +55,15 @@ HaService::~HaService() {
 Status HaService::Start(const std::string& bind_address, uint16_t port) {
   const auto options = parts_.options.Get();
   if (Status s = master_->Listen({bind_address, port}); !s.ok()) {
-    if (options->ha_listen_port > 0 || options->broker_role == BrokerRole::kSyncMaster) return s;
+    if (options->ha_listen_port > 0 || MayHaveSlaves(*options)) return s;
     parts_.env.log().Warn(
         "slaves cannot connect to this broker; if the port after listenPort is in use, set haListenPort",
         {{"port", static_cast<int>(port)}, {"status", s.ToString()}});
   }
-  parts_.store.replication().OnProgress([this] { leads() ? master_->Signal() : slave_->Signal(); });
+  parts_.store.replication().OnProgress([this] {
+    if (leads()) return master_->Signal();
+    epoch_slave_ != nullptr ? epoch_slave_->Signal() : slave_->Signal();
+  });
   if (!leads()) loop_->Post([this] { Begin(); });
   return {};
 }
@@ -90,7 +101,43 @@ void HaService::TakeRest(PeerLog peer, Duration patience, Completion<Done> done)
   });
 }
 
-void HaService::Begin() { leads() ? master_->Start() : slave_->Start(); }
+void HaService::Begin() {
+  if (epoch_slave_ == nullptr) leads() ? master_->Start() : slave_->Start();
+}
+
+void HaService::Follow(EpochSlave::Master master) {
+  loop_->Post([this, master = std::move(master)]() mutable { epoch_slave_->Follow(std::move(master)); });
+}
+
+// On the reader, after a history that the slave may still be saving there.
+void HaService::BeginEpoch(int32_t epoch, Completion<Done> done) {
+  reader_->Post([this, epoch, done = std::move(done)]() mutable {
+    const auto history = parts_.files->history();
+    const Status saved =
+        epoch > history->last()
+            ? parts_.files->SaveHistory(history->With(epoch, parts_.store.watermarks().appended))
+            : Status(StatusCode::kFailedPrecondition, StrCat("the log has seen epoch ", history->last()));
+    saved.ok() ? done(Done{}) : done(saved);
+  });
+}
+
+void HaService::Lead(HaMaster::Term term) {
+  loop_->Post([this, term = std::move(term)]() mutable {
+    epoch_slave_->Trust();
+    master_->Lead(std::move(term));
+  });
+}
+
+void HaService::Learn(int32_t epoch, proto::SyncStateSet in_sync) {
+  loop_->Post([this, epoch, in_sync = std::move(in_sync)] { master_->Learn(epoch, in_sync); });
+}
+
+void HaService::StopReplicating() {
+  loop_->Post([this] {
+    epoch_slave_->Stop();
+    master_->Stop();
+  });
+}
 
 uint16_t HaService::port() const { return master_->listening() ? master_->local().port : uint16_t{0}; }
 
@@ -113,7 +160,7 @@ void HaService::ChangeRole(store::LogRole role, Duration patience, Completion<Do
   loop_->Post([this, role, patience, d = std::move(done)]() mutable {
     if (role == role_) return d(Done{});
     if (role == store::LogRole::kLeader) {
-      slave_->Stop();
+      epoch_slave_ != nullptr ? epoch_slave_->Stop() : slave_->Stop();
       return ChangeStore(role, std::move(d));
     }
     master_->AwaitSlaves(patience, [this, role, d = std::move(d)](const Result<Done>& waited) mutable {
@@ -136,7 +183,7 @@ void HaService::ChangeStore(store::LogRole role, Completion<Done> done) {
 
 void HaService::BeginStop(Duration patience, Completion<Done> done) {
   loop_->Post([this, patience, d = std::move(done)]() mutable {
-    slave_->Stop();
+    epoch_slave_ != nullptr ? epoch_slave_->Stop() : slave_->Stop();
     if (leads()) return master_->AwaitSlaves(patience, std::move(d));
     d(Done{});
   });
@@ -144,7 +191,12 @@ void HaService::BeginStop(Duration patience, Completion<Done> done) {
 
 HaStatus HaService::status() const {
   HaStatus status;
-  leads() ? master_->AddStatus(status) : slave_->AddStatus(status);
+  if (epoch_slave_ == nullptr) {
+    leads() ? master_->AddStatus(status) : slave_->AddStatus(status);
+    return status;
+  }
+  leads() ? master_->AddStatus(status) : epoch_slave_->AddStatus(status);
+  status.epoch = parts_.files->history()->last();
   return status;
 }
 

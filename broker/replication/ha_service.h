@@ -6,6 +6,8 @@
 #include <string>
 
 #include "broker/broker_options.h"
+#include "broker/replication/epoch_slave.h"
+#include "broker/replication/ha_master.h"
 #include "broker/replication/ha_status.h"
 #include "broker/replication/log_relation.h"
 #include "common/env.h"
@@ -15,7 +17,6 @@
 
 namespace orbitmq::broker {
 
-class HaMaster;
 class HaSlave;
 
 // The TLS policy for connections between a master and its slaves, from the broker's options.
@@ -23,7 +24,7 @@ Result<net::TlsPolicy> ReplicationTls(const BrokerOptions& options);
 
 // Replication of one broker. A master serves its log to slaves, a slave follows its master's log, and the
 // role may change while the broker runs. This class does not decide about the role: an administrator does
-// today (role_change.h), an elected leader may later, with other frames on the wire. The store
+// (role_change.h), or a controller (elected_role.h), with other frames on the wire. The store
 // (store/replicated_log.h) only sees watermarks, appends, cuts and its role.
 //
 // Threads: Start once; the rest from any. It has two executors of its own: `bk-ha` with the connections, and
@@ -36,7 +37,8 @@ class HaService final {
     store::MessageStore& store;
     // Called on bk-ha after a slave's log was cut.
     UniqueFunction<void()> on_cut{};
-    net::TlsPolicy tls{};  // Of the connections between brokers.
+    net::TlsPolicy tls{};            // Of the connections between brokers.
+    ElectionFiles* files = nullptr;  // Null without a controller.
   };
   explicit HaService(Parts parts);
   ~HaService();
@@ -74,6 +76,20 @@ class HaService final {
   // Called before the store closes. A slave stops taking its master's log. A master waits until every slave
   // in sync has the whole log, for `patience` at most. Then `done` is called.
   void BeginStop(Duration patience, Completion<Done> done);
+
+  // With a controller, replication begins with Follow or Lead only, not with Start or ChangeRole.
+  void Follow(EpochSlave::Master master);
+  // Saves that a new epoch begins at the end of the log, which must lead. `done` is called on bk-ha-read.
+  void BeginEpoch(int32_t epoch, Completion<Done> done);
+  void Lead(HaMaster::Term term);
+  void Learn(int32_t epoch, proto::SyncStateSet in_sync);
+  // See HaMaster. `done` is called on bk-ha.
+  void AwaitSlaves(Duration patience, Completion<Done> done) {
+    master_->AwaitSlaves(patience, std::move(done));
+  }
+  // Ends what Follow or Lead began.
+  void StopReplicating();
+
   HaStatus status() const;
   // Stops the executors; nothing runs afterwards. Call it before the store is destroyed, and destroy this
   // object after the store.
@@ -83,6 +99,7 @@ class HaService final {
   bool leads() const { return role_.load() == store::LogRole::kLeader; }
   void ChangeStore(store::LogRole role, Completion<Done> done);
   void Begin();
+  void OnCut();
 
   Parts parts_;
   std::unique_ptr<Network> network_;
@@ -91,6 +108,7 @@ class HaService final {
   // Only one of them replicates at a time.
   std::unique_ptr<HaMaster> master_;
   std::unique_ptr<HaSlave> slave_;
+  std::unique_ptr<EpochSlave> epoch_slave_;  // Null without a controller.
   std::atomic<store::LogRole> role_;
 };
 

@@ -13,13 +13,10 @@ namespace {
 // How far before its end a slave begins to compare.
 constexpr int64_t kCompareBytes = int64_t{1} << 20;
 constexpr int64_t kCompareStepBytes = int64_t{1} << 20;
-constexpr int64_t kChunkBytes = int64_t{1} << 20;
 // Bytes that were received and not yet written: reading pauses above the first number and goes on below the
 // second.
 constexpr int64_t kHeldBytesHigh = int64_t{16} << 20;
 constexpr int64_t kHeldBytesLow = int64_t{4} << 20;
-// No record or filler is larger: even the largest legal maxMessageSize makes a record below 16 MiB.
-constexpr int32_t kRecordBytesMax = 256 << 20;
 constexpr Duration kConnectMax = std::chrono::seconds(3);
 constexpr Duration kBackOffMin = std::chrono::milliseconds(100);
 constexpr Duration kBackOffMax = std::chrono::seconds(2);
@@ -245,8 +242,8 @@ void HaSlave::OnFirstData(LogOffset offset) {
   const store::Watermarks marks = parts_.store.watermarks();
   if (marks.appended.value == 0) {
     if (offset.value == 0 || (offset.value == 1 && how_ == Ask::kByteOne)) {
-      session.pending.assign(static_cast<size_t>(offset.value), '\0');
-      session.queued_to = {0};
+      session.records.pending.assign(static_cast<size_t>(offset.value), '\0');
+      session.records.begin = {0};
       session.position = offset;
       AskAnew();
       return Show(HaSlaveState::kFollowing);
@@ -275,7 +272,7 @@ void HaSlave::OnFirstData(LogOffset offset) {
   session.starts_at_masters_choice = offset > session.position;
   if (offset != session.position) session.ask = session.position = offset;
   if (session.position >= session.end) {
-    session.queued_to = session.end;
+    session.records.begin = session.end;
     Show(HaSlaveState::kFollowing);
   }
 }
@@ -341,68 +338,28 @@ void HaSlave::TakeBody() {
   session.body_left -= static_cast<int32_t>(count);
   if (comparing) return Compare(std::move(bytes));
   session.position += count;
-  session.pending += bytes;
+  session.records.pending += bytes;
   if (Planted(Bug::kReportUnwritten)) Report(false);
   CutRecords();
 }
 
 // --- following
 
-Result<size_t> HaSlave::WholeRecords(LogOffset& last_record) const {
-  const int64_t file_bytes = parts_.options.Get()->mapped_file_size_commit_log;
-  const LogOffset file_end{(session_->queued_to.value / file_bytes + 1) * file_bytes};
-  const std::string_view bytes = session_->pending;
-  size_t at = 0;
-  while (bytes.size() - at >= kRecordPeekBytes && static_cast<int64_t>(at) < kChunkBytes) {
-    const LogOffset offset = session_->queued_to + static_cast<int64_t>(at);
-    if (offset == file_end) break;
-    const auto peek = PeekRecord(bytes.substr(at));
-    const bool filler = peek.ok() && peek->IsFiller();
-    const bool fits = peek.ok() && peek->total_bytes > 0 && peek->total_bytes <= kRecordBytesMax &&
-                      offset + peek->total_bytes <= file_end;
-    const bool filled = !filler || (fits && offset + peek->total_bytes == file_end);
-    if (!fits || !filled || (!filler && !peek->IsMessage())) {
-      return Status(StatusCode::kCorrupt,
-                    StrCat("what the master sends for log offset ", offset.value,
-                           " is no record (mappedFileSizeCommitLog must be the master's)"));
-    }
-    const auto record_bytes = static_cast<size_t>(peek->total_bytes);
-    if (bytes.size() - at < record_bytes) break;
-    const auto head = ReadRecordHead(bytes.substr(at, record_bytes));
-    if (!filler && (!head || head->log_offset != offset)) {
-      return Status(StatusCode::kCorrupt,
-                    StrCat("what the master sends for log offset ", offset.value, " names another one"));
-    }
-    if (!filler) last_record = offset;
-    at += record_bytes;
-  }
-  return at;
-}
-
 void HaSlave::CutRecords() {
   for (;;) {
-    LogOffset last_record = session_->queued_to;
-    const auto whole = WholeRecords(last_record);
-    if (!whole.ok()) {
-      session_->pending.clear();
+    auto chunk = session_->records.Take(parts_.options.Get()->mapped_file_size_commit_log);
+    if (!chunk.ok()) {
+      session_->records.pending.clear();
       refused_ = true;
-      return Fail(std::string(whole.status().text()));
+      return Fail(std::string(chunk.status().text()));
     }
-    if (*whole == 0) return;
-    Append(*whole, last_record);
+    if (!chunk->has_value()) return;
+    Append(**std::move(chunk));
   }
 }
 
-void HaSlave::Append(size_t bytes, LogOffset last_record) {
-  store::ReplicaChunk chunk{.begin = session_->queued_to, .last_record = last_record, .bytes = {}};
-  if (bytes == session_->pending.size()) {
-    chunk.bytes.swap(session_->pending);
-  } else {
-    chunk.bytes.assign(session_->pending, 0, bytes);
-    session_->pending.erase(0, bytes);
-  }
-  const auto count = static_cast<int64_t>(bytes);
-  session_->queued_to += count;
+void HaSlave::Append(store::ReplicaChunk chunk) {
+  const int64_t count = std::ssize(chunk.bytes);
   bytes_in_store_queue_ += count;
   auto later = lifetime_.GuardOn(parts_.loop, [this, count](const Result<LogOffset>& end) {
     bytes_in_store_queue_ -= count;

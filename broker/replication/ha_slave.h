@@ -11,6 +11,7 @@
 #include "broker/replication/ha_frames.h"
 #include "broker/replication/ha_status.h"
 #include "broker/replication/log_relation.h"
+#include "broker/replication/whole_records.h"
 #include "common/env.h"
 #include "common/lifetime.h"
 #include "common/mutex.h"
@@ -121,9 +122,8 @@ class HaSlave final : private ConnectionEvents {
     size_t inbox_at = 0;
     std::string_view input() const { return std::string_view(inbox).substr(inbox_at); }
     int32_t body_left = 0;
-    LogOffset position;   // Of the next byte of the stream.
-    std::string pending;  // Not yet whole records; it begins at queued_to.
-    LogOffset queued_to;  // The store was given everything below.
+    LogOffset position;  // Of the next byte of the stream.
+    WholeRecords records;
   };
   enum class Ask : uint8_t {
     kRecordBack,  // A record at least `distance_` before the end.
@@ -173,9 +173,7 @@ class HaSlave final : private ConnectionEvents {
   void Healed(const Result<Done>& done);
 
   void CutRecords();
-  // How many bytes at the front of `pending` are whole records within one file; 0 = none yet.
-  Result<size_t> WholeRecords(LogOffset& last_record) const;
-  void Append(size_t bytes, LogOffset last_record);
+  void Append(store::ReplicaChunk chunk);
   void Appended(const Result<LogOffset>& end);
   // The store took a chunk, so the master's log can be followed.
   void Accepted();

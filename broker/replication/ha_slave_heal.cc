@@ -107,7 +107,7 @@ void HaSlave::Act(const LogMeeting& meeting) {
   }
   switch (meeting.relation) {
     case LogRelation::kContinues:
-      session_->queued_to = session_->end;
+      session_->records.begin = session_->end;
       Show(HaSlaveState::kFollowing);
       AskAnew();
       if (!refused_) backoff_ = Duration(0);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,11 +69,18 @@ struct HaSlaveStatus {
   int64_t heal_count = 0;  // How often this process truncated or dropped its log.
   // The end of the log that was dropped because of discardedLogEnd, while that still names it; else 0.
   LogOffset given_up;
+  // Only with a controller:
+  std::string doing;              // What it does if it does not simply follow, for people.
+  std::optional<MonoTime> heard;  // When the master was heard last; nullopt = there is no connection.
+  bool complete = false;          // It has caught up with a master since it was started, or cut its log.
 };
 
 // Replication as runtime info, GET_BROKER_HA_STATUS and metrics show it. A value.
 struct HaStatus {
   bool master = true;
+  // Only with a controller: the newest epoch of the log, and whether this master serves slaves in it.
+  std::optional<int32_t> epoch;
+  bool in_office = false;
   LogOffset log_end;
   LogOffset replicated;             // Enough slaves have everything below; of no meaning on a slave.
   int32_t in_sync_count = 1;        // Brokers that count for SYNC_MASTER, the master among them.

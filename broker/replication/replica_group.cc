@@ -133,7 +133,8 @@ void ReplicaGroup::MinIdChanged(const proto::NotifyMinBrokerIdChangeRequestHeade
 void ReplicaGroup::Set(ReplicaView next) {
   const std::shared_ptr<const ReplicaView> before = view_.Get();
   if (*before == next) return;
-  if (before->min_id != next.min_id || before->master != next.master) {
+  const bool changed = before->min_id != next.min_id || before->master != next.master;
+  if (changed && !parts_.options.Get()->enable_controller_mode) {
     parts_.env.log().Info("another broker has the smallest id of the group",
                           {{"broker", parts_.identity.name},
                            {"was", before->min_id},

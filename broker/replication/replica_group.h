@@ -77,6 +77,9 @@ class ReplicaGroup final {
   // Asks only this NameServer.
   void AskAt(const Endpoint& nameserver, Duration timeout, Completion<proto::BrokerMemberGroup> done);
 
+  // With a controller, which says who is master, the owner sets the view and never calls Start.
+  void Set(ReplicaView next);
+
   // What NameServers sent by themselves.
   void Registered(const MasterAddresses& master);
   void MinIdChanged(const proto::NotifyMinBrokerIdChangeRequestHeader& header);
@@ -85,7 +88,6 @@ class ReplicaGroup final {
   void Tick();
   void AskOne(size_t tries_left, Status said, Duration timeout, Completion<proto::BrokerMemberGroup> done);
   void Answered(const proto::BrokerMemberGroup& group);
-  void Set(ReplicaView next);
 
   static constexpr Duration kAskEvery = std::chrono::seconds(1);
   static constexpr Duration kAskSoon = std::chrono::milliseconds(20);

@@ -64,7 +64,7 @@ void RoleChange::Begin(const Ref& change) {
   parts_.env.log().Info("the broker changes its role",
                         {{"slave_now", slave}, {"slave_then", to_slave}, {"id_then", change->id}});
   if (slave == to_slave) {
-    Apply(*change);
+    Apply(change->role, change->id);
     return Publish(change);
   }
   to_slave ? Demote(change) : Promote(change);
@@ -96,7 +96,7 @@ void RoleChange::Demote(const Ref& change) {
 }
 
 void RoleChange::Demoted(const Ref& change) {
-  Apply(*change);
+  Apply(change->role, change->id);
   parts_.gate.Set(RoleGate::State::kSlave);
   parts_.role.Open([](const Result<Done>&) {});  // A slave is ready at once.
   parts_.parked.SendOn();
@@ -120,7 +120,7 @@ void RoleChange::Promoted(const Ref& change) {
                                         parts_.env.log().Error("consumer offsets could not be lowered",
                                                                {{"status", clamped.status().ToString()}});
                                       }
-                                      Apply(*change);
+                                      Apply(change->role, change->id);
                                       parts_.role.Open(Then([this, change](const Result<Done>& opened) {
                                         if (!opened.ok()) return FollowAgain(change, opened.status());
                                         Publish(change);
@@ -158,12 +158,12 @@ void RoleChange::FollowAgain(const Ref& change, const Status& why) {
   Demote(change);
 }
 
-void RoleChange::Apply(const Change& change) {
+void RoleChange::Apply(BrokerRole role, int64_t id) {
   BrokerOptions options = *parts_.options.Get();
-  options.broker_role = change.role;
-  options.broker_id = change.id;
+  options.broker_role = role;
+  options.broker_id = id;
   parts_.store.replication().SetDemand(ToReplicaDemand(options));
-  const bool slave = change.role == BrokerRole::kSlave;
+  const bool slave = role == BrokerRole::kSlave;
   parts_.options.Set(std::move(options));
   parts_.topics.SetFollower(slave);
   parts_.groups.SetFollower(slave);

@@ -20,8 +20,8 @@
 namespace orbitmq::broker {
 
 // Changes brokerRole and brokerId of a running broker: between ASYNC_MASTER and SYNC_MASTER, from master to
-// slave, from slave to master. This class does not decide: an administrator does today (UPDATE_BROKER_CONFIG;
-// mqadmin switchMaster asks two brokers in turn), an elected leader could do so by the same call.
+// slave, from slave to master. This class does not decide: an administrator does (UPDATE_BROKER_CONFIG;
+// mqadmin switchMaster asks two brokers in turn). With a controller, elected_role.h has the steps.
 //
 //   to slave:  sends refused -> duties end -> slaves in sync get the whole log -> the store follows
 //              -> options, tables, group -> registered
@@ -59,6 +59,8 @@ class RoleChange final {
   bool busy() const { return busy_.load(); }
   // No change begins any more.
   void Stop() { stopped_.store(true); }
+  // One step of a change: gives the options, the tables and the demand for replicas the role. Threads: any.
+  void Apply(BrokerRole role, int64_t id);
 
  private:
   struct Change {
@@ -85,7 +87,6 @@ class RoleChange final {
   void Promoted(const Ref& change);
   void GoBack(const Ref& change, const Status& why);
   void FollowAgain(const Ref& change, const Status& why);
-  void Apply(const Change& change);
   void Publish(const Ref& change);
   void End(const Ref& change, Result<Done> result);
   void Answer(const Ref& change, Result<Done> result);

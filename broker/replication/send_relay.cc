@@ -12,13 +12,23 @@ namespace orbitmq::broker {
 
 using proto::ResponseCode;
 
-void SendRelay::Handle(net::ServerRequest request) {
+void SendRelay::Handle(net::ServerRequest request, net::RequestHandler serve) {
+  if ((request.command().flag & proto::kFlagRelayed) != 0) {
+    return ReplyError(request, ResponseCode::kSystemBusy, std::string(kRejectedBySlave));
+  }
+  Hold(std::move(request), std::move(serve));
+}
+
+void SendRelay::Hold(net::ServerRequest request, net::RequestHandler serve) {
   request.Retain();
-  auto job = std::make_shared<Job>(Job{std::move(request), parts_.env.clock().Monotonic() + kPatience, {}});
+  auto job = std::make_shared<Job>(
+      Job{std::move(request), parts_.env.clock().Monotonic() + kPatience, std::move(serve), {}});
   parts_.loop.Post(lifetime_.Guard([this, job = std::move(job)] { Try(job); }));
 }
 
 void SendRelay::Try(const Ref& job) {
+  if (job->serve && parts_.gate.state() == RoleGate::State::kMaster)
+    return job->serve(std::move(job->request));
   const std::string master = parts_.replicas.Get()->master;
   const auto at = ParseEndpoint(master);
   if (!at.ok() || master == parts_.identity.address) {
@@ -27,11 +37,11 @@ void SendRelay::Try(const Ref& job) {
   }
   const Duration left = job->deadline - parts_.env.clock().Monotonic();
   proto::Command command = proto::ToOwned(job->request.command());
+  command.flag = (command.flag & proto::kFlagOneway) | (job->serve ? proto::kFlagRelayed : 0);
   if (command.oneway()) {
     (void)parts_.rpc.Oneway(*at, std::move(command));
     return job->request.Abandon();
   }
-  command.flag = 0;
   parts_.rpc.Call(*at, std::move(command), left, lifetime_.Guard([this, job](Result<proto::Command> reply) {
     Answered(job, std::move(reply));
   }));

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "broker/replication/replica_group.h"
+#include "broker/replication/role_gate.h"
 #include "common/env.h"
 #include "common/lifetime.h"
 #include "remoting/rpc_client.h"
@@ -17,6 +18,10 @@ namespace orbitmq::broker {
 // clients' default time-out. Then it is refused, as by any slave. The new master stores this broker's address
 // as the host where the message was born.
 //
+// With a controller every broker that is not master does so, at any time. Two brokers may each take the other
+// for the master then, so a request is forwarded only once. If this broker becomes master meanwhile, it
+// serves the request itself.
+//
 // Threads: Handle from any; the rest on the loop of the RpcClient.
 // Invariant: a request is forwarded again only if the master refused it, or never got it.
 class SendRelay final {
@@ -27,19 +32,24 @@ class SendRelay final {
     const BrokerIdentity& identity;
     ReplicaGroup& replicas;
     net::RpcClient& rpc;
+    const RoleGate& gate;
   };
   explicit SendRelay(Parts parts) : parts_(parts) {}
 
   // A send or a send-back.
-  void Handle(net::ServerRequest request);
+  void Handle(net::ServerRequest request) { Hold(std::move(request), {}); }
+  // With a controller. `serve` is called on the loop.
+  void Handle(net::ServerRequest request, net::RequestHandler serve);
 
  private:
   struct Job {
     net::ServerRequest request;
     MonoTime deadline;
+    net::RequestHandler serve;  // Empty without a controller.
     Timer timer;
   };
   using Ref = std::shared_ptr<Job>;
+  void Hold(net::ServerRequest request, net::RequestHandler serve);
   void Try(const Ref& job);
   void TryAgain(const Ref& job);
   void Answered(const Ref& job, Result<proto::Command> reply);

@@ -44,6 +44,7 @@ std::optional<RequestRefusal> RefusalOfSlave(RoleRule rule, const BrokerOptions&
     case RoleRule::kOffsets:
       return RequestRefusal{ResponseCode::kSystemError, "Can not reset offset in slave broker"};
     case RoleRule::kEachRole:
+    case RoleRule::kOfMaster:
       break;
   }
   return std::nullopt;

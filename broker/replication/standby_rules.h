@@ -31,6 +31,7 @@ enum class RoleRule : uint8_t {
   kTables,         // It changes topics or groups.
   kTopicDeletion,  // It deletes a topic.
   kOffsets,        // It moves the offsets of a group.
+  kOfMaster,       // As kEachRole; but with a controller only the master knows the answer.
 };
 constexpr bool Stores(RoleRule rule) { return rule == RoleRule::kSend || rule == RoleRule::kSendBack; }
 

@@ -87,7 +87,10 @@ void StandbySync::Round() {
       TakenBy(&Self::TakeOffsets, RequestCode::kGetAllConsumerOffset, "consumer offsets", basis));
   for (const DutyTable& table : parts_.duties.tables()) tables.push_back(TakenByDuty(table));
   fetch_.Start(master_, std::move(tables),
-               [this](const Status& status, std::string_view table) { EndRound(status, table); });
+               [this, generation = basis.generation](const Status& status, std::string_view table) {
+                 if (status.ok()) copied_generation_.store(generation);
+                 EndRound(status, table);
+               });
 }
 
 TableFetch::Table StandbySync::TakenBy(Step step, int32_t code, std::string_view name, const Basis& basis) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <set>
@@ -64,6 +65,8 @@ class StandbySync final {
   // however many new topics come with the log.
   void LookNow();
   void Stop();
+  // The generation of the log at the last round that got all tables; 0 = there was none. Threads: any.
+  uint64_t copied_generation() const { return copied_generation_.load(); }
 
  private:
   // Up to where this slave's log was known to be the master's when the master was asked.
@@ -128,6 +131,7 @@ class StandbySync final {
   bool look_again_ = false;
   bool failing_ = false;
   bool stopped_ = false;
+  std::atomic<uint64_t> copied_generation_{0};
   // Owned by the worker.
   Endpoint taking_from_;
   Basis taking_basis_;

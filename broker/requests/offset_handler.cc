@@ -14,18 +14,27 @@ void OffsetHandler::Query(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::QueryConsumerOffsetRequestHeader>(request);
   if (!header) return;
   const OffsetKey key{header->consumer_group, header->topic, header->queue_id};
-  if (const auto offset = parts_.offsets.Query(key)) {
-    return ReplyHeader(request, proto::QueryConsumerOffsetResponseHeader{.offset = *offset});
-  }
+  if (const auto offset = parts_.offsets.Query(key)) return TellOffset(std::move(request), key, *offset);
   // If a queue still has its first message, a new group starts there, whatever it is configured to do. This
   // is Apache's rule; without it the group would skip messages that were sent before its first start.
   const auto range = parts_.store.Range(QueueKey{header->topic, header->queue_id});
   const int64_t min = range ? range->min.value : 0;
-  if (header->set_zero_if_not_found.value_or(true) && min <= 0) {
-    return ReplyHeader(request, proto::QueryConsumerOffsetResponseHeader{.offset = 0});
-  }
+  if (header->set_zero_if_not_found.value_or(true) && min <= 0) return TellOffset(std::move(request), key, 0);
   ReplyError(request, ResponseCode::kQueryNotFound,
              "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first");
+}
+
+// With a controller, no later master tells a smaller offset. If the disk is full, the offset is told
+// without that promise, because consumers could not start otherwise.
+void OffsetHandler::TellOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset) {
+  const proto::QueryConsumerOffsetResponseHeader reply{.offset = offset};
+  if (parts_.journal == nullptr) return ReplyHeader(request, reply);
+  parts_.journal->WhenReplicated(
+      key, [request = std::move(request), reply](const Result<Done>& safe) mutable {
+        if (safe.ok() || safe.status().code() == StatusCode::kResourceExhausted)
+          return ReplyHeader(request, reply);
+        ReplyError(request, ResponseCode::kServiceNotAvailable, std::string(safe.status().text()));
+      });
 }
 
 void OffsetHandler::Update(net::ServerRequest request) {
@@ -63,7 +72,12 @@ void OffsetHandler::Update(net::ServerRequest request) {
   if (!parts_.offsets.Commit(key, header->commit_offset)) {
     return ReplyError(request, ResponseCode::kSystemError, std::string(kOffsetTableFull));
   }
-  ReplyOk(request);
+  if (parts_.journal == nullptr || request.command().oneway()) return ReplyOk(request);
+  parts_.journal->WhenReplicated(key, [request = std::move(request)](const Result<Done>& safe) mutable {
+    if (safe.ok()) return ReplyOk(request);
+    ReplyError(request, ResponseCode::kServiceNotAvailable,
+               StrCat("the offset counts, but the next master may not have it: ", safe.status().text()));
+  });
 }
 
 void OffsetHandler::SearchByTime(net::ServerRequest request) {

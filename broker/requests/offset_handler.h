@@ -4,6 +4,7 @@
 #include "broker/broker_options.h"
 #include "broker/state/consumer_offsets.h"
 #include "broker/state/group_table.h"
+#include "broker/state/offset_journal.h"
 #include "broker/state/topic_table.h"
 #include "remoting/rpc_server.h"
 #include "store/message_store.h"
@@ -21,6 +22,7 @@ class OffsetHandler final {
     GroupTable& groups;
     ConsumerOffsets& offsets;
     store::MessageStore& store;
+    OffsetJournal* journal = nullptr;  // Null without a controller.
   };
   explicit OffsetHandler(Parts parts) : parts_(parts) {}
 
@@ -32,6 +34,8 @@ class OffsetHandler final {
   void EarliestStoreTime(net::ServerRequest request);
 
  private:
+  void TellOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset);
+
   Parts parts_;
 };
 

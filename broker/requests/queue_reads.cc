@@ -33,7 +33,8 @@ store::ReadLimits QueueReads::LimitsOf(const QueueRead& read) const {
           .bytes_max_hot = options->max_transfer_bytes_in_memory,
           .bytes_max_cold = options->max_transfer_bytes_in_disk,
           .messages_max_cold = options->max_transfer_count_in_disk,
-          .whole_batches = read.whole_batches};
+          .whole_batches = read.whole_batches,
+          .confirmed_only = options->enable_controller_mode};
 }
 
 }  // namespace orbitmq::broker

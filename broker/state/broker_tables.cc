@@ -25,7 +25,8 @@ std::string DirectoryOf(const BrokerOptions& options) {
 Status BrokerTables::MakeDirectory(FileSystem& files, const BrokerOptions& options) {
   const std::string config = DirectoryOf(options);
   const std::string log = CommitLogDirectory(options);
-  const bool may_lack = options.accept_missing || options.broker_role == BrokerRole::kSlave;
+  const bool stays_slave = options.broker_role == BrokerRole::kSlave && !options.enable_controller_mode;
+  const bool may_lack = options.accept_missing || stays_slave;
   if (!may_lack && !files.Exists(config) && files.Exists(log)) {
     const auto listed = files.List(log);
     if (!listed.ok()) return listed.status();

@@ -146,6 +146,7 @@ bool ConsumerOffsets::Commit(const OffsetKey& key, int64_t offset) {
     return before;
   });
   if (previous == offset) return true;
+  if (on_commit_) on_commit_(key);
   const uint64_t change = changes_.fetch_add(1, std::memory_order_relaxed) + 1;
   // A master that returns compares the times to see whether a slave has newer commits.
   if (follower) version_time_.store(parts_.env.clock().WallMillis(), std::memory_order_relaxed);
@@ -227,6 +228,7 @@ bool ConsumerOffsets::Reset(const OffsetKey& key, int64_t offset) {
   changes_.fetch_add(1, std::memory_order_relaxed);
   // Makes the copies that slaves took before count as older.
   TouchVersion();
+  if (on_commit_) on_commit_(key);
   on_set_();
   return true;
 }
@@ -286,6 +288,7 @@ void ConsumerOffsets::RemoveGroup(std::string_view group) {
   changes_.fetch_add(1, std::memory_order_relaxed);
   TouchVersion();
   on_set_();
+  if (on_commit_) on_commit_({group, {}, 0});
 }
 
 void ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::string>& subscribers) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -98,6 +99,8 @@ class ConsumerOffsets final {
   // Called after Reset, RemoveGroup, RemoveTopic, SkipPurged and Clone, on the caller's thread; must not
   // block. Set before any of them is used.
   void OnSet(Task listener) { on_set_ = std::move(listener); }
+  // Called after Commit and Reset have changed an offset, likewise. RemoveGroup gives a key without a topic.
+  void OnCommit(std::function<void(const OffsetKey&)> listener) { on_commit_ = std::move(listener); }
 
   std::set<std::string> TopicsOf(std::string_view group) const;
   std::set<std::string> GroupsOf(std::string_view topic) const;
@@ -107,6 +110,8 @@ class ConsumerOffsets final {
   // the slave while the master was away. It marks and keeps these, and Follow returns them until the master
   // has them. A change of the role removes the marks, because they are about the master before.
   void SetFollower(bool follower);
+  // This broker was elected: its table is newer than those of all earlier masters.
+  void BeginEpoch(int32_t epoch) { state_version_.store(epoch); }
   struct Ahead {
     std::string group;
     std::string topic;
@@ -172,6 +177,7 @@ class ConsumerOffsets final {
   std::atomic<int64_t> state_version_{0};
   std::atomic<bool> follower_{false};
   Task on_set_ = [] {};
+  std::function<void(const OffsetKey&)> on_commit_;
   PersistedFile file_;
 };
 

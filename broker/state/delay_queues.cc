@@ -71,6 +71,7 @@ void DelayQueues::End() {
 void DelayQueues::BeginLevels() {
   stopped_ = false;
   turn_.Renew();
+  generation_ = store_->replication().generation();
   TakeAside();
   DropAside();
   bool moved = false;
@@ -242,15 +243,17 @@ void DelayQueues::Delivered(int32_t level_number, int64_t offset, Result<store::
   if (!stopped_) level.pulse->Signal();
 }
 
-// Offsets may be persisted up to the first message that is not stored, or whose copy is not flushed yet.
+// Offsets may be persisted up to the first message that is not stored, or whose copy is not durable yet.
 void DelayQueues::RaiseDurable(Level& level) {
-  const LogOffset flushed = store_->watermarks().flushed;
+  const LogOffset durable = store_->watermarks().durable();
+  // After a cut other records stand where the copies were.
+  if (store_->replication().generation() != generation_) level.unsafe.clear();
   // Copies may be stored in another order than that of their messages in the queue.
   std::sort(level.unsafe.begin(), level.unsafe.end());
   int64_t safe = -1;
   LogOffset copies_end;
   while (!level.unsafe.empty() && level.unsafe.front().first <= level.next &&
-         level.unsafe.front().second <= flushed) {
+         level.unsafe.front().second <= durable) {
     safe = level.unsafe.front().first;
     copies_end = std::max(copies_end, level.unsafe.front().second);
     level.unsafe.pop_front();

@@ -124,6 +124,7 @@ class DelayQueues final : public MasterDuty {
   store::LogAppender* copies_ = nullptr;
   std::vector<std::unique_ptr<Level>> levels_;  // One for each delay, made by the constructor.
   bool stopped_ = true;
+  uint64_t generation_ = 0;           // Of the log at Begin.
   std::string dropped_;               // Why the last message was dropped; logged when it changes.
   std::atomic<bool> started_{false};  // Between Begin and End.
   mutable Mutex mutex_;

@@ -109,6 +109,20 @@ void GroupTable::Touch() {
   version_.timestamp = parts_.env.clock().WallMillis();
 }
 
+void GroupTable::BeginEpoch(int32_t epoch) {
+  {
+    MutexLock lock(mutex_);
+    version_.state_version = epoch;
+    Touch();
+  }
+  Save({});
+}
+
+proto::DataVersion GroupTable::version() const {
+  MutexLock lock(mutex_);
+  return version_;
+}
+
 GroupRef GroupTable::Find(std::string_view group) const {
   // MQTT front ends have a group for each device. Those exist without being in the table.
   if (store::IsLightName(group) && parts_.options.Get()->enable_lmq) {

@@ -45,6 +45,8 @@ class GroupTable final {
   // As TopicTable's.
   void SetFollower(bool follower) { follower_.store(follower, std::memory_order_relaxed); }
   FollowOutcome Follow(const proto::SubscriptionGroupWrapper& master);
+  void BeginEpoch(int32_t epoch);
+  proto::DataVersion version() const;
 
   proto::SubscriptionGroupWrapper All() const;
   size_t size() const;

@@ -410,7 +410,7 @@ void PopLedger::Snapshot() {
 bool PopLedger::Needs(LogOffset end) {
   const auto snapshot = journal_.snapshot();
   if (!snapshot) return true;
-  if (snapshot->first >= end) return context_.store.watermarks().flushed <= snapshot->last;
+  if (snapshot->first >= end) return context_.store.watermarks().durable() <= snapshot->last;
   BeginSnapshot();
   return true;
 }

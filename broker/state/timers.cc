@@ -283,7 +283,7 @@ Result<Progress> Timers::LetFilesGo() {
       NoteRescued(oldest.file.end - oldest.file.begin);
     }
   }
-  if (!oldest.copies_end || *oldest.copies_end > store_->watermarks().flushed) {
+  if (!oldest.copies_end || *oldest.copies_end > store_->watermarks().durable()) {
     WakeIn(oldest.copies_end ? kLookSoon : kLookEvery);
     return Progress::kIdle;
   }
@@ -299,7 +299,7 @@ Timers::Unflushed Timers::PositionNow() {
 }
 
 Status Timers::Publish() {
-  if (!unflushed_ || unflushed_->log_end > store_->watermarks().flushed) return {};
+  if (!unflushed_ || unflushed_->log_end > store_->watermarks().durable()) return {};
   const Unflushed flushed = *std::exchange(unflushed_, std::nullopt);
   if (Status s = index_->Write(flushed.floor); !s.ok()) return s;
   checkpoint_.SetPosition(flushed.position);

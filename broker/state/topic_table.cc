@@ -285,6 +285,14 @@ void TopicTable::RaiseVersion() {
   Changed();
 }
 
+void TopicTable::BeginEpoch(int32_t epoch) {
+  {
+    MutexLock lock(mutex_);
+    version_.state_version = epoch;
+  }
+  RaiseVersion();
+}
+
 void TopicTable::Changed() {
   Save({});
   if (on_change_) on_change_();

@@ -140,6 +140,8 @@ class TopicTable final {
   // Raises the version although no topic changed, so that NameServers read the table again: they ignore one
   // whose version they know. Needed when brokerPermission changes; Apache's broker does the same.
   void RaiseVersion();
+  // This broker was elected: its table is newer than those of all earlier masters.
+  void BeginEpoch(int32_t epoch);
 
   // Called after every change, on the thread that made it; must not block. Set before use.
   void OnChange(UniqueFunction<void()> listener) { on_change_ = std::move(listener); }

@@ -132,6 +132,7 @@ void Transactions::BeginNow() {
 void Transactions::EndNow() {
   if (begun_) Write();
   begun_ = false;
+  to_publish_.reset();
   turn_.Renew();
   timer_.Cancel();
   open_.Begin({});
@@ -398,7 +399,7 @@ void Transactions::MarksWritten(Result<store::AppendReceipt> receipt) {
 
 // For an Apache broker that goes on with this store, or is a slave of this one.
 void Transactions::PublishReach() {
-  if (!to_publish_ || to_publish_->marked_at > store_->watermarks().flushed) return;
+  if (!to_publish_ || to_publish_->marked_at > store_->watermarks().durable()) return;
   const TransactionReach reach = std::exchange(to_publish_, std::nullopt)->reach;
   (void)parts_.offsets.Commit({names::kTransConsumerGroup, names::kTransHalfTopic, 0}, reach.half);
   (void)parts_.offsets.Commit({names::kTransConsumerGroup, names::kTransOpHalfTopic, 0}, reach.op);

@@ -3,15 +3,18 @@
 # Whole clusters on this machine, on loopback addresses and free ports:
 #   cluster.sh start|status|stop|restart|kill CLUSTER [MEMBER...] [--dir DIR] [--timeout SECONDS] [--json]
 #
-# CLUSTER is a sample (standalone, 2m-noslave, 2m-2s-async, 2m-2s-sync) or a folder of Apache's *.properties
-# files, one for each broker; two NameServers come with it. Its files are in DIR (./data/clusters/CLUSTER),
-# so that with another DIR the same cluster runs twice.
+# CLUSTER is a sample (standalone, 2m-noslave, 2m-2s-async, 2m-2s-sync, 3-replicas, mutual-backup,
+# single-namesrv) or a folder of Apache's *.properties or *.conf files, one for each broker. Files named
+# namesrv* are those of NameServers, which may run controllers; without any, two NameServers come with it.
+# Its files are in DIR (./data/clusters/CLUSTER), so that with another DIR the same cluster runs twice.
 #   start     starts what does not run, waits until each member is ready and every NameServer knows each
 #             broker, and prints who listens where; ports and data are those of the last start. An old master
-#             that finds another one of its name (mqadmin switchMaster) runs on without a route: exit code 1
+#             that finds another one of its name (mqadmin switchMaster) runs on without a route: exit code 1.
+#             With controllers it also waits until each group has a master and its brokers are in sync
 #   status    the same table of a cluster that may run
 #             (no route: it runs, but a NameServer does not tell clients of it; no answer: it runs and says
-#             nothing; dead: it ended by itself)
+#             nothing; dead: it ended by itself; no leader: the controllers have none, and elect nobody;
+#             behind: the controllers do not count this broker as in sync)
 #   stop      ends it in order (SIGTERM; SIGKILL when that takes too long); data stays until you delete DIR
 #   restart   stop, then start
 #   kill      SIGKILL, to see what happens
@@ -27,6 +30,10 @@ orbitmq_home=$(dirname "$(dirname "$own")")
 . "$orbitmq_home/bin/programs.sh"
 # shellcheck source=distribution/bin/cluster_members.sh
 . "$orbitmq_home/bin/cluster_members.sh"
+# shellcheck source=distribution/bin/cluster_controllers.sh
+. "$orbitmq_home/bin/cluster_controllers.sh"
+# shellcheck source=distribution/bin/cluster_report.sh
+. "$orbitmq_home/bin/cluster_report.sh"
 
 patience=60      # Seconds until a member must be ready.
 answer_patience=5 # Seconds that a server has to answer, or `patience` if that is less.
@@ -215,16 +222,19 @@ claim_folder() {
   place "$dir/cluster" < <(printf '%s\n' "$source") || fail "cannot write into $dir"
 }
 
-# copy_options FILE MEMBER: the member's broker.conf, a copy, because the broker writes options into it that
-# are changed while it runs. A role of its own is what mqadmin switchMaster wrote; a copy that lacks what says
-# who the broker is was cut short, and would make it a master named after this machine.
+# copy_options FILE MEMBER: the member's broker.conf or namesrv.conf, a copy, because a server writes options
+# into it that are changed while it runs. A role of its own is what mqadmin switchMaster wrote; a copy that
+# lacks what says who the broker is was cut short, and would make it a master named after this machine.
 copy_options() {
-  local to=$dir/$2/broker.conf key
+  local to=$dir/$2/broker.conf key left_out=''
+  is_broker "$2" || to=$dir/$2/namesrv.conf
   if [ ! -s "$to" ]; then
-    place "$to" <"$1" || fail "cannot copy $1 to $to"
+    # The ports in a sample are meant for machines of their own.
+    [ "$source" != "$orbitmq_home/conf/$cluster" ] || left_out='/^listenPort=/d'
+    { [ -r "$1" ] && place "$to" < <(sed "$left_out" "$1"); } || fail "cannot copy $1 to $to"
     return
   fi
-  for key in brokerClusterName brokerName brokerId brokerRole; do
+  for key in brokerClusterName brokerName brokerId brokerRole enableControllerMode controllerDLegerSelfId; do
     [ -z "$(option_of "$1" "$key")" ] || [ -n "$(option_of "$to" "$key")" ] ||
       fail "$to sets no $key, but $1, of which it is a copy, does: was it cut short?" \
         "Delete it to have it made anew"
@@ -236,6 +246,7 @@ refuse_doubles() {
   local file broker id
   local -A file_of=()
   for file in "$@"; do
+    [ "$(option_of "$file" enableControllerMode)" != true ] || continue
     broker=$(option_of "$file" brokerName)
     id=$(option_of "$file" brokerId)
     [ -z "${file_of[$broker/${id:-0}]:-}" ] ||
@@ -245,33 +256,59 @@ refuse_doubles() {
   done
 }
 
+# role_in FILE: what the server is that this file configures.
+role_in() {
+  if [[ "${1##*/}" == namesrv* ]] || [ "$(option_of "$1" enableControllerInNamesrv)" = true ]; then
+    echo NameServer
+  elif [ "$(option_of "$1" enableControllerMode)" = true ]; then
+    echo replica
+  elif [ -n "$(option_of "$1" controllerDLegerPeers)" ]; then
+    echo controller
+  elif [ "$(option_of "$1" brokerRole)" = SLAVE ]; then
+    echo slave
+  else
+    echo master
+  fi
+}
+
 # find_members: who belongs to the cluster, masters before slaves; makes their folders for a start.
 find_members() {
-  local file name role files=() slaves=()
+  local file name role namesrvs=() files=() slaves=()
+  local -A roles=()
   for file in "$source"/*.properties "$source"/*.conf; do
-    if [ ! -f "$file" ]; then
-      continue
-    elif [ "$(option_of "$file" brokerRole)" = SLAVE ]; then
-      slaves+=("$file")
-    else
-      files+=("$file")
-    fi
+    [ -f "$file" ] || continue
+    roles[$file]=$(role_in "$file")
+    case "${roles[$file]}" in
+      NameServer) namesrvs+=("$file") ;;
+      slave) slaves+=("$file") ;;
+      controller)
+        fail "$file is that of a controller of its own, but cluster.sh runs controllers in NameServers:" \
+          "add enableControllerInNamesrv=true to it"
+        ;;
+      *) files+=("$file") ;;
+    esac
   done
   files+=("${slaves[@]}")
   [ "${#files[@]}" -gt 0 ] || fail "$source holds no *.properties or *.conf file of a broker"
   case "$verb" in start | restart) refuse_doubles "${files[@]}" ;; esac
-  if [ "$source" != "$orbitmq_home/conf/standalone" ]; then
+  if [ "$source" != "$orbitmq_home/conf/standalone" ] && [ "${#namesrvs[@]}" -eq 0 ]; then
     add_member namesrv-1 NameServer
     add_member namesrv-2 NameServer
   fi
-  for file in "${files[@]}"; do
+  for file in "${namesrvs[@]}" "${files[@]}"; do
     name=$(basename "${file%.*}")
     [[ "$name" =~ ^[A-Za-z0-9._-]+$ ]] ||
       fail "$file: the name of a member holds letters, digits, '.', '_' and '-' only"
-    role=master
-    [[ " ${slaves[*]} " != *" $file "* ]] || role=slave
+    role=${roles[$file]}
     [ "$source" != "$orbitmq_home/conf/standalone" ] || name=standalone role=standalone
     add_member "$name" "$role"
+    if [ "$role" = NameServer ] && [ "$(option_of "$file" enableControllerInNamesrv)" = true ]; then
+      controllers+=("$name")
+    fi
+    if [ "$role" = replica ]; then
+      group_of["$name"]=$(option_of "$file" brokerName)
+      [ -n "${group_of[$name]}" ] || fail "$file sets no brokerName, which says to which group it belongs"
+    fi
     case "$verb" in start | restart) copy_options "$file" "$name" ;; esac
   done
   for name in "${chosen[@]}"; do
@@ -319,11 +356,15 @@ take_port_lock() {
 
 # start_members MEMBER...: ports, processes, boot lines.
 start_members() {
-  local member
+  local member is_new
   [ "$#" -gt 0 ] || return 0
   for member in "$@"; do
+    is_new=0
+    [ -e "$dir/$member/data" ] || is_new=1
     give_ports "$member"
     launch "$member"
+    # The controllers give ids in the order in which brokers come, and the first one becomes master.
+    if [ "$is_new" = 1 ] && [ -n "$leader" ] && is_replica "$member"; then await_boot "$member"; fi
   done
   for member in "$@"; do
     await_boot "$member"
@@ -332,7 +373,7 @@ start_members() {
 }
 
 start() {
-  local member namesrvs=() brokers=()
+  local member namesrvs=() brokers=() elects=1
   read_clock
   began=$now
   mqbroker=$(orbitmq_program mqbroker) || exit 1
@@ -355,12 +396,20 @@ start() {
   trap 'exit 143' TERM HUP
   take_port_lock
   read_listening_ports
+  give_controller_ports "${namesrvs[@]}"
   start_members "${namesrvs[@]}"
+  await_leader || elects=0
   start_members "${brokers[@]}"
   exec 8>&-
-  if [ -n "$(namesrv_ports running)" ]; then
-    for member in "${brokers[@]}"; do await_registration "$member"; done
+  if [ "$elects" = 0 ]; then
+    [ "${#brokers[@]}" -eq 0 ] || undecided=1
+  elif [ -n "$(namesrv_ports running)" ]; then
+    for member in "${brokers[@]}"; do
+      # For replicas await_in_sync does this, too.
+      if [ -z "$leader" ] || ! is_replica "$member"; then await_registration "$member"; fi
+    done
     [ "${#namesrvs[@]}" -eq 0 ] || await_others
+    await_in_sync || undecided=1
     # Now: whoever started first has learned of it only when the other one came.
     for member in "${brokers[@]}"; do
       ! awaits_decision "$member" || { tell_to_decide "$member" && undecided=1; }
@@ -409,127 +458,6 @@ kill_members() {
   for member in "${chosen[@]}"; do signal_member "$member" KILL; done
   await_end 10 "${chosen[@]}" || true
   clear_progress
-}
-
-# ---- what is told
-
-# state_of MEMBER: running, no route, no answer, stopped or dead, as the head of this file says; by the last
-# answers of the servers.
-state_of() {
-  local port
-  port=$(member_file "$1" port)
-  if ! member_pid "$1" >/dev/null; then
-    if [ -e "$dir/$1/pid" ]; then echo dead; else echo stopped; fi
-  elif [ -z "${answer[${port:-0}]:-}" ]; then
-    echo "no answer"
-  elif is_broker "$1" && ! is_registered "$1" silent; then
-    echo "no route"
-  else
-    echo running
-  fi
-}
-
-address_of() {
-  local port
-  port=$(member_file "$1" port)
-  [ -z "$port" ] || printf '%s:%s\n' "$HOST" "$port"
-}
-
-json_text() {
-  local text=${1//\\/\\\\}
-  printf '"%s"' "${text//\"/\\\"}"
-}
-
-# json_metrics MEMBER: its element, if it shows figures.
-json_metrics() {
-  local at
-  at=$(metrics_address "$1")
-  [ -z "$at" ] || printf ',"metrics":"%s"' "$at"
-}
-
-print_json() {
-  local member between=
-  printf '{"cluster":%s,"dir":%s,"running":%s,"namesrvAddr":%s,"members":[' "$(json_text "$cluster")" \
-    "$(json_text "$dir")" "$([ "$1" = 0 ] && echo true || echo false)" "$(json_text "$(namesrv_addresses)")"
-  for member in "${members[@]}"; do
-    printf '%s{"name":"%s","role":"%s","state":"%s","address":"%s","pid":%s%s}' "$between" "$member" \
-      "$(role_of "$member")" "${state[$member]}" "$(address_of "$member")" \
-      "$(member_pid "$member" || echo null)" "$(json_metrics "$member")"
-    between=,
-  done
-  printf ']}\n'
-}
-
-# paint STATE: padded, and green or red on a terminal.
-paint() {
-  local colour=32
-  [ "$1" = running ] || colour=31
-  if [ -t 1 ] && [ -z "${NO_COLOR:-}" ] && [ "${TERM:-dumb}" != dumb ]; then
-    printf '\033[%dm%-9s\033[0m' "$colour" "$1"
-  else
-    printf '%-9s' "$1"
-  fi
-}
-
-print_table() {
-  local member format='%-14s %-10s %s %-21s %s\n'
-  printf 'Cluster %s in %s\n\n' "$cluster" "$dir"
-  # shellcheck disable=SC2059 # One format for head and rows.
-  printf "$format" MEMBER ROLE "$(printf %-9s STATE)" "LISTENS ON" PID
-  for member in "${members[@]}"; do
-    # shellcheck disable=SC2059
-    printf "$format" "$member" "$(role_of "$member")" "$(paint "${state[$member]}")" \
-      "$(address_of "$member")" "$(member_pid "$member" || true)"
-    if [ "$(member_file "$member" role)" = standalone ]; then
-      printf '%-14s %-10s %-9s %s\n' '' NameServer '' "$HOST:$(member_file "$member" namesrv-port)"
-    fi
-    if shows_metrics "$member"; then
-      printf '%-14s %-10s %-9s %s\n' '' metrics '' "http://$(metrics_address "$member")/metrics"
-    fi
-  done
-}
-
-# to_type PROGRAM: how to call a program of this installation from here, also one that is not built yet.
-to_type() {
-  local path
-  path=$(orbitmq_bin_folder)/$1
-  if [ "$(readlink -f "$(command -v "$1" || true)")" = "$(readlink -f "$path")" ]; then
-    printf '%s\n' "$1"
-  else
-    quoted "$(realpath --relative-base "$PWD" -- "$path")"
-  fi
-}
-
-# name_to_type: how to name this cluster from here, with --dir if it needs that.
-name_to_type() {
-  local named=$cluster
-  [ "$source" = "$orbitmq_home/conf/$cluster" ] || named=$source
-  named=$(quoted "$named")
-  [ "$dir" = "$(realpath -m "data/clusters/$cluster")" ] || named+=" --dir $(quoted "$dir")"
-  printf '%s\n' "$named"
-}
-
-print_next() {
-  local tools=''
-  orbitmq_program mqadmin >/dev/null 2>&1 || tools='   # not there yet: needs the tools'
-  printf '\nNext:\n'
-  printf "  %s clusterList -n '%s'%s\n" "$(to_type mqadmin)" "$(namesrv_addresses)" "$tools"
-  printf "  %s --mode e2e --rate 5000 --seconds 5 --namesrv '%s'%s\n" "$(to_type mqperf)" \
-    "$(namesrv_addresses)" "$tools"
-  printf '  %s stop %s\n' "$(quoted "$0")" "$(name_to_type)"
-}
-
-# report: the table or its JSON; fails when not all run.
-report() {
-  local member wrong=0
-  declare -A state=()
-  ask_members
-  for member in "${members[@]}"; do
-    state[$member]=$(state_of "$member")
-    [ "${state[$member]}" = running ] || wrong=1
-  done
-  if [ "$json" = 1 ]; then print_json "$wrong"; else print_table; fi
-  return "$wrong"
 }
 
 main() {

@@ -2,14 +2,15 @@
 # shellcheck shell=bash disable=SC2154
 # Sourced by cluster.sh: the processes and ports of one cluster, which lives in $dir. Each member has a folder
 # DIR/MEMBER with
-#   role   NameServer, master, slave or standalone
+#   role   NameServer, master, slave, replica (its role is elected) or standalone
 #   port   the port it listens on, kept for the next start; `namesrv-port` beside it for a standalone server
 #   pid    process id and the kernel's start time of it, so that a recycled id is never taken for a member;
 #          `last-pid` once it was stopped, so that the next start needs no room on the disk for it
 #   out    what it printed since its last start
 #   log    what it logs, in files of their own that rotate; `log-begin`: how long it was before that start
 # and, for brokers, broker.conf (a copy: the options changed at run time are written there), data/ and, with
-# metricsExporterType=PROM, `metrics-port`.
+# metricsExporterType=PROM, `metrics-port`. A NameServer that has a file in the cluster has a copy of it, too,
+# namesrv.conf.
 
 readonly HOST=127.0.0.1
 # A member that finds its port taken by somebody who was quicker gets another one, so often.
@@ -80,13 +81,15 @@ ports_of_broker() {
   printf '%s\n' $(($1 - 2)) "$1" $(($1 + 1))
 }
 
-# choose_port namesrv|broker|metrics WANTED: sets `port` to WANTED if that is free, else to the first free one
-# from Apache's usual port on.
+# choose_port namesrv|broker|metrics|controller WANTED: sets `port` to WANTED if that is free, else to the
+# first free one from Apache's usual port on. Controllers begin at a port that depends on the cluster's
+# folder, so that another cluster hardly takes the port of one that is down, and with it that one's brokers.
 choose_port() {
   local kind=$1 wanted=$2 step=1 first=9876 set candidate
   case "$kind" in
     broker) step=10 first=10911 ;;
     metrics) first=5557 ;;
+    controller) first=$((20008 + $(cksum <<<"$dir" | cut -d' ' -f1) % 1000 * 10)) ;;
   esac
   for candidate in ${wanted:+"$wanted"} $(seq "$first" "$step" $((first + 2000 * step))); do
     set=$candidate
@@ -101,7 +104,7 @@ choose_port() {
   fail "no port is free from $first on; stop other clusters first"
 }
 
-# keep_port MEMBER FILE namesrv|broker|metrics: gives it the port of its last start if that is still free.
+# keep_port MEMBER FILE KIND: gives it the port of its last start if that is still free.
 keep_port() {
   local before
   before=$(member_file "$1" "$2")
@@ -177,6 +180,7 @@ role_of() {
       role=master
       [ "$(option_of "$dir/$1/broker.conf" brokerRole)" != SLAVE ] || role=slave
       ;;
+    replica) role=$(replica_role "$1") ;;
   esac
   printf '%s\n' "$role"
 }
@@ -189,9 +193,15 @@ command_of() {
   broker="$at,brokerIP1=$HOST,brokerIP2=$HOST,storePathCommitLog=,haListenPort=0,haMasterAddress="
   ! shows_metrics "$1" ||
     broker+=",metricsPromExporterHost=$HOST,metricsPromExporterPort=$(member_file "$1" metrics-port)"
+  if runs_controller "$1"; then
+    at+=",controllerDLegerPeers=$(controller_peers),controllerStorePath=$home/controller"
+  elif is_replica "$1" && [ "${#controllers[@]}" -gt 0 ]; then
+    broker+=",controllerAddr=$(controller_addresses)"
+  fi
   case "$(member_file "$1" role)" in
     NameServer)
       words=("$mqnamesrv" --set "$at,kvConfigPath=$home/kvConfig.json" --log "$home/log")
+      [ ! -e "$home/namesrv.conf" ] || words+=(-c "$home/namesrv.conf")
       ;;
     standalone)
       words=("$mqbroker" --standalone --namesrv-port "$(member_file "$1" namesrv-port)")
@@ -280,10 +290,12 @@ number_bytes() {
     $(($1 & 255))
 }
 
-# ask_server PORT: what it answers to GET_BROKER_CLUSTER_INFO (106): a NameServer which brokers it knows, a
-# broker that it does not serve this. `closed` when it ends the connection, as one that wants TLS does.
-# Nothing when there is no answer.
+# ask_server PORT: what it answers to the request code in `question`, by default GET_BROKER_CLUSTER_INFO
+# (106): a NameServer which brokers it knows, a broker that it does not serve this. `closed` when it ends the
+# connection, as one that wants TLS does. Nothing when there is no answer.
 ask_server() {
+  local header="{\"code\":$question,\"language\":\"CPP\",\"version\":513,\"opaque\":1,\"flag\":0}"
+  header=$(number_bytes $((${#header} + 4)))$(number_bytes ${#header})$header
   # shellcheck disable=SC2016 # For the bash that timeout runs.
   timeout "$answer_patience" bash -c '
     exec 3<>"/dev/tcp/$1/$2" || exit 1
@@ -291,11 +303,9 @@ ask_server() {
     read -r -a n < <(head -c 4 <&3 | od -An -tu1)
     [ "${#n[@]}" -eq 4 ] || { echo closed; exit 1; }
     head -c $(((n[0] << 24) + (n[1] << 16) + (n[2] << 8) + n[3])) <&3 | tr -d "\0"
-  ' ask "$HOST" "$1" "$cluster_question" 2>/dev/null
+  ' ask "$HOST" "$1" "$header" 2>/dev/null
 }
-cluster_question='{"code":106,"language":"CPP","version":513,"opaque":1,"flag":0}'
-cluster_question="$(number_bytes ${#cluster_question})$cluster_question"
-cluster_question="$(number_bytes $((${#cluster_question} - 12)))$cluster_question"
+question=106
 
 # ask_servers PORT...: sets `answer` of each of them, all at the same time.
 ask_servers() {

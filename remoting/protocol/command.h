@@ -40,6 +40,8 @@ inline constexpr int32_t kFlagOneway = 2;
 // Our extension; Apache's peers ignore it. In a request: the reply may come in several frames if it does not
 // fit into one. In a response: more frames follow, each with a part of the body; the last one has the header.
 inline constexpr int32_t kFlagInParts = 4;
+// Our extension, too. In a request: a broker has passed it on to its master, and nobody may pass it on again.
+inline constexpr int32_t kFlagRelayed = 8;
 
 // The version number that we send: 5.5.0.
 inline constexpr int32_t kProtocolVersion = 513;

@@ -19,8 +19,8 @@
 // although NameServers then list it as 0. Apache calls the in-sync replicas "sync state set".
 namespace orbitmq::proto {
 
-// The body of CONTROLLER_ALTER_SYNC_STATE_SET (1001), of NOTIFY_BROKER_ROLE_CHANGED (1008), and of the replies
-// to 1001, 1003 and 1004.
+// The body of CONTROLLER_ALTER_SYNC_STATE_SET (1001), of NOTIFY_BROKER_ROLE_CHANGED (1008), and of the
+// replies to 1001, 1003 and 1004.
 struct SyncStateSet {
   std::set<BrokerId> sync_state_set{};
   int32_t sync_state_set_epoch = 0;  // In 1001: the epoch of the set that is to be replaced.
@@ -63,11 +63,14 @@ struct ElectedMasterHeader {
   std::string master_address{};
   std::optional<int32_t> master_epoch{};
   std::optional<int32_t> sync_state_set_epoch{};
-  // Our extension, in every reply to 1004: the master is to step down, because another broker will be elected.
+  // Our extension, in every reply to 1004: the master is to step down, because another broker will be
+  // elected.
   std::optional<bool> hand_over{};
+  // Likewise: the last epoch that began with an unclean election; 0 = none.
+  std::optional<int32_t> unclean_epoch{};
   ORBITMQ_FIELDS(ElectedMasterHeader, ORBITMQ_OPTIONAL(master_broker_id), ORBITMQ_OPTIONAL(master_address),
                  ORBITMQ_OPTIONAL(master_epoch), ORBITMQ_OPTIONAL(sync_state_set_epoch),
-                 ORBITMQ_OPTIONAL(hand_over))
+                 ORBITMQ_OPTIONAL(hand_over), ORBITMQ_OPTIONAL(unclean_epoch))
 };
 
 // CONTROLLER_REGISTER_BROKER (1003).
@@ -204,5 +207,7 @@ struct BrokerStandingHeader {
                  ORBITMQ_OPTIONAL(doubtful), ORBITMQ_OPTIONAL(master_silent_millis), ORBITMQ_OPTIONAL(doing))
 };
 inline constexpr int64_t kMasterLost = INT32_MAX;
+// A value of `unfit`. Such a broker would not take the role.
+inline constexpr std::string_view kBeingStopped = "it is being stopped";
 
 }  // namespace orbitmq::proto

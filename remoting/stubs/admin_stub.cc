@@ -18,6 +18,21 @@ Completion<proto::Command> ExpectBytes(Completion<Bytes> done) {
                             [](const proto::Command& reply) { return Result<Bytes>(reply.JoinedBody()); });
 }
 
+Result<AdminStub::Election> ParseElection(const proto::Command& reply) {
+  AdminStub::Election election{.was_master = reply.code == proto::ResponseCode::kControllerMasterStillExist};
+  const Status status = proto::StatusFromResponse(reply.code, reply.remark);
+  if (!status.ok() && !election.was_master) return status;
+  auto header = proto::DecodeHeader<proto::ElectedMasterHeader>(reply);
+  if (!header.ok()) return Status(StatusCode::kCorrupt, header.status().text()).Annotate("response");
+  election.header = *std::move(header);
+  const Bytes bytes = reply.JoinedBody();
+  if (bytes.view().empty()) return election;
+  auto body = proto::DecodeBody<proto::ElectMasterResponseBody>(bytes.view());
+  if (!body.ok()) return body.status();
+  election.body = *std::move(body);
+  return election;
+}
+
 }  // namespace
 
 void AdminStub::UpdateTopic(const Endpoint& to, const proto::CreateTopicRequestHeader& header,
@@ -233,6 +248,46 @@ void AdminStub::ResetMasterFlushOffset(const Endpoint& to, int64_t offset, Durat
   Ask(rpc_, to,
       MakeRequest(RequestCode::kResetMasterFlushOffset, proto::ResetMasterFlushOffsetHeader{offset}), timeout,
       std::move(done));
+}
+
+void AdminStub::GetEpochs(const Endpoint& to, Duration timeout, Completion<proto::EpochEntryCache> done) {
+  Ask(rpc_, to, BareRequest(RequestCode::kGetBrokerEpochCache), timeout, std::move(done));
+}
+
+void AdminStub::GetControllerMetadata(const Endpoint& to, Duration timeout,
+                                      Completion<proto::GetMetaDataResponseHeader> done) {
+  rpc_.Call(to, BareRequest(RequestCode::kControllerGetMetadataInfo), timeout, ExpectHeader(std::move(done)));
+}
+
+void AdminStub::GetControllerConfig(const Endpoint& to, Duration timeout, Completion<std::string> done) {
+  rpc_.Call(to, BareRequest(RequestCode::kGetControllerConfig), timeout, ExpectText(std::move(done)));
+}
+
+void AdminStub::UpdateControllerConfig(const Endpoint& to, const std::string& properties, Duration timeout,
+                                       Completion<std::string> done) {
+  rpc_.Call(to, BareRequest(RequestCode::kUpdateControllerConfig, properties), timeout,
+            ExpectRemark(std::move(done)));
+}
+
+void AdminStub::GetSyncStateData(const Endpoint& to, const proto::BrokerNames& names, Duration timeout,
+                                 Completion<proto::BrokerReplicasInfo> done) {
+  Ask(rpc_, to, BareRequest(RequestCode::kControllerGetSyncStateData, EncodeBody(names)), timeout,
+      std::move(done));
+}
+
+void AdminStub::ElectMaster(const Endpoint& to, const proto::ElectMasterRequestHeader& header,
+                            Duration timeout, Completion<Election> done) {
+  rpc_.Call(to, MakeRequest(RequestCode::kControllerElectMaster, header), timeout,
+            [done = std::move(done)](Result<proto::Command> reply) mutable {
+              if (!reply.ok()) return done(reply.status());
+              done(ParseElection(*reply));
+            });
+}
+
+void AdminStub::CleanBrokerData(const Endpoint& to,
+                                const proto::CleanControllerBrokerDataRequestHeader& header, Duration timeout,
+                                Completion<Done> done) {
+  Ask(rpc_, to, MakeRequest(RequestCode::kCleanBrokerData, header), timeout, std::move(done));
 }
 
 }  // namespace orbitmq::net

@@ -8,6 +8,7 @@
 #include "common/completion.h"
 #include "remoting/protocol/admin_bodies.h"
 #include "remoting/protocol/client_bodies.h"
+#include "remoting/protocol/controller.h"
 #include "remoting/protocol/headers_admin.h"
 #include "remoting/protocol/headers_client.h"
 #include "remoting/protocol/headers_message.h"
@@ -22,7 +23,7 @@
 
 namespace orbitmq::net {
 
-// Requests of administrators to a broker. Calls end like RpcClient::Call, but an error code of the broker
+// Requests of administrators to a broker or a controller. Calls end like RpcClient::Call, but an error code
 // becomes a Status with that wire_code. Threads: any; completions run on the RpcClient's loop. The client
 // must outlive the stub.
 class AdminStub final {
@@ -121,6 +122,30 @@ class AdminStub final {
   void DeleteExpiredLogs(const Endpoint& to, Duration timeout, Completion<Done> done);
   void GetHaStatus(const Endpoint& to, Duration timeout, Completion<proto::HARuntimeInfo> done);
   void ResetMasterFlushOffset(const Endpoint& to, int64_t offset, Duration timeout, Completion<Done> done);
+  // Only brokers in controller mode have epochs.
+  void GetEpochs(const Endpoint& to, Duration timeout, Completion<proto::EpochEntryCache> done);
+
+  // ---- any controller
+  void GetControllerMetadata(const Endpoint& to, Duration timeout,
+                             Completion<proto::GetMetaDataResponseHeader> done);
+  // These two are like GetConfig and UpdateConfig.
+  void GetControllerConfig(const Endpoint& to, Duration timeout, Completion<std::string> done);
+  void UpdateControllerConfig(const Endpoint& to, const std::string& properties, Duration timeout,
+                              Completion<std::string> done);
+
+  // ---- the leader of the controllers; the others answer CONTROLLER_NOT_LEADER
+  // Names that the controller does not know are missing in the answer.
+  void GetSyncStateData(const Endpoint& to, const proto::BrokerNames& names, Duration timeout,
+                        Completion<proto::BrokerReplicasInfo> done);
+  struct Election {
+    proto::ElectedMasterHeader header{};
+    proto::ElectMasterResponseBody body{};
+    bool was_master = false;  // The answer was CONTROLLER_MASTER_STILL_EXIST, which counts as a success.
+  };
+  void ElectMaster(const Endpoint& to, const proto::ElectMasterRequestHeader& header, Duration timeout,
+                   Completion<Election> done);
+  void CleanBrokerData(const Endpoint& to, const proto::CleanControllerBrokerDataRequestHeader& header,
+                       Duration timeout, Completion<Done> done);
 
  private:
   RpcClient& rpc_;

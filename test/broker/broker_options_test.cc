@@ -40,7 +40,7 @@ TEST(BrokerOptionsTest, Apply_KeysThatAskForWhatIsNotHere_EndTheStart) {
   EXPECT_NE(acl.errors[0].find("no access control"), std::string::npos) << acl.errors[0];
   for (const char* line :
        {"authenticationEnabled=TRUE", "authorizationEnabled=true", "storeType=defaultRocksDB",
-        "enableControllerMode=true", "enableDLegerCommitLog=true", "messageStorePlugIn=x.Y",
+        "fetchControllerAddrByDnsLookup=true", "enableDLegerCommitLog=true", "messageStorePlugIn=x.Y",
         "configManagerVersion=v2", "fetchNameSrvAddrByDnsLookup=true", "fetchNamesrvAddrByAddressServer=true",
         "lockInStrictMode=true", "rejectPullConsumerEnable=true", "disableConsumeIfConsumerReadSlowly=true",
         "useStaticSubscription=true"}) {
@@ -85,6 +85,28 @@ TEST(BrokerOptionsTest, RoleAndIdThatContradict_AreRefused) {
   EXPECT_FALSE(resolves(BrokerRole::kAsyncMaster, 1));
   EXPECT_FALSE(resolves(BrokerRole::kSyncMaster, 1));
   EXPECT_FALSE(resolves(BrokerRole::kSlave, 0));
+  EXPECT_FALSE(resolves(BrokerRole::kSlave, -1));
+  EXPECT_FALSE(resolves(BrokerRole::kAsyncMaster, -1));
+}
+
+TEST(BrokerOptionsTest, ControllerMode_NeedsControllers_AndWaitsForAllInSyncUnlessTold) {
+  BrokerOptions options;
+  const auto resolves = [&options](const std::string& more) {
+    options = {};
+    const auto entries = ParseProperties("enableControllerMode=true\nbrokerId=-1\n" + more, "broker.conf");
+    return ApplyConfig(BindBrokerOptions(options), *entries, ApplyMode::kStart).status().ok() &&
+           ResolveDefaults({.host_name = "h", .ip = "10.0.0.1"}, options).ok();
+  };
+  for (const char* more : {"", "controllerAddr=a", "controllerAddr=a:1\nhaMasterAddress=m:1",
+                           "controllerAddr=a:1\nfetchControllerAddrByDnsLookup=true"}) {
+    EXPECT_FALSE(resolves(more)) << more;
+  }
+  EXPECT_TRUE(resolves("controllerAddr=a:1;b:1;c:1\nbrokerRole=SYNC_MASTER\nminInSyncReplicas=3"));
+  EXPECT_EQ(options.broker_role, BrokerRole::kSlave);
+  EXPECT_TRUE(options.all_ack_in_sync_state_set);
+  EXPECT_EQ(options.controller_heartbeat_timeout, Millis(1500));
+  EXPECT_TRUE(resolves("controllerAddr=a:1\nallAckInSyncStateSet=false"));
+  EXPECT_FALSE(options.all_ack_in_sync_state_set);
 }
 
 }  // namespace

@@ -168,6 +168,8 @@ const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetAllMessageRequestMode, Bare},
     {Code::kExchangeBrokerHaInfo, Sample<proto::ExchangeHAInfoRequestHeader>},
     {Code::kGetBrokerHaStatus, Sample<proto::GetBrokerHaStatusRequestHeader>},
+    {Code::kGetBrokerEpochCache, Bare},
+    {Code::kNotifyBrokerRoleChanged, Bare},
     {Code::kPopMessage, Sample<proto::PopMessageRequestHeader>},
     {Code::kAckMessage, Sample<proto::AckMessageRequestHeader>},
     {Code::kPeekMessage, Sample<proto::PeekMessageRequestHeader>},

@@ -18,6 +18,7 @@ orbitmq_test(NAME client_test
     routing_test.cc
     transaction_test.cc
     pull_consumer_core_test.cc
+    master_watch_test.cc
   DEPS client sim)
 
 # Real threads and sockets.

@@ -3,4 +3,10 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME distribution_scripts LABEL e2e OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py"
     "${PROJECT_SOURCE_DIR}/distribution" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
-  TARGETS mqnamesrv mqbroker)
+    $<TARGET_FILE:mqcontroller>
+  TARGETS mqnamesrv mqbroker mqcontroller)
+orbitmq_script_test(NAME distribution_samples LABEL e2e OWN_NETWORK TIMEOUT 500
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/samples_test.py"
+    "${PROJECT_SOURCE_DIR}/distribution" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
+    $<TARGET_FILE:mqcontroller> $<TARGET_FILE:e2e_client>
+  TARGETS mqnamesrv mqbroker mqcontroller e2e_client)

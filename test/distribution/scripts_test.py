@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The scripts of distribution/bin, as an operator runs them: whole clusters, shutdown, and every mistake.
 
-usage: scripts_test.py DISTRIBUTION_DIR MQNAMESRV MQBROKER [CASE...]
+usage: scripts_test.py DISTRIBUTION_DIR MQNAMESRV MQBROKER MQCONTROLLER [CASE...]
 
 Each case has an installation of its own, so that `mqshutdown` finds no other test's servers.
 """
@@ -244,6 +244,9 @@ def mistakes_of_the_command_line(site):
         (site.folder / f"twice/{name}.properties").write_text("brokerName=same\nbrokerId=0\n")
     site.refused("start", site.folder / "twice",
                  says=["one.properties", "other.properties", "brokerName=same"])
+    (site.folder / "apart").mkdir()
+    shutil.copy(site.home / "conf/controller.conf", site.folder / "apart")
+    site.refused("start", site.folder / "apart", says=["controller.conf", "enableControllerInNamesrv=true"])
 
 
 @case
@@ -528,7 +531,8 @@ def mqshutdown_ends_what_runs(site):
 @case
 def launchers_run_under_sh(site):
     """`sh bin/mqbroker`, as Apache's manuals have it, also through a link from elsewhere."""
-    for program, option in (("mqbroker", "brokerName"), ("mqnamesrv", "listenPort")):
+    for program, option in (("mqbroker", "brokerName"), ("mqnamesrv", "listenPort"),
+                            ("mqcontroller", "controllerDLegerPeers")):
         link = site.folder / f"link-to-{program}"
         link.symlink_to(site.home / "bin" / program)
         for path in (site.home / "bin" / program, link):
@@ -538,8 +542,8 @@ def launchers_run_under_sh(site):
 
 
 def main():
-    words = sys.argv[1:4]
-    return run_cases(chosen_cases(CASES, sys.argv[4:]), lambda folder: Site(words, folder))
+    words = sys.argv[1:5]
+    return run_cases(chosen_cases(CASES, sys.argv[5:]), lambda folder: Site(words, folder))
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 #include "common/check.h"
 #include "remoting/protocol/admin_bodies.h"
 #include "remoting/protocol/client_bodies.h"
+#include "remoting/protocol/controller.h"
 #include "remoting/protocol/heartbeat.h"
 #include "remoting/protocol/offset_bodies.h"
 #include "remoting/protocol/register_broker.h"
@@ -32,7 +33,8 @@ using AllBodies =
              SubscriptionGroupConfig, SubscriptionGroupList, SubscriptionGroupWrapper, TopicConfig,
              TopicConfigAndMappingSerializeWrapper, TopicConfigAndQueueMapping, TopicConfigSerializeWrapper,
              TopicList, TopicQueueMappingDetail, TopicQueueMappingInfo, TopicRouteData, TopicStatsTable,
-             UnlockBatchRequestBody>;
+             UnlockBatchRequestBody, SyncStateSet, ElectMasterResponseBody, BrokerReplicasInfo,
+             EpochEntryCache>;
 
 template <class Body>
 bool ReadBody(std::string_view input) {

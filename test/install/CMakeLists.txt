@@ -3,7 +3,7 @@
 if(TARGET orbitmq)
   find_program(BASH_PROGRAM bash REQUIRED)
   set(installed_programs)
-  foreach(program IN ITEMS mqadmin mqbroker mqnamesrv mqperf)
+  foreach(program IN ITEMS mqadmin mqbroker mqcontroller mqnamesrv mqperf)
     if(TARGET ${program})
       list(APPEND installed_programs ${program})
     endif()

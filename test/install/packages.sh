@@ -38,7 +38,9 @@ dependencies_are_real() {
         { echo "$package needs $name"; return 1; }
     done
   done
-  dpkg-deb -f "$scratch"/made/orbitmq-server_*.deb Depends | grep -q libevent
+  dpkg-deb -f "$scratch"/made/orbitmq-server_*.deb Depends | grep -q libevent || return 1
+  dpkg-deb -f "$scratch"/made/orbitmq-server_*.deb Depends | grep -q libraft || return 1
+  ! dpkg-deb -f "$scratch"/made/liborbitmq_*.deb Depends | grep libraft
 }
 
 holds() {
@@ -94,7 +96,7 @@ calls_of() {
 
 upgrade_restarts() {
   [ "$(calls_of postinst configure 0.0.9)" = "systemctl --system daemon-reload
-deb-systemd-invoke try-restart orbitmq-namesrv.service orbitmq-broker@*.service" ]
+deb-systemd-invoke try-restart orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@*.service" ]
 }
 
 installation_starts_nothing() {
@@ -102,18 +104,19 @@ installation_starts_nothing() {
 }
 
 removal_stops_and_disables() {
-  [ "$(calls_of prerm remove)" = "deb-systemd-invoke stop orbitmq-namesrv.service orbitmq-broker@*.service
-systemctl --no-reload disable orbitmq-namesrv.service orbitmq-broker@.service" ] || return 1
+  [ "$(calls_of prerm remove)" = \
+    "deb-systemd-invoke stop orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@*.service
+systemctl --no-reload disable orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@.service" ] ||
+    return 1
   [ "$(calls_of postrm remove)" = "systemctl --system daemon-reload" ] || return 1
   [ -z "$(calls_of prerm upgrade 9.9)" ]
 }
 
 # The links that the administrator made, by systemctl itself, which needs no systemd for it.
 removal_leaves_no_links() {
-  local units="orbitmq-namesrv.service orbitmq-broker@broker-a.service orbitmq-broker@broker-b.service"
-  # shellcheck disable=SC2086 # One word for each unit.
-  systemctl --root="$root" enable $units || return 1
-  [ "$(find "$root/etc/systemd" -type l | wc -l)" -eq 3 ] || return 1
+  systemctl --root="$root" enable orbitmq-{namesrv,controller,broker@broker-a,broker@broker-b}.service ||
+    return 1
+  [ "$(find "$root/etc/systemd" -type l | wc -l)" -eq 4 ] || return 1
   calls_of prerm remove | sed -n 's/^systemctl //p' | xargs systemctl --root="$root" || return 1
   [ "$(find "$root/etc/systemd" -type l | wc -l)" -eq 0 ]
 }
@@ -143,13 +146,13 @@ units_are_right() {
   done
   cp "$scratch/units/orbitmq-broker@.service" "$scratch/units/orbitmq-broker@broker-a.service"
   systemd-analyze verify --man=no --recursive-errors=no "$scratch/units/orbitmq-namesrv.service" \
-    "$scratch/units/orbitmq-broker@broker-a.service"
+    "$scratch/units/orbitmq-controller.service" "$scratch/units/orbitmq-broker@broker-a.service"
 }
 
 units_are_tight() {
   # 10 is open, 0 closed; the threshold is ten times that.
   local unit
-  for unit in orbitmq-namesrv orbitmq-broker@broker-a; do
+  for unit in orbitmq-namesrv orbitmq-controller orbitmq-broker@broker-a; do
     systemd-analyze security --offline=true --no-pager --threshold=20 "$scratch/units/$unit.service" ||
       return 1
   done
@@ -161,11 +164,15 @@ check "dependencies" dependencies_are_real
 check "dpkg -i" install_all
 check "server" holds usr/bin/mqbroker usr/bin/mqnamesrv usr/bin/mqshutdown usr/share/orbitmq/bin/mqbroker \
   usr/share/orbitmq/conf/2m-noslave etc/orbitmq/broker-a.conf etc/orbitmq/namesrv.conf
+check "controller" holds usr/bin/mqcontroller usr/share/orbitmq/bin/mqcontroller \
+  usr/share/orbitmq/conf/3-replicas etc/orbitmq/controller.conf
 check "tools" holds usr/bin/mqadmin usr/bin/mqstore usr/bin/mqperf usr/share/man/man1/mqadmin.1 \
   usr/share/bash-completion/completions/mqadmin usr/share/orbitmq/bin/mqadmin
 check "library and headers" holds usr/lib/liborbitmq.so usr/include/orbitmq/producer.h \
   usr/lib/pkgconfig/orbitmq-client.pc
 check "configuration of the package" "$root/usr/bin/mqbroker" -c "$root/etc/orbitmq/broker-a.conf" -m
+check "configuration of the controller" "$root/usr/bin/mqcontroller" -c "$root/etc/orbitmq/controller.conf" \
+  --strict -p
 check "a message goes through" serves
 check "stops" "$root/usr/bin/mqcluster" stop standalone --dir "$scratch/cluster"
 check "an edited configuration stays" configuration_stays

@@ -242,10 +242,10 @@ END
 check "example: graceful_stop" stops_on_sigterm
 [ -z "$broker" ] || kill "$broker" || true
 broker=
-for program in mqnamesrv mqbroker mqperf; do
+for program in mqnamesrv mqcontroller mqbroker mqperf; do
   check "installed program: $program" starts "$prefix/bin/$program" -h
 done
-for program in mqnamesrv mqbroker mqadmin; do
+for program in mqnamesrv mqcontroller mqbroker mqadmin; do
   check "launcher: $program" sh "$prefix/share/orbitmq/bin/$program" -h
 done
 check "mqshutdown" "$prefix/bin/mqshutdown" -h

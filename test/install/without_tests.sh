@@ -41,7 +41,7 @@ says_only_what_was_asked_for() {
   local said
   said=$(cmake --install "$tree" --prefix "$scratch/server" --component server | grep 'because not built') ||
     return 1
-  grep mqnamesrv <<<"$said" && ! grep mqadmin <<<"$said"
+  grep mqnamesrv <<<"$said" && grep mqcontroller <<<"$said" && ! grep mqadmin <<<"$said"
 }
 
 # Each part comes with the launchers of its own programs, and they work without the other part.
@@ -70,6 +70,7 @@ sdk_needs_little() {
   done
   cmake -G Ninja -S "$scratch/sdk" -B "$scratch/sdk/build" -DORBITMQ_SDK_ONLY=ON \
     -DCMAKE_DISABLE_FIND_PACKAGE_{gflags,mimalloc,spdlog,GTest,Python3}=ON || return 1
+  ! grep '^RAFT_' "$scratch/sdk/build/CMakeCache.txt" || return 1
   ninja -C "$scratch/sdk/build" -t commands all | grep ' -c ' | sort >"$scratch/all" || return 1
   ninja -C "$scratch/sdk/build" -t commands sdk | grep ' -c ' | sort | cmp - "$scratch/all"
 }

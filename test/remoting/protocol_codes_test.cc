@@ -12,6 +12,7 @@ TEST(CodesTest, Names_AreApaches) {
   EXPECT_EQ(RequestCodeName(310), "SEND_MESSAGE_V2");
   EXPECT_EQ(RequestCodeName(RequestCode::kGetRouteinfoByTopic), "GET_ROUTEINFO_BY_TOPIC");
   EXPECT_EQ(RequestCodeName(200070), "POP_LITE_MESSAGE");
+  EXPECT_EQ(RequestCodeName(900219), "CONTROLLER_RAFT");
   EXPECT_EQ(RequestCodeName(9999), "UNKNOWN");
   EXPECT_EQ(RequestCodeName(-1), "UNKNOWN");
   EXPECT_EQ(ResponseCodeName(0), "SUCCESS");

@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "remoting/protocol/controller.h"
 #include "remoting/protocol/headers.h"
 #include "remoting/protocol/transaction_bodies.h"
 #include "test/remoting/protocol_fixtures.h"
@@ -49,7 +50,11 @@ using AllHeaders = std::tuple<
     SendMessageResponseHeader, PullMessageResponseHeader, ConsumerSendMsgBackRequestHeader,
     EndTransactionRequestHeader, CheckTransactionStateRequestHeader, ReplyMessageRequestHeader,
     RecallMessageRequestHeader, RecallMessageResponseHeader, SendMessageRequestHeader,
-    PullMessageRequestHeader, RpcRequestHeader, TopicRequestHeader>;
+    PullMessageRequestHeader, RpcRequestHeader, TopicRequestHeader, AlterSyncStateSetRequestHeader,
+    AlterSyncStateSetResponseHeader, ElectMasterRequestHeader, ElectedMasterHeader,
+    RegisterBrokerToControllerRequestHeader, GetReplicaInfoRequestHeader, GetMetaDataResponseHeader,
+    CleanControllerBrokerDataRequestHeader, NextBrokerIdHeader, ApplyBrokerIdRequestHeader,
+    BrokerStandingHeader>;
 
 // Gives every field a value of its own, so that none can be mistaken for another.
 class Filler final {

@@ -43,6 +43,9 @@ orbitmq_program(NAME orbitmq_sim_run
     order_simulation.cc
     checkers/pop.cc
     pop_simulation.cc
+    checkers/failover.cc
+    failover_load.cc
+    failover_simulation.cc
   DEPS sim_nodes sim broker client namesrv store stubs remoting protocol common)
 # In a source of its own, so that a new commit compiles nothing else.
 file(CONFIGURE OUTPUT commit.cc CONTENT "extern const char kSimulatedCommit[] = \"${ORBITMQ_COMMIT}\";\n")
@@ -104,6 +107,12 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_quorum LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --quorum --seeds ${quorum_seeds})
+set(failover_seeds 1..36)
+if(ORBITMQ_SANITIZE)
+  set(failover_seeds 1..4)
+endif()
+orbitmq_script_test(NAME sim_failover LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --failover --seeds ${failover_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 

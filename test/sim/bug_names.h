@@ -8,7 +8,7 @@
 namespace orbitmq::sim {
 
 // Which simulation a seed runs.
-enum class Scene : uint8_t { kWhole, kFilters, kOrdered, kReplication, kStandby, kPop, kQuorum };
+enum class Scene : uint8_t { kWhole, kFilters, kOrdered, kReplication, kStandby, kPop, kQuorum, kFailover };
 
 // The names by which orbitmq_sim knows the planted bugs; every one of common/planted_bug.h stands here.
 struct BugName {
@@ -68,6 +68,16 @@ inline constexpr BugName kBugNames[] = {
     {"timer-done-if-refused", Bug::kTimerDoneIfRefused, Scene::kWhole, 23},
     {"forget-timers", Bug::kForgetTimers, Scene::kWhole, 6},
     {"ignore-recall", Bug::kIgnoreRecall, Scene::kWhole, 6},
+    {"vote-counts-twice", Bug::kVoteCountsTwice, Scene::kFailover},
+    {"vote-with-empty-disk", Bug::kVoteWithEmptyDisk, Scene::kFailover},
+    {"elect-unclean", Bug::kElectUnclean, Scene::kFailover},
+    {"deposed-alters-set", Bug::kDeposedAltersSet, Scene::kFailover},
+    {"shrink-alone", Bug::kShrinkAlone, Scene::kFailover},
+    {"join-early", Bug::kJoinEarly, Scene::kFailover},
+    {"cut-too-far", Bug::kCutTooFar, Scene::kFailover},
+    {"keep-differing-end", Bug::kKeepDifferingEnd, Scene::kFailover},
+    {"show-unconfirmed", Bug::kShowUnconfirmed, Scene::kFailover},
+    {"forget-offset-journal", Bug::kForgetOffsetJournal, Scene::kFailover},
 };
 
 }  // namespace orbitmq::sim

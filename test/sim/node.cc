@@ -125,6 +125,8 @@ Status NamesrvNode::Boot(SimEnv& env) {
   namesrv::NamesrvOptions options;
   options.listen_port = kPort;
   options.kv_config_path = "/namesrv/kvConfig.json";
+  options.enable_controller = controller_.has_value();
+  if (controller_) options.controller = *controller_;
   auto server = namesrv::Namesrv::Start(env, std::move(options));
   if (!server.ok()) return server.status();
   server_ = *std::move(server);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -65,6 +66,9 @@ class Node {
   void Kill(SimEnv::Loss loss);
   // In order; one that takes longer than kStopTimeMax is a finding and is killed.
   void Stop();
+  void Pause(Duration span) {
+    if (up()) env_->Pause(span);
+  }
 
   NodeKind kind() const { return kind_; }
   State state() const { return state_; }
@@ -103,6 +107,8 @@ class NamesrvNode final : public Node {
   NamesrvNode(World& world, const NodeSpec& spec) : Node(world, NodeKind::kNamesrv, spec) {}
   static constexpr uint16_t kPort = 9876;
   Endpoint address() { return {host().ip, kPort}; }
+  // From its next start on.
+  void RunController(controller::ControllerOptions options) { controller_ = std::move(options); }
 
  protected:
   Status Boot(SimEnv& env) override;
@@ -111,6 +117,7 @@ class NamesrvNode final : public Node {
 
  private:
   std::unique_ptr<namesrv::Namesrv> server_;
+  std::optional<controller::ControllerOptions> controller_;
 };
 
 class BrokerNode final : public Node {

@@ -68,6 +68,10 @@ std::unique_ptr<Executor> SimEnv::NewExecutor(ExecutorOptions options) {
   return std::make_unique<SimExecutor>(scheduler_, std::move(queue));
 }
 
+void SimEnv::Pause(Duration span) {
+  for (const auto& queue : queues_) queue->busy_until = std::max(queue->busy_until, scheduler_.now() + span);
+}
+
 void SimEnv::MarkKilled() {
   ORBITMQ_CHECK(scheduler_.current() == nullptr, "a process is killed from outside of its tasks");
   killed_ = true;

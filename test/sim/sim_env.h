@@ -61,6 +61,8 @@ class SimEnv final : public Env {
 
   enum class Loss : uint8_t { kProcess /* kill -9 */, kPower /* and the page cache */ };
   void MarkKilled();
+  // Nothing of this process runs for so long, as after SIGSTOP. Its connections stay open.
+  void Pause(Duration span);
   void FinishKill(Loss loss);
   bool killed() const { return killed_; }
   SimHost& host() { return host_; }

@@ -16,6 +16,7 @@
 #include "common/planted_bug.h"
 #include "common/strings.h"
 #include "test/sim/bug_names.h"
+#include "test/sim/failover_simulation.h"
 #include "test/sim/filter_simulation.h"
 #include "test/sim/order_simulation.h"
 #include "test/sim/pop_simulation.h"
@@ -41,6 +42,7 @@ constexpr char kUsage[] =
     "  --ordered       ordered and broadcasting consumers\n"
     "  --pop           consumers that pop\n"
     "  --quorum        a master and two slaves\n"
+    "  --failover      three brokers whose master is elected\n"
     "  --seeds A..B    one line per seed, each in a process of its own (default 1..50)\n"
     "  --more-seeds L  these seeds as well\n"
     "  --seed N        this seed alone, in this process; with --trace every log line goes to stderr\n"
@@ -109,6 +111,8 @@ SimulationReport RunScene(Scene scene, const SimulationOptions& options) {
       return RunPopSimulation(options);
     case Scene::kQuorum:
       return RunQuorumSimulation(options);
+    case Scene::kFailover:
+      return RunFailoverSimulation(options);
     case Scene::kWhole:
       break;
   }
@@ -175,7 +179,7 @@ int RunSeeds(const std::vector<uint64_t>& seeds, Scene scene) {
     if (child.verdict == Verdict::kOk) continue;
     worst = child.verdict;
     worst_seed = seed;
-    std::printf("again with: orbitmq_sim --seed %llu --trace (commit %s)\n",
+    std::printf("again with: the same flags and --seed %llu --trace (commit %s)\n",
                 static_cast<unsigned long long>(seed), kSimulatedCommit);
   }
   if (worst != Verdict::kOk) {
@@ -312,6 +316,8 @@ bool Parse(int argc, char** argv, Arguments& arguments) {
       arguments.scene = Scene::kStandby;
     } else if (name == "--pop") {
       arguments.scene = Scene::kPop;
+    } else if (name == "--failover") {
+      arguments.scene = Scene::kFailover;
     } else if (name == "--quorum") {
       arguments.scene = Scene::kQuorum;
     } else if (i + 1 >= argc || !ParseOption(name, argv[i + 1], arguments)) {

@@ -61,7 +61,7 @@ void Scheduler::DrainAndClose(const std::shared_ptr<RunQueue>& queue) {
   queue->open = false;
   if (current_ == queue.get()) return;  // Stopped from its own task: the rest still runs, in turn.
   while (!queue->tasks.empty()) RunFront(queue);
-  std::erase(ready_, queue);
+  DropAndClose(queue);  // Its timers go now, as a thread's do.
 }
 
 void Scheduler::DropAndClose(const std::shared_ptr<RunQueue>& queue) {

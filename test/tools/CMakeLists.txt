@@ -3,8 +3,8 @@ orbitmq_test(NAME mqstore_test
   SRCS mqstore_test.cc
   DEPS mqstore_parts store remoting common golden temp_directory)
 orbitmq_test(NAME mqadmin_test
-  SRCS command_table_test.cc doctor_test.cc master_switch_test.cc mqadmin_driver_test.cc mqadmin_test.cc
-       tls_choice_test.cc trace_record_test.cc
+  SRCS command_table_test.cc controller_findings_test.cc controller_view_test.cc doctor_test.cc
+       master_switch_test.cc mqadmin_driver_test.cc mqadmin_test.cc tls_choice_test.cc trace_record_test.cc
   DEPS mqadmin_parts remoting common temp_directory)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME mqstore_program LABEL e2e
@@ -20,6 +20,10 @@ orbitmq_script_test(NAME mqadmin_program LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_program_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker group_member)
+orbitmq_script_test(NAME mqadmin_controller LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_controller_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_faults LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_faults_test.py"
           "${PROJECT_BINARY_DIR}/bin"

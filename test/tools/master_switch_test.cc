@@ -65,6 +65,16 @@ TEST(MasterSwitch, OnlySlave_GetsTheMastersRole) {
   EXPECT_EQ(PlanSwitch(kName, members, {.role = "ASYNC_MASTER"})->role, "ASYNC_MASTER");
 }
 
+TEST(MasterSwitch, GroupWithController_IsRefused) {
+  std::vector<GroupMember> members{Dead(Master()), Slave(2, "10.0.0.2:10911")};
+  members[1].has_controller = true;
+  EXPECT_NE(Refusal(members, {.force = true}).find("mqadmin electMaster -bn broker-a"), std::string::npos);
+  GroupMember returning = Member(kMasterId, "10.0.0.3:10911");
+  returning.has_controller = true;
+  const std::vector<GroupMember> manual{Master()};
+  EXPECT_NE(PlanRejoin(kName, manual, returning, "").status().text().find("electMaster"), std::string::npos);
+}
+
 TEST(MasterSwitch, Target_ByIdOrAddress) {
   const std::vector<GroupMember> members{Master(), Slave(1, "10.0.0.2:10911"), Slave(5, "10.0.0.3:10911", 7)};
   EXPECT_EQ(PlanSwitch(kName, members, {.target = "1"})->target, 1u);

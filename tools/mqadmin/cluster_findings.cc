@@ -6,6 +6,7 @@
 
 #include "common/shortage.h"
 #include "common/strings.h"
+#include "tools/mqadmin/controller_findings.h"
 #include "tools/mqadmin/counted.h"
 #include "tools/mqadmin/java_format.h"
 #include "tools/mqadmin/master_switch.h"
@@ -187,7 +188,8 @@ void ExamineReplication(const BrokerFacts& master, size_t slaves, Findings& to) 
   const auto& connected = master.replication->ha_connection_info;
   if (connected.size() < slaves) {
     Error(to, PlaceOf(master), StrCat(connected.size(), " of ", slaves, " slaves are connected to it"),
-          "see the log of the slave that is missing: its haMasterAddress, haListenPort, firewalls");
+          StrCat("see the log of the slave that is missing: its ",
+                 HasController(master) ? "controllerAddr" : "haMasterAddress", ", haListenPort, firewalls"));
   }
   for (const proto::HAConnectionRuntimeInfo& slave : connected) {
     if (proto::InStep(slave)) continue;
@@ -205,8 +207,13 @@ void ExamineGroups(const ClusterFacts& facts, Findings& to) {
     const auto master = std::find_if(members.begin(), members.end(),
                                      [](const BrokerFacts* one) { return one->id == kMasterId; });
     if (master == members.end()) {
+      if (ControllersMissMaster(facts, name)) continue;
       Error(to, name, "no master is registered: it takes no messages",
-            "start the master; if it runs already, an ERROR line of its log says why it does not lead");
+            HasController(members)
+                ? StrCat("see whom the controllers have elected, and that broker's log: mqadmin "
+                         "getSyncStateSet -b ",
+                         name)
+                : "start the master; if it runs already, an ERROR line of its log says why it does not lead");
       continue;
     }
     if (!(*master)->reached.ok()) continue;
@@ -308,6 +315,7 @@ std::vector<Finding> Examine(const ClusterFacts& facts) {
   ExamineNameServers(facts, findings);
   ExamineBrokers(facts, findings);
   ExamineGroups(facts, findings);
+  ExamineControllers(facts, findings);
   ExamineLost(facts, findings);
   ExamineWiped(facts, findings);
   ExamineActingMasters(facts, findings);

@@ -12,12 +12,14 @@
 #include "orbitmq/status.h"
 #include "remoting/protocol/admin_bodies.h"
 #include "remoting/protocol/topic_config.h"
+#include "tools/mqadmin/controller_facts.h"
 
 namespace orbitmq::tools {
 
 // The data that `doctor` has collected, and the problems that it finds in them. This file does no I/O.
 
 enum class Severity : uint8_t {
+  kHint,     // It works as it was set up, but could be set up better.
   kWarning,  // It works, but not well or not for long.
   kError,    // Clients cannot use something that they need.
 };
@@ -57,12 +59,20 @@ struct RouteFacts {
   std::set<std::string> broker_names{};
 };
 
+// The controllers that form one Raft group.
+struct QuorumFacts {
+  std::vector<ControllerFacts> controllers{};
+  Status groups_told{};  // Whether their leader, if they have one, answered the question for `groups`.
+  std::map<std::string, proto::ReplicasInfo> groups{};  // By broker name.
+};
+
 struct ClusterFacts {
   std::vector<NameServerFacts> name_servers{};
   std::vector<BrokerFacts> brokers{};
   std::vector<RouteFacts> routes{};
   // Broker names without any registered broker, and the address of the last one; see ClusterInfo.
   std::map<std::string, std::string> lost{};
+  std::vector<QuorumFacts> quorums{};  // Empty unless a broker is in controller mode.
 };
 
 // Sorted: errors first, then by place.

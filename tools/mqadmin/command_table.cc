@@ -46,14 +46,14 @@ const std::vector<const CommandSpec*>& AllCommands() {
   static const std::vector<const CommandSpec*> all = [] {
     std::vector<const CommandSpec*> joined;
     for (const auto& table :
-         {TopicCommands(),        TopicChangeCommands(), GroupCommands(),         GroupChangeCommands(),
-          WhyCommands(),          MonitorCommands(),     OffsetCommands(),        ConnectionCommands(),
-          BrokerCommands(),       ClusterCommands(),     DoctorCommands(),        ReplicationCommands(),
-          SwitchMasterCommands(), MessageCommands(),     PrintCommands(),         CompactionCommands(),
-          TransactionCommands(),  TimerCommands(),       TraceCommands(),         SendCommands(),
-          ProduceCommands(),      ConsumeCommands(),     BenchCommands(),         StatsCommands(),
-          TopCommands(),          ExportCommands(),      ExportMetricsCommands(), NamesrvCommands(),
-          OwnCommands()}) {
+         {TopicCommands(),        TopicChangeCommands(), GroupCommands(),   GroupChangeCommands(),
+          WhyCommands(),          MonitorCommands(),     OffsetCommands(),  ConnectionCommands(),
+          BrokerCommands(),       ClusterCommands(),     DoctorCommands(),  ReplicationCommands(),
+          SwitchMasterCommands(), ControllerCommands(),  MessageCommands(), PrintCommands(),
+          CompactionCommands(),   TransactionCommands(), TimerCommands(),   TraceCommands(),
+          SendCommands(),         ProduceCommands(),     ConsumeCommands(), BenchCommands(),
+          StatsCommands(),        TopCommands(),         ExportCommands(),  ExportMetricsCommands(),
+          NamesrvCommands(),      OwnCommands()}) {
       for (const CommandSpec& command : table) joined.push_back(&command);
     }
     // A subject may have commands in several tables, but its heading must appear only once.

@@ -27,6 +27,16 @@ Status CheckOurs(const GroupMember& member) {
                        "its configuration file and start it anew"));
 }
 
+// A role that is set by hand would contradict what the controllers have decided.
+Status CheckNoController(const std::string& broker, Members members) {
+  if (std::ranges::none_of(members, &GroupMember::has_controller)) return {};
+  return Refuse(
+      StrCat("controllers elect the master of ", broker,
+             " (enableControllerMode), and an old master rejoins by itself. Nothing was changed; to "
+             "choose the master: mqadmin electMaster -bn ",
+             broker, " -b HOST:PORT"));
+}
+
 // What the master reports about the connection of this slave. The port of a connection is random, so only the
 // host can identify the slave. Null if that is not possible.
 const proto::HAConnectionRuntimeInfo* ConnectionOf(const GroupMember& master, Members members,
@@ -138,6 +148,7 @@ int64_t GroupMember::log_end() const {
 }
 
 Result<SwitchPlan> PlanSwitch(const std::string& broker, Members members, const SwitchWish& wish) {
+  if (Status manual = CheckNoController(broker, members); !manual.ok()) return manual;
   const auto at = std::find_if(members.begin(), members.end(),
                                [](const GroupMember& one) { return one.id == kMasterId; });
   const GroupMember* master = at == members.end() ? nullptr : &*at;
@@ -182,6 +193,8 @@ Result<SwitchPlan> PlanSwitch(const std::string& broker, Members members, const 
 
 Result<RejoinPlan> PlanRejoin(const std::string& broker, Members members, const GroupMember& returning,
                               const std::string& role) {
+  if (Status manual = CheckNoController(broker, members); !manual.ok()) return manual;
+  if (Status manual = CheckNoController(broker, {&returning, 1}); !manual.ok()) return manual;
   if (Status ours = CheckOurs(returning); !ours.ok()) return ours;
   const std::string address = returning.address.ToString();
   if (returning.name != broker) {

@@ -29,6 +29,7 @@ struct GroupMember {
   std::string role{};  // brokerRole from its configuration.
   // The broker can change its role while it runs. Only ours can; Apache's just store the new role.
   bool changes_role = false;
+  bool has_controller = false;  // Controllers decide its role.
   proto::HARuntimeInfo replication{};
   std::string follows{};  // The replication address of a slave's master, even if the master is down.
 

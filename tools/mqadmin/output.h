@@ -53,6 +53,8 @@ class Output final {
   Output(std::ostream& stream, OutputForm form) : stream_(stream), form_(form) {}
 
   bool json() const { return form_ == OutputForm::kJson; }
+  // Whether text goes to a file or a pipe, where a script may expect exactly the lines of Java's mqadmin.
+  bool for_scripts() const { return !json() && !terminal_; }
   // For terminals: escapes control characters in texts from servers and messages. Files and pipes get every
   // byte unchanged.
   void set_terminal() { terminal_ = true; }

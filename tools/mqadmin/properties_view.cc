@@ -51,6 +51,11 @@ std::string PropertyLine(std::string_view key, std::string_view value) {
   return StrCat(Escaped(key), "=", Escaped(value), "\n");
 }
 
+bool InControllerMode(const std::map<std::string, std::string>& config) {
+  const auto mode = config.find("enableControllerMode");
+  return mode != config.end() && mode->second == "true";
+}
+
 void PrintProperties(Output& out, std::string_view server, std::string_view text) {
   std::string object = "{";
   for (const auto& [key, value] : ParseProperties(text)) {

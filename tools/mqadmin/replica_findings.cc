@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/strings.h"
+#include "tools/mqadmin/properties_view.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -20,6 +21,7 @@ int64_t NumberOf(const BrokerFacts& broker, const std::string& key, int64_t othe
 }
 
 bool SaysMaster(const BrokerFacts& broker) {
+  if (HasController(broker)) return broker.replication && broker.replication->master;
   const std::string role = ConfigOf(broker, "brokerRole");
   return role == "SYNC_MASTER" || role == "ASYNC_MASTER";
 }
@@ -32,6 +34,8 @@ void ExamineIdentity(const BrokerFacts& broker, Findings& to) {
                   "give each broker an address and a port of its own (brokerIP1, listenPort)"});
     return;
   }
+  // The controllers give the id, whatever the configuration says.
+  if (HasController(broker)) return;
   const auto id = ParseInt<int64_t>(ConfigOf(broker, "brokerId"));
   if (!id || *id == static_cast<int64_t>(broker.id)) return;
   to.push_back({Severity::kError, PlaceOf(broker),
@@ -46,10 +50,13 @@ void ExamineMasters(std::span<const BrokerFacts* const> replicas, Findings& to) 
     if (broker->reached.ok() && SaysMaster(*broker)) masters.push_back(broker->address);
   }
   if (masters.size() < 2) return;
-  to.push_back({Severity::kError, replicas.front()->name,
-                StrCat(masters.size(), " brokers say that they are its master: ", Join(masters, ", ")),
-                "make all but one of them SLAVE, with a brokerId above 0; what only those have is lost "
-                "then"});
+  to.push_back(
+      {Severity::kError, replicas.front()->name,
+       StrCat(masters.size(), " brokers say that they are its master: ", Join(masters, ", ")),
+       HasController(replicas)
+           ? "look again in ten seconds; if it stays, see that all of them have enableControllerMode=true "
+             "and reach the same controllers"
+           : "make all but one of them SLAVE, with a brokerId above 0; what only those have is lost then"});
 }
 
 // A master that has stepped down is in no route any more, so only the current master can report it.
@@ -79,12 +86,16 @@ void ExamineLog(const BrokerFacts& broker, Findings& to) {
   const auto state = broker.runtime.find("haState");
   if (state == broker.runtime.end() || state->second != "unrelated") return;
   const auto end = broker.runtime.find("commitLogMaxOffset");
+  const std::string promote =
+      HasController(broker)
+          ? StrCat("with enableElectUncleanMaster=true at the controllers, mqadmin electMaster -bn ",
+                   broker.name, " -b ", broker.address)
+          : StrCat("stop the master, then mqadmin switchMaster -b ", broker.name, " --force");
   to.push_back(
       {Severity::kError, PlaceOf(broker),
        "its log and its master's have no record in common: it keeps its log and does not follow",
-       StrCat("say which log is the right one. This one: stop the master, then mqadmin switchMaster -b ",
-              broker.name, " --force. The master's: mqadmin updateBrokerConfig -b ", broker.address,
-              " -k discardedLogEnd -v ",
+       StrCat("say which log is the right one. This one: ", promote,
+              ". The master's: mqadmin updateBrokerConfig -b ", broker.address, " -k discardedLogEnd -v ",
               end == broker.runtime.end() ? "(its commitLogMaxOffset)" : Printable(end->second))});
 }
 
@@ -114,7 +125,7 @@ void ExamineDemand(const BrokerFacts& master, size_t brokers, Findings& to) {
   if (ConfigOf(master, "brokerRole") != "SYNC_MASTER") return;
   const auto there = static_cast<int64_t>(brokers);
   const int64_t wanted = ReplicasDemanded(master);
-  const int64_t least = NumberOf(master, "minInSyncReplicas", 1);
+  const int64_t least = InSyncReplicasMin(master);
   if (wanted > there && there == 1) {
     to.push_back({Severity::kError, PlaceOf(master),
                   StrCat("it is SYNC_MASTER, waits for ", wanted,
@@ -163,8 +174,16 @@ void ExamineSettings(const BrokerFacts& master, const BrokerFacts& slave, Findin
 
 std::string PlaceOf(const BrokerFacts& broker) { return StrCat(broker.name, " ", broker.address); }
 
+bool HasController(const BrokerFacts& broker) { return InControllerMode(broker.config); }
+
+bool HasController(std::span<const BrokerFacts* const> replicas) {
+  return std::ranges::any_of(replicas, [](const BrokerFacts* one) { return HasController(*one); });
+}
+
+int64_t InSyncReplicasMin(const BrokerFacts& master) { return NumberOf(master, "minInSyncReplicas", 1); }
+
 int64_t ReplicasDemanded(const BrokerFacts& master) {
-  if (ConfigOf(master, "enableAutoInSyncReplicas") == "true") return NumberOf(master, "minInSyncReplicas", 1);
+  if (ConfigOf(master, "enableAutoInSyncReplicas") == "true") return InSyncReplicasMin(master);
   // 0 is the default of our brokers and means 2. Apache's default is 1.
   const int64_t wanted = NumberOf(master, "inSyncReplicas", 1);
   return wanted == 0 ? 2 : wanted;
@@ -180,12 +199,17 @@ void ExamineReplicas(std::span<const BrokerFacts* const> replicas, std::vector<F
   const auto master = std::find_if(replicas.begin(), replicas.end(),
                                    [](const BrokerFacts* one) { return one->id == kMasterId; });
   if (master == replicas.end() || !(*master)->reached.ok()) return;
-  ExamineSplitBrain(**master, to);
-  ExamineDemand(**master, replicas.size(), to);
+  // With a controller, a send waits for the replicas that are in sync, however many they are, and epochs
+  // decide which master and which end of a log count.
+  const bool manual = !HasController(**master);
+  if (manual) {
+    ExamineSplitBrain(**master, to);
+    ExamineDemand(**master, replicas.size(), to);
+  }
   for (const BrokerFacts* slave : replicas) {
     if (slave == *master || !slave->reached.ok()) continue;
     ExamineSettings(**master, *slave, to);
-    ExamineLostEnd(**master, *slave, to);
+    if (manual) ExamineLostEnd(**master, *slave, to);
   }
 }
 

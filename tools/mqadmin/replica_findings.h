@@ -16,6 +16,13 @@ void ExamineReplicas(std::span<const BrokerFacts* const> replicas, std::vector<F
 // How many brokers, including this SYNC_MASTER, must have a message before it answers OK.
 int64_t ReplicasDemanded(const BrokerFacts& master);
 
+// With fewer in-sync replicas, including itself, this master refuses sends.
+int64_t InSyncReplicasMin(const BrokerFacts& master);
+
+// Whether controllers decide the role of this broker, or of any of these.
+bool HasController(const BrokerFacts& broker);
+bool HasController(std::span<const BrokerFacts* const> replicas);
+
 // Returns "NAME ADDRESS".
 std::string PlaceOf(const BrokerFacts& broker);
 

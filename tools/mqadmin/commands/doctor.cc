@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // An extension of ours: checks every server and says what is wrong and what to do.
+#include <algorithm>
+
 #include "common/strings.h"
 #include "tools/mqadmin/cluster_findings.h"
+#include "tools/mqadmin/controller_search.h"
 #include "tools/mqadmin/counted.h"
 #include "tools/mqadmin/properties_view.h"
 #include "tools/mqadmin/session.h"
@@ -72,6 +75,42 @@ void AskBrokers(Session& session, std::vector<BrokerFacts>& brokers) {
   }
 }
 
+QuorumFacts AskQuorum(Session& session, std::vector<ControllerFacts> controllers,
+                      const proto::BrokerNames& listed) {
+  QuorumFacts quorum{.controllers = std::move(controllers)};
+  const ControllerFacts* leader = LeaderOf(quorum.controllers);
+  if (leader == nullptr) return quorum;
+  // Ours also tells of groups that no NameServer lists, because all their brokers wait or are down.
+  const auto groups = session.admin().Call(&net::AdminStub::GetSyncStateData, leader->address,
+                                           leader->ours() ? proto::BrokerNames() : listed);
+  quorum.groups_told = groups.status();
+  if (groups.ok()) quorum.groups = groups->replicas_info_table;
+  return quorum;
+}
+
+// Asks each Raft group of controllers once, although its brokers may name different members of it.
+std::vector<QuorumFacts> AskQuorums(Session& session, const std::vector<BrokerFacts>& brokers) {
+  proto::BrokerNames listed;
+  for (const BrokerFacts& broker : brokers) {
+    if (listed.empty() || listed.back() != broker.name) listed.push_back(broker.name);
+  }
+  std::vector<QuorumFacts> quorums;
+  std::set<Endpoint> asked;
+  const auto was_asked = [&asked](const Endpoint& address) { return asked.contains(address); };
+  for (const BrokerFacts& broker : brokers) {
+    const auto text = broker.config.find("controllerAddr");
+    if (!InControllerMode(broker.config) || text == broker.config.end()) continue;
+    const auto addresses = ParseEndpoints(text->second);
+    if (!addresses.ok() || std::ranges::any_of(*addresses, was_asked)) continue;
+    std::vector<ControllerFacts> controllers = AskControllers(session.admin(), *addresses);
+    const bool known = std::ranges::any_of(controllers, was_asked, &ControllerFacts::address);
+    asked.insert(addresses->begin(), addresses->end());
+    for (const ControllerFacts& one : controllers) asked.insert(one.address);
+    if (!known) quorums.push_back(AskQuorum(session, std::move(controllers), listed));
+  }
+  return quorums;
+}
+
 Status AskRoutes(Session& session, const Endpoint& server, std::vector<RouteFacts>& routes) {
   const auto topics = session.admin().Call(&net::NamesrvStub::GetAllTopics, server);
   if (!topics.ok()) return topics.status();
@@ -102,18 +141,23 @@ Result<ClusterFacts> AskAll(Session& session) {
     }
   }
   AskBrokers(session, facts.brokers);
+  facts.quorums = AskQuorums(session, facts.brokers);
   if (Status routes = AskRoutes(session, *asked, facts.routes); !routes.ok()) return routes;
   return facts;
 }
 
+std::string_view LabelOf(Severity severity) {
+  if (severity == Severity::kHint) return "HINT     ";
+  return severity == Severity::kError ? "ERROR    " : "WARNING  ";
+}
+
 void Tell(Session& session, const Finding& finding) {
-  const bool error = finding.severity == Severity::kError;
-  session.out().Line(StrCat(error ? "ERROR    " : "WARNING  ", finding.where, ": ", finding.what));
+  session.out().Line(StrCat(LabelOf(finding.severity), finding.where, ": ", finding.what));
   session.out().Line(StrCat("         remedy: ", finding.remedy));
 }
 
 std::string FindingJson(const Finding& finding) {
-  return StrCat("{\"severity\":\"", finding.severity == Severity::kError ? "error" : "warning",
+  return StrCat("{\"severity\":\"", AsciiLower(Trim(LabelOf(finding.severity))),
                 "\",\"where\":", JsonText(finding.where), ",\"finding\":", JsonText(finding.what),
                 ",\"remedy\":", JsonText(finding.remedy), "}");
 }
@@ -130,8 +174,11 @@ Status RunDoctor(Session& session) {
     json.push_back(FindingJson(finding));
   }
   session.out().Member("findings", StrCat("[", Join(json, ","), "]"));
-  const int64_t warnings = static_cast<int64_t>(findings.size()) - errors;
+  const int64_t warnings = std::ranges::count(findings, Severity::kWarning, &Finding::severity);
+  int64_t controllers = 0;
+  for (const QuorumFacts& quorum : facts->quorums) controllers += std::ssize(quorum.controllers);
   session.out().Line(StrCat("looked at ", Counted(std::ssize(facts->name_servers), "NameServer"), ", ",
+                            controllers == 0 ? "" : StrCat(Counted(controllers, "controller"), ", "),
                             Counted(std::ssize(facts->brokers), "broker"), " and ",
                             Counted(std::ssize(facts->routes), "topic"), ": ", Counted(errors, "error"), ", ",
                             Counted(warnings, "warning")));

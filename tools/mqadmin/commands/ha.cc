@@ -14,11 +14,17 @@ constexpr TableShape kSlaves = {
     "slaves", kSlaveFormat, kSlaveFormat,
     "#SlaveAddr|#SlaveAckOffset|#Diff|#TransferSpeed(KB/s)=transferKbPerSecond|#Status|#TransferFromWhere"};
 
+// Java's mqadmin has no such line, so scripts do not get it.
+void PrintEpoch(Session& session, const proto::HARuntimeInfo& status) {
+  if (status.epoch && !session.out().for_scripts()) session.out().Line(StrCat("#Epoch\t", *status.epoch));
+}
+
 void PrintMaster(Session& session, const Endpoint& broker, const proto::HARuntimeInfo& status) {
   session.out().Text(StrCat("\n#MasterAddr\t", broker.ToString(), "\n#MasterCommitLogMaxOffset\t",
                             status.master_commit_log_max_offset, "\n#SlaveNum\t",
                             status.ha_connection_info.size(), "\n#InSyncSlaveNum\t",
                             status.in_sync_slave_nums, "\n"));
+  PrintEpoch(session, status);
   session.out().Head(kSlaves);
   for (const proto::HAConnectionRuntimeInfo& slave : status.ha_connection_info) {
     session.out().Row(kSlaves,
@@ -59,6 +65,7 @@ Status ShowOnce(Session& session) {
       PrintMaster(session, (*brokers)[i], *all[i]);
     } else {
       PrintSlave(session, all[i]->ha_client_runtime_info);
+      PrintEpoch(session, *all[i]);
     }
   }
   return failure;

@@ -32,38 +32,12 @@ Status RunDeleteKvConfig(Session& session) {
 }
 
 Status RunGetNamesrvConfig(Session& session) {
-  const std::vector<Endpoint>& servers = session.admin().name_servers();
-  const auto configs = session.admin().CallAll(&net::NamesrvStub::GetConfig, servers);
-  Status failure;
-  for (size_t i = 0; i < servers.size(); ++i) {
-    if (!configs[i].ok()) {
-      if (!failure.ok()) session.Warn(configs[i].status());
-      if (failure.ok()) failure = configs[i].status();
-      continue;
-    }
-    session.out().Line(StrCat("============", servers[i].ToString(), "============"));
-    PrintProperties(session.out(), servers[i].ToString(), *configs[i]);
-  }
-  return failure;
+  return ShowConfigs(session, &net::NamesrvStub::GetConfig, session.admin().name_servers());
 }
 
 Status RunUpdateNamesrvConfig(Session& session) {
-  const std::string key = session.args().Text("key");
-  const std::string value = session.args().Text("value");
-  std::vector<Endpoint> unknown_at;
-  const auto told = [&](const Endpoint& server, const std::string& remark) {
-    session.TellRemark(server, remark);
-    if (SaysKeyIsUnknown(remark)) unknown_at.push_back(server);
-  };
-  const Status changed = session.ChangeAll(StrCat("set ", key, " to ", value), session.admin().name_servers(),
-                                           told, &net::NamesrvStub::UpdateConfig, PropertyLine(key, value));
-  if (!changed.ok()) return changed;
-  std::string list;
-  for (const Endpoint& server : session.admin().name_servers()) {
-    StrAppend(list, list.empty() ? "" : ", ", server.ToString());
-  }
-  session.Did(StrCat("update name server config success!", "[", list, "]\n", key, " : ", value));
-  return UnknownKey(session, key, unknown_at);
+  return UpdateConfigs(session, &net::NamesrvStub::UpdateConfig, session.admin().name_servers(),
+                       "name server");
 }
 
 // Changes the write permission on each NameServer and reports the number of topics. For both commands.

@@ -59,6 +59,7 @@ void AskMembers(Session& session, std::vector<GroupMember>& members) {
     const auto config = ParseProperties(*configs[i]);
     if (const auto at = config.find("brokerName"); at != config.end()) member.name = at->second;
     if (const auto at = config.find("brokerRole"); at != config.end()) member.role = at->second;
+    member.has_controller = InControllerMode(config);
     const auto& table = runtime[i]->table;
     member.changes_role = table.contains("haRole");
     if (const auto at = table.find("haMaster"); at != table.end()) member.follows = at->second;

@@ -14,6 +14,7 @@ std::span<const CommandSpec> ClusterCommands();
 std::span<const CommandSpec> ConnectionCommands();
 std::span<const CommandSpec> ConsumeCommands();
 std::span<const CommandSpec> CompactionCommands();
+std::span<const CommandSpec> ControllerCommands();
 std::span<const CommandSpec> DoctorCommands();
 std::span<const CommandSpec> ExportCommands();
 std::span<const CommandSpec> ExportMetricsCommands();

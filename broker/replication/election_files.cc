@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/replication/election_files.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/limits.h"
+#include "common/replaced_file.h"
+#include "common/strings.h"
+
+namespace orbitmq::broker {
+namespace {
+
+std::string PathOr(const std::string& given, const BrokerOptions& options, std::string_view name) {
+  return given.empty() ? StrCat(options.store_path_root_dir, "/", name) : given;
+}
+
+}  // namespace
+
+ElectionFiles::ElectionFiles(Env& env, const BrokerOptions& options)
+    : env_(env),
+      id_path_(PathOr(options.store_path_broker_identity, options, "brokerIdentity")),
+      history_path_(PathOr(options.store_path_epoch_file, options, "epochFileCheckpoint")),
+      confirmed_path_(StrCat(options.store_path_root_dir, "/orbitmq/confirmed")),
+      group_(StrCat(options.broker_cluster_name, "#", options.broker_name, "#")) {}
+
+Status ElectionFiles::CheckMode(Env& env, const BrokerOptions& options) {
+  const ElectionFiles files(env, options);
+  if (options.enable_controller_mode || !env.files().Exists(files.history_path_)) return {};
+  // Records that it wrote now would later be taken for those of the last elected master.
+  return {StatusCode::kInvalidArgument,
+          StrCat("enableControllerMode: is false, but this store is of a group whose master a controller "
+                 "elects. Set it to true; or, to leave that group for good, remove ",
+                 files.history_path_, "* and ", files.id_path_, "*")};
+}
+
+Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const BrokerOptions& options) {
+  if (!options.enable_controller_mode) return std::unique_ptr<ElectionFiles>();
+  auto files = std::make_unique<ElectionFiles>(env, options);
+  const auto version =
+      LoadReplacedFile(env.files(), env.log(), {files->history_path_, limits::kConfigFileBytesMax},
+                       [&files](std::string_view text) {
+                         auto history = EpochHistory::Parse(text);
+                         if (history.ok()) files->history_.Set(*std::move(history));
+                         return history.status();
+                       });
+  if (!version.ok()) return version.status();
+  if (Status s = files->LoadId(); !s.ok()) return s;
+  const bool is_new = *version == FileVersion::kNone;
+  if (Status s = is_new ? Status() : files->LoadConfirmed(); !s.ok()) return s;
+  if (is_new || options.accept_missing) {
+    const Status s =
+        files->ForgetId(is_new ? "its log has no history" : "it was started with --accept-missing");
+    if (!s.ok()) return s;
+  }
+  if (Status s = is_new ? files->SaveHistory({}) : Status(); !s.ok()) return s;
+  return files;
+}
+
+Status ElectionFiles::LoadId() {
+  // An operator who removes the file wants a new id, so its backup does not count.
+  if (!env_.files().Exists(id_path_)) return {};
+  const auto text = ReadWholeFile(env_.files(), id_path_, limits::kConfigFileBytesMax);
+  if (!text.ok()) return text.status();
+  const std::string_view line = Trim(*text);
+  const auto id = line.starts_with(group_) ? ParseInt<BrokerId>(line.substr(group_.size())) : std::nullopt;
+  if (!id || *id <= 0) {
+    return {
+        StatusCode::kInvalidArgument,
+        StrCat(id_path_, " says '", Printable(line), "', but brokerClusterName and brokerName ask for '",
+               group_, "ID'. Correct them; or, if the file is damaged, remove it to join as a new replica")};
+  }
+  loaded_id_ = *id;
+  return {};
+}
+
+Status ElectionFiles::LoadConfirmed() {
+  if (!env_.files().Exists(confirmed_path_)) return {};
+  const auto text = ReadWholeFile(env_.files(), confirmed_path_, limits::kConfigFileBytesMax);
+  if (!text.ok()) return text.status();
+  const auto offset = ParseInt<int64_t>(Trim(*text));
+  if (!offset) return {StatusCode::kCorrupt, StrCat(confirmed_path_, " holds no log offset; remove it")};
+  saved_confirmed_.store(*offset);
+  return {};
+}
+
+LogOffset ElectionFiles::Confirmed(const store::MessageStore& store) const {
+  const store::Watermarks marks = store.watermarks();
+  return std::min(std::max(marks.confirmed, LogOffset{saved_confirmed_.load()}), marks.appended);
+}
+
+Status ElectionFiles::SaveConfirmed(const store::MessageStore& store) {
+  const MutexLock lock(saving_confirmed_);
+  const int64_t offset = Confirmed(store).value;
+  if (offset == saved_confirmed_.load()) return {};
+  if (Status s = WriteFileAtomically(env_.files(), confirmed_path_, StrCat(offset, "\n")); !s.ok()) return s;
+  saved_confirmed_.store(offset);
+  return {};
+}
+
+Status ElectionFiles::ForgetId(std::string_view why) {
+  if (loaded_id_ == 0) return {};
+  env_.log().Warn("this broker may have lost messages, so it gives up its id and joins as a new replica",
+                  {{"id", std::exchange(loaded_id_, 0)}, {"why", why}});
+  if (Status s = env_.files().Remove(id_path_); !s.ok()) return s;
+  const size_t slash = id_path_.rfind('/');
+  return env_.files().SyncDirectory(
+      slash == std::string::npos ? "." : id_path_.substr(0, std::max<size_t>(slash, 1)));
+}
+
+Status ElectionFiles::SaveId(BrokerId id) {
+  return WriteFileAtomically(env_.files(), id_path_, StrCat(group_, id));
+}
+
+Status ElectionFiles::SaveHistory(EpochHistory history) {
+  if (Status s = WriteFileAtomically(env_.files(), history_path_, history.Text()); !s.ok()) return s;
+  history_.Set(std::move(history));
+  return {};
+}
+
+}  // namespace orbitmq::broker

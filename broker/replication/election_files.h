@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "broker/broker_options.h"
+#include "broker/replication/epoch_history.h"
+#include "common/env.h"
+#include "common/mutex.h"
+#include "common/snapshot_cell.h"
+#include "store/message_store.h"
+
+namespace orbitmq::broker {
+
+// What a broker with a controller keeps beside its log: the id that the controller gave it, and the history
+// of its log. Both files are Apache's. A third says how much of the log was confirmed.
+// Format: docs/STORE_FORMAT.md "Epochs".
+//
+// Threads: history() and Confirmed from any. The others block; SaveHistory and SaveId each from one thread at
+// a time. Invariant: the history is written before the id. So an id without a history means that the store
+// was lost, and the controller must not take this broker for the replica that it was.
+class ElectionFiles final {
+ public:
+  // kInvalidArgument if the store needs enableControllerMode. Changes nothing.
+  static Status CheckMode(Env& env, const BrokerOptions& options);
+  // Null without enableControllerMode. kInvalidArgument if the store is of another group.
+  static Result<std::unique_ptr<ElectionFiles>> Load(Env& env, const BrokerOptions& options);
+  ElectionFiles(Env& env, const BrokerOptions& options);
+
+  BrokerId loaded_id() const { return loaded_id_; }  // 0 = it had none.
+  Status SaveId(BrokerId id);
+
+  std::shared_ptr<const EpochHistory> history() const { return history_.Get(); }
+  Status SaveHistory(EpochHistory history);
+
+  // Up to where the log is known to have been confirmed, also before the last start.
+  LogOffset Confirmed(const store::MessageStore& store) const;
+  LogOffset saved_confirmed() const { return {saved_confirmed_.load()}; }
+  // Must also be called after a cut, before the log grows again.
+  Status SaveConfirmed(const store::MessageStore& store);
+
+ private:
+  Status LoadId();
+  Status LoadConfirmed();
+  Status ForgetId(std::string_view why);
+
+  Env& env_;
+  const std::string id_path_;
+  const std::string history_path_;
+  const std::string confirmed_path_;
+  const std::string group_;  // "cluster#name#"
+  BrokerId loaded_id_ = 0;
+  SnapshotCell<EpochHistory> history_;
+  Mutex saving_confirmed_;
+  std::atomic<int64_t> saved_confirmed_{0};
+};
+
+}  // namespace orbitmq::broker

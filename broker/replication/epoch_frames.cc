@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/replication/epoch_frames.h"
+
+#include <utility>
+#include <vector>
+
+#include "broker/replication/ha_frames.h"
+#include "common/bytes.h"
+#include "common/limits.h"
+
+namespace orbitmq::broker {
+namespace {
+
+// Each frame begins with the state of its connection.
+constexpr int32_t kGreetingState = 1;
+constexpr int32_t kTransferState = 2;
+constexpr int32_t kEpochEntryBytes = 12;
+
+template <class... Numbers>
+std::string BigEndian(Numbers... numbers) {
+  std::string out;
+  ByteWriter writer(out);
+  (writer.Write(numbers), ...);
+  return out;
+}
+
+Status NotAutoSwitch() {
+  return {StatusCode::kCorrupt,
+          "what it sends is not the protocol of a broker with enableControllerMode=true"};
+}
+
+}  // namespace
+
+std::string EncodeEpochFrame(const SlaveGreeting& greeting) {
+  return BigEndian(kGreetingState, int16_t{greeting.from_last_file}, int16_t{greeting.learner}, greeting.id);
+}
+
+std::string EncodeEpochFrame(LogOffset report) { return BigEndian(kTransferState, report.value); }
+
+std::string EncodeEpochFrame(const MasterGreeting& greeting) {
+  const std::vector<Epoch>& epochs = greeting.history.epochs();
+  std::string out = BigEndian(kGreetingState, static_cast<int32_t>(epochs.size()) * kEpochEntryBytes,
+                              greeting.log_end.value, greeting.history.last());
+  for (const Epoch& epoch : epochs) out += BigEndian(epoch.number, epoch.start.value);
+  return out;
+}
+
+std::string EncodeEpochFrame(const EpochPiece& piece) {
+  return BigEndian(kTransferState, piece.body_bytes, piece.offset.value, piece.epoch.number,
+                   piece.epoch.start.value, piece.confirmed.value);
+}
+
+Result<std::optional<SlaveFrame>> DecodeSlaveFrame(std::string_view input) {
+  ByteReader in(input);
+  const auto state = in.Read<int32_t>();
+  if (in.ok() && state != kGreetingState && state != kTransferState) return NotAutoSwitch();
+  SlaveFrame found;
+  if (state == kGreetingState) {
+    found.frame = SlaveGreeting{in.Read<int16_t>() == 1, in.Read<int16_t>() == 1, in.Read<BrokerId>()};
+  } else {
+    const LogOffset report{in.Read<int64_t>()};
+    if (report.value < 0) return NotAutoSwitch();
+    found.frame = report;
+  }
+  found.bytes = in.position();
+  return in.ok() ? std::optional(found) : std::nullopt;
+}
+
+Result<std::optional<MasterFrame>> DecodeMasterFrame(std::string_view input) {
+  const std::optional<MasterFrame> incomplete;
+  ByteReader in(input);
+  const auto state = in.Read<int32_t>();
+  const auto body_bytes = in.Read<int32_t>();
+  const LogOffset offset{in.Read<int64_t>()};
+  const auto epoch = in.Read<int32_t>();
+  if (!in.ok()) return incomplete;
+  if (body_bytes < 0 || body_bytes > kHaBodyBytesMax || offset.value < 0) return NotAutoSwitch();
+  if (state == kTransferState) {
+    const EpochPiece piece{offset, body_bytes, {epoch, {in.Read<int64_t>()}}, {in.Read<int64_t>()}};
+    return in.ok() ? std::optional(MasterFrame{piece, in.position()}) : incomplete;
+  }
+  if (state != kGreetingState || body_bytes == 0 || body_bytes % kEpochEntryBytes != 0)
+    return NotAutoSwitch();
+  if (in.remaining() < static_cast<size_t>(body_bytes)) return incomplete;
+  std::vector<Epoch> epochs(static_cast<size_t>(body_bytes / kEpochEntryBytes));
+  for (Epoch& one : epochs) one = {in.Read<int32_t>(), {in.Read<int64_t>()}};
+  if (epochs.size() > limits::kEpochsMax) epochs.erase(epochs.begin(), epochs.end() - limits::kEpochsMax);
+  auto history = EpochHistory::Of(std::move(epochs));
+  if (!history.ok()) return history.status();
+  return std::optional(MasterFrame{MasterGreeting{offset, *std::move(history)}, in.position()});
+}
+
+}  // namespace orbitmq::broker

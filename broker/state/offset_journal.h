@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/broker_identity.h"
+#include "broker/state/consumer_offsets.h"
+#include "broker/state/group_table.h"
+#include "common/lifetime.h"
+#include "common/mutex.h"
+#include "common/pulse.h"
+
+namespace orbitmq::broker {
+
+// Writes the consumer offsets that change at an elected master into the log, so that the next master has them
+// although slaves copy the whole table only every few seconds. A commit or a query that expects an answer
+// gets it when the in-sync replicas have the offset. Other commits are written once a second.
+//
+// It also writes a note when topics or groups have changed, at which slaves copy those tables at once.
+//
+// How far the table is ahead of the journal is itself an offset in the table, so it travels with each copy.
+//
+// Threads: Begin and End on the loop, Replay on one that may block, the rest from any.
+// Format: docs/STORE_FORMAT.md "Epochs".
+class OffsetJournal final {
+ public:
+  struct Parts {
+    Env& env;
+    Executor& loop;
+    const SnapshotCell<BrokerOptions>& options;
+    const BrokerIdentity& identity;
+    const TopicTable& topics;
+    const GroupTable& groups;
+    ConsumerOffsets& offsets;
+    store::MessageStore& store;
+  };
+  explicit OffsetJournal(Parts parts);
+
+  static bool TellsOfTables(const store::Arrival& arrival);
+
+  // For a broker that becomes master, before Begin: commits what the table lacks.
+  Status Replay();
+  void Begin();
+  // Hands the last changes to the log.
+  void End();
+  // Calls `done`, on any thread, when the in-sync replicas have the present offset of `key`. That
+  // also proves that this broker was still master. kResourceExhausted: the disk is full. kUnavailable: this
+  // broker is not master, may not be, or is too busy.
+  void WhenReplicated(const OffsetKey& key, Completion<Done> done);
+
+ private:
+  using Changed = std::map<std::string, std::set<QueueId>>;  // By "topic@group".
+  using Waiters = std::vector<Completion<Done>>;
+  void Committed(const OffsetKey& key);
+  void Tick();
+  void Write();
+  void Append(QueueId queue, std::string_view body, Completion<store::AppendReceipt> done);
+  void Written(const Result<store::AppendReceipt>& receipt, Changed changed, Waiters waiters);
+  Status ReplayRecord(LogOffset at);
+
+  Parts parts_;
+  Mutex mutex_;
+  bool active_ ORBITMQ_GUARDED_BY(mutex_) = false;
+  Changed changed_ ORBITMQ_GUARDED_BY(mutex_);
+  Waiters waiters_ ORBITMQ_GUARDED_BY(mutex_);
+  int writing_ = 0;
+  int64_t ticks_ = 0;
+  int64_t end_before_ = 0;  // The end of the journal a second ago.
+  proto::DataVersion topics_told_;
+  proto::DataVersion groups_told_;
+  Timer tick_;
+  Lifetime lifetime_;
+  Pulse pulse_;
+};
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash disable=SC2154
+# Sourced by cluster.sh: what it tells of a cluster, as a table or as JSON.
+
+# state_of MEMBER: one of those that the head of cluster.sh names, by the last answers of the servers.
+state_of() {
+  local port
+  port=$(member_file "$1" port)
+  if ! member_pid "$1" >/dev/null; then
+    if [ -e "$dir/$1/pid" ]; then echo dead; else echo stopped; fi
+  elif [ -z "${answer[${port:-0}]:-}" ]; then
+    echo "no answer"
+  elif is_broker "$1" && ! is_registered "$1" silent; then
+    echo "no route"
+  elif runs_controller "$1" && [ -z "$leader" ]; then
+    echo "no leader"
+  elif is_replica "$1" && [ -n "$leader" ] && ! is_in_sync "$1"; then
+    echo behind
+  else
+    echo running
+  fi
+}
+
+address_of() {
+  local port
+  port=$(member_file "$1" port)
+  [ -z "$port" ] || printf '%s:%s\n' "$HOST" "$port"
+}
+
+json_text() {
+  local text=${1//\\/\\\\}
+  printf '"%s"' "${text//\"/\\\"}"
+}
+
+# json_metrics MEMBER: its element, if it shows figures.
+json_metrics() {
+  local at
+  at=$(metrics_address "$1")
+  [ -z "$at" ] || printf ',"metrics":"%s"' "$at"
+}
+
+# json_controller MEMBER: its elements, if it runs one.
+json_controller() {
+  runs_controller "$1" || return 0
+  printf ',"controller":"%s","leader":%s' "$(controller_address "$1")" \
+    "$([ "$1" = "$leader" ] && echo true || echo false)"
+}
+
+print_json() {
+  local member between=
+  printf '{"cluster":%s,"dir":%s,"running":%s,"namesrvAddr":%s,' "$(json_text "$cluster")" \
+    "$(json_text "$dir")" "$([ "$1" = 0 ] && echo true || echo false)" "$(json_text "$(namesrv_addresses)")"
+  [ "${#controllers[@]}" -eq 0 ] || printf '"controllerAddr":"%s",' "$(controller_addresses)"
+  printf '"members":['
+  for member in "${members[@]}"; do
+    printf '%s{"name":"%s","role":"%s","state":"%s","address":"%s","pid":%s%s}' "$between" "$member" \
+      "$(role_of "$member")" "${state[$member]}" "$(address_of "$member")" \
+      "$(member_pid "$member" || echo null)" "$(json_metrics "$member")$(json_controller "$member")"
+    between=,
+  done
+  printf ']}\n'
+}
+
+# paint STATE: padded, and green or red on a terminal.
+paint() {
+  local colour=32
+  [ "$1" = running ] || colour=31
+  if [ -t 1 ] && [ -z "${NO_COLOR:-}" ] && [ "${TERM:-dumb}" != dumb ]; then
+    printf '\033[%dm%-9s\033[0m' "$colour" "$1"
+  else
+    printf '%-9s' "$1"
+  fi
+}
+
+print_table() {
+  local member format='%-14s %-10s %s %-21s %s\n'
+  printf 'Cluster %s in %s\n\n' "$cluster" "$dir"
+  # shellcheck disable=SC2059 # One format for head and rows.
+  printf "$format" MEMBER ROLE "$(printf %-9s STATE)" "LISTENS ON" PID
+  for member in "${members[@]}"; do
+    # shellcheck disable=SC2059
+    printf "$format" "$member" "$(role_of "$member")" "$(paint "${state[$member]}")" \
+      "$(address_of "$member")" "$(member_pid "$member" || true)"
+    if [ "$(member_file "$member" role)" = standalone ]; then
+      printf '%-14s %-10s %-9s %s\n' '' NameServer '' "$HOST:$(member_file "$member" namesrv-port)"
+    fi
+    if runs_controller "$member"; then
+      printf '%-14s %-10s %-9s %s\n' '' controller "$([ "$member" != "$leader" ] || echo leader)" \
+        "$(controller_address "$member")"
+    fi
+    if shows_metrics "$member"; then
+      printf '%-14s %-10s %-9s %s\n' '' metrics '' "http://$(metrics_address "$member")/metrics"
+    fi
+  done
+}
+
+# to_type PROGRAM: how to call a program of this installation from here, also one that is not built yet.
+to_type() {
+  local path
+  path=$(orbitmq_bin_folder)/$1
+  if [ "$(readlink -f "$(command -v "$1" || true)")" = "$(readlink -f "$path")" ]; then
+    printf '%s\n' "$1"
+  else
+    quoted "$(realpath --relative-base "$PWD" -- "$path")"
+  fi
+}
+
+# name_to_type: how to name this cluster from here, with --dir if it needs that.
+name_to_type() {
+  local named=$cluster
+  [ "$source" = "$orbitmq_home/conf/$cluster" ] || named=$source
+  named=$(quoted "$named")
+  [ "$dir" = "$(realpath -m "data/clusters/$cluster")" ] || named+=" --dir $(quoted "$dir")"
+  printf '%s\n' "$named"
+}
+
+print_next() {
+  local tools=''
+  orbitmq_program mqadmin >/dev/null 2>&1 || tools='   # not there yet: needs the tools'
+  printf '\nNext:\n'
+  printf "  %s clusterList -n '%s'%s\n" "$(to_type mqadmin)" "$(namesrv_addresses)" "$tools"
+  [ "${#controllers[@]}" -eq 0 ] ||
+    printf "  %s getSyncStateSet -a '%s'%s\n" "$(to_type mqadmin)" "$(controller_addresses)" "$tools"
+  printf "  %s --mode e2e --rate 5000 --seconds 5 --namesrv '%s'%s\n" "$(to_type mqperf)" \
+    "$(namesrv_addresses)" "$tools"
+  printf '  %s stop %s\n' "$(quoted "$0")" "$(name_to_type)"
+}
+
+# report: the table or its JSON; fails when not all run.
+report() {
+  local member wrong=0
+  declare -A state=()
+  ask_controllers
+  ask_members
+  for member in "${members[@]}"; do
+    state[$member]=$(state_of "$member")
+    [ "${state[$member]}" = running ] || wrong=1
+  done
+  if [ "$json" = 1 ]; then print_json "$wrong"; else print_table; fi
+  return "$wrong"
+}

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "namesrv/controller/controller.h"
+
+#include <future>
+#include <utility>
+
+#include "common/config_file.h"
+#include "common/limits.h"
+#include "common/strings.h"
+#include "namesrv/controller/supervisor.h"
+#include "remoting/port_check.h"
+#include "remoting/replies.h"
+
+namespace orbitmq::controller {
+namespace {
+
+using proto::RequestCode;
+
+// A peer that was restarted must hear its leader before it asks for votes.
+constexpr Duration kReconnectPauseMax = std::chrono::milliseconds(200);
+constexpr Duration kConnectWithin = std::chrono::seconds(1);
+constexpr Duration kFiguresEvery = std::chrono::seconds(1);
+constexpr Duration kAwaitPeersMax = std::chrono::seconds(2);
+
+std::string DirectoryOf(const ControllerOptions& options, const ControllerHost& host) {
+  if (!options.store_path.empty()) return options.store_path;
+  return StrCat(host.home.empty() ? "." : host.home, "/controller/", options.self_id);
+}
+
+// Puts the parts together.
+class ControllerProcess final : public Controller {
+ public:
+  ControllerProcess(Env& env, const ControllerOptions& options, ControllerHost host, const Peers& peers,
+                    std::shared_ptr<net::TlsContext> outgoing)
+      : env_(env),
+        options_(options),
+        host_(std::move(host)),
+        local_{host_.bind_address, peers.at(options.self_id).port},
+        io_(env.NewExecutor({"ctl-io", ExecutorKind::kIo})),
+        executor_(env.NewExecutor({"ctl-raft", ExecutorKind::kMayBlock})),
+        rpc_(net::RpcClient::New(env,
+                                 {.connect_timeout = kConnectWithin,
+                                  .backoff_max = kReconnectPauseMax,
+                                  .tls = std::move(outgoing)},
+                                 *io_)),
+        records_(env.log()),
+        supervisor_({env, *rpc_, options_, records_, consensus_}),
+        consensus_({env, *executor_, *rpc_, options.group, options.self_id, peers,
+                    DirectoryOf(options, host_), records_, [this] { Work(); }}) {}
+
+  ~ControllerProcess() override {
+    metrics_server_.reset();
+    server_.reset();
+    executor_->Stop();
+    io_->Stop();
+  }
+
+  Status Open() {
+    if (Status s = net::CheckPort(env_.network(), *io_, local_, "controllerDLegerPeers"); !s.ok()) return s;
+    auto tls = net::NewServerTlsContext(host_.tls);
+    if (!tls.ok()) return tls.status();
+    if (Status s = consensus_.Open(); !s.ok()) return s;
+    server_ = net::RpcServer::New(
+        env_, {.listen = {local_}, .tls_mode = host_.tls.mode, .tls = *std::move(tls), .name = "controller"},
+        {io_.get()});
+    AddHandlers();
+    auto metrics = net::StartMetricsServer(
+        env_, host_.metrics, {.host = host_.bind_address, .io = io_.get(), .worker = executor_.get()},
+        [this] { return MakeFigures(); });
+    if (!metrics.ok()) return metrics.status();
+    metrics_server_ = *std::move(metrics);
+    executor_->Post([this] {
+      consensus_.Start([this](const Result<Done>& greeted) { greeted_.set_value(greeted.status()); });
+    });
+    if (Status s = server_->Start(); !s.ok()) return s;
+    env_.log().Info("controller listens",
+                    {{"address", local_.ToString()}, {"name", options_.Get()->self_id}});
+    return {};
+  }
+
+  const Endpoint& local() const override { return local_; }
+
+  Status AwaitPeers() override {
+    std::future<Status> greeted = greeted_.get_future();
+    return greeted.wait_for(kAwaitPeersMax) == std::future_status::ready ? greeted.get() : Status();
+  }
+
+  std::string Figures() const override { return *figures_.Get(); }
+
+ private:
+  void AddHandlers() {
+    using enum net::Action;
+    const auto add = [this](int32_t code, net::Action action, auto& part, auto method) {
+      server_->Handle({code, action}, executor_.get(),
+                      [&part, method](net::ServerRequest request) { (part.*method)(std::move(request)); });
+    };
+    add(RequestCode::kBrokerHeartbeat, kUpdate, supervisor_, &Supervisor::Heartbeat);
+    add(RequestCode::kControllerAlterSyncStateSet, kUpdate, supervisor_, &Supervisor::AlterSet);
+    add(RequestCode::kControllerElectMaster, kUpdate, supervisor_, &Supervisor::ElectMaster);
+    add(RequestCode::kControllerRegisterBroker, kUpdate, supervisor_, &Supervisor::RegisterBroker);
+    add(RequestCode::kControllerGetReplicaInfo, kGet, supervisor_, &Supervisor::ReplicaInfo);
+    add(RequestCode::kControllerGetMetadataInfo, kGet, *this, &ControllerProcess::Describe);
+    add(RequestCode::kControllerGetSyncStateData, kGet, supervisor_, &Supervisor::SyncStateData);
+    add(RequestCode::kUpdateControllerConfig, kUpdate, *this, &ControllerProcess::UpdateOptions);
+    add(RequestCode::kGetControllerConfig, kGet, *this, &ControllerProcess::GetOptions);
+    add(RequestCode::kCleanBrokerData, kDelete, supervisor_, &Supervisor::CleanBrokers);
+    add(RequestCode::kControllerGetNextBrokerId, kGet, supervisor_, &Supervisor::NextId);
+    add(RequestCode::kControllerApplyBrokerId, kUpdate, supervisor_, &Supervisor::ApplyId);
+    add(RequestCode::kControllerHello, kGet, *this, &ControllerProcess::Greet);
+    add(RequestCode::kControllerRaft, kUpdate, *this, &ControllerProcess::TakeRaftMessage);
+    server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
+      executor_->Post([this, connection = peer->id()] { supervisor_.PeerClosed(connection); });
+    });
+  }
+
+  void Work() {
+    supervisor_.Work();
+    const MonoTime now = env_.clock().Monotonic();
+    if (now < next_figures_) return;
+    next_figures_ = now + kFiguresEvery;
+    figures_.Set(MakeFigures());
+  }
+
+  std::string MakeFigures() const {
+    Exposition page(static_cast<size_t>(host_.metrics.series_max));
+    supervisor_.AddFigures(page);
+    return page.Take();
+  }
+
+  void Describe(net::ServerRequest request) { ReplyHeader(request, consensus_.Describe()); }
+  void Greet(net::ServerRequest request) { ReplyHeader(request, consensus_.hello()); }
+
+  void TakeRaftMessage(net::ServerRequest request) {
+    auto message = DecodeRaftMessage(request.command().body);
+    if (!message.ok()) return ReplyBadRequest(request, message.status());
+    ReplyOk(request);
+    consensus_.Receive(*std::move(message));
+  }
+
+  void GetOptions(net::ServerRequest request) {
+    ControllerOptions options = *options_.Get();
+    ReplyBody(request, RenderProperties({ControllerOptionTable().Bind(options)}));
+  }
+
+  void UpdateOptions(net::ServerRequest request) {
+    const std::string peer = request.peer()->remote().ToString();
+    const auto entries = ParseProperties(request.command().body, "request of " + peer);
+    if (!entries.ok()) return ReplyBadRequest(request, entries.status());
+    ControllerOptions next = *options_.Get();
+    const OptionBinding tables[] = {ControllerOptionTable().Bind(next)};
+    const ConfigReport report = ApplyConfig(tables, *entries, ApplyMode::kReload);
+    if (Status s = report.status(); !s.ok()) return ReplyBadRequest(request, s);
+    std::vector<std::string> remarks = report.warnings;
+    const Status written = host_.config_file.empty()
+                               ? Status(StatusCode::kPermissionDenied, "it was started without -c")
+                               : WriteChangedOptions(env_.files(), host_.config_file, tables, *entries);
+    // A service often may read its configuration file but not write it.
+    if (written.code() == StatusCode::kPermissionDenied) {
+      remarks.push_back(StrCat("counts until the restart: ", written.text()));
+    } else if (!written.ok()) {
+      return ReplyBadRequest(request, written.Annotate("nothing was changed"));
+    }
+    options_.Set(std::move(next));
+    for (const std::string& name : report.changed) {
+      env_.log().Info("option changed by a peer", {{"option", name}, {"peer", peer}});
+    }
+    ReplyOk(request, Join(remarks, "; "));
+  }
+
+  Env& env_;
+  SnapshotCell<ControllerOptions> options_;
+  const ControllerHost host_;
+  const Endpoint local_;
+  std::promise<Status> greeted_;
+  SnapshotCell<std::string> figures_;
+  MonoTime next_figures_;
+  std::unique_ptr<Executor> io_;
+  std::unique_ptr<Executor> executor_;
+  std::unique_ptr<net::RpcClient> rpc_;
+  GroupRecords records_;
+  Supervisor supervisor_;  // Outlives the consensus, which holds its completions.
+  Consensus consensus_;
+  std::unique_ptr<net::RpcServer> server_;
+  std::unique_ptr<net::HttpServer> metrics_server_;  // Null unless configured.
+};
+
+}  // namespace
+
+const OptionTable<ControllerHost>& ControllerHostTable() {
+  // Apache's controller looks for silent brokers only so often. This one does it all the time.
+  static constexpr std::string_view kIgnored[] = {"configStorePath", "scanNotActiveBrokerInterval"};
+  static const OptionTable<ControllerHost> table(
+      {TextOption<&ControllerHost::bind_address>("bindAddress", Reload::kNo, "Address to listen on."),
+       TextOption<&ControllerHost::home>("rocketmqHome", Reload::kNo,
+                                         "Directory under which controller/ is kept.")},
+      kIgnored);
+  return table;
+}
+
+Result<std::unique_ptr<Controller>> Controller::Start(Env& env, ControllerOptions options,
+                                                      ControllerHost host) {
+  const auto peers = PeersOf(options);
+  if (!peers.ok()) return peers.status();
+  auto outgoing = net::NewOutgoingTlsContext(host.tls);
+  if (!outgoing.ok()) return outgoing.status();
+  auto process =
+      std::make_unique<ControllerProcess>(env, options, std::move(host), *peers, *std::move(outgoing));
+  if (Status s = process->Open(); !s.ok()) return s.Annotate("controller");
+  return std::unique_ptr<Controller>(std::move(process));
+}
+
+}  // namespace orbitmq::controller

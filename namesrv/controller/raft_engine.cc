@@ -1,0 +1,600 @@
+// SPDX-License-Identifier: Apache-2.0
+// Builds with C-Raft 0.15 (Debian 12) and 0.22 (Debian 13). Decision 0105 explains the precautions here.
+#include "namesrv/controller/raft_engine.h"
+
+#include <algorithm>
+#include <cstring>
+#include <deque>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+// The assertions in the header of 0.22 define types within sizeof, which only C allows.
+#ifdef __clang__
+#pragma clang diagnostic ignored "-Wkeyword-macro"
+#endif
+#define static_assert(...) static_assert(true)
+extern "C" {
+#include <raft.h>
+}
+#undef static_assert
+
+#include "common/planted_bug.h"
+#include "common/strings.h"
+
+namespace orbitmq::controller {
+namespace {
+
+using MessageKind = RaftMessage::Kind;
+
+// The state is rewritten with every change, so the log is kept short.
+constexpr unsigned kSnapshotEvery = 32;
+constexpr unsigned kEntriesKept = 16;
+constexpr Duration kSnapshotTimeout = std::chrono::seconds(2);
+// The library does not tell when it gives up a change of members.
+constexpr Duration kMemberChangeMax = std::chrono::seconds(10);
+
+static_assert(static_cast<int>(RaftMember::Role::kStandby) == RAFT_STANDBY &&
+              static_cast<int>(RaftMember::Role::kVoter) == RAFT_VOTER &&
+              static_cast<int>(RaftMember::Role::kSpare) == RAFT_SPARE);
+static_assert(static_cast<int>(RaftEntry::Kind::kCommand) == RAFT_COMMAND &&
+              static_cast<int>(RaftEntry::Kind::kBarrier) == RAFT_BARRIER &&
+              static_cast<int>(RaftEntry::Kind::kMembers) == RAFT_CHANGE);
+
+unsigned WholeMillis(Duration span) { return static_cast<unsigned>(span / Millis(1)); }
+
+// --- Between our values and the library's structs. What is handed to the library is on its heap, and the
+// library frees it.
+
+template <class T>
+T* Allocate(size_t count) {
+  void* memory = raft_calloc(std::max<size_t>(count, 1), sizeof(T));
+  ORBITMQ_CHECK(memory != nullptr, "out of memory");
+  return static_cast<T*>(memory);
+}
+
+std::string_view ViewOf(const raft_buffer& buffer) {
+  return {static_cast<const char*>(buffer.base), buffer.len};
+}
+
+raft_buffer ToBuffer(std::string_view bytes) {
+  char* base = Allocate<char>(bytes.size());
+  bytes.copy(base, bytes.size());
+  return {base, bytes.size()};
+}
+
+// The bytes of all entries lie in one allocation, each at a multiple of 8. Null if there are none.
+raft_entry* ToEntries(const std::vector<RaftEntry>& entries) {
+  if (entries.empty()) return nullptr;
+  const auto padded = [](const RaftEntry& entry) { return (entry.bytes.size() + 7) / 8 * 8; };
+  size_t total = 0;
+  for (const RaftEntry& entry : entries) total += padded(entry);
+  char* const batch = Allocate<char>(total);
+  auto* const out = Allocate<raft_entry>(entries.size());
+  char* at = batch;
+  for (size_t i = 0; i < entries.size(); at += padded(entries[i++])) {
+    entries[i].bytes.copy(at, entries[i].bytes.size());
+    out[i].term = entries[i].term;
+    out[i].type = static_cast<decltype(out[i].type)>(entries[i].kind);
+    out[i].buf = {at, entries[i].bytes.size()};
+    out[i].batch = batch;
+  }
+  return out;
+}
+
+void AddEntries(const raft_entry* entries, unsigned count, std::vector<RaftEntry>& to) {
+  for (const raft_entry& entry : std::span(entries, count)) {
+    RaftEntry& added = to.emplace_back(
+        RaftEntry{entry.term, static_cast<RaftEntry::Kind>(entry.type), std::string(ViewOf(entry.buf))});
+    // The library leaves these bytes uninitialized.
+    if (added.kind == RaftEntry::Kind::kBarrier) std::ranges::fill(added.bytes, '\0');
+  }
+}
+
+raft_configuration ToConfiguration(const std::vector<RaftMember>& members) {
+  raft_configuration out;
+  raft_configuration_init(&out);
+  for (const RaftMember& one : members) {
+    const int error = raft_configuration_add(&out, one.id, one.name.c_str(), static_cast<int>(one.role));
+    ORBITMQ_CHECK(error == 0, "ids and names of members were checked when they were decoded");
+  }
+  return out;
+}
+
+std::vector<RaftMember> MembersOf(const raft_configuration& configuration) {
+  std::vector<RaftMember> members;
+  for (const raft_server& server : std::span(configuration.servers, configuration.n)) {
+    members.push_back({server.id, server.address, static_cast<RaftMember::Role>(server.role)});
+  }
+  return members;
+}
+
+raft_snapshot* ToSnapshot(const RaftSnapshot& snapshot) {
+  auto* out = Allocate<raft_snapshot>(1);
+  out->index = snapshot.index;
+  out->term = snapshot.term;
+  out->configuration = ToConfiguration(snapshot.members);
+  out->configuration_index = snapshot.members_index;
+  out->bufs = Allocate<raft_buffer>(1);
+  out->bufs[0] = ToBuffer(snapshot.bytes);
+  out->n_bufs = 1;
+  return out;
+}
+
+// In 0.15 a result's pre_vote has three values, in 0.22 two, and from version 2 of the message on it counts.
+template <class VoteResult>
+void SetPreVote(VoteResult& result, bool pre_vote) {
+  using Flag = decltype(result.pre_vote);
+  if constexpr (std::is_same_v<Flag, bool>) {
+    result.version = 2;
+    result.pre_vote = pre_vote;
+  } else {
+    result.pre_vote = static_cast<Flag>(pre_vote ? 1 : 2);
+  }
+}
+
+// 0.22 takes no entry unless the disk says that it has room. Ours tells when a write fails.
+template <class Io>
+void SetCapacity(Io& io) {
+  if constexpr (requires { io.capacity; }) io.capacity = UINT16_MAX;
+}
+
+// Points into `in`.
+raft_message ToMessage(const RaftMessage& in) {
+  raft_message out;
+  std::memset(&out, 0, sizeof(out));
+  out.type = static_cast<decltype(out.type)>(in.kind);
+  out.server_id = in.from;
+  out.server_address = in.from_name.c_str();
+  switch (in.kind) {
+    case MessageKind::kAppend:
+      out.append_entries.term = in.term;
+      out.append_entries.prev_log_index = in.log_index;
+      out.append_entries.prev_log_term = in.log_term;
+      // This member's entries behind those that were sent may differ from the leader's.
+      out.append_entries.leader_commit =
+          std::min<uint64_t>(in.commit_index, in.log_index + in.entries.size());
+      out.append_entries.entries = ToEntries(in.entries);
+      out.append_entries.n_entries = static_cast<unsigned>(in.entries.size());
+      break;
+    case MessageKind::kAppendResult:
+      out.append_entries_result.term = in.term;
+      out.append_entries_result.rejected = in.rejected_index;
+      out.append_entries_result.last_log_index = in.log_index;
+      break;
+    case MessageKind::kVote:
+      out.request_vote.term = in.term;
+      out.request_vote.candidate_id = in.from;
+      out.request_vote.last_log_index = in.log_index;
+      out.request_vote.last_log_term = in.log_term;
+      out.request_vote.pre_vote = in.pre_vote;
+      break;
+    case MessageKind::kVoteResult:
+      out.request_vote_result.term = in.term;
+      out.request_vote_result.vote_granted = in.granted;
+      SetPreVote(out.request_vote_result, in.pre_vote);
+      break;
+    case MessageKind::kSnapshot:
+      out.install_snapshot.term = in.term;
+      out.install_snapshot.last_index = in.snapshot.index;
+      out.install_snapshot.last_term = in.snapshot.term;
+      out.install_snapshot.conf = ToConfiguration(in.snapshot.members);
+      out.install_snapshot.conf_index = in.snapshot.members_index;
+      out.install_snapshot.data = ToBuffer(in.snapshot.bytes);
+      break;
+  }
+  return out;
+}
+
+// Without sender and founder. We never transfer the leadership, so the library sends no other kind.
+RaftMessage FromMessage(const raft_message& in) {
+  RaftMessage out;
+  out.kind = static_cast<MessageKind>(in.type);
+  out.to = in.server_id;
+  switch (out.kind) {
+    case MessageKind::kAppend:
+      out.term = in.append_entries.term;
+      out.log_index = in.append_entries.prev_log_index;
+      out.log_term = in.append_entries.prev_log_term;
+      out.commit_index = in.append_entries.leader_commit;
+      AddEntries(in.append_entries.entries, in.append_entries.n_entries, out.entries);
+      break;
+    case MessageKind::kAppendResult:
+      out.term = in.append_entries_result.term;
+      out.rejected_index = in.append_entries_result.rejected;
+      out.log_index = in.append_entries_result.last_log_index;
+      break;
+    case MessageKind::kVote:
+      out.term = in.request_vote.term;
+      out.log_index = in.request_vote.last_log_index;
+      out.log_term = in.request_vote.last_log_term;
+      out.pre_vote = in.request_vote.pre_vote;
+      break;
+    case MessageKind::kVoteResult:
+      out.term = in.request_vote_result.term;
+      out.granted = in.request_vote_result.vote_granted;
+      out.pre_vote = static_cast<int>(in.request_vote_result.pre_vote) == 1;
+      break;
+    case MessageKind::kSnapshot: {
+      const raft_install_snapshot& sent = in.install_snapshot;
+      out.term = sent.term;
+      out.snapshot = {sent.last_index, sent.last_term, MembersOf(sent.conf), sent.conf_index,
+                      std::string(ViewOf(sent.data))};
+      break;
+    }
+  }
+  return out;
+}
+
+class LibraryEngine final : public RaftEngine {
+ public:
+  LibraryEngine(Parts parts, RaftState state) : parts_(std::move(parts)), state_(std::move(state)) {
+    SetUpIo();
+    SetUpDisk();
+    SetUpMachine();
+    const int error = raft_init(&raft_, &io_, &fsm_, state_.self, parts_.name.c_str());
+    ORBITMQ_CHECK(error == 0, "the Raft library takes our interfaces");
+  }
+  ~LibraryEngine() override { raft_close(&raft_, nullptr); }
+
+  void Begin() {
+    raft_set_heartbeat_timeout(&raft_, WholeMillis(kTickEvery));
+    raft_set_election_timeout(&raft_, WholeMillis(kElectionTimeout));
+    raft_set_install_snapshot_timeout(&raft_, WholeMillis(kSnapshotTimeout));
+    raft_set_snapshot_threshold(&raft_, kSnapshotEvery);
+    raft_set_snapshot_trailing(&raft_, kEntriesKept);
+    // A member that was cut off must not depose a working leader when it returns.
+    raft_set_pre_vote(&raft_, true);
+    if (state_.founder == state_.self && state_.last_index() == 0) Found();
+    parts_.machine.Restore({});
+    dirty_ = true;
+    Check(raft_start(&raft_));
+    Settle();
+  }
+
+  void Tick() override {
+    if (!status_.ok()) return;
+    tick_(&io_);
+    Settle();
+    if (change_ && parts_.env.clock().Monotonic() > change_->until && status_.ok()) {
+      status_ = Status(StatusCode::kCancelled, "a change of the members does not end");
+    }
+  }
+
+  void Receive(RaftMessage message) override {
+    if (!status_.ok() || !Admit(message)) return;
+    if (message.kind == MessageKind::kAppend) {
+      // Every leader has what the snapshot covers. The library would deny having it, or corrupt its memory.
+      if (state_.snapshot && message.log_index < state_.snapshot->index) {
+        message.log_index = state_.snapshot->index;
+        message.log_term = state_.snapshot->term;
+        message.entries.clear();
+      }
+      // 0.22 gives a change of members the index of the request's first new entry. The leader sends the rest.
+      for (size_t i = 1; i < message.entries.size(); ++i) {
+        if (message.entries[i].kind == RaftEntry::Kind::kMembers) message.entries.resize(i);
+      }
+      if (ReplacesMembers(message)) return;
+      matched_ = message.log_index + message.entries.size();
+    }
+    if (message.term < state_.term) matched_ = 0;  // 0.22 would answer with an uninitialized index.
+    Deliver(message);
+    if (Planted(Bug::kVoteCountsTwice) && message.granted) DeliverAsOthers(message);
+    matched_.reset();
+  }
+
+  bool ready() const override { return leads() && !change_ && applied() == state_.last_index(); }
+
+  void Propose(std::string_view command) override {
+    const raft_buffer buffer = ToBuffer(command);
+    Check(raft_apply(&raft_, &apply_request_, &buffer, 1, nullptr));
+    Settle();
+  }
+  void Add(MemberId id, const std::string& name) override {
+    Changing(raft_add(&raft_, &change_request_, id, name.c_str(), nullptr));
+  }
+  void Assign(MemberId id, RaftMember::Role role) override {
+    Changing(raft_assign(&raft_, &change_request_, id, static_cast<int>(role), nullptr));
+  }
+  void Remove(MemberId id) override { Changing(raft_remove(&raft_, &change_request_, id, nullptr)); }
+
+  bool leads() const override { return status_.ok() && barrier_ && applied() >= barrier_->index; }
+  std::string leader() const override {
+    raft_id id = 0;
+    const char* name = nullptr;
+    raft_leader(const_cast<raft*>(&raft_), &id, &name);
+    return status_.ok() && name != nullptr ? name : "";
+  }
+  std::vector<RaftMember> members() const override { return MembersOf(raft_.configuration); }
+  const RaftState& state() const override { return state_; }
+  const Status& status() const override { return status_; }
+
+ private:
+  static LibraryEngine& Of(raft_io* io) { return *static_cast<LibraryEngine*>(io->impl); }
+  static LibraryEngine& Of(raft_fsm* fsm) { return *static_cast<LibraryEngine*>(fsm->data); }
+  uint64_t applied() const { return raft_.last_applied; }
+  bool is_leader() const { return raft_.state == RAFT_LEADER; }
+
+  void Check(int error) {
+    if (error == 0 || !status_.ok()) return;
+    status_ = Status(StatusCode::kInternal, StrCat("Raft: ", raft_strerror(error), " ", raft_errmsg(&raft_)));
+  }
+
+  void Found() {
+    raft_configuration only = ToConfiguration({{state_.self, parts_.name, RaftMember::Role::kVoter}});
+    raft_buffer encoded{};
+    Check(raft_configuration_encode(&only, &encoded));
+    state_.term = 1;
+    state_.entries.push_back({1, RaftEntry::Kind::kMembers, std::string(ViewOf(encoded))});
+    raft_free(encoded.base);
+    raft_configuration_close(&only);
+  }
+
+  bool Admit(const RaftMessage& message) {
+    const bool of_leader = message.kind == MessageKind::kAppend || message.kind == MessageKind::kSnapshot;
+    // Two leaders in one term: no member sends that, and the library would end the process.
+    if (message.to != state_.self || (of_leader && is_leader() && message.term == state_.term)) return false;
+    if (state_.founder == 0 && of_leader) {
+      state_.founder = message.founder;
+      dirty_ = true;
+    }
+    return message.founder == state_.founder;
+  }
+
+  // 0.15 cannot take back a change of members that was never committed, if it was restarted or has made a
+  // snapshot since. So we drop such an entry ourselves, and the next engine never sees it.
+  bool ReplacesMembers(const RaftMessage& append) {
+    if (append.term < state_.term) return false;
+    for (uint64_t i = 0; i < append.entries.size(); ++i) {
+      const uint64_t index = append.log_index + 1 + i;
+      const RaftEntry* own = state_.At(index);
+      if (own == nullptr || own->term == append.entries[i].term) continue;
+      if (index <= applied() || !ChangesMembersFrom(index)) return false;
+      CutFrom(index);
+      status_ = SaveRaftState(parts_.env.files(), parts_.directory, state_);
+      if (status_.ok()) status_ = Status(StatusCode::kCancelled, "a change of the members was taken back");
+      return true;
+    }
+    return false;
+  }
+
+  bool ChangesMembersFrom(uint64_t index) const {
+    for (index = std::max(index, state_.first_index); index <= state_.last_index(); ++index) {
+      if (state_.At(index)->kind == RaftEntry::Kind::kMembers) return true;
+    }
+    return false;
+  }
+
+  void CutFrom(uint64_t index) {
+    if (index > state_.last_index()) return;
+    state_.entries.resize(std::max(index, state_.first_index) - state_.first_index);
+    dirty_ = true;
+  }
+
+  void Deliver(const RaftMessage& message) {
+    raft_message converted = ToMessage(message);
+    // Only voters are asked. The library refuses if this one has missed its promotion, and then nobody wins.
+    const std::span all(raft_.configuration.servers, raft_.configuration.n);
+    const auto self = std::ranges::find(all, state_.self, &raft_server::id);
+    const bool asked = message.kind == MessageKind::kVote && self != all.end();
+    const int role = asked ? std::exchange(self->role, RAFT_VOTER) : 0;
+    receive_(&io_, &converted);
+    if (asked) self->role = role;
+    Settle();
+  }
+
+  void DeliverAsOthers(RaftMessage message) {
+    for (const RaftMember& member : members()) {
+      message.from = member.id;
+      if (member.id != state_.self && status_.ok()) Deliver(message);
+    }
+  }
+
+  void Changing(int error) {
+    Check(error);
+    change_ = MemberChange{applied(), parts_.env.clock().Monotonic() + kMemberChangeMax};
+    Settle();
+  }
+
+  // Writes what has changed, then sends and tells the library, until that leads to nothing new.
+  void Settle() {
+    while (status_.ok()) {
+      NoteLeadership();
+      if (raft_.state == RAFT_UNAVAILABLE) Check(RAFT_SHUTDOWN);
+      if (!status_.ok() || (!dirty_ && done_.empty())) return;
+      if (std::exchange(dirty_, false)) status_ = SaveRaftState(parts_.env.files(), parts_.directory, state_);
+      if (!status_.ok()) return;
+      for (auto& done : std::exchange(done_, {})) done(0);
+    }
+  }
+
+  // 0.15 counts the replicas of the leader's last entry even if that is of an earlier term, which Raft
+  // forbids. The barrier is stored before the next message is handled, so the last entry is of this term.
+  void NoteLeadership() {
+    if (barrier_ && (!is_leader() || barrier_->term != state_.term)) {
+      barrier_.reset();
+      change_.reset();
+    }
+    if (is_leader() && !barrier_) {
+      Check(raft_barrier(&raft_, &barrier_request_, nullptr));
+      barrier_ = Barrier{state_.term, state_.last_index()};
+    }
+    if (change_ && applied() > change_->applied_before) change_.reset();
+  }
+
+  void Send(raft_io_send* request, const raft_message& sent, raft_io_send_cb callback) {
+    RaftMessage message = FromMessage(sent);
+    message.founder = state_.founder;
+    message.from = state_.self;
+    message.from_name = parts_.name;
+    // 0.15 reports the end of its log, although it has compared only what the leader sent.
+    if (message.kind == MessageKind::kAppendResult && matched_) {
+      message.log_index = std::min(message.log_index, *matched_);
+    }
+    // A refused pre-vote would echo the candidate's term, which then never learns of a higher one.
+    if (message.kind == MessageKind::kVoteResult) message.term = std::max(message.term, state_.term);
+    // 0.22 keeps the term of the snapshot that it asked for, even if it got a newer one.
+    if (message.kind == MessageKind::kSnapshot) message.snapshot.term = state_.snapshot->term;
+    std::string to = sent.server_address == nullptr ? "" : sent.server_address;
+    done_.emplace_back(
+        [this, to = std::move(to), message = std::move(message), request, callback](int error) {
+          if (error == 0) parts_.send(to, message);
+          callback(request, error);
+        });
+  }
+
+  void PutSnapshot(const raft_snapshot& snapshot, unsigned trailing) {
+    state_.snapshot = {snapshot.index, snapshot.term, MembersOf(snapshot.configuration),
+                       snapshot.configuration_index, std::string(ViewOf(snapshot.bufs[0]))};
+    // Without trailing entries it is the leader's snapshot, which replaces the whole log.
+    if (trailing == 0) {
+      state_.entries.clear();
+      state_.first_index = snapshot.index + 1;
+    } else if (snapshot.index >= state_.first_index + trailing) {
+      const uint64_t first = snapshot.index - trailing + 1;
+      state_.entries.erase(state_.entries.begin(), state_.entries.begin() + (first - state_.first_index));
+      state_.first_index = first;
+    }
+    dirty_ = true;
+  }
+
+  void SetUpIo() {
+    io_.version = 1;
+    io_.impl = this;
+    SetCapacity(io_);
+    io_.init = [](raft_io*, raft_id, const char*) { return 0; };
+    io_.close = [](raft_io* io, raft_io_close_cb closed) {
+      while (!Of(io).done_.empty()) {
+        for (auto& done : std::exchange(Of(io).done_, {})) done(RAFT_CANCELED);
+      }
+      closed(io);
+    };
+    io_.start = [](raft_io* io, unsigned, raft_io_tick_cb tick, raft_io_recv_cb receive) {
+      Of(io).tick_ = tick;
+      Of(io).receive_ = receive;
+      return 0;
+    };
+    io_.send = [](raft_io* io, raft_io_send* request, const raft_message* message, raft_io_send_cb callback) {
+      Of(io).Send(request, *message, callback);
+      return 0;
+    };
+    io_.time = [](raft_io* io) {
+      const Duration now = Of(io).parts_.env.clock().Monotonic().time_since_epoch();
+      return static_cast<raft_time>(std::chrono::duration_cast<Millis>(now).count());
+    };
+    io_.random = [](raft_io* io, int low, int high) {
+      return static_cast<int>(Of(io).parts_.random.Between(low, high));
+    };
+  }
+
+  // These change state_ only, and so cannot fail: 0.22 ends the process if they do.
+  void SetUpDisk() {
+    io_.load = [](raft_io* io, raft_term* term, raft_id* vote, raft_snapshot** snapshot, raft_index* first,
+                  raft_entry** entries, size_t* count) {
+      const RaftState& state = Of(io).state_;
+      *term = state.term;
+      *vote = state.vote;
+      *snapshot = state.snapshot ? ToSnapshot(*state.snapshot) : nullptr;
+      *first = state.first_index;
+      *entries = ToEntries(state.entries);
+      *count = state.entries.size();
+      return 0;
+    };
+    io_.set_term = [](raft_io* io, raft_term term) {
+      Of(io).state_.term = term;
+      return io->set_vote(io, 0);
+    };
+    io_.set_vote = [](raft_io* io, raft_id vote) {
+      Of(io).state_.vote = vote;
+      Of(io).dirty_ = true;
+      return 0;
+    };
+    io_.append = [](raft_io* io, raft_io_append* request, const raft_entry* entries, unsigned count,
+                    raft_io_append_cb callback) {
+      AddEntries(entries, count, Of(io).state_.entries);
+      Of(io).dirty_ = true;
+      Of(io).done_.emplace_back([request, callback](int error) { callback(request, error); });
+      return 0;
+    };
+    io_.truncate = [](raft_io* io, raft_index index) {
+      Of(io).CutFrom(index);
+      return 0;
+    };
+    io_.snapshot_put = [](raft_io* io, unsigned trailing, raft_io_snapshot_put* request,
+                          const raft_snapshot* snapshot, raft_io_snapshot_put_cb callback) {
+      Of(io).PutSnapshot(*snapshot, trailing);
+      Of(io).done_.emplace_back([request, callback](int error) { callback(request, error); });
+      return 0;
+    };
+    io_.snapshot_get = [](raft_io* io, raft_io_snapshot_get* request, raft_io_snapshot_get_cb callback) {
+      // Never with an error: 0.22 then frees what it has not set. The send that follows is cancelled instead.
+      Of(io).done_.emplace_back(
+          [io, request, callback](int) { callback(request, ToSnapshot(*Of(io).state_.snapshot), 0); });
+      return 0;
+    };
+  }
+
+  void SetUpMachine() {
+    fsm_.version = 1;
+    fsm_.data = this;
+    fsm_.apply = [](raft_fsm* fsm, const raft_buffer* command, void** result) {
+      Of(fsm).parts_.machine.Apply(ViewOf(*command));
+      *result = nullptr;
+      return 0;
+    };
+    fsm_.snapshot = [](raft_fsm* fsm, raft_buffer** buffers, unsigned* count) {
+      // 0.15 would put in members that are not committed yet, 0.22 outdated ones after two changes at once.
+      if (Of(fsm).ChangesMembersFrom(Of(fsm).applied() + 1)) return static_cast<int>(RAFT_BUSY);
+      if (Of(fsm).raft_.configuration_uncommitted_index != 0) return static_cast<int>(RAFT_BUSY);
+      *buffers = Allocate<raft_buffer>(1);
+      **buffers = ToBuffer(Of(fsm).parts_.machine.Snapshot());
+      *count = 1;
+      return 0;
+    };
+    fsm_.restore = [](raft_fsm* fsm, raft_buffer* snapshot) {
+      Of(fsm).parts_.machine.Restore(ViewOf(*snapshot));
+      raft_free(snapshot->base);
+      return 0;
+    };
+  }
+
+  Parts parts_;
+  RaftState state_;
+  bool dirty_ = false;  // The disk does not have state_ yet.
+  Status status_;
+  // Sends and callbacks that wait until the disk has state_. Each gets 0, or the library's error code.
+  std::deque<UniqueFunction<void(int)>> done_;
+  // While a leader's request is handled: the index up to which this log is then known to equal the leader's.
+  std::optional<uint64_t> matched_;
+  struct Barrier {
+    uint64_t term = 0;
+    uint64_t index = 0;
+  };
+  std::optional<Barrier> barrier_;  // The first entry of this leader.
+  struct MemberChange {
+    uint64_t applied_before = 0;
+    MonoTime until;
+  };
+  std::optional<MemberChange> change_;
+
+  raft_io io_{};
+  raft_fsm fsm_{};
+  raft raft_{};
+  raft_io_tick_cb tick_ = nullptr;
+  raft_io_recv_cb receive_ = nullptr;
+  // They have no callbacks, because 0.22 calls those only with its own I/O.
+  struct raft_apply apply_request_ {};
+  struct raft_barrier barrier_request_ {};
+  struct raft_change change_request_ {};
+};
+
+}  // namespace
+
+Result<std::unique_ptr<RaftEngine>> RaftEngine::Start(Parts parts, RaftState state) {
+  auto engine = std::make_unique<LibraryEngine>(std::move(parts), std::move(state));
+  engine->Begin();
+  if (!engine->status().ok()) return engine->status();
+  return std::unique_ptr<RaftEngine>(std::move(engine));
+}
+
+}  // namespace orbitmq::controller

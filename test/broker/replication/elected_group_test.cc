@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+// Three brokers and a controller on simulated machines: what random faults do not bring about, above all
+// the mistakes of operators.
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "common/strings.h"
+#include "remoting/protocol/controller.h"
+#include "remoting/protocol/header_codec.h"
+#include "remoting/protocol/headers.h"
+#include "remoting/protocol/subscription_group.h"
+#include "remoting/stubs/stub_call.h"
+#include "test/sim/node.h"
+
+namespace orbitmq::broker {
+namespace {
+
+class ElectedGroupTest : public testing::Test {
+ protected:
+  using Code = proto::RequestCode;
+  using Node = sim::Node;
+
+  ElectedGroupTest() {
+    controller_.RunController({"g", "n0-10.0.0.1:9878", "n0", "/controller"});
+    controller_.Start();
+    for (int i = 1; i <= 3; ++i) AddBroker(i, "10.0.0.1:9878").Start();
+    Pass(4);
+  }
+  ~ElectedGroupTest() override {
+    KillAll();
+    for (const std::string& finding : world_.facts.findings.texts()) ADD_FAILURE() << finding;
+  }
+
+  sim::BrokerNode& AddBroker(int number, const std::string& controllers) {
+    const sim::NodeSpec spec{StrCat("broker", number), StrCat("10.0.1.", number), {}};
+    BrokerOptions options = sim::SmallBrokerOptions("b0", spec.ip, "10.0.0.1:9876");
+    options.enable_controller_mode = true;
+    options.controller_addr = controllers;
+    options.min_in_sync_replicas = 2;
+    return *brokers_.emplace_back(
+        std::make_unique<sim::BrokerNode>(world_, spec, options, [](sim::BrokerNode&, bool) {}));
+  }
+
+  void Pass(int seconds) { world_.scheduler.RunUntil(world_.scheduler.now() + Millis(1000 * seconds)); }
+  static void Kill(Node& node) { node.Kill(sim::SimEnv::Loss::kProcess); }
+  void KillAll() {
+    Kill(controller_);
+    for (auto& broker : brokers_) Kill(*broker);
+  }
+  // It is down afterwards.
+  static void Restore(Node& node, const sim::SimDisk& backup) {
+    Kill(node);
+    node.host().disk.CloneFrom(backup);
+  }
+
+  proto::Command Ask(const Endpoint& to, proto::Command request) {
+    std::optional<Result<proto::Command>> reply;
+    probe_.Call(to, std::move(request), [&reply](Result<proto::Command> got) { reply = std::move(got); });
+    world_.scheduler.RunUntil(kNever, [&reply] { return reply.has_value(); });
+    proto::Command none;
+    none.code = -1;
+    return reply->ok() ? **reply : none;
+  }
+  template <class Header>
+  int Tell(const Endpoint& to, int32_t code, const Header& header) {
+    return Ask(to, proto::MakeRequest(code, header)).code;
+  }
+
+  proto::ReplicasInfo Group() {
+    const auto reply = Ask(at_controller_, net::BareRequest(Code::kControllerGetSyncStateData, "[]"));
+    return proto::DecodeBody<proto::BrokerReplicasInfo>(reply.JoinedBody().view())->replicas_info_table["b0"];
+  }
+  sim::BrokerNode& At(const std::string& address) {
+    for (auto& broker : brokers_) {
+      if (broker->address().ToString() == address) return *broker;
+    }
+    ADD_FAILURE() << "no broker is at '" << address << "'";
+    return *brokers_.front();
+  }
+  sim::BrokerNode& Master() { return At(Group().master_address.value_or("")); }
+  proto::ReplicaIdentity Slave() {
+    const proto::ReplicasInfo group = Group();
+    const bool first_leads = group.in_sync_replicas.front().broker_id == group.master_broker_id;
+    return first_leads ? group.in_sync_replicas.back() : group.in_sync_replicas.front();
+  }
+  static proto::Command Election(BrokerId id) {
+    return proto::MakeRequest(Code::kControllerElectMaster,
+                              proto::ElectMasterRequestHeader{"sim", "b0", id, true});
+  }
+  void AllowUnclean() {
+    const auto request = net::BareRequest(Code::kUpdateControllerConfig, "enableElectUncleanMaster=true");
+    ASSERT_EQ(Ask(at_controller_, request).code, 0);
+  }
+
+  // Returns how many were acknowledged. All go to queue 0.
+  int Send(sim::BrokerNode& to, int count) {
+    int acknowledged = 0;
+    for (int i = 0; i < count; ++i) {
+      sim::SentMessage message;
+      message.body_bytes = 100;
+      acknowledged += Ask(to.address(), sim::NumberedSend(1, "T", message)).code == 0 ? 1 : 0;
+    }
+    return acknowledged;
+  }
+  int64_t LogEnd(sim::BrokerNode& of) {
+    const auto reply = Ask(of.address(), net::BareRequest(Code::kGetBrokerEpochCache));
+    return proto::DecodeBody<proto::EpochEntryCache>(reply.JoinedBody().view())->max_offset;
+  }
+
+  void Commit(int64_t offset) {
+    proto::SubscriptionGroupConfig group;
+    group.group_name = "G";
+    Ask(Master().address(),
+        net::BareRequest(Code::kUpdateAndCreateSubscriptiongroup, proto::EncodeBody(group)));
+    proto::UpdateConsumerOffsetRequestHeader header;
+    header.consumer_group = "G";
+    header.topic = "T";
+    header.commit_offset = offset;
+    ASSERT_EQ(Tell(Master().address(), Code::kUpdateConsumerOffset, header), 0);
+  }
+  int64_t Committed() {
+    proto::QueryConsumerOffsetRequestHeader header;
+    header.consumer_group = "G";
+    header.topic = "T";
+    const auto reply = Ask(Master().address(), proto::MakeRequest(Code::kQueryConsumerOffset, header));
+    const auto told = proto::DecodeHeader<proto::QueryConsumerOffsetResponseHeader>(reply);
+    return told.ok() ? told->offset : -1;
+  }
+
+  sim::World world_{1};
+  sim::Probe probe_{world_};
+  const Endpoint at_controller_{"10.0.0.1", 9878};
+  sim::NamesrvNode controller_{world_, {"n0", "10.0.0.1", {}}};
+  std::vector<std::unique_ptr<sim::BrokerNode>> brokers_;
+  sim::SimDisk backup_{0};
+};
+
+TEST_F(ElectedGroupTest, Send_AtASlave_IsForwarded) { EXPECT_EQ(Send(At(Slave().broker_address), 3), 3); }
+
+TEST_F(ElectedGroupTest, HandOver_FailsNoSendAtTheOldMaster) {
+  sim::BrokerNode& old = Master();
+  const proto::ReplicaIdentity next = Slave();
+  probe_.Call(at_controller_, Election(next.broker_id), [](const Result<proto::Command>&) {});
+  EXPECT_EQ(Send(old, 200), 200);
+  EXPECT_EQ(Group().master_broker_id, next.broker_id);
+}
+
+TEST_F(ElectedGroupTest, Offset_CommittedJustBeforeTheKill_IsAtTheNextMaster) {
+  Send(Master(), 5);
+  Commit(4);
+  Kill(Master());
+  Pass(2);
+  EXPECT_EQ(Committed(), 4);
+}
+
+TEST_F(ElectedGroupTest, Offset_OfADeletedGroup_DoesNotComeBack) {
+  Send(Master(), 5);
+  Commit(4);
+  const proto::DeleteSubscriptionGroupRequestHeader deletion{"G", true};
+  ASSERT_EQ(Tell(Master().address(), Code::kDeleteSubscriptiongroup, deletion), 0);
+  ASSERT_EQ(Ask(at_controller_, Election(Slave().broker_id)).code, 0);
+  Pass(1);
+  EXPECT_EQ(Committed(), 0);
+}
+
+TEST_F(ElectedGroupTest, MasterAndControllerReturnEmpty_NobodyIsElected_UntilAnAdministratorChooses) {
+  sim::BrokerNode& old = Master();
+  Send(old, 5);
+  const int64_t end = LogEnd(old);
+  const BrokerId full = Slave().broker_id;
+  Restore(controller_, backup_);
+  Restore(old, backup_);
+  old.Start();
+  controller_.Start();
+  Pass(5);
+  const proto::ReplicasInfo group = Group();
+  ASSERT_FALSE(group.master_broker_id);
+  for (const proto::ReplicaIdentity& replica : group.not_in_sync_replicas) {
+    if (&At(replica.broker_address) != &old) continue;
+    EXPECT_NE(Ask(at_controller_, Election(replica.broker_id)).code, 0) << "it is empty";
+  }
+  ASSERT_EQ(Ask(at_controller_, Election(full)).code, 0);
+  Pass(3);
+  EXPECT_EQ(Group().in_sync_replicas.size(), 3U);
+  EXPECT_GE(LogEnd(old), end);
+}
+
+TEST_F(ElectedGroupTest, BrokerFromABackupIsElected_TheOthersKeepTheirLogs_UntilAnUncleanElection) {
+  sim::BrokerNode& stale = Master();
+  const proto::ReplicaIdentity full = Slave();
+  Send(stale, 5);
+  backup_.CloneFrom(stale.host().disk);
+  Send(stale, 20);
+  const int64_t end = LogEnd(stale);
+  Pass(6);
+  KillAll();
+  Restore(stale, backup_);
+  controller_.Start();
+  stale.Start();
+  Pass(6);
+  for (auto& broker : brokers_) broker->Start();
+  Pass(5);
+  ASSERT_EQ(&Master(), &stale);
+  EXPECT_GE(LogEnd(At(full.broker_address)), end);
+  EXPECT_EQ(Send(stale, 1), 0) << "it is alone";
+  AllowUnclean();
+  ASSERT_EQ(Ask(at_controller_, Election(full.broker_id)).code, 0);
+  Pass(5);
+  EXPECT_EQ(Group().in_sync_replicas.size(), 3U);
+  EXPECT_GE(LogEnd(stale), end);
+}
+
+TEST_F(ElectedGroupTest, UncleanElection_LetsTheOldReplicasCutWhatWasAcknowledged) {
+  sim::BrokerNode& behind = At(Slave().broker_address);
+  Send(Master(), 5);
+  Kill(behind);
+  ASSERT_EQ(Send(Master(), 5), 5);
+  Pass(6);
+  AllowUnclean();
+  for (auto& broker : brokers_) Kill(*broker);
+  behind.Start();
+  Pass(5);
+  for (auto& broker : brokers_) broker->Start();
+  Pass(5);
+  EXPECT_EQ(Group().in_sync_replicas.size(), 3U);
+}
+
+TEST_F(ElectedGroupTest, ControllerFromABackup_StillChangesTheSet) {
+  backup_.CloneFrom(controller_.host().disk);
+  sim::BrokerNode& slave = At(Slave().broker_address);
+  Kill(slave);
+  Pass(1);
+  slave.Start();
+  Pass(3);
+  Restore(controller_, backup_);
+  controller_.Start();
+  Pass(3);
+  Kill(slave);
+  EXPECT_EQ(Send(Master(), 2), 2);
+}
+
+TEST_F(ElectedGroupTest, MemberThatWasCleanedAndReturns_IsInSyncAgain) {
+  Kill(At(Slave().broker_address));
+  Pass(1);
+  const proto::ReplicaIdentity last = Slave();
+  Kill(At(last.broker_address));
+  Pass(1);
+  const proto::CleanControllerBrokerDataRequestHeader clean{"sim", "b0", StrCat(last.broker_id)};
+  ASSERT_EQ(Tell(at_controller_, Code::kCleanBrokerData, clean), 0);
+  At(last.broker_address).Start();
+  Pass(4);
+  EXPECT_EQ(Group().in_sync_replicas.size(), 2U);
+}
+
+TEST_F(ElectedGroupTest, SecondMasterOfOtherControllers_DoesNotTakeTheRoute) {
+  Send(Master(), 1);
+  sim::NamesrvNode other(world_, {"other", "10.0.0.2", {}});
+  other.RunController({"g", "n0-10.0.0.2:9878", "n0", "/controller"});
+  other.Start();
+  AddBroker(4, "10.0.0.2:9878").Start();
+  Pass(4);
+  const auto cluster = Ask(controller_.address(), net::BareRequest(Code::kGetBrokerClusterInfo));
+  const std::string master = StrCat("0:\"", Master().address().ToString());
+  EXPECT_NE(cluster.JoinedBody().view().find(master), std::string::npos);
+  Kill(other);
+}
+
+}  // namespace
+}  // namespace orbitmq::broker

@@ -1,0 +1,312 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "test/sim/failover_simulation.h"
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "common/strings.h"
+#include "remoting/protocol/header_codec.h"
+#include "test/sim/checkers/replica.h"
+#include "test/sim/failover_load.h"
+
+namespace orbitmq::sim {
+namespace {
+
+using std::chrono::seconds;
+
+constexpr size_t kBrokers = 3;
+constexpr uint16_t kControllerPort = 9878;
+constexpr Duration kTormentedFor = seconds(25);
+constexpr Duration kWholeWithin = seconds(60);
+constexpr uint64_t kAnyQuota = uint64_t{1} << 40;
+
+class FailoverRun final {
+ public:
+  explicit FailoverRun(const SimulationOptions& options)
+      : two_copies_(options.seed % 3 != 0),
+        sync_flush_(options.seed % 3 != 2),
+        world_(options.seed),
+        random_(options.seed * 15'485'863 + 11),
+        pace_(world_.scheduler, random_),
+        probe_(world_),
+        checker_(world_.facts.findings),
+        replicas_(world_, probe_) {
+    world_.log.EchoToStderr(options.trace);
+    world_.facts.seed = options.seed;
+    MakeNodes(options.seed % 4 == 0 ? 5 : 3);
+  }
+  ~FailoverRun() {
+    for (Node* node : nodes_) node->Kill(SimEnv::Loss::kProcess);
+  }
+
+  SimulationReport Run() {
+    for (Node* node : nodes_) node->Start();
+    load_->Watch();
+    bool live = AwaitWhole();
+    if (live) {
+      load_->Start(Master().address());
+      pace_.RunFor(seconds(1));
+      for (const MonoTime end = now() + kTormentedFor; now() < end && world_.facts.findings.empty();) {
+        Fault();
+        pace_.RunFor(random_.Chance(1, 3) ? pace_.Between(0, 200) : pace_.Between(200, 2000));
+      }
+      live = !world_.facts.findings.empty() || EndInPeace();
+    }
+    SimulationReport report = ReportOf(world_);
+    if (!live && world_.facts.findings.count() == 1) report.verdict = Verdict::kNotLive;
+    report.summary = StrCat("failover ", sync_flush_ ? "sync " : "async ", two_copies_ ? "min2 " : "min1 ",
+                            load_->Summary(), " faults ", fault_count_, " copies destroyed ",
+                            destroyed_count_, " steps ", world_.scheduler.steps());
+    return report;
+  }
+
+ private:
+  MonoTime now() const { return world_.scheduler.now(); }
+
+  void MakeNodes(size_t controller_count) {
+    std::vector<Endpoint> controllers;
+    std::string peers;
+    std::string addresses;
+    std::string namesrvs;
+    for (size_t i = 0; i < controller_count; ++i) {
+      const Endpoint& at = controllers.emplace_back(Endpoint{StrCat("10.0.0.", i + 1), kControllerPort});
+      StrAppend(peers, "n", i, "-", at.ToString(), ";");
+      StrAppend(addresses, at.ToString(), ";");
+      StrAppend(namesrvs, at.host, ":", NamesrvNode::kPort, ";");
+    }
+    for (size_t i = 0; i < controller_count; ++i) {
+      const std::string name = StrCat("n", i);
+      controllers_.push_back(std::make_unique<NamesrvNode>(world_, NodeSpec{name, controllers[i].host, {}}));
+      controllers_.back()->RunController({"sim", peers, name, "/controller"});
+      nodes_.push_back(controllers_.back().get());
+    }
+    std::vector<Endpoint> brokers;
+    for (size_t i = 0; i < kBrokers; ++i) {
+      const NodeSpec spec{StrCat("broker", i + 1), StrCat("10.0.1.", i + 1), {}};
+      broker::BrokerOptions options = SmallBrokerOptions(FailoverLoad::kBrokerName, spec.ip, namesrvs);
+      options.enable_controller_mode = true;
+      options.controller_addr = addresses;
+      options.min_in_sync_replicas = two_copies_ ? 2 : 1;
+      options.slave_read_enable = true;
+      if (!sync_flush_) options.flush_disk_type = store::FlushMode::kAsync;
+      brokers_.push_back(std::make_unique<BrokerNode>(world_, spec, options, [](BrokerNode&, bool) {}));
+      nodes_.push_back(brokers_.back().get());
+      brokers.push_back(brokers_.back()->address());
+    }
+    load_.emplace(FailoverLoad::Parts{world_, pace_, random_, probe_, checker_, brokers, controllers});
+  }
+
+  size_t MasterIndex() {
+    for (size_t i = 0; i < kBrokers; ++i) {
+      if (load_->group().master_address == brokers_[i]->address().ToString()) return i;
+    }
+    return 0;
+  }
+  BrokerNode& Master() { return *brokers_[MasterIndex()]; }
+  Node& Leader() {
+    const auto leads = [this](Node* node) { return node->host().ip == load_->leader().host; };
+    return **std::ranges::find_if(nodes_, leads);
+  }
+  // Those that lead are hit most often.
+  Node& Victim() {
+    const uint64_t draw = random_.Below(10);
+    if (draw < 4) return Master();
+    if (draw < 7) return *brokers_[random_.Below(kBrokers)];
+    return draw < 8 ? Leader() : *controllers_[random_.Below(controllers_.size())];
+  }
+
+  // Whether, by answers to questions after `since`, all brokers are in sync and all controllers vote.
+  bool IsWhole(MonoTime since) const {
+    const proto::ReplicasInfo& group = load_->group();
+    const auto alive = std::ranges::count(group.in_sync_replicas, true, &proto::ReplicaIdentity::alive);
+    for (size_t i = 0; i < controllers_.size(); ++i) {
+      if (load_->well_since(i) == kNever) return false;
+    }
+    return load_->group_asked_at() > since && alive == kBrokers && !group.why;
+  }
+
+  bool AwaitWhole() {
+    const MonoTime since = now();
+    if (world_.scheduler.RunUntil(since + kWholeWithin, [&] { return IsWhole(since); })) return true;
+    world_.facts.findings.Add("liveness",
+                              StrCat("the group does not become whole: ",
+                                     proto::EncodeBody(proto::BrokerReplicasInfo{{{"", load_->group()}}})));
+    return false;
+  }
+
+  // --- faults
+
+  // A cure that peace brings anyway.
+  template <class F>
+  void Later(Duration time, F fn) {
+    pace_.After(time, [this, fn = std::move(fn)]() mutable {
+      if (!healed_) fn();
+    });
+  }
+
+  void StartLater(Node& node, Duration after) {
+    Later(after, [this, &node] {
+      node.Start();
+      if (!node.up()) StartLater(node, seconds(1));  // Its disk is full, or it is still stopping.
+    });
+  }
+
+  // The pause lets the others notice the loss, so that their answers tell of its end.
+  bool MayDestroyCopy() {
+    if (!two_copies_ || !IsWhole(destroyed_at_ + seconds(4)) || !std::ranges::all_of(nodes_, &Node::up))
+      return false;
+    destroyed_at_ = now();
+    ++destroyed_count_;
+    return true;
+  }
+
+  void Crash(Node& node) {
+    const bool keeps_all = sync_flush_ || node.kind() == NodeKind::kNamesrv;
+    const bool power = random_.Chance(1, 2) && (keeps_all || MayDestroyCopy());
+    node.Kill(power ? SimEnv::Loss::kPower : SimEnv::Loss::kProcess);
+    StartLater(node, random_.Chance(1, 3) ? pace_.Between(0, 50) : pace_.Between(200, 3000));
+  }
+
+  void ReplaceDisk(Node& node) {
+    if (!MayDestroyCopy()) return;
+    node.Kill(SimEnv::Loss::kPower);
+    node.host().disk.CloneFrom(SimDisk(0));
+    StartLater(node, pace_.Between(0, 2000));
+  }
+
+  void Block(Node& from, Node& to, Duration span) {
+    if (&from == &to) return;
+    world_.network.Block(from.host().ip, to.host().ip);
+    Later(span, [this, &from, &to] { world_.network.Unblock(from.host().ip, to.host().ip); });
+  }
+
+  // Cuts a machine off from all others, or from some; both ways, or one.
+  void Isolate(Node& node) {
+    const Duration span = pace_.Between(300, 4000);
+    const bool all = random_.Chance(2, 3);
+    const uint64_t way = random_.Below(4);
+    for (Node* other : nodes_) {
+      if (!all && random_.Chance(1, 2)) continue;
+      if (way != 0) Block(node, *other, span);
+      if (way != 1) Block(*other, node, span);
+    }
+  }
+
+  // The leader is alone, and all other machines are on one of two sides.
+  void Split() {
+    const Duration span = pace_.Between(1000, 4000);
+    std::vector<uint64_t> sides;
+    for (Node* node : nodes_) sides.push_back(node == &Leader() ? 2 : random_.Below(2));
+    for (size_t from = 0; from < nodes_.size(); ++from) {
+      for (size_t to = 0; to < nodes_.size(); ++to) {
+        if (sides[from] != sides[to]) Block(*nodes_[from], *nodes_[to], span);
+      }
+    }
+  }
+
+  void BadDisk(SimDisk& disk) {
+    if (random_.Chance(1, 2)) {
+      disk.SlowSyncs(pace_.Between(20, 900));
+      return Later(pace_.Between(500, 4000), [&disk] { disk.SlowSyncs(Duration(0)); });
+    }
+    disk.SetQuota(disk.UsedBytes() + random_.Below(16 * 1024));
+    Later(pace_.Between(500, 3000), [&disk] { disk.SetQuota(kAnyQuota); });
+  }
+
+  void Designate() {
+    const auto& in_sync = load_->group().in_sync_replicas;
+    const proto::ElectMasterRequestHeader header{"sim", FailoverLoad::kBrokerName,
+                                                 in_sync[random_.Below(in_sync.size())].broker_id, true};
+    probe_.Call(load_->leader(), proto::MakeRequest(proto::RequestCode::kControllerElectMaster, header),
+                [](const Result<proto::Command>&) {});
+  }
+
+  void Fault() {
+    ++fault_count_;
+    Node& node = Victim();
+    const uint64_t draw = random_.Below(20);
+    if (draw < 5) return Crash(node);
+    if (draw < 9) return Isolate(node);
+    if (draw < 10) return Split();
+    if (draw < 12) return node.Pause(pace_.Between(200, 4000));
+    if (draw < 14) return ReplaceDisk(node);
+    if (draw < 16) return BadDisk(node.host().disk);
+    if (draw < 17) return Designate();
+    if (draw < 18) return (void)world_.network.ResetRandomConnection();
+    if (draw < 19) {
+      node.Stop();
+      return StartLater(node, pace_.Between(500, 3000));
+    }
+    node.host().skew = pace_.Between(-3'600'000, 3'600'000);
+    // Timers are due by the master's clock, so it comes back.
+    Later(pace_.Between(500, 3000), [&node] { node.host().skew = Duration(0); });
+  }
+
+  // --- the end
+
+  void Heal() {
+    healed_ = true;
+    world_.network.HealAll();
+    for (Node* node : nodes_) {
+      node->host().disk.SlowSyncs(Duration(0));
+      node->host().disk.SetQuota(kAnyQuota);
+      // No timer must stay pending, also not one that was stored while a clock was ahead.
+      node->host().skew = std::chrono::hours(2);
+      world_.scheduler.RunUntil(now() + Node::kStopTimeMax,
+                                [node] { return node->state() != Node::State::kStopping; });
+      node->Start();
+    }
+    pace_.RunFor(seconds(4));  // The longest pause.
+  }
+
+  // False: not live.
+  bool EndInPeace() {
+    Heal();
+    if (!AwaitWhole()) return false;
+    const size_t acked = load_->acked().size();
+    if (!world_.scheduler.RunUntil(now() + seconds(5), [&] { return load_->acked().size() > acked; })) {
+      world_.facts.findings.Add("liveness", "no send is acknowledged in peace");
+      return false;
+    }
+    load_->Stop();
+    pace_.RunFor(seconds(4));
+    if (!AwaitWhole()) return false;
+    // Otherwise the master's stop would be followed by an election.
+    for (auto& controller : controllers_) controller->Kill(SimEnv::Loss::kProcess);
+    BrokerNode& master = Master();
+    if (!replicas_.AwaitInStep(master, kWholeWithin, kBrokers - 1)) return false;
+    std::vector<BrokerNode*> slaves;
+    for (auto& broker : brokers_) {
+      if (broker.get() != &master) slaves.push_back(broker.get());
+    }
+    replicas_.EndInPeace(master, slaves, load_->acked(), {});
+    checker_.AtEnd(replicas_.ImageOf(master, false), load_->epochs_of(MasterIndex()), FailoverLoad::kTopic);
+    return true;
+  }
+
+  const bool two_copies_;
+  const bool sync_flush_;
+  World world_;
+  Random random_;
+  Pace pace_;
+  std::optional<FailoverLoad> load_;  // Outlives the probe, which holds its callbacks.
+  Probe probe_;
+  FailoverChecker checker_;
+  ReplicaChecker replicas_;
+  std::vector<std::unique_ptr<NamesrvNode>> controllers_;
+  std::vector<std::unique_ptr<BrokerNode>> brokers_;
+  std::vector<Node*> nodes_;
+  bool healed_ = false;
+  MonoTime destroyed_at_ = MonoTime{} - seconds(60);
+  int fault_count_ = 0;
+  int destroyed_count_ = 0;
+};
+
+}  // namespace
+
+SimulationReport RunFailoverSimulation(const SimulationOptions& options) {
+  return FailoverRun(options).Run();
+}
+
+}  // namespace orbitmq::sim
