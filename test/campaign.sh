@@ -6,6 +6,7 @@
 #   test/campaign.sh errors [FLUSH]       every call to the file system fails once, and from then on
 #   test/campaign.sh rot [COUNT]          damage to every kind of file (100000)
 #   test/campaign.sh kill [CYCLES]        kill -9 of a broker under load (1000)
+#   test/campaign.sh failover [COUNT]     an elected master is killed, stopped and cut off; as root (500)
 #   test/campaign.sh fuzz [SECONDS]       recovery of mutated stores (600)
 #   test/campaign.sh duties [OPERATIONS]  transactions, delays and timers beside a model (1000000)
 #   test/campaign.sh pop [OPERATIONS]     pops, acks and expiries beside a model (1000000)
@@ -15,7 +16,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 usage() {
-  sed -n '3,13s/^# \{0,1\}//p' "$0"
+  sed -n '3,14s/^# \{0,1\}//p' "$0"
   exit 2
 }
 
@@ -47,6 +48,11 @@ case $command in
     build mqnamesrv mqbroker e2e_client
     exec python3 test/e2e/kill_loop.py "$tree/bin/mqnamesrv" "$tree/bin/mqbroker" \
       "$tree/test-bin/e2e_client" --cycles "${number:-1000}" --seed "$seed"
+    ;;
+  failover)
+    build mqnamesrv mqbroker e2e_client mqadmin
+    exec python3 test/e2e/failover.py "$tree/bin/mqnamesrv" "$tree/bin/mqbroker" \
+      "$tree/test-bin/e2e_client" "$tree/bin/mqadmin" --failovers "${number:-500}"
     ;;
   duties)
     build broker_test

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "broker/broker_options.h"
+#include "namesrv/controller/controller.h"
 #include "namesrv/namesrv_options.h"
 #include "remoting/server_options.h"
 
@@ -17,6 +18,7 @@ namespace {
 std::string Render() {
   namesrv::NamesrvOptions namesrv;
   broker::BrokerOptions broker;
+  controller::ControllerHost host;
   std::string out =
       "# Configuration\n\n"
       "Made by the program `config_doc` from the option tables of the servers; a test fails when it is "
@@ -29,8 +31,16 @@ std::string Render() {
   out +=
       RenderMarkdown("NameServer (`mqnamesrv -c FILE`)", namesrv::NamesrvOptionTable().Bind(namesrv)) + "\n";
   out += RenderMarkdown("Broker (`mqbroker -c FILE`)", broker::BrokerOptionTable().Bind(broker)) + "\n";
-  out += RenderMarkdown("TLS, in the files of both", net::TlsServerOptionTable().Bind(namesrv.tls)) + "\n";
-  out += RenderMarkdown("Figures, in the files of both", net::MetricsOptionTable().Bind(broker.metrics));
+  out += RenderMarkdown("Controller (`mqcontroller -c FILE`, or in a NameServer's file)",
+                        controller::ControllerOptionTable().Bind(namesrv.controller)) +
+         "\n";
+  out += RenderMarkdown("Controller, only in the file of `mqcontroller`",
+                        controller::ControllerHostTable().Bind(host)) +
+         "\n";
+  out += RenderMarkdown("TLS, in the files of all servers", net::TlsServerOptionTable().Bind(namesrv.tls)) +
+         "\n";
+  out +=
+      RenderMarkdown("Figures, in the files of all servers", net::MetricsOptionTable().Bind(broker.metrics));
   return out;
 }
 

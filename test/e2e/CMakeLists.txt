@@ -34,3 +34,9 @@ orbitmq_script_test(NAME e2e_switch_master LABEL e2e OWN_NETWORK TIMEOUT 300
     "${PROJECT_SOURCE_DIR}/distribution/bin/cluster.sh" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
     $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
+
+# Masters that controllers elect: killed, stopped and cut off in network namespaces (root).
+orbitmq_script_test(NAME e2e_failover LABEL e2e OWN_NETWORK TIMEOUT 500
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/failover.py" $<TARGET_FILE:mqnamesrv>
+    $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
+  TARGETS mqnamesrv mqbroker e2e_client mqadmin)

@@ -15,14 +15,15 @@ from processes import PATIENCE  # noqa: E402
 TOPIC = "faults"
 CREATE_TOPIC = 17
 RATE = 400  # Messages a second of each sender: reading them all takes this program long enough.
-# First number, sends under way, whether it keeps away from brokers that failed.
-SENDERS = ((0, 32, ""), (1_000_000_000, 32, ""), (2_000_000_000, 1, "yes"))
+# The words for `e2e_client journal`.
+SENDERS = ({"first": 0, "window": 32, "rate": RATE}, {"first": 1_000_000_000, "window": 32, "rate": RATE},
+           {"first": 2_000_000_000, "window": 1, "rate": RATE, "avoid": "yes"})
 
 
 class Load:
     """One topic on every master, under load until finish(). `masters`: broker name to address."""
 
-    def __init__(self, place, namesrv, masters):
+    def __init__(self, place, namesrv, masters, senders=SENDERS, copies_per_try=1):
         self.place = place
         self.topic = TOPIC
         self.masters = masters
@@ -32,14 +33,14 @@ class Load:
         await_queues(place, namesrv, TOPIC, self.queue_count)
         paths = []
         self.senders = []
-        for first, window, avoid in SENDERS:
-            paths.append(f"{place.folder}/journal{first}")
+        for words in senders:
+            paths.append(f"{place.folder}/journal{words['first']}")
             pathlib.Path(paths[-1]).touch()
-            self.senders.append(place.client("journal", namesrv=namesrv, topic=TOPIC, first=first,
-                                             window=window, rate=RATE, avoid=avoid, file=paths[-1]))
+            self.senders.append(place.client("journal", namesrv=namesrv, topic=TOPIC, file=paths[-1],
+                                             **words))
         self.receiver = place.client("receive", namesrv=namesrv, topic=TOPIC, group="witnesses",
                                      journal="yes")
-        self.journals = Journals(paths)
+        self.journals = Journals(paths, copies_per_try)
         self.scan = Scan(TOPIC)
 
     def make_progress(self):
@@ -85,15 +86,19 @@ class Load:
         for sender in self.senders:
             sender.child.send_signal(signal.SIGSTOP)
         try:
-            self.journals.catch_up()
-            acked, self.journals.fresh = self.journals.fresh, []
-            self._scan_until_found(acked + self.journals.kept)
-            self.journals.catch_up()
-            found, self.scan.fresh = self.scan.fresh, []
-            demand_none(unasked(found, self.journals, self.scan))
+            self.compare()
         finally:
             for sender in self.senders:
                 sender.child.send_signal(signal.SIGCONT)
+
+    def compare(self):
+        """As judge(), but the senders go on: they must be slower than this program."""
+        self.journals.catch_up()
+        acked, self.journals.fresh = self.journals.fresh, []
+        self._scan_until_found(acked + self.journals.kept)
+        self.journals.catch_up()
+        found, self.scan.fresh = self.scan.fresh, []
+        demand_none(unasked(found, self.journals, self.scan))
 
     def _scan_until_found(self, acked):
         """A queue shows a message a moment after the acknowledgement."""

@@ -34,6 +34,14 @@ def ip(*words):
     subprocess.run(["ip", *map(str, words)], check=True, timeout=60, capture_output=True, text=True)
 
 
+def make_hub():
+    """The bridge that joins the hosts, with the address of this program and the clients."""
+    ip("link", "set", "lo", "up")
+    ip("link", "add", "hub", "type", "bridge")
+    ip("addr", "add", f"{NETWORK}.1/24", "dev", "hub")
+    ip("link", "set", "hub", "up")
+
+
 class Host:
     """A network namespace with one address, on the bridge."""
 
@@ -85,10 +93,7 @@ class Cluster:
 
     def __init__(self, place, conf, sample):
         self.place = place
-        ip("link", "set", "lo", "up")
-        ip("link", "add", "hub", "type", "bridge")
-        ip("addr", "add", f"{NETWORK}.1/24", "dev", "hub")
-        ip("link", "set", "hub", "up")
+        make_hub()
         # The names of the files are those of the brokers, but for the standalone one.
         self.files = {path.stem.replace("broker", "broker-a") if sample == "standalone" else path.stem: path
                       for path in sorted((pathlib.Path(conf) / sample).iterdir())}

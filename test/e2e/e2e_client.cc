@@ -3,12 +3,13 @@
 //
 //   e2e_client send    namesrv=H:P topic=T first=0 count=1000 [window=32] [ca=FILE]
 //   e2e_client receive namesrv=H:P topic=T group=G [ca=FILE] [journal=yes]
-//   e2e_client journal namesrv=H:P topic=T first=0 file=F [window=32] [rate=0] [avoid=yes]
+//   e2e_client journal namesrv=H:P topic=T first=0 file=F [window=32] [rate=0] [avoid=yes] [defaults=yes]
 //   e2e_client queues  namesrv=H:P topic=T [ca=FILE]
 //
 // `send` prints "acked N" or "failed N why" for every message; `receive` prints "got N" until its standard
 // input ends, for messages of `send`, or with journal=yes of `journal` (journal_sender.h), whose avoid=yes
-// keeps away from brokers that were slow or failed; `queues` prints how many queues the topic's route has, or
+// keeps away from brokers that were slow or failed, and whose defaults=yes repeats sends and asks for routes
+// as an application does that sets no options; `queues` prints how many queues the topic's route has, or
 // "none why". Each ends with "end".
 #include <charconv>
 #include <condition_variable>
@@ -135,9 +136,12 @@ int Receive(const Words& words) {
 
 int KeepJournal(const Words& words) {
   orbitmq::ProducerOptions options;
-  options.client = CommonOptions(words);
+  options.client.namesrv_addr = Text(words, "namesrv");
+  if (Text(words, "defaults").empty()) {
+    options.client = CommonOptions(words);
+    options.retries = 0;
+  }
   options.group = "e2e_journals";
-  options.retries = 0;
   options.latency_fault_avoidance = !Text(words, "avoid").empty();
   auto producer = orbitmq::Producer::Start(std::move(options));
   if (!producer.ok()) return Print("error " + producer.status().ToString()), 1;

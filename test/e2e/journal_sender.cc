@@ -7,6 +7,8 @@
 #include <cstdio>
 #include <deque>
 #include <mutex>
+#include <string>
+#include <string_view>
 #include <thread>
 
 namespace orbitmq::e2e {
@@ -15,6 +17,8 @@ namespace {
 // Between two tries while the broker is away, so that the journal does not fill with refusals.
 constexpr Millis kPauseAfterFailure{20};
 constexpr int kAcksPerLine = 20;
+// An offset message id begins with the address and port of the broker that stored the message.
+constexpr size_t kStoreHostDigits = 16;
 
 // Of SendStatus, in its order.
 constexpr const char* kStatusNames[] = {"OK", "FLUSH_DISK_TIMEOUT", "FLUSH_SLAVE_TIMEOUT",
@@ -97,6 +101,7 @@ class Run final {
       std::fprintf(journal_, "failed %lld %s\n", static_cast<long long>(number),
                    result.status().ToString().c_str());
     }
+    if (acked) NoteStoreHost(result->offset_message_id);
     if (acked && ++acks_ % kAcksPerLine == 0) {
       std::printf("progress %d\n", acks_);
       std::fflush(stdout);
@@ -109,12 +114,23 @@ class Run final {
     changed_.notify_all();
   }
 
+  void NoteStoreHost(std::string_view offset_message_id) {
+    const std::string_view host = offset_message_id.substr(0, kStoreHostDigits);
+    if (host == store_host_) return;
+    store_host_ = host;
+    const auto now = std::chrono::steady_clock::now().time_since_epoch();
+    std::printf("stored by %s at %lld\n", store_host_.c_str(),
+                static_cast<long long>(now / std::chrono::microseconds(1)));
+    std::fflush(stdout);
+  }
+
   const JournalOptions& options_;
   Producer& producer_;
   std::FILE* const journal_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<int64_t> again_;
+  std::string store_host_;  // Of the last acknowledgement.
   int64_t next_;
   std::chrono::steady_clock::time_point next_due_ = std::chrono::steady_clock::now();
   int under_way_ = 0;

@@ -22,8 +22,11 @@ std::string JournalBody(int64_t number);
 // Sends numbered messages until standard input ends and all are acknowledged, and writes down what it does
 // as it does it: "try N" before each try, then "acked N QUEUE OFFSET BROKER", or "failed N why" or, when it
 // is stored but not as safely as asked for, "kept:STATUS N QUEUE OFFSET BROKER", after both of which it tries
-// the same number again. The producer must not repeat what may be stored (retries = 0), so that the journal
-// knows how often it can be. Prints "progress N" now and then.
+// the same number again. Each try can store the message 1 + ProducerOptions::retries times.
+//
+// Prints "progress N" now and then. Prints "stored by HOST at MICROSECONDS" for an acknowledgement that comes
+// from another broker than the one before: HOST is its IPv4 address and port in hexadecimal, as in the id of
+// the message, and the time is that of the monotonic clock.
 int RunJournalSender(const JournalOptions& options, Producer& producer);
 
 }  // namespace orbitmq::e2e

@@ -28,7 +28,8 @@ def place_of(words):
 class Journals:
     """What the producers wrote down."""
 
-    def __init__(self, paths):
+    def __init__(self, paths, copies_per_try=1):
+        self.copies_per_try = copies_per_try  # More than one if the SDK repeats a send by itself.
         self.read_to = dict.fromkeys(paths, 0)
         self.tries = collections.Counter()
         self.acked = {}  # Number to (broker, queue, offset).
@@ -113,7 +114,7 @@ def lost(acked, scan):
 def unasked(numbers, journals, scan):
     """The found messages that lie there more often than they were tried, in words."""
     for number in numbers:
-        if len(scan.found[number]) > journals.tries[number]:
+        if len(scan.found[number]) > journals.tries[number] * journals.copies_per_try:
             yield (f"message {number} was tried {journals.tries[number]} times and is there at "
                    f"{scan.found[number]}")
 

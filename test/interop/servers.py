@@ -194,6 +194,12 @@ class Servers:
         main = 'org.apache.rocketmq.broker.BrokerStartup'
         self.broker_process = self._launch('broker', main, ['-c', 'broker.conf'], EXPORTS)
 
+    def start_controller(self, conf):
+        """In the place of the NameServer."""
+        write_properties(os.path.join(self.work, 'controller.conf'), conf)
+        main = 'org.apache.rocketmq.controller.ControllerStartup'
+        self.name_server = self._launch('controller', main, ['-c', 'controller.conf'], EXPORTS)
+
     def _launch(self, name, main, arguments, exports=()):
         if self.kind == 'ours':
             return Program(name, [os.path.join(self.build, 'bin', 'mq' + name)] + arguments, self.work)

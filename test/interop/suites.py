@@ -6,6 +6,7 @@ from suite_batches import batches
 from suite_clients import clients, sdk
 from suite_cluster import cluster
 from suite_compression import compression
+from suite_controller import controller
 from suite_crossed import crossed
 from suite_filters import filters
 from suite_go_consumers import go_consumers
@@ -54,4 +55,5 @@ SUITES = {
     'replication': replication,
     'cluster': cluster,
     'switch': switch,
+    'controller': controller,
 }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendCallback;
@@ -15,6 +16,8 @@ import org.apache.rocketmq.common.message.Message;
  * send namesrv= group= topic= prefix= [mode=sync|async|oneway|batch|compressed] [compression=ZLIB|LZ4|ZSTD]
  * [count=] [tag=] [tls=on] [after_s=|after_ms=|at_ms=] [trace=TOPIC|default] [light=QUEUE,...]
  *
+ * <p>mode=steady sends until it is stopped, and tells of each send when it ended ("sent" or "failed", at_ms).
+ *
  * <p>recall namesrv= group= topic= handle=
  *
  * <p>Times and recalls need 5.5.0.
@@ -23,6 +26,7 @@ final class Sender {
     /** The only way to choose the algorithm that both versions have; read when a producer is made. */
     private static final String COMPRESSION_PROPERTY = "rocketmq.message.compressType";
     private static final int COMPRESSED_BODY_SIZE = 8192;
+    private static final int STEADY_PAUSE_MS = 10;
     private final Command command;
     private final AtomicInteger sent = new AtomicInteger();
 
@@ -71,6 +75,7 @@ final class Sender {
                 }
             }
             case "async" -> sendAsync(producer, messages);
+            case "steady" -> sendSteadily(producer);
             case "oneway" -> {
                 for (Message message : messages) {
                     producer.sendOneway(message);
@@ -127,6 +132,22 @@ final class Sender {
             });
         }
         left.await();
+    }
+
+    private void sendSteadily(DefaultMQProducer producer) throws InterruptedException {
+        for (int i = 0; !command.stopped.await(STEADY_PAUSE_MS, TimeUnit.MILLISECONDS); i++) {
+            String key = command.text("prefix") + "-" + i;
+            try {
+                SendResult result = producer.send(message(key, "sync"));
+                sent.incrementAndGet();
+                Output.event(command.id, "sent", "key", key, "status", result.getSendStatus(),
+                    "broker", result.getMessageQueue().getBrokerName(), "offset", result.getQueueOffset(),
+                    "at_ms", System.currentTimeMillis());
+            } catch (Exception error) {
+                Output.event(command.id, "failed", "key", key, "text", error.toString(),
+                    "at_ms", System.currentTimeMillis());
+            }
+        }
     }
 
     private void report(String key, SendResult result) {
