@@ -148,6 +148,38 @@ TEST_F(ElectedGroupTest, HandOver_FailsNoSendAtTheOldMaster) {
   EXPECT_EQ(Group().master_broker_id, next.broker_id);
 }
 
+TEST_F(ElectedGroupTest, Master_DiskIsFull_HandsOver) {
+  sim::BrokerNode& old = Master();
+  old.host().disk.SetQuota(old.host().disk.UsedBytes());
+  for (int second = 0; second < 20 && &Master() == &old; ++second) {
+    Send(old, 100);
+    Pass(1);
+  }
+  EXPECT_NE(&Master(), &old);
+  EXPECT_EQ(Send(Master(), 3), 3);
+}
+
+TEST_F(ElectedGroupTest, Master_DiskIsSlow_HandsOver) {
+  sim::BrokerNode& old = Master();
+  Send(old, 1);
+  old.host().disk.SlowSyncs(Millis(1000));
+  Send(old, 10);
+  Pass(3);
+  EXPECT_NE(&Master(), &old);
+  EXPECT_EQ(Send(Master(), 3), 3);
+}
+
+TEST_F(ElectedGroupTest, ClocksJump_NothingChanges) {
+  const proto::ReplicasInfo before = Group();
+  for (const int hours : {5, -5}) {
+    controller_.host().skew = std::chrono::hours(hours);
+    Master().host().skew = std::chrono::hours(-hours);
+    Pass(3);
+    EXPECT_EQ(Send(Master(), 3), 3);
+  }
+  EXPECT_EQ(Group().sync_state_set_epoch, before.sync_state_set_epoch);
+}
+
 TEST_F(ElectedGroupTest, Offset_CommittedJustBeforeTheKill_IsAtTheNextMaster) {
   Send(Master(), 5);
   Commit(4);
