@@ -69,8 +69,11 @@ int ThreadCount() {
 // A thread that was joined is seen in /proc for some microseconds more.
 bool ThreadsSinkTo(int count) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-  while (ThreadCount() > count && std::chrono::steady_clock::now() < end) std::this_thread::yield();
-  return ThreadCount() <= count;
+  while (ThreadCount() > count) {
+    if (std::chrono::steady_clock::now() >= end) return false;
+    std::this_thread::yield();
+  }
+  return true;
 }
 
 class ProcessTest : public RealClientTest {
