@@ -2,6 +2,7 @@
 #include "broker/broker_options.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "broker/advertised_address.h"
@@ -65,16 +66,32 @@ void AddNetwork(Rows& rows) {
                                                       "Silent connections are closed after it.")});
 }
 
-OptionOf<B> AllAckOption() {
-  auto option = BoolOption<&B::all_ack_in_sync_state_set>(
-      "allAckInSyncStateSet", Reload::kYes,
-      "SYNC_MASTER waits for every slave that has caught up, and for as many as inSyncReplicas says. With a "
-      "controller it is true unless it is set; false can lose acknowledged messages there.");
+// For an option whose default is another one with a controller: setting it also sets `Given`.
+template <auto Member, bool B::*Given>
+OptionOf<B> NotingThatGiven(OptionOf<B> option) {
   option.spec.set = [](void* object, OptionValue value) {
-    static_cast<B*>(object)->all_ack_in_sync_state_set = std::get<bool>(value);
-    static_cast<B*>(object)->all_ack_given = true;
+    B& options = *static_cast<B*>(object);
+    if constexpr (std::is_same_v<decltype(Member), bool B::*>) {
+      options.*Member = std::get<bool>(value);
+    } else {
+      options.*Member = Millis(std::get<int64_t>(value));
+    }
+    options.*Given = true;
   };
   return option;
+}
+
+template <Millis B::*Member, bool B::*Given>
+OptionOf<B> ElectionMillis(std::string_view name, int64_t least, std::string_view doc) {
+  return NotingThatGiven<Member, Given>(MillisOption<Member>(name, {least, 600'000}, Reload::kYes, doc));
+}
+
+OptionOf<B> AllAckOption() {
+  return NotingThatGiven<&B::all_ack_in_sync_state_set,
+                         &B::all_ack_given>(BoolOption<&B::all_ack_in_sync_state_set>(
+      "allAckInSyncStateSet", Reload::kYes,
+      "SYNC_MASTER waits for every slave that has caught up, and for as many as inSyncReplicas says. With a "
+      "controller it is true unless it is set; false can lose acknowledged messages there."));
 }
 
 void AddController(Rows& rows) {
@@ -85,14 +102,15 @@ void AddController(Rows& rows) {
                                               "brokerRole and brokerId are not read."),
        TextOption<&B::controller_addr>("controllerAddr", Reload::kNo,
                                        "All controllers, host:port separated by ';'."),
-       MillisOption<&B::controller_heartbeat_timeout>(
-           "controllerHeartBeatTimeoutMills", {500, 600'000}, Reload::kYes,
+       ElectionMillis<&B::controller_heartbeat_timeout, &B::heartbeat_timeout_given>(
+           "controllerHeartBeatTimeoutMills", 500,
            "A master that is silent for so long is replaced, after half of it if its slaves miss it too; a "
-           "slave "
-           "that acknowledges nothing for so long is no longer in sync, ms. Apache's default is 10 s."),
-       MillisOption<&B::sync_broker_metadata_period>(
-           "syncBrokerMetadataPeriod", {100, 600'000}, Reload::kYes,
-           "Between two questions who is master, ms; for the case that the controller's notice gets lost."),
+           "slave that acknowledges nothing for so long is no longer in sync, ms. With a controller it is "
+           "1500 unless it is set."),
+       ElectionMillis<&B::sync_broker_metadata_period, &B::metadata_period_given>(
+           "syncBrokerMetadataPeriod", 100,
+           "Between two questions who is master, ms; for the case that the controller's notice gets lost. "
+           "With a controller it is 1000 unless it is set."),
        IntOption<&B::broker_election_priority>(
            "brokerElectionPriority", {}, Reload::kYes,
            "Of in-sync replicas whose logs are equally long, the one with the smallest number is elected."),
@@ -386,6 +404,8 @@ Status ResolveController(BrokerOptions& options) {
   options.broker_role = BrokerRole::kSlave;
   options.broker_id = -1;
   if (!options.all_ack_given) options.all_ack_in_sync_state_set = true;
+  if (!options.heartbeat_timeout_given) options.controller_heartbeat_timeout = Millis(1500);
+  if (!options.metadata_period_given) options.sync_broker_metadata_period = Millis(1000);
   return {};
 }
 

@@ -73,8 +73,11 @@ struct BrokerOptions {
   // Elected masters. With them the broker itself sets broker_role and broker_id.
   bool enable_controller_mode = false;
   std::string controller_addr;
-  Millis controller_heartbeat_timeout{1500};
-  Millis sync_broker_metadata_period{1000};
+  // These two are Apache's, which tools expect to see. With a controller they are shorter unless given.
+  Millis controller_heartbeat_timeout{10'000};
+  Millis sync_broker_metadata_period{5000};
+  bool heartbeat_timeout_given = false;
+  bool metadata_period_given = false;
   int32_t broker_election_priority = INT32_MAX;
   bool async_learner = false;
   bool sync_from_last_file = false;

@@ -105,6 +105,11 @@ TEST(BrokerOptionsTest, ControllerMode_NeedsControllers_AndWaitsForAllInSyncUnle
   EXPECT_EQ(options.broker_role, BrokerRole::kSlave);
   EXPECT_TRUE(options.all_ack_in_sync_state_set);
   EXPECT_EQ(options.controller_heartbeat_timeout, Millis(1500));
+  EXPECT_EQ(options.sync_broker_metadata_period, Millis(1000));
+  EXPECT_TRUE(
+      resolves("controllerAddr=a:1\ncontrollerHeartBeatTimeoutMills=10000\nsyncBrokerMetadataPeriod=5000"));
+  EXPECT_EQ(options.controller_heartbeat_timeout, Millis(10'000));
+  EXPECT_EQ(options.sync_broker_metadata_period, Millis(5000));
   EXPECT_TRUE(resolves("controllerAddr=a:1\nallAckInSyncStateSet=false"));
   EXPECT_FALSE(options.all_ack_in_sync_state_set);
 }
