@@ -33,6 +33,8 @@ GCC_ONLY = {"-Wshadow=local", "-Wno-restrict", "-Wno-maybe-uninitialized", "-Wno
 ADDED = ["-Werror", "-Xclang", "-fmodules-local-submodule-visibility"]
 # These are no submodules: tables that are included several times, and headers that do not stand alone.
 TEXTUAL = re.compile(r"\.def$|^spdlog/")
+# C headers without an extern "C" of their own, which are included within ours.
+PLAIN_C = {"raft.h"}
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 
 # files: paths. precompiled: the text of the header that their build puts before each of them.
@@ -130,6 +132,7 @@ def run_clang(words):
 def check(words, files):
     """Checks files in one run. Returns None, or what clang said."""
     modules = [f'module header{number} {"" if path.is_relative_to(ROOT) else "[system]"} '
+               f'{"[extern_c]" if path.name in PLAIN_C else ""} '
                f'{{ header "{path}" export * }}' for number, path in enumerate(headers_of(files, words))]
     modules += [f"module source{number} {{ export * }}" for number in range(len(files))]
     with tempfile.TemporaryDirectory() as scratch:

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/strings.h"
+#include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "test/sim/checkers/replica.h"
 #include "test/sim/failover_load.h"
