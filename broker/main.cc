@@ -94,16 +94,8 @@ void PrintOptions(BrokerOptions& options, bool important_only) {
   }
 }
 
-int Fail(const Status& why) {
-  std::fprintf(stderr, "mqbroker: %.*s\n", static_cast<int>(why.text().size()), why.text().data());
-  return process::ExitCodeOf(why);
-}
-
-// The log has a thread of its own, and the reason should be the last line.
-int Fail(process::FileLogger& log, const Status& why) {
-  log.Flush();
-  return Fail(why);
-}
+int Fail(const Status& why) { return process::Fail("mqbroker", why); }
+int Fail(process::FileLogger& log, const Status& why) { return process::Fail("mqbroker", why, &log); }
 
 struct Configured {
   BrokerOptions options;

@@ -31,28 +31,16 @@ namespace {
 
 constexpr Duration kStopWithin = std::chrono::seconds(5);
 
-int Fail(const Status& why) {
-  std::fprintf(stderr, "mqnamesrv: %.*s\n", static_cast<int>(why.text().size()), why.text().data());
-  return process::ExitCodeOf(why);
-}
-
-// The log has a thread of its own, and the reason should be the last line.
-int Fail(process::FileLogger& log, const Status& why) {
-  log.Flush();
-  return Fail(why);
-}
+int Fail(const Status& why) { return process::Fail("mqnamesrv", why); }
+int Fail(process::FileLogger& log, const Status& why) { return process::Fail("mqnamesrv", why, &log); }
 
 // Options on the command line override the file, which overrides the defaults.
 Result<NamesrvOptions> ReadOptions(Env& env, Logger& log) {
-  auto entries = process::ReadConfigEntries(env.files(), FLAGS_c, FLAGS_set);
-  if (!entries.ok()) return entries.status();
   NamesrvOptions options;
   if (const char* home = std::getenv("ROCKETMQ_HOME")) options.home = home;
-  const ConfigReport report = ApplyConfig(BindNamesrvOptions(options), *entries,
-                                          FLAGS_strict ? ApplyMode::kStrictStart : ApplyMode::kStart);
-  for (const std::string& warning : report.warnings) log.Warn(warning);
-  for (const std::string& note : report.notes) log.Info(note);
-  if (Status s = report.status(); !s.ok()) return s;
+  const Status read =
+      process::ReadOptions(env.files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, BindNamesrvOptions(options), log);
+  if (!read.ok()) return read;
   options.config_file = FLAGS_c;
   return options;
 }

@@ -11,9 +11,6 @@
 namespace orbitmq::broker {
 namespace {
 
-// Bytes that the store has not written yet: reading pauses above the first number, goes on below the second.
-constexpr int64_t kUnwrittenBytesHigh = int64_t{16} << 20;
-constexpr int64_t kUnwrittenBytesLow = int64_t{4} << 20;
 // The head of a record has its body's CRC and its times, which no other record has.
 constexpr int64_t kCheckedBytes = 88;
 constexpr Duration kReachMasterWithin = std::chrono::seconds(1);
@@ -390,7 +387,7 @@ void EpochSlave::Advance() {
   }
   log.Confirm(std::min(session.confirmed, has));
   if (has >= session.master.log_end) complete_.store(true, std::memory_order_relaxed);
-  const bool pause = bytes_in_store_queue_ > (session.paused ? kUnwrittenBytesLow : kUnwrittenBytesHigh);
+  const bool pause = bytes_in_store_queue_ > (session.paused ? kHeldBytesLow : kHeldBytesHigh);
   if (std::exchange(session.paused, pause) == pause) return;
   pause ? session.connection->PauseReading() : session.connection->ResumeReading();
 }

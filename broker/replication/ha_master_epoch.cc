@@ -8,15 +8,6 @@
 #include "common/strings.h"
 
 namespace orbitmq::broker {
-namespace {
-
-std::string MembersText(const proto::SyncStateSet& set) {
-  std::string text;
-  for (const BrokerId id : set.sync_state_set) StrAppend(text, text.empty() ? "" : ",", id);
-  return text;
-}
-
-}  // namespace
 
 InSyncSet::Now HaMaster::Now() const { return {ShippedEnd(), parts_.env.clock().Monotonic()}; }
 
@@ -121,23 +112,25 @@ void HaMaster::Review() {
                                .lag_max = options->ha_max_time_slave_not_catchup};
   auto proposal = in_sync_->Review(rules, Now());
   if (!proposal) return;
-  auto answered = [this, wanted = MembersText(*proposal)](const Result<proto::SyncStateSet>& agreed) {
-    if (agreed.ok()) {
-      in_sync_->Accepted(*agreed);
-      parts_.env.log().Info("the in-sync replicas have changed", {{"in_sync", MembersText(*agreed)}});
-    } else {
-      in_sync_->Failed(agreed.status(), parts_.env.clock().Monotonic());
-    }
-    if (!agreed.ok() && refusal_throttle_.Allows(parts_.env.clock())) {
-      parts_.env.log().Warn(
-          "the in-sync replicas cannot be changed; sends wait for each of the present ones; will go on "
-          "trying",
-          {{"wanted", wanted}, {"error", agreed.status().ToString()}});
-    }
-    Review();
-    Publish();
-    PublishReplicas();
-  };
+  auto answered =
+      [this, wanted = proto::IdsText(proposal->sync_state_set)](const Result<proto::SyncStateSet>& agreed) {
+        if (agreed.ok()) {
+          in_sync_->Accepted(*agreed);
+          parts_.env.log().Info("the in-sync replicas have changed",
+                                {{"in_sync", proto::IdsText(agreed->sync_state_set)}});
+        } else {
+          in_sync_->Failed(agreed.status(), parts_.env.clock().Monotonic());
+        }
+        if (!agreed.ok() && refusal_throttle_.Allows(parts_.env.clock())) {
+          parts_.env.log().Warn(
+              "the in-sync replicas cannot be changed; sends wait for each of the present ones; will go on "
+              "trying",
+              {{"wanted", wanted}, {"error", agreed.status().ToString()}});
+        }
+        Review();
+        Publish();
+        PublishReplicas();
+      };
   term_->propose(*std::move(proposal), term_lifetime_.GuardOn(parts_.loop, std::move(answered)));
 }
 

@@ -13,10 +13,6 @@ namespace {
 // How far before its end a slave begins to compare.
 constexpr int64_t kCompareBytes = int64_t{1} << 20;
 constexpr int64_t kCompareStepBytes = int64_t{1} << 20;
-// Bytes that were received and not yet written: reading pauses above the first number and goes on below the
-// second.
-constexpr int64_t kHeldBytesHigh = int64_t{16} << 20;
-constexpr int64_t kHeldBytesLow = int64_t{4} << 20;
 constexpr Duration kConnectMax = std::chrono::seconds(3);
 constexpr Duration kBackOffMin = std::chrono::milliseconds(100);
 constexpr Duration kBackOffMax = std::chrono::seconds(2);

@@ -10,6 +10,11 @@
 
 namespace orbitmq::broker {
 
+// Bytes that were received and not yet written: reading pauses above the first number and goes on below the
+// second.
+inline constexpr int64_t kHeldBytesHigh = int64_t{16} << 20;
+inline constexpr int64_t kHeldBytesLow = int64_t{4} << 20;
+
 // What a slave has received of its master's log, but not yet given to the store, because a master may cut
 // its stream anywhere and the store takes whole records only. No I/O.
 struct WholeRecords {

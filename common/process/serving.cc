@@ -3,7 +3,10 @@
 
 #include <sys/resource.h>
 
+#include <cstdio>
+
 #include "common/limits.h"
+#include "common/process/flags.h"
 #include "common/process/service_notice.h"
 #include "common/strings.h"
 
@@ -38,6 +41,23 @@ Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std:
     entries.push_back(*std::move(entry));
   }
   return entries;
+}
+
+Status ReadOptions(FileSystem& files, const OptionSources& sources, std::span<const OptionBinding> tables,
+                   Logger& log) {
+  const auto entries = ReadConfigEntries(files, sources.path, sources.settings);
+  if (!entries.ok()) return entries.status();
+  const ConfigReport report =
+      ApplyConfig(tables, *entries, sources.strict ? ApplyMode::kStrictStart : ApplyMode::kStart);
+  for (const std::string& warning : report.warnings) log.Warn(warning);
+  for (const std::string& note : report.notes) log.Info(note);
+  return report.status();
+}
+
+int Fail(std::string_view program, const Status& why, FileLogger* log) {
+  if (log != nullptr) log->Flush();
+  std::fputs(StrCat(program, ": ", why.text(), "\n").c_str(), stderr);
+  return ExitCodeOf(why);
 }
 
 Status RaiseDescriptorLimit(Logger& log) {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,6 +25,19 @@ namespace orbitmq::process {
 // settings, which override the file. Errors are kInvalidArgument and name the file and line, or the setting.
 Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std::string& path,
                                                    std::string_view settings);
+
+// Applies those entries to the tables, and logs the warnings and notes about them.
+struct OptionSources {
+  const std::string& path;
+  std::string_view settings;
+  bool strict;  // An unknown key is an error.
+};
+Status ReadOptions(FileSystem& files, const OptionSources& sources, std::span<const OptionBinding> tables,
+                   Logger& log);
+
+// Prints why the program ends, and returns its exit code. Its log, if there is one, is written out before, so
+// that the reason is the last line.
+int Fail(std::string_view program, const Status& why, FileLogger* log = nullptr);
 
 // Raises the number of files and connections that this process may open to the hard limit, because shells and
 // services often start programs with a limit of 1024. Call it before the first connection. kResourceExhausted

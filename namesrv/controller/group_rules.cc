@@ -51,7 +51,7 @@ BrokerId BestOf(const GroupFacts& group, Eligible eligible) {
 
 // Whether a broker's log has epochs that these controllers have not given.
 bool KnowsMore(const GroupRecord& record, const BrokerBeat& beat) {
-  return std::max(beat.epoch, beat.standing.resigned_epoch.value_or(0)) > record.epoch;
+  return beat.known_epoch() > record.epoch;
 }
 
 // Whether in-sync slaves are alive, and none of them has heard the master for so long.
@@ -75,7 +75,7 @@ std::string WhyMasterIsGone(const GroupFacts& group, const BrokerBeat& witness) 
     return witness.heard_for >= witness.timeout ? "the master has not sent a heartbeat" : "";
   }
   const BrokerBeat& master = found->second;
-  if (master.standing.resigned_epoch.value_or(0) >= group.record.epoch) return "the master has stepped down";
+  if (master.ResignedFrom(group.record.epoch)) return "the master has stepped down";
   if (master.closed_for && (SlavesMissMaster(group, proto::kMasterLost) ||
                             std::min(*master.closed_for, witness.heard_for) >= kReconnectWithin)) {
     return "the master's connection has ended";
@@ -161,7 +161,7 @@ Election Consider(const GroupFacts& group) {
   const GroupRecord& record = group.record;
   if (record.epoch == 0) return ConsiderFirst(group);
   const BrokerBeat* master = Living(group, record.master);
-  const bool resigned = master != nullptr && master->standing.resigned_epoch.value_or(0) >= record.epoch;
+  const bool resigned = master != nullptr && master->ResignedFrom(record.epoch);
   const bool in_office = master != nullptr && !resigned;
   const auto in_sync = [&](BrokerId id) {
     return (record.in_sync.contains(id) || Planted(Bug::kElectUnclean)) && (id != record.master || resigned);
@@ -221,7 +221,7 @@ Result<GroupRecord> Elect(const GroupFacts& group, BrokerId master) {
   GroupRecord next = group.record;
   // After the controllers have lost their disks, the new epoch must be above those that any broker has seen.
   for (const auto& [id, beat] : group.beats) {
-    next.epoch = std::max({next.epoch, beat.epoch, beat.standing.resigned_epoch.value_or(0)});
+    next.epoch = std::max(next.epoch, beat.known_epoch());
   }
   if (next.epoch >= kEpochMax || next.in_sync_epoch >= kEpochMax) {
     return Refusal(ResponseCode::kControllerElectMasterFailed, "a broker reports the highest possible epoch");
@@ -234,8 +234,8 @@ Result<GroupRecord> Elect(const GroupFacts& group, BrokerId master) {
   const bool keeps_others = next.in_sync.contains(master) && group.beats.at(master).ours();
   std::erase_if(next.in_sync, [&](BrokerId id) {
     const BrokerBeat* beat = Living(group, id);
-    const bool silent_master = id == group.record.master && beat != nullptr &&
-                               beat->standing.resigned_epoch.value_or(0) < group.record.epoch;
+    const bool silent_master =
+        id == group.record.master && beat != nullptr && !beat->ResignedFrom(group.record.epoch);
     return !keeps_others || beat == nullptr || !beat->ours() || !IsWell(*beat) || silent_master;
   });
   next.in_sync.insert(master);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -26,6 +27,9 @@ struct BrokerBeat {
 
   bool alive() const { return !closed_for && silent_for < timeout; }
   bool ours() const { return standing.resigned_epoch.has_value(); }
+  bool ResignedFrom(int32_t led) const { return standing.resigned_epoch.value_or(0) >= led; }
+  // The newest epoch that it has written in, or resigned from.
+  int32_t known_epoch() const { return std::max(epoch, standing.resigned_epoch.value_or(0)); }
 };
 // The brokers of one group that were ever heard, by id.
 using GroupBeats = std::map<BrokerId, BrokerBeat>;

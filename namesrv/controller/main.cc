@@ -29,8 +29,6 @@ namespace {
 // Serves until a stop signal.
 Status Serve(process::FileLogger& log) {
   const std::unique_ptr<Env> env = net::NewRealEnv(log);
-  const auto entries = process::ReadConfigEntries(env->files(), FLAGS_c, FLAGS_set);
-  if (!entries.ok()) return entries.status();
   ControllerOptions options;
   ControllerHost host;
   if (const char* home = std::getenv("ROCKETMQ_HOME")) host.home = home;
@@ -38,11 +36,8 @@ Status Serve(process::FileLogger& log) {
   const OptionBinding tables[] = {ControllerOptionTable().Bind(options), ControllerHostTable().Bind(host),
                                   net::TlsServerOptionTable().Bind(host.tls),
                                   net::MetricsOptionTable().Bind(host.metrics)};
-  const ConfigReport report =
-      ApplyConfig(tables, *entries, FLAGS_strict ? ApplyMode::kStrictStart : ApplyMode::kStart);
-  for (const std::string& warning : report.warnings) log.Warn(warning);
-  for (const std::string& note : report.notes) log.Info(note);
-  if (Status s = report.status(); !s.ok()) return s;
+  const Status read = process::ReadOptions(env->files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, tables, log);
+  if (!read.ok()) return read;
   if (FLAGS_p) {
     std::fputs(RenderProperties(tables).c_str(), stdout);
     return {};
@@ -64,12 +59,10 @@ int Run() {
   process::BlockSignals();
   const auto files = NewPosixFileSystem();
   const auto log = process::OpenLog(*files, FLAGS_log, FLAGS_log_level);
-  const Status status = log.ok() ? Serve(**log) : log.status();
-  // The log has a thread of its own, and the reason should be the last line.
-  if (log.ok()) (*log)->Flush();
-  if (status.ok()) return 0;
-  std::fprintf(stderr, "mqcontroller: %.*s\n", static_cast<int>(status.text().size()), status.text().data());
-  return process::ExitCodeOf(status);
+  if (!log.ok()) return process::Fail("mqcontroller", log.status());
+  if (Status served = Serve(**log); !served.ok()) return process::Fail("mqcontroller", served, log->get());
+  (*log)->Flush();
+  return 0;
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 namespace orbitmq::controller {
 namespace {
 
+using proto::IdsText;
 using proto::ResponseCode;
 using Step = Election::Step;
 
@@ -34,12 +35,6 @@ std::string SetOf(const GroupRecord& record) {
   return proto::EncodeBody(proto::SyncStateSet{record.in_sync, record.in_sync_epoch});
 }
 
-std::string IdsText(const std::set<BrokerId>& ids) {
-  std::string text;
-  for (const BrokerId id : ids) StrAppend(text, text.empty() ? "" : ",", id);
-  return text;
-}
-
 net::Response ElectionResponse(const GroupRecord& record) {
   proto::BrokerMemberGroup members{.broker_name = record.name, .cluster = record.cluster};
   for (const auto& [id, replica] : record.replicas) members.broker_addrs[id] = replica.address;
@@ -51,7 +46,7 @@ net::Response ElectionResponse(const GroupRecord& record) {
 bool HasWorkingMaster(const GroupFacts& group) {
   const auto master = group.beats.find(group.record.master);
   return master != group.beats.end() && master->second.alive() &&
-         master->second.standing.resigned_epoch.value_or(0) < group.record.epoch;
+         !master->second.ResignedFrom(group.record.epoch);
 }
 
 }  // namespace

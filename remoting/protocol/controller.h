@@ -19,6 +19,9 @@
 // although NameServers then list it as 0. Apache calls the in-sync replicas "sync state set".
 namespace orbitmq::proto {
 
+// "1,2,3", for logs.
+std::string IdsText(const std::set<BrokerId>& ids);
+
 // The body of CONTROLLER_ALTER_SYNC_STATE_SET (1001), of NOTIFY_BROKER_ROLE_CHANGED (1008), and of the
 // replies to 1001, 1003 and 1004.
 struct SyncStateSet {
