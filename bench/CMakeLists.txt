@@ -24,7 +24,7 @@ if(ORBITMQ_BUILD_TESTS)
   orbitmq_script_test(NAME rebalance_smoke LABEL bench-smoke TARGETS mqbroker rebalance_bench
     COMMAND sh -c [["$0" --members=4 --queues=16 && echo "1 passed, 0 failed"]]
       $<TARGET_FILE:rebalance_bench>)
-  orbitmq_script_test(NAME replication_smoke LABEL bench-smoke TARGETS mqbroker mqperf
+  orbitmq_script_test(NAME replication_smoke LABEL bench-smoke TARGETS mqbroker mqcontroller mqadmin mqperf
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/replication.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)
   orbitmq_script_test(NAME timers_smoke LABEL bench-smoke TARGETS mqbroker mqperf

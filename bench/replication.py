@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures replication: a master and its slave on this machine, ASYNC_MASTER against SYNC_MASTER.
+"""Measures replication: a master and its slave on this machine, as ASYNC_MASTER, SYNC_MASTER and elected.
 
     bench/replication.py --build build/release                     512 in flight, one by one, lag of the slave
     bench/replication.py --build build/release --flush SYNC_FLUSH  both brokers sync before they answer
@@ -12,9 +12,11 @@ turns, five times; prints Markdown, each figure as median (range).
 
 import argparse
 import contextlib
+import itertools
 import json
 import pathlib
 import socket
+import statistics
 import struct
 import subprocess
 import sys
@@ -23,18 +25,12 @@ import time
 
 import measure
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "interop"))
+
+from ports import free_ports  # noqa: E402
+
+ELECTED = "with a controller"
 LEVEL_MAX = 120  # Seconds that a slave may take to have all.
-
-
-def free_port():
-    """A port with free neighbours on both sides."""
-    for _ in range(100):
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            port = probe.getsockname()[1]
-        if port < 64000:
-            return port
-    raise RuntimeError("no free port")
 
 
 def log_end(port):
@@ -50,21 +46,47 @@ def log_end(port):
     return int(json.loads(body)["table"]["commitLogMaxOffset"])
 
 
+def broker(build, folder, name, port, settings):
+    """A context in which it runs."""
+    conf = pathlib.Path(folder, name + ".conf")
+    conf.write_text(f"brokerName=b0\nlistenPort={port}\nbindAddress=127.0.0.1\nbrokerIP1=127.0.0.1\n"
+                    f"storePathRootDir={folder}/{name}\n" + settings.replace(",", "\n"))
+    return measure.server([f"{build}/bin/mqbroker", "-c", str(conf)])
+
+
+def controller(build, folder, port):
+    """A context in which it runs."""
+    return measure.server([f"{build}/bin/mqcontroller", "--set",
+                           f"controllerDLegerGroup=g,controllerDLegerPeers=n0-127.0.0.1:{port},"
+                           f"controllerDLegerSelfId=n0,controllerStorePath={folder}/controller"])
+
+
+def elected_group(build, controller_port):
+    """What the controller says of the brokers."""
+    command = [f"{build}/bin/mqadmin", "getSyncStateSet", "-a", f"127.0.0.1:{controller_port}", "--json"]
+    return json.loads(subprocess.run(command, check=True, capture_output=True, text=True).stdout)["groups"][0]
+
+
 @contextlib.contextmanager
 def pair(build, role, flush):
-    """(port of the master, port of its slave)."""
+    """(port of the master, port of its slave). An elected pair must end as it began."""
     with tempfile.TemporaryDirectory(prefix="orbitmq-ha-") as folder, contextlib.ExitStack() as stack:
-        ports = free_port(), free_port()
-        ha_port = free_port()
-        for name, port, further in (("master", ports[0], f"brokerRole={role}\nhaListenPort={ha_port}\n"),
-                                    ("slave", ports[1], "brokerRole=SLAVE\nbrokerId=1\n"
-                                                        f"haMasterAddress=127.0.0.1:{ha_port}\n")):
-            conf = pathlib.Path(folder, name + ".conf")
-            conf.write_text(f"brokerName=b0\nlistenPort={port}\nbindAddress=127.0.0.1\nbrokerIP1=127.0.0.1\n"
-                            f"storePathRootDir={folder}/{name}\nflushDiskType={flush}\n{further}")
-            stack.enter_context(measure.server([f"{build}/bin/mqbroker", "-c", str(conf)]))
+        master, slave, controller_port = free_ports(4) + 2, free_ports(4) + 2, free_ports(1)
+        if role == ELECTED:
+            stack.enter_context(controller(build, folder, controller_port))
+            settings = [f"enableControllerMode=true,controllerAddr=127.0.0.1:{controller_port}"] * 2
+        else:
+            settings = [f"brokerRole={role},haListenPort={master + 1}",
+                        f"brokerRole=SLAVE,brokerId=1,haMasterAddress=127.0.0.1:{master + 1}"]
+        for name, port, its in zip(("master", "slave"), (master, slave), settings):
+            stack.enter_context(broker(build, folder, name, port, f"flushDiskType={flush},{its}"))
         time.sleep(1)  # The slave connects.
-        yield ports
+        yield master, slave
+        if role == ELECTED:
+            # The set changes once when the master is elected, and once when the slave joins.
+            group = elected_group(build, controller_port)
+            if (group["masterEpoch"], group["syncStateSetEpoch"]) != (1, 2):
+                raise RuntimeError(f"the load changed the master or the in-sync replicas: {group}")
 
 
 def mqperf(build, port, *words):
@@ -98,7 +120,7 @@ def one_run(options, role):
 
 
 def run(options):
-    rows = {"ASYNC_MASTER": [], "SYNC_MASTER": []}
+    rows = {"ASYNC_MASTER": [], "SYNC_MASTER": [], ELECTED: []}
     for _ in range(1 if options.smoke else options.runs):
         for role, figures in rows.items():
             figures.append(one_run(options, role))
@@ -107,10 +129,11 @@ def run(options):
     print("|---|---|---|---|---|")
     for role, figures in rows.items():
         print(f"| {role} | " + " | ".join(spread(column) for column in zip(*figures)) + " |")
-    share = [both[0] / alone[0] for alone, both in zip(rows["ASYNC_MASTER"], rows["SYNC_MASTER"])]
-    slower = [both[1] / alone[1] for alone, both in zip(rows["ASYNC_MASTER"], rows["SYNC_MASTER"])]
-    print(f"\nSYNC_MASTER has {sorted(share)[len(share) // 2]:.0%} of ASYNC_MASTER's rate and "
-          f"{sorted(slower)[len(slower) // 2]:.2f} times its p50 (medians of the pairs).")
+    print()
+    for base, role in itertools.pairwise(rows):
+        share, slower = (statistics.median(its[at] / other[at] for other, its in zip(rows[base], rows[role]))
+                         for at in (0, 1))
+        print(f"{role}: {share:.0%} of the rate of {base}, {slower:.2f} times its p50 (medians of the runs).")
     if options.smoke:
         print(f"{len(rows)} passed, 0 failed")
     return 0

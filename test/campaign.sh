@@ -10,13 +10,14 @@
 #   test/campaign.sh fuzz [SECONDS]       recovery of mutated stores (600)
 #   test/campaign.sh duties [OPERATIONS]  transactions, delays and timers beside a model (1000000)
 #   test/campaign.sh pop [OPERATIONS]     pops, acks and expiries beside a model (1000000)
+#   test/campaign.sh repeat NAMES [TIMES] the tests whose names match, again and again on a busy machine (20)
 #
 # Uses build/release, which it brings up to date. SEED=n chooses other random streams.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 usage() {
-  sed -n '3,14s/^# \{0,1\}//p' "$0"
+  sed -n '3,15s/^# \{0,1\}//p' "$0"
   exit 2
 }
 
@@ -67,6 +68,15 @@ case $command in
   fuzz)
     build recovery_fuzz
     exec "$tree/test-bin/recovery_fuzz" --seconds "${number:-600}" --seed "$seed"
+    ;;
+  repeat)
+    [ $# -ge 2 ] || usage
+    build all
+    trap 'jobs -p | xargs -r kill' EXIT
+    for _ in $(seq "$(nproc)"); do
+      while :; do :; done &
+    done
+    ctest --test-dir "$tree" -R "$2" --no-tests=error --repeat "until-fail:${3:-20}" -j 3 --output-on-failure
     ;;
   *) usage ;;
 esac

@@ -7,7 +7,7 @@ import re
 # What begins an explanation, and how many of the following lines of the same program belong to it.
 BEGINNINGS = [(re.compile(r"\S+:\d+: Failure$|^unknown file: Failure$"), 5),
               (re.compile(r"ERROR: (Address|Leak)Sanitizer|WARNING: ThreadSanitizer|: runtime error: "), 12),
-              (re.compile(r"^FAIL\b|(?<!tests )\bFAILED:|^FAILED  \S|^\[  FAILED  \] \S+\.\S+ \("), 3),
+              (re.compile(r"^FAIL\b|(?<!tests )\bFAILED:|^FAILED +\S|^\[  FAILED  \] \S+\.\S+ \("), 3),
               (re.compile(r"\berror: |^Traceback |terminate called"), 4)]
 NUMBERED = re.compile(r"^(\d+): ?(.*)$")
 

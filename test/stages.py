@@ -294,7 +294,7 @@ def show_failure(stage, run, log_path):
         print(f"    {problem}")
     if log_path.exists():
         lines = log_path.read_text(errors="replace").splitlines()
-        marks = r"\[  FAILED  \]|FAILED:|FAILED  \S|\berror:|\bFAIL\b"
+        marks = r"\[  FAILED  \]|FAILED:|FAILED  +\S|\berror:|\bFAIL\b"
         hints = [line for line in lines if re.search(marks, line)]
         print(f"--- marked lines of {log_path.relative_to(ROOT)}")
         print("\n".join(hints[:TAIL_LINES]))

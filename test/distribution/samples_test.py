@@ -10,11 +10,12 @@ import socket
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part) for part in ("e2e", "interop")]
 
 import replicas  # noqa: E402
+from ports import free_ports  # noqa: E402
 from processes import Place, acked, chosen_cases, run_cases  # noqa: E402
-from scripts_test import PATIENCE, Site, three_free_ports  # noqa: E402
+from scripts_test import PATIENCE, Site  # noqa: E402
 
 CASES = []
 TOPIC = "samples"
@@ -125,7 +126,7 @@ def controller_of_its_own_is_launched_and_shut_down(site):
     assert site.run("mqshutdown", "controller", code=1).stdout == "No mqcontroller running.\n"
     controller = site.place.start(
         "sh", site.home / "bin/mqcontroller", "-c", site.home / "conf/controller.conf", "--strict", "--set",
-        f"bindAddress=127.0.0.1,controllerDLegerPeers=n0-127.0.0.1:{three_free_ports()},"
+        f"bindAddress=127.0.0.1,controllerDLegerPeers=n0-127.0.0.1:{free_ports(1)},"
         f"controllerStorePath={site.folder}/controller")
     controller.wait_for("The Controller Server boot success")
     assert f"mqcontroller({controller.child.pid}) OK" in site.run("mqshutdown", "controller").stdout
@@ -157,7 +158,7 @@ def mutual_backup_outlives_a_machine(site):
 def single_name_server_is_replaced_behind_its_name(site):
     """The name moves to an empty NameServer at another address, and the broker, untouched, fills it."""
     place, sample = site.place, site.home / "conf/single-namesrv"
-    port = three_free_ports()
+    port = free_ports(1)
     hosts = site.folder / "hosts"
     # Only what is started with these words knows the name.
     resolving = ["unshare", "--mount", "sh", "-c", f"mount --bind '{hosts}' /etc/hosts && exec \"$@\"", "sh"]

@@ -10,7 +10,6 @@ Each case has an installation of its own, so that `mqshutdown` finds no other te
 import json
 import os
 import pathlib
-import random
 import re
 import shutil
 import signal
@@ -20,8 +19,9 @@ import sys
 import time
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part) for part in ("e2e", "interop")]
 
+from ports import free_ports  # noqa: E402
 from processes import chosen_cases, run_cases  # noqa: E402
 
 CASES = []
@@ -121,19 +121,6 @@ def hang(pid):
         time.sleep(0.01)
 
 
-def three_free_ports():
-    """The first of P, P + 2 and P + 3, which nobody uses: a broker's, next to the port P + 2."""
-    while True:
-        first = random.randrange(15000, 30000)
-        try:
-            for port in (first, first + 2, first + 3):
-                with socket.socket() as tried:
-                    tried.bind(("127.0.0.1", port))
-            return first
-        except OSError:
-            continue
-
-
 @case
 def two_clusters_start_side_by_side(site):
     """Started at the same moment they share no port; each stops alone and leaves no process."""
@@ -202,7 +189,7 @@ def folder_of_apaches_files_is_a_cluster(site):
     machines of their own is each one's: the folder of the log, the port for replicas, a master elsewhere."""
     folder = site.folder / "mine"
     folder.mkdir()
-    port = three_free_ports() + 2
+    port = free_ports(4) + 2
     elsewhere = site.folder / "elsewhere"
     sample = (site.home / "conf/2m-noslave/broker-a.properties").read_text()
     sample += f"storePathCommitLog={elsewhere}\nhaListenPort={port}\nhaMasterAddress=203.0.113.9:10912\n"

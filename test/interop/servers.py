@@ -2,13 +2,12 @@
 """Starts a NameServer and a broker, Apache's or ours, with the same configuration file."""
 
 import os
-import random
 import signal
-import socket
 import subprocess
 import time
 
 import wire
+from ports import free_ports
 
 BOOT_SECONDS = 180
 EXPORTS = [
@@ -27,28 +26,6 @@ MARKS_AT_ONCE = {'transactionOpMsgMaxSize': 1, 'transactionOpBatchInterval': 86_
 
 class BootError(Exception):
     """A server did not come up; the text holds the end of its output."""
-
-
-def free_ports(count, host='127.0.0.1'):
-    """The first of `count` neighbouring ports nobody listens on, below the range the kernel hands out."""
-    for _ in range(200):
-        first = random.randrange(11000, 31000)
-        # Outputs are compared with ports masked (mqadmin_mask.py): none may look like a time or a size.
-        if any(port % 100 == 0 or port == 16384 for port in range(first - 2, first + count + 1)):
-            continue
-        probes = []
-        try:
-            for port in range(first, first + count):
-                probe = socket.socket()
-                probes.append(probe)
-                probe.bind((host, port))
-            return first
-        except OSError:
-            continue
-        finally:
-            for probe in probes:
-                probe.close()
-    raise BootError('no %d free neighbouring ports on %s' % (count, host))
 
 
 def tail(path, lines=40):

@@ -14,6 +14,7 @@ sys.path[:0] = [str(TEST_FOLDER), str(TEST_FOLDER.parent / "cmake")]
 import clang_syntax  # noqa: E402
 from build_times import BuildTimes  # noqa: E402
 from failure_reasons import reasons  # noqa: E402
+from interop.ports import free_ports  # noqa: E402
 from test_counts import count_ctest_log, read_expected_counts, shortfall  # noqa: E402
 
 GTEST = "3: [==========] 5 tests from 1 test suite ran.\n3: [  PASSED  ] 5 tests.\n"
@@ -99,7 +100,8 @@ def check_reasons():
             and reasons("FAILED: x.o \ng++ x.cc\nx.cc:1:2: error: no\n", 9) ==
             ["FAILED: x.o ", "g++ x.cc", "x.cc:1:2: error: no"]
             and reasons("3: ok      b (1 s)\n3: FAILED  c: it\nThe following tests FAILED:\n", 9) ==
-            ["FAILED  c: it"] and reasons(GTEST + OK, 9) == [])
+            ["FAILED  c: it"] and reasons("3: FAILED   d it\n", 9) == ["FAILED   d it"]
+            and reasons(GTEST + OK, 9) == [])
 
 
 def check_build_times():
@@ -159,6 +161,12 @@ def check_clang():
     return True
 
 
+def check_ports():
+    """No port is given twice, although nobody listens on any. By chance alone, dozens would be."""
+    given = [first + offset for first in [free_ports(3) for _ in range(500)] for offset in range(3)]
+    return len(set(given)) == len(given)
+
+
 def check_unknown_stage():
     """./test.sh refuses a stage that does not exist and says which there are."""
     result = subprocess.run([sys.executable, str(TEST_FOLDER / "stages.py"), "unti"], capture_output=True,
@@ -174,6 +182,7 @@ def main():
         ("unit -1\n", False))]
     problems.append(None if check_shortfall() else "shortfall")
     problems.append(None if check_reasons() else "reasons of failures")
+    problems.append(None if check_ports() else "a port was given twice")
     problems.append(None if check_build_times() else "compile seconds per target")
     problems.append(None if check_united_sources() else "sources that are compiled together")
     problems.append(None if check_clang() else "Clang's check of sources in one run")

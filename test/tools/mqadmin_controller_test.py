@@ -6,14 +6,16 @@ usage: mqadmin_controller_test.py FOLDER_OF_PROGRAMS
 """
 
 import json
-import socket
+import pathlib
 import sys
 import tempfile
 
 sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
 
 from mqadmin_program_test import CLUSTER, Server, Setting, run_cases  # noqa: E402
 from mqadmin_terminal_test import Terminal  # noqa: E402
+from ports import free_ports  # noqa: E402
 
 CASES = []
 NAME = "broker-a"
@@ -42,9 +44,7 @@ class ElectedSetting(Setting):
 
     def start_controller(self):
         # A controller finds its port in the list of peers, so the port must be known before it starts.
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            self.controller = f"127.0.0.1:{probe.getsockname()[1]}"
+        self.controller = f"127.0.0.1:{free_ports(1)}"
         config = self.folder / "controller.conf"
         config.write_text(f"controllerDLegerGroup=g\ncontrollerDLegerPeers=n0-{self.controller}\n"
                           f"controllerDLegerSelfId=n0\ncontrollerStorePath={self.folder}/controller\n"
@@ -74,11 +74,11 @@ class ElectedSetting(Setting):
         return groups[0] if groups else {"masterBrokerId": None, "replicas": []}
 
     def await_group(self, master, in_sync):
-        """Waits until the controller and the NameServer both know this state."""
+        """Waits until the controller and the NameServer both know this state, and those in sync are well."""
         def decided():
             group = self.group()
             return (group["masterBrokerId"] == master and
-                    [row["id"] for row in group["replicas"] if row["inSync"]] == in_sync)
+                    [row["id"] for row in group["replicas"] if row["inSync"] and not row["why"]] == in_sync)
 
         def listed():
             rows = [line.split()[2:4] for line in self.call("clusterList").stdout.splitlines()]
