@@ -210,7 +210,7 @@ Status BrokerProcess::Open() {
   });
   if (!store.ok()) return store.status().Annotate("store");
   store_ = *std::move(store);
-  auto election_files = ElectionFiles::Load(env_, *options);
+  auto election_files = ElectionFiles::Load(env_, *options, store_->recovery().clean_shutdown);
   if (!election_files.ok()) return election_files.status();
   election_files_ = *std::move(election_files);
   if (Status loaded = tables_.Load({env_, *disk_, options_, identity_, *clients_, *stats_}); !loaded.ok()) {

@@ -134,6 +134,7 @@ constexpr std::array kRows = {
     ROW(kPurgeTopic, kDelete, kTopic, kAdmin, kTables, topic_admin, Purge),
     ROW(kGetEndedTransactions, kGet, kCluster, kInline, kEachRole, duties, Serve),
     ROW(kGetOpenTransactions, kGet, kCluster, kInline, kEachRole, duties, Serve),
+    ROW(kGetExpiredQueues, kGet, kCluster, kAdmin, kEachRole, topic_admin, ExpiredQueues),
 };
 #undef ROW
 

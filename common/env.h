@@ -24,7 +24,8 @@ struct ProcessIdentity {
   std::string ip;  // The first IPv4 address that is not loopback, or "127.0.0.1".
   int64_t pid = 0;
   std::vector<std::string>
-      bridge_ips{};  // The IPv4 addresses of Docker's bridges (the interfaces docker* and br-*).
+      bridge_ips{};       // The IPv4 addresses of Docker's bridges (the interfaces docker* and br-*).
+  std::string boot_id{};  // Changes when the machine starts. Empty if the system does not tell.
 };
 
 // The only access to the operating system. Production has one RealEnv (remoting/real_env.h). The simulator

@@ -79,6 +79,7 @@ enum class Bug : uint8_t {
   kKeepDifferingEnd,     // A slave keeps records that its new master does not have.
   kShowUnconfirmed,      // Consumers get records that not all in-sync replicas have.
   kForgetOffsetJournal,  // A new master does not replay the offsets that were committed to the one before.
+  kElectAfterPowerCut,   // The controller elects a broker that lost power without waiting for the others.
   // Add further bugs below.
 };
 

@@ -56,6 +56,11 @@ ProcessIdentity Identify() {
   if (identity.host_name.empty()) identity.host_name = "localhost";
   FindAddresses(identity);
   identity.pid = getpid();
+  if (FILE* file = std::fopen("/proc/sys/kernel/random/boot_id", "re")) {
+    char id[64] = "";
+    if (std::fscanf(file, "%63s", id) == 1) identity.boot_id = id;
+    std::fclose(file);
+  }
   return identity;
 }
 

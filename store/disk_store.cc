@@ -81,7 +81,7 @@ DiskStore::DiskStore(Env& env, StoreOptions options, CleaningRules cleaning, Arr
                   options_, [this] { write_path_.Signal(); }},
                  std::move(cleaning)),
       reader_({env.clock(), env.log(), commit_log_, queues_, index_, options_}),
-      replication_({env, executors_, commit_log_, write_path_, dispatcher_, topics_, checkpointer_,
+      replication_({env, executors_, commit_log_, write_path_, dispatcher_, queues_, topics_, checkpointer_,
                     crc_ranges_, retention_, gate_, options_}),
       checkpointer_({env.files(), env.clock(), env.log(), *executors_.dispatch, *executors_.disk, commit_log_,
                      queues_, index_, dispatcher_, write_path_.flusher(), gate_, options_}),

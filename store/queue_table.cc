@@ -132,6 +132,18 @@ ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, Bat
   return result.outcome;
 }
 
+// The queue gets a last unit that points below the log, like any whose messages have expired. So recovery and
+// Apache's broker find its end in its files.
+void QueueTable::AddExpired(std::string_view topic, QueueId id, QueueOffset end, LogOffset log_min) {
+  if (const auto queue = Find(topic, id);
+      end.value <= 0 || (queue != nullptr && queue->range().max.value > 0)) {
+    return;
+  }
+  const BatchUnit gone{.unit = {.log_offset = {0}, .record_bytes = 1, .tags_code = 0}, .first = end + -1};
+  if (Put(topic, id, gone, Record::kSingle) == ConsumeQueue::PutOutcome::kStored)
+    AdvanceMin(Find(topic, id), log_min);
+}
+
 void QueueTable::NoteChanged(const std::shared_ptr<ConsumeQueue>& queue) {
   const MutexLock lock(changes_mutex_);
   changed_.push_back(queue);

@@ -37,6 +37,9 @@ class QueueTable final {
   enum class Record : uint8_t { kSingle, kInnerBatch };
   ConsumeQueue::PutOutcome Put(std::string_view topic, QueueId id, BatchUnit record, Record kind);
 
+  // Makes a queue that is empty and goes on at `end`, unless it has had messages. `log_min` is above 0.
+  void AddExpired(std::string_view topic, QueueId id, QueueOffset end, LogOffset log_min);
+
   // Writes the tails of at most `count` queues to their files; true when none is left.
   Result<bool> WriteOutSome(size_t count, ConsumeQueue::Touched& touched);
   // Whether a queue has so many units in memory that they should be written without waiting for the timer.

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
+#include <string_view>
 
 #include "common/bytes.h"
 #include "common/completion.h"
@@ -35,6 +37,13 @@ struct ReplicaChunk {
   std::string bytes;      // They lie within one file of the log.
 };
 
+// Queues whose messages all lay below `log_begin`. A follower whose log begins there cannot tell from it that
+// they exist. If it began them at offset 0 as leader, consumers would skip messages.
+struct ExpiredQueues {
+  LogOffset log_begin;
+  std::map<std::string, std::map<QueueId, int64_t>> ends;  // By topic and id: the next queue offset.
+};
+
 // Who writes the log: appends of this store, or a leader's stream.
 enum class LogRole : uint8_t { kLeader, kFollower };
 
@@ -57,6 +66,8 @@ class ReplicatedLog {
   virtual void SetReplicas(const ReplicaCount& count) = 0;
   // Applies to later appends. Those that wait already go on waiting, unless no replica is asked for any more.
   virtual void SetDemand(const ReplicaDemand& demand) = 0;
+  // Those of the topics behind `after_topic`, in whole topics, until there are `count` queues or more.
+  virtual ExpiredQueues ListExpiredQueues(std::string_view after_topic, size_t count) const = 0;
 
   // --- the follower's side
   // Appends a chunk to the log. `done` gets the new end of the log, in the order of the calls. If the chunk
@@ -88,6 +99,10 @@ class ReplicatedLog {
   // topic's older messages any more. kFailedPrecondition as for DropTopic, and while this log does not reach
   // `below`.
   virtual void PurgeTopic(const std::string& topic, LogOffset below, Completion<Done> done) = 0;
+  // Makes those of the leader's expired queues that are missing here, as empty queues that go on at their
+  // ends. That is done before a later ChangeRole ends. kFailedPrecondition as for DropTopic, and while this
+  // log does not reach their `log_begin`.
+  virtual Status AddExpiredQueues(ExpiredQueues expired) = 0;
   // Raised by Truncate and StartOver: offsets of an older generation may name other records.
   virtual uint64_t generation() const = 0;
 

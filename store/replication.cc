@@ -204,6 +204,40 @@ void Replication::PurgeTopic(const std::string& topic, LogOffset below, Completi
   FollowChange([this, topic, below] { return parts_.topics.Purge(topic, below); }, std::move(done));
 }
 
+ExpiredQueues Replication::ListExpiredQueues(std::string_view after_topic, size_t count) const {
+  ExpiredQueues expired{parts_.commit_log.min(), {}};
+  size_t listed = 0;
+  for (const auto& queue : parts_.queues.All()) {
+    if (queue->topic() <= after_topic) continue;
+    if (listed >= count && !expired.ends.contains(queue->topic())) break;
+    // In this order, because a message may come in between.
+    const QueueOffset end = queue->range().max;
+    if (end.value == 0 || queue->ends().end_log_offset > expired.log_begin) continue;
+    expired.ends[queue->topic()][queue->id()] = end.value;
+    ++listed;
+  }
+  return expired;
+}
+
+Status Replication::AddExpiredQueues(ExpiredQueues expired) {
+  const CommitLog& log = parts_.commit_log;
+  if (role() != LogRole::kFollower || busy_.load() || log.appended() < expired.log_begin) {
+    return {StatusCode::kFailedPrecondition, "this log does not follow the leader's from its begin yet"};
+  }
+  if (expired.ends.empty()) return {};
+  auto add = [this, &log, ends = std::move(expired.ends)] {
+    // A log that begins at 0 has had all records.
+    if (log.min().value == 0) return Status();
+    for (const auto& [topic, queues] : ends) {
+      for (const auto& [id, end] : queues) parts_.queues.AddExpired(topic, id, {end}, log.min());
+    }
+    parts_.checkpointer.Write([](const Result<Done>&) {});
+    return Status();
+  };
+  FollowChange(std::move(add), [](const Result<Done>&) {});
+  return {};
+}
+
 // Waits until everything received so far is dispatched, so that the queues have reached the place of the
 // change.
 void Replication::FollowChange(UniqueFunction<Status()> change, Completion<Done> done) {

@@ -33,6 +33,7 @@ class Replication final : public ReplicatedLog {
     CommitLog& commit_log;
     WritePath& writes;
     Dispatcher& dispatcher;
+    QueueTable& queues;
     EmptiedTopics& topics;
     Checkpointer& checkpointer;
     CrcRanges& crc_ranges;  // Owned by the disk executor.
@@ -48,6 +49,7 @@ class Replication final : public ReplicatedLog {
   bool ShipsFromMemory(LogOffset from) override;
   void SetReplicas(const ReplicaCount& count) override { parts_.writes.acks().Set(count); }
   void SetDemand(const ReplicaDemand& demand) override { parts_.writes.acks().SetDemand(demand); }
+  ExpiredQueues ListExpiredQueues(std::string_view after_topic, size_t count) const override;
   void AppendReplica(ReplicaChunk chunk, Completion<LogOffset> done) override;
   LogOffset reportable() const override;
   Result<LogOffset> RecordBefore(int64_t distance) override;
@@ -55,6 +57,7 @@ class Replication final : public ReplicatedLog {
   void StartOver(LogOffset begin, Completion<Done> done) override;
   void DropTopic(const std::string& topic, LogOffset below, Completion<Done> done) override;
   void PurgeTopic(const std::string& topic, LogOffset below, Completion<Done> done) override;
+  Status AddExpiredQueues(ExpiredQueues expired) override;
   uint64_t generation() const override { return generation_.load(std::memory_order_acquire); }
   void Confirm(LogOffset offset) override;
   LogRole role() const override { return parts_.writes.role(); }

@@ -252,6 +252,15 @@ void TopicAdmin::GetAll(net::ServerRequest request) {
   ReplyHeader(request, header, proto::EncodeBody(body));
 }
 
+void TopicAdmin::ExpiredQueues(net::ServerRequest request) {
+  constexpr size_t kQueuesPerPage = 20'000;  // With the longest names they take a third of a frame.
+  const auto asked = HeaderOrReply<proto::GetExpiredQueuesRequestHeader>(request);
+  if (!asked) return;
+  auto expired = parts_.store.replication().ListExpiredQueues(asked->after_topic, kQueuesPerPage);
+  ReplyBody(request,
+            proto::EncodeBody(proto::ExpiredQueuesBody{expired.log_begin.value, std::move(expired.ends)}));
+}
+
 void TopicAdmin::Get(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetTopicConfigRequestHeader>(request);
   if (!header) return;

@@ -17,7 +17,7 @@
 
 namespace orbitmq::broker {
 
-// What administrators ask about topics (17, 18, 21, 202, 215, 300, 305, 316, 351, 900215).
+// What administrators ask about topics (17, 18, 21, 202, 215, 300, 305, 316, 351, 900215, 900220).
 // Threads: the admin executor. A change is answered once it is on disk.
 class TopicAdmin final {
  public:
@@ -46,6 +46,8 @@ class TopicAdmin final {
   // Deletes the queues of topics that have no configuration.
   void CleanUnused(net::ServerRequest request);
   void GetAll(net::ServerRequest request);
+  // Our own request (900220), for slaves.
+  void ExpiredQueues(net::ServerRequest request);
   void Get(net::ServerRequest request);
   void Stats(net::ServerRequest request);
   void ConsumedByWho(net::ServerRequest request);

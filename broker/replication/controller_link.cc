@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/limits.h"
 #include "common/strings.h"
 #include "remoting/protocol/headers.h"
 #include "remoting/stubs/stub_call.h"
@@ -23,6 +24,9 @@ constexpr Duration kControllerAnswersWithin = std::chrono::seconds(2);
 constexpr Duration kControllerAcceptsWithin = std::chrono::seconds(1);
 constexpr Duration kControllerBackOffMax = std::chrono::milliseconds(200);
 constexpr Duration kLeaderMissedAfter = std::chrono::seconds(3);
+constexpr Duration kDiscoverEvery = std::chrono::seconds(2);
+// Addresses at which no controller is any more stay until the broker is restarted.
+constexpr size_t kKnownControllersMax = 4 * limits::kControllersMax;
 // After so many of its time-outs a broker that is alive under this one's id is not this one's last process.
 constexpr int kTimeoutsForIdInUse = 3;
 
@@ -84,6 +88,7 @@ void ControllerLink::Tick() {
   const MonoTime now = parts_.env.clock().Monotonic();
   if (now >= next_beat_) Beat();
   if (now >= next_look_) Look();
+  if (now >= next_discovery_ && !apache_) Discover();
   Enrol();
   if (!leader_ && now - led_at_ > kLeaderMissedAfter) {
     std::string answers;
@@ -97,6 +102,37 @@ void ControllerLink::Tick() {
 
 void ControllerLink::Complain(std::string_view what, const Status& why) {
   if (complaint_throttle_.Allows(parts_.env.clock())) parts_.env.log().Warn(what, {{"error", why.text()}});
+}
+
+// --- which controllers there are
+
+// It uses the answers of the last round, so that it knows by then which listed addresses are other names of
+// the same controllers.
+void ControllerLink::Discover() {
+  next_discovery_ = parts_.env.clock().Monotonic() + kDiscoverEvery;
+  for (size_t i = 0; i < controllers_.size(); ++i) {
+    AddUnlisted(std::exchange(controllers_[i].peers, {}));
+    using Header = proto::GetMetaDataResponseHeader;
+    rpc_->Call(controllers_[i].at, net::BareRequest(RequestCode::kControllerGetMetadataInfo),
+               kControllerAnswersWithin,
+               net::ExpectHeader<Header>(lifetime_.Guard([this, i](const Result<Header>& said) {
+                 Controller& one = controllers_[i];
+                 one.name = said.ok() ? said->self_id : "";
+                 if (!one.name.empty()) one.peers = said->peers;
+               })));
+  }
+}
+
+void ControllerLink::AddUnlisted(const std::string& peers) {
+  for (const proto::ControllerPeer& peer : proto::ParseControllerPeers(peers)) {
+    const auto is_it = [&peer](const Controller& one) {
+      return one.at == peer.address || one.name == peer.name;
+    };
+    if (controllers_.size() >= kKnownControllersMax || std::ranges::any_of(controllers_, is_it)) continue;
+    parts_.env.log().Info("this broker also uses a controller whose address is not in controllerAddr",
+                          {{"name", Printable(peer.name)}, {"address", peer.address.ToString()}});
+    controllers_.emplace_back().at = peer.address;
+  }
 }
 
 // --- heartbeats

@@ -39,7 +39,8 @@ struct Standing {
 };
 
 // A broker's connections to the controllers, ours or Apache's. It gets an id, registers, sends heartbeats to
-// all of them, and asks all of them who is master: the one that answers is their leader.
+// all of them, and asks all of them who is master: the one that answers is their leader. Controllers of ours
+// also tell it of those that controllerAddr does not list, because any of them may come to lead.
 //
 // Threads: it has an executor of its own, `bk-vote`, so that a broker that is busy is not taken for dead. All
 // methods may be called from any thread. `standing`, `on_view` and completions are called on that executor.
@@ -75,13 +76,17 @@ class ControllerLink final {
     Endpoint at;
     bool asking = false;
     bool ask_again = false;
-    Status last;  // Of the last question.
+    Status last;       // Of the last question.
+    std::string name;  // As it says itself; empty while it does not answer.
+    std::string peers;
   };
   enum class Stage : uint8_t { kNeedsId, kNeedsRegistration, kRegistered };
 
   void Tick();
   void Beat();
   void Look();
+  void Discover();
+  void AddUnlisted(const std::string& peers);
   void Ask(size_t index);
   void Answered(size_t index, const Result<proto::Command>& reply);
   void TakeView(const proto::Command& reply);
@@ -112,6 +117,7 @@ class ControllerLink final {
   MonoTime next_beat_;
   MonoTime next_look_;
   MonoTime next_call_;
+  MonoTime next_discovery_;
   MonoTime led_at_;  // When a leader answered last.
   LogThrottle complaint_throttle_;
   Timer tick_;

@@ -24,7 +24,6 @@ constexpr Duration kAskMasterSoonFor = std::chrono::seconds(1);
 constexpr Duration kAskMasterLater = std::chrono::milliseconds(200);
 constexpr Duration kMasterAnswersWithin = std::chrono::seconds(1);
 constexpr Duration kServedEvery = std::chrono::seconds(1);
-constexpr int64_t kTicksPerSave = 5;
 
 }  // namespace
 
@@ -47,7 +46,7 @@ void ElectedRole::Start(Task known) {
 void ElectedRole::Tick() {
   const MonoTime now = parts_.env.clock().Monotonic();
   served_at_.store(now);
-  if (++tick_count_ % kTicksPerSave == 0) SaveConfirmed();
+  NoteLogState();
   tick_ = parts_.loop.PostAt(now + kServedEvery, [this] { Tick(); });
 }
 
@@ -59,12 +58,21 @@ void ElectedRole::BeginStop() {
 void ElectedRole::Leave() {
   parts_.ha.StopReplicating();
   link_.Leave();
-  SaveConfirmed();
+  NoteLogState();
 }
 
-void ElectedRole::SaveConfirmed() {
-  // A failure leaves an older value, and the next round tries again.
-  parts_.disk.Post([this] { (void)parts_.files.SaveConfirmed(parts_.store); });
+void ElectedRole::NoteLogState() {
+  parts_.disk.Post([this] {
+    // A failure leaves an older value, and the next round tries again.
+    (void)parts_.files.SaveConfirmed(parts_.store);
+    if (const HaStatus ha = parts_.ha.status(); ha.master || ha.slave.complete)
+      (void)parts_.files.SaveComplete();
+    const int64_t begin = parts_.store.watermarks().min.value;
+    if (begin == expired_below_.load()) return;
+    const auto oldest = parts_.store.EarliestStoreTime();
+    const std::chrono::hours kept(parts_.options.Get()->file_reserved_time);
+    if (oldest && parts_.env.clock().Wall() - *oldest >= kept) expired_below_.store(begin);
+  });
 }
 
 Standing ElectedRole::MakeStanding() {
@@ -74,7 +82,8 @@ Standing ElectedRole::MakeStanding() {
   const store::Watermarks marks = parts_.store.watermarks();
   const store::MessageStore::Stats stats = parts_.store.stats();
   const HaStatus ha = parts_.ha.status();
-  const bool serves = parts_.gate.state() == RoleGate::State::kMaster;
+  // Also before it takes sends, which it never does if its slaves cannot reach it.
+  const bool serves = leading_ != 0;
   const LogOffset written = parts_.store.replication().reportable();
   Standing standing{history->empty() ? 0 : history->At(marks.appended).epoch.number,
                     marks.appended,
@@ -93,10 +102,13 @@ Standing ElectedRole::MakeStanding() {
     parts_.env.log().Warn("this broker should not be master", {{"why", details.unfit}});
   }
   if (stopping_.load()) details.unfit = proto::kBeingStopped;
+  details.log_begin = marks.min.value;
+  if (marks.min.value != expired_below_.load()) details.lacks_below = marks.min.value;
   if (ha.master) return standing;
   // A cut leaves tables that tell of records which are gone, until the master's are copied.
   const uint64_t tables_of = std::max(led_generation_.load(), parts_.role.tables().copied_generation());
   details.doubtful = !ha.slave.complete || tables_of != parts_.store.replication().generation();
+  details.lost_power = !ha.slave.complete && parts_.files.lost_power();
   details.master_silent_millis =
       ha.slave.heard ? std::chrono::duration_cast<Millis>(now - *ha.slave.heard).count() : proto::kMasterLost;
   details.doing = ha.slave.doing;
@@ -266,9 +278,9 @@ void ElectedRole::StepDown() {
   busy_ = true;
   const MonoTime now = parts_.env.clock().Monotonic();
   if (view_.hand_over) {
-    parts_.env.log().Info("this broker hands its role over", {{"epoch", leading_}});
+    parts_.env.log().Info("this broker hands its role over", {{"epoch", leading_.load()}});
   } else {
-    parts_.env.log().Warn("this broker was replaced as master", {{"epoch", leading_}});
+    parts_.env.log().Warn("this broker was replaced as master", {{"epoch", leading_.load()}});
   }
   if (parts_.gate.state() == RoleGate::State::kMaster) parts_.gate.Led(now);
   parts_.gate.Set(RoleGate::State::kSlave);
@@ -283,7 +295,7 @@ void ElectedRole::StepDown() {
 
 void ElectedRole::Resign() {
   parts_.ha.StopReplicating();
-  resigned_.store(std::exchange(leading_, 0));
+  resigned_.store(leading_.exchange(0));
   link_.BeatNow();
   Demote();
 }

@@ -60,7 +60,7 @@ class ElectedRole final {
  private:
   Standing MakeStanding();
   void Tick();
-  void SaveConfirmed();
+  void NoteLogState();
   void TakeView(const ControllerView& view);
   void Reconcile();
   // Ends a change. After an error the next one begins a moment later.
@@ -96,7 +96,6 @@ class ElectedRole final {
   OffsetJournal journal_;
   ControllerView view_;
   bool busy_ = false;
-  int32_t leading_ = 0;      // The epoch in which slaves are served; 0 = none.
   BrokerId leading_as_ = 0;  // The id that was elected.
   bool is_slave_ = true;     // Store, options and tables are those of a slave.
   int32_t following_ = 0;    // The epoch whose master is followed, or asked for its address.
@@ -106,13 +105,14 @@ class ElectedRole final {
   Timer pause_;
   Timer ask_again_;
   Timer tick_;
-  int64_t tick_count_ = 0;
   LogThrottle failure_throttle_;
   // Read by MakeStanding, on the link's executor, which owns fitness_ and unfit_logged_.
   std::atomic<bool> stopping_{false};
+  std::atomic<int32_t> leading_{0};  // The epoch in which slaves are served; 0 = none.
   std::atomic<int32_t> resigned_;
   std::atomic<uint64_t> led_generation_{0};  // The generation of the log when this broker led last.
   std::atomic<MonoTime> served_at_;
+  std::atomic<int64_t> expired_below_{0};  // The last begin of the log that its age explains.
   Fitness fitness_;
   bool unfit_logged_ = false;
   Lifetime lifetime_;

@@ -11,6 +11,10 @@
 namespace orbitmq::broker {
 namespace {
 
+// What the file `boot` may say in place of a boot id.
+constexpr std::string_view kAllSynced = "synced";
+constexpr std::string_view kLostPower = "lost";
+
 std::string PathOr(const std::string& given, const BrokerOptions& options, std::string_view name) {
   return given.empty() ? StrCat(options.store_path_root_dir, "/", name) : given;
 }
@@ -22,21 +26,28 @@ ElectionFiles::ElectionFiles(Env& env, const BrokerOptions& options)
       id_path_(PathOr(options.store_path_broker_identity, options, "brokerIdentity")),
       history_path_(PathOr(options.store_path_epoch_file, options, "epochFileCheckpoint")),
       confirmed_path_(StrCat(options.store_path_root_dir, "/orbitmq/confirmed")),
+      boot_path_(StrCat(options.store_path_root_dir, "/orbitmq/boot")),
+      boot_(options.flush_disk_type == store::FlushMode::kSync ? kAllSynced : env.identity().boot_id),
       group_(StrCat(options.broker_cluster_name, "#", options.broker_name, "#")) {}
 
 Status ElectionFiles::CheckMode(Env& env, const BrokerOptions& options) {
   const ElectionFiles files(env, options);
   if (options.enable_controller_mode || !env.files().Exists(files.history_path_)) return {};
   // Records that it wrote now would later be taken for those of the last elected master.
-  return {StatusCode::kInvalidArgument,
-          StrCat("enableControllerMode: is false, but this store is of a group whose master a controller "
-                 "elects. Set it to true; or, to leave that group for good, remove ",
-                 files.history_path_, "* and ", files.id_path_, "*")};
+  return {
+      StatusCode::kInvalidArgument,
+      StrCat("enableControllerMode: is false, but this store is of a group whose master a controller "
+             "elects. Set it to true. To leave that group for good, give brokerId=0 to the broker that was "
+             "elected last, since the others may lack messages, and remove ",
+             files.history_path_, "* and ", files.id_path_, "* (docs/OPERATIONS.md \"Automatic failover\")")};
 }
 
-Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const BrokerOptions& options) {
+Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const BrokerOptions& options,
+                                                           bool clean_shutdown) {
   if (!options.enable_controller_mode) return std::unique_ptr<ElectionFiles>();
   auto files = std::make_unique<ElectionFiles>(env, options);
+  // First, because a start that fails below closes the store cleanly.
+  if (Status s = files->LoadBoot(clean_shutdown); !s.ok()) return s;
   const auto version =
       LoadReplacedFile(env.files(), env.log(), {files->history_path_, limits::kConfigFileBytesMax},
                        [&files](std::string_view text) {
@@ -55,6 +66,27 @@ Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const Broke
   }
   if (Status s = is_new ? files->SaveHistory({}) : Status(); !s.ok()) return s;
   return files;
+}
+
+// A process that is killed loses nothing, because the system still writes its pages.
+Status ElectionFiles::LoadBoot(bool clean_shutdown) {
+  if (env_.files().Exists(boot_path_)) {
+    const auto before = ReadWholeFile(env_.files(), boot_path_, limits::kConfigFileBytesMax);
+    if (!before.ok()) return before.status();
+    const bool same_boot = !before->empty() && *before == env_.identity().boot_id;
+    lost_power_.store(*before == kLostPower || (!clean_shutdown && !same_boot && *before != kAllSynced));
+    if (*before == (lost_power() ? kLostPower : boot_)) return {};
+  }
+  const std::string directory = boot_path_.substr(0, boot_path_.rfind('/'));
+  if (Status s = CreateDirectoriesDurably(env_.files(), directory); !s.ok()) return s;
+  return WriteFileAtomically(env_.files(), boot_path_, lost_power() ? kLostPower : boot_);
+}
+
+Status ElectionFiles::SaveComplete() {
+  if (!lost_power()) return {};
+  Status saved = WriteFileAtomically(env_.files(), boot_path_, boot_);
+  if (saved.ok()) lost_power_.store(false);
+  return saved;
 }
 
 Status ElectionFiles::LoadId() {

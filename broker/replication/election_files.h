@@ -15,18 +15,20 @@
 namespace orbitmq::broker {
 
 // What a broker with a controller keeps beside its log: the id that the controller gave it, and the history
-// of its log. Both files are Apache's. A third says how much of the log was confirmed.
+// of its log. Both files are Apache's. Two of ours say how much of the log was confirmed, and whether
+// the log may have lost its end.
 // Format: docs/STORE_FORMAT.md "Epochs".
 //
-// Threads: history() and Confirmed from any. The others block; SaveHistory and SaveId each from one thread at
-// a time. Invariant: the history is written before the id. So an id without a history means that the store
-// was lost, and the controller must not take this broker for the replica that it was.
+// Threads: history(), Confirmed and lost_power() from any. The others block; SaveHistory and SaveId each from
+// one thread at a time. Invariant: the history is written before the id. So an id without a history means
+// that the store was lost, and the controller must not take this broker for the replica that it was.
 class ElectionFiles final {
  public:
   // kInvalidArgument if the store needs enableControllerMode. Changes nothing.
   static Status CheckMode(Env& env, const BrokerOptions& options);
   // Null without enableControllerMode. kInvalidArgument if the store is of another group.
-  static Result<std::unique_ptr<ElectionFiles>> Load(Env& env, const BrokerOptions& options);
+  static Result<std::unique_ptr<ElectionFiles>> Load(Env& env, const BrokerOptions& options,
+                                                     bool clean_shutdown);
   ElectionFiles(Env& env, const BrokerOptions& options);
 
   BrokerId loaded_id() const { return loaded_id_; }  // 0 = it had none.
@@ -41,7 +43,13 @@ class ElectionFiles final {
   // Must also be called after a cut, before the log grows again.
   Status SaveConfirmed(const store::MessageStore& store);
 
+  // Whether the machine went down under ASYNC_FLUSH since this broker last had all that was acknowledged.
+  bool lost_power() const { return lost_power_.load(); }
+  // To be called when it has all of that again.
+  Status SaveComplete();
+
  private:
+  Status LoadBoot(bool clean_shutdown);
   Status LoadId();
   Status LoadConfirmed();
   Status ForgetId(std::string_view why);
@@ -50,11 +58,14 @@ class ElectionFiles final {
   const std::string id_path_;
   const std::string history_path_;
   const std::string confirmed_path_;
+  const std::string boot_path_;
+  const std::string boot_;   // What that file says while nothing is missing.
   const std::string group_;  // "cluster#name#"
   BrokerId loaded_id_ = 0;
   SnapshotCell<EpochHistory> history_;
   Mutex saving_confirmed_;
   std::atomic<int64_t> saved_confirmed_{0};
+  std::atomic<bool> lost_power_{false};
 };
 
 }  // namespace orbitmq::broker

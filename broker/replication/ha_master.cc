@@ -66,10 +66,17 @@ void HaMaster::ArmTick() {
   tick_ = parts_.loop.PostAt(parts_.env.clock().Monotonic() + kTickEvery, [this] { Tick(); });
 }
 
+// A port scanner must not fill the log, so connections that have not asked for records share a few lines.
+bool HaMaster::Logs(const Session& session) {
+  constexpr int kLinesPerPeriod = 20;
+  if (stranger_period_.Allows(parts_.env.clock())) stranger_line_count_ = 0;
+  return session.requested || ++stranger_line_count_ <= kLinesPerPeriod;
+}
+
 void HaMaster::Accept(std::unique_ptr<Connection> connection) {
   auto session = std::make_unique<Session>(*this, next_session_++, std::move(connection));
   session->heard = session->spoke = session->rate_since = session->marked_at = parts_.env.clock().Monotonic();
-  if (serving_) {
+  if (serving_ && Logs(*session)) {
     parts_.env.log().Info("a slave has connected", {{"slave", session->connection->remote().ToString()}});
   }
   visited_.store(true);
@@ -252,8 +259,10 @@ void HaMaster::SendHeartbeat(Session& session) {
 
 void HaMaster::Close(Session& session, std::string_view why) {
   if (session.closing) return;
-  parts_.env.log().Warn("the connection of a slave is closed",
-                        {{"slave", session.connection->remote().ToString()}, {"why", std::string(why)}});
+  if (Logs(session)) {
+    parts_.env.log().Warn("the connection of a slave is closed",
+                          {{"slave", session.connection->remote().ToString()}, {"why", std::string(why)}});
+  }
   Drop(session);
 }
 
@@ -268,9 +277,10 @@ void HaMaster::Drop(Session& session) {
 
 void HaMaster::Closed(Session* session, const Status& why) {
   const std::string slave = session->connection->remote().ToString();
-  if (why.code() == StatusCode::kPermissionDenied) {
+  const bool logs = Logs(*session);
+  if (logs && why.code() == StatusCode::kPermissionDenied) {
     parts_.env.log().Warn("a slave was refused", {{"slave", slave}, {"why", why.ToString()}});
-  } else {
+  } else if (logs) {
     const std::string text = why.ok() ? "it closed the connection" : why.ToString();
     parts_.env.log().Info("a slave has gone",
                           {{"slave", slave}, {"acked", session->acked.value}, {"why", text}});

@@ -88,6 +88,7 @@ class HaMaster final {
 
  private:
   struct Session;
+  bool Logs(const Session& session);
   void Accept(std::unique_ptr<Connection> connection);
   size_t OnInput(Session& session, std::string_view input);
   // False: the slave is refused.
@@ -147,6 +148,8 @@ class HaMaster final {
   std::optional<InSyncSet> in_sync_;
   Lifetime term_lifetime_;
   LogThrottle refusal_throttle_;
+  LogThrottle stranger_period_;
+  int64_t stranger_line_count_ = 0;
   std::unique_ptr<Listener> listener_;
   std::list<std::unique_ptr<Session>> sessions_;
   uint64_t next_session_ = 1;

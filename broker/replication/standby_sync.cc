@@ -79,6 +79,7 @@ void StandbySync::Round() {
   std::vector<TableFetch::Table> tables;
   using Self = StandbySync;
   tables.push_back(TakenInPages<TopicPages>({&Self::TakeTopics, &Self::known_topics_, "topics"}, basis));
+  if (basis.generation != copied_generation_.load()) tables.push_back(ExpiredQueues());
   tables.push_back(
       TakenInPages<GroupPages>({&Self::TakeGroups, &Self::known_groups_, "consumer groups"}, basis));
   tables.push_back({RequestCode::kGetAllMessageRequestMode, "consume modes",
@@ -108,6 +109,27 @@ TableFetch::Table StandbySync::TakenByDuty(const DutyTable& table) {
             }
             return duties.Follow(table.code, reply);
           }};
+}
+
+TableFetch::Table StandbySync::ExpiredQueues() {
+  // nullopt behind the last page.
+  const auto asking = std::make_shared<std::optional<proto::GetExpiredQueuesRequestHeader>>(std::in_place);
+  TableFetch::Table table;
+  table.name = "expired queues";
+  table.next = [&store = parts_.store, asking]() -> std::optional<proto::Command> {
+    if (!*asking || store.watermarks().min.value == 0) return std::nullopt;
+    return proto::MakeRequest(RequestCode::kGetExpiredQueues, **asking);
+  };
+  table.take = [&store = parts_.store, asking](const proto::Command& reply) -> Status {
+    const std::string after = std::exchange(*asking, std::nullopt)->after_topic;
+    if (reply.code == proto::ResponseCode::kRequestCodeNotSupported) return {};
+    if (Status refused = proto::StatusFromResponse(reply.code, reply.remark); !refused.ok()) return refused;
+    auto page = proto::DecodeBody<proto::ExpiredQueuesBody>(reply.JoinedBody().view());
+    if (!page.ok()) return page.status();
+    if (!page->ends.empty() && page->ends.rbegin()->first > after) *asking = {{page->ends.rbegin()->first}};
+    return store.replication().AddExpiredQueues({{page->log_begin}, std::move(page->ends)});
+  };
+  return table;
 }
 
 template <class Pages>

@@ -27,6 +27,9 @@ namespace orbitmq::broker {
 // was away are committed at the master (15) before its smaller ones are accepted, unless the master has as
 // much by then (14). The codes are those of Apache's SlaveSynchronize, so either side may be Apache's.
 //
+// After its start and after a cut, a slave whose log does not begin at 0 also asks where the queues end that
+// have no message in the log (900220). Apache's master does not tell.
+//
 // Nothing is copied until the two logs are known to have records in common. Otherwise a master that lost its
 // disk would delete topics, groups and offsets from the only copy.
 //
@@ -80,6 +83,7 @@ class StandbySync final {
   void RoundAt(MonoTime when);
   TableFetch::Table TakenBy(Step step, int32_t code, std::string_view name, const Basis& basis);
   TableFetch::Table TakenByDuty(const DutyTable& table);
+  TableFetch::Table ExpiredQueues();
   using TopicPages = net::TablePages<proto::TopicConfigAndMappingSerializeWrapper>;
   using GroupPages = net::TablePages<proto::SubscriptionGroupWrapper>;
   // A table that may come in pages. The master does not send it if it is still the `known` one.

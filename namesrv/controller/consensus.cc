@@ -299,7 +299,7 @@ std::string Consensus::Trouble() const {
     return StrCat("its disk is empty, and a first start needs all controllers", who);
   }
   if (self == members.end() || self->role != Role::kVoter) {
-    return StrCat("it has no vote until a majority of the other controllers has added it", who);
+    return StrCat(proto::kHasNoVote, " a majority of the other controllers has added it", who);
   }
   if (!engine_->leader().empty() && HasMajority()) return "";
   std::string unlisted;

@@ -35,15 +35,18 @@ bool IsWell(const BrokerBeat& beat) { return !beat.standing.doubtful && beat.sta
 
 // The greater one is the better master. Of doubtful ones the longest log counts, whatever its disk is like.
 auto Rank(BrokerId id, const BrokerBeat& beat) {
-  return std::tuple(!beat.standing.doubtful, IsWell(beat), beat.epoch, beat.log_end, -int64_t{beat.priority},
-                    -id);
+  const proto::BrokerStandingHeader& standing = beat.standing;
+  return std::tuple(!standing.doubtful, IsWell(beat), standing.doubtful ? 0 : -standing.lacks_below,
+                    beat.epoch, beat.log_end, -standing.lacks_below, -int64_t{beat.priority}, -id);
 }
+
+bool MayLead(const BrokerBeat& beat) { return beat.alive() && beat.standing.unfit != proto::kBeingStopped; }
 
 template <class Eligible>
 BrokerId BestOf(const GroupFacts& group, Eligible eligible) {
   BrokerId best = kNoBroker;
   for (const auto& [id, beat] : group.beats) {
-    if (!beat.alive() || beat.standing.unfit == proto::kBeingStopped || !eligible(id)) continue;
+    if (!MayLead(beat) || !eligible(id)) continue;
     if (best == kNoBroker || Rank(id, beat) > Rank(best, group.beats.at(best))) best = id;
   }
   return best;
@@ -114,6 +117,58 @@ std::string NamesOf(const GroupRecord& record, const std::set<BrokerId>& ids) {
   return names.empty() ? "none" : Join(names, ", ");
 }
 
+Election StayWithoutCandidate(const GroupFacts& group) {
+  const GroupRecord& record = group.record;
+  std::string why = "no in-sync replica is alive.";
+  if (!record.in_sync.empty()) {
+    StrAppend(why, " Start one of them, and see that it reaches the controllers: ",
+              NamesOf(record, record.in_sync), ".");
+  }
+  for (const auto& [id, replica] : record.replicas) {
+    const auto same_address = [&](BrokerId old) {
+      return record.replicas.at(old).address == replica.address;
+    };
+    if (record.in_sync.contains(id) || std::ranges::none_of(record.in_sync, same_address)) continue;
+    StrAppend(why, " The broker at ", replica.address, " has lost its disk or its id, and is broker ", id,
+              " now.");
+  }
+  return Stay(StrCat(why,
+                     " If they are lost for good, enableElectUncleanMaster=true lets another broker lead, "
+                     "without the messages that only they had"));
+}
+
+// The in-sync replicas that are away, if all that are here have lost power: only those may still have the
+// last acknowledged messages.
+std::set<BrokerId> AwaitedAfterPowerCut(const GroupFacts& group) {
+  std::set<BrokerId> away;
+  for (const BrokerId id : group.record.in_sync) {
+    const BrokerBeat* beat = Living(group, id);
+    if (beat == nullptr || !MayLead(*beat)) {
+      away.insert(id);
+    } else if (!beat->standing.lost_power || Planted(Bug::kElectAfterPowerCut)) {
+      return {};
+    }
+  }
+  return away;
+}
+
+// Empty unless the master has old messages that this broker has deleted early, or has never copied.
+std::string WhyLogIsShort(const GroupFacts& group, const BrokerBeat& beat) {
+  const BrokerBeat* master = Living(group, group.record.master);
+  if (master == nullptr || !master->ours() || beat.standing.lacks_below <= master->standing.log_begin)
+    return "";
+  return StrCat("it lacks the master's messages below log offset ", beat.standing.lacks_below,
+                " (a full disk, or syncFromLastFile); start it with an empty store to copy them");
+}
+
+// Removes the ids that the broker had before it lost its disk, unless they still count as in sync.
+void ForgetFormerIds(GroupRecord& record, BrokerId id) {
+  const std::string address = record.replicas.at(id).address;
+  std::erase_if(record.replicas, [&](const auto& other) {
+    return other.first != id && other.second.address == address && !record.in_sync.contains(other.first);
+  });
+}
+
 Status CheckAddress(std::string_view address) {
   if (address.size() <= limits::kControllerTextBytesMax && Printable(address, address.size()) == address &&
       ParseEndpoint(address).ok()) {
@@ -139,7 +194,9 @@ std::string WhyNotInSync(const GroupFacts& group, BrokerId id) {
   if (!beat.alive()) return StrCat("it has been silent for ", InMillis(beat.silent_for) / 1000, " s");
   if (!beat.standing.unfit.empty()) return beat.standing.unfit;
   if (group.record.in_sync.contains(id)) {
-    return beat.standing.doubtful && id != group.record.master ? "it has yet to get the master's tables" : "";
+    if (!beat.standing.doubtful || id == group.record.master) return WhyLogIsShort(group, beat);
+    return beat.standing.lost_power ? "it has lost power, and has yet to catch up"
+                                    : "it has yet to get the master's tables";
   }
   if (!beat.standing.doing.empty()) return beat.standing.doing;
   const BrokerBeat* master = Living(group, group.record.master);
@@ -169,19 +226,25 @@ Election Consider(const GroupFacts& group) {
   BrokerId best = BestOf(group, in_sync);
   const bool clean = best != kNoBroker;
   if (!clean && group.unclean && !in_office) best = BestOf(group, [](BrokerId) { return true; });
-  if (best == kNoBroker) {
-    if (in_office) return Stay();
-    const std::string start = StrCat(" Start one of them: ", NamesOf(record, record.in_sync), ".");
-    return Stay(StrCat("no in-sync replica is alive.", record.in_sync.empty() ? "" : start,
-                       " If they are lost for good, enableElectUncleanMaster=true lets another broker lead, "
-                       "without the messages that only they had"));
-  }
+  if (best == kNoBroker) return in_office ? Stay() : StayWithoutCandidate(group);
   const BrokerBeat& successor = group.beats.at(best);
   std::string why = WhyMasterIsGone(group, successor);
   if (why.empty()) {
     if (!in_office) return Stay("the master is not heard; it is replaced in a moment");
     if (master->standing.unfit.empty() || !IsWell(successor)) return Stay();
     return {Election::Step::kHandOver, best, master->standing.unfit};
+  }
+  // Ten heartbeats come in a time-out, so it has missed one. If it is dead too, its election might leave the
+  // group waiting for it alone.
+  if (successor.silent_for > successor.timeout / 6) {
+    return Stay("the controller waits for a heartbeat of the next master");
+  }
+  if (const auto awaited = AwaitedAfterPowerCut(group); !awaited.empty() && !group.unclean) {
+    return Stay(
+        StrCat("its in-sync replicas that run have lost power under ASYNC_FLUSH, and may lack the last "
+               "acknowledged messages. Start the others: ",
+               NamesOf(record, awaited),
+               ". If they are lost for good, enableElectUncleanMaster=true elects without them"));
   }
   // A replica with a better log may be starting, too.
   const bool all_there = std::ranges::all_of(record.in_sync, [&](BrokerId id) { return Living(group, id); });
@@ -204,7 +267,11 @@ Status MayDesignate(const GroupFacts& group, BrokerId id) {
   }
   const BrokerBeat* beat = Living(group, id);
   if (beat == nullptr) return refuse(StrCat(" is not alive: ", WhyNotInSync(group, id)));
-  if (record.in_sync.contains(id) || group.unclean) return {};
+  if (group.unclean) return {};
+  if (record.in_sync.contains(id)) {
+    const std::string why = beat->standing.lost_power ? WhyNotInSync(group, id) : WhyLogIsShort(group, *beat);
+    return why.empty() ? Status() : refuse(StrCat(" might lose acknowledged messages: ", why));
+  }
   // The controllers have lost what they knew, so the logs decide.
   if (record.epoch == 0 || KnowsMore(record, *beat)) {
     for (const auto& [other, its] : group.beats) {
@@ -229,7 +296,9 @@ Result<GroupRecord> Elect(const GroupFacts& group, BrokerId master) {
   ++next.epoch;
   ++next.in_sync_epoch;
   next.master = master;
-  if (group.unclean && !next.in_sync.contains(master)) next.unclean_epoch = next.epoch;
+  if (group.unclean && (!next.in_sync.contains(master) || !AwaitedAfterPowerCut(group).empty())) {
+    next.unclean_epoch = next.epoch;
+  }
   // Apache's brokers take seconds to connect to a new master, and all sends would wait for that.
   const bool keeps_others = next.in_sync.contains(master) && group.beats.at(master).ours();
   std::erase_if(next.in_sync, [&](BrokerId id) {
@@ -263,10 +332,7 @@ Result<GroupRecord> GiveId(const GroupRecord* record, const proto::ApplyBrokerId
   if (id <= kNoBroker || id >= INT32_MAX || (!is_new && holder->second.check_code != replica.check_code)) {
     return Refusal(ResponseCode::kControllerBrokerIdInvalid, StrCat("the id ", id, " is not free"));
   }
-  // They are what a broker at this address was before it lost its disk.
-  std::erase_if(next.replicas, [&](const auto& other) {
-    return other.first != id && other.second.address == address && !next.in_sync.contains(other.first);
-  });
+  ForgetFormerIds(next, id);
   if (next.replicas.size() > limits::kReplicasPerGroupMax) {
     return Refusal(ResponseCode::kControllerInvalidRequest,
                    StrCat(next.name, " has ", limits::kReplicasPerGroupMax,
@@ -334,6 +400,9 @@ Result<GroupRecord> AlterInSync(const GroupFacts& group, const proto::AlterSyncS
   // earlier request of it can succeed any more.
   next.in_sync = wanted.sync_state_set;
   if (!checked && next.master != kNoBroker) next.in_sync.insert(next.master);
+  for (const BrokerId id : next.in_sync) {
+    if (Living(group, id) != nullptr) ForgetFormerIds(next, id);
+  }
   ++next.in_sync_epoch;
   return next;
 }

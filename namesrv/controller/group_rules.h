@@ -36,7 +36,8 @@ struct Election {
 // Half of that is enough if no in-sync replica hears it either.
 //
 // The successor is an in-sync replica. One that was not restarted is preferred, because a machine that lost
-// power may have lost the end of its log; then one that is fit to lead; then the longest log.
+// power may have lost the end of its log; then one that is fit to lead; then one that has deleted nothing
+// early; then the longest log. If all that run are known to have lost power, the others are waited for.
 Election Consider(const GroupFacts& group);
 
 // Whether an administrator may have `id` elected.

@@ -48,6 +48,7 @@ void Heartbeats::Heard(const proto::BrokerHeartbeatRequestHeader& header,
   beat.log_end = std::max<int64_t>(0, header.max_offset.value_or(0));
   beat.priority = header.election_priority.value_or(INT32_MAX);
   beat.standing = std::move(standing);
+  beat.standing.lacks_below = std::max<int64_t>(0, beat.standing.lacks_below);
   for (std::string* text : {&beat.standing.unfit, &beat.standing.doing}) {
     *text = Printable(*text, kBeatTextBytesMax);
   }

@@ -145,7 +145,7 @@ void Supervisor::Elected(const GroupRecord& before, const GroupRecord& now, cons
                                                   {"address", now.replicas.at(now.master).address},
                                                   {"in_sync", IdsText(now.in_sync)},
                                                   {"why", why}};
-  if (before.epoch > 0 && !before.in_sync.contains(now.master)) {
+  if (before.epoch > 0 && (!before.in_sync.contains(now.master) || now.unclean_epoch == now.epoch)) {
     parts_.env.log().Error("a master was elected that was not in sync; acknowledged messages may be lost",
                            fields);
   } else {

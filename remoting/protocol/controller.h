@@ -6,8 +6,10 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "common/endpoint.h"
 #include "common/ids.h"
 #include "remoting/protocol/body_codec.h"
 #include "remoting/protocol/field_table.h"
@@ -115,6 +117,16 @@ struct GetMetaDataResponseHeader {
                  ORBITMQ_OPTIONAL(peers), ORBITMQ_OPTIONAL(self_id), ORBITMQ_OPTIONAL(term),
                  ORBITMQ_OPTIONAL(voters), ORBITMQ_OPTIONAL(trouble))
 };
+// How `trouble` begins at a controller with an empty disk.
+inline constexpr std::string_view kHasNoVote = "it has no vote until";
+
+// An entry of `peers`: "name:host:port", or "host:port" from Apache's controllers on jRaft.
+struct ControllerPeer {
+  std::string name{};
+  Endpoint address{};
+};
+// Entries that are neither are left out.
+std::vector<ControllerPeer> ParseControllerPeers(std::string_view peers);
 
 // The body of CONTROLLER_GET_SYNC_STATE_DATA (1006). Our controller takes an empty list for all names.
 using BrokerNames = std::vector<std::string>;
@@ -203,11 +215,18 @@ struct BrokerStandingHeader {
   std::string unfit{};  // Why it should not lead; empty = it may.
   // It was restarted or its log was cut, and it has not caught up since. It may lack acknowledged messages.
   bool doubtful = false;
+  // It is doubtful, and its machine went down while it flushed asynchronously: it has likely lost some.
+  bool lost_power = false;
+  int64_t log_begin = 0;
+  // The same if older messages may not have expired yet; otherwise 0.
+  int64_t lacks_below = 0;
   // A slave's: for how long it has not heard its master; kMasterLost if the connection has ended.
   std::optional<int64_t> master_silent_millis{};
   std::string doing{};  // A slave's: what it does if it does not simply follow.
   ORBITMQ_FIELDS(BrokerStandingHeader, ORBITMQ_OPTIONAL(resigned_epoch), ORBITMQ_OPTIONAL(unfit),
-                 ORBITMQ_OPTIONAL(doubtful), ORBITMQ_OPTIONAL(master_silent_millis), ORBITMQ_OPTIONAL(doing))
+                 ORBITMQ_OPTIONAL(doubtful), ORBITMQ_OPTIONAL(lost_power), ORBITMQ_OPTIONAL(log_begin),
+                 ORBITMQ_OPTIONAL(lacks_below), ORBITMQ_OPTIONAL(master_silent_millis),
+                 ORBITMQ_OPTIONAL(doing))
 };
 inline constexpr int64_t kMasterLost = INT32_MAX;
 // A value of `unfit`. Such a broker would not take the role.

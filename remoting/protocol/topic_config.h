@@ -132,6 +132,19 @@ struct TopicConfigAndMappingSerializeWrapper {
                  ORBITMQ_OPTIONAL(topic_queue_mapping_info_map))
 };
 
+// GET_EXPIRED_QUEUES (900220), our own request: the queues of which the log has no message any more. A slave
+// that has copied only the present log learns from it where they go on.
+struct GetExpiredQueuesRequestHeader {
+  std::string after_topic{};  // The last topic of the page before.
+  ORBITMQ_FIELDS(GetExpiredQueuesRequestHeader, ORBITMQ_OPTIONAL(after_topic))
+};
+struct ExpiredQueuesBody {
+  int64_t log_begin = 0;
+  // By topic and queue id: the next queue offset. Empty behind the last page.
+  std::map<std::string, std::map<int32_t, int64_t>> ends{};
+  ORBITMQ_FIELDS(ExpiredQueuesBody, ORBITMQ_OPTIONAL(log_begin), ORBITMQ_OPTIONAL(ends))
+};
+
 // UPDATE_AND_CREATE_TOPIC_LIST (18).
 struct CreateTopicListRequestBody {
   std::vector<TopicConfig> topic_config_list{};

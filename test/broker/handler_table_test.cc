@@ -180,6 +180,7 @@ const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kPurgeTopic, Sample<proto::DeleteTopicRequestHeader>},
     {Code::kGetEndedTransactions, Bare},
     {Code::kGetOpenTransactions, Bare},
+    {Code::kGetExpiredQueues, Bare},
     {Code::kSendMessageV2, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},
     {Code::kSendReplyMessage, Sample<proto::SendMessageRequestHeader>},
     {Code::kSendReplyMessageV2, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},

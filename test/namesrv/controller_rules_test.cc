@@ -161,6 +161,52 @@ TEST_F(GroupRulesTest, Consider_AllWereRestarted_WaitsAMomentForTheLongestLog) {
   EXPECT_EQ(Verdict(), "elect 1");
 }
 
+TEST_F(GroupRulesTest, Consider_SuccessorHasMissedAHeartbeat_IsNotElectedYet) {
+  beats_[1].closed_for = Millis(300);
+  beats_[2].silent_for = Millis(300);
+  EXPECT_EQ(Verdict(), "wait");
+  beats_[2].silent_for = Millis(160);
+  EXPECT_EQ(Verdict(), "elect 2");
+}
+
+TEST_F(GroupRulesTest, Consider_AllThatRunHaveLostPower_WaitsForTheOthers) {
+  for (auto& [id, beat] : beats_) beat.standing.doubtful = beat.standing.lost_power = true;
+  record_.master = kNoBroker;
+  beats_[3].log_end = 101;
+  EXPECT_EQ(Verdict(), "elect 3") << "all are here";
+  beats_[1].standing.unfit = proto::kBeingStopped;
+  EXPECT_EQ(Verdict(), "wait");
+  Die(1);
+  EXPECT_NE(Consider(facts()).why.find("1 (10.0.1.1:10911)"), std::string::npos);
+  EXPECT_FALSE(MayDesignate(facts(), 3).ok());
+  unclean_ = true;
+  EXPECT_EQ(Verdict(), "elect 3");
+  EXPECT_EQ(Elect(facts(), 3)->unclean_epoch, 6) << "so that the others cut what it lacks";
+  unclean_ = false;
+  beats_[2].standing.lost_power = false;
+  EXPECT_EQ(Verdict(), "elect 3") << "it has no less than one that has lost nothing";
+}
+
+TEST_F(GroupRulesTest, ReplicaThatLacksOldMessages_IsShown_AndElectedLast) {
+  beats_[2].standing.lacks_below = 50;
+  beats_[2].log_end = 101;
+  EXPECT_NE(ReplicasOf(facts()).in_sync_replicas[1].why.value_or("").find("below log offset 50"),
+            std::string::npos);
+  EXPECT_FALSE(MayDesignate(facts(), 2).ok());
+  beats_[1].standing.log_begin = 50;
+  EXPECT_TRUE(MayDesignate(facts(), 2).ok()) << "the master lacks them, too";
+  Die(1);
+  EXPECT_EQ(Verdict(), "elect 3");
+  Die(3);
+  EXPECT_EQ(Verdict(), "elect 2");
+}
+
+TEST_F(GroupRulesTest, Consider_AnotherIdIsAtTheAddressOfTheLastInSyncReplica_SaysSo) {
+  for (const BrokerId id : {1, 2, 3}) Die(id);
+  record_.replicas[4].address = BrokerAt(2);
+  EXPECT_NE(Consider(facts()).why.find("is broker 4 now"), std::string::npos);
+}
+
 TEST_F(GroupRulesTest, Consider_NoInSyncReplicaLives_ElectsAnotherOnlyIfAllowed) {
   for (const BrokerId id : {1, 2, 3}) Die(id);
   EXPECT_EQ(Verdict(), "wait");
@@ -288,6 +334,13 @@ TEST_F(GroupRulesTest, Register_AtAnotherAddress_OnlyWhenTheHolderIsDead) {
   EXPECT_EQ(code({"d", "b", 2, "h:1"}), ResponseCode::kControllerInvalidRequest);
   EXPECT_EQ(code({"c", "b", 2, "h"}), ResponseCode::kControllerInvalidRequest);
   EXPECT_EQ(Register(facts(), {"c", "b", 2, "h:1"})->replicas.at(2).address, "h:1");
+}
+
+TEST_F(GroupRulesTest, AlterInSync_ANewIdReplacesTheOldOneOfItsAddress) {
+  record_.replicas[4].address = BrokerAt(3);
+  Die(3);
+  EXPECT_EQ(AlterInSync(facts(), {"b", 1, 5}, {{1, 3}, 7})->replicas.size(), 4U);
+  EXPECT_FALSE(AlterInSync(facts(), {"b", 1, 5}, {{1, 4}, 7})->replicas.contains(3));
 }
 
 TEST_F(GroupRulesTest, AlterInSync_OnlyTheMasterWithBothEpochs) {

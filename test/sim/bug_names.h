@@ -78,6 +78,7 @@ inline constexpr BugName kBugNames[] = {
     {"keep-differing-end", Bug::kKeepDifferingEnd, Scene::kFailover, 2},
     {"show-unconfirmed", Bug::kShowUnconfirmed, Scene::kFailover},
     {"forget-offset-journal", Bug::kForgetOffsetJournal, Scene::kFailover},
+    {"elect-after-power-cut", Bug::kElectAfterPowerCut, Scene::kFailover},
 };
 
 }  // namespace orbitmq::sim

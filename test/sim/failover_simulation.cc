@@ -223,10 +223,40 @@ class FailoverRun final {
                 [](const Result<proto::Command>&) {});
   }
 
+  // A slave that is behind returns with a slow disk. As soon as it counts as in sync all brokers lose power,
+  // and it is the first to start. Faults by chance hardly ever come in this order.
+  void LeaveOnlyLatecomer() {
+    BrokerNode& late = *brokers_[(MasterIndex() + 1) % kBrokers];
+    const auto in_sync = [&] {
+      return std::ranges::count(load_->group().in_sync_replicas, late.address().ToString(),
+                                &proto::ReplicaIdentity::broker_address) > 0;
+    };
+    late.Kill(SimEnv::Loss::kProcess);
+    pace_.RunFor(seconds(1));
+    late.Start();
+    late.host().disk.SlowSyncs(pace_.Between(100, 400));
+    world_.scheduler.RunUntil(now() + seconds(3), in_sync);
+    late.host().disk.SlowSyncs(Duration(0));
+    for (auto& broker : brokers_) {
+      broker->Kill(SimEnv::Loss::kPower);
+      StartLater(*broker, broker.get() == &late ? Duration(0) : seconds(3));
+    }
+  }
+
+  // One broker loses what it had not synced, and is back before the others, whose processes were killed.
+  void CutPowerOfOneAndKillAll() {
+    if (!MayDestroyCopy()) return;
+    const BrokerNode* unlucky = brokers_[random_.Below(kBrokers)].get();
+    for (auto& broker : brokers_) {
+      broker->Kill(broker.get() == unlucky ? SimEnv::Loss::kPower : SimEnv::Loss::kProcess);
+      StartLater(*broker, broker.get() == unlucky ? Duration(0) : seconds(3));
+    }
+  }
+
   void Fault() {
     ++fault_count_;
     Node& node = Victim();
-    const uint64_t draw = random_.Below(20);
+    const uint64_t draw = random_.Below(21);
     if (draw < 5) return Crash(node);
     if (draw < 9) return Isolate(node);
     if (draw < 10) return Split();
@@ -239,6 +269,7 @@ class FailoverRun final {
       node.Stop();
       return StartLater(node, pace_.Between(500, 3000));
     }
+    if (draw < 20) return sync_flush_ ? LeaveOnlyLatecomer() : CutPowerOfOneAndKillAll();
     node.host().skew = pace_.Between(-3'600'000, 3'600'000);
     // Timers are due by the master's clock, so it comes back.
     Later(pace_.Between(500, 3000), [&node] { node.host().skew = Duration(0); });

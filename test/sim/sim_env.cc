@@ -48,6 +48,7 @@ SimEnv::SimEnv(Scheduler& scheduler, SimNetwork& network, SimHost& host, SimLog&
   identity_.host_name = host.name;
   identity_.ip = host.ip;
   identity_.pid = host.incarnations;
+  identity_.boot_id = std::to_string(host.power_cuts);
   disk_view_ = host.disk.NewView([&scheduler](int64_t ns) { scheduler.Spend(std::chrono::nanoseconds(ns)); });
   network_view_ = network.NewView(host.ip, host.name);
 }
@@ -85,6 +86,7 @@ void SimEnv::FinishKill(Loss loss) {
   ORBITMQ_CHECK(killed_, "FinishKill follows MarkKilled");
   if (loss == Loss::kPower) {
     host_.disk.Crash();
+    ++host_.power_cuts;
   } else {
     host_.disk.ReleaseLocks();
   }

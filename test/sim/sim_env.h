@@ -25,6 +25,7 @@ class SimHost final {
   Duration skew;  // Of the wall clock; may jump while processes run.
   SimDisk disk;
   int64_t incarnations = 0;
+  int64_t power_cuts = 0;
 };
 
 // The last lines every process logged, for the report of a failed seed.

@@ -181,7 +181,7 @@ Duration SimNetwork::DrawDelay() {
 void SimNetwork::FinishConnect(const std::shared_ptr<Link>& link,
                                Completion<std::unique_ptr<Connection>> done) {
   const auto it = acceptors_.find(link->sides[1].address);
-  if (it == acceptors_.end()) {
+  if (it == acceptors_.end() || refused_.contains(it->first)) {
     done(Status(StatusCode::kUnavailable,
                 "connect " + link->sides[1].address.ToString() + ": Connection refused"));
     return;

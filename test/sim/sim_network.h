@@ -43,6 +43,8 @@ class SimNetwork final {
   // Bytes from `from` to `to` stall until Heal; connects between them time out.
   void Block(const std::string& from, const std::string& to);
   void Unblock(const std::string& from, const std::string& to);
+  // Connects to this port are refused from now on, as by a firewall.
+  void Refuse(const Endpoint& port) { refused_.insert(port); }
   void HealAll();
   // From now on, for everybody.
   void SetFaults(const NetworkFaults& faults) { faults_ = faults; }
@@ -80,6 +82,7 @@ class SimNetwork final {
   std::map<std::string, std::string> names_;  // Host name -> address.
   std::map<Endpoint, std::shared_ptr<Acceptor>> acceptors_;
   std::set<std::pair<std::string, std::string>> blocked_;
+  std::set<Endpoint> refused_;
   std::vector<std::weak_ptr<Link>> links_;
   uint16_t next_port_ = 40000;
 };

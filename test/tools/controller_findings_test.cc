@@ -54,6 +54,17 @@ std::string Told(const ClusterFacts& facts) {
 
 TEST(ControllerFindings, HealthyCluster_HasNone) { EXPECT_EQ(Told(ElectedCluster()), ""); }
 
+TEST(ControllerFindings, ControllerAddrThatLacksAController_IsAWarning) {
+  ClusterFacts facts = ElectedCluster();
+  facts.brokers[0].config["controllerAddr"] = "k:3;k:2;k:1";
+  facts.brokers[1].config["controllerAddr"] = "k:1;old:2";
+  EXPECT_EQ(Told(facts),
+            "W a h:2: its controllerAddr lacks k:2;k:3: after a restart it finds the controllers only while "
+            "a listed one runs\n");
+  facts.brokers[1].config["controllerAddr"] = "others:1";
+  EXPECT_EQ(Told(facts), "");
+}
+
 TEST(ControllerFindings, ControllersDownOrInTrouble_AreWarnings) {
   ClusterFacts facts = ElectedCluster();
   facts.quorums[0].controllers[1].reached = Status(StatusCode::kUnavailable, "refused");

@@ -109,7 +109,8 @@ def controllers_are_found_and_shown(setting):
     told = setting.json("getControllerMetaData")
     assert (told["leaderId"], told["controllers"][0]["votes"]) == ("n0", True), told
     assert ["n0", at, "leader", str(told["term"]), "yes"] in setting.shown("getControllerMetaData")
-    setting.run("getControllerMetaData", "-a", DOWN, code=3)
+    assert "(-a, controllerAddr)" in setting.run("getControllerMetaData", "-a", DOWN, code=3).stderr
+    assert "is no controller" in setting.run("getSyncStateSet", "-a", setting.namesrv, code=1).stderr
 
 
 @case

@@ -31,14 +31,8 @@ std::optional<int64_t> LagOf(const proto::ReplicaIdentity& replica, const proto:
 
 std::vector<ControllerFacts> ParsePeers(std::string_view peers) {
   std::vector<ControllerFacts> parsed;
-  for (std::string_view entry : Split(peers, ';')) {
-    entry = Trim(entry);
-    const size_t colon = entry.find(':');
-    const bool named = colon != entry.rfind(':') && !entry.starts_with('[');
-    auto address = ParseEndpoint(named ? entry.substr(colon + 1) : entry);
-    if (!address.ok()) continue;
-    parsed.push_back(
-        {.name = std::string(entry.substr(0, named ? colon : 0)), .address = *std::move(address)});
+  for (const proto::ControllerPeer& peer : proto::ParseControllerPeers(peers)) {
+    parsed.push_back({.name = peer.name, .address = peer.address});
   }
   return parsed;
 }

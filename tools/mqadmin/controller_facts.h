@@ -28,8 +28,7 @@ struct ControllerFacts {
   bool ours() const { return !says.self_id.empty(); }
 };
 
-// The names and addresses in a list of peers. An entry is "name:host:port", or "host:port" from Apache's
-// controllers on jRaft. Entries that are neither are left out.
+// The controllers in a list of peers (proto::ParseControllerPeers), none of which has been asked.
 std::vector<ControllerFacts> ParsePeers(std::string_view peers);
 
 // Null if none of those that answer leads. A leader that was cut off may not have noticed its successor yet,

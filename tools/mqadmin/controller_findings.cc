@@ -19,7 +19,7 @@ constexpr int64_t kVotersMin = 3;
 
 std::string RemedyForNoLeader(const QuorumFacts& quorum) {
   const int64_t voteless = std::ranges::count_if(quorum.controllers, [](const ControllerFacts& one) {
-    return one.says.trouble.starts_with("it has no vote until");
+    return one.says.trouble.starts_with(proto::kHasNoVote);
   });
   // If the others can still form a majority, they will add these.
   if (2 * voteless < std::ssize(quorum.controllers)) {
@@ -70,6 +70,28 @@ void ExamineQuorum(const QuorumFacts& quorum, Findings& to) {
                 StrCat("only ", Counted(voters, "controller"), voters == 1 ? " votes" : " vote",
                        ": while one is down, a master that fails is not replaced"),
                 "run three controllers on three machines (controllerDLegerPeers)"});
+}
+
+// A running broker learns the others from those that it lists.
+void ExamineControllerAddr(const BrokerFacts& broker, const QuorumFacts& quorum, Findings& to) {
+  const auto text = broker.config.find("controllerAddr");
+  if (!HasController(broker) || text == broker.config.end()) return;
+  const auto listed = ParseEndpoints(text->second);
+  if (!listed.ok()) return;
+  std::vector<std::string> all;
+  std::vector<std::string> missing;
+  bool uses_them = false;
+  for (const ControllerFacts& one : quorum.controllers) {
+    all.push_back(one.address.ToString());
+    const bool is_listed = std::ranges::find(*listed, one.address) != listed->end();
+    uses_them = uses_them || is_listed;
+    if (!is_listed && one.ours()) missing.push_back(all.back());
+  }
+  if (!uses_them || missing.empty()) return;
+  to.push_back({Severity::kWarning, StrCat(broker.name, " ", Printable(broker.address)),
+                StrCat("its controllerAddr lacks ", Join(missing, ";"),
+                       ": after a restart it finds the controllers only while a listed one runs"),
+                StrCat("set controllerAddr=", Join(all, ";"), " in its file")});
 }
 
 void ExamineReplica(const std::string& name, const ReplicaFacts& replica, Findings& to) {
@@ -129,6 +151,7 @@ bool LeftControllers(const ClusterFacts& facts, const std::string& name) {
 void ExamineControllers(const ClusterFacts& facts, std::vector<Finding>& to) {
   for (const QuorumFacts& quorum : facts.quorums) {
     ExamineQuorum(quorum, to);
+    for (const BrokerFacts& broker : facts.brokers) ExamineControllerAddr(broker, quorum, to);
     for (const auto& [name, group] : quorum.groups) {
       if (LeftControllers(facts, name)) continue;
       const auto master = std::ranges::find_if(facts.brokers, [&name = name](const BrokerFacts& one) {

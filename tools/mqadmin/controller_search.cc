@@ -52,6 +52,13 @@ std::vector<ControllerFacts> SearchLeader(AdminClient& admin, std::vector<Endpoi
   return asked;
 }
 
+Status NoAnswer(const ControllerFacts& asked) {
+  if (asked.reached.code() != StatusCode::kNotSupported)
+    return asked.reached.Annotate("no controller answers");
+  return asked.reached.Annotate(
+      StrCat(asked.address.ToString(), " is no controller, perhaps a NameServer (give that with -n)"));
+}
+
 // Whether the controller that has answered is this peer. It may have been reached under another address.
 bool IsPeer(const ControllerFacts& answered, const ControllerFacts& peer) {
   if (!answered.reached.ok() || peer.name.empty()) return false;
@@ -152,7 +159,7 @@ Status AtLeader(Session& session, const std::vector<Endpoint>& addresses,
   const MonoTime deadline = clock.Monotonic() + kElectionWithin;
   for (;;) {
     const std::vector<ControllerFacts> asked = SearchLeader(session.admin(), addresses);
-    if (BestInformed(asked) == nullptr) return asked.front().reached.Annotate("no controller answers");
+    if (BestInformed(asked) == nullptr) return NoAnswer(asked.front());
     const ControllerFacts* leader = LeaderOf(asked);
     const Status status = leader == nullptr ? NoLeader(asked) : request(*leader);
     const bool again = leader == nullptr || status.wire_code() == proto::ResponseCode::kControllerNotLeader;

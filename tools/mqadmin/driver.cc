@@ -22,6 +22,8 @@ constexpr int kJavaExitUsage = 1;
 std::string Remedy(const Status& status, bool tls) {
   if (AdminClient::Unreachable(status)) {
     if (std::string of_tls = TlsRemedy(status.text(), tls); !of_tls.empty()) return of_tls;
+    if (status.text().starts_with("no controller"))
+      return "; is it running, and is the address right (-a, controllerAddr)?";
     return "; is it running, and is the address right (-n, NAMESRV_ADDR, mqadmin context list)?";
   }
   if (status.wire_code() == proto::ResponseCode::kTopicNotExist) {

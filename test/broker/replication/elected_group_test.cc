@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Three brokers and a controller on simulated machines: what random faults do not bring about, above all
 // the mistakes of operators.
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -23,7 +24,7 @@ class ElectedGroupTest : public testing::Test {
   using Code = proto::RequestCode;
   using Node = sim::Node;
 
-  ElectedGroupTest() {
+  explicit ElectedGroupTest(store::FlushMode flush = store::FlushMode::kSync) : flush_(flush) {
     controller_.RunController({"g", "n0-10.0.0.1:9878", "n0", "/controller"});
     controller_.Start();
     for (int i = 1; i <= 3; ++i) AddBroker(i, "10.0.0.1:9878").Start();
@@ -40,6 +41,7 @@ class ElectedGroupTest : public testing::Test {
     options.enable_controller_mode = true;
     options.controller_addr = controllers;
     options.min_in_sync_replicas = 2;
+    options.flush_disk_type = flush_;
     return *brokers_.emplace_back(
         std::make_unique<sim::BrokerNode>(world_, spec, options, [](sim::BrokerNode&, bool) {}));
   }
@@ -96,18 +98,40 @@ class ElectedGroupTest : public testing::Test {
   }
 
   // Returns how many were acknowledged. All go to queue 0.
-  int Send(sim::BrokerNode& to, int count) {
+  int Send(sim::BrokerNode& to, int count, const std::string& topic = "T", int body_bytes = 100) {
     int acknowledged = 0;
     for (int i = 0; i < count; ++i) {
       sim::SentMessage message;
-      message.body_bytes = 100;
-      acknowledged += Ask(to.address(), sim::NumberedSend(1, "T", message)).code == 0 ? 1 : 0;
+      message.body_bytes = body_bytes;
+      acknowledged += Ask(to.address(), sim::NumberedSend(1, topic, message)).code == 0 ? 1 : 0;
     }
     return acknowledged;
   }
   int64_t LogEnd(sim::BrokerNode& of) {
     const auto reply = Ask(of.address(), net::BareRequest(Code::kGetBrokerEpochCache));
     return proto::DecodeBody<proto::EpochEntryCache>(reply.JoinedBody().view())->max_offset;
+  }
+
+  int64_t QueueEnd(sim::BrokerNode& of) {
+    proto::GetMaxOffsetRequestHeader header;
+    header.topic = "T";
+    const auto reply = Ask(of.address(), proto::MakeRequest(Code::kGetMaxOffset, header));
+    return proto::DecodeHeader<proto::GetMaxOffsetResponseHeader>(reply)->offset;
+  }
+  // Fills some files of the log with another topic.
+  void FillFiles() { ASSERT_EQ(Send(Master(), 20, "other", 20'000), 20); }
+  // It keeps only the last file of its log.
+  void DeleteOldFiles(sim::BrokerNode& of) {
+    const auto keep_hours = [&](int hours) {
+      return Ask(of.address(),
+                 net::BareRequest(Code::kUpdateBrokerConfig, StrCat("fileReservedTime=", hours)))
+          .code;
+    };
+    ASSERT_EQ(keep_hours(0), 0);
+    Pass(1);
+    ASSERT_EQ(Ask(of.address(), net::BareRequest(Code::kDeleteExpiredCommitlog)).code, 0);
+    Pass(12);
+    ASSERT_EQ(keep_hours(72), 0);
   }
 
   void Commit(int64_t offset) {
@@ -130,6 +154,7 @@ class ElectedGroupTest : public testing::Test {
     return told.ok() ? told->offset : -1;
   }
 
+  const store::FlushMode flush_;
   sim::World world_{1};
   sim::Probe probe_{world_};
   const Endpoint at_controller_{"10.0.0.1", 9878};
@@ -298,6 +323,116 @@ TEST_F(ElectedGroupTest, SecondMasterOfOtherControllers_DoesNotTakeTheRoute) {
   const std::string master = StrCat("0:\"", Master().address().ToString());
   EXPECT_NE(cluster.JoinedBody().view().find(master), std::string::npos);
   Kill(other);
+}
+
+TEST_F(ElectedGroupTest, NewReplicaIsElected_AQueueWhoseMessagesHaveExpiredGoesOn) {
+  Send(Master(), 12);
+  Commit(12);
+  FillFiles();
+  for (auto& broker : brokers_) DeleteOldFiles(*broker);
+  sim::BrokerNode& fresh = AddBroker(4, "10.0.0.1:9878");
+  fresh.Start();
+  Pass(3);
+  ASSERT_EQ(Ask(at_controller_, Election(4)).code, 0);
+  Pass(1);
+  EXPECT_EQ(QueueEnd(fresh), 12);
+  EXPECT_EQ(Committed(), 12);
+  // Alone, it has nobody to ask again.
+  KillAll();
+  controller_.Start();
+  fresh.Start();
+  Pass(5);
+  EXPECT_EQ(QueueEnd(fresh), 12);
+  brokers_[0]->Start();
+  Pass(3);
+  ASSERT_EQ(Send(fresh, 1), 1);
+  EXPECT_EQ(QueueEnd(fresh), 13);
+}
+
+TEST_F(ElectedGroupTest, SlaveHasDeletedOldFilesEarly_TheOtherOneIsElected) {
+  FillFiles();
+  const proto::ReplicasInfo group = Group();
+  ASSERT_EQ(group.master_broker_id, 1);
+  // Otherwise the smaller id wins.
+  sim::BrokerNode& lacking = At(group.in_sync_replicas[1].broker_address);
+  lacking.host().skew = std::chrono::hours(100);
+  ASSERT_EQ(Ask(lacking.address(), net::BareRequest(Code::kDeleteExpiredCommitlog)).code, 0);
+  Pass(12);
+  Kill(lacking);
+  lacking.host().skew = Duration(0);
+  lacking.Start();
+  Pass(3);
+  EXPECT_NE(Group().in_sync_replicas[1].why.value_or("").find("lacks"), std::string::npos);
+  Kill(Master());
+  Pass(1);
+  EXPECT_EQ(Group().master_broker_id, 3);
+}
+
+TEST_F(ElectedGroupTest, NewMastersReplicationPortIsClosed_ItHandsOver) {
+  Send(Master(), 5);
+  const proto::ReplicaIdentity closed = Slave();
+  world_.network.Refuse({At(closed.broker_address).host().ip, 10912});
+  ASSERT_EQ(Ask(at_controller_, Election(closed.broker_id)).code, 0);
+  Pass(5);
+  EXPECT_NE(Group().master_broker_id, closed.broker_id);
+  EXPECT_EQ(Send(Master(), 3), 3);
+}
+
+TEST_F(ElectedGroupTest, StrangersAtTheReplicationPort_DoNotFillTheLog) {
+  const Endpoint port{Master().host().ip, 10912};
+  for (int i = 0; i < 100; ++i) Ask(port, net::BareRequest(Code::kGetBrokerConfig));
+  const auto of_them = [](const std::string& line) { return line.find("of a slave is closed") != line.npos; };
+  const auto count = std::ranges::count_if(world_.log.lines(), of_them);
+  EXPECT_GT(count, 0);
+  EXPECT_LE(count, 20);
+}
+
+TEST_F(ElectedGroupTest, ControllersAreAdded_BrokersFindThem) {
+  const std::string peers = "n0-10.0.0.1:9878;n1-10.0.0.2:9878;n2-10.0.0.3:9878";
+  sim::NamesrvNode second(world_, {"n1", "10.0.0.2", {}});
+  sim::NamesrvNode third(world_, {"n2", "10.0.0.3", {}});
+  sim::BrokerNode& old = Master();
+  sim::BrokerNode& slave = At(Slave().broker_address);
+  Kill(controller_);
+  for (sim::NamesrvNode* node : {&controller_, &second, &third}) {
+    node->RunController({"g", peers, node->host().name, "/controller"});
+    node->Start();
+  }
+  Pass(8);
+  Kill(controller_);
+  Kill(old);
+  Pass(5);
+  EXPECT_EQ(Send(slave, 3), 3);
+  Kill(second);
+  Kill(third);
+}
+
+class ElectedAsyncGroupTest : public ElectedGroupTest {
+ protected:
+  ElectedAsyncGroupTest() : ElectedGroupTest(store::FlushMode::kAsync) {}
+};
+
+TEST_F(ElectedAsyncGroupTest, OneLosesPowerAndStartsFirst_TheOthersAreAwaited) {
+  sim::BrokerNode& unlucky = At(Slave().broker_address);
+  sim::BrokerNode& old = Master();
+  ASSERT_EQ(Send(old, 20), 20);
+  unlucky.Kill(sim::SimEnv::Loss::kPower);
+  for (auto& broker : brokers_) Kill(*broker);
+  unlucky.Start();
+  Pass(5);
+  unlucky.Stop();  // A clean stop does not bring back what was lost.
+  Pass(5);
+  unlucky.Start();
+  Pass(5);
+  EXPECT_NE(Group().why.value_or("").find("lost power"), std::string::npos);
+  old.Start();
+  Pass(5);
+  EXPECT_EQ(QueueEnd(Master()), 20);
+  // It has caught up, and the end of a process loses nothing.
+  for (auto& broker : brokers_) Kill(*broker);
+  unlucky.Start();
+  Pass(5);
+  EXPECT_EQ(&Master(), &unlucky);
 }
 
 }  // namespace
