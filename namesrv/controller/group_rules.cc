@@ -125,8 +125,8 @@ Election StayWithoutCandidate(const GroupFacts& group) {
               NamesOf(record, record.in_sync), ".");
   }
   for (const auto& [id, replica] : record.replicas) {
-    const auto same_address = [&](BrokerId old) {
-      return record.replicas.at(old).address == replica.address;
+    const auto same_address = [&record, &address = replica.address](BrokerId old) {
+      return record.replicas.at(old).address == address;
     };
     if (record.in_sync.contains(id) || std::ranges::none_of(record.in_sync, same_address)) continue;
     StrAppend(why, " The broker at ", replica.address, " has lost its disk or its id, and is broker ", id,

@@ -292,10 +292,20 @@ class FailoverRun final {
     pace_.RunFor(seconds(4));  // The longest pause.
   }
 
+  // In peace, because among other faults the next change of the leader hides whether it returns by itself.
+  bool EmptiedControllerReturns() {
+    Node& follower = *controllers_[controllers_[0].get() == &Leader() ? 1 : 0];
+    follower.Kill(SimEnv::Loss::kPower);
+    follower.host().disk.CloneFrom(SimDisk(0));
+    follower.Start();
+    pace_.RunFor(seconds(1));
+    return AwaitWhole();
+  }
+
   // False: not live.
   bool EndInPeace() {
     Heal();
-    if (!AwaitWhole()) return false;
+    if (!AwaitWhole() || !EmptiedControllerReturns()) return false;
     const size_t acked = load_->acked().size();
     if (!world_.scheduler.RunUntil(now() + seconds(5), [&] { return load_->acked().size() > acked; })) {
       world_.facts.findings.Add("liveness", "no send is acknowledged in peace");
