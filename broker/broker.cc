@@ -210,7 +210,7 @@ Status BrokerProcess::Open() {
   });
   if (!store.ok()) return store.status().Annotate("store");
   store_ = *std::move(store);
-  auto election_files = ElectionFiles::Load(env_, *options, store_->recovery().clean_shutdown);
+  auto election_files = ElectionFiles::Load(env_, *options);
   if (!election_files.ok()) return election_files.status();
   election_files_ = *std::move(election_files);
   if (Status loaded = tables_.Load({env_, *disk_, options_, identity_, *clients_, *stats_}); !loaded.ok()) {
@@ -542,6 +542,9 @@ void BrokerProcess::CloseStore() {
   // The store gets three quarters of the time that is left; the later steps take milliseconds.
   store_->CloseAsync(Left() - Left() / 4, [this](Result<Done> closed) {
     if (!closed.ok()) stopping_->status = closed.status();
+    // The tables are saved behind it. If it fails, a start after a reboot only seems to follow a power cut.
+    if (closed.ok() && election_files_ != nullptr)
+      disk_->Post([this] { (void)election_files_->SaveStopped(); });
     house_->Post([this] { PersistTables(); });
   });
 }

@@ -67,7 +67,9 @@ class ReplicatedLog {
   // Applies to later appends. Those that wait already go on waiting, unless no replica is asked for any more.
   virtual void SetDemand(const ReplicaDemand& demand) = 0;
   // Those of the topics behind `after_topic`, in whole topics, until there are `count` queues or more.
-  virtual ExpiredQueues ListExpiredQueues(std::string_view after_topic, size_t count) const = 0;
+  // Messages under `below`, where the follower's log begins, count as expired.
+  virtual ExpiredQueues ListExpiredQueues(LogOffset below, std::string_view after_topic,
+                                          size_t count) const = 0;
 
   // --- the follower's side
   // Appends a chunk to the log. `done` gets the new end of the log, in the order of the calls. If the chunk

@@ -204,8 +204,9 @@ void Replication::PurgeTopic(const std::string& topic, LogOffset below, Completi
   FollowChange([this, topic, below] { return parts_.topics.Purge(topic, below); }, std::move(done));
 }
 
-ExpiredQueues Replication::ListExpiredQueues(std::string_view after_topic, size_t count) const {
-  ExpiredQueues expired{parts_.commit_log.min(), {}};
+ExpiredQueues Replication::ListExpiredQueues(LogOffset below, std::string_view after_topic,
+                                             size_t count) const {
+  ExpiredQueues expired{std::max(below, parts_.commit_log.min()), {}};
   size_t listed = 0;
   for (const auto& queue : parts_.queues.All()) {
     if (queue->topic() <= after_topic) continue;

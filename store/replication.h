@@ -49,7 +49,7 @@ class Replication final : public ReplicatedLog {
   bool ShipsFromMemory(LogOffset from) override;
   void SetReplicas(const ReplicaCount& count) override { parts_.writes.acks().Set(count); }
   void SetDemand(const ReplicaDemand& demand) override { parts_.writes.acks().SetDemand(demand); }
-  ExpiredQueues ListExpiredQueues(std::string_view after_topic, size_t count) const override;
+  ExpiredQueues ListExpiredQueues(LogOffset below, std::string_view after_topic, size_t count) const override;
   void AppendReplica(ReplicaChunk chunk, Completion<LogOffset> done) override;
   LogOffset reportable() const override;
   Result<LogOffset> RecordBefore(int64_t distance) override;

@@ -256,7 +256,8 @@ void TopicAdmin::ExpiredQueues(net::ServerRequest request) {
   constexpr size_t kQueuesPerPage = 20'000;  // With the longest names they take a third of a frame.
   const auto asked = HeaderOrReply<proto::GetExpiredQueuesRequestHeader>(request);
   if (!asked) return;
-  auto expired = parts_.store.replication().ListExpiredQueues(asked->after_topic, kQueuesPerPage);
+  auto expired =
+      parts_.store.replication().ListExpiredQueues({asked->log_begin}, asked->after_topic, kQueuesPerPage);
   ReplyBody(request,
             proto::EncodeBody(proto::ExpiredQueuesBody{expired.log_begin.value, std::move(expired.ends)}));
 }

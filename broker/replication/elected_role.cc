@@ -103,7 +103,9 @@ Standing ElectedRole::MakeStanding() {
   }
   if (stopping_.load()) details.unfit = proto::kBeingStopped;
   details.log_begin = marks.min.value;
-  if (marks.min.value != expired_below_.load()) details.lacks_below = marks.min.value;
+  const bool long_enough =
+      options->retention_bytes > 0 && marks.appended - marks.min >= options->retention_bytes;
+  if (!long_enough && marks.min.value != expired_below_.load()) details.lacks_below = marks.min.value;
   if (ha.master) return standing;
   // A cut leaves tables that tell of records which are gone, until the master's are copied.
   const uint64_t tables_of = std::max(led_generation_.load(), parts_.role.tables().copied_generation());

@@ -42,12 +42,10 @@ Status ElectionFiles::CheckMode(Env& env, const BrokerOptions& options) {
              files.history_path_, "* and ", files.id_path_, "* (docs/OPERATIONS.md \"Automatic failover\")")};
 }
 
-Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const BrokerOptions& options,
-                                                           bool clean_shutdown) {
+Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const BrokerOptions& options) {
   if (!options.enable_controller_mode) return std::unique_ptr<ElectionFiles>();
   auto files = std::make_unique<ElectionFiles>(env, options);
-  // First, because a start that fails below closes the store cleanly.
-  if (Status s = files->LoadBoot(clean_shutdown); !s.ok()) return s;
+  if (Status s = files->LoadBoot(); !s.ok()) return s;
   const auto version =
       LoadReplacedFile(env.files(), env.log(), {files->history_path_, limits::kConfigFileBytesMax},
                        [&files](std::string_view text) {
@@ -69,12 +67,12 @@ Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const Broke
 }
 
 // A process that is killed loses nothing, because the system still writes its pages.
-Status ElectionFiles::LoadBoot(bool clean_shutdown) {
+Status ElectionFiles::LoadBoot() {
   if (env_.files().Exists(boot_path_)) {
     const auto before = ReadWholeFile(env_.files(), boot_path_, limits::kConfigFileBytesMax);
     if (!before.ok()) return before.status();
     const bool same_boot = !before->empty() && *before == env_.identity().boot_id;
-    lost_power_.store(*before == kLostPower || (!clean_shutdown && !same_boot && *before != kAllSynced));
+    lost_power_.store(*before == kLostPower || (!same_boot && *before != kAllSynced));
     if (*before == (lost_power() ? kLostPower : boot_)) return {};
   }
   const std::string directory = boot_path_.substr(0, boot_path_.rfind('/'));
@@ -87,6 +85,10 @@ Status ElectionFiles::SaveComplete() {
   Status saved = WriteFileAtomically(env_.files(), boot_path_, boot_);
   if (saved.ok()) lost_power_.store(false);
   return saved;
+}
+
+Status ElectionFiles::SaveStopped() {
+  return lost_power() ? Status() : WriteFileAtomically(env_.files(), boot_path_, kAllSynced);
 }
 
 Status ElectionFiles::LoadId() {

@@ -27,8 +27,7 @@ class ElectionFiles final {
   // kInvalidArgument if the store needs enableControllerMode. Changes nothing.
   static Status CheckMode(Env& env, const BrokerOptions& options);
   // Null without enableControllerMode. kInvalidArgument if the store is of another group.
-  static Result<std::unique_ptr<ElectionFiles>> Load(Env& env, const BrokerOptions& options,
-                                                     bool clean_shutdown);
+  static Result<std::unique_ptr<ElectionFiles>> Load(Env& env, const BrokerOptions& options);
   ElectionFiles(Env& env, const BrokerOptions& options);
 
   BrokerId loaded_id() const { return loaded_id_; }  // 0 = it had none.
@@ -47,9 +46,12 @@ class ElectionFiles final {
   bool lost_power() const { return lost_power_.load(); }
   // To be called when it has all of that again.
   Status SaveComplete();
+  // To be called when the store is closed and synced. The store's own mark will not do: a repair sets it,
+  // too.
+  Status SaveStopped();
 
  private:
-  Status LoadBoot(bool clean_shutdown);
+  Status LoadBoot();
   Status LoadId();
   Status LoadConfirmed();
   Status ForgetId(std::string_view why);

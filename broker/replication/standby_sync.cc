@@ -117,7 +117,9 @@ TableFetch::Table StandbySync::ExpiredQueues() {
   TableFetch::Table table;
   table.name = "expired queues";
   table.next = [&store = parts_.store, asking]() -> std::optional<proto::Command> {
-    if (!*asking || store.watermarks().min.value == 0) return std::nullopt;
+    const int64_t begin = store.watermarks().min.value;
+    if (!*asking || begin == 0) return std::nullopt;
+    (*asking)->log_begin = begin;
     return proto::MakeRequest(RequestCode::kGetExpiredQueues, **asking);
   };
   table.take = [&store = parts_.store, asking](const proto::Command& reply) -> Status {

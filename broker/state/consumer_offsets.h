@@ -111,7 +111,7 @@ class ConsumerOffsets final {
   // has them. A change of the role removes the marks, because they are about the master before.
   void SetFollower(bool follower);
   // This broker was elected: its table is newer than those of all earlier masters.
-  void BeginEpoch(int32_t epoch) { state_version_.store(epoch); }
+  void BeginEpoch(int32_t epoch) { state_version_.store(StateVersionIn(epoch, state_version_.load())); }
   struct Ahead {
     std::string group;
     std::string topic;

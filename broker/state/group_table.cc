@@ -112,7 +112,7 @@ void GroupTable::Touch() {
 void GroupTable::BeginEpoch(int32_t epoch) {
   {
     MutexLock lock(mutex_);
-    version_.state_version = epoch;
+    version_.state_version = StateVersionIn(epoch, version_.state_version);
     Touch();
   }
   Save({});

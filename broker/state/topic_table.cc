@@ -20,6 +20,10 @@ int CompareVersions(const proto::DataVersion& a, const proto::DataVersion& b) {
   return 0;
 }
 
+int64_t StateVersionIn(int32_t epoch, int64_t before) {
+  return before == INT64_MAX ? before : std::max<int64_t>(epoch, before + 1);
+}
+
 TopicTable::TopicTable(Parts parts)
     : parts_(std::move(parts)), file_(parts_.env, parts_.disk, parts_.path, [this] {
         return proto::EncodeBody(All(), proto::JsonStyle::kPretty);
@@ -288,7 +292,7 @@ void TopicTable::RaiseVersion() {
 void TopicTable::BeginEpoch(int32_t epoch) {
   {
     MutexLock lock(mutex_);
-    version_.state_version = epoch;
+    version_.state_version = StateVersionIn(epoch, version_.state_version);
   }
   RaiseVersion();
 }

@@ -61,6 +61,9 @@ using TopicRef = std::shared_ptr<const TopicEntry>;
 
 // Below, at or above 0: `a` is older than, the same as or newer than `b`, in Apache's order.
 int CompareVersions(const proto::DataVersion& a, const proto::DataVersion& b);
+// The stateVersion of a table when its broker begins to lead: the epoch. But it never falls, which slaves
+// would take for a lost disk. Epochs begin anew when a group returns to controller mode.
+int64_t StateVersionIn(int32_t epoch, int64_t before);
 
 // What a slave did with a table of its master.
 enum class FollowOutcome : uint8_t {

@@ -152,13 +152,17 @@ std::set<BrokerId> AwaitedAfterPowerCut(const GroupFacts& group) {
   return away;
 }
 
-// Empty unless the master has old messages that this broker has deleted early, or has never copied.
+// Empty unless an in-sync replica has old messages that this broker has deleted early, or has never copied.
 std::string WhyLogIsShort(const GroupFacts& group, const BrokerBeat& beat) {
-  const BrokerBeat* master = Living(group, group.record.master);
-  if (master == nullptr || !master->ours() || beat.standing.lacks_below <= master->standing.log_begin)
-    return "";
-  return StrCat("it lacks the master's messages below log offset ", beat.standing.lacks_below,
-                " (a full disk, or syncFromLastFile); start it with an empty store to copy them");
+  for (const BrokerId id : group.record.in_sync) {
+    const BrokerBeat* other = Living(group, id);
+    if (other == nullptr || !other->ours() || beat.standing.lacks_below <= other->standing.log_begin)
+      continue;
+    return StrCat("it lacks the messages below log offset ", beat.standing.lacks_below,
+                  " (a full disk, or syncFromLastFile), which broker ", id,
+                  " has. Let that one lead, and start this one with an empty store to copy them");
+  }
+  return "";
 }
 
 // Removes the ids that the broker had before it lost its disk, unless they still count as in sync.

@@ -136,7 +136,8 @@ struct TopicConfigAndMappingSerializeWrapper {
 // that has copied only the present log learns from it where they go on.
 struct GetExpiredQueuesRequestHeader {
   std::string after_topic{};  // The last topic of the page before.
-  ORBITMQ_FIELDS(GetExpiredQueuesRequestHeader, ORBITMQ_OPTIONAL(after_topic))
+  int64_t log_begin = 0;      // Of the slave's log. Messages below count as expired.
+  ORBITMQ_FIELDS(GetExpiredQueuesRequestHeader, ORBITMQ_OPTIONAL(after_topic), ORBITMQ_OPTIONAL(log_begin))
 };
 struct ExpiredQueuesBody {
   int64_t log_begin = 0;

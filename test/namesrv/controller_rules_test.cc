@@ -193,8 +193,10 @@ TEST_F(GroupRulesTest, ReplicaThatLacksOldMessages_IsShown_AndElectedLast) {
   EXPECT_NE(ReplicasOf(facts()).in_sync_replicas[1].why.value_or("").find("below log offset 50"),
             std::string::npos);
   EXPECT_FALSE(MayDesignate(facts(), 2).ok());
-  beats_[1].standing.log_begin = 50;
-  EXPECT_TRUE(MayDesignate(facts(), 2).ok()) << "the master lacks them, too";
+  beats_[1].standing.log_begin = beats_[1].standing.lacks_below = beats_[2].standing.log_begin = 50;
+  EXPECT_TRUE(ReplicasOf(facts()).in_sync_replicas[0].why) << "the master lacks them, too";
+  beats_[3].standing.log_begin = 50;
+  EXPECT_TRUE(MayDesignate(facts(), 2).ok()) << "nobody has them";
   Die(1);
   EXPECT_EQ(Verdict(), "elect 3");
   Die(3);

@@ -69,16 +69,16 @@ inline constexpr BugName kBugNames[] = {
     {"forget-timers", Bug::kForgetTimers, Scene::kWhole, 6},
     {"ignore-recall", Bug::kIgnoreRecall, Scene::kWhole, 6},
     {"vote-counts-twice", Bug::kVoteCountsTwice, Scene::kFailover, 4},
-    {"vote-with-empty-disk", Bug::kVoteWithEmptyDisk, Scene::kFailover, 161},
+    {"vote-with-empty-disk", Bug::kVoteWithEmptyDisk, Scene::kFailover},
     {"elect-unclean", Bug::kElectUnclean, Scene::kFailover, 4},
     {"deposed-alters-set", Bug::kDeposedAltersSet, Scene::kFailover, 44},
     {"shrink-alone", Bug::kShrinkAlone, Scene::kFailover},
-    {"join-early", Bug::kJoinEarly, Scene::kFailover, 189},
+    {"join-early", Bug::kJoinEarly, Scene::kFailover},
     {"cut-too-far", Bug::kCutTooFar, Scene::kFailover},
     {"keep-differing-end", Bug::kKeepDifferingEnd, Scene::kFailover, 2},
     {"show-unconfirmed", Bug::kShowUnconfirmed, Scene::kFailover},
     {"forget-offset-journal", Bug::kForgetOffsetJournal, Scene::kFailover},
-    {"elect-after-power-cut", Bug::kElectAfterPowerCut, Scene::kFailover},
+    {"elect-after-power-cut", Bug::kElectAfterPowerCut, Scene::kFailover, 2},
 };
 
 }  // namespace orbitmq::sim

@@ -35,13 +35,14 @@ class ElectedGroupTest : public testing::Test {
     for (const std::string& finding : world_.facts.findings.texts()) ADD_FAILURE() << finding;
   }
 
-  sim::BrokerNode& AddBroker(int number, const std::string& controllers) {
+  sim::BrokerNode& AddBroker(int number, const std::string& controllers, bool from_last_file = false) {
     const sim::NodeSpec spec{StrCat("broker", number), StrCat("10.0.1.", number), {}};
     BrokerOptions options = sim::SmallBrokerOptions("b0", spec.ip, "10.0.0.1:9876");
     options.enable_controller_mode = true;
     options.controller_addr = controllers;
     options.min_in_sync_replicas = 2;
     options.flush_disk_type = flush_;
+    options.sync_from_last_file = from_last_file;
     return *brokers_.emplace_back(
         std::make_unique<sim::BrokerNode>(world_, spec, options, [](sim::BrokerNode&, bool) {}));
   }
@@ -349,6 +350,41 @@ TEST_F(ElectedGroupTest, NewReplicaIsElected_AQueueWhoseMessagesHaveExpiredGoesO
   EXPECT_EQ(QueueEnd(fresh), 13);
 }
 
+TEST_F(ElectedGroupTest, NewReplicaCopiesOnlyTheLastFile_KnowsWhereOlderQueuesEnd) {
+  Send(Master(), 12);
+  FillFiles();
+  sim::BrokerNode& fresh = AddBroker(4, "10.0.0.1:9878", true);
+  fresh.Start();
+  Pass(3);
+  EXPECT_EQ(QueueEnd(fresh), 12);
+}
+
+TEST_F(ElectedGroupTest, EpochsBeginAnew_DeletionsStillReachTheSlaves) {
+  Send(Master(), 3);
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(Ask(at_controller_, Election(Slave().broker_id)).code, 0);
+    Pass(2);
+  }
+  sim::BrokerNode& master = Master();
+  KillAll();
+  Restore(controller_, backup_);
+  controller_.Start();
+  for (auto& broker : brokers_) {
+    sim::SimEnv env(world_.scheduler, world_.network, broker->host(), world_.log);
+    for (const char* name : {"/epochFileCheckpoint", "/epochFileCheckpoint.bak", "/brokerIdentity"}) {
+      (void)env.files().Remove(broker->options().store_path_root_dir + name);
+    }
+  }
+  master.Start();
+  Pass(3);
+  for (auto& broker : brokers_) broker->Start();
+  Pass(3);
+  ASSERT_EQ(Group().master_epoch, 1);
+  ASSERT_EQ(Tell(master.address(), Code::kDeleteTopicInBroker, proto::DeleteTopicRequestHeader{"T"}), 0);
+  Pass(6);
+  EXPECT_EQ(QueueEnd(At(Slave().broker_address)), 0);
+}
+
 TEST_F(ElectedGroupTest, SlaveHasDeletedOldFilesEarly_TheOtherOneIsElected) {
   FillFiles();
   const proto::ReplicasInfo group = Group();
@@ -433,6 +469,18 @@ TEST_F(ElectedAsyncGroupTest, OneLosesPowerAndStartsFirst_TheOthersAreAwaited) {
   unlucky.Start();
   Pass(5);
   EXPECT_EQ(&Master(), &unlucky);
+}
+
+TEST_F(ElectedAsyncGroupTest, MachineRestartsAfterACleanStop_ItsBrokerIsElected) {
+  sim::BrokerNode& first = Master();
+  Kill(controller_);
+  for (auto& broker : brokers_) broker->Stop();
+  Pass(20);
+  ++first.host().power_cuts;
+  controller_.Start();
+  first.Start();
+  Pass(5);
+  EXPECT_FALSE(Group().why);
 }
 
 }  // namespace

@@ -385,7 +385,7 @@ class ElectionFilesTest : public testing::Test {
     options_.store_path_root_dir = "/s";
     options_.enable_controller_mode = true;
     EXPECT_TRUE(CreateDirectoriesDurably(env_.files(), "/s").ok());
-    const auto files = *ElectionFiles::Load(env_, options_, true);
+    const auto files = *ElectionFiles::Load(env_, options_);
     EXPECT_TRUE(files->SaveId(2).ok() && files->SaveHistory(TwoEpochs()).ok());
   }
   // What a start finds after a power cut at this moment: "id, last epoch", or the error.
@@ -394,7 +394,7 @@ class ElectionFilesTest : public testing::Test {
     cut.disk.CloneFrom(host_.disk);
     cut.disk.Crash();
     sim::SimEnv env(scheduler_, network_, cut, log_);
-    const auto files = ElectionFiles::Load(env, options_, true);
+    const auto files = ElectionFiles::Load(env, options_);
     return files.ok() ? StrCat((*files)->loaded_id(), ", ", (*files)->history()->last())
                       : files.status().ToString();
   }
@@ -412,7 +412,7 @@ class ElectionFilesTest : public testing::Test {
 
 TEST_F(ElectionFilesTest, PowerCut_AtAnyStepOfASave_LeavesTheIdAndAHistory) {
   EXPECT_EQ(*ReadWholeFile(env_.files(), "/s/brokerIdentity", 99), "c#b#2");
-  const auto files = *ElectionFiles::Load(env_, options_, true);
+  const auto files = *ElectionFiles::Load(env_, options_);
   std::set<std::string> found;
   host_.disk.SetObserver([&](const sim::SimDisk::Operation&) {
     for (uint64_t seed = 0; seed < 8; ++seed) found.insert(Found(seed));
@@ -424,7 +424,7 @@ TEST_F(ElectionFilesTest, PowerCut_AtAnyStepOfASave_LeavesTheIdAndAHistory) {
 }
 
 TEST_F(ElectionFilesTest, SaveHistory_DiskFull_KeepsTheOldOne) {
-  const auto files = *ElectionFiles::Load(env_, options_, true);
+  const auto files = *ElectionFiles::Load(env_, options_);
   host_.disk.SetQuota(0);
   EXPECT_FALSE(files->SaveHistory(TwoEpochs().With(4, {300})).ok());
   EXPECT_EQ(files->history()->last(), 3);
@@ -435,13 +435,13 @@ TEST_F(ElectionFilesTest, Load_HistoryLost_GivesUpTheIdForGood) {
   Remove("epochFileCheckpoint");
   Remove("epochFileCheckpoint.bak");
   host_.disk.SetObserver([this](const sim::SimDisk::Operation&) { EXPECT_EQ(Found(), "0, 0"); });
-  EXPECT_EQ((*ElectionFiles::Load(env_, options_, true))->loaded_id(), 0);
+  EXPECT_EQ((*ElectionFiles::Load(env_, options_))->loaded_id(), 0);
   host_.disk.SetObserver({});
 }
 
 TEST_F(ElectionFilesTest, Load_AcceptMissing_GivesUpTheIdForGood) {
   options_.accept_missing = true;
-  EXPECT_EQ((*ElectionFiles::Load(env_, options_, true))->loaded_id(), 0);
+  EXPECT_EQ((*ElectionFiles::Load(env_, options_))->loaded_id(), 0);
   options_.accept_missing = false;
   EXPECT_EQ(Found(), "0, 3");
 }
@@ -461,7 +461,7 @@ TEST_F(ElectionFilesTest, CheckMode_WithoutControllers_RefusesAStoreWithEpochs) 
   EXPECT_EQ(ElectionFiles::CheckMode(env_, options_).code(), StatusCode::kInvalidArgument);
   options_.store_path_root_dir = "/other";
   EXPECT_TRUE(ElectionFiles::CheckMode(env_, options_).ok());
-  EXPECT_EQ(*ElectionFiles::Load(env_, options_, true), nullptr);
+  EXPECT_EQ(*ElectionFiles::Load(env_, options_), nullptr);
 }
 
 }  // namespace
