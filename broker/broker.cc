@@ -213,6 +213,9 @@ Status BrokerProcess::Open() {
   auto election_files = ElectionFiles::Load(env_, *options);
   if (!election_files.ok()) return election_files.status();
   election_files_ = *std::move(election_files);
+  if (election_files_ != nullptr) {
+    if (Status s = election_files_->CheckLogEnd(store_->watermarks().appended); !s.ok()) return s;
+  }
   if (Status loaded = tables_.Load({env_, *disk_, options_, identity_, *clients_, *stats_}); !loaded.ok()) {
     return loaded;
   }

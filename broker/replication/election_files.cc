@@ -80,6 +80,11 @@ Status ElectionFiles::LoadBoot() {
   return WriteFileAtomically(env_.files(), boot_path_, lost_power() ? kLostPower : boot_);
 }
 
+Status ElectionFiles::CheckLogEnd(LogOffset end) {
+  if (end >= saved_confirmed() || lost_power_.exchange(true)) return {};
+  return WriteFileAtomically(env_.files(), boot_path_, kLostPower);
+}
+
 Status ElectionFiles::SaveComplete() {
   if (!lost_power()) return {};
   Status saved = WriteFileAtomically(env_.files(), boot_path_, boot_);

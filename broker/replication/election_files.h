@@ -42,8 +42,11 @@ class ElectionFiles final {
   // Must also be called after a cut, before the log grows again.
   Status SaveConfirmed(const store::MessageStore& store);
 
-  // Whether the machine went down under ASYNC_FLUSH since this broker last had all that was acknowledged.
+  // Whether the machine went down under ASYNC_FLUSH, or the log has lost its end in another way, since this
+  // broker last had all that was acknowledged.
   bool lost_power() const { return lost_power_.load(); }
+  // To be called at the start. A log that ends below what was confirmed was damaged or repaired.
+  Status CheckLogEnd(LogOffset end);
   // To be called when it has all of that again.
   Status SaveComplete();
   // To be called when the store is closed and synced. The store's own mark will not do: a repair sets it,

@@ -199,7 +199,7 @@ std::string WhyNotInSync(const GroupFacts& group, BrokerId id) {
   if (!beat.standing.unfit.empty()) return beat.standing.unfit;
   if (group.record.in_sync.contains(id)) {
     if (!beat.standing.doubtful || id == group.record.master) return WhyLogIsShort(group, beat);
-    return beat.standing.lost_power ? "it has lost power, and has yet to catch up"
+    return beat.standing.lost_power ? "it has lost power or the end of its log, and has yet to catch up"
                                     : "it has yet to get the master's tables";
   }
   if (!beat.standing.doing.empty()) return beat.standing.doing;
@@ -245,7 +245,8 @@ Election Consider(const GroupFacts& group) {
   }
   if (const auto awaited = AwaitedAfterPowerCut(group); !awaited.empty() && !group.unclean) {
     return Stay(
-        StrCat("its in-sync replicas that run have lost power under ASYNC_FLUSH, and may lack the last "
+        StrCat("its in-sync replicas that run have lost power under ASYNC_FLUSH, or the ends of their logs, "
+               "and may lack the last "
                "acknowledged messages. Start the others: ",
                NamesOf(record, awaited),
                ". If they are lost for good, enableElectUncleanMaster=true elects without them"));

@@ -215,7 +215,8 @@ struct BrokerStandingHeader {
   std::string unfit{};  // Why it should not lead; empty = it may.
   // It was restarted or its log was cut, and it has not caught up since. It may lack acknowledged messages.
   bool doubtful = false;
-  // It is doubtful, and its machine went down while it flushed asynchronously: it has likely lost some.
+  // It is doubtful, and has likely lost some: its machine went down under ASYNC_FLUSH, or its log was
+  // damaged.
   bool lost_power = false;
   int64_t log_begin = 0;
   // The same if older messages may not have expired yet; otherwise 0.

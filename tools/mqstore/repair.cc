@@ -218,13 +218,14 @@ Status StoreRepair::Run(StoreDirectory& store) {
   }
   if (rebuild_) {
     if (Status s = MoveDerived(store); !s.ok()) return s.Annotate("move queues and index away");
-    // Our own files describe the old log and queues, so they are moved away. Deleted topics stay deleted.
+    // Our own files describe the old log and queues, so they are moved away. Deleted topics stay deleted,
+    // and an elected broker must still know what its log may lack.
     auto own = files.List(place_.root + "/orbitmq");
     if (!own.ok()) return own.status();
     for (const DirEntry& entry : *own) {
       const std::string_view name = entry.name;
       const bool gone_topics = name.starts_with("deleted_topics") || name.starts_with("purged_topics");
-      if (entry.is_directory || gone_topics) continue;
+      if (entry.is_directory || gone_topics || name == "boot" || name == "confirmed") continue;
       if (Status s = MoveAway(StrCat(place_.root, "/orbitmq/", entry.name)); !s.ok()) return s;
     }
   }

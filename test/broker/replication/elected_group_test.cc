@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "common/file_system.h"
 #include "common/strings.h"
 #include "remoting/protocol/controller.h"
 #include "remoting/protocol/header_codec.h"
@@ -421,6 +422,19 @@ TEST_F(ElectedGroupTest, StrangersAtTheReplicationPort_DoNotFillTheLog) {
   const auto count = std::ranges::count_if(world_.log.lines(), of_them);
   EXPECT_GT(count, 0);
   EXPECT_LE(count, 20);
+}
+
+TEST_F(ElectedGroupTest, LogEndsBelowWhatWasConfirmed_TheOthersAreAwaited) {
+  sim::BrokerNode& damaged = Master();
+  for (auto& broker : brokers_) Kill(*broker);
+  {
+    sim::SimEnv env(world_.scheduler, world_.network, damaged.host(), world_.log);
+    const std::string path = damaged.options().store_path_root_dir + "/orbitmq/confirmed";
+    ASSERT_TRUE(WriteFileAtomically(env.files(), path, "100000").ok());
+  }
+  damaged.Start();
+  Pass(5);
+  EXPECT_NE(Group().why.value_or("").find("Start the others"), std::string::npos);
 }
 
 TEST_F(ElectedGroupTest, ControllersAreAdded_BrokersFindThem) {
