@@ -15,6 +15,17 @@ namespace {
 constexpr std::string_view kAllSynced = "synced";
 constexpr std::string_view kLostPower = "lost";
 
+// A full disk must not keep the broker from starting. An empty file `boot` takes no room, and makes the next
+// start assume the worst.
+Status WriteOrEmpty(FileSystem& files, const std::string& path, std::string_view text) {
+  const Status written = WriteFileAtomically(files, path, text);
+  if (written.code() != StatusCode::kResourceExhausted) return written;
+  const auto file = files.Open(path, OpenMode::kCreate);
+  if (!file.ok()) return file.status();
+  const Status emptied = (*file)->Truncate(0);
+  return emptied.ok() ? (*file)->Sync() : emptied;
+}
+
 std::string PathOr(const std::string& given, const BrokerOptions& options, std::string_view name) {
   return given.empty() ? StrCat(options.store_path_root_dir, "/", name) : given;
 }
@@ -77,12 +88,12 @@ Status ElectionFiles::LoadBoot() {
   }
   const std::string directory = boot_path_.substr(0, boot_path_.rfind('/'));
   if (Status s = CreateDirectoriesDurably(env_.files(), directory); !s.ok()) return s;
-  return WriteFileAtomically(env_.files(), boot_path_, lost_power() ? kLostPower : boot_);
+  return WriteOrEmpty(env_.files(), boot_path_, lost_power() ? kLostPower : boot_);
 }
 
 Status ElectionFiles::CheckLogEnd(LogOffset end) {
   if (end >= saved_confirmed() || lost_power_.exchange(true)) return {};
-  return WriteFileAtomically(env_.files(), boot_path_, kLostPower);
+  return WriteOrEmpty(env_.files(), boot_path_, kLostPower);
 }
 
 Status ElectionFiles::SaveComplete() {

@@ -410,6 +410,17 @@ class ElectionFilesTest : public testing::Test {
   BrokerOptions options_;
 };
 
+TEST_F(ElectionFilesTest, DiskIsFull_StartsAndAssumesTheWorstNextTime) {
+  options_.flush_disk_type = store::FlushMode::kAsync;
+  ASSERT_TRUE((*ElectionFiles::Load(env_, options_))->SaveStopped().ok());
+  host_.disk.SetQuota(host_.disk.UsedBytes());
+  const auto on_full_disk = ElectionFiles::Load(env_, options_);
+  ASSERT_TRUE(on_full_disk.ok()) << on_full_disk.status().ToString();
+  EXPECT_FALSE((*on_full_disk)->lost_power());
+  host_.disk.SetQuota(uint64_t{1} << 30);
+  EXPECT_TRUE((*ElectionFiles::Load(env_, options_))->lost_power());
+}
+
 TEST_F(ElectionFilesTest, PowerCut_AtAnyStepOfASave_LeavesTheIdAndAHistory) {
   EXPECT_EQ(*ReadWholeFile(env_.files(), "/s/brokerIdentity", 99), "c#b#2");
   const auto files = *ElectionFiles::Load(env_, options_);
