@@ -42,6 +42,17 @@ class PullConsumerTest : public testing::Test {
     message.tag = std::move(tag);
     (void)producer_.Send(message).value();
   }
+  // The notice of one rebalance may be spread over several polls. Fewer if no more come.
+  static std::vector<MessageQueue> Notices(PullConsumer& consumer, std::vector<MessageQueue> Polled::*kind,
+                                           size_t count) {
+    std::set<MessageQueue> queues;
+    while (queues.size() < count) {
+      const Polled polled = consumer.Poll(Millis(60000)).value();
+      if ((polled.*kind).empty()) break;
+      queues.insert((polled.*kind).begin(), (polled.*kind).end());
+    }
+    return {queues.begin(), queues.end()};
+  }
   // An empty message if none comes.
   static ReceivedMessage Next(PullConsumer& consumer) {
     for (;;) {
@@ -127,11 +138,11 @@ TEST_F(PullConsumerTest, Queues_TopicThatASendHasJustMade_AreNeverEmpty) {
 
 TEST_F(PullConsumerTest, SecondMember_GetsTheQueuesThatTheFirstIsToldToLose) {
   PullConsumer first = PullConsumer::Start(Options({{"Four"}})).value();
-  ASSERT_EQ(first.Poll(Millis(60000)).value().assigned.size(), 4u);
+  ASSERT_EQ(Notices(first, &Polled::assigned, 4).size(), 4u);
   PullConsumer second = PullConsumer::Start(Options()).value();
   ASSERT_TRUE(second.Subscribe({"Four"}).ok());
-  const auto moved = second.Poll(Millis(60000)).value().assigned;
-  EXPECT_EQ(first.Poll(Millis(60000)).value().revoked, moved);
+  const auto moved = Notices(second, &Polled::assigned, 2);
+  EXPECT_EQ(Notices(first, &Polled::revoked, 2), moved);
   const auto take = [](PullConsumer* consumer) {
     std::set<MessageQueue> queues;
     for (int i = 0; i < 20; ++i) queues.insert(Next(*consumer).queue());
