@@ -60,6 +60,23 @@ void MoveNext(PopQueue& queue, int64_t next) {
 
 }  // namespace
 
+size_t RunLength(std::span<const int64_t> offsets) {
+  size_t count = std::min<size_t>(1, offsets.size());
+  while (count < offsets.size() && offsets[count] - 1 == offsets[count - 1]) ++count;
+  return count;
+}
+
+const InFlightRun* PopQueue::RunWith(int64_t offset) const {
+  const auto run = in_flight.upper_bound(offset);
+  return run == in_flight.end() || run->second.offsets.begin > offset ? nullptr : &run->second;
+}
+
+std::optional<PopQueue::Message> PopQueue::FirstFrom(int64_t offset) const {
+  const auto run = in_flight.upper_bound(offset);
+  if (run == in_flight.end()) return std::nullopt;
+  return Message{std::max(offset, run->second.offsets.begin), run->second.message};
+}
+
 PopQueue* PopLedger::Find(const OffsetKey& key) {
   const auto found = by_name_.find({key.queue_id, key.group, key.topic});
   return found == by_name_.end() ? nullptr : found->second;
@@ -72,9 +89,13 @@ PopQueue* PopLedger::Find(uint64_t id) {
 
 const InFlight* PopLedger::Find(const PopPlace& place) {
   const PopQueue* queue = Find(place.queue);
-  if (queue == nullptr) return nullptr;
-  const auto found = queue->in_flight.find(place.offset);
-  return found == queue->in_flight.end() ? nullptr : &found->second;
+  const InFlightRun* run = queue == nullptr ? nullptr : queue->RunWith(place.offset);
+  return run == nullptr ? nullptr : &run->message;
+}
+
+PopPlace PopLedger::first_due() const {
+  const auto [id, end] = due_.begin()->second;
+  return {id, queues_.at(id).in_flight.at(end).offsets.begin};
 }
 
 PopQueue* PopLedger::Current(const OffsetKey& key) {
@@ -114,7 +135,7 @@ PopQueue& PopLedger::Add(const OffsetKey& key) {
 }
 
 void PopLedger::Forget(PopQueue& queue) {
-  while (!queue.in_flight.empty()) Erase(queue, queue.oldest());
+  Erase(queue, {0, queue.next});
   by_name_.erase(Name(queue.queue.queue_id, queue.group, queue.queue.topic));
   queues_.erase(queues_.find(queue.id));
 }
@@ -133,32 +154,62 @@ void PopLedger::Put(PopQueue& queue, int64_t offset, const InFlight& message) {
   PutUnlogged(queue, offset, message);
 }
 
-void PopLedger::PutUnlogged(PopQueue& queue, int64_t offset, const InFlight& message) {
-  const auto [entry, added] = queue.in_flight.try_emplace(offset);
-  if (added) {
-    ++size_;
-    ++size_by_group_[queue.group];
-    MoveNext(queue, offset + 1);
-    Changed(queue);
-  } else {
-    due_.erase({entry->second.due, {queue.id, offset}});
+void PopLedger::Put(PopQueue& queue, std::span<const int64_t> offsets, const InFlight& message) {
+  for (const int64_t offset : offsets) LogMessage(queue, offset, message);
+  while (!offsets.empty()) {
+    const size_t count = RunLength(offsets);
+    Insert(queue, {{offsets.front(), offsets[count - 1] + 1}, message});
+    offsets = offsets.subspan(count);
   }
-  entry->second = message;
-  if (message.due != kNever) due_.emplace_hint(due_.end(), message.due, PopPlace{queue.id, offset});
 }
 
-void PopLedger::Remove(PopQueue& queue, int64_t offset) {
-  if (!Planted(Bug::kPopAckNotLogged)) LogOffsetEntry(queue, Entry::kDone, offset);
-  Erase(queue, offset);
+void PopLedger::PutUnlogged(PopQueue& queue, int64_t offset, const InFlight& message) {
+  Insert(queue, {{offset, offset + 1}, message});
 }
 
-void PopLedger::Erase(PopQueue& queue, int64_t offset) {
-  const auto found = queue.in_flight.find(offset);
-  if (found == queue.in_flight.end()) return;
-  due_.erase({found->second.due, {queue.id, offset}});
-  queue.in_flight.erase(found);
-  --size_;
-  if (--size_by_group_[queue.group] == 0) size_by_group_.erase(queue.group);
+void PopLedger::Insert(PopQueue& queue, const InFlightRun& run) {
+  if (run.offsets.begin < queue.next) Erase(queue, run.offsets);
+  Index(queue, run);
+  const auto count = static_cast<size_t>(run.offsets.end - run.offsets.begin);
+  size_ += count;
+  size_by_group_[queue.group] += count;
+  MoveNext(queue, run.offsets.end);
+  Changed(queue);
+}
+
+void PopLedger::Index(PopQueue& queue, const InFlightRun& run) {
+  queue.in_flight.emplace_hint(queue.in_flight.end(), run.offsets.end, run);
+  if (run.message.due == kNever) return;
+  due_.emplace_hint(due_.end(), run.message.due, PopPlace{queue.id, run.offsets.end});
+}
+
+void PopLedger::Remove(PopQueue& queue, OffsetRun offsets) {
+  for (int64_t offset = offsets.begin; offset < offsets.end && !Planted(Bug::kPopAckNotLogged); ++offset) {
+    LogOffsetEntry(queue, Entry::kDone, offset);
+  }
+  Erase(queue, offsets);
+}
+
+// What a run has before and behind `offsets` stays.
+void PopLedger::Erase(PopQueue& queue, OffsetRun offsets) {
+  size_t count = 0;
+  auto at = queue.in_flight.upper_bound(offsets.begin);
+  while (at != queue.in_flight.end() && at->second.offsets.begin < offsets.end) {
+    InFlightRun& run = at->second;
+    const auto [begin, end] = run.offsets;
+    count += static_cast<size_t>(std::min(end, offsets.end) - std::max(begin, offsets.begin));
+    if (begin < offsets.begin) Index(queue, {{begin, offsets.begin}, run.message});
+    if (end > offsets.end) {
+      run.offsets.begin = offsets.end;
+      break;
+    }
+    due_.erase({run.message.due, {queue.id, end}});
+    at = queue.in_flight.erase(at);
+  }
+  if (count == 0) return;
+  size_ -= count;
+  const auto group = size_by_group_.find(queue.group);
+  if ((group->second -= count) == 0) size_by_group_.erase(group);
   Changed(queue);
 }
 
@@ -181,10 +232,10 @@ void PopLedger::SetOrder(PopQueue& queue, std::optional<std::string_view> attemp
   LogPosition(queue);
   if (queue.ordered) return;
   // What waited for an ordered pop goes to the retry topic now.
-  for (auto [offset, message] : queue.in_flight) {
-    if (message.due != kNever || message.copy != PopCopy::kNone) continue;
-    message.due = context_.duty.env.clock().Monotonic();
-    PutUnlogged(queue, offset, message);
+  for (auto one = queue.FirstFrom(0); one; one = queue.FirstFrom(one->offset + 1)) {
+    if (one->state.due != kNever || one->state.copy != PopCopy::kNone) continue;
+    one->state.due = context_.duty.env.clock().Monotonic();
+    PutUnlogged(queue, one->offset, one->state);
   }
 }
 
@@ -321,9 +372,9 @@ bool PopLedger::Apply(const MessageView& record, std::string_view entries) {
       if (entry == Entry::kInFlight) message = ReadInFlight(in, now, age);
       if (message.copy > PopCopy::kDeadLetters) return false;
       PutUnlogged(*queue, offset, message);
-      if (Planted(Bug::kPopForgetInFlight)) Erase(*queue, offset);
+      if (Planted(Bug::kPopForgetInFlight)) Erase(*queue, {offset, offset + 1});
     } else if (entry == Entry::kDone) {
-      Erase(*queue, offset);
+      Erase(*queue, {offset, offset + 1});
     } else if (entry == Entry::kCancelled) {
       if (offset >= queue->next) queue->cancelled.insert(offset);
     } else if (entry == Entry::kDropped) {
@@ -397,13 +448,13 @@ void PopLedger::Snapshot() {
       snapshot_at_ = PopPlace{queue.id, 0};
       snapshot_end_ = queue.next;
     }
-    const auto message = queue.in_flight.lower_bound(snapshot_at_->offset);
-    if (message == queue.in_flight.end() || message->first >= snapshot_end_) {
+    const auto message = queue.FirstFrom(snapshot_at_->offset);
+    if (!message || message->offset >= snapshot_end_) {
       snapshot_at_ = PopPlace{queue.id + 1, kQueueNotBegun};
       continue;
     }
-    LogMessage(queue, message->first, message->second);
-    snapshot_at_->offset = message->first + 1;
+    LogMessage(queue, message->offset, message->state);
+    snapshot_at_->offset = message->offset + 1;
   }
 }
 

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -37,23 +38,48 @@ struct InFlight {
   friend bool operator==(const InFlight&, const InFlight&) = default;
 };
 
+// The offsets from `begin` up to, but without, `end`.
+struct OffsetRun {
+  int64_t begin = 0;
+  int64_t end = 0;
+};
+
+// Neighbours in a queue that are in flight alike. Most often they are the messages of one pop, which then
+// cost as much time and memory as a single one.
+struct InFlightRun {
+  OffsetRun offsets{};
+  InFlight message{};
+};
+
+// How many offsets at the front of `offsets` follow each other without a gap.
+size_t RunLength(std::span<const int64_t> offsets);
+
 // How far one group has popped one queue. Only PopLedger changes it.
 struct PopQueue {
   uint64_t id = 0;  // Never used again, so it may be kept longer than a pointer.
   std::string group{};
   QueueKey queue{};
-  int64_t next = 0;                         // The first offset that no pop has looked at.
-  std::map<int64_t, InFlight> in_flight{};  // By offset; all before `next`.
-  std::set<int64_t> cancelled{};            // From `next` on: copies whose originals were acknowledged late.
-  bool ordered = false;                     // The last pop was ordered.
-  std::string attempt{};                    // Of that pop.
-  int64_t committed = 0;                    // What ConsumerOffsets has, unless somebody else changed it.
-  int64_t saved = INT64_MAX;                // What it had when the journal was replayed.
+  int64_t next = 0;  // The first offset that no pop has looked at.
+  // All before `next`. By their ends, which stay the same while acks come in order.
+  std::map<int64_t, InFlightRun> in_flight{};
+  std::set<int64_t> cancelled{};  // From `next` on: copies whose originals were acknowledged late.
+  bool ordered = false;           // The last pop was ordered.
+  std::string attempt{};          // Of that pop.
+  int64_t committed = 0;          // What ConsumerOffsets has, unless somebody else changed it.
+  int64_t saved = INT64_MAX;      // What it had when the journal was replayed.
   MonoTime used{};
   bool changed = false;
 
   OffsetKey key() const { return {group, queue.topic, queue.queue_id}; }
-  int64_t oldest() const { return in_flight.empty() ? next : in_flight.begin()->first; }
+  int64_t oldest() const { return in_flight.empty() ? next : in_flight.begin()->second.offsets.begin; }
+  // Null if this offset is not in flight.
+  const InFlightRun* RunWith(int64_t offset) const;
+  struct Message {
+    int64_t offset = 0;
+    InFlight state{};
+  };
+  // The first message in flight at or behind `offset`. A walk with this may change the ledger on its way.
+  std::optional<Message> FirstFrom(int64_t offset) const;
 };
 
 // A message in a PopQueue.
@@ -92,9 +118,12 @@ class PopLedger final {
 
   // Adds or replaces a message in flight.
   void Put(PopQueue& queue, int64_t offset, const InFlight& message);
+  // The same for the messages of one pop, in ascending order.
+  void Put(PopQueue& queue, std::span<const int64_t> offsets, const InFlight& message);
   // As Put, for changes that a restart may forget.
   void PutUnlogged(PopQueue& queue, int64_t offset, const InFlight& message);
-  void Remove(PopQueue& queue, int64_t offset);
+  void Remove(PopQueue& queue, OffsetRun offsets);
+  void Remove(PopQueue& queue, int64_t offset) { Remove(queue, {offset, offset + 1}); }
   // Pops will pass over this offset, which none has reached yet.
   void Cancel(PopQueue& queue, int64_t offset);
   void Advance(PopQueue& queue, int64_t next);
@@ -105,7 +134,7 @@ class PopLedger final {
   size_t Room(const PopQueue& queue) const;
   size_t size() const { return size_; }
   MonoTime next_due() const { return due_.empty() ? kNever : due_.begin()->first; }
-  PopPlace first_due() const { return due_.begin()->second; }
+  PopPlace first_due() const;
 
   // Commits the offsets of the queues that have changed.
   void Publish();
@@ -123,7 +152,9 @@ class PopLedger final {
   PopQueue& Add(const OffsetKey& key);
   void Forget(PopQueue& queue);
   void Drop(PopQueue& queue);
-  void Erase(PopQueue& queue, int64_t offset);
+  void Insert(PopQueue& queue, const InFlightRun& run);
+  void Erase(PopQueue& queue, OffsetRun offsets);
+  void Index(PopQueue& queue, const InFlightRun& run);
   void Changed(PopQueue& queue);
   // These return false if they dropped the queue.
   bool Reconcile(PopQueue& queue);
@@ -142,7 +173,7 @@ class PopLedger final {
   std::map<uint64_t, PopQueue> queues_;
   std::map<Name, PopQueue*> by_name_;
   uint64_t last_id_ = 0;
-  std::set<std::pair<MonoTime, PopPlace>> due_;
+  std::set<std::pair<MonoTime, PopPlace>> due_;  // Names each run by its end.
   size_t size_ = 0;
   NameMap<size_t> size_by_group_;
   std::vector<uint64_t> changed_;

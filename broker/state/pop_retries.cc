@@ -58,11 +58,11 @@ Status PopRetries::Recover() {
   };
   std::map<QueueKey, Search> searches;
   for (const auto& [id, queue] : parts_.ledger.queues()) {
-    for (const auto& [offset, message] : queue.in_flight) {
-      if (message.copy == PopCopy::kNone) continue;
-      Search& search = searches[TargetOf(queue, message.copy)];
-      search.from.insert(message.copy_from);
-      search.origins.emplace(OriginText(queue, offset, message), PopPlace{id, offset});
+    for (auto one = queue.FirstFrom(0); one; one = queue.FirstFrom(one->offset + 1)) {
+      if (one->state.copy == PopCopy::kNone) continue;
+      Search& search = searches[TargetOf(queue, one->state.copy)];
+      search.from.insert(one->state.copy_from);
+      search.origins.emplace(OriginText(queue, one->offset, one->state), PopPlace{id, one->offset});
     }
   }
   for (auto& [target, search] : searches) {
@@ -84,16 +84,31 @@ Status PopRetries::Recover() {
   return {};
 }
 
-bool PopRetries::Ack(PopPlace place, int64_t handle_ms) {
-  const InFlight* message = parts_.ledger.Find(place);
-  if (message != nullptr && !message->HasHandle(handle_ms)) return true;
-  const bool late = message == nullptr;
-  if (late) {
-    auto forward = forwards_.find(place);
-    if (forward == forwards_.end() || !forward->second.delivery.HasHandle(handle_ms)) return true;
-    for (; forward != forwards_.end(); forward = forwards_.find(place)) place = forward->second.copy;
-    message = parts_.ledger.Find(place);
+std::vector<int64_t> PopRetries::Ack(PopQueue& queue, std::span<const int64_t> offsets, int64_t handle_ms) {
+  std::vector<int64_t> later;
+  while (!offsets.empty()) {
+    const int64_t first = offsets.front();
+    const InFlightRun* run = queue.RunWith(first);
+    size_t count = 1;
+    if (run != nullptr && run->message.HasHandle(handle_ms) && run->message.copy == PopCopy::kNone) {
+      count =
+          RunLength(offsets.first(std::min(offsets.size(), static_cast<size_t>(run->offsets.end - first))));
+      Remove(queue, {first, first + static_cast<int64_t>(count)});
+      parts_.counters.acked.Add(count);
+    } else if (run != nullptr ? run->message.HasHandle(handle_ms) : !AckLate({queue.id, first}, handle_ms)) {
+      later.push_back(first);
+    }
+    offsets = offsets.subspan(count);
   }
+  return later;
+}
+
+// Returns false if the copy is being copied itself.
+bool PopRetries::AckLate(PopPlace place, int64_t handle_ms) {
+  auto forward = forwards_.find(place);
+  if (forward == forwards_.end() || !forward->second.delivery.HasHandle(handle_ms)) return true;
+  for (; forward != forwards_.end(); forward = forwards_.find(place)) place = forward->second.copy;
+  const InFlight* message = parts_.ledger.Find(place);
   if (message != nullptr && message->copy != PopCopy::kNone) return false;
   PopQueue* queue = parts_.ledger.Find(place.queue);
   if (message != nullptr) {
@@ -101,12 +116,12 @@ bool PopRetries::Ack(PopPlace place, int64_t handle_ms) {
   } else if (queue != nullptr && place.offset >= queue->next) {
     parts_.ledger.Cancel(*queue, place.offset);
   }
-  (late ? parts_.counters.acked_late : parts_.counters.acked).Add();
+  parts_.counters.acked_late.Add();
   return true;
 }
 
-void PopRetries::Remove(PopQueue& queue, int64_t offset) {
-  parts_.ledger.Remove(queue, offset);
+void PopRetries::Remove(PopQueue& queue, OffsetRun offsets) {
+  parts_.ledger.Remove(queue, offsets);
   if (queue.ordered) parts_.unblocked(queue);
 }
 
@@ -273,10 +288,10 @@ bool PopRetries::Needs(LogOffset end) {
   if (std::exchange(rescue_end_, end) != end) {
     for (const auto& [id, queue] : parts_.ledger.queues()) {
       if (queue.ordered) continue;  // A copy would be out of order.
-      for (auto [offset, message] : queue.in_flight) {
-        const auto units = parts_.store.ReadUnits(queue.queue, QueueOffset{offset}, 1);
+      for (auto one = queue.FirstFrom(0); one; one = queue.FirstFrom(one->offset + 1)) {
+        const auto units = parts_.store.ReadUnits(queue.queue, QueueOffset{one->offset}, 1);
         if (!units.empty() && units[0].log_offset >= end) break;
-        to_rescue_.insert({id, offset});
+        to_rescue_.insert({id, one->offset});
       }
     }
   }

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -48,9 +49,9 @@ class PopRetries final {
   // Blocks.
   Status Recover();
 
-  // Ends the delivery that has this handle. If it has expired lately, ends or cancels its copy. Returns false
-  // if the copy is just being made: call it again later.
-  bool Ack(PopPlace place, int64_t handle_ms);
+  // Ends the deliveries that have this handle. Of one that has expired lately, ends or cancels the copy.
+  // Returns the offsets whose copies are just being made: call it again with them later.
+  std::vector<int64_t> Ack(PopQueue& queue, std::span<const int64_t> offsets, int64_t handle_ms);
 
   // Deals with some of the messages that are due. Blocks.
   void Expire();
@@ -78,7 +79,9 @@ class PopRetries final {
   void Copied(const PopPlace& place, int64_t copy_offset);
   void TryAgain(const PopPlace& place, Duration after);
   void Failed(const PopPlace& place, const Status& why);
-  void Remove(PopQueue& queue, int64_t offset);
+  bool AckLate(PopPlace place, int64_t handle_ms);
+  void Remove(PopQueue& queue, OffsetRun offsets);
+  void Remove(PopQueue& queue, int64_t offset) { Remove(queue, {offset, offset + 1}); }
 
   Parts parts_;
   size_t copying_bytes_ = 0;

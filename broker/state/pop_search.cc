@@ -105,7 +105,8 @@ class Searcher final {
 
   bool Blocked(const PopQueue& queue) const {
     return poll_.ordered && std::ranges::any_of(queue.in_flight, [&](const auto& one) {
-             return one.second.copy != PopCopy::kNone || (one.second.due != kNever && !Repeats(queue));
+             const InFlight& message = one.second.message;
+             return message.copy != PopCopy::kNone || (message.due != kNever && !Repeats(queue));
            });
   }
 
@@ -165,10 +166,13 @@ class Searcher final {
       if (found_.unfinished) return;
       store::QueueSlice slice = Read(queue.queue, queue.next, std::min(room, Wanted()));
       if (slice.next_begin.value <= queue.next) return;
+      popped.offsets.reserve(slice.offsets.size());
+      found_.records.reserve(static_cast<size_t>(poll_.messages_max));
       for (size_t i = 0; i < slice.offsets.size(); ++i) {
         const int64_t offset = slice.offsets[i].value;
         if (!queue.cancelled.contains(offset)) Take(queue, offset, 0, std::move(slice.records[i]), popped);
       }
+      s_.ledger.Put(queue, popped.offsets, delivery_);
       s_.ledger.Advance(queue, slice.next_begin.value);
       if (popped.offsets.empty()) ++vain_reads_;
     }
@@ -177,8 +181,8 @@ class Searcher final {
   // What an ordered queue has in flight comes again before anything behind it.
   void TakeAgain(PopQueue& queue, proto::PoppedQueue& popped) {
     const bool repeated = Repeats(queue);
-    for (auto it = queue.in_flight.begin(); it != queue.in_flight.end() && Wanted() > 0;) {
-      const auto [offset, before] = *it++;
+    for (auto one = queue.FirstFrom(0); one && Wanted() > 0; one = queue.FirstFrom(one->offset + 1)) {
+      const auto& [offset, before] = *one;
       auto message = ReadQueued(s_.store, queue.queue, offset);
       if (!message.ok()) {
         if (!IsGone(message.status())) return;
@@ -187,17 +191,19 @@ class Searcher final {
         continue;
       }
       const bool counts = !repeated && !before.uncounted && before.repeats < INT32_MAX;
-      Take(queue, offset, before.repeats + (counts ? 1 : 0), std::move(message->record), popped);
+      InFlight again = delivery_;
+      again.repeats = before.repeats + (counts ? 1 : 0);
+      Take(queue, offset, again.repeats, std::move(message->record), popped);
+      s_.ledger.Put(queue, offset, again);
     }
   }
 
+  // Adds a message to the reply. The caller puts it in flight.
   void Take(PopQueue& queue, int64_t offset, int32_t repeats, Bytes record, proto::PoppedQueue& popped) {
     if (poll_.ordered) {
       s_.ledger.SetOrder(queue, poll_.attempt);
       popped.order_counts.push_back(repeats);
     }
-    delivery_.repeats = repeats;
-    s_.ledger.Put(queue, offset, delivery_);
     if (popped.offsets.empty()) popped.start_offset = offset;
     popped.offsets.push_back(offset);
     Add(queue.queue.topic == poll_.topic ? std::move(record) : AsOfTopic(std::move(record), popped));

@@ -286,10 +286,11 @@ void Pops::Run(Job job) {
 bool Pops::Ack(PopAcks& acks) {
   bool all = true;
   for (PopReceipt& receipt : acks) {
-    const PopQueue* queue = term_->ledger.Find(receipt.key());
-    queued_acks_.fetch_sub(std::erase_if(receipt.offsets, [&](int64_t offset) {
-      return queue == nullptr || term_->retries.Ack({queue->id, offset}, receipt.pop_ms);
-    }));
+    const std::vector<int64_t> offsets = std::exchange(receipt.offsets, {});
+    if (PopQueue* queue = term_->ledger.Find(receipt.key())) {
+      receipt.offsets = term_->retries.Ack(*queue, offsets, receipt.pop_ms);
+    }
+    queued_acks_.fetch_sub(offsets.size() - receipt.offsets.size());
     all = all && receipt.offsets.empty();
   }
   return all;

@@ -96,6 +96,14 @@ class PopFixture : public RoleChangeTest {
     proto::BatchAcks batch{.broker_name = "b0"};
     for (const Popped& one : messages) {
       const proto::PopHandle& handle = one.handle;
+      // The messages of one pop and queue share an entry, as with Java's client.
+      const proto::BatchAck* last = batch.acks.empty() ? nullptr : &batch.acks.back();
+      if (last != nullptr && last->consumer_group == one.group && last->topic == one.topic &&
+          last->source == handle.source && last->queue_id == one.queue_id &&
+          last->start_offset == handle.start_offset && last->pop_time_ms == handle.pop_time_ms) {
+        batch.acks.back().offsets.push_back(one.queue_offset);
+        continue;
+      }
       batch.acks.push_back({one.group,
                             one.topic,
                             handle.source,

@@ -71,7 +71,8 @@ class PopLife final : public ModelCluster<PopFixture> {
     const uint64_t draw = random_.Below(200);
     if (draw < 30) return Produce();
     if (draw < 90) return (void)PopSome(group);
-    if (draw < 155) return AckOne(Held(group));
+    if (draw < 145) return AckOne(Held(group));
+    if (draw < 155) return AckMany(group);
     if (draw < 175) return RenewOne(group);
     if (draw < 180) return CheckOffset(group);
     if (draw < 196) return Run(milliseconds(random_.Between(1, 1500)));
@@ -192,10 +193,32 @@ class PopLife final : public ModelCluster<PopFixture> {
     Trace("ack ", owed->last->body, " of ", owed->last->group);
     const auto reply = Ask(random_.Chance(1, 2) ? AckRequest(*owed->last) : BatchAckRequest({*owed->last}));
     EXPECT_EQ(reply.code, ResponseCode::kSuccess) << reply.remark;
-    if (owed->done()) return;
-    owed->acked = owed->term == term_ ? Acked::kLate : Acked::kPerhaps;
-    if (scheduler_.now() < owed->not_before) owed->acked = Acked::kInTime;
-    if (owed->done()) owed->due_by = scheduler_.now();
+    NoteAck(*owed);
+  }
+
+  // One request for most of what came with one pop, so that the broker's runs of offsets are cut anywhere.
+  void AckMany(ModelGroup& group) {
+    const Owed* first = Held(group);
+    if (first == nullptr) return;
+    std::vector<Owed*> chosen;
+    for (auto& [body, owed] : group.owed) {
+      const bool same_pop = owed.last && owed.last->handle.pop_time_ms == first->last->handle.pop_time_ms;
+      if (same_pop && (&owed == first || random_.Chance(3, 4))) chosen.push_back(&owed);
+    }
+    std::ranges::sort(chosen, {},
+                      [](Owed* one) { return std::pair(one->last->queue_id, one->last->queue_offset); });
+    std::vector<Popped> messages;
+    for (const Owed* one : chosen) messages.push_back(*one->last);
+    Trace("ack ", messages.size(), " that came with ", first->last->body, " of ", group.pop.group);
+    EXPECT_EQ(Ask(BatchAckRequest(messages)).code, ResponseCode::kSuccess);
+    for (Owed* one : chosen) NoteAck(*one);
+  }
+
+  void NoteAck(Owed& owed) {
+    if (owed.done()) return;
+    owed.acked = owed.term == term_ ? Acked::kLate : Acked::kPerhaps;
+    if (scheduler_.now() < owed.not_before) owed.acked = Acked::kInTime;
+    if (owed.done()) owed.due_by = scheduler_.now();
   }
 
   void RenewOne(ModelGroup& group) {

@@ -184,6 +184,18 @@ TEST_F(PopsTest, Ack_OutOfOrder_LeavesTheOffsetAtTheOldestOpenMessage) {
   EXPECT_EQ(Offset("T"), 3);
 }
 
+TEST_F(PopsTest, Ack_AcrossRenewedAndAcknowledgedNeighbours_EndsOnlyWhatItNames) {
+  StartWith("abcdefgh");
+  const auto popped = Pop();
+  Popped renewed = popped.at(2);
+  EXPECT_EQ(Renew(renewed, seconds(5)), ResponseCode::kSuccess);
+  Ack(popped.at(4));
+  EXPECT_EQ(Ask(BatchAckRequest({popped.begin() + 1, popped.begin() + 6})).code, ResponseCode::kSuccess);
+  Ack(popped.at(7));
+  Run(seconds(11));
+  EXPECT_EQ(Next(), "a1 g1");
+}
+
 TEST_F(PopsTest, Ack_AfterTheInvisibleTime_StopsTheRetry) {
   StartWith("abc");
   const auto first = Pop({.invisible = seconds(1)});
