@@ -11,6 +11,7 @@ namespace {
 constexpr int64_t kWindowBytesMax = int64_t{128} << 10;
 // One pull of old records reads at most this many, so the hints cover as many.
 constexpr size_t kUnitsHinted = 32;
+constexpr auto kPrefetchedBytes = static_cast<int64_t>(kRecordHeadBytes);
 
 LogOffset EndOf(const QueueUnit& unit) { return unit.log_offset + unit.record_bytes; }
 
@@ -49,17 +50,25 @@ Result<Bytes> LogView::Read(std::span<const QueueUnit> units) {
                   StrCat("a record of ", count, " bytes at log offset ", at.value, " does not fit its file"));
   }
   const bool referenced = recent_ == Recent::kReferenced && log_.LeavesByReference(at, appended_);
-  if (referenced) return Pinned(*segment, at, count);
+  if (referenced) return Pinned(*segment, units);
   return Copied(*segment, units);
 }
 
-Result<Bytes> LogView::Pinned(SegmentFile& segment, LogOffset at, size_t count) {
+Result<Bytes> LogView::Pinned(SegmentFile& segment, std::span<const QueueUnit> units) {
+  const LogOffset at = units.front().log_offset;
   // Pins from this record on, because older ones may have left memory.
   auto rest = segment.Pin(at, static_cast<size_t>(segment.end() - at));
   if (!rest.ok()) return rest;
   held_begin_ = at;
   held_ = *std::move(rest);
-  return held_.Slice(0, count);
+  // The reader checks the head of each record. In a backlog each is a cache miss; this lets them overlap.
+  for (const QueueUnit& unit : units.first(std::min(units.size(), kUnitsHinted))) {
+    if (unit.log_offset < at || segment.end() - unit.log_offset < kPrefetchedBytes) continue;
+    const char* const head = held_.data() + (unit.log_offset - at);
+    __builtin_prefetch(head);
+    __builtin_prefetch(head + kPrefetchedBytes - 1);
+  }
+  return held_.Slice(0, static_cast<size_t>(units.front().record_bytes));
 }
 
 Result<Bytes> LogView::Copied(const SegmentFile& segment, std::span<const QueueUnit> units) {

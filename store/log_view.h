@@ -42,7 +42,7 @@ class LogView final {
   std::shared_ptr<SegmentFile> FirstFrom(LogOffset at) const;
 
  private:
-  Result<Bytes> Pinned(SegmentFile& segment, LogOffset at, size_t count);
+  Result<Bytes> Pinned(SegmentFile& segment, std::span<const QueueUnit> units);
   Result<Bytes> Copied(const SegmentFile& segment, std::span<const QueueUnit> units);
   void GiveHints(std::span<const QueueUnit> units);
 

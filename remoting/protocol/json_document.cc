@@ -88,10 +88,12 @@ class JsonParser final {
   bool Number() {
     size_t end = at_;
     bool digit = false;
-    while (end < text_.size() && std::strchr("0123456789+-.eE", text_[end]) != nullptr &&
-           text_[end] != '\0') {
-      digit = digit || (text_[end] >= '0' && text_[end] <= '9');
-      ++end;
+    for (; end < text_.size(); ++end) {
+      if (text_[end] >= '0' && text_[end] <= '9') {
+        digit = true;
+      } else if (std::string_view("+-.eE").find(text_[end]) == std::string_view::npos) {
+        break;
+      }
     }
     if (!digit) return Expected("a value");
     if (!Add(JsonKind::kNumber)) return false;
@@ -244,6 +246,8 @@ JsonDocument::~JsonDocument() = default;
 
 Result<JsonDocument> JsonDocument::Parse(std::string_view text) {
   JsonDocument document;
+  constexpr size_t kValuesOfSmallBody = 32;
+  document.nodes_.reserve(kValuesOfSmallBody);
   Status status = JsonParser(text, document).Parse();
   if (!status.ok()) return status;
   return document;
@@ -264,8 +268,11 @@ size_t JsonRef::size() const noexcept { return document_ == nullptr ? 0 : docume
 
 JsonRef JsonRef::operator[](std::string_view name) const {
   JsonRef found;
-  for (const Member member : members()) {
-    if (member.key.Text() == name) found = member.value;
+  if (!is_object()) return found;
+  // Without members(), because a body asks this for each of its fields. A key is a string or an object.
+  const auto& nodes = document_->nodes_;
+  for (uint32_t key = at_ + 1; key < nodes[at_].next; key = nodes[nodes[key].next].next) {
+    if (nodes[key].text == name && nodes[key].kind == JsonKind::kString) found = {document_, nodes[key].next};
   }
   return found;
 }

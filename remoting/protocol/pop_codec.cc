@@ -113,6 +113,7 @@ Result<BatchAck> AckOf(WireAck wire, size_t offsets_max) {
   if (ack.start_offset < 0 || ack.start_offset > std::numeric_limits<int64_t>::max() / 2) {
     return Status(StatusCode::kCorrupt, StrCat("so must be a queue offset, but is ", ack.start_offset));
   }
+  if (!bits->empty()) ack.offsets.reserve(std::min<size_t>(8 * bits->size(), kPopMessagesMax));
   for (size_t byte = 0; byte < bits->size(); ++byte) {
     int64_t offset = ack.start_offset + static_cast<int64_t>(byte * 8);
     for (unsigned rest = static_cast<uint8_t>((*bits)[byte]); rest != 0; rest >>= 1, ++offset) {
