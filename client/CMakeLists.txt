@@ -48,6 +48,7 @@ orbitmq_module(NAME client
     trace_writer.cc
     popped_message.cc
     pop_calls.cc
+    pop_prefetch.cc
     pop_receiver.cc
     pop_mode.cc
     simple_consumer.cc

@@ -7,7 +7,6 @@
 namespace orbitmq::client {
 namespace {
 
-constexpr Duration kAckLinger = std::chrono::milliseconds(5);
 constexpr size_t kAcksPerRequestMax = 2048;
 
 // The fields by which a request names a popped message.

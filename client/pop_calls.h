@@ -22,6 +22,9 @@ namespace orbitmq::client {
 // Invariant: whatever fails here is logged, and the message comes again after its invisible time.
 class PopCalls final {
  public:
+  // How long an ack for which nobody waits is kept, so that others can share its request.
+  static constexpr Millis kAckLinger{5};
+
   explicit PopCalls(GroupMember& member) : member_(member) {}
 
   struct Ask {

@@ -91,6 +91,11 @@ void PopReceiver::EndCalls(const Status& why) {
     for (const ReceivedMessage& message : call->messages) requests_.Release(message);
     call->done(why);
   }
+  if (prefetch_ != nullptr) ReleaseStale(kNever);
+}
+
+void PopReceiver::ReleaseStale(MonoTime now) {
+  for (const ReceivedMessage& message : prefetch_->TakeStale(now)) requests_.Release(message);
 }
 
 void PopReceiver::StepSoon() {
@@ -113,7 +118,10 @@ void PopReceiver::Step() {
   for (const CallPtr& call : std::vector<CallPtr>(calls_)) {
     if (!call->done || call->pops_out > 0) continue;
     const bool over = now >= call->deadline;
-    if (const SourcePtr source = over && call->visits_left == 0 ? nullptr : NextReady()) {
+    if (Messages kept = prefetch_ != nullptr ? prefetch_->Take(call->options, now) : Messages();
+        !kept.empty()) {
+      call->done(std::move(kept));
+    } else if (const SourcePtr source = over && call->visits_left == 0 ? nullptr : NextReady()) {
       Visit(source, call);
     } else if (over) {
       if (lookups_out_ == 0) call->done(Nothing());
@@ -158,6 +166,15 @@ Result<Endpoint> PopReceiver::MasterOf(const Source& source) const {
       .WithRetriable(true);
 }
 
+// Only from a backlog, and for one call at a time.
+int64_t PopReceiver::WorthPrefetching(const Source& source, const Call& call) const {
+  const int64_t spare = source.rest_count - call.options.messages_max;
+  if (prefetch_ == nullptr || spare <= 0) return 0;
+  if (std::ranges::any_of(calls_, [](const CallPtr& other) { return other->ahead_since.has_value(); }))
+    return 0;
+  return std::min(spare, prefetch_->Worth(member_.instance().Now()));
+}
+
 void PopReceiver::Visit(const SourcePtr& source, const CallPtr& call) {
   if (call->visits_left > 0) --call->visits_left;
   const auto master = MasterOf(*source);
@@ -171,7 +188,12 @@ void PopReceiver::Visit(const SourcePtr& source, const CallPtr& call) {
     ask.attempt_id = std::exchange(source->lost_attempt, {});
     if (ask.attempt_id.empty()) ask.attempt_id = member_.instance().runtime().ids().Next();
   }
-  auto left = static_cast<int32_t>(std::min<int64_t>(call->options.messages_max, worth));
+  const int64_t ahead = WorthPrefetching(*source, *call);
+  if (ahead > 0) {
+    call->ahead_since = member_.instance().Now();
+    ask.invisible_time += PopPrefetch::kHold;
+  }
+  auto left = static_cast<int32_t>(std::min(call->options.messages_max + ahead, worth));
   call->pops_out = static_cast<size_t>((left + proto::kPopMessagesMax - 1) / proto::kPopMessagesMax);
   for (; left > 0; left -= ask.messages_max) {
     ask.messages_max = std::min(left, proto::kPopMessagesMax);
@@ -203,7 +225,20 @@ void PopReceiver::OnPopped(const SourcePtr& source, Call& call, Result<PopCalls:
     call.visits_left = 0;
     Fail(source, taken.status());
   }
-  if (call.pops_out > 0) return;
+  if (call.pops_out == 0) EndPops(call);
+}
+
+void PopReceiver::EndPops(Call& call) {
+  const auto asked = std::exchange(call.ahead_since, std::nullopt);
+  if (asked && std::ssize(call.messages) > call.options.messages_max) {
+    const auto surplus = call.messages.begin() + call.options.messages_max;
+    prefetch_->Keep({surplus, call.messages.end()}, call.options.invisible_time, *asked);
+    call.messages.erase(surplus, call.messages.end());
+    stale_timer_ = member_.instance().loop().PostAt(*asked + PopPrefetch::kHold, [weak = Weak()] {
+      if (const auto self = weak.lock()) self->ReleaseStale(self->member_.instance().Now());
+    });
+  }
+  if (prefetch_ != nullptr) prefetch_->Count(std::ssize(call.messages), member_.instance().Now());
   if (!call.messages.empty()) call.done(std::move(call.messages));
   if (call.done || calls_.size() > 1) StepSoon();
 }

@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "client/pop_calls.h"
+#include "client/pop_prefetch.h"
 #include "orbitmq/simple_consumer.h"
 
 namespace orbitmq::client {
@@ -18,16 +20,17 @@ namespace orbitmq::client {
 // takes nothing (decision 0097). It is a data member of the member's owner.
 //
 // Threads: owned by the loop.
-// Invariants: (1) messages are popped only for a call that waits, and no more than it asks for; (2) a source
-// that has failed is not popped until it has answered a notification, so a dead broker holds up no further
-// call; (3) there is at most one notification for a source.
+// Invariants: (1) messages are popped only for a call that waits, and without a PopPrefetch no more than it
+// asks for; (2) a source that has failed is not popped until it has answered a notification, so a dead broker
+// holds up no further call; (3) there is at most one notification for a source.
 class PopReceiver final {
  public:
   using Messages = std::vector<ReceivedMessage>;
   enum class Order : uint8_t { kAny, kFifo };
 
-  PopReceiver(GroupMember& member, PopCalls& requests, Order order)
-      : member_(member), requests_(requests), order_(order) {}
+  // `prefetch` may be null.
+  PopReceiver(GroupMember& member, PopCalls& requests, Order order, PopPrefetch* prefetch = nullptr)
+      : member_(member), requests_(requests), order_(order), prefetch_(prefetch) {}
 
   // Replaces the sources of `topic`. Those of a topic that is no longer subscribed go by themselves.
   void SetSources(const std::string& topic, const std::vector<MessageQueue>& names);
@@ -37,7 +40,7 @@ class PopReceiver final {
   std::vector<MessageQueue> Sources() const;
   // As SimpleConsumer::Receive, but the messages may be compressed. The options must be valid.
   void Receive(const ReceiveOptions& options, Completion<Messages> done);
-  // Ends all calls with `why`. What is popped for them goes back to the brokers.
+  // Ends all calls with `why`. What is popped for them or ahead goes back to the brokers.
   void EndCalls(const Status& why);
   // The source may have messages although its broker sends no notification.
   void LookAgain(const MessageQueue& name);
@@ -63,6 +66,7 @@ class PopReceiver final {
     size_t visits_left = 0;
     size_t pops_out = 0;
     Messages messages{};
+    std::optional<MonoTime> ahead_since{};  // When its pops were sent, if they ask for more than it wants.
   };
   using SourcePtr = std::shared_ptr<Source>;
   using CallPtr = std::shared_ptr<Call>;
@@ -74,6 +78,9 @@ class PopReceiver final {
   Result<Endpoint> MasterOf(const Source& source) const;
   void Visit(const SourcePtr& source, const CallPtr& call);
   void OnPopped(const SourcePtr& source, Call& call, Result<PopCalls::Taken> taken);
+  int64_t WorthPrefetching(const Source& source, const Call& call) const;
+  void EndPops(Call& call);
+  void ReleaseStale(MonoTime now);
   void Watch(const SourcePtr& source);
   void Fail(const SourcePtr& source, const Status& why);
   void Pause(const SourcePtr& source, Duration time);
@@ -82,6 +89,8 @@ class PopReceiver final {
   GroupMember& member_;
   PopCalls& requests_;
   const Order order_;
+  PopPrefetch* const prefetch_;
+  Timer stale_timer_;
   std::map<MessageQueue, SourcePtr> sources_;
   MessageQueue last_visited_;
   Status no_route_;             // Why there is no source.

@@ -21,6 +21,7 @@ Status CheckSimpleOptions(const SimpleConsumerOptions& options) {
   if (options.consume_from == ConsumeFrom::kTimestamp) {
     return wrong("consume_from cannot be kTimestamp; move the group with mqadmin resetOffsetByTime");
   }
+  if (options.fifo && options.prefetch) return wrong("prefetch cannot be used with fifo; switch one off");
   return CheckRanges("SimpleConsumerOptions",
                      {{"shutdown_drain (ms)", options.shutdown_drain.count(), 0, kLongestTime.count()}});
 }
@@ -35,7 +36,8 @@ SimpleConsumerCore::SimpleConsumerCore(std::shared_ptr<ClientInstance> instance,
                .consume_type = proto::ConsumeType::kConsumePop,
                .consume_from = options_.consume_from}),
       requests_(member_),
-      receiver_(member_, requests_, options_.fifo ? PopReceiver::Order::kFifo : PopReceiver::Order::kAny) {}
+      receiver_(member_, requests_, options_.fifo ? PopReceiver::Order::kFifo : PopReceiver::Order::kAny,
+                options_.prefetch ? &prefetch_ : nullptr) {}
 
 Result<std::shared_ptr<SimpleConsumerCore>> SimpleConsumerCore::Start(
     const std::shared_ptr<ClientRuntime>& runtime, SimpleConsumerOptions options) {
@@ -66,7 +68,13 @@ void SimpleConsumerCore::Receive(ReceiveOptions options, Completion<Messages> do
                          {"invisible_time (ms)", options.invisible_time.count(), 10, kLongestTime.count()},
                          {"wait (ms)", options.wait.count(), 0, kLongestTime.count()}});
   if (!valid.ok()) return done(valid);
+  if (options_.prefetch && member_.CheckOpen().ok()) {
+    if (Messages kept = prefetch_.Take(options, member_.instance().Now()); !kept.empty())
+      return done(std::move(kept));
+  }
   OnLoop(std::move(done), [this, options](Completion<Messages> then) {
+    // So their messages are freed before the next ones need memory.
+    for (const ReceivedMessage& message : TakeBackgroundAcks()) requests_.AckSoon(message);
     LookUpNewTopics();
     receiver_.Receive(options, std::move(then));
   });
@@ -149,13 +157,36 @@ void SimpleConsumerCore::AckOnLoop(const Messages& messages, Completion<Done> do
 
 Status SimpleConsumerCore::AckInBackground(std::span<const ReceivedMessage> messages) {
   if (Status valid = CheckReceipts(messages); !valid.ok()) return valid;
-  member_.instance().loop().Post(
-      [self = shared_from_this(), all = Messages(messages.begin(), messages.end())] {
-        // The next messages of the queue wait for these acks.
-        if (self->options_.fifo) return self->AckOnLoop(all, [](Result<Done>) {});
-        for (const ReceivedMessage& message : all) self->requests_.AckSoon(message);
-      });
+  ClientInstance& instance = member_.instance();
+  if (options_.fifo) {  // The next messages of the queue wait for these acks.
+    instance.loop().Post([self = shared_from_this(), all = Messages(messages.begin(), messages.end())] {
+      self->AckOnLoop(all, [](Result<Done>) {});
+    });
+    return {};
+  }
+  {
+    const MutexLock lock(mutex_);
+    background_acks_.insert(background_acks_.end(), messages.begin(), messages.end());
+    if (std::exchange(acks_timed_, true)) return {};
+  }
+  const auto send = [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->SendBackgroundAcks();
+  };
+  instance.loop().PostAt(instance.Now() + PopCalls::kAckLinger, send).Detach();
   return {};
+}
+
+SimpleConsumerCore::Messages SimpleConsumerCore::TakeBackgroundAcks() {
+  const MutexLock lock(mutex_);
+  return std::exchange(background_acks_, {});
+}
+
+void SimpleConsumerCore::SendBackgroundAcks() {
+  {
+    const MutexLock lock(mutex_);
+    acks_timed_ = false;
+  }
+  requests_.Ack(TakeBackgroundAcks(), [](Result<Done>) {});
 }
 
 void SimpleConsumerCore::ChangeInvisibleTime(const ReceivedMessage& message, Millis time,
@@ -188,6 +219,7 @@ void SimpleConsumerCore::Shutdown(Duration drain, Completion<Done> done) {
   };
   const auto begin = [this, drain, leave] {
     receiver_.EndCalls(member_.CheckOpen());
+    SendBackgroundAcks();
     requests_.Drain(drain, leave);
   };
   member_.Stop(begin, std::move(done));

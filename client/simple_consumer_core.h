@@ -9,13 +9,15 @@
 #include <vector>
 
 #include "client/pop_receiver.h"
+#include "common/mutex.h"
 #include "orbitmq/simple_consumer.h"
 
 namespace orbitmq::client {
 
 // The implementation of SimpleConsumer. No method waits, so that the simulator can use them.
 //
-// Threads: any. Completions run on the loop, or at once if an argument is wrong.
+// Threads: any. Completions run on the loop, or at once if an argument is wrong or the messages were
+// prefetched.
 class SimpleConsumerCore final : public GroupConsumer,
                                  public std::enable_shared_from_this<SimpleConsumerCore> {
  public:
@@ -57,12 +59,19 @@ class SimpleConsumerCore final : public GroupConsumer,
   void LookUpNewTopics();
   void UseRoute(const TopicRoute& route);
   void AckOnLoop(const Messages& messages, Completion<Done> done);
+  Messages TakeBackgroundAcks();
+  void SendBackgroundAcks();
 
   const SimpleConsumerOptions options_;
   GroupMember member_;
   PopCalls requests_;
+  PopPrefetch prefetch_;
   PopReceiver receiver_;
   std::map<std::string, int64_t> looked_up_;  // By topic, the version of its subscription.
+  Mutex mutex_;
+  // They wait here, because waking the loop for each call would cost more than the acks themselves.
+  Messages background_acks_ ORBITMQ_GUARDED_BY(mutex_);
+  bool acks_timed_ ORBITMQ_GUARDED_BY(mutex_) = false;  // SendBackgroundAcks will run.
 };
 
 }  // namespace orbitmq::client

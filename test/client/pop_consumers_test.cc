@@ -77,6 +77,7 @@ class PopTest : public testing::Test {
     options.group = group;
     options.subscriptions = std::move(subscriptions);
     options.fifo = group == "fifo";
+    options.prefetch = prefetch_;
     cluster_.RunFor(Millis(500));  // The NameServer hears of new topics.
     SimpleConsumerNode& node = cluster_.AddSimple(options);
     cluster_.RunFor(Millis(500));
@@ -134,6 +135,21 @@ class PopTest : public testing::Test {
   }
   void RunHeldCall() { std::exchange(held_call_, {})(); }
 
+  // Of the backlog "abcdefgh" it has received "abcd", and keeps "ef".
+  SimpleConsumerNode& Prefetcher() {
+    prefetch_ = true;
+    SimpleConsumerNode& node = Simple();
+    prefetch_ = false;
+    Send("abcdefgh");
+    for (const char* expected : {"ab", "cd"}) {
+      const Messages got = Receive(node, 2);
+      EXPECT_EQ(Bodies(got), expected);
+      EXPECT_TRUE(node.consumer().AckInBackground(got).ok());
+    }
+    return node;
+  }
+
+  bool prefetch_ = false;
   ListenerExecutor executor_;
   std::function<void()> held_call_;
   Messages heard_;
@@ -347,6 +363,76 @@ TEST_F(PopTest, Shutdown_RequestsUnderWay_SendsAcksAndReturnsUnseenMessages) {
   EXPECT_EQ(rest[0].reconsume_times(), 0);
   EXPECT_TRUE(Ack(next, rest).ok());
   EXPECT_EQ(Bodies(Receive(next, 16, seconds(4))), "");
+}
+
+TEST_F(PopTest, AckInBackground_NoFurtherCall_IsSentAllTheSame) {
+  auto& node = Simple();
+  for (const char* letter : {"a", "b"}) {
+    Send(letter);
+    const Messages got = Receive(node);
+    EXPECT_EQ(Bodies(got), letter);
+    EXPECT_TRUE(node.consumer().AckInBackground(got).ok());
+    cluster_.RunFor(seconds(4));
+  }
+  EXPECT_EQ(Bodies(Receive(node)), "");
+}
+
+TEST_F(PopTest, Prefetch_QuickCalls_NeedNoBrokerAndGetTheWholeInvisibleTime) {
+  auto& other = Simple();
+  auto& node = Prefetcher();
+  cluster_.RunFor(Millis(400));
+  world_.network.Block(broker_.host().ip, node.host().ip);
+  EXPECT_EQ(Bodies(Receive(node, 1)), "e");
+  EXPECT_EQ(Bodies(Receive(node, 9)), "f");
+  const Messages rest = Receive(other);
+  EXPECT_EQ(Bodies(rest), "gh");
+  EXPECT_TRUE(Ack(other, rest).ok());
+  EXPECT_EQ(Bodies(Receive(other, 16, Millis(2900))), "");
+  cluster_.RunFor(Millis(800));
+  EXPECT_EQ(Bodies(Receive(other)), "ef");
+}
+
+TEST_F(PopTest, Prefetch_NotAskedForInTime_GoesBackWithoutUsingATry) {
+  auto& other = Simple();
+  Prefetcher();
+  cluster_.RunFor(Millis(800));
+  for (const ReceivedMessage& message : heard_ = Receive(other)) EXPECT_EQ(message.reconsume_times(), 0);
+  EXPECT_EQ(heard_.size(), 4);
+}
+
+TEST_F(PopTest, Prefetch_Shutdown_ReturnsWhatItKeeps) {
+  auto& other = Simple();
+  Stop(Prefetcher());
+  cluster_.RunFor(Millis(200));
+  EXPECT_EQ(Receive(other).size(), 4);
+}
+
+TEST_F(PopTest, Prefetch_CallWithAnotherInvisibleTime_GetsOtherMessages) {
+  auto& node = Prefetcher();
+  EXPECT_EQ(Bodies(TryReceive(node, {1, seconds(60)}).value()), "g");
+  EXPECT_EQ(Bodies(Receive(node)), "ef");
+}
+
+TEST_F(PopTest, Prefetch_SlowApplication_TakesNothingFromOtherMembers) {
+  auto& other = Simple();
+  prefetch_ = true;
+  auto& node = Simple();
+  Send("abcdef");
+  EXPECT_EQ(Bodies(Receive(node, 2)), "ab");
+  cluster_.RunFor(Millis(150));
+  EXPECT_EQ(Bodies(Receive(node, 2)), "cd");
+  EXPECT_EQ(Bodies(Receive(other)), "ef");
+}
+
+TEST_F(PopTest, Prefetch_AnotherCallWaits_GetsWhatIsKept) {
+  prefetch_ = true;
+  auto& node = Simple();
+  Send("abcdef");
+  EXPECT_EQ(Bodies(Receive(node, 3)), "abc");
+  Messages first;
+  node.consumer().Receive({1, seconds(3)}, [&first](Result<Messages> got) { first = got.value(); });
+  const Messages second = Receive(node, 2, Millis(300));
+  EXPECT_EQ(Bodies(first) + Bodies(second), "def");
 }
 
 TEST_F(PopTest, Arguments_Wrong_AreRefused) {

@@ -31,6 +31,14 @@ Options OptionsFor(const std::string& namesrv_addr) {
   return options;
 }
 
+Producer ProducerAt(const TestBroker& broker) {
+  ProducerOptions options;
+  options.client.namesrv_addr = broker.namesrv_addr();
+  options.group = "p";
+  options.send_timeout = kLong;
+  return Producer::Start(options).value();
+}
+
 TEST(SimpleConsumerTest, Threads_ShareAConsumer_GetEachMessageOnceUntilShutdown) {
   constexpr int kCount = 60;
   const TestBroker broker = TestBroker::Start({.topics = {{"T", 2}}, .start_timeout = kLong}).value();
@@ -62,11 +70,7 @@ TEST(SimpleConsumerTest, Threads_ShareAConsumer_GetEachMessageOnceUntilShutdown)
   };
   std::vector<std::thread> threads;
   for (int i = 0; i < 3; ++i) threads.emplace_back(work);
-  ProducerOptions options;
-  options.client.namesrv_addr = broker.namesrv_addr();
-  options.group = "p";
-  options.send_timeout = kLong;
-  Producer producer = Producer::Start(options).value();
+  Producer producer = ProducerAt(broker);
   for (size_t i = 1; i <= kCount; ++i) {
     Message message;
     message.topic = "T";
@@ -83,12 +87,46 @@ TEST(SimpleConsumerTest, Threads_ShareAConsumer_GetEachMessageOnceUntilShutdown)
   EXPECT_TRUE(moved.Shutdown(kLong).ok());
 }
 
+TEST(SimpleConsumerTest, Threads_PrefetchFromABacklog_GetEachMessageOnce) {
+  constexpr size_t kCount = 600;
+  const TestBroker broker = TestBroker::Start({.topics = {{"T", 2}}, .start_timeout = kLong}).value();
+  std::multiset<std::string> got, sent;
+  std::vector<Message> batch(kCount);
+  for (Message& message : batch) {
+    message.topic = "T";
+    message.body = *sent.insert(std::to_string(sent.size()));
+  }
+  ASSERT_TRUE(ProducerAt(broker).SendBatch(batch).ok());
+  auto wanted = OptionsFor<SimpleConsumerOptions>(broker.namesrv_addr());
+  wanted.prefetch = true;
+  SimpleConsumer consumer = SimpleConsumer::Start(wanted).value();
+  std::mutex mutex;
+  std::latch all(kCount);
+  const auto work = [&] {
+    while (const auto messages = consumer.Receive({4, kLong, Millis::max()})) {
+      EXPECT_LE(messages->size(), 4);
+      (void)consumer.AckInBackground(*messages);
+      const std::lock_guard<std::mutex> lock(mutex);
+      for (const ReceivedMessage& message : *messages) got.emplace(message.body());
+      all.count_down(std::ssize(*messages));
+    }
+  };
+  std::vector<std::thread> threads;
+  for (int i = 0; i < 3; ++i) threads.emplace_back(work);
+  all.wait();
+  EXPECT_TRUE(consumer.Shutdown(kLong).ok());
+  for (std::thread& thread : threads) thread.join();
+  EXPECT_TRUE(got == sent);
+}
+
 TEST(SimpleConsumerTest, Start_OptionsThatPopCannotServe_AreNamed) {
   const auto names = [](const Status& status, const char* option) {
     EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
     EXPECT_NE(status.text().find(option), std::string::npos) << status.text();
   };
   auto simple = OptionsFor<SimpleConsumerOptions>("127.0.0.1:1");
+  simple.fifo = simple.prefetch = true;
+  names(SimpleConsumer::Start(simple).status(), "prefetch");
   simple.consume_from = ConsumeFrom::kTimestamp;
   names(SimpleConsumer::Start(simple).status(), "consume_from");
   simple.subscriptions.clear();

@@ -153,6 +153,7 @@ class Load {
     options.group = command_.Text("group");
     options.subscriptions = {{topic_, "*"}};
     options.consume_from = ConsumeFrom::kFirstOffset;
+    options.prefetch = command_.Number("prefetch", 0) != 0;
     SimpleConsumer consumer = SimpleConsumer::Start(std::move(options)).value();
     const auto take = [&] {
       for (int64_t left = count_; left > 0;) {

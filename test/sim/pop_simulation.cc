@@ -44,9 +44,10 @@ class PopRun final {
     sending_ = false;
     Peace();
     SimulationReport report = ReportOf(world_);
-    report.summary = StrCat("pop sent ", sent_, " stored ", stored_, " delivered ", delivered_, " again ",
-                            again_, " acks ", acks_, " changes ", changes_, " listened ", listened_,
-                            " popped of these ", listened_popped_, " steps ", world_.scheduler.steps());
+    report.summary =
+        StrCat("pop sent ", sent_, " stored ", stored_, " delivered ", delivered_, " prefetched ",
+               prefetched_, " again ", again_, " acks ", acks_, " changes ", changes_, " listened ",
+               listened_, " popped of these ", listened_popped_, " steps ", world_.scheduler.steps());
     return report;
   }
 
@@ -78,6 +79,7 @@ class PopRun final {
       options.group = group;
       options.subscriptions = {{"T"}};
       options.fifo = options.group == "fifo";
+      options.prefetch = !options.fifo && seed_ % 4 == 3;
       SimpleConsumerNode& node = cluster_.AddSimple(options);
       consumers_.push_back(&node);
       Receive(node);
@@ -141,13 +143,16 @@ class PopRun final {
 
   void Receive(SimpleConsumerNode& node) {
     if (!node.up()) return pace_.After(Millis(300), [this, &node] { Receive(node); });
-    const ReceiveOptions options{static_cast<int>(random_.Between(1, 40)), Millis(random_.Between(500, 3000)),
-                                 Millis(random_.Between(0, 4000))};
+    ReceiveOptions options{static_cast<int>(random_.Between(1, 40)), Millis(random_.Between(500, 3000)),
+                           Millis(random_.Between(0, 4000))};
+    // Only quick calls that are alike get prefetched messages.
+    const bool quick = node.consumer().options().prefetch && random_.Chance(4, 5);
+    if (quick) options = {options.messages_max % 3 + 1, Millis(1000), options.wait};
     const Member member{&node, node.incarnation()};
     node.consumer().Receive(
-        options, lifetime_.Guard([this, member, options, asked_ms = NowMs()](Result<Messages> got) {
+        options, lifetime_.Guard([this, member, options, quick, asked_ms = NowMs()](Result<Messages> got) {
           if (got.ok()) OnReceived(member, *got, options, asked_ms);
-          pace_.After(pace_.Between(0, 200), [this, member] { Receive(*member.node); });
+          pace_.After(pace_.Between(0, quick ? 20 : 200), [this, member] { Receive(*member.node); });
         }));
   }
 
@@ -156,15 +161,18 @@ class PopRun final {
     const bool fifo = member.node->group() == "fifo";
     std::map<MessageQueue, std::vector<int64_t>> offsets;
     for (const ReceivedMessage& message : messages) {
-      const int64_t popped_ms = client::ReceiptOf(message)->ack.pop_time_ms;
-      if (popped_ms < asked_ms || popped_ms > NowMs() || std::ssize(messages) > options.messages_max) {
-        world_.facts.findings.Add("pop-content",
-                                  "a call got too many messages, or some that were not popped for it");
+      const proto::BatchAck& receipt = client::ReceiptOf(message)->ack;
+      const int64_t popped_ms = receipt.pop_time_ms;
+      if (popped_ms < asked_ms) ++prefetched_;
+      // The whole invisible time counts from the call, however long before it the message was popped.
+      const bool too_old = popped_ms + receipt.invisible_ms < asked_ms + options.invisible_time.count();
+      if (too_old || popped_ms > NowMs() || std::ssize(messages) > options.messages_max) {
+        world_.facts.findings.Add(
+            "pop-content", "a call got too many messages, or some with too little invisible time left");
       }
       ++delivered_;
       if (message.reconsume_times() > 0) ++again_;
-      const auto id =
-          CheckerOf(member).OnDelivered(NumberOf(message), popped_ms, options.invisible_time.count());
+      const auto id = CheckerOf(member).OnDelivered(NumberOf(message), popped_ms, receipt.invisible_ms);
       if (fifo) offsets[message.queue()].push_back(message.queue_offset());
       // Trouble ends long before a message would become a dead letter.
       const uint64_t fate = message.reconsume_times() < 2 && sending_ ? random_.Below(fifo ? 24 : 10) : 3;
@@ -279,6 +287,7 @@ class PopRun final {
   uint32_t sent_ = 0;
   uint64_t stored_ = 0;
   uint64_t delivered_ = 0;
+  uint64_t prefetched_ = 0;
   uint64_t again_ = 0;
   uint64_t acks_ = 0;
   uint64_t changes_ = 0;

@@ -33,13 +33,20 @@ struct SimpleConsumerOptions {
   // True: the group gets no further message of a queue until it has acknowledged those that it has. So the
   // messages of a queue come in order, also when they come again. The same in all members of the group.
   bool fifo = false;
+  // True: from a backlog, Receive fetches up to 256 messages more and keeps them for the next calls, as many
+  // as you have taken in the last tenth of a second. That saves round trips if your work is quick. You still
+  // get the whole invisible time, but a message without an ack may come again up to 0.5 s later. What you do
+  // not ask for within 0.5 s goes back to the group. If your process dies, the messages that it kept have
+  // used up one of their tries. Not with `fifo`.
+  bool prefetch = false;
   // How long the destructor waits for acks that are under way; 0 .. 1 day.
   Millis shutdown_drain{3000};
 };
 
 struct ReceiveOptions {
   // 1..1024. Ask for no more than you can process within invisible_time. More than 32 come only from a
-  // backlog, and never with `fifo`. Each call is a round trip, so for quick work ask for some hundreds.
+  // backlog, and never with `fifo`. Each call is a round trip, so for quick work ask for some hundreds, or
+  // set SimpleConsumerOptions::prefetch.
   int messages_max = 16;
   // How long the group does not get these messages again: 10 ms .. 1 day.
   Millis invisible_time{30000};
@@ -49,7 +56,8 @@ struct ReceiveOptions {
 
 // Takes messages when the application asks for them, and acknowledges each by itself (RocketMQ calls this
 // "pop"). No member of the group owns a queue, so there may be more members than queues, and one that hangs
-// holds up only the messages that it has. Nothing is fetched in advance. Can be moved, not copied.
+// holds up only the messages that it has. Nothing is fetched in advance, unless you set `prefetch`. Can be
+// moved, not copied.
 //
 // Delivery is at least once: a message that is not acknowledged within its invisible time comes again, with
 // a higher reconsume_times(). After the group's retryMaxTimes (mqadmin updateSubGroup) OrbitMQ's broker moves
@@ -97,7 +105,8 @@ class ORBITMQ_EXPORT SimpleConsumer final {
 
   // Adds or replaces a subscription. kInvalidArgument: the topic or the expression is wrong.
   Status Subscribe(const Subscription& subscription);
-  // Messages that you have received can still be acknowledged.
+  // Messages that you have received can still be acknowledged. After this call or Subscribe, Receive may
+  // still return messages that were fetched before.
   Status Unsubscribe(const std::string& topic);
 
   // Ends the calls of Receive, waits up to `drain` for requests that are under way (else kTimeout), and
