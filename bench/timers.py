@@ -20,6 +20,7 @@ import importlib.util
 import itertools
 import json
 import math
+import os
 import pathlib
 import subprocess
 import sys
@@ -195,19 +196,49 @@ def sends_between(broker, begin, over):
     return figures.get('send_latency', {}).get('p99_us', math.nan) / 1000, ended
 
 
+def processor_ticks():
+    """(ticks that all processors have worked, ticks that they have waited for the host of a virtual machine)."""
+    user, nice, system, _, _, irq, softirq, steal = map(int, pathlib.Path('/proc/stat').read_text().split()[1:9])
+    return user + nice + system + irq + softirq, steal
+
+
+@contextlib.contextmanager
+def processors_awake(wanted):
+    """Gives each processor something to do that yields to everything else, much as idle=poll does.
+
+    A virtual processor that has gone to sleep may wait for milliseconds until its host runs it again.
+    """
+    spin = ('import os, sys\n'
+            'os.sched_setaffinity(0, [int(sys.argv[1])])\n'
+            'os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))\n'
+            'while os.getppid() == int(sys.argv[2]): os.sched_yield()')
+    with contextlib.ExitStack() as stack:
+        for processor in os.sched_getaffinity(0) if wanted else []:
+            child = subprocess.Popen([sys.executable, '-c', spin, str(processor), str(os.getpid())])
+            stack.enter_context(child)
+            stack.callback(child.kill)
+        yield
+
+
 def burst(broker, options):
     warm_up = options.seconds / 5
-    batch = schedule(broker, options.burst, 999, options.seconds + 3 * warm_up)
+    # About as long as the burst. The p99 of a few seconds mostly misses the rare stalls of any machine.
+    usual = 4 * options.seconds
+    batch = schedule(broker, options.burst, 999, usual + 3 * warm_up)
     end = batch.due - 2 * warm_up
-    # Both look at the queues equally often, so that this load is in both figures.
-    before, _ = sends_between(broker, end - options.seconds,
-                              lambda: batch.topic.delivered() or time.time() >= end)
-    during, ended = sends_between(broker, batch.due, lambda: batch.topic.delivered() >= batch.count)
+    with processors_awake(options.awake):
+        worked, stolen = processor_ticks()
+        # Both look at the queues equally often, so that this load is in both figures.
+        before, _ = sends_between(broker, end - usual, lambda: batch.topic.delivered() or time.time() >= end)
+        during, ended = sends_between(broker, batch.due, lambda: batch.topic.delivered() >= batch.count)
+        worked_then, stolen_then = processor_ticks()
     return {f'{options.burst:,} due in one second: from its begin until all are delivered, s':
             ended - batch.due,
             f'{PACE:,} ordinary sends a second: p99 before, ms': before,
             f'{PACE:,} ordinary sends a second: p99 meanwhile, ms': during,
-            'p99 meanwhile / p99 before': during / before}
+            'p99 meanwhile / p99 before': during / before,
+            'time that the host withheld from the processors, % of their work':
+            100 * (stolen_then - stolen) / max(1, worked_then - worked)}
 
 
 def run(step, broker, options, results):
@@ -269,6 +300,7 @@ def parse():
     add('--pending', type=int, nargs='?', const=10_000_000, metavar='N', help='instead of the comparison')
     add('--pending-hours', type=float, default=39 * 24, help='over which they are spread (39 days)')
     add('--burst', type=int, nargs='?', const=1_000_000, metavar='N', help='instead of the comparison')
+    add('--awake', action='store_true', help='during --burst, keep idle processors from sleeping')
     add('--touch-gib', type=int, help='memory to touch first (default: half of what is free)')
     add('--work', type=pathlib.Path, help='where the stores go (default: the temporary folder)')
     add('--ours-only', action='store_true', help='without Apache')

@@ -29,6 +29,9 @@ constexpr Duration kAppendAgainAfter = std::chrono::milliseconds(100);
 constexpr int64_t kPostponeMs = 5000;
 // A disk that was used less than this a second ago is not asked how full it is now.
 constexpr double kRoomyDiskRatio = 0.5;
+// Nor is one that had so much to spare so short a time ago. Batches may follow each other much faster.
+constexpr uint64_t kRoomyBytes = uint64_t{256} << 20;
+constexpr Duration kRoomyFor = std::chrono::milliseconds(10);
 
 // Collects the receipts of a batch on any threads, so that the last one alone wakes the executor.
 struct BatchReceipts {
@@ -59,7 +62,9 @@ Status TimerDelivery::Abandon(Status why) {
 }
 
 // Deliveries must leave enough of the disk's reserve for Rescue, which is what makes room.
-Status TimerDelivery::CheckRoom() const {
+Status TimerDelivery::CheckRoom() {
+  const MonoTime now = parts_.duty.env.clock().Monotonic();
+  if (now < roomy_until_) return {};
   if (role() != Role::kMaster || parts_.store.stats().disk_used_ratio < kRoomyDiskRatio) return {};
   const auto options = parts_.duty.options.Get();
   const auto space = parts_.duty.env.files().Space(CommitLogDirectory(*options));
@@ -68,18 +73,21 @@ Status TimerDelivery::CheckRoom() const {
   const uint64_t reserve = percent * static_cast<uint64_t>(100 - options->disk_space_warning_level_ratio);
   const uint64_t for_rescue =
       3 * percent + static_cast<uint64_t>(options->mapped_file_size_commit_log) + kBatchBytesMax;
-  if (space->free_bytes >= std::min(reserve, for_rescue)) return {};
+  const uint64_t needed = std::min(reserve, for_rescue);
+  if (space->free_bytes >= needed + kRoomyBytes) roomy_until_ = now + kRoomyFor;
+  if (space->free_bytes >= needed) return {};
   return {StatusCode::kResourceExhausted, StrCat("the disk is full: ", CommitLogDirectory(*options), " has ",
                                                  space->free_bytes, " bytes free")};
 }
 
-Result<Progress> TimerDelivery::Deliver(int64_t until_ms) {
+Result<Progress> TimerDelivery::Deliver(int64_t until_ms, size_t count_max) {
   if (const Status room = next_ms().value_or(INT64_MAX) <= until_ms ? CheckRoom() : Status(); !room.ok()) {
     parts_.figures.SetProblem(room);
     return Progress::kIdle;
   }
   step_ = {};
-  while (!full()) {
+  const size_t most = batch_max_ == kSyncedBatchMax ? kSyncedBatchMax : count_max;
+  while (!full() && batch_.size() < most) {
     const auto front = parts_.index.Front(until_ms);
     if (!front.ok()) return Abandon(front.status());
     if (*front == nullptr || (*front)->at_ms > until_ms) break;

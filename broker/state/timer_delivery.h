@@ -50,8 +50,9 @@ class TimerDelivery final {
   // Before that a recall could be missed. The next two need it.
   bool in_step() const { return parts_.index.end() >= needed_; }
 
-  // Begins a batch of what is due at `until_ms`. kIdle: there is nothing.
-  Result<Progress> Deliver(int64_t until_ms);
+  // Begins a batch of what is due at `until_ms`. kIdle: there is nothing. `count_max` counts only if a batch
+  // costs no sync.
+  Result<Progress> Deliver(int64_t until_ms, size_t count_max);
   enum class Rescued : uint8_t { kAll, kSome, kNotNow };
   // Begins a batch that appends again what is pending below `end` of the log. A slave waits for its master
   // to do that, as long as its disk has room.
@@ -86,7 +87,7 @@ class TimerDelivery final {
   Status Abandon(Status why);
   void AppendCopies();
   void Appended(std::vector<Result<store::AppendReceipt>> receipts);
-  Status CheckRoom() const;
+  Status CheckRoom();
   void Postpone(const TimerEntry& entry, int64_t until_ms);
   void Finish();
   void MarkSoon();
@@ -106,6 +107,7 @@ class TimerDelivery final {
   TimerKey reached_;     // Behind the latest entry that is finished.
   size_t unmarked_ = 0;  // Entries finished since the last progress record.
   MonoTime floor_raised_{};
+  MonoTime roomy_until_{};
   Timer retry_;
   Timer mark_;
   Lifetime lifetime_;

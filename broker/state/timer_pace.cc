@@ -16,8 +16,13 @@ constexpr Duration kFlowEndsAfter = std::chrono::seconds(5);
 // For fewer sends a second it is not worth making every timer message wait.
 constexpr double kBusySendsMin = 100;
 constexpr Duration kCountSendsEvery = std::chrono::milliseconds(500);
-// So much delay is made up for, so that timers of the system that fire late do not lower the rate.
-constexpr Duration kCatchUpMax = std::chrono::milliseconds(1);
+// So much delay is made up for, so that a thread that runs late does not lower the rate.
+constexpr Duration kCatchUpMax = std::chrono::milliseconds(200);
+// A send may wait for a batch at each of its steps, so paced batches are many and small.
+constexpr int64_t kBatchesPerSecond = 7000;
+constexpr int64_t kPacedBatchMin = 8;
+// Small batches cost more. A broker that is this far behind its rate cannot afford them.
+constexpr Duration kBehindAfter = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -37,7 +42,13 @@ Duration TimerPace::Pause(MonoTime now, const Situation& situation) {
   const bool burst = many && now >= flow_until_;
   const int64_t rate = burst && producers_busy_ && situation.late < kLateMax ? situation.rate : 0;
   if (std::exchange(rate_, rate) != rate) next_ = now;
+  behind_ = now - next_ > kBehindAfter;
   return std::max(next_ - now, Duration{});
+}
+
+size_t TimerPace::batch_max() const {
+  if (rate_ == 0 || behind_) return SIZE_MAX;
+  return static_cast<size_t>(std::max(kPacedBatchMin, rate_ / kBatchesPerSecond));
 }
 
 void TimerPace::Delivered(MonoTime now, size_t count) {

@@ -29,6 +29,8 @@ class TimerPace final {
   void Delivered(MonoTime now, size_t count);
   // What the last Pause has decided, in messages a second; 0: full speed.
   int64_t rate() const { return rate_; }
+  // How many messages the next batch should have at most; SIZE_MAX at full speed, and while catching up.
+  size_t batch_max() const;
 
  private:
   void WatchSends(MonoTime now, uint64_t send_count);
@@ -39,6 +41,7 @@ class TimerPace final {
   MonoTime flow_until_{};  // So long, many messages are a steady flow and no burst.
   int64_t rate_ = 0;
   MonoTime next_{};
+  bool behind_ = false;
 };
 
 }  // namespace orbitmq::broker

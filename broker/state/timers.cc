@@ -240,8 +240,8 @@ Result<Progress> Timers::DeliverDue() {
     WakeIn(std::min(pause, kLookSoon));
     return Progress::kIdle;
   }
-  const Result<Progress> begun =
-      delivery_->Deliver(recalling_.empty() ? now_ms : std::min(now_ms, *recalling_.begin() - 1));
+  const Result<Progress> begun = delivery_->Deliver(
+      recalling_.empty() ? now_ms : std::min(now_ms, *recalling_.begin() - 1), pace_.batch_max());
   pace_.Delivered(now, delivery_->batch_size());
   if (!begun.ok() || *begun == Progress::kMore) return begun;
   if (const auto next_ms = delivery_->next_ms()) {

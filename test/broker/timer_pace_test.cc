@@ -33,6 +33,22 @@ TEST_F(TimerPaceTest, Burst_WaitsAsLongAsItsBatchTakes) {
   EXPECT_FALSE(Paces());
 }
 
+TEST_F(TimerPaceTest, Burst_HasSmallBatchesUnlessItFallsBehind) {
+  const Duration pause = PauseAfterASecond();
+  EXPECT_EQ(pace_.batch_max(), 8);
+  now_ += pause + std::chrono::milliseconds(100);
+  situation_.send_count += 10'000;
+  size_t count = 0;
+  EXPECT_EQ(pace_.Pause(now_, situation_), Duration{});
+  EXPECT_EQ(pace_.batch_max(), SIZE_MAX);
+  for (; pace_.Pause(now_, situation_) == Duration{}; ++count) pace_.Delivered(now_, 1);
+  EXPECT_EQ(count, 101) << "the lost time is made up for";
+  EXPECT_EQ(pace_.batch_max(), 8);
+  situation_.due_first = 0;
+  ASSERT_FALSE(Paces());
+  EXPECT_EQ(pace_.batch_max(), SIZE_MAX);
+}
+
 TEST_F(TimerPaceTest, FewSends_HoldNothingUp) {
   ASSERT_TRUE(Paces());
   sends_per_second_ = 99;
