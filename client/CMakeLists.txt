@@ -53,6 +53,7 @@ orbitmq_module(NAME client
     pop_mode.cc
     simple_consumer.cc
     simple_consumer_core.cc
+    light_queue.cc
   DEPS stubs)
 
 orbitmq_sdk(MODULES common protocol remoting stubs client)

@@ -6,6 +6,7 @@
 
 #include "client/client_observer.h"
 #include "client/client_tls.h"
+#include "client/light_queue.h"
 #include "client/option_ranges.h"
 #include "client/received_rep.h"
 #include "common/check.h"
@@ -243,6 +244,7 @@ void ClientInstance::Lookup(const RouteLookup& lookup, Completion<RoutePtr> done
 }
 
 void ClientInstance::LookupExisting(const std::string& topic, Completion<RoutePtr> done) {
+  if (IsLightQueue(topic) && !parent_topics_.contains(topic)) return done(NeedsParentTopic(topic));
   const RoutePtr known = routes_.Find(topic);
   if (closed() || (known && known->source != RouteSource::kTemplate)) return Lookup({topic}, std::move(done));
   AskFor({topic}, [topic, end = std::move(done)](Result<RoutePtr> route) mutable {
@@ -255,13 +257,21 @@ void ClientInstance::RefreshRoute(const RouteLookup& lookup) {
   if (!closed()) AskFor(lookup, {});
 }
 
+void ClientInstance::SetParentTopic(const std::string& topic, const std::string& parent) {
+  if (parent.empty() || std::exchange(parent_topics_[topic], parent) == parent) return;
+  // A route in the cache is that of another parent.
+  RefreshRoute({topic});
+}
+
 void ClientInstance::AskFor(const RouteLookup& lookup, Completion<RoutePtr> done) {
   const auto [pending, first] = lookups_.try_emplace(lookup.topic);
   pending->second.template_queue_count =
       std::max(pending->second.template_queue_count, lookup.template_queue_count);
   pending->second.urgent |= lookup.urgent;
   if (done) pending->second.waiters.push_back(std::move(done));
-  if (first) StartAsk(lookup.topic, lookup.topic);
+  if (!first) return;
+  const auto parent = parent_topics_.find(lookup.topic);
+  StartAsk(lookup.topic, parent == parent_topics_.end() ? lookup.topic : parent->second);
 }
 
 void ClientInstance::StartAsk(const std::string& topic, const std::string& asked) {
@@ -294,20 +304,22 @@ void ClientInstance::OnRouteReply(Ask ask, Result<proto::TopicRouteData> reply) 
     return EndLookup(ask.topic, reply.status().Annotate(StrCat("route of topic '", ask.topic, "'")));
   }
   const int32_t template_count = lookups_[ask.topic].template_queue_count;
-  const bool from_template = ask.asked != ask.topic;
+  const bool from_parent = ask.asked != ask.topic && parent_topics_.contains(ask.topic);
+  const bool from_template = ask.asked != ask.topic && !from_parent;
   if (unknown_topic) {
     if (!from_template) TellMembers([&ask](InstanceMember& member) { member.OnTopicMissing(ask.topic); });
-    if (template_count > 0 && !from_template) {
+    if (template_count > 0 && ask.asked == ask.topic) {
       return StartAsk(ask.topic, std::string(names::kAutoCreateTopic));
     }
     const char* others = from_template ? ", and no broker makes topics by itself" : "";
-    return EndLookup(ask.topic,
-                     Status(StatusCode::kNotFound, StrCat("no route for topic '", ask.topic,
-                                                          "': it does not exist", others, "; create it"))
-                         .WithWireCode(proto::ResponseCode::kTopicNotExist)
-                         .WithRetriable(true));
+    return EndLookup(ask.topic, Status(StatusCode::kNotFound,
+                                       StrCat("no route for topic '", from_parent ? ask.asked : ask.topic,
+                                              "': it does not exist", others, "; create it"))
+                                    .WithWireCode(proto::ResponseCode::kTopicNotExist)
+                                    .WithRetriable(true));
   }
   auto route = from_template ? BuildTemplateRoute(ask.topic, *reply, template_count)
+               : from_parent ? BuildLightRoute(ask.topic, *reply)
                              : BuildTopicRoute(ask.topic, *reply);
   if (!route.ok()) return EndLookup(ask.topic, route.status());
   StoreRoute(*std::move(route));
@@ -355,6 +367,9 @@ void ClientInstance::PollRoutes(bool only_missing) {
     if (!topics.contains(topic)) unused.push_back(topic);
   }
   for (const std::string& topic : unused) routes_.Remove(topic);
+  std::erase_if(parent_topics_, [&](const auto& light) {
+    return !topics.contains(light.first) && !lookups_.contains(light.first);
+  });
 }
 
 void ClientInstance::HeartbeatSoon() { ArmHeartbeat(Duration::zero()); }

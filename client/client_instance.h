@@ -139,6 +139,9 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   // Like Lookup, but passes over a route that a producer has guessed from the template: it has nothing to
   // read.
   void LookupExisting(const std::string& topic, Completion<RoutePtr> done);
+  // From now on the route of the light message queue `topic` is derived from that of `parent`, until no
+  // member uses `topic` any more. An empty `parent` does nothing.
+  void SetParentTopic(const std::string& topic, const std::string& parent);
   // Sends heartbeats to every known broker in the next turn of the loop. Several calls before that turn count
   // as one.
   void HeartbeatSoon();
@@ -154,7 +157,7 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   // A request for one route, which goes from NameServer to NameServer until one answers.
   struct Ask {
     std::string topic;  // The topic that the caller wants.
-    std::string asked;  // The topic in the request: `topic` or the template TBW102.
+    std::string asked;  // The topic in the request: `topic`, its parent or the template TBW102.
     size_t tries_left = 0;
   };
 
@@ -196,6 +199,7 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   std::unique_ptr<net::NamesrvStub> namesrv_stub_;
   std::unique_ptr<net::BrokerStub> broker_stub_;
   RouteCache routes_;
+  std::map<std::string, std::string> parent_topics_;  // By light message queue.
   size_t namesrv_index_ = 0;
   uint64_t connection_losses_ = 0;
   std::map<std::string, PendingLookup> lookups_;

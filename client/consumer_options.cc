@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/light_queue.h"
 #include "client/option_ranges.h"
 #include "common/message_filter.h"
 #include "common/message_properties.h"
@@ -46,6 +47,20 @@ Status CheckCommonOptions(std::string_view owner, const Options& options) {
               {"queue_mebibytes_max", options.queue_mebibytes_max, 1, 1024},
               {"queue_span_max", options.queue_span_max, 1, 65535},
               {"rebalance_interval (ms)", options.rebalance_interval.count(), 1000, kLongestTime.count()}});
+}
+
+Status CheckParentTopic(const Subscription& subscription) {
+  const std::string& parent = subscription.parent_topic;
+  if (!IsLightQueue(subscription.topic)) {
+    if (parent.empty()) return {};
+    return {StatusCode::kInvalidArgument,
+            StrCat("Subscription::parent_topic is only for light message queues, whose names begin with "
+                   "%LMQ%; leave it empty for topic '",
+                   subscription.topic, "'")};
+  }
+  if (parent.empty() || IsLightQueue(parent)) return NeedsParentTopic(subscription.topic);
+  const Status name = CheckTopicName(parent);
+  return name.ok() ? name : name.Annotate("Subscription::parent_topic");
 }
 
 }  // namespace
@@ -108,6 +123,7 @@ Status CheckConsumerOptions(const PushConsumerOptions& options) {
 Result<SubscriptionData> ParseSubscription(const Subscription& subscription) {
   const Status topic = CheckTopicName(subscription.topic);
   if (!topic.ok()) return topic.Annotate("Subscription::topic");
+  if (Status parent = CheckParentTopic(subscription); !parent.ok()) return parent;
   if (subscription.type == ExpressionType::kSql92) {
     const auto filter = NewFilter(subscription.topic, subscription.expression, kExpressionTypeSql92);
     if (!filter.ok()) return filter.status().Annotate("Subscription::expression");
@@ -134,12 +150,12 @@ Result<SubscriptionData> ParseSubscription(const Subscription& subscription) {
   return parsed;
 }
 
-Result<std::vector<SubscriptionData>> ParseSubscriptions(const std::vector<Subscription>& subscriptions) {
-  std::vector<SubscriptionData> all;
+Result<std::vector<CheckedSubscription>> ParseSubscriptions(const std::vector<Subscription>& subscriptions) {
+  std::vector<CheckedSubscription> all;
   for (const Subscription& subscription : subscriptions) {
     auto parsed = ParseSubscription(subscription);
     if (!parsed.ok()) return parsed.status();
-    all.push_back(*std::move(parsed));
+    all.push_back({*std::move(parsed), subscription.parent_topic});
   }
   return all;
 }

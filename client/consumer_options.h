@@ -47,6 +47,11 @@ Status CheckConsumerGroup(std::string_view owner, const std::string& name);
 Status CheckConsumerOptions(const PullConsumerOptions& options);
 Status CheckConsumerOptions(const PushConsumerOptions& options);
 Result<SubscriptionData> ParseSubscription(const Subscription& subscription);
-Result<std::vector<SubscriptionData>> ParseSubscriptions(const std::vector<Subscription>& subscriptions);
+
+struct CheckedSubscription {
+  SubscriptionData data;       // What brokers are told.
+  std::string parent_topic{};  // See Subscription.
+};
+Result<std::vector<CheckedSubscription>> ParseSubscriptions(const std::vector<Subscription>& subscriptions);
 
 }  // namespace orbitmq::client

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/light_queue.h"
 #include "client/received_rep.h"
 #include "client/refused_filter.h"
 #include "common/names.h"
@@ -254,7 +255,9 @@ void ConsumerQueue::OnFound(const net::PullReply& reply) {
   const TopicSubscription* subscription = owner_.SubscriptionOf(queue().topic);
   if (subscription == nullptr) return Again(kErrorDelay);
   const MessageFilter* filter = subscription->filter.get();
-  PulledRecords pulled = DecodePulled(reply.body, queue(), reply.header.offset_delta.value_or(0));
+  PulledRecords pulled = IsLightQueue(queue().topic)
+                             ? DecodePulledLight(reply.body, queue())
+                             : DecodePulled(reply.body, queue(), reply.header.offset_delta.value_or(0));
   std::vector<ReceivedMessage> fresh;
   int64_t decoded_up_to = window_->read_up_to();
   fresh.reserve(pulled.messages.size());

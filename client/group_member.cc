@@ -45,13 +45,16 @@ GroupMember::~GroupMember() {
   instance_->Forget(this);
 }
 
-void GroupMember::Start(const std::shared_ptr<void>& owner, std::vector<SubscriptionData> subscriptions,
+void GroupMember::Start(const std::shared_ptr<void>& owner, std::vector<CheckedSubscription> subscriptions,
                         Task prepare) {
   owner_ = owner;
   instance_->loop().Post(
       [self = Hold(this), wanted = std::move(subscriptions), prepare = std::move(prepare)]() mutable {
         if (prepare) prepare();
-        for (SubscriptionData& subscription : wanted) self->SetSubscription(std::move(subscription));
+        for (auto& [subscription, parent_topic] : wanted) {
+          self->instance_->SetParentTopic(subscription.topic, parent_topic);
+          self->SetSubscription(std::move(subscription));
+        }
         self->instance_->Attach(self.get());
         bool routed = false;
         for (const auto& [topic, subscription] : self->subscriptions_) {
@@ -91,10 +94,12 @@ Status GroupMember::Subscribe(const Subscription& subscription) {
   if (Status open = CheckOpen(); !open.ok()) return open;
   auto parsed = ParseSubscription(subscription);
   if (!parsed.ok()) return parsed.status();
-  instance_->loop().Post([self = Hold(this), parsed = *std::move(parsed)]() mutable {
-    if (!self->running()) return;
-    self->AddSubscription(std::move(parsed));
-  });
+  instance_->loop().Post(
+      [self = Hold(this), parsed = *std::move(parsed), parent = subscription.parent_topic]() mutable {
+        if (!self->running()) return;
+        self->instance_->SetParentTopic(parsed.topic, parent);
+        self->AddSubscription(std::move(parsed));
+      });
   return {};
 }
 

@@ -73,7 +73,8 @@ class GroupMember final : public InstanceMember {
 
   // Joins the group. Call it first, and once. `owner` is the object that contains this one. `prepare`
   // (may be empty) runs on the loop before anything else does.
-  void Start(const std::shared_ptr<void>& owner, std::vector<SubscriptionData> subscriptions, Task prepare);
+  void Start(const std::shared_ptr<void>& owner, std::vector<CheckedSubscription> subscriptions,
+             Task prepare);
   Status Subscribe(const Subscription& subscription);
   Status Unsubscribe(const std::string& topic);
   // Calls `done` when this member knows where it begins in its first queues, so that it misses no message

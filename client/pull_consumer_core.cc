@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "client/light_queue.h"
 #include "client/offset_file.h"
 #include "client/option_ranges.h"
 #include "client/received_rep.h"
@@ -137,6 +138,11 @@ void PullConsumerCore::Assign(const std::vector<MessageQueue>& queues,
                                  "'; give at most one for each topic of the queues")));
       }
       topics[filter.topic].subscription = filter;
+    }
+    for (const auto& [topic, wanted] : topics) {
+      const std::string& parent = wanted.subscription.parent_topic;
+      if (IsLightQueue(topic) && parent.empty()) return end(NeedsParentTopic(topic));
+      instance().SetParentTopic(topic, parent);
     }
     const auto assign = [this, topics](Done, Completion<Done> last) { SetAssigned(topics, std::move(last)); };
     const auto all = std::make_shared<FirstError>(Then<Done>(std::move(end), assign));

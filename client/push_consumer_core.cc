@@ -47,7 +47,7 @@ Result<std::shared_ptr<PushConsumerCore>> PushConsumerCore::Start(
   if (!subscriptions.ok()) return subscriptions.status();
   if (options.model == MessageModel::kClustering) {
     auto retry = BuildSubscription(RetryTopic(options.group), kSubscribeAll);
-    if (retry.ok()) subscriptions->push_back(*std::move(retry));
+    if (retry.ok()) subscriptions->push_back({*std::move(retry)});
   }
   if (!options.listener_executor) {
     // The pool creates its threads later. Check now that the system has one, so that Start() can fail.

@@ -141,6 +141,7 @@ void Consume(Command& command) {
   if (const std::string sql = command.Text("sql"); !sql.empty()) {
     options.subscriptions = {{command.Text("topic"), sql, ExpressionType::kSql92}};
   }
+  options.subscriptions.front().parent_topic = command.Text("parent");
   options.consume_from = ConsumeFrom::kFirstOffset;
   options.consume_threads = 2;
   options.reconsume_times_max = static_cast<int32_t>(command.Number("max_reconsume", -1));

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Light message queues: Java's client and our SDK name them in a send, and Java's consumer reads one."""
+"""Light message queues: Java's client and our SDK name them in a send, and their consumers read one."""
 
 import wire
 from report import check, wait_until
@@ -11,7 +11,7 @@ def light_queues(context, report):
     context.begin_peers(*BOTH)
     for kind, name in (('ours', JAVA), ('ours', 'sdk'), ('apache', 'sdk')):
         context.servers(kind)
-        title = 'light queues, %s: Java reads what %s sends' % (SERVERS[kind], name)
+        title = 'light queues, %s: Java and our SDK read what %s sends' % (SERVERS[kind], name)
         report.case(title, exchange, context, kind, name)
 
 
@@ -32,5 +32,11 @@ def exchange(context, kind, name):
         wait_until(lambda: stored(queue) == keys, 60, lambda: 'all are in %s: %s' % (queue, stored(queue)))
     where.update(topic=first, parent=topic.name, expect=COUNT, timeout_ms=90000)
     job = context.peer(JAVA).begin('consume', **where)
+    where.update(topic=second, group=topic.name + '-sdk')
+    ours = context.peer('sdk').begin('consume', **where)
     job.wait(120)
     check(sorted(event['key'] for event in job.of('received')) == keys, 'other messages', job.events)
+    ours.wait(120)
+    # Java shows the queues and offsets of the parent topic, and our SDK those of the light queue.
+    places = sorted((event['queue'], event['offset'], event['key']) for event in ours.of('received'))
+    check(places == [(0, at, key) for at, key in enumerate(keys)], 'other messages or places', ours.events)

@@ -115,6 +115,7 @@ class ORBITMQ_EXPORT PullConsumer final {
   // Reads exactly these queues from now on; those that it had before keep their positions. The consumer uses
   // the group's offsets but does not join the group, so nothing stops others from reading the same queues. A
   // topic that is not in `filters` is read whole. After an error the consumer has the queues that it had.
+  // A light message queue must be in `filters`, which name its parent topic.
   Status Assign(const std::vector<MessageQueue>& queues, const std::vector<Subscription>& filters = {});
   // The queues that this consumer has at the moment, sorted.
   std::vector<MessageQueue> Assignment() const;

@@ -40,6 +40,10 @@ struct Subscription {
   // enablePropertyFilter=true; until then the client logs errors and gets nothing from them.
   std::string expression = "*";
   ExpressionType type = ExpressionType::kTags;
+  // Required if `topic` is a light message queue ("%LMQ%..."), and refused otherwise: the topic to which its
+  // messages are sent. NameServers do not know light queues, so the consumer reads queue 0 of `topic` at each
+  // broker of this topic. Consumers of one process that read the same light queue must name the same parent.
+  std::string parent_topic{};
 };
 
 }  // namespace orbitmq
