@@ -78,7 +78,7 @@ start_broker() {
     -subj /CN=localhost -addext subjectAltName=IP:127.0.0.1 || return 1
   settings+=",tls.server.certPath=$scratch/ca.pem,tls.server.keyPath=$scratch/key.pem"
   settings+=",messageDelayLevel=1s 1s 1s,transactionTimeOut=3000,transactionCheckInterval=500"
-  settings+=",traceTopicEnable=true"
+  settings+=",traceTopicEnable=true,enableLmq=true,enableMultiDispatch=true"
   exec 3< <(exec "$prefix/bin/mqbroker" --standalone --namesrv-port=0 --set "$settings" \
     --data-dir "$scratch/data")
   broker=$!
@@ -89,6 +89,14 @@ start_broker() {
     esac
   done
   return 1
+}
+
+# Runs the commands of mqadmin that the examples name in their first comments.
+prepare_examples() {
+  local words
+  while read -ra words; do
+    "$prefix/bin/mqadmin" "${words[@]}" -n "$namesrv" </dev/null || return 1
+  done < <(sed -n 's|^//   mqadmin ||p' "$source"/example/*.cc)
 }
 
 # example NAME PATTERN: ends by itself with 0, and one of its lines is PATTERN.
@@ -204,10 +212,12 @@ check "find_package" cmake -G Ninja -S "$source/example" -B "$scratch/example" \
   -DCMAKE_PREFIX_PATH="$prefix" -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_CXX_FLAGS=-Werror
 check "the examples compile" cmake --build "$scratch/example"
 check "a broker for the examples" start_broker
+check "topics and groups for the examples" prepare_examples
 # NAME and what it must have said.
 while read -r name said; do
   check "example: $name" example "$name" "$said"
 done <<'END'
+batch_topic messages: 10, records: 1
 batches messages a second: [0-9]+ alone, [0-9]+ in batches
 broadcast member 2 drops article 6 from its cache
 broadcast_file display: train 7 is late
@@ -216,6 +226,7 @@ dead_letters dead letter: no street, no town
 exactly_once transfer-4711: delivered twice, balance 1250
 job_queue encoded: film
 lag handled 1000, of them again 0, the oldest had waited [0-9]+ ms
+light_queues %LMQ%lamp-2, offset 0: off
 logging .*\[info\] sent [0-9A-F]{32}
 observed 1 sent, 1 consumed, 3 trace records
 once_is_enough 2 mails for 3 messages
@@ -227,6 +238,7 @@ payment booked before the crash, announced after it
 pipeline 20000 of 20000 lines stored
 plugin_host round 2: loaded, used, unloaded
 poll_loop read again: [0-9] kWh
+popping_listener 8 pages, popped from all queues
 prefork 0 workers failed
 price_request tea costs 12 EUR
 reminder reminded: cart-2
