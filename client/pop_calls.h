@@ -44,6 +44,8 @@ class PopCalls final {
   void Ack(std::span<const ReceivedMessage> messages, Completion<Done> done);
   // Waits a moment for further acks.
   void AckSoon(const ReceivedMessage& message);
+  // Ends that moment.
+  void Flush();
   // `done` gets the message with its new receipt. It may be empty.
   void ChangeInvisibleTime(const ReceivedMessage& message, Millis time, Completion<ReceivedMessage> done);
   // Returns a message that the application has not seen. This does not count as a try.
@@ -76,7 +78,6 @@ class PopCalls final {
   void Gather(const ReceivedMessage& message, const AckWaitPtr& wait);
   void AckAlone(const ReceivedMessage& message, const AckWaitPtr& wait);
   void FlushIn(Duration delay);
-  void Flush();
   void Change(const ReceivedMessage& message, proto::ChangeInvisibleTimeRequestHeader header,
               Completion<ReceivedMessage> done);
   // Logs a failure as that of `what`. `done` gets kCancelled if this object is gone.

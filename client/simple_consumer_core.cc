@@ -26,6 +26,18 @@ Status CheckSimpleOptions(const SimpleConsumerOptions& options) {
                      {{"shutdown_drain (ms)", options.shutdown_drain.count(), 0, kLongestTime.count()}});
 }
 
+// Admin tools show these as finished. As for a listener, it does not matter whether the broker learns of it.
+void CountAsFinished(GroupMember& member, std::span<const ReceivedMessage> messages) {
+  const MonoTime now = member.instance().Now();
+  for (auto first = messages.begin(); first != messages.end();) {
+    const PopReceipt* receipt = ReceiptOf(*first);
+    const auto end =
+        std::find_if(first, messages.end(), [&](const auto& one) { return ReceiptOf(one) != receipt; });
+    member.stats().Consumed(receipt->ack.topic, {.ok_count = end - first}, now);
+    first = end;
+  }
+}
+
 }  // namespace
 
 SimpleConsumerCore::SimpleConsumerCore(std::shared_ptr<ClientInstance> instance,
@@ -74,7 +86,7 @@ void SimpleConsumerCore::Receive(ReceiveOptions options, Completion<Messages> do
   }
   OnLoop(std::move(done), [this, options](Completion<Messages> then) {
     // So their messages are freed before the next ones need memory.
-    for (const ReceivedMessage& message : TakeBackgroundAcks()) requests_.AckSoon(message);
+    GatherBackgroundAcks();
     LookUpNewTopics();
     receiver_.Receive(options, std::move(then));
   });
@@ -142,6 +154,7 @@ void SimpleConsumerCore::Ack(std::span<const ReceivedMessage> messages, Completi
 }
 
 void SimpleConsumerCore::AckOnLoop(const Messages& messages, Completion<Done> done) {
+  CountAsFinished(member_, messages);
   if (!options_.fifo) return requests_.Ack(messages, std::move(done));
   // The acks may unblock their queues, of which Apache's broker sends no notification.
   requests_.Ack(messages, [weak = weak_from_this(), messages,
@@ -176,9 +189,14 @@ Status SimpleConsumerCore::AckInBackground(std::span<const ReceivedMessage> mess
   return {};
 }
 
-SimpleConsumerCore::Messages SimpleConsumerCore::TakeBackgroundAcks() {
-  const MutexLock lock(mutex_);
-  return std::exchange(background_acks_, {});
+void SimpleConsumerCore::GatherBackgroundAcks() {
+  Messages messages;
+  {
+    const MutexLock lock(mutex_);
+    messages.swap(background_acks_);
+  }
+  CountAsFinished(member_, messages);
+  for (const ReceivedMessage& message : messages) requests_.AckSoon(message);
 }
 
 void SimpleConsumerCore::SendBackgroundAcks() {
@@ -186,7 +204,8 @@ void SimpleConsumerCore::SendBackgroundAcks() {
     const MutexLock lock(mutex_);
     acks_timed_ = false;
   }
-  requests_.Ack(TakeBackgroundAcks(), [](Result<Done>) {});
+  GatherBackgroundAcks();
+  requests_.Flush();
 }
 
 void SimpleConsumerCore::ChangeInvisibleTime(const ReceivedMessage& message, Millis time,
@@ -219,7 +238,7 @@ void SimpleConsumerCore::Shutdown(Duration drain, Completion<Done> done) {
   };
   const auto begin = [this, drain, leave] {
     receiver_.EndCalls(member_.CheckOpen());
-    SendBackgroundAcks();
+    GatherBackgroundAcks();
     requests_.Drain(drain, leave);
   };
   member_.Stop(begin, std::move(done));

@@ -59,7 +59,7 @@ class SimpleConsumerCore final : public GroupConsumer,
   void LookUpNewTopics();
   void UseRoute(const TopicRoute& route);
   void AckOnLoop(const Messages& messages, Completion<Done> done);
-  Messages TakeBackgroundAcks();
+  void GatherBackgroundAcks();
   void SendBackgroundAcks();
 
   const SimpleConsumerOptions options_;

@@ -1,13 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 // A member of a consumer group that takes every message, until its input ends; but not the message "later",
-// which it wants again in two hours. The group "everybody" is broadcasting.
+// which it wants again in two hours. The group "everybody" is broadcasting. The groups "acks" and
+// "background-acks" have a simple consumer, which takes one message.
 //   group_member NAMESERVER TOPIC GROUP [TAGS]
 #include <cstdio>
+#include <string>
+#include <string_view>
 
 #include "orbitmq/push_consumer.h"
+#include "orbitmq/simple_consumer.h"
+
+namespace {
+
+int AckOne(const char* namesrv_addr, const char* topic, const std::string& group) {
+  orbitmq::SimpleConsumerOptions options;
+  options.client.namesrv_addr = namesrv_addr;
+  options.group = group;
+  options.subscriptions = {{topic}};
+  options.consume_from = orbitmq::ConsumeFrom::kFirstOffset;
+  auto consumer = orbitmq::SimpleConsumer::Start(options).value();
+  const auto message = consumer.Receive({.wait = orbitmq::Millis(600'000)}).value().at(0);
+  if (!(group == "acks" ? consumer.Ack(message) : consumer.AckInBackground(message)).ok()) return 1;
+  std::getchar();
+  return 0;
+}
+
+}  // namespace
 
 int main(int argc, char** argv) {
   if (argc != 4 && argc != 5) return 2;
+  if (std::string_view(argv[3]).ends_with("acks")) return AckOne(argv[1], argv[2], argv[3]);
   orbitmq::PushConsumerOptions options;
   options.client.namesrv_addr = argv[1];
   options.group = argv[3];

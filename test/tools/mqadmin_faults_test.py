@@ -21,6 +21,7 @@ from mqadmin_program_test import CLUSTER, WAIT, main  # noqa: E402
 CASES = []
 REGISTER_BROKER = 103
 RUNTIME_STATS = 28
+TIMER_METRICS = 61
 NO_PERMISSION = 16
 SYSTEM_BUSY = 2
 PULL_MESSAGE = 11
@@ -51,10 +52,12 @@ def read_exactly(stream, size):
 
 class FakeBroker:
     """A broker that the NameServer knows, with no or several topics; it notes requests, and is mute unless
-    there is a code that it answers everything with, after `busy` times SYSTEM_BUSY."""
+    there is a code that it answers everything with, after `busy` times SYSTEM_BUSY. `bodies` has the bodies
+    of its answers, by request code."""
 
-    def __init__(self, setting, name, broker_id=0, topics=(), answer=None, busy=0):
+    def __init__(self, setting, name, broker_id=0, topics=(), answer=None, busy=0, bodies=None):
         self.asked = []
+        self.bodies = bodies or {}
         self.answer = answer
         self.busy = busy
         self.door = socket.create_server(("127.0.0.1", 0))
@@ -107,8 +110,9 @@ class FakeBroker:
                 self.asked.append(request["code"])
                 if self.answer is not None:
                     code = SYSTEM_BUSY if len(self.asked) <= self.busy else self.answer
-                    guest.sendall(frame({"code": code, "flag": 1, "opaque": request["opaque"],
-                                         "remark": "no"}))
+                    body = self.bodies.get(request["code"])
+                    guest.sendall(frame({"code": 0 if body else code, "flag": 1, "opaque": request["opaque"],
+                                         "remark": "no"}, json.dumps(body).encode() if body else b""))
 
 
 class FakeMember:
@@ -405,6 +409,22 @@ def a_queue_is_shown_by_who_answers(setting):
             head = f"mqadmin: queryCq: asking broker-0 at {slave.address}, a slave, because the topic's first"
             assert said.startswith(head + " master is not registered\n"), said
             assert f"asking broker-a at {setting.broker} because" in said, said
+
+
+@case
+def why_does_not_say_fine_while_timer_messages_are_late(setting):
+    topic = setting.topic("Alarms", queues=1)
+    bodies = {RUNTIME_STATS: {"table": {"timerCongestNum": "5", "timerBehindMs": "30000"}},
+              TIMER_METRICS: {"timingCount": {topic: {"count": 5, "timeStamp": 1}}}}
+    with FakeMember(setting, "sleeper", topic, "10.0.0.1@1", 0):
+        setting.until(lambda: setting.call("why", "sleeper").returncode == 0)
+        told = setting.json("why", "sleeper")
+        assert told["verdict"].startswith("fine"), told
+        with FakeBroker(setting, "broker-timers", answer=NO_PERMISSION, bodies=bodies) as late:
+            told = setting.json("why", "sleeper")
+            (finding,) = told["timerFindings"]
+            assert (told["state"], told["remedy"]) == ("timers", finding["remedy"]), told
+            assert late.address in told["verdict"] and "30 s behind" in told["verdict"], told
 
 
 if __name__ == "__main__":

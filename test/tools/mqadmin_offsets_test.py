@@ -148,6 +148,18 @@ def why_tells_of_retries_and_tags(setting):
 
 
 @case
+def why_counts_the_acks_of_a_simple_consumer_as_finished(setting):
+    topic = setting.topic("Popped")
+    setting.run("produce", "-t", topic, feed="job\n")
+    for group in ("acks", "background-acks"):
+        words = [str(setting.binaries.parent / "test-bin/group_member"), setting.namesrv, topic, group]
+        with subprocess.Popen(words, stdin=subprocess.PIPE) as member:
+            setting.until(lambda: setting.call("why", group).returncode == 0)
+            setting.until(lambda: setting.json("why", group)["okTps"] > 0)
+            member.communicate(b"\n", timeout=WAIT)
+
+
+@case
 def progress_of_a_broadcasting_group_is_with_its_members(setting):
     with subprocess.Popen([str(setting.binaries.parent / "test-bin/group_member"), setting.namesrv,
                            setting.topic("Broadcast"), "everybody"], stdin=subprocess.PIPE) as member:

@@ -173,7 +173,12 @@ GroupVerdict JudgeKnown(const GroupFacts& facts) {
                    " messages/s and finish ", JavaFixed(facts.ok_tps, 2)),
             "see the members' logs for why; mqadmin queryMsgByOffset shows the message at an offset"};
   }
-  return JudgeLag(facts);
+  GroupVerdict verdict = JudgeLag(facts);
+  if (verdict.state != GroupState::kFine || facts.timer_trouble.empty()) return verdict;
+  // Timer messages are no part of the lag, but the application waits for them all the same.
+  return {GroupState::kTimers,
+          StrCat("timer messages in trouble: ", facts.timer_trouble, "; the members keep up"),
+          facts.timer_remedy};
 }
 
 }  // namespace
@@ -245,6 +250,8 @@ std::string_view GroupStateName(GroupState state) {
       return "failing";
     case GroupState::kSlow:
       return "slow";
+    case GroupState::kTimers:
+      return "timers";
     case GroupState::kUnknown:
       return "unknown";
   }

@@ -60,6 +60,9 @@ struct GroupFacts {
   // Brokers that deliver nothing to the group, because of consumeEnable=false.
   std::vector<std::string> switched_off{};
   std::vector<std::string> unknown{};  // Brokers without any data, although messages may wait there.
+  // What is wrong at a broker that has timer messages for the group's topics, in words; empty = nothing.
+  std::string timer_trouble{};
+  std::string timer_remedy{};
 };
 
 enum class GroupState : uint8_t {
@@ -72,6 +75,7 @@ enum class GroupState : uint8_t {
   kStuck,
   kFailing,
   kSlow,
+  kTimers,
   kUnknown
 };
 

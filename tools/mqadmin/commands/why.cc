@@ -81,62 +81,72 @@ void TellQueues(Session& session, GroupFacts& facts) {
   }
 }
 
-// Apache's brokers do not tell, which is no fault.
-void TellUncommitted(Session& session, const std::vector<Endpoint>& masters,
-                     const std::set<std::string>& topics) {
+// Messages of the group's topics that consumers do not see yet.
+struct UnseenMessages {
   int64_t uncommitted = 0;
-  for (const Endpoint& master : masters) {
-    const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, master,
-                                           proto::OpenTransactionsRequestHeader{});
-    if (!list.ok()) continue;
-    for (const auto& [topic, count] : list->count_by_topic) uncommitted += topics.contains(topic) ? count : 0;
-  }
-  if (uncommitted == 0) return;
-  session.out().Fact("uncommitted", uncommitted,
-                     StrCat("uncommitted:   ", uncommitted,
-                            " messages of its topics wait for their producers; see mqadmin transactions"));
-}
+  int64_t timers_pending = 0;
+  std::vector<Finding> timer_findings{};  // Of the brokers that have them.
+};
 
-void TellTimerFindings(Session& session, const Endpoint& master) {
-  const auto runtime = session.admin().Call(&net::AdminStub::GetRuntimeStats, master);
-  if (!runtime.ok()) return;
-  for (const Finding& finding : ExamineTimers(TimerFactsOf(runtime->table), master.ToString())) {
-    session.out().Line(StrCat("timers:        ", finding.where, ": ", finding.what));
-    session.out().Line(StrCat("               remedy: ", finding.remedy));
-    session.out().Append("timerFindings", StrCat("{\"where\":", JsonText(finding.where),
-                                                 ",\"finding\":", JsonText(finding.what),
-                                                 ",\"remedy\":", JsonText(finding.remedy), "}"));
-  }
+// Apache's brokers do not tell, which is no fault.
+int64_t UncommittedAt(Session& session, const Endpoint& master, const std::set<std::string>& topics) {
+  const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, master,
+                                         proto::OpenTransactionsRequestHeader{});
+  if (!list.ok()) return 0;
+  int64_t uncommitted = 0;
+  for (const auto& [topic, count] : list->count_by_topic) uncommitted += topics.contains(topic) ? count : 0;
+  return uncommitted;
 }
 
 // Brokers without timers refuse the request, which is no fault.
-void TellTimers(Session& session, const std::vector<Endpoint>& masters, const std::set<std::string>& topics) {
-  int64_t pending = 0;
-  for (const Endpoint& master : masters) {
-    const auto metrics = session.admin().Call(&net::AdminStub::GetTimerMetrics, master);
-    if (!metrics.ok()) continue;
-    bool concerned = false;
-    for (const auto& [topic, metric] : metrics->timing_count) {
-      if (!topics.contains(topic)) continue;
-      concerned = true;
-      pending += std::clamp<int64_t>(metric.count, 0, INT64_MAX - pending);
-    }
-    if (concerned) TellTimerFindings(session, master);
+void AddTimers(Session& session, const Endpoint& master, const std::set<std::string>& topics,
+               UnseenMessages& unseen) {
+  const auto metrics = session.admin().Call(&net::AdminStub::GetTimerMetrics, master);
+  if (!metrics.ok()) return;
+  bool concerned = false;
+  for (const auto& [topic, metric] : metrics->timing_count) {
+    if (!topics.contains(topic)) continue;
+    concerned = true;
+    unseen.timers_pending += std::clamp<int64_t>(metric.count, 0, INT64_MAX - unseen.timers_pending);
   }
-  if (pending == 0) return;
-  session.out().Fact(
-      "timersPending", pending,
-      StrCat("timers:        ", Counted(pending, "message"), " pending for its topics; see mqadmin timers"));
+  if (!concerned) return;
+  const auto runtime = session.admin().Call(&net::AdminStub::GetRuntimeStats, master);
+  if (!runtime.ok()) return;
+  for (const Finding& finding : ExamineTimers(TimerFactsOf(runtime->table), master.ToString())) {
+    unseen.timer_findings.push_back(finding);
+  }
 }
 
-// Messages that consumers do not see yet.
-void TellInvisible(Session& session, const GroupFacts& facts) {
+UnseenMessages FindUnseen(Session& session, const GroupFacts& facts) {
   std::set<std::string> topics;
   for (const QueueProgress& queue : facts.queues) topics.insert(queue.queue.topic);
   const auto masters = session.AllMasters();
-  if (!masters.ok()) return;
-  TellUncommitted(session, *masters, topics);
-  TellTimers(session, *masters, topics);
+  if (!masters.ok()) return {};
+  UnseenMessages unseen;
+  for (const Endpoint& master : *masters) {
+    unseen.uncommitted += UncommittedAt(session, master, topics);
+    AddTimers(session, master, topics, unseen);
+  }
+  return unseen;
+}
+
+void TellUnseen(Output& out, const UnseenMessages& unseen) {
+  if (unseen.uncommitted != 0) {
+    out.Fact("uncommitted", unseen.uncommitted,
+             StrCat("uncommitted:   ", unseen.uncommitted,
+                    " messages of its topics wait for their producers; see mqadmin transactions"));
+  }
+  for (const Finding& finding : unseen.timer_findings) {
+    out.Line(StrCat("timers:        ", finding.where, ": ", finding.what));
+    out.Line(StrCat("               remedy: ", finding.remedy));
+    out.Append("timerFindings",
+               StrCat("{\"where\":", JsonText(finding.where), ",\"finding\":", JsonText(finding.what),
+                      ",\"remedy\":", JsonText(finding.remedy), "}"));
+  }
+  if (unseen.timers_pending == 0) return;
+  out.Fact("timersPending", unseen.timers_pending,
+           StrCat("timers:        ", Counted(unseen.timers_pending, "message"),
+                  " pending for its topics; see mqadmin timers"));
 }
 
 Status RunWhy(Session& session) {
@@ -149,6 +159,12 @@ Status RunWhy(Session& session) {
   auto facts = FactsOfGroup(session, words[0]);
   if (!facts.ok()) return facts.status();
   facts->retries_later = RetriesLater(session, words[0]);
+  const UnseenMessages unseen = FindUnseen(session, *facts);
+  const auto worst = std::ranges::max_element(unseen.timer_findings, {}, &Finding::severity);
+  if (worst != unseen.timer_findings.end()) {
+    facts->timer_trouble = StrCat(worst->where, ": ", worst->what);
+    facts->timer_remedy = worst->remedy;
+  }
   const GroupVerdict verdict = Judge(*facts);
   Output& out = session.out();
   out.Fact("group", words[0], StrCat("group ", words[0]));
@@ -158,7 +174,7 @@ Status RunWhy(Session& session) {
   if (!verdict.remedy.empty()) out.Line(StrCat("remedy: ", verdict.remedy));
   out.Line("");
   TellFigures(session, *facts);
-  TellInvisible(session, *facts);
+  TellUnseen(out, unseen);
   TellQueues(session, *facts);
   return {};
 }
