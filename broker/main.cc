@@ -15,6 +15,7 @@
 
 #include "broker/broker.h"
 #include "common/posix_file_system.h"
+#include "common/process/cpu_quota.h"
 #include "common/process/file_logger.h"
 #include "common/process/flags.h"
 #include "common/process/serving.h"
@@ -136,7 +137,8 @@ Result<Configured> ReadOptions(FileSystem& files) {
   if (!FLAGS_data_dir.empty()) options.store_path_root_dir = FLAGS_data_dir;
   if (options.store_path_root_dir.empty()) options.store_path_root_dir = "./data";
   if (get_phys_pages() > 0) options.machine_memory_bytes = int64_t{get_phys_pages()} * getpagesize();
-  options.processor_count = std::max(1, get_nprocs());
+  const int32_t processors = std::max(1, get_nprocs());
+  options.processor_count = std::min(processors, process::ProcessorsByQuota(files).value_or(processors));
   if (options.server_selector_threads == 0)
     options.server_selector_threads = std::min(options.processor_count, 4);
   return configured;

@@ -42,6 +42,7 @@ orbitmq_test(
     tag_filter_test.cc
     task_test.cc
     wake_batch_test.cc
+    cpu_quota_test.cc
   DEPS common process golden temp_directory
   LABEL unit tsan)
 
