@@ -197,8 +197,9 @@ def sends_between(broker, begin, over):
 
 
 def processor_ticks():
-    """(ticks that all processors have worked, ticks that they have waited for the host of a virtual machine)."""
-    user, nice, system, _, _, irq, softirq, steal = map(int, pathlib.Path('/proc/stat').read_text().split()[1:9])
+    """(ticks that all processors have worked, ticks that they have waited for a virtual machine's host)."""
+    ticks = pathlib.Path('/proc/stat').read_text().split()[1:9]
+    user, nice, system, _, _, irq, softirq, steal = map(int, ticks)
     return user + nice + system + irq + softirq, steal
 
 
