@@ -20,6 +20,9 @@ constexpr size_t kPagesMax = 64;
 constexpr size_t kRecordCostBytes = 160;
 constexpr Millis kWriteAgainAfter{100};
 constexpr int kTriesBeforeRefusal = 10;
+// Most records are tiny, and no pop is served until all are read. A slow disk must not be asked for each one.
+constexpr store::ReadLimits kReplayLimits{
+    .messages_max = 1024, .bytes_max_hot = 1 << 20, .bytes_max_cold = 1 << 20, .messages_max_cold = 1024};
 
 struct JournalRecord {
   StoredMessage message;
@@ -27,8 +30,13 @@ struct JournalRecord {
   std::string_view entries;
 };
 
-Result<JournalRecord> ReadJournalRecord(store::MessageStore& store, int64_t offset) {
-  auto message = ReadQueued(store, PopJournal::Queue(), offset);
+Result<StoredMessage> StoredMessageOf(Bytes record) {
+  const auto view = DecodeMessage(record.view(), BodyCheck::kVerifyCrc);
+  if (!view.ok()) return view.status();
+  return StoredMessage{std::move(record), *view};
+}
+
+Result<JournalRecord> JournalRecordOf(const Result<StoredMessage>& message, int64_t offset) {
   if (!message.ok()) return message.status();
   ByteReader in(message->view.body);
   const auto version = in.Read<uint8_t>();
@@ -50,11 +58,8 @@ Result<StoredMessage> ReadQueued(store::MessageStore& store, const QueueKey& que
   if (offset < range.min.value || offset >= range.max.value)
     return failure(StatusCode::kNotFound, " is gone");
   store::QueueSlice slice = store.Read(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
-  if (!slice.offsets.empty() && slice.offsets[0].value == offset) {
-    const auto view = DecodeMessage(slice.records[0].view(), BodyCheck::kVerifyCrc);
-    if (!view.ok()) return view.status();
-    return StoredMessage{std::move(slice.records[0]), *view};
-  }
+  if (!slice.offsets.empty() && slice.offsets[0].value == offset)
+    return StoredMessageOf(std::move(slice.records[0]));
   // Read does not tell whether its failure may pass.
   const auto units = store.ReadUnits(queue, QueueOffset{offset}, 1);
   const Status why = units.empty() ? Status() : store.ReadAt(units[0].log_offset).status();
@@ -71,10 +76,22 @@ Status PopJournal::Replay(Reader reader) {
   const auto range = context_.store.Range(Queue()).value_or(store::OffsetRange{});
   replay_from_ = range.max.value;
   if (range.min == range.max) return {};
-  const auto last = ReadJournalRecord(context_.store, range.max.value - 1);
+  const auto last =
+      JournalRecordOf(ReadQueued(context_.store, Queue(), range.max.value - 1), range.max.value - 1);
   if (!last.ok()) return last.status();
-  for (int64_t offset = last->replay_from; offset < range.max.value; ++offset) {
-    const auto record = ReadJournalRecord(context_.store, offset);
+  store::QueueSlice slice;
+  size_t index = 0;
+  for (int64_t offset = last->replay_from; offset < range.max.value; ++offset, ++index) {
+    if (index >= slice.records.size()) {
+      slice = context_.store.Read(Queue(), QueueOffset{offset}, kReplayLimits, nullptr);
+      index = 0;
+    }
+    // A slice passes over what it cannot read. ReadQueued tells why.
+    const bool found = index < slice.records.size() && slice.offsets[index].value == offset;
+    if (!found) slice = {};
+    const auto record = JournalRecordOf(found ? StoredMessageOf(std::move(slice.records[index]))
+                                              : ReadQueued(context_.store, Queue(), offset),
+                                        offset);
     if (!record.ok()) return record.status();
     if (!reader(record->message.view, record->entries)) {
       return {StatusCode::kCorrupt, StrCat("record ", offset, " has an entry that cannot be decoded")};

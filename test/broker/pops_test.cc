@@ -486,6 +486,21 @@ TEST_F(PopsTest, Restart_AfterALongHistory_ReadsOnlyTheLastSnapshot) {
   EXPECT_EQ(EndAt(kMaster, 0, "%RETRY%G_T"), 1240);
 }
 
+TEST_F(PopsTest, Restart_SlowDisk_IsNotAskedForEachRecordOfTheJournal) {
+  StartWith("");
+  PutMany(101, "a");
+  for (int i = 0; i < 100; ++i) Ack(Pop({.max = 1}).at(0));
+  Run(seconds(6));
+  Crash();
+  broker_host_.disk.SlowReads(milliseconds(20));
+  Start(Options());
+  const MonoTime started = scheduler_.now();
+  const Pending pending = Begin(PopRequest({}));
+  ASSERT_TRUE(Eventually([&] { return pending->has_value(); }));
+  EXPECT_EQ(Got(pending), "a0");
+  EXPECT_LT(scheduler_.now() - started, seconds(2)) << "in virtual time: fewer than 100 reads";
+}
+
 TEST_F(PopsTest, Restart_OlderOffsetFromASlave_IsIgnoredUnlikeALaterCommit) {
   StartWith("abc");
   Ask(BatchAckRequest(Pop()));
