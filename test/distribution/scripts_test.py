@@ -412,8 +412,9 @@ def silent_members_are_told_apart(site):
                       "broker-b": "no answer"}, states
     os.kill(pids["broker-b"], signal.SIGCONT)
     site.run("cluster.sh", "kill", "2m-noslave", "broker-a")
-    said = site.run("cluster.sh", "start", "2m-noslave", "broker-a", "--timeout", 2, code=1).stderr
-    assert "broker-a is not known to every NameServer (no answer from namesrv-1) within 2 s" in said, said
+    # The broker waits for the silent NameServer before it says that it has booted.
+    said = site.run("cluster.sh", "start", "2m-noslave", "broker-a", "--timeout", 8, code=1).stderr
+    assert "broker-a is not known to every NameServer (no answer from namesrv-1) within 8 s" in said, said
     os.kill(pids["namesrv-1"], signal.SIGCONT)
     # Brokers that ran all the while must be found through NameServers that were made anew.
     site.run("cluster.sh", "kill", "2m-noslave", "namesrv-1", "namesrv-2")
