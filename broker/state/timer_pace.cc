@@ -42,6 +42,7 @@ Duration TimerPace::Pause(MonoTime now, const Situation& situation) {
   const bool burst = many && now >= flow_until_;
   const int64_t rate = burst && producers_busy_ && situation.late < kLateMax ? situation.rate : 0;
   if (std::exchange(rate_, rate) != rate) next_ = now;
+  if (std::exchange(idle_, false)) next_ = std::max(next_, now);
   behind_ = now - next_ > kBehindAfter;
   return std::max(next_ - now, Duration{});
 }
@@ -52,6 +53,7 @@ size_t TimerPace::batch_max() const {
 }
 
 void TimerPace::Delivered(MonoTime now, size_t count) {
+  idle_ = count == 0;
   if (rate_ == 0) return;
   next_ = std::max(next_, now - kCatchUpMax) + Duration(std::chrono::seconds(count)) / rate_;
 }

@@ -25,7 +25,7 @@ class TimerPace final {
   };
   // How long the next batch has to wait; zero: not at all.
   Duration Pause(MonoTime now, const Situation& situation);
-  // A batch of so many messages has begun.
+  // A batch of so many messages has begun. 0: nothing was due.
   void Delivered(MonoTime now, size_t count);
   // What the last Pause has decided, in messages a second; 0: full speed.
   int64_t rate() const { return rate_; }
@@ -42,6 +42,7 @@ class TimerPace final {
   int64_t rate_ = 0;
   MonoTime next_{};
   bool behind_ = false;
+  bool idle_ = false;  // The time until the next Pause is not lost, because nothing is due.
 };
 
 }  // namespace orbitmq::broker

@@ -49,6 +49,17 @@ TEST_F(TimerPaceTest, Burst_HasSmallBatchesUnlessItFallsBehind) {
   EXPECT_EQ(pace_.batch_max(), SIZE_MAX);
 }
 
+TEST_F(TimerPaceTest, NothingWasDue_ThatTimeIsNotMadeUpFor) {
+  now_ += PauseAfterASecond();
+  pace_.Delivered(now_, 0);
+  now_ += std::chrono::milliseconds(300);
+  situation_.send_count += 10'000;
+  EXPECT_EQ(pace_.Pause(now_, situation_), Duration{});
+  EXPECT_EQ(pace_.batch_max(), 8);
+  pace_.Delivered(now_, 8);
+  EXPECT_EQ(pace_.Pause(now_, situation_), std::chrono::milliseconds(8));
+}
+
 TEST_F(TimerPaceTest, FewSends_HoldNothingUp) {
   ASSERT_TRUE(Paces());
   sends_per_second_ = 99;
