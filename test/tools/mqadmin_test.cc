@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "common/strings.h"
+#include "common/sys_flag.h"
 #include "remoting/protocol/codes.h"
 #include "tools/mqadmin/arguments.h"
 #include "tools/mqadmin/driver.h"
@@ -545,6 +546,32 @@ TEST(ExitCodes, FollowTheKindOfFailure) {
   EXPECT_EQ(ExitCodeOf({StatusCode::kUnknown, "x"}), 3);
   EXPECT_EQ(ExitCodeOf(proto::StatusFromResponse(proto::ResponseCode::kNoPermission, "x")), 4);
   EXPECT_EQ(ExitCodeOf(proto::StatusFromResponse(proto::ResponseCode::kSystemError, "x")), 1);
+}
+
+TEST(MessageViewTest, DecodePulled_RecordOfABatchQueue_GivesItsMessages) {
+  std::string batch;
+  AppendBatchEntry({.flag = 1, .body = "one", .properties = "TAGS\x01odd\x02"}, batch);
+  AppendBatchEntry({.flag = 2,
+                    .body = "two",
+                    .properties = "TAGS\x01"
+                                  "even\x02"},
+                   batch);
+  RecordFields fields;
+  fields.topic = "T";
+  fields.sys_flag = sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
+  fields.body = batch;
+  RecordDraft draft;
+  ASSERT_TRUE(AppendRecord(fields, draft).ok());
+  PatchRecord(draft.bytes.data(), {.queue_offset = {7}, .log_offset = {100}, .store_time = {}}, draft.crc);
+  net::PullReply reply;
+  reply.body = Bytes(draft.bytes);
+  std::string shown;
+  const auto messages = DecodePulled(reply, "b").value();
+  for (const ShownMessage& one : messages) {
+    StrAppend(shown, one.body, "/", one.Property("TAGS", ""), "@", one.view.queue_offset.value, " ");
+  }
+  EXPECT_EQ(shown, "one/odd@7 two/even@8 ");
+  EXPECT_EQ(SplitBatches(DecodeMessages(draft.bytes, "b").value(), 8).at(0).body, "two");
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include "common/base64.h"
 #include "common/compression.h"
+#include "common/limits.h"
 #include "common/message_id.h"
 #include "common/strings.h"
 #include "common/subscription.h"
@@ -25,6 +26,23 @@ std::string PlainBody(const MessageView& view) {
   if (!compression.ok()) return std::string(view.body);
   auto plain = Decompress(view.body, *compression, kPlainBodyBytesMax);
   return plain.ok() ? *std::move(plain) : std::string(view.body);
+}
+
+// Returns false, and adds nothing, if the body is no batch.
+bool AddMessagesOf(const ShownMessage& batch, int64_t from, std::vector<ShownMessage>& messages) {
+  const auto entries = DecodeBatch(batch.body, limits::kBatchEntriesMax);
+  if (!entries.ok() || entries->empty()) return false;
+  MessageView view = batch.view;
+  view.sys_flag &= ~(sys_flag::kInnerBatch | sys_flag::kNeedUnwrap | sys_flag::kCompressed);
+  for (const BatchEntry& entry : *entries) {
+    view.flag = entry.flag;
+    if (view.queue_offset.value >= from) {
+      messages.push_back({batch.record, view, PropertiesToMap(entry.properties), std::string(entry.body),
+                          batch.broker_name});
+    }
+    if (view.queue_offset.value < INT64_MAX) view.queue_offset += 1;
+  }
+  return true;
 }
 
 std::string PropertiesText(const PropertyMap& properties) {
@@ -87,10 +105,22 @@ Result<std::vector<ShownMessage>> DecodeMessages(std::string_view records, std::
   return messages;
 }
 
+std::vector<ShownMessage> SplitBatches(std::vector<ShownMessage> records, int64_t from) {
+  constexpr int32_t kBatch = sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
+  std::vector<ShownMessage> messages;
+  for (ShownMessage& record : records) {
+    if ((record.view.sys_flag & kBatch) != kBatch || !AddMessagesOf(record, from, messages)) {
+      messages.push_back(std::move(record));
+    }
+  }
+  return messages;
+}
+
 Result<std::vector<ShownMessage>> DecodePulled(const net::PullReply& reply, std::string_view broker_name) {
-  auto messages = DecodeMessages(reply.body.view(), broker_name);
-  if (!messages.ok()) return messages.status();
-  for (ShownMessage& message : *messages) {
+  auto records = DecodeMessages(reply.body.view(), broker_name);
+  if (!records.ok()) return records.status();
+  std::vector<ShownMessage> messages = SplitBatches(*std::move(records));
+  for (ShownMessage& message : messages) {
     message.properties[std::string(property::kMinOffset)] = StrCat(reply.header.min_offset);
     message.properties[std::string(property::kMaxOffset)] = StrCat(reply.header.max_offset);
   }

@@ -31,8 +31,12 @@ struct ShownMessage {
 // Decodes records that follow each other. kCorrupt if one of them cannot be decoded.
 Result<std::vector<ShownMessage>> DecodeMessages(std::string_view records, std::string_view broker_name);
 
-// Decodes the messages in the reply to a pull. As in Java's client, their properties also get the queue's
-// smallest and largest offsets.
+// Replaces each record of a topic of type BatchCQ by its messages from the queue offset `from` on; Apache's
+// broker sends all of a batch, wherever a pull begins. Their views keep the record's body and properties.
+std::vector<ShownMessage> SplitBatches(std::vector<ShownMessage> records, int64_t from = 0);
+
+// Decodes the messages in the reply to a pull, with batches split. As in Java's client, their properties also
+// get the queue's smallest and largest offsets.
 Result<std::vector<ShownMessage>> DecodePulled(const net::PullReply& reply, std::string_view broker_name);
 
 // The text of Java's MessageExt.toString, for a message that a client has pulled or for a record that was

@@ -196,9 +196,9 @@ class Reading final {
       queue.span.begin = next;
       return {};
     }
-    const auto messages = DecodeMessages(reply.body.view(), queue.span.queue.broker_name);
-    if (!messages.ok()) return messages.status();
-    for (const ShownMessage& message : *messages) {
+    auto records = DecodeMessages(reply.body.view(), queue.span.queue.broker_name);
+    if (!records.ok()) return records.status();
+    for (const ShownMessage& message : SplitBatches(*std::move(records), queue.span.begin)) {
       const int64_t offset = message.view.queue_offset.value;
       if (wishes_.left == 0) return {};
       if (wishes_.until_end && offset >= queue.span.end) break;

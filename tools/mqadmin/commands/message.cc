@@ -177,7 +177,11 @@ Status RunQueryMsgByOffset(Session& session) {
               StrCat("queue ", queue_id, " of ", name, " has no message at offset ", offset, ", but from ",
                      pulled->header.min_offset, " up to ", pulled->header.max_offset)};
     }
-    return ShowMessage(session, messages->front(), {.body_text = session.args().Has("bodyFormat")});
+    // Apache's broker sends all of a batch.
+    const auto exact =
+        std::ranges::find(*messages, offset, [](const auto& one) { return one.view.queue_offset.value; });
+    return ShowMessage(session, exact != messages->end() ? *exact : messages->front(),
+                       {.body_text = session.args().Has("bodyFormat")});
   }
   return {StatusCode::kNotFound, StrCat("the topic ", topic, " has no broker ", name)};
 }

@@ -42,7 +42,10 @@ void TellFigures(Session& session, const GroupFacts& facts) {
   };
   fact("members", "members:", facts.members);
   fact("lag", "lag:", TotalLag(facts));
-  fact("inFlight", "in flight:", in_flight);
+  const bool pops = in_flight > 0 && std::ranges::any_of(facts.queues, &QueueProgress::popped);
+  fact("inFlight", "in flight:",
+       Cell(StrCat(in_flight, pops ? " (also counts acknowledged messages behind an open one)" : ""),
+            StrCat(in_flight)));
   fact("retries", "retries:", retries);
   fact("retriesLater", "retries later:", facts.retries_later);
   fact("deadLetters", "dead letters:", facts.dead_letters);
