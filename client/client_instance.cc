@@ -263,15 +263,18 @@ void ClientInstance::SetParentTopic(const std::string& topic, const std::string&
   RefreshRoute({topic});
 }
 
+const std::string& ClientInstance::RoutedAs(const std::string& topic) const {
+  const auto parent = parent_topics_.find(topic);
+  return parent == parent_topics_.end() ? topic : parent->second;
+}
+
 void ClientInstance::AskFor(const RouteLookup& lookup, Completion<RoutePtr> done) {
   const auto [pending, first] = lookups_.try_emplace(lookup.topic);
   pending->second.template_queue_count =
       std::max(pending->second.template_queue_count, lookup.template_queue_count);
   pending->second.urgent |= lookup.urgent;
   if (done) pending->second.waiters.push_back(std::move(done));
-  if (!first) return;
-  const auto parent = parent_topics_.find(lookup.topic);
-  StartAsk(lookup.topic, parent == parent_topics_.end() ? lookup.topic : parent->second);
+  if (first) StartAsk(lookup.topic, RoutedAs(lookup.topic));
 }
 
 void ClientInstance::StartAsk(const std::string& topic, const std::string& asked) {

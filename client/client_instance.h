@@ -142,6 +142,8 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   // From now on the route of the light message queue `topic` is derived from that of `parent`, until no
   // member uses `topic` any more. An empty `parent` does nothing.
   void SetParentTopic(const std::string& topic, const std::string& parent);
+  // The topic that NameServers are asked for: `topic`, or its parent.
+  const std::string& RoutedAs(const std::string& topic) const;
   // Sends heartbeats to every known broker in the next turn of the loop. Several calls before that turn count
   // as one.
   void HeartbeatSoon();

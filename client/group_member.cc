@@ -170,7 +170,7 @@ void GroupMember::OnTopicMissing(const std::string& topic) {
   // Brokers create retry topics when they are needed.
   if (!running() || !subscriptions_.contains(topic) || IsRetryTopic(topic)) return;
   log().Warn("a subscribed topic does not exist, or its brokers are down; check the name, or create it",
-             {{"group", options_.group}, {"topic", topic}});
+             {{"group", options_.group}, {"topic", instance_->RoutedAs(topic)}});
 }
 
 void GroupMember::OnBrokerJoined() { RebalanceSoon(Duration::zero()); }

@@ -20,7 +20,7 @@ void NamePopped(Header& header, const ReceivedMessage& message) {
 }
 
 MasterCall CallAbout(const ReceivedMessage& message) {
-  return {ReceiptOf(message)->ack.topic, message.queue().broker_name, {}, {}};
+  return {ReceiptOf(message)->routed_as, message.queue().broker_name, {}, {}};
 }
 
 }  // namespace
@@ -55,7 +55,8 @@ void PopCalls::Pop(const Endpoint& master, const Ask& ask, Completion<Taken> don
 
 PopCalls::Taken PopCalls::OnPopped(const net::PopReply& reply, const MessageQueue& from,
                                    const MessageFilter* filter) {
-  PoppedRecords records = DecodePopped(reply, from, member_.options().group);
+  PoppedRecords records =
+      DecodePopped(reply, from, {member_.options().group, member_.instance().RoutedAs(from.topic)});
   if (!records.damage.ok()) {
     member_.log().Error(
         "a popped message does not decode; it comes again after its invisible time",
@@ -145,7 +146,7 @@ void PopCalls::Flush() {
   flush_delay_ = Duration::max();
   ++under_way_;  // A request that fails at once must not end a drain before the others are sent.
   for (auto& [broker, batch] : std::exchange(batches_, {})) {
-    MasterCall call{batch.acks.front().topic, broker, {}, {}};
+    MasterCall call{batch.receipts.front()->routed_as, broker, {}, {}};
     call.send = [&instance = member_.instance(), acks = proto::BatchAcks{broker, std::move(batch.acks)}](
                     const Endpoint& master, Duration timeout, Completion<Done> sent) {
       net::PopStub(instance.rpc()).AckBatch(master, acks, timeout, std::move(sent));

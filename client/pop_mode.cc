@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "client/light_queue.h"
 #include "client/option_ranges.h"
 #include "common/delay_levels.h"
 #include "common/names.h"
@@ -73,6 +74,11 @@ void PopMode::OnAssignment(const std::string& topic, const Result<proto::QueryAs
     return done(reply.status());
   }
   const bool pops = !sources.empty();
+  // For a light queue a broker names only itself, because it knows no route.
+  if (const RoutePtr route = member_.instance().routes().Find(topic); pops && route && IsLightQueue(topic)) {
+    sources = route->subscribe_queues;
+    for (MessageQueue& source : sources) source.queue_id = proto::kPopAnyQueue;
+  }
   if (std::exchange(pops_[topic], pops) != pops) {
     member_.log().Info("consume mode changed",
                        {{"group", options_.group}, {"topic", topic}, {"mode", pops ? "POP" : "PULL"}});

@@ -22,6 +22,8 @@ class PopPrefetch final {
  public:
   using Messages = std::vector<ReceivedMessage>;
   static constexpr Millis kHold{500};
+  // Messages that go back must reach their broker within the invisible time, or they lose a try.
+  static constexpr Millis kInvisibleTimeMin{2000};
 
   // Messages for this call. None if there are none, or if they were popped for another invisible time.
   Messages Take(const ReceiveOptions& options, MonoTime now);

@@ -169,7 +169,8 @@ Result<Endpoint> PopReceiver::MasterOf(const Source& source) const {
 // Only from a backlog, and for one call at a time.
 int64_t PopReceiver::WorthPrefetching(const Source& source, const Call& call) const {
   const int64_t spare = source.rest_count - call.options.messages_max;
-  if (prefetch_ == nullptr || spare <= 0) return 0;
+  if (prefetch_ == nullptr || spare <= 0 || call.options.invisible_time < PopPrefetch::kInvisibleTimeMin)
+    return 0;
   if (std::ranges::any_of(calls_, [](const CallPtr& other) { return other->ahead_since.has_value(); }))
     return 0;
   return std::min(spare, prefetch_->Worth(member_.instance().Now()));

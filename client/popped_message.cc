@@ -13,8 +13,8 @@ namespace {
 // client believes the property POP_CK instead, which is stale if an application has sent a popped message on.
 class ReceiptDealer final {
  public:
-  ReceiptDealer(std::vector<proto::PoppedQueue> queues, proto::BatchAck shared)
-      : queues_(std::move(queues)), shared_(std::move(shared)) {}
+  ReceiptDealer(std::vector<proto::PoppedQueue> queues, proto::BatchAck shared, std::string routed_as)
+      : queues_(std::move(queues)), shared_(std::move(shared)), routed_as_(std::move(routed_as)) {}
 
   // Leaves a record that the header does not list without a receipt.
   void Deal(ReceivedRep& rep) {
@@ -34,7 +34,7 @@ class ReceiptDealer final {
  private:
   void Fill(ReceivedRep& rep, const proto::PoppedQueue& queue, size_t index) {
     if (!receipt_) {
-      PopReceipt receipt{shared_};
+      PopReceipt receipt{shared_, routed_as_};
       if (!IsRetryTopic(shared_.topic)) receipt.ack.source = queue.source;
       receipt.ack.queue_id = queue.queue_id;
       receipt.ack.start_offset = queue.start_offset;
@@ -52,6 +52,7 @@ class ReceiptDealer final {
 
   const std::vector<proto::PoppedQueue> queues_;
   const proto::BatchAck shared_;
+  const std::string routed_as_;
   size_t queue_ = 0;
   size_t index_ = 0;
   std::shared_ptr<const PopReceipt> receipt_;  // Of queues_[queue_].
@@ -92,14 +93,16 @@ ReceivedMessage WithPoppedTopic(const ReceivedMessage& message, std::string_view
   return ReceivedRep::Make(std::move(rep));
 }
 
-PoppedRecords DecodePopped(const net::PopReply& reply, const MessageQueue& from, const std::string& group) {
+PoppedRecords DecodePopped(const net::PopReply& reply, const MessageQueue& from, Popper popper) {
   auto queues = proto::ParsePoppedQueues(reply.header);
   if (!queues.ok()) return {.damage = queues.status()};
-  ReceiptDealer dealer(*std::move(queues), {.consumer_group = group,
-                                            .topic = from.topic,
-                                            .pop_time_ms = reply.header.pop_time,
-                                            .invisible_ms = reply.header.invisible_time,
-                                            .revive_queue = reply.header.revive_qid});
+  ReceiptDealer dealer(*std::move(queues),
+                       {.consumer_group = std::move(popper.group),
+                        .topic = from.topic,
+                        .pop_time_ms = reply.header.pop_time,
+                        .invisible_ms = reply.header.invisible_time,
+                        .revive_queue = reply.header.revive_qid},
+                       std::move(popper.routed_as));
   // In a light message queue only their places in the reply tell the records apart.
   const bool may_skip =
       reply.header.revive_qid != proto::kOrderedReviveQueue && !from.topic.starts_with(names::kLmqPrefix);

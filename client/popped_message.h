@@ -14,7 +14,8 @@ namespace orbitmq::client {
 // With the broker's name and the queue offset, what an ack needs. The messages that one pop took from one
 // queue share it. Immutable.
 struct PopReceipt {
-  proto::BatchAck ack;  // Without offsets.
+  proto::BatchAck ack;    // Without offsets.
+  std::string routed_as;  // The topic whose route has the broker: the popped one, or a light queue's parent.
 };
 
 // Null if the message was not popped.
@@ -33,7 +34,11 @@ struct PoppedRecords {
   std::vector<ReceivedMessage> messages{};
   Status damage{};  // Why records were left out. In an ordered pop, so are all that follow a damaged one.
 };
-// Decodes the reply to a pop of `group` from `from`, whose queue id does not matter.
-PoppedRecords DecodePopped(const net::PopReply& reply, const MessageQueue& from, const std::string& group);
+struct Popper {
+  std::string group;
+  std::string routed_as;  // As in PopReceipt.
+};
+// Decodes the reply to a pop from `from`, whose queue id does not matter.
+PoppedRecords DecodePopped(const net::PopReply& reply, const MessageQueue& from, Popper popper);
 
 }  // namespace orbitmq::client

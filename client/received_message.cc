@@ -172,7 +172,8 @@ proto::ConsumerSendMsgBackRequestHeader SendBackHeader(const std::string& group,
   proto::ConsumerSendMsgBackRequestHeader header;
   header.offset = message.log_offset();
   header.group = group;
-  header.origin_msg_id = message.offset_message_id();
+  // As Java's client. Nothing else tells the messages of a batch apart if they share one record.
+  header.origin_msg_id = message.message_id();
   header.origin_topic = message.topic();
   header.rpc.bname = message.queue().broker_name;
   return header;

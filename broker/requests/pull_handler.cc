@@ -162,9 +162,7 @@ std::optional<PullHandler::Refusal> PullHandler::Admit(PullJob& job) const {
   }
   const TopicRef topic = parts_.topics.Find(job.read.queue.topic);
   if (topic == nullptr) {
-    return Refusal{ResponseCode::kTopicNotExist,
-                   StrCat("topic[", job.read.queue.topic, "] not exist, apply first please! ", net::kFaq),
-                   {}};
+    return Refusal{ResponseCode::kTopicNotExist, NoSuchTopic(job.read.queue.topic), {}};
   }
   if (!perm::Readable(topic->config.perm)) {
     return Refusal{ResponseCode::kNoPermission,

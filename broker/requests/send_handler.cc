@@ -212,7 +212,9 @@ TopicRef SendHandler::FindOrCreateTopic(const Header& header) const {
 void SendHandler::Place(net::ServerRequest request, const Header& header, TopicRef topic,
                         std::shared_ptr<const BrokerOptions> options) {
   const proto::TopicConfig* config = &topic->config;
-  if (header.queue_id >= topic->queues_known) {
+  // A send to a light queue is refused later, whatever its queue id, and with a better text.
+  const bool light = options->enable_lmq && header.topic.starts_with(names::kLmqPrefix);
+  if (header.queue_id >= topic->queues_known && !light) {
     return Refuse(request,
                   {ResponseCode::kInvalidParameter,
                    StrCat("request queueId[", header.queue_id, "] is illegal, topic ", config->topic_name,

@@ -22,10 +22,6 @@ constexpr int64_t kPollMsMax = 600'000;
 // A condition that needs more memory than this for each byte of its text counts as a longer one.
 constexpr size_t kCompiledBytesPerByte = 16;
 
-std::string NoSuchTopic(std::string_view topic) {
-  return StrCat("topic[", Printable(topic), "] not exist, apply first please! ", net::kFaq);
-}
-
 std::string NoSuchQueue(const net::ServerRequest& request, const TopicEntry& topic, QueueId id) {
   return StrCat("queueId[", id, "] is illegal, topic:[", topic.config.topic_name,
                 "] topicConfig.readQueueNums:[", topic.config.read_queue_nums, "] consumer:[",

@@ -9,6 +9,7 @@
 #include "common/names.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
+#include "remoting/replies.h"
 #include "store/light_queues.h"
 
 namespace orbitmq::broker {
@@ -413,6 +414,13 @@ Status ApplyAttributeChanges(std::string_view changes, bool creating,
   }
   attributes = std::move(result);
   return {};
+}
+
+std::string NoSuchTopic(std::string_view topic) {
+  const std::string text = StrCat("topic[", Printable(topic), "] not exist, ");
+  if (!store::IsLightName(topic)) return StrCat(text, "apply first please! ", net::kFaq);
+  return StrCat(
+      text, "because light message queues need enableLmq=true and enableMultiDispatch=true at this broker");
 }
 
 }  // namespace orbitmq::broker

@@ -176,4 +176,7 @@ class TopicTable final {
 Status ApplyAttributeChanges(std::string_view changes, bool creating,
                              std::map<std::string, std::string>& attributes);
 
+// What a reader is told about a topic that is not in the table. It begins as Apache's text does.
+std::string NoSuchTopic(std::string_view topic);
+
 }  // namespace orbitmq::broker

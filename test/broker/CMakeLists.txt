@@ -45,6 +45,7 @@ orbitmq_test(NAME broker_features_test
   SRCS
     broker_fixture.cc
     pop_model_test.cc
+    pop_restart_test.cc
     pops_test.cc
     request_filters_test.cc
     timer_pace_test.cc

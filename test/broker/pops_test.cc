@@ -1,91 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
-#include "common/names.h"
-#include "test/broker/pop_fixture.h"
-#include "test/sim/raw_visitor.h"
+#include "test/broker/pops_fixture.h"
 
 namespace orbitmq::broker {
 namespace {
-
-using proto::Command;
-using std::chrono::hours;
-using std::chrono::minutes;
-
-class PopsTest : public PopFixture {
- protected:
-  static BrokerOptions Options() {
-    BrokerOptions options = PopFixture::Options();
-    options.max_message_size = 32 << 10;
-    options.mapped_file_size_commit_log = 112 << 10;
-    options.mapped_file_size_consume_queue = 2000 * 20;
-    options.file_reserved_time = 1;
-    return options;
-  }
-  // The topic T has two queues. Each letter is a message in the first one.
-  void StartWith(std::string_view letters, const BrokerOptions& options = Options()) {
-    Start(options);
-    ASSERT_EQ(CreateTopic("T", 2).code, ResponseCode::kSuccess);
-    ASSERT_TRUE(Eventually([&] { return Send({.topic = "Other"}).code == ResponseCode::kSuccess; }));
-    Put(letters);
-  }
-  void Put(std::string_view letters, int32_t queue_id = 0) {
-    for (const char letter : letters) {
-      const std::string text(1, letter);
-      ASSERT_EQ(SendAt(leader_, {.body = text, .properties = Tagged(text), .queue_id = queue_id}),
-                ResponseCode::kSuccess);
-    }
-    Run(milliseconds(50));
-  }
-  void PutMany(int count, std::string_view tag) {
-    std::string batch;
-    for (int i = 0; i < count; ++i) AppendBatchEntry({.body = tag, .properties = Tagged(tag)}, batch);
-    ASSERT_EQ(Send({.body = batch, .code = RequestCode::kSendBatchMessage, .batch = true}).code,
-              ResponseCode::kSuccess);
-    Run(milliseconds(50));
-  }
-  // "a0 b1": bodies and how often each was delivered before.
-  template <class Message>
-  static std::string Text(const std::vector<Message>& messages) {
-    std::string text;
-    for (const Seen& one : messages) StrAppend(text, text.empty() ? "" : " ", one.body, one.reconsume_times);
-    return text;
-  }
-  std::string Next(const PopArguments& arguments = {}) { return Text(Pop(arguments)); }
-  using Pending = std::shared_ptr<std::optional<Command>>;
-  Pending Begin(Command request) {
-    Pending pending = caller_->Begin(std::move(request), seconds(60), leader_);
-    Run(milliseconds(20));
-    return pending;
-  }
-  Pending Wait(PopArguments arguments = {}) {
-    arguments.wait = seconds(30);
-    return Begin(PopRequest(arguments));
-  }
-  static std::string Got(const Pending& pending) { return *pending ? Text(PoppedOf(**pending)) : "waits"; }
-  void CrashAndStart() {
-    Crash();
-    Start(Options());
-  }
-  void ResetTo(int64_t offset) {
-    proto::ResetOffsetRequestHeader header;
-    header.topic = "T";
-    header.group = "G";
-    header.queue_id = 0;
-    header.offset = offset;
-    ASSERT_EQ(caller_->Call(RequestCode::kInvokeBrokerToResetOffset, header).code, ResponseCode::kSuccess);
-    Run(milliseconds(50));
-  }
-  int64_t JournalRecords() { return EndAt(leader_, 0, std::string(names::kPopJournalTopic)); }
-
-  // Deletes the log files that hold all messages of T so far.
-  void ExpireLog() {
-    for (int i = 0; i < 8; ++i) SendAt(leader_, {.topic = "Other", .body = std::string(16'000, 'x')});
-    broker_host_.skew += hours(2);
-    ASSERT_EQ(caller_->Plain(RequestCode::kDeleteExpiredCommitlog).code, ResponseCode::kSuccess);
-    ASSERT_TRUE(Eventually([&] { return Pull({.group = "other"}).code == ResponseCode::kPullOffsetMoved; }));
-  }
-};
 
 TEST_F(PopsTest, Pop_AllQueues_GivesEachMessageOncePerGroup) {
   StartWith("abc");
@@ -455,80 +376,6 @@ TEST_F(PopsTest, Delete_GroupWithItsOffsets_BeginsAnew) {
   Run(seconds(11));
   EXPECT_EQ(Offset("T"), std::nullopt);
   EXPECT_EQ(Next(), "a0 b0");
-}
-
-TEST_F(PopsTest, Restart_CrashAtEachMomentOfAnExpiry_MakesOneRetry) {
-  StartWith("");
-  for (int steps = 0; steps < 30; ++steps) {
-    Put("a");
-    Popped message = Pop().at(0);
-    auto header = About<proto::ChangeInvisibleTimeRequestHeader>(message);
-    caller_->Begin(proto::MakeRequest(RequestCode::kChangeMessageInvisibletime, header), seconds(3));
-    const uint64_t until = scheduler_.steps() + static_cast<uint64_t>(steps);
-    scheduler_.RunUntil(scheduler_.now() + seconds(1), [&] { return scheduler_.steps() >= until; });
-    CrashAndStart();
-    Run(seconds(11));
-    const auto again = Pop();
-    ASSERT_EQ(Text(again), "a1") << steps;
-    Ack(again[0]);
-  }
-}
-
-TEST_F(PopsTest, Restart_AfterALongHistory_ReadsOnlyTheLastSnapshot) {
-  StartWith("");
-  for (int i = 0; i < 10; ++i) PutMany(128, "a");
-  for (int i = 0; i < 40; ++i) Ack(Pop({.invisible = minutes(12)}).at(31));
-  Run(minutes(11));
-  CrashAndStart();
-  EXPECT_EQ(Next(), "");
-  EXPECT_TRUE(log_.Has("pop is served", "in_flight=1240 records_replayed=3"));
-  Run(minutes(1) + milliseconds(200));
-  EXPECT_EQ(EndAt(kMaster, 0, "%RETRY%G_T"), 1240);
-}
-
-TEST_F(PopsTest, Restart_SlowDisk_IsNotAskedForEachRecordOfTheJournal) {
-  StartWith("");
-  PutMany(101, "a");
-  for (int i = 0; i < 100; ++i) Ack(Pop({.max = 1}).at(0));
-  Run(seconds(6));
-  Crash();
-  broker_host_.disk.SlowReads(milliseconds(20));
-  Start(Options());
-  const MonoTime started = scheduler_.now();
-  const Pending pending = Begin(PopRequest({}));
-  ASSERT_TRUE(Eventually([&] { return pending->has_value(); }));
-  EXPECT_EQ(Got(pending), "a0");
-  EXPECT_LT(scheduler_.now() - started, seconds(2)) << "in virtual time: fewer than 100 reads";
-}
-
-TEST_F(PopsTest, Restart_OlderOffsetFromASlave_IsIgnoredUnlikeALaterCommit) {
-  StartWith("abc");
-  Ask(BatchAckRequest(Pop()));
-  CrashAndStart();
-  CommitOffset("T", 2);
-  EXPECT_EQ(Next(), "");
-  Run(minutes(1));
-  CommitOffset("T", 2);
-  EXPECT_EQ(Next(), "c0");
-}
-
-TEST_F(PopsTest, Restart_DamagedJournal_RepeatsFromTheCommittedOffset) {
-  StartWith("abc");
-  const auto popped = Pop();
-  Ack(popped.at(0));
-  Ack(popped.at(2));
-  Put("d");
-  const int64_t behind_journal = PullAll("T").at(3).log_offset;
-  Stop();
-  constexpr int64_t kIntoTheBody = 50;
-  broker_host_.disk.FlipBit("/data/commitlog/00000000000000000000",
-                            static_cast<uint64_t>(behind_journal - kIntoTheBody), 0);
-  caller_ = NewCaller("client", "10.0.0.2");
-  Start(Options());
-  EXPECT_EQ(Next(), "b0 c0 d0");
-  EXPECT_TRUE(Logged("the journal of pop is incomplete"));
-  CrashAndStart();
-  EXPECT_EQ(Next(), "");
 }
 
 TEST_F(PopsTest, Retention_FileWithMessagesInFlight_GoesAfterTheyAreCopied) {

@@ -136,7 +136,17 @@ TEST_F(QueueKindsTest, Light_BadNames_AreRefused) {
     EXPECT_EQ(One("1", {{kLight, names}}).code, ResponseCode::kMessageIllegal) << Printable(names);
   }
   EXPECT_EQ(One("1", {}, "%LMQ%a").code, ResponseCode::kMessageIllegal);
+  EXPECT_EQ(Send({.topic = "%LMQ%a", .queue_id = 3}).code, ResponseCode::kMessageIllegal);
   EXPECT_EQ(All("T"), Bodies{});
+}
+
+TEST_F(QueueKindsTest, Light_SwitchedOff_ReadersLearnOfTheOption) {
+  Begin(OptionsFor(BrokerRole::kAsyncMaster));
+  const proto::PopMessageRequestHeader pop{.consumer_group = "G", .topic = "%LMQ%a", .max_msg_nums = 1};
+  for (const Command& reply : {Pull({.topic = "%LMQ%a"}), caller_->Call(RequestCode::kPopMessage, pop)}) {
+    EXPECT_EQ(reply.code, ResponseCode::kTopicNotExist);
+    EXPECT_NE(reply.remark.find("enableLmq=true"), std::string::npos) << reply.remark;
+  }
 }
 
 TEST_F(QueueKindsTest, Light_MessageEntersOnce_WhenItEntersItsTopic) {

@@ -45,6 +45,7 @@ orbitmq_test(NAME served_client_test
     request_test.cc
     ordered_test.cc
     pop_consumers_test.cc
+    pop_prefetch_test.cc
     light_queue_test.cc
   DEPS sim_nodes client broker namesrv sim)
 

@@ -119,9 +119,24 @@ TEST_F(LightQueueTest, Push_OnlyNewMessagesAndOneRefused_GetsItAgainAsARetry) {
   EXPECT_EQ(PullAll(kLight).size(), 3U);
 }
 
+// The other special kind of queue. The messages of a batch share one record there.
+TEST_F(LightQueueTest, Push_MessageOfABatchQueueRefused_OnlyItComesAgainAtItsDelayLevel) {
+  CreateTopic("Batches", 1, 6, "+queue.type=BatchCQ");
+  Run(std::chrono::seconds(2));
+  const std::vector<Message> batch = {Saying("a", "Batches"), Saying("refused", "Batches"),
+                                      Saying("c", "Batches")};
+  ASSERT_TRUE(Await<SendResult>([&](auto done) { producer_->SendBatch(batch, {}, done); }).ok());
+  Listen(Reading({"Batches"}));
+  ASSERT_EQ(Heard(3), "a@0 refused@1 c@2");
+  EXPECT_EQ(heard_[0].log_offset(), heard_[2].log_offset());
+  Run(std::chrono::seconds(5));
+  EXPECT_EQ(Places(heard_), "a@0 refused@1 c@2 refused@0");
+}
+
 TEST_F(LightQueueTest, Push_ParentIsCreatedLater_BeginsThen) {
   Listen(Reading({.topic = "%LMQ%late", .parent_topic = "Late"}));
   Run(std::chrono::seconds(2));
+  EXPECT_TRUE(log_.Has("a subscribed topic does not exist", "topic=Late"));
   CreateTopic("Late", 2);
   Run(std::chrono::seconds(2));
   Message message = Saying("z", "Late");
@@ -174,6 +189,7 @@ TEST_F(LightQueueTest, Simple_OneAcknowledgedAndOneReturned_OnlyThatComesAgain) 
               }).ok());
   const Messages again = receive();
   ASSERT_EQ(Places(again), "y@0");
+  EXPECT_EQ(again[0].topic(), "Parent");
   EXPECT_TRUE(ack(again[0]));
   EXPECT_EQ(Places(receive()), "");
   EXPECT_EQ(Offset(kLight, 0, "readers"), 2);

@@ -37,6 +37,7 @@ BrokerNode& PopCluster::AddBroker(const std::string& name, broker::BrokerRole ro
   broker::BrokerOptions options = PairedBrokerOptions(role, spec.ip, namesrv_addr_);
   options.broker_name = name;
   options.enable_retry_topic_v2 = retry_topic_v2;
+  options.enable_lmq = options.enable_multi_dispatch = true;
   return Add<BrokerNode>(spec, std::move(options), [](BrokerNode&, bool) {});
 }
 

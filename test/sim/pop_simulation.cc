@@ -147,7 +147,7 @@ class PopRun final {
                            Millis(random_.Between(0, 4000))};
     // Only quick calls that are alike get prefetched messages.
     const bool quick = node.consumer().options().prefetch && random_.Chance(4, 5);
-    if (quick) options = {options.messages_max % 3 + 1, Millis(1000), options.wait};
+    if (quick) options = {options.messages_max % 3 + 1, Millis(2000), options.wait};
     const Member member{&node, node.incarnation()};
     node.consumer().Receive(
         options, lifetime_.Guard([this, member, options, quick, asked_ms = NowMs()](Result<Messages> got) {

@@ -198,7 +198,7 @@ class ORBITMQ_EXPORT Producer final {
   // `recall_handle` is what SendResult said, also in another process. OK: the broker has noted it. It does
   // not look whether the message is still there, so a second recall is OK, too. Errors:
   //   kInvalidArgument     this is no handle, or that of another topic
-  //   kFailedPrecondition  too late: the time of the message has come
+  //   kFailedPrecondition  the time of the message has come; too late, unless an earlier recall was OK
   //   kPermissionDenied    the broker allows no recalls; Apache's default (recallMessageEnable)
   //   kNotSupported        the broker knows no recalls
   //   kNotFound            the topic does not exist

@@ -152,7 +152,8 @@ class ORBITMQ_EXPORT PullConsumer final {
   // if that end cannot be learned; the broker is asked for it only if an offset is past what was fetched.
   Status Commit(const std::map<MessageQueue, int64_t>& offsets);
 
-  // These three work for any topic and queue.
+  // These three work for any topic and queue. A light message queue must be subscribed or assigned first; it
+  // is queue 0 at each broker of its parent.
 
   // The readable queues of a topic, sorted; at most ClientOptions::route_poll_interval old.
   Result<std::vector<MessageQueue>> Queues(const std::string& topic);

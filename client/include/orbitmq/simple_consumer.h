@@ -33,11 +33,13 @@ struct SimpleConsumerOptions {
   // True: the group gets no further message of a queue until it has acknowledged those that it has. So the
   // messages of a queue come in order, also when they come again. The same in all members of the group.
   bool fifo = false;
-  // True: from a backlog, Receive fetches up to 256 messages more and keeps them for the next calls, as many
-  // as you have taken in the last tenth of a second. That saves round trips if your work is quick. You still
-  // get the whole invisible time, but a message without an ack may come again up to 0.5 s later. What you do
-  // not ask for within 0.5 s goes back to the group. If your process dies, the messages that it kept have
-  // used up one of their tries. Not with `fifo`.
+  // True: from a backlog, Receive fetches up to 256 messages more, as many as you have taken in the last
+  // tenth of a second. It keeps them for the next calls with the same invisible_time, which must be 2 s or
+  // more. That saves round trips if your work is quick. Not with `fifo`.
+  //
+  // You still get the whole invisible time, but a message without an ack may come again up to 0.5 s later.
+  // What you do not ask for within 0.5 s goes back to the group. If that fails, because your process dies or
+  // the broker does not answer in time, these messages have used up a try although you never saw them.
   bool prefetch = false;
   // How long the destructor waits for acks that are under way; 0 .. 1 day.
   Millis shutdown_drain{3000};

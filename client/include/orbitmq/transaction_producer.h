@@ -58,8 +58,9 @@ struct TransactionResult {
   TransactionState state = TransactionState::kUnknown;
   // The text of the exception that the local work threw; empty = none.
   std::string exception;
-  // OK: the broker has done what `state` says. Otherwise it has perhaps not heard of it; then it asks the
-  // checker, and the message is delivered or dropped later. Nothing needs to be done in either case.
+  // OK: the broker has done what `state` says. kFailedPrecondition: a checker or an operator has decided
+  // first, and perhaps otherwise; compare the message's fate with your work. After any other error the broker
+  // has perhaps not heard of it; then it asks the checker, and nothing needs to be done.
   Status ended;
 };
 
