@@ -327,7 +327,9 @@ class Life final : public ModelCluster<RoleChangeTest> {
       if (reply.code != ResponseCode::kSuccess) return Fail(StrCat("a pull at ", next_, ": ", reply.remark));
       Compare(reply.JoinedBody().view());
     }
-    Run(milliseconds(20));  // The slave gets what was read, so that offsets stay valid.
+    // Otherwise a loss of the master could take what was read, and its offsets would be used again.
+    Run(milliseconds(20));
+    if (paired_) Await("the slave to have what was read", [this] { return EndAt(follower_, 0) >= next_; });
     // A broker needs a moment to see that its clock was set.
     if (scheduler_.now() - calm_since_ < 2 * kOverdueAfter) return;
     for (const auto& [key, sent] : sent_) {
@@ -340,7 +342,8 @@ class Life final : public ModelCluster<RoleChangeTest> {
       const auto message = DecodeMessage(records, BodyCheck::kVerifyCrc);
       const auto sent = message.ok() ? sent_.find(std::string(message->body)) : sent_.end();
       if (sent == sent_.end()) return Fail("a message that was not sent");
-      Trace("seen ", sent->first, ", stored at ", ToEpochMillis(message->store_time));
+      Trace("seen ", sent->first, " at log offset ", message->log_offset.value, ", stored at ",
+            ToEpochMillis(message->store_time));
       const std::string wrong = sent->second.See(message->store_time, scheduler_.now());
       if (!wrong.empty()) return Fail(StrCat(sent->first, " ", wrong));
       next_ = message->queue_offset.value + 1;
