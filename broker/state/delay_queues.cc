@@ -82,6 +82,7 @@ void DelayQueues::BeginLevels() {
     const int64_t max = range ? range->max.value : 0;
     level->deliveries.clear();
     level->unsafe.clear();
+    level->set_back = 0;
     MutexLock lock(mutex_);
     const int64_t stored = durable_[number];
     level->next = std::clamp(stored, min, max);
@@ -154,6 +155,7 @@ bool DelayQueues::FillDue(Level& level) {
                                        kDeliveriesMax - level.deliveries.size());
   const int64_t now = parts_.env.clock().WallMillis();
   const int64_t delay = delays_[static_cast<size_t>(level.number) - 1].count();
+  if (units.empty()) level.set_back = 0;  // It says nothing about messages that are still to come.
   for (const store::QueueUnit& unit : units) {
     // A delivery time later than now plus the level's delay comes from another configuration, or the clock
     // was set back. The first such message waits once more for the level's delay, and the others keep their

@@ -91,6 +91,27 @@ TEST_F(RoleChangeTest, Switch_DelayedMessages_AreDeliveredOnce) {
   EXPECT_EQ(EndAt(kSlave, 0), 20);
 }
 
+// Found by seed 2512 of the model of duties.
+TEST_F(RoleChangeTest, Switch_ClockWasSetBackInAnEarlierTerm_ADelayedMessageIsNotEarly) {
+  Start(Master());
+  ASSERT_EQ(CreateTopic("T").code, ResponseCode::kSuccess);
+  StartSlave();
+  ASSERT_EQ(SendAt(kMaster, Delayed(1)), ResponseCode::kSuccess);
+  slave_host_.skew = broker_host_.skew -= std::chrono::hours(24);
+  Run(seconds(25));
+  ASSERT_NO_FATAL_FAILURE(SwitchToSlave());
+  ASSERT_EQ(EndAt(kSlave, 0), 1);
+  ASSERT_TRUE(Eventually([&] { return Follows(kMaster); }));
+  ASSERT_EQ(SendAt(kSlave, Delayed(1)), ResponseCode::kSuccess);
+  slave_host_.skew = broker_host_.skew -= std::chrono::hours(1);
+  ASSERT_EQ(Configure(kSlave, "brokerRole=SLAVE\nbrokerId=1\n").code, ResponseCode::kSuccess);
+  ASSERT_EQ(Configure(kMaster, "brokerRole=ASYNC_MASTER\nbrokerId=0\n").code, ResponseCode::kSuccess);
+  Run(milliseconds(200));
+  EXPECT_EQ(EndAt(kMaster, 0), 1);
+  Run(seconds(2));
+  EXPECT_EQ(EndAt(kMaster, 0), 2);
+}
+
 TEST_F(RoleChangeTest, Promote_TheSlaveIsFarBehind_ADelayedMessageIsNotPassedOver) {
   ASSERT_NO_FATAL_FAILURE(StartSlaveFarBehindADelivery());
   Crash();
