@@ -163,7 +163,12 @@ class PopRun final {
     for (const ReceivedMessage& message : messages) {
       const proto::BatchAck& receipt = client::ReceiptOf(message)->ack;
       const int64_t popped_ms = receipt.pop_time_ms;
-      if (popped_ms < asked_ms) ++prefetched_;
+      if (popped_ms < asked_ms) {
+        ++prefetched_;
+        if (!member.node->consumer().options().prefetch) {
+          world_.facts.findings.Add("pop-content", "a call got a message that was not popped for it");
+        }
+      }
       // The whole invisible time counts from the call, however long before it the message was popped.
       const bool too_old = popped_ms + receipt.invisible_ms < asked_ms + options.invisible_time.count();
       if (too_old || popped_ms > NowMs() || std::ssize(messages) > options.messages_max) {
