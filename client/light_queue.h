@@ -11,8 +11,6 @@
 
 namespace orbitmq::client {
 
-inline bool IsLightQueue(std::string_view topic) { return topic.starts_with(names::kLmqPrefix); }
-
 // The error for a light queue whose parent topic was not named.
 Status NeedsParentTopic(std::string_view light_queue);
 

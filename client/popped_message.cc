@@ -21,7 +21,7 @@ class ReceiptDealer final {
     for (; queue_ < queues_.size(); ++queue_, index_ = 0, receipt_.reset()) {
       const proto::PoppedQueue& queue = queues_[queue_];
       // The records of a light message queue have the queue and offset of the topic that they were sent to.
-      const bool light = shared_.topic.starts_with(names::kLmqPrefix);
+      const bool light = IsLightQueue(shared_.topic);
       while (index_ < queue.offsets.size()) {
         const size_t index = index_++;
         if (light || (queue.queue_id == rep.view.queue_id && queue.offsets[index] == rep.queue_offset)) {
@@ -104,8 +104,7 @@ PoppedRecords DecodePopped(const net::PopReply& reply, const MessageQueue& from,
                         .revive_queue = reply.header.revive_qid},
                        std::move(popper.routed_as));
   // In a light message queue only their places in the reply tell the records apart.
-  const bool may_skip =
-      reply.header.revive_qid != proto::kOrderedReviveQueue && !from.topic.starts_with(names::kLmqPrefix);
+  const bool may_skip = reply.header.revive_qid != proto::kOrderedReviveQueue && !IsLightQueue(from.topic);
   PoppedRecords out;
   for (Bytes rest = reply.body; !rest.empty();) {
     PulledRecords part = DecodePulled(rest, from, 0, [&dealer](ReceivedRep& rep) { dealer.Deal(rep); });

@@ -38,11 +38,6 @@ HostAddress HostOfReply(std::string_view text) {
   return host.ok() ? *host : HostAddress{};
 }
 
-bool HoldsBatch(const MessageView& view) {
-  constexpr int32_t kBoth = sys_flag::kNeedUnwrap | sys_flag::kInnerBatch;
-  return (view.sys_flag & kBoth) == kBoth;
-}
-
 // Splits one record of a topic with batch queues into its messages, which have consecutive offsets.
 Status ExpandBatch(const ReceivedRep& outer, std::vector<ReceivedMessage>& out) {
   Bytes body = outer.bytes;
@@ -64,10 +59,7 @@ Status ExpandBatch(const ReceivedRep& outer, std::vector<ReceivedMessage>& out) 
     // copy.
     inner.bytes = body;
     inner.plain_body = outer.bytes;
-    inner.view.body = entry.body;
-    inner.view.properties = entry.properties;
-    inner.view.flag = entry.flag;
-    inner.view.sys_flag &= ~(sys_flag::kNeedUnwrap | sys_flag::kInnerBatch | sys_flag::kCompressed);
+    inner.view = AsSingle(outer.view, entry);
     inner.queue_offset = offset++;
     FillDerived(inner);
     out.push_back(ReceivedRep::Make(std::move(inner)));

@@ -391,4 +391,17 @@ Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entrie
   return entries;
 }
 
+bool HoldsBatch(const MessageView& record) {
+  constexpr int32_t kBoth = sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
+  return (record.sys_flag & kBoth) == kBoth;
+}
+
+MessageView AsSingle(MessageView batch, const BatchEntry& message) {
+  batch.sys_flag &= ~(sys_flag::kInnerBatch | sys_flag::kNeedUnwrap | sys_flag::kCompressed);
+  batch.flag = message.flag;
+  batch.body = message.body;
+  batch.properties = message.properties;
+  return batch;
+}
+
 }  // namespace orbitmq

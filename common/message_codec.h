@@ -176,4 +176,10 @@ void AppendBatchEntry(const BatchEntry& entry, std::string& out);
 // kCorrupt if a length is invalid; kResourceExhausted if there are more than `entries_max` entries.
 Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entries_max);
 
+// Whether the body of a record, once it is decompressed, is such a batch (docs/STORE_FORMAT.md "Batch
+// queues").
+bool HoldsBatch(const MessageView& record);
+// One of its messages as if it were a record, with the offsets of the batch.
+MessageView AsSingle(MessageView batch, const BatchEntry& message);
+
 }  // namespace orbitmq

@@ -73,6 +73,8 @@ bool IsPredefinedGroup(std::string_view group);
 
 inline bool IsRetryTopic(std::string_view topic) { return topic.starts_with(names::kRetryPrefix); }
 inline bool IsDlqTopic(std::string_view topic) { return topic.starts_with(names::kDlqPrefix); }
+// Light message queues, and the groups that read them, have names with a prefix.
+inline bool IsLightQueue(std::string_view name) { return name.starts_with(names::kLmqPrefix); }
 std::string RetryTopic(std::string_view group);
 std::string DlqTopic(std::string_view group);
 std::string ReplyTopic(std::string_view cluster);

@@ -16,20 +16,11 @@ int32_t MessageCountOf(const MessageView& record) {
 }
 
 std::vector<BatchEntry> InnerMessagesOf(const MessageView& record) {
-  constexpr int32_t kOpen = sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
-  if ((record.sys_flag & (kOpen | sys_flag::kCompressed)) != kOpen) return {};
+  if (!HoldsBatch(record) || (record.sys_flag & sys_flag::kCompressed) != 0) return {};
   const auto count = static_cast<size_t>(MessageCountOf(record));
   auto messages = DecodeBatch(record.body, count);
   if (!messages.ok() || messages->size() != count) return {};
   return *std::move(messages);
-}
-
-MessageView AsSingle(MessageView batch, const BatchEntry& message) {
-  batch.sys_flag &= ~(sys_flag::kInnerBatch | sys_flag::kNeedUnwrap);
-  batch.flag = message.flag;
-  batch.body = message.body;
-  batch.properties = message.properties;
-  return batch;
 }
 
 RecordFields FieldsOf(const MessageView& record) {

@@ -23,9 +23,6 @@ int32_t MessageCountOf(const MessageView& record);
 // only the application understands.
 std::vector<BatchEntry> InnerMessagesOf(const MessageView& record);
 
-// One of them as if it were a record, with the log offset of the batch.
-MessageView AsSingle(MessageView batch, const BatchEntry& message);
-
 // What AppendRecord needs to encode the record again.
 RecordFields FieldsOf(const MessageView& record);
 

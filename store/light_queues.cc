@@ -24,8 +24,8 @@ std::vector<std::string_view> CommaList(std::string_view properties, std::string
 bool IsLightName(std::string_view name) {
   constexpr size_t kNameBytesMax = 255;
   const auto illegal = [](char c) { return c == '/' || static_cast<unsigned char>(c) < ' '; };
-  return name.starts_with(names::kLmqPrefix) && name.size() <= kNameBytesMax &&
-         std::ranges::none_of(name, illegal) && IsUtf8(name) &&
+  return IsLightQueue(name) && name.size() <= kNameBytesMax && std::ranges::none_of(name, illegal) &&
+         IsUtf8(name) &&
          name.find("@%LMQ%") ==
              std::string_view::npos;  // It parts the queue from the group in keys of offsets.
 }

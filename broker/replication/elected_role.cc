@@ -226,8 +226,7 @@ Status ElectedRole::TakeOver(int32_t epoch) {
 // not, and nobody could read them.
 void ElectedRole::RestoreTopics() {
   const auto unknown = [this](const std::string& topic) {
-    return !IsSystemTopic(topic) && !topic.starts_with(names::kLmqPrefix) &&
-           parts_.topics.Find(topic) == nullptr;
+    return !IsSystemTopic(topic) && !IsLightQueue(topic) && parts_.topics.Find(topic) == nullptr;
   };
   if (std::ranges::none_of(parts_.store.Topics(),
                            [&unknown](const auto& topic) { return unknown(*topic); })) {

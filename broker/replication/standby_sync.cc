@@ -244,8 +244,7 @@ void StandbySync::DropDeleted() {
   if (!basis.following || basis.generation != parts_.store.replication().generation()) return;
   std::set<std::string> gone;
   for (const auto& topic : parts_.store.Topics()) {
-    const bool kept =
-        masters_topics_.contains(*topic) || IsSystemTopic(*topic) || topic->starts_with(names::kLmqPrefix);
+    const bool kept = masters_topics_.contains(*topic) || IsSystemTopic(*topic) || IsLightQueue(*topic);
     if (!kept) gone.insert(*topic);
   }
   for (const std::string& topic : gone) {

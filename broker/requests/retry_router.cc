@@ -33,7 +33,7 @@ Result<MessageView> MessageIn(std::string_view record, std::string_view id) {
   std::erase_if(messages, [id](const BatchEntry& one) {
     return FindProperty(one.properties, property::kUniqueKey) != id;
   });
-  if (messages.size() == 1) return store::AsSingle(*view, messages[0]);
+  if (messages.size() == 1) return AsSingle(*view, messages[0]);
   return Status(StatusCode::kNotFound, "originMsgId names no single message of this inner batch");
 }
 

@@ -74,8 +74,8 @@ std::map<std::string, std::shared_ptr<const TopicIntake>> BrokerStats::Intakes()
 
 void BrokerStats::Got(std::string_view topic, std::string_view group, int64_t messages, int64_t bytes) {
   // There are too many light message queues and groups for figures of their own.
-  if (topic.starts_with(names::kLmqPrefix)) topic = names::kLmqPrefix;
-  if (group.starts_with(names::kLmqPrefix)) group = names::kLmqPrefix;
+  if (IsLightQueue(topic)) topic = names::kLmqPrefix;
+  if (IsLightQueue(group)) group = names::kLmqPrefix;
   got_.Add(static_cast<uint64_t>(messages));
   get_found_.Add();
   transferred_.Add(static_cast<uint64_t>(messages));

@@ -45,7 +45,7 @@ void Describe(PutMessage& copy, const PopQueue& queue, const MessageView& origin
   add(kPopOriginProperty, OriginText(queue, offset, message));
   add(property::kFirstPopTime, StrCat(message.pop_ms));
   // Otherwise nothing would tell the topic that the message was sent to.
-  if (queue.queue.topic.starts_with(names::kLmqPrefix)) add(property::kRetryTopic, original.topic);
+  if (IsLightQueue(queue.queue.topic)) add(property::kRetryTopic, original.topic);
   if (message.copy != PopCopy::kDeadLetters) return;
   add(property::kRetryTopic, proto::PoppedTopic(queue.queue.topic, queue.group));
   add(property::kOriginMessageId, EncodeOffsetMessageId({original.store_host, original.log_offset}));

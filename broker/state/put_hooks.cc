@@ -76,7 +76,7 @@ std::optional<PutRefusal> RefuseInnerBatch(PutMessage& message, const PutContext
 }
 
 std::optional<PutRefusal> RefuseBadLightQueues(PutMessage& message, const PutContext& context) {
-  const bool direct = message.topic.starts_with(names::kLmqPrefix);
+  const bool direct = IsLightQueue(message.topic);
   if (!(direct || message.system.light_queues) || !context.options.Get()->enable_lmq) return std::nullopt;
   constexpr int32_t kIllegal = proto::ResponseCode::kMessageIllegal;
   if (direct) return PutRefusal{kIllegal, "send to a topic, and name light queues in INNER_MULTI_DISPATCH"};

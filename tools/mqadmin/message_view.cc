@@ -106,10 +106,9 @@ Result<std::vector<ShownMessage>> DecodeMessages(std::string_view records, std::
 }
 
 std::vector<ShownMessage> SplitBatches(std::vector<ShownMessage> records, int64_t from) {
-  constexpr int32_t kBatch = sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
   std::vector<ShownMessage> messages;
   for (ShownMessage& record : records) {
-    if ((record.view.sys_flag & kBatch) != kBatch || !AddMessagesOf(record, from, messages)) {
+    if (!HoldsBatch(record.view) || !AddMessagesOf(record, from, messages)) {
       messages.push_back(std::move(record));
     }
   }
