@@ -170,7 +170,7 @@ void BrokerProcess::MakeExecutors() {
     read_.push_back(env_.NewExecutor({StrCat("bk-read", i), ExecutorKind::kMayBlock}));
   }
   house_ = env_.NewExecutor({"bk-house", ExecutorKind::kCpu});
-  disk_ = env_.NewExecutor({"bk-disk", ExecutorKind::kMayBlock});
+  disk_ = env_.NewExecutor({"bk-disk", ExecutorKind::kMayBlock, Urgency::kBackground});
   admin_ = env_.NewExecutor({"bk-admin", ExecutorKind::kMayBlock});
 }
 

@@ -49,9 +49,16 @@ enum class ExecutorKind : uint8_t {
   kMayBlock,  // May wait for the disk or for host names.
 };
 
+// Which thread goes first when there are too few processors. It changes no thread's share of them.
+enum class Urgency : uint8_t {
+  kNormal,
+  kBackground,  // Gives way to a thread that wakes up. For work whose milliseconds no request waits for.
+};
+
 struct ExecutorOptions {
   std::string name;  // The name of the thread (15 characters), also used in logs.
   ExecutorKind kind = ExecutorKind::kCpu;
+  Urgency urgency = Urgency::kNormal;
 };
 
 // A serial executor: tasks run one at a time, in the order in which they were posted.

@@ -34,6 +34,7 @@ enum class Access : uint8_t {
   kWillNeed,  // Soon: start to read them into the page cache.
   kDontNeed,  // Not again: clean pages may leave the page cache.
   kRandom,    // In random order: do not read ahead in this open file.
+  kWillSync,  // They stay as they are: start to write them to the disk. Only Sync makes them durable.
 };
 
 // An open regular file. Errors name the operation, the path and the reason: kResourceExhausted for ENOSPC,

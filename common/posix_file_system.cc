@@ -234,6 +234,12 @@ class PosixFile final : public File {
   }
 
   void Advise(uint64_t offset, uint64_t count, Access access) override {
+    if (access == Access::kWillSync) {
+      // This does not wait, so it does not consume an error of the disk either: fdatasync reports that.
+      (void)::sync_file_range(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(count),
+                              SYNC_FILE_RANGE_WRITE);
+      return;
+    }
     const int advice = access == Access::kWillNeed   ? POSIX_FADV_WILLNEED
                        : access == Access::kDontNeed ? POSIX_FADV_DONTNEED
                                                      : POSIX_FADV_RANDOM;

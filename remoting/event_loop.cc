@@ -7,6 +7,7 @@
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -120,6 +121,24 @@ Status NoThread() {
           StrCat("cannot start a thread: this user or container has as many as it may; raise the limit of "
                  "processes (ulimit -u, ",
                  Now(RLIMIT_NPROC), "; TasksMax of systemd, --pids-limit of Docker)")};
+}
+
+// Asks for time slices longer than the default of at most 3 ms. From Linux 6.12 on, a thread that wakes up
+// preempts one with longer slices; older kernels ignore the request. Unlike a low priority it lets no thread
+// starve while it holds a lock that others need (decision 0110).
+void GiveWayToOthers() {
+  // The first version of the kernel's sched_attr. C libraries before glibc 2.41 do not declare it.
+  struct {
+    uint32_t size, policy;
+    uint64_t flags;
+    int32_t nice;
+    uint32_t priority;
+    uint64_t slice_ns, deadline_ns, period_ns;
+  } scheduling{};
+  if (syscall(SYS_sched_getattr, 0, &scheduling, sizeof(scheduling), 0) != 0) return;
+  if (scheduling.policy != SCHED_OTHER) return;  // The operator has chosen something else.
+  scheduling.slice_ns = 8'000'000;
+  (void)syscall(SYS_sched_setattr, 0, &scheduling, 0);  // A refusal only costs latency.
 }
 
 }  // namespace
@@ -352,6 +371,7 @@ void ThreadExecutor::Run() {
   current_executor = this;
   // The kernel accepts at most 15 characters.
   pthread_setname_np(pthread_self(), options_.name.substr(0, 15).c_str());
+  if (options_.urgency == Urgency::kBackground) GiveWayToOthers();
   for (;;) {
     queue_.RunTasks();
     if (queue_.next_timer() != kNever) queue_.RunTimers(SteadyNow());

@@ -216,6 +216,15 @@ Status CommitLog::SyncRange(LogOffset from, LogOffset to) {
   return {};
 }
 
+void CommitLog::StartWriteback(LogOffset from, LogOffset to) {
+  const auto all = segments();
+  for (const auto& segment : *all) {
+    const LogOffset begin = std::max(from, segment->begin());
+    const LogOffset end = std::min(to, segment->end());
+    if (begin < end) segment->Advise(begin, end, Access::kWillSync);
+  }
+}
+
 Status CommitLog::PrepareSpare() {
   LogOffset begin;
   {

@@ -56,6 +56,8 @@ class CommitLog final {
 
   // --- the executor that syncs the log
   Status SyncRange(LogOffset from, LogOffset to);
+  // Starts to write the range to the disk, and does not wait for the result.
+  void StartWriteback(LogOffset from, LogOffset to);
   void RaiseFlushed(LogOffset to) { flushed_.store(to.value, std::memory_order_release); }
 
   // --- replication

@@ -1,9 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/flusher.h"
 
+#include <algorithm>
+
 #include "common/planted_bug.h"
 
 namespace orbitmq::store {
+namespace {
+
+// Less than this costs the next sync little.
+constexpr int64_t kWritebackBytesMin = int64_t{192} << 10;
+// Bounds the number of pieces when the log grows fast.
+constexpr Duration kWritebackAfter = std::chrono::milliseconds(4);
+// The last page is left alone, whatever its size: on some disks an append to it would wait for its write.
+constexpr int64_t kPageBytesMax = int64_t{64} << 10;
+
+}  // namespace
 
 Flusher::Flusher(Parts parts)
     : parts_(std::move(parts)), pulse_(parts_.flush_executor, [this] { return Step(); }) {}
@@ -18,7 +30,22 @@ void Flusher::ArmTimer() {
 }
 
 void Flusher::SignalAppended() {
-  if (parts_.options.flush_mode == FlushMode::kSync || !parts_.waiters.empty()) pulse_.Signal();
+  if (parts_.options.flush_mode == FlushMode::kSync || !parts_.waiters.empty()) return pulse_.Signal();
+  if (parts_.commit_log.appended() - handed_over() < kWritebackBytesMin || writeback_armed_.exchange(true)) {
+    return;
+  }
+  parts_.flush_executor.PostAt(parts_.clock.Monotonic() + kWritebackAfter, [this] { WriteBack(); }).Detach();
+}
+
+LogOffset Flusher::handed_over() const {
+  return std::max(parts_.commit_log.flushed(), LogOffset{written_back_.load(std::memory_order_relaxed)});
+}
+
+void Flusher::WriteBack() {
+  const LogOffset to = parts_.commit_log.appended() + -kPageBytesMax;
+  if (!parts_.gate.failed()) parts_.commit_log.StartWriteback(handed_over(), to);
+  written_back_.store(to.value, std::memory_order_relaxed);
+  writeback_armed_.store(false);
 }
 
 void Flusher::FlushTo(LogOffset to, Task then) {
@@ -65,6 +92,7 @@ bool Flusher::Flush(LogOffset from, LogOffset to) {
     return false;
   }
   parts_.commit_log.RaiseFlushed(to);
+  written_back_.store(to.value, std::memory_order_relaxed);  // It falls if the log was cut.
   flush_count_.fetch_add(1, std::memory_order_relaxed);
   return true;
 }

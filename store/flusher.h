@@ -19,6 +19,8 @@ namespace orbitmq::store {
 // flush_interval or when an append waits for it. While one fdatasync runs, the next batch gathers, and the
 // next fdatasync covers all of it. Under SYNC_FLUSH the flusher runs on the log executor, which syncs each
 // batch right after writing it; that saves each waiting append two hops between threads (decision 0019).
+// Between two syncs of ASYNC_FLUSH it hands what has gathered to the disk in small pieces, because the
+// kernel's work for many megabytes at once holds up appends for milliseconds (decision 0110).
 //
 // Threads: Start on Parts::flush_executor; the others from any. Invariant: `flushed` is raised after
 // fdatasync returned, never before; after a failed fdatasync it is never raised again (fail-stop).
@@ -52,9 +54,14 @@ class Flusher final {
   Progress Step();
   bool Flush(LogOffset from, LogOffset to);
   void ArmTimer();
+  // Up to here the disk has been asked to write the log.
+  LogOffset handed_over() const;
+  void WriteBack();
 
   Parts parts_;
   std::atomic<int64_t> flush_count_{0};
+  std::atomic<int64_t> written_back_{0};
+  std::atomic<bool> writeback_armed_{false};
   Timer timer_;
   Pulse pulse_;
 };

@@ -12,10 +12,10 @@ namespace orbitmq::store {
 // destroyed.
 struct StoreExecutors final {
   StoreExecutors(Env& env, FlushMode flush_mode)
-      : log(env.NewExecutor({.name = "store-log", .kind = ExecutorKind::kMayBlock})),
-        flush(env.NewExecutor({.name = "store-flush", .kind = ExecutorKind::kMayBlock})),
-        dispatch(env.NewExecutor({.name = "store-dispatch", .kind = ExecutorKind::kMayBlock})),
-        disk(env.NewExecutor({.name = "store-disk", .kind = ExecutorKind::kMayBlock})),
+      : log(env.NewExecutor({"store-log", ExecutorKind::kMayBlock})),
+        flush(env.NewExecutor({"store-flush", ExecutorKind::kMayBlock, Urgency::kBackground})),
+        dispatch(env.NewExecutor({"store-dispatch", ExecutorKind::kMayBlock})),
+        disk(env.NewExecutor({"store-disk", ExecutorKind::kMayBlock, Urgency::kBackground})),
         sync(flush_mode == FlushMode::kSync ? *log : *flush),
         expiry(flush_mode == FlushMode::kSync ? *flush : *log) {}
   void Stop() {

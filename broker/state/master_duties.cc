@@ -26,13 +26,14 @@ struct Row {
   std::string_view executor;  // Its name.
   std::string_view file;      // What Save writes, below storePathRootDir.
   Result<std::unique_ptr<MasterDuty>> (*load)(MasterDuty::Parts parts);
+  Urgency urgency = Urgency::kNormal;
 };
 
 // Every duty of a master. A new one is a class of its own and a line here.
 constexpr Row kDuties[] = {
-    {"bk-delay", "config/delayOffset.json", LoadDuty<DelayQueues>},
+    {"bk-delay", "config/delayOffset.json", LoadDuty<DelayQueues>, Urgency::kBackground},
     {"bk-trans", "orbitmq/ended_transactions.json", LoadDuty<Transactions>},
-    {"bk-timer", "config/timercheck", LoadDuty<Timers>},
+    {"bk-timer", "config/timercheck", LoadDuty<Timers>, Urgency::kBackground},
     {"bk-pop", {}, LoadDuty<Pops>},
 };
 
@@ -58,7 +59,7 @@ Result<std::unique_ptr<MasterDuties>> MasterDuties::Load(const MasterDuty::Broke
   const std::string root = broker.options.Get()->store_path_root_dir;
   auto duties = std::make_unique<MasterDuties>();
   for (const Row& row : kDuties) {
-    auto executor = broker.env.NewExecutor({std::string(row.executor), ExecutorKind::kMayBlock});
+    auto executor = broker.env.NewExecutor({std::string(row.executor), ExecutorKind::kMayBlock, row.urgency});
     auto duty = row.load({broker, *executor, StrCat(root, "/", row.file)});
     if (!duty.ok()) return duty.status();
     duties->Add(std::move(executor), *std::move(duty));

@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
 #include <chrono>
 #include <thread>
 #include <vector>
@@ -17,6 +22,25 @@ class ExecutorTest : public testing::TestWithParam<ExecutorKind> {
   ExecutorTest() : executor_(ThreadExecutor::New({"test", GetParam()}).value()) {}
   std::unique_ptr<ThreadExecutor> executor_;
 };
+
+TEST_P(ExecutorTest, Background_HasLongerSlicesAndTheOperatorsPriority) {
+  const auto slice_ns = [] {
+    std::array<uint64_t, 6> sched_attr{};
+    EXPECT_EQ(syscall(SYS_sched_getattr, 0, sched_attr.data(), sizeof(sched_attr), 0), 0);
+    return sched_attr[3];
+  };
+  uint64_t usual = 0;
+  std::unique_ptr<ThreadExecutor> background;
+  RunOn(*executor_, [&] {
+    usual = slice_ns();
+    EXPECT_EQ(setpriority(PRIO_PROCESS, 0, 19), 0);  // Of this thread, and those that it starts.
+    background = ThreadExecutor::New({"background", GetParam(), Urgency::kBackground}).value();
+  });
+  RunOn(*background, [&] {
+    EXPECT_EQ(slice_ns() > usual, usual > 0);  // Before Linux 6.12 both are 0.
+    EXPECT_EQ(getpriority(PRIO_PROCESS, 0), 19);
+  });
+}
 
 TEST_P(ExecutorTest, Post_RunsInOrderOnTheExecutor) {
   std::vector<int> order;
