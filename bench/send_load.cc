@@ -8,7 +8,6 @@
 
 #include "common/bytes.h"
 #include "common/check.h"
-#include "common/message_id.h"
 #include "common/message_properties.h"
 #include "common/names.h"
 #include "common/strings.h"
@@ -36,9 +35,21 @@ constexpr int32_t kOpaquePlaceholder = 1'999'999'999;
 constexpr int64_t kQueueOffsetPlaceholder = 979'797'979'797'979;
 constexpr int64_t kLogOffsetPlaceholder = 969'696'969'696'969;
 constexpr size_t kOffsetDigits = 15;
+constexpr size_t kLogOffsetHexDigits = 16;  // At the end of an offset message id.
+
+// The text from behind `key` up to the next quote; empty if there is none.
+std::string_view ScanField(std::string_view json_header, std::string_view key) {
+  const size_t at = json_header.find(key);
+  if (at == std::string_view::npos) return {};
+  const std::string_view rest = json_header.substr(at + key.size());
+  return rest.substr(0, rest.find('"'));
+}
 
 void PutOffset(char* to, int64_t offset) {
-  for (size_t i = kOffsetDigits; i-- > 0; offset /= 10) to[i] = static_cast<char>('0' + offset % 10);
+  char digits[kOffsetDigits];
+  const auto [end, error] = std::to_chars(digits, digits + kOffsetDigits, offset);
+  std::memset(to, '0', kOffsetDigits);
+  if (error == std::errc()) std::copy_backward(digits, end, to + kOffsetDigits);
 }
 
 }  // namespace
@@ -125,9 +136,15 @@ std::optional<ScannedReply> ScanReplyHeader(std::string_view json_header) {
   const auto code = std::from_chars(json_header.data() + kCode.size(), end, scanned.code);
   if (code.ec != std::errc()) return std::nullopt;
   // Inside a string the quote would be escaped, and nothing else at any depth has that key.
-  const size_t at = json_header.rfind(kOpaque);
+  // Few texts have a "q", and searching for one letter is quick.
+  constexpr size_t kToLetter = kOpaque.find('q');
+  size_t at = json_header.find('q', kToLetter);
+  while (at != std::string_view::npos && json_header.substr(at - kToLetter, kOpaque.size()) != kOpaque) {
+    at = json_header.find('q', at + 1);
+  }
   if (at == std::string_view::npos) return std::nullopt;
-  const auto opaque = std::from_chars(json_header.data() + at + kOpaque.size(), end, scanned.opaque);
+  const auto opaque =
+      std::from_chars(json_header.data() + at - kToLetter + kOpaque.size(), end, scanned.opaque);
   if (opaque.ec != std::errc()) return std::nullopt;
   return scanned;
 }
@@ -225,11 +242,18 @@ void SendLoad::OnReply(const proto::FrameView& frame, MonoTime now) {
   if (scanned && scanned->code == proto::ResponseCode::kSuccess) {
     const Slot* slot = plan_.transactions ? SlotOf(scanned->opaque) : nullptr;
     if (slot == nullptr || slot->committing) return Settle(scanned->opaque, Status(), now);
+    if (Commit(scanned->opaque, ScanField(frame.header, "msgId\":\""),
+               ScanField(frame.header, "queueOffset\":\""))) {
+      return;
+    }
   }
   const auto view = decoder_.Decode(frame);
   if (!view.ok()) return tally_.CountError(view.status());
   if (!view->response()) return;  // A request of the broker; nothing that matters here.
-  if (plan_.transactions && Commit(*view)) return;
+  if (plan_.transactions && view->code == proto::ResponseCode::kSuccess &&
+      Commit(view->opaque, view->Ext("msgId").value_or(""), view->Ext("queueOffset").value_or(""))) {
+    return;
+  }
   Settle(view->opaque, proto::StatusFromResponse(view->code, view->remark), now);
 }
 
@@ -239,13 +263,15 @@ SendLoad::Slot* SendLoad::SlotOf(int32_t opaque) {
   return slots_[index].opaque == opaque ? &slots_[index] : nullptr;
 }
 
-bool SendLoad::Commit(const proto::CommandView& reply) {
-  Slot* slot = SlotOf(reply.opaque);
-  if (slot == nullptr || reply.code != proto::ResponseCode::kSuccess || slot->committing) return false;
-  const auto id = DecodeOffsetMessageId(reply.Ext("msgId").value_or(""));
-  const auto queue_offset = ParseInt<int64_t>(reply.Ext("queueOffset").value_or(""));
-  if (!id.ok() || !queue_offset) return false;
-  commit_.AppendTo(commits_, {reply.opaque, *queue_offset, id->log_offset});
+bool SendLoad::Commit(int32_t opaque, std::string_view message_id, std::string_view queue_offset) {
+  Slot* slot = SlotOf(opaque);
+  if (slot == nullptr || slot->committing || message_id.size() <= kLogOffsetHexDigits) return false;
+  LogOffset at;
+  const char* const id_end = message_id.data() + message_id.size();
+  const auto offset = ParseInt<int64_t>(queue_offset);
+  if (!offset || std::from_chars(id_end - kLogOffsetHexDigits, id_end, at.value, 16).ptr != id_end)
+    return false;
+  commit_.AppendTo(commits_, {opaque, *offset, at});
   slot->committing = true;
   return true;
 }

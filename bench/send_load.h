@@ -101,7 +101,7 @@ class SendLoad final : private ConnectionEvents {
   void OnReply(const proto::FrameView& frame, MonoTime now);
   Slot* SlotOf(int32_t opaque);  // Null: the request is not under way any more.
   // Commits the half message that was just stored. False: the reply is about a commit, or tells no offset.
-  bool Commit(const proto::CommandView& reply);
+  bool Commit(int32_t opaque, std::string_view message_id, std::string_view queue_offset);
   void Settle(int32_t opaque, const Status& status, MonoTime now);
   void Pump();
   void Fill(std::string& out, MonoTime now);
