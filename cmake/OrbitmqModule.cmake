@@ -35,6 +35,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC 12 reports overlapping copies inside std::string that cannot happen (GCC bug 105651).
     target_compile_options(orbitmq_flags INTERFACE -Wno-restrict)
   endif()
+  if(ORBITMQ_UNITE AND NOT ORBITMQ_SANITIZE)
+    # United sources use up GCC's allowance for inlining, and then even the move of a string is a call.
+    target_compile_options(orbitmq_flags INTERFACE --param=inline-unit-growth=120)
+  endif()
   if(ORBITMQ_SANITIZE)
     # GCC's own manual: the sanitizers' instrumentation makes this warning unreliable.
     target_compile_options(orbitmq_flags INTERFACE -Wno-maybe-uninitialized)

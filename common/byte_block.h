@@ -18,12 +18,21 @@ class ByteBlock final {
   static constexpr size_t kBytes = 16;
   // All kBytes from `at` on must be readable.
   explicit ByteBlock(const char* at) { std::memcpy(&bytes_, at, kBytes); }
+  // Half of the bytes from each of two places.
+  ByteBlock(const char* first, const char* second) {
+    uint64_t low = 0;
+    uint64_t high = 0;
+    std::memcpy(&low, first, sizeof(low));
+    std::memcpy(&high, second, sizeof(high));
+    bytes_ = reinterpret_cast<Vector>(Halves{low, high});
+  }
 
   uint32_t Equal(char wanted) const { return BitsOf(bytes_ == static_cast<uint8_t>(wanted)); }
   uint32_t Below(uint8_t limit) const { return BitsOf(bytes_ < limit); }
 
  private:
   using Vector = uint8_t __attribute__((vector_size(kBytes)));
+  using Halves = uint64_t __attribute__((vector_size(kBytes)));
   template <class Answers>
   static uint32_t BitsOf(Answers answers) {
 #if defined(__SSE2__)

@@ -101,11 +101,15 @@ size_t FindPiece(std::string_view properties, std::string_view name, size_t from
     while (from < end && !begins_at(from)) ++from;
     return from < end ? from : std::string_view::npos;
   }
+  const auto marks = [text, first = name.front(), behind = text + name.size()](size_t block) {
+    return ByteBlock(text + block).Equal(first) & ByteBlock(behind + block).Equal(kPropertyNameEnd);
+  };
+  const size_t last = end - ByteBlock::kBytes;  // This block overlaps the one before.
   for (; from < end; from += ByteBlock::kBytes) {
-    const size_t block = std::min(from, end - ByteBlock::kBytes);  // The last one overlaps.
-    const uint32_t marked = ByteBlock(text + block).Equal(name.front()) &
-                            ByteBlock(text + block + name.size()).Equal(kPropertyNameEnd);
-    for (uint32_t left = marked >> (from - block); left != 0; left &= left - 1) {
+    uint32_t left = 0;
+    while (from < last && (left = marks(from)) == 0) from += ByteBlock::kBytes;
+    if (from >= last) left = marks(last) >> (from - last);
+    for (; left != 0; left &= left - 1) {
       if (const size_t at = from + std::countr_zero(left); begins_at(at)) return at;
     }
   }

@@ -38,7 +38,7 @@ Status AppendQueue::RefusalOfFollower() {
       .WithPersisted(Persisted::kNo);
 }
 
-void AppendQueue::Push(AppendRequest request) {
+void AppendQueue::Push(AppendRequest&& request) {
   if (Status s = parts_.gate.Check(request.room); !s.ok()) {
     request.done(s);
     return;

@@ -39,7 +39,7 @@ class AppendQueue final {
   };
   explicit AppendQueue(Parts parts);
 
-  void Push(AppendRequest request);
+  void Push(AppendRequest&& request);
   // A closed queue refuses every append. An append that comes while Close runs is either accepted and counts
   // in drained(), or refused. A follower's queue is closed from the beginning. Threads: any.
   void Close();

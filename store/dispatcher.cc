@@ -15,13 +15,16 @@ constexpr size_t kWriteOutQueues = 64;
 constexpr size_t kSweptBusy = 2;
 constexpr size_t kSweptIdle = 32;
 
-// Another processor wrote the records, so waiting for their bytes is much of the work. This asks for the head
-// of the record after the first one of `records`, and for its properties if it is of the same size.
+// Another processor wrote the records, so waiting for their bytes is much of the work. This asks for the
+// bytes around the end of the next record but one, assuming that the records are of one size.
 void PrefetchNext(std::string_view records, int32_t first_bytes) {
   constexpr int64_t kLineBytes = 64;
-  const int64_t next = first_bytes;
-  for (const int64_t at : {next, next + kLineBytes, 2 * next - 3 * kLineBytes, 2 * next - 2 * kLineBytes,
-                           2 * next - kLineBytes}) {
+  constexpr int64_t kLinesBefore = 5;
+  constexpr int64_t kLinesBehind = 2;
+  // The properties of one record lie right before the head of the following one.
+  const int64_t boundary = int64_t{3} * first_bytes;
+  for (int64_t line = -kLinesBefore; line < kLinesBehind; ++line) {
+    const int64_t at = boundary + line * kLineBytes;
     if (at >= 0 && at < std::ssize(records)) __builtin_prefetch(records.data() + at);
   }
 }

@@ -167,8 +167,9 @@ uint64_t IndexFile::EntryAt(int32_t number) const {
   return MappedBytes(shape_) + kEntryBytes * static_cast<uint64_t>(number);
 }
 
-void IndexFile::Put(int32_t hash, LogOffset at, WallTime store_time) {
+bool IndexFile::Put(int32_t hash, LogOffset at, WallTime store_time) {
   const MutexLock lock(mutex_);
+  if (header_.next_entry >= shape_.entries) return false;
   const int64_t time_ms = ToEpochMillis(store_time);
   const int32_t slot = SlotOf(hash);
   int32_t previous = pending_heads_.Find(slot);
@@ -176,11 +177,12 @@ void IndexFile::Put(int32_t hash, LogOffset at, WallTime store_time) {
   if (previous <= 0 || previous >= header_.next_entry) previous = 0;
   int64_t seconds = header_.begin_time_ms <= 0 ? 0 : (time_ms - header_.begin_time_ms) / 1000;
   seconds = std::clamp<int64_t>(seconds, 0, std::numeric_limits<int32_t>::max());
-  ByteWriter writer(pending_);
-  writer.Write<int32_t>(hash);
-  writer.Write<int64_t>(at.value);
-  writer.Write<int32_t>(static_cast<int32_t>(seconds));
-  writer.Write<int32_t>(previous);
+  char entry[kEntryBytes];
+  StoreBig<int32_t>(entry, hash);
+  StoreBig<int64_t>(entry + 4, at.value);
+  StoreBig<int32_t>(entry + 12, static_cast<int32_t>(seconds));
+  StoreBig<int32_t>(entry + 16, previous);
+  pending_.append(entry, kEntryBytes);
   pending_heads_.Set(slot, header_.next_entry);
   if (header_.next_entry <= 1) {
     header_.begin_log_offset = at.value;
@@ -190,6 +192,7 @@ void IndexFile::Put(int32_t hash, LogOffset at, WallTime store_time) {
   ++header_.next_entry;
   header_.end_log_offset = at.value;
   header_.end_time_ms = time_ms;
+  return true;
 }
 
 Status IndexFile::WriteOut(Amount amount) {

@@ -87,7 +87,8 @@ class IndexFile final {
   IndexHeader header() const;
   bool full() const { return header().next_entry >= shape_.entries; }
 
-  void Put(int32_t hash, LogOffset at, WallTime store_time);
+  // False: the file is full, and nothing was added.
+  [[nodiscard]] bool Put(int32_t hash, LogOffset at, WallTime store_time);
   // Moves buffered entries to the file if there are enough of them, or with kAll in any case.
   enum class Amount : uint8_t { kEnough, kAll };
   Status WriteOut(Amount amount);

@@ -69,6 +69,7 @@ std::shared_ptr<const KeyIndex::Files> KeyIndex::all() const {
 }
 
 void KeyIndex::Publish(Files files) {
+  growing_.reset();
   const MutexLock lock(mutex_);
   index_files_ = std::make_shared<const Files>(std::move(files));
 }
@@ -110,9 +111,12 @@ Result<std::shared_ptr<IndexFile>> KeyIndex::Writable() {
 }
 
 Status KeyIndex::PutKey(std::string_view key_text, const MessageView& record) {
-  auto file = Writable();
-  if (!file.ok()) return file.status();
-  (*file)->Put(IndexKeyHash(key_text), record.log_offset, record.store_time);
+  const int32_t hash = IndexKeyHash(key_text);
+  while (growing_ == nullptr || !growing_->Put(hash, record.log_offset, record.store_time)) {
+    auto file = Writable();
+    if (!file.ok()) return file.status();
+    growing_ = *std::move(file);
+  }
   newest_entries_ = record.log_offset.value == newest_record_ ? newest_entries_ + 1 : 1;
   newest_record_ = record.log_offset.value;
   return {};

@@ -82,6 +82,7 @@ class KeyIndex final {
   const std::string directory_;
   const IndexShape shape_;
   const bool enabled_;
+  std::shared_ptr<IndexFile> growing_;  // Where Put added the last key; null: it has to look for a file.
   std::string key_text_;
   MonoTime tell_next_{};  // When the next message with too many keys may be logged.
   // The record that the newest entry belongs to, and how many entries it has by now. Some may be missing,

@@ -106,7 +106,8 @@ std::shared_ptr<ConsumeQueue> QueueTable::Make(QueueFiles& kind, std::string_vie
 
 ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, BatchUnit record, Record kind) {
   QueueUnit& unit = record.unit;
-  auto queue = Find(topic, id);
+  std::shared_ptr<ConsumeQueue>& queue = recent_[(static_cast<size_t>(id) + topic.size()) % recent_.size()];
+  if (queue == nullptr || queue->id() != id || queue->topic() != topic) queue = Find(topic, id);
   if (queue == nullptr) {
     if (!IsDirectoryName(topic) || id < 0) {
       shared_.log.Error(
@@ -128,7 +129,7 @@ ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, Bat
   }
   if (result.became_large) ++large_tails_;
   if (result.became_changed) NoteChanged(queue);
-  if (result.became_dirty) dirty_.push_back(std::move(queue));
+  if (result.became_dirty) dirty_.push_back(queue);
   return result.outcome;
 }
 
@@ -192,6 +193,7 @@ bool QueueTable::Has(std::string_view topic) const {
 }
 
 QueueTable::Parted QueueTable::TakeOut(const std::string& topic, LogOffset below) {
+  recent_ = {};
   Parted parted;
   Shard& shard = ShardOf(topic);
   const MutexLock lock(shard.mutex);

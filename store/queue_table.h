@@ -115,6 +115,8 @@ class QueueTable final {
   bool any_batch_;  // False spares other stores the search for the directories of batch queues.
   const std::function<bool(std::string_view)> is_batch_topic_;
   std::array<Shard, kShards> shards_;
+  std::array<std::shared_ptr<ConsumeQueue>, 32>
+      recent_;  // Of Put, which then needs no lock; all are in shards_.
   std::atomic<uint32_t> next_number_{0};
 
   Mutex changes_mutex_;

@@ -28,7 +28,7 @@ void WritePath::Abandon() {
   replica_writer_.FailAll(Status(StatusCode::kCancelled, "the store was closed"));
 }
 
-void WritePath::Append(AppendRequest request) {
+void WritePath::Append(AppendRequest&& request) {
   if (role() == LogRole::kFollower) {
     request.done(AppendQueue::RefusalOfFollower());
     return;

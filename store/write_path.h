@@ -36,7 +36,7 @@ class WritePath final {
   // Answers every request that still waits. To be called after the executors have stopped.
   void Abandon();
 
-  void Append(AppendRequest request);
+  void Append(AppendRequest&& request);
   void AppendReplica(ReplicaChunk chunk, Completion<LogOffset> done) {
     replica_writer_.Push(std::move(chunk), std::move(done));
   }

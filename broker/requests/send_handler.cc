@@ -213,7 +213,7 @@ void SendHandler::Place(net::ServerRequest request, const Header& header, TopicR
                         std::shared_ptr<const BrokerOptions> options) {
   const proto::TopicConfig* config = &topic->config;
   // A send to a light queue is refused later, whatever its queue id, and with a better text.
-  const bool light = options->enable_lmq && header.topic.starts_with(names::kLmqPrefix);
+  const bool light = options->enable_lmq && IsLightQueue(header.topic);
   if (header.queue_id >= topic->queues_known && !light) {
     return Refuse(request,
                   {ResponseCode::kInvalidParameter,
@@ -320,9 +320,12 @@ static_assert(kTraceOn.starts_with(property::kTraceSwitch) && kTraceOff.starts_w
 // (docs/STORE_FORMAT.md "Properties").
 std::string SendHandler::StoredProperties(std::string_view given, const SystemProperties& system,
                                           std::string_view unique_key, const BrokerOptions& options) const {
+  constexpr size_t kNamesBytes = 64;
+  constexpr size_t kHookBytes = 160;  // What hooks mostly add to a message that is held back.
   std::string properties;
   properties.reserve(given.size() + unique_key.size() + parts_.identity.cluster.size() +
-                     options.region_id.size() + 64);
+                     options.region_id.size() + kNamesBytes +
+                     (system.prepared || system.timer ? kHookBytes : 0));
   properties = given;
   if (system.brokers_own) RemoveProperties(properties, kBrokersOwn);
   if (system.unique_key.empty()) AppendProperty(properties, property::kUniqueKey, unique_key);

@@ -2,6 +2,7 @@
 #include "broker/state/open_transactions.h"
 
 #include <array>
+#include <iterator>
 #include <utility>
 
 #include "common/message_properties.h"
@@ -106,6 +107,7 @@ OpenTransaction* OpenTransactions::FindByKey(uint64_t key) {
 
 std::vector<int64_t> OpenTransactions::Twins(const OpenTransaction& half) const {
   std::vector<int64_t> twins;
+  if (repeated_keys_ == 0) return twins;
   const auto [begin, end] = by_key_.equal_range(half.key);
   for (auto one = begin; one != end; ++one) {
     if (one->second != half.offset && open_.at(one->second).parties == half.parties) {
@@ -137,12 +139,17 @@ OpenTransaction& OpenTransactions::Add(OpenTransaction half) {
   Skip(half.offset);
   OpenTransaction& added = open_.emplace_hint(open_.end(), half.offset, std::move(half))->second;
   Wait(added, std::exchange(added.due, kNever));
+  if (by_key_.contains(added.key)) ++repeated_keys_;
   by_key_.emplace(added.key, added.offset);
   return added;
 }
 
 void OpenTransactions::Wait(OpenTransaction& half, MonoTime until) {
-  if (half.due != kNever) due_.erase(due_.find({half.due, half.offset}));
+  if (half.due != kNever) {
+    const std::pair waiting(half.due, half.offset);
+    // Most transactions end in the order in which they began.
+    due_.erase(*due_.begin() == waiting ? due_.begin() : due_.find(waiting));
+  }
   half.due = until;
   if (until != kNever) due_.emplace_hint(due_.end(), until, half.offset);
 }
@@ -164,7 +171,7 @@ void OpenTransactions::Asked(OpenTransaction& half) {
 
 void OpenTransactions::End(int64_t offset) {
   Forget(offset);
-  ended_.insert(offset);
+  ended_.emplace_hint(ended_.end(), offset);
 }
 
 void OpenTransactions::Forget(int64_t offset) {
@@ -172,6 +179,7 @@ void OpenTransactions::Forget(int64_t offset) {
   if (found == open_.end()) return;
   Wait(found->second, kNever);
   const auto [begin, end] = by_key_.equal_range(found->second.key);
+  if (std::next(begin) != end) --repeated_keys_;
   by_key_.erase(std::find_if(begin, end, [offset](const auto& one) { return one.second == offset; }));
   const TransactionParties& parties = *found->second.parties;
   constexpr int64_t kThisAndTheTable = 2;

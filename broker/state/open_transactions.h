@@ -139,7 +139,8 @@ class OpenTransactions final {
   std::map<int64_t, OpenTransaction> open_;
   std::set<std::pair<MonoTime, int64_t>> due_;  // Without those that wait for the log.
   std::unordered_multimap<uint64_t, int64_t> by_key_;
-  std::set<int64_t> ended_;  // Not marked yet.
+  size_t repeated_keys_ = 0;  // Entries of by_key_ beyond the first one of each key.
+  std::set<int64_t> ended_;   // Not marked yet.
   std::vector<int64_t> asked_;
   std::optional<TransactionMarks> taken_;
   std::deque<Ops> ops_;

@@ -41,6 +41,7 @@ void Answer(std::optional<net::ServerRequest>& asked_by, int32_t code, std::stri
 Transactions::Transactions(Parts parts)
     : parts_(std::move(parts)),
       put_(PutContextOf(parts_.options, parts_.env.clock())),
+      record_crc_(RecordCrcOf(*parts_.options.Get())),
       file_(parts_.env, parts_.disk, parts_.path, [this] { return proto::EncodeBody(EndedAway()); }),
       pulse_(parts_.executor, [this] { return Step(); }) {}
 
@@ -83,6 +84,7 @@ void Transactions::BeginNow() {
   if (!active_.load()) return;
   turn_.Renew();
   const auto options = parts_.options.Get();
+  timeout_ = options->transaction_timeout;
   away_ = options->broker_role == BrokerRole::kSlave;
   const auto known = [this](std::string_view topic) {
     return parts_.offsets.Query({names::kTransConsumerGroup, topic, 0});
@@ -95,7 +97,7 @@ void Transactions::BeginNow() {
   if (Status read = RecoverTransactions(*store_, apache, active_, open_); !read.ok()) {
     parts_.env.log().Error("open transactions cannot be read from the log; will try again",
                            {{"why", read.ToString()}});
-    timer_ = parts_.executor.PostAt(parts_.env.clock().Monotonic() + kRetryAfter, [this] { BeginNow(); });
+    timer_ = parts_.executor.PostAt(Now() + kRetryAfter, [this] { BeginNow(); });
     return;
   }
   if (Planted(Bug::kForgetTransactions)) open_.Begin({open_.next(), open_.reach().op});
@@ -120,7 +122,7 @@ void Transactions::BeginNow() {
     figures_.Opened(half.parties->topic);
     const Duration immunity = Immunity(half.immunity);
     const Duration age = parts_.env.clock().Wall() - half.stored;
-    open_.Wait(half, parts_.env.clock().Monotonic() + std::clamp(immunity - age, Duration{}, immunity));
+    open_.Wait(half, Now() + std::clamp(immunity - age, Duration{}, immunity));
   }
   ended_elsewhere_ = std::move(ended);
   if (!open_.all().empty()) {
@@ -139,43 +141,50 @@ void Transactions::EndNow() {
   figures_.Begin();
   LetFilesGo();
   MutexLock lock(mutex_);
-  arrivals_.clear();
+  arrivals_ = {};
 }
 
 void Transactions::Arrived(const store::Arrival& arrival) {
   if (arrival.queue.topic != names::kTransHalfTopic || !active_.load(std::memory_order_relaxed)) return;
+  bool first = false;
   {
     MutexLock lock(mutex_);
-    arrivals_.push_back({arrival.queue_offset.value, arrival.log_offset, arrival.store_time,
-                         std::string(arrival.properties), arrival.body_crc});
+    first = arrivals_.halves.empty();
+    arrivals_.halves.push_back({arrival.queue_offset.value, arrival.log_offset, arrival.store_time,
+                                arrival.body_crc, arrival.properties.size()});
+    arrivals_.properties += arrival.properties;
   }
-  pulse_.Signal();
+  if (first) pulse_.Signal();
 }
 
 Duration Transactions::Immunity(int32_t seconds) const {
-  return std::max<Duration>(parts_.options.Get()->transaction_timeout, std::chrono::seconds(seconds));
+  return std::max<Duration>(timeout_, std::chrono::seconds(seconds));
 }
 
-void Transactions::AddNew(const New& half) {
-  OpenTransaction read =
-      open_.Read(half.offset, half.log_offset, half.stored, half.properties, half.body_crc);
-  read.due = parts_.env.clock().Monotonic() + Immunity(read.immunity);
+void Transactions::AddNew(const New& half, std::string_view properties, MonoTime now) {
+  OpenTransaction read = open_.Read(half.offset, half.log_offset, half.stored, properties, half.body_crc);
+  read.due = now + Immunity(read.immunity);
   figures_.Opened(open_.Add(std::move(read)).parties->topic);
 }
 
 void Transactions::TakeArrivals() {
-  std::vector<New> arrivals;
+  timeout_ = parts_.options.Get()->transaction_timeout;
+  Arrivals arrivals;
   {
     MutexLock lock(mutex_);
-    arrivals.swap(arrivals_);
+    std::swap(arrivals, arrivals_);
   }
-  for (const New& half : arrivals) {
+  const MonoTime now = Now();
+  std::string_view rest = arrivals.properties;
+  for (const New& half : arrivals.halves) {
+    const std::string_view properties = rest.substr(0, half.properties_bytes);
+    rest.remove_prefix(properties.size());
     if (half.offset < seen_) continue;
     seen_ = half.offset + 1;
     if (early_.erase(half.offset) > 0) {
       open_.Skip(half.offset);
     } else if (open_.Find(half.offset) == nullptr) {
-      AddNew(half);
+      AddNew(half, properties, now);
     }
   }
 }
@@ -183,7 +192,7 @@ void Transactions::TakeArrivals() {
 Progress Transactions::Step() {
   if (!begun_) return Progress::kIdle;
   TakeArrivals();
-  const MonoTime now = parts_.env.clock().Monotonic();
+  const MonoTime now = Now();
   int steps = 0;
   for (; steps < kStepsAtOnce; ++steps) {
     OpenTransaction* half = open_.Due(now);
@@ -228,7 +237,7 @@ void Transactions::Commit(const MessageView& message, OpenTransaction& half,
 
 void Transactions::Append(PutMessage message, OpenTransaction& half,
                           std::optional<net::ServerRequest> asked_by) {
-  auto append = MakeAppend(std::move(message), RecordCrcOf(*parts_.options.Get()));
+  auto append = MakeAppend(std::move(message), record_crc_);
   if (!append.ok()) {
     parts_.env.log().Error("the message of a transaction does not fit into a record and is dropped",
                            {{"why", append.status().text()}});
@@ -270,7 +279,7 @@ void Transactions::Appended(int64_t offset, bool stored) {
                  half.committed ? TransactionFigures::End::kCommitted : TransactionFigures::End::kGivenUp);
   }
   half.inherited = true;  // The copy may be in the log all the same.
-  open_.Wait(half, parts_.env.clock().Monotonic() + kRetryAfter);
+  open_.Wait(half, Now() + kRetryAfter);
   pulse_.Signal();
 }
 
@@ -375,9 +384,8 @@ void Transactions::WriteMarks() {
   if (away_ || open_.marking()) return;
   const std::string body = open_.TakeMarks();
   if (body.empty()) return;
-  auto append =
-      MakeAppend(OpMessage(body, open_.reach(), parts_.identity.store_host, parts_.env.clock().Wall()),
-                 RecordCrcOf(*parts_.options.Get()));
+  auto append = MakeAppend(
+      OpMessage(body, open_.reach(), parts_.identity.store_host, parts_.env.clock().Wall()), record_crc_);
   ORBITMQ_CHECK(append.ok(), "marks are short");
   append->durability = store::Durability::kAppended;
   append->done = turn_.GuardOn(
@@ -388,8 +396,7 @@ void Transactions::WriteMarks() {
 void Transactions::MarksWritten(Result<store::AppendReceipt> receipt) {
   if (!receipt.ok()) {
     open_.MarksFailed();
-    marks_retry_ =
-        parts_.executor.PostAt(parts_.env.clock().Monotonic() + kRetryAfter, [this] { pulse_.Signal(); });
+    marks_retry_ = parts_.executor.PostAt(Now() + kRetryAfter, [this] { pulse_.Signal(); });
     return;
   }
   open_.MarksStored(receipt->queue_offset.value);

@@ -67,22 +67,32 @@ class Transactions final : public MasterDuty {
     TransactionType type = TransactionType::kNone;
     bool was_asked = false;  // It answers a question of the broker.
   };
+  struct Told {
+    Decision decision;
+    net::ServerRequest request;
+  };
   // A half message that has just come into its queue.
   struct New {
     int64_t offset = 0;
     LogOffset log_offset;
     WallTime stored;
-    std::string properties;
     uint32_t body_crc = 0;
+    size_t properties_bytes = 0;
+  };
+  struct Arrivals {
+    std::vector<New> halves;
+    std::string properties;  // Of all, one after the other, which saves an allocation for each.
   };
   void BeginNow();
   void EndNow();
   Progress Step();
   void TakeArrivals();
-  void AddNew(const New& half);
+  void AddNew(const New& half, std::string_view properties, MonoTime now);
+  MonoTime Now() const { return parts_.env.clock().Monotonic(); }
   Duration Immunity(int32_t seconds) const;
   void WakeUp();
 
+  void TakeDecisions();
   void EndAsTold(const Decision& told, net::ServerRequest request);
   std::optional<PutRefusal> CheckEnd(const Decision& told, const MessageView& half) const;
   void Commit(const MessageView& message, OpenTransaction& half, std::optional<net::ServerRequest> asked_by);
@@ -115,6 +125,8 @@ class Transactions final : public MasterDuty {
 
   Parts parts_;
   const PutContext put_;
+  const RecordCrc record_crc_;
+  Duration timeout_{};  // transactionTimeOut, as of the last TakeArrivals.
   store::MessageStore* store_ = nullptr;
   store::LogAppender* copies_ = nullptr;
   std::atomic<bool> active_{false};
@@ -141,7 +153,8 @@ class Transactions final : public MasterDuty {
   TransactionFigures figures_;
   PersistedFile file_;
   mutable Mutex mutex_;
-  std::vector<New> arrivals_ ORBITMQ_GUARDED_BY(mutex_);
+  Arrivals arrivals_ ORBITMQ_GUARDED_BY(mutex_);
+  std::vector<Told> told_ ORBITMQ_GUARDED_BY(mutex_);
   // Log offsets of half messages that this slave has ended while it acted as master.
   std::set<int64_t> ended_away_ ORBITMQ_GUARDED_BY(mutex_);
   // Those that another broker has ended. Begin marks them.

@@ -25,22 +25,27 @@ using proto::ResponseCode;
 
 constexpr std::string_view kEndedAlready = "the transaction has ended already";
 constexpr int64_t kListedMax = 1000;
+constexpr size_t kDecisionsExpected = 64;
 
 }  // namespace
 
 void Transactions::Serve(net::ServerRequest request) {
   if (request.command().code == RequestCode::kEndTransaction) {
     // Decoded here, where the frame is still in the cache and needs no copy.
-    auto header = net::HeaderOrReply<proto::EndTransactionRequestHeader>(request);
+    const auto header = net::HeaderOrReply<proto::EndTransactionRequestHeaderView>(request);
     if (!header) return;
-    Decision told{.group = std::move(header->producer_group),
+    Decision told{.group = std::string(header->producer_group),
                   .offset = header->tran_state_table_offset,
                   .log_offset = LogOffset{header->commit_log_offset},
                   .type = static_cast<TransactionType>(header->commit_or_rollback),
                   .was_asked = header->from_transaction_check};
-    parts_.executor.Post([this, told = std::move(told), request = std::move(request)]() mutable {
-      EndAsTold(told, std::move(request));
-    });
+    bool first = false;
+    {
+      MutexLock lock(mutex_);
+      first = told_.empty();
+      told_.push_back({std::move(told), std::move(request)});
+    }
+    if (first) parts_.executor.Post([this] { TakeDecisions(); });
     return;
   }
   request.Retain();
@@ -54,6 +59,17 @@ void Transactions::Serve(net::ServerRequest request) {
         return net::ReplyBody(request, proto::EncodeBody(EndedAway()));
     }
   });
+}
+
+void Transactions::TakeDecisions() {
+  std::vector<Told> all;
+  all.reserve(kDecisionsExpected);
+  {
+    MutexLock lock(mutex_);
+    all.swap(told_);
+  }
+  if (begun_) TakeArrivals();
+  for (Told& told : all) EndAsTold(told.decision, std::move(told.request));
 }
 
 void Transactions::EndAsTold(const Decision& told, net::ServerRequest request) {
@@ -74,10 +90,9 @@ void Transactions::EndAsTold(const Decision& told, net::ServerRequest request) {
   if (auto refusal = CheckEnd(told, view)) {
     return net::ReplyError(request, refusal->code, std::move(refusal->remark));
   }
-  TakeArrivals();
   const int64_t offset = view.queue_offset.value;
   if (offset >= seen_ && open_.Find(offset) == nullptr && !early_.contains(offset)) {
-    AddNew({offset, view.log_offset, view.store_time, std::string(view.properties), view.body_crc});
+    AddNew({offset, view.log_offset, view.store_time, view.body_crc}, view.properties, Now());
   }
   OpenTransaction* half = open_.Find(offset);
   if (half == nullptr) {
@@ -176,7 +191,7 @@ void Transactions::Reopen(const MessageView& message, net::ServerRequest request
   }
   PutMessage half = StoredAgain(message, {std::string(names::kTransHalfTopic), 0});
   SetProperty(half.properties, property::kTransactionCheckTimes, "0");
-  auto append = MakeAppend(std::move(half), RecordCrcOf(*parts_.options.Get()));
+  auto append = MakeAppend(std::move(half), record_crc_);
   if (!append.ok()) return net::ReplyBadRequest(request, append.status());
   append->done = [request = std::move(request), stored](const Result<store::AppendReceipt>& receipt) mutable {
     if (receipt.ok()) return net::ReplyError(request, stored.code, stored.remark);
@@ -191,7 +206,9 @@ void Transactions::List(net::ServerRequest request) {
   if (!header) return;
   // The key index finds a message that is not among the oldest, without reading all that are open.
   std::set<int64_t> with_id;
-  for (const Bytes& record : RecordsWithKey(names::kTransHalfTopic, header->msg_id, *store_)) {
+  const BytesChain records =
+      header->msg_id.empty() ? BytesChain() : RecordsWithKey(names::kTransHalfTopic, header->msg_id, *store_);
+  for (const Bytes& record : records) {
     const auto half = DecodeMessage(record.view(), BodyCheck::kTrust);
     if (half.ok()) with_id.insert(half->queue_offset.value);
   }

@@ -79,30 +79,29 @@ Result<CommandView> ReadBinaryHeader(std::string_view header, std::vector<ExtEnt
   return view;
 }
 
-// Gathers short pieces on the stack, because each append to a string is a call with several checks.
-class ShortText final {
+// Writes short pieces into room that was made before, because each append to a string is a call with several
+// checks.
+class Pieces final {
  public:
-  static constexpr size_t kBytesMax = 256;  // Of all pieces; the caller sees to that.
-  ShortText() {}                            // NOLINT: "= default" would fill the bytes with zeros
-  ShortText& operator<<(std::string_view text) {
+  static constexpr size_t kNumberBytesMax = 11;
+  explicit Pieces(char* to) : end_(to) {}
+  [[gnu::always_inline]] Pieces& operator<<(std::string_view text) {
     end_ = std::copy(text.begin(), text.end(), end_);
     return *this;
   }
-  ShortText& operator<<(int32_t number) {
-    end_ = std::to_chars(end_, std::end(bytes_), number).ptr;
+  Pieces& operator<<(int32_t number) {
+    end_ = std::to_chars(end_, end_ + kNumberBytesMax, number).ptr;
     return *this;
   }
-  std::string_view view() const { return {bytes_, end_}; }
+  char* end() const { return end_; }
 
  private:
-  char bytes_[kBytesMax];
-  char* end_ = bytes_;
+  char* end_;
 };
 
-template <class T>
-void AppendBig(std::string& out, T value) {
-  ByteWriter(out).Write<T>(value);
-}
+// Room for any run of names, punctuation and numbers of a JSON header.
+constexpr size_t kFixedBytesMax = 128;
+constexpr size_t kUsualHeadBytes = 512;
 
 }  // namespace
 
@@ -149,46 +148,62 @@ SerializeType SerializeTypeFor(int32_t code, SerializeType asked) {
 
 FrameHeadWriter::FrameHeadWriter(const Command& command, SerializeType serialize)
     : command_(command), serialize_(SerializeTypeFor(command.code, serialize)) {
-  out_.reserve(512);
-  out_.assign(kFrameWords, '\0');
+  out_.resize(kUsualHeadBytes);
+  size_ = kFrameWords;
   if (serialize_ == SerializeType::kJson) {
-    out_ += (ShortText() << "{\"code\":" << command.code).view();
+    EndAt((Pieces(Room(kFixedBytesMax)) << "{\"code\":" << command.code).end());
     return;
   }
-  AppendBig(out_, static_cast<int16_t>(command.code));
+  PutBig(static_cast<int16_t>(command.code));
   // Old readers know only the languages up to NODE_JS, so an unknown language is sent as OTHER.
   const Language language = command.language == Language::kUnknown ? Language::kOther : command.language;
-  AppendBig(out_, static_cast<uint8_t>(language));
-  AppendBig(out_, static_cast<int16_t>(command.version));
-  AppendBig(out_, command.opaque);
-  AppendBig(out_, command.flag);
-  AppendBig(out_, static_cast<int32_t>(command.remark.size()));
-  out_ += command.remark;
-  ext_at_ = out_.size();
-  AppendBig(out_, int32_t{0});
+  PutBig(static_cast<uint8_t>(language));
+  PutBig(static_cast<int16_t>(command.version));
+  PutBig(command.opaque);
+  PutBig(command.flag);
+  PutBig(static_cast<int32_t>(command.remark.size()));
+  Put(command.remark);
+  ext_at_ = size_;
+  PutBig(int32_t{0});
+}
+
+char* FrameHeadWriter::Room(size_t bytes) {
+  if (bytes > out_.size() - size_) out_.resize(size_ + bytes + kUsualHeadBytes);
+  return out_.data() + size_;
+}
+
+void FrameHeadWriter::Put(std::string_view text) { EndAt((Pieces(Room(text.size())) << text).end()); }
+
+template <class T>
+void FrameHeadWriter::PutBig(T value) {
+  StoreBig<T>(Room(sizeof(T)), value);
+  size_ += sizeof(T);
+}
+
+void FrameHeadWriter::PutJsonString(std::string_view text) {
+  out_.resize(size_);
+  AppendJsonString(text, JsonWriter::NonAscii::kRaw, out_);
+  size_ = out_.size();
 }
 
 void FrameHeadWriter::Field(std::string_view key, std::string_view value) {
-  if (serialize_ == SerializeType::kJson) {
-    constexpr size_t kPunctuationMax = 32;
-    const std::string_view before = any_field_ ? std::string_view(",") : std::string_view(",\"extFields\":{");
-    if (key.size() + value.size() + kPunctuationMax <= ShortText::kBytesMax &&
-        PlainJsonBytes(key) == key.size() && PlainJsonBytes(value) == value.size()) {
-      out_ += (ShortText() << before << "\"" << key << "\":\"" << value << "\"").view();
-    } else {
-      out_ += before;
-      AppendJsonString(key, JsonWriter::NonAscii::kRaw, out_);
-      out_ += ':';
-      AppendJsonString(value, JsonWriter::NonAscii::kRaw, out_);
-    }
-  } else {
+  const bool first = !std::exchange(any_field_, true);
+  if (serialize_ != SerializeType::kJson) {
     if (key.size() > limits::kExtKeyBytesMax) key_too_long_ = true;
-    AppendBig(out_, static_cast<int16_t>(key.size()));
-    out_ += key;
-    AppendBig(out_, static_cast<int32_t>(value.size()));
-    out_ += value;
+    PutBig(static_cast<int16_t>(key.size()));
+    Put(key);
+    PutBig(static_cast<int32_t>(value.size()));
+    return Put(value);
   }
-  any_field_ = true;
+  Pieces pieces(Room(kFixedBytesMax + key.size() + value.size()));
+  first ? pieces << ",\"extFields\":{" : pieces << ",";
+  if (IsPlainJson(key) && IsPlainJson(value)) {
+    return EndAt((pieces << "\"" << key << "\":\"" << value << "\"").end());
+  }
+  EndAt(pieces.end());
+  PutJsonString(key);
+  Put(":");
+  PutJsonString(value);
 }
 
 void FrameHeadWriter::Fields(const ExtFields& fields) {
@@ -197,19 +212,21 @@ void FrameHeadWriter::Fields(const ExtFields& fields) {
 
 Result<std::string> FrameHeadWriter::Finish() {
   if (serialize_ == SerializeType::kJson) {
-    if (any_field_) out_ += '}';
-    out_ += (ShortText() << ",\"flag\":" << command_.flag << ",\"language\":\""
-                         << LanguageName(command_.language) << "\",\"opaque\":" << command_.opaque)
-                .view();
+    Pieces pieces(Room(kFixedBytesMax));
+    if (any_field_) pieces << "}";
+    pieces << ",\"flag\":" << command_.flag << ",\"language\":\"" << LanguageName(command_.language)
+           << "\",\"opaque\":" << command_.opaque;
+    EndAt(pieces.end());
     if (!command_.remark.empty()) {
-      out_ += ",\"remark\":";
-      AppendJsonString(command_.remark, JsonWriter::NonAscii::kRaw, out_);
+      Put(",\"remark\":");
+      PutJsonString(command_.remark);
     }
-    out_ += (ShortText() << ",\"serializeTypeCurrentRPC\":\"JSON\",\"version\":" << command_.version << "}")
-                .view();
+    Pieces last(Room(kFixedBytesMax));
+    EndAt((last << ",\"serializeTypeCurrentRPC\":\"JSON\",\"version\":" << command_.version << "}").end());
   } else {
-    StoreBig<int32_t>(out_.data() + ext_at_, static_cast<int32_t>(out_.size() - ext_at_ - 4));
+    StoreBig<int32_t>(out_.data() + ext_at_, static_cast<int32_t>(size_ - ext_at_ - 4));
   }
+  out_.resize(size_);
   const size_t header_bytes = out_.size() - kFrameWords;
   const size_t frame_bytes = out_.size() + ChainBytes(command_.body);
   if (key_too_long_ || header_bytes > limits::kHeaderBytesMax || frame_bytes > limits::kFrameBytesMax) {

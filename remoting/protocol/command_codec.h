@@ -63,9 +63,18 @@ class FrameHeadWriter final {
   Result<std::string> Finish();
 
  private:
+  // Where the next bytes go; so many fit there.
+  char* Room(size_t bytes);
+  void EndAt(const char* end) { size_ = static_cast<size_t>(end - out_.data()); }
+  void Put(std::string_view text);
+  template <class T>
+  void PutBig(T value);
+  void PutJsonString(std::string_view text);
+
   const Command& command_;
   SerializeType serialize_;
   std::string out_;
+  size_t size_ = 0;    // So much of out_ is written.
   size_t ext_at_ = 0;  // The position of the binary length of extFields.
   bool any_field_ = false;
   bool key_too_long_ = false;

@@ -124,21 +124,24 @@ struct ConsumerSendMsgBackRequestHeader {
                  ORBITMQ_OPTIONAL(max_reconsume_times), ORBITMQ_INHERITED(rpc))
 };
 
-struct EndTransactionRequestHeader {
-  std::string topic{};
-  std::string producer_group{};
+template <class Text>
+struct BasicEndTransactionRequestHeader {
+  Text topic{};
+  Text producer_group{};
   int64_t tran_state_table_offset = 0;
   int64_t commit_log_offset = 0;
   int32_t commit_or_rollback = 0;  // 0: unknown, 8: commit, 12: roll back.
   bool from_transaction_check = false;
-  std::string msg_id{};
-  std::string transaction_id{};
-  RpcRequestHeader rpc{};
-  ORBITMQ_FIELDS(EndTransactionRequestHeader, ORBITMQ_OPTIONAL(topic), ORBITMQ_REQUIRED(producer_group),
+  Text msg_id{};
+  Text transaction_id{};
+  BasicRpcRequestHeader<Text> rpc{};
+  ORBITMQ_FIELDS(BasicEndTransactionRequestHeader, ORBITMQ_OPTIONAL(topic), ORBITMQ_REQUIRED(producer_group),
                  ORBITMQ_REQUIRED(tran_state_table_offset), ORBITMQ_REQUIRED(commit_log_offset),
                  ORBITMQ_REQUIRED(commit_or_rollback), ORBITMQ_OPTIONAL(from_transaction_check),
                  ORBITMQ_REQUIRED(msg_id), ORBITMQ_OPTIONAL(transaction_id), ORBITMQ_INHERITED(rpc))
 };
+using EndTransactionRequestHeader = BasicEndTransactionRequestHeader<std::string>;
+using EndTransactionRequestHeaderView = BasicEndTransactionRequestHeader<std::string_view>;
 
 struct CheckTransactionStateRequestHeader {
   std::string topic{};

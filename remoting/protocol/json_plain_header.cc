@@ -197,8 +197,9 @@ char* UnescapeBuffer::Reserve(size_t size) {
   return memory_.get();
 }
 
-bool ReadPlainJsonHeader(std::string_view header, UnescapeBuffer& buffer, CommandView& view,
-                         std::vector<ExtEntry>& ext) {
+// Flattened, so that the position in the text stays in a register.
+[[gnu::flatten]] bool ReadPlainJsonHeader(std::string_view header, UnescapeBuffer& buffer, CommandView& view,
+                                          std::vector<ExtEntry>& ext) {
   return PlainHeader(header, buffer, view, ext).Read();
 }
 

@@ -528,6 +528,20 @@ TEST(OpenTransactionsTest, Reach_StaysBeforeWhatIsNotMarkedYet) {
 }
 
 // Apache's broker 4.x reads no list.
+TEST(OpenTransactionsTest, Twins_AreKnownUntilOneIsLeft) {
+  OpenTransactions open;
+  for (int64_t offset = 0; offset < 5; ++offset) {
+    const uint32_t body_crc = offset < 3 ? 7 : static_cast<uint32_t>(offset);
+    open.Add(open.Read(offset, LogOffset{offset * 100}, WallTime{}, "PGROUP\001P\002", body_crc));
+  }
+  open.End(3);
+  open.End(0);
+  open.End(4);
+  EXPECT_EQ(open.Twins(*open.Find(1)), std::vector<int64_t>{2});
+  open.End(2);
+  EXPECT_TRUE(open.Twins(*open.Find(1)).empty());
+}
+
 TEST(OpenTransactionsTest, Marks_ASingleEndStandsAlone) {
   OpenTransactions open;
   open.Begin({10, 5});

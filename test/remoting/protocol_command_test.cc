@@ -343,15 +343,41 @@ TEST(CommandTest, Decode_MoreExtFieldsThanAllowed_IsRefusedByEitherReader) {
 
 TEST(CommandTest, Encode_CharacterToEscapeAtEveryPlace_ComesBack) {
   for (const char special : {'"', '\\', '\x01', '\x1f', '\x20', '\x7f', '\x80', '\xff'}) {
-    for (size_t size = 1; size < 20; ++size) {
+    for (size_t size = 1; size < 40; ++size) {
       for (size_t at = 0; at < size; ++at) {
         Command command;
         command.remark = std::string(size, 'r');
         command.remark[at] = special;
+        command.ext.Set(command.remark, "key");
+        command.ext.Set("value", command.remark);
         auto decoded = DecodeFrame(FrameOf(command, SerializeType::kJson));
         ASSERT_TRUE(decoded->view.ok());
         EXPECT_EQ(decoded->view->remark, command.remark) << static_cast<int>(special) << " at " << at;
+        EXPECT_EQ(ToOwned(*decoded->view).ext.entries(), command.ext.entries());
       }
+    }
+  }
+}
+
+// The writer looks at texts in blocks, and makes room in steps.
+TEST(CommandTest, Encode_FieldsOfEverySize_ComeBack) {
+  for (const SerializeType serialize : {SerializeType::kJson, SerializeType::kBinary}) {
+    for (size_t size = 1; size < 600; ++size) {
+      Command command = FullCommand();
+      command.opaque = command.flag = INT32_MIN;
+      const std::string plain(size, 'p');
+      std::string quoted(size % 40 + 1, 'q');
+      quoted[size / 40 % quoted.size()] = '"';
+      command.ext.Set(plain, quoted);
+      command.ext.Set(quoted, plain);
+      command.ext.Set("plain", plain);
+      command.remark = plain;
+      const auto decoded = DecodeFrame(FrameOf(command, serialize));
+      const auto& view = decoded->view;
+      ASSERT_TRUE(view.ok()) << size;
+      EXPECT_EQ(ToOwned(*view).ext.entries(), command.ext.entries()) << size;
+      EXPECT_EQ(view->remark, plain);
+      EXPECT_EQ(view->opaque, INT32_MIN);
     }
   }
 }

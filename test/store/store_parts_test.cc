@@ -348,7 +348,8 @@ class IndexFileTest : public StoreTest {
 
 TEST_F(IndexFileTest, Find_FollowsTheChain_NewestFirst) {
   const auto file = Make();
-  for (int64_t i = 0; i < 20; ++i) file->Put(i % 2 == 0 ? 3 : 13, {i}, FromEpochMillis(1000 * i + 1));
+  for (int64_t i = 0; i < 20; ++i)
+    ASSERT_TRUE(file->Put(i % 2 == 0 ? 3 : 13, {i}, FromEpochMillis(1000 * i + 1)));
   EXPECT_EQ(Find(*file, 3, 3), (std::vector<int64_t>{18, 16, 14}));
   ASSERT_TRUE(file->WriteOut(IndexFile::Amount::kAll).ok());
   EXPECT_EQ(Find(*file, 13, 2), (std::vector<int64_t>{19, 17}));
@@ -361,9 +362,10 @@ TEST_F(IndexFileTest, Find_FollowsTheChain_NewestFirst) {
 // must not hide the older keys of its slot: dropin found that after kill -9.
 TEST_F(IndexFileTest, KilledBeforeWriteOut_OlderKeysOfTheSlotAreFound) {
   const auto file = Make();
-  for (int64_t i = 0; i < 6; ++i) file->Put(i % 2 == 0 ? 3 : 13, {i}, FromEpochMillis(1));
+  for (int64_t i = 0; i < 6; ++i) ASSERT_TRUE(file->Put(i % 2 == 0 ? 3 : 13, {i}, FromEpochMillis(1)));
   ASSERT_TRUE(file->WriteOut(IndexFile::Amount::kAll).ok());
-  for (int64_t i = 6; i < 30; ++i) file->Put(3 + static_cast<int32_t>(i) % 20, {i}, FromEpochMillis(1));
+  for (int64_t i = 6; i < 30; ++i)
+    ASSERT_TRUE(file->Put(3 + static_cast<int32_t>(i) % 20, {i}, FromEpochMillis(1)));
   const auto left = IndexFile::Open(files(), "/idx/20260101000000000", {10, 50});
   ASSERT_TRUE(left.ok()) << left.status().ToString();
   EXPECT_EQ(Find(**left, 3), (std::vector<int64_t>{4, 2, 0}));
@@ -375,15 +377,15 @@ TEST_F(IndexFileTest, KilledBeforeWriteOut_OlderKeysOfTheSlotAreFound) {
 
 TEST_F(IndexFileTest, Rebuild_DropsWhatTheMarkDoesNotKnow) {
   const auto file = Make();
-  for (int64_t i = 0; i < 10; ++i) file->Put(3, {i}, FromEpochMillis(1));
+  for (int64_t i = 0; i < 10; ++i) ASSERT_TRUE(file->Put(3, {i}, FromEpochMillis(1)));
   ASSERT_TRUE(file->WriteOut(IndexFile::Amount::kAll).ok());
   const IndexHeader mark = file->header();
-  for (int64_t i = 10; i < 20; ++i) file->Put(3, {i}, FromEpochMillis(1));
+  for (int64_t i = 10; i < 20; ++i) ASSERT_TRUE(file->Put(3, {i}, FromEpochMillis(1)));
   ASSERT_TRUE(file->WriteOut(IndexFile::Amount::kAll).ok());
   ASSERT_TRUE(file->Rebuild(mark).ok());
   EXPECT_EQ(file->header(), mark);
   EXPECT_EQ(Find(*file, 3, 2), (std::vector<int64_t>{9, 8}));
-  file->Put(3, {99}, FromEpochMillis(1));
+  ASSERT_TRUE(file->Put(3, {99}, FromEpochMillis(1)));
   EXPECT_EQ(Find(*file, 3, 2), (std::vector<int64_t>{99, 9}));
 }
 
@@ -401,7 +403,7 @@ TEST_F(IndexFileTest, Open_WrongLengthOrHeader_IsCorrupt) {
 
 TEST_F(IndexFileTest, Find_DamagedChain_Ends) {
   const auto file = Make();
-  for (int64_t i = 0; i < 10; ++i) file->Put(3, {i}, FromEpochMillis(1));
+  for (int64_t i = 0; i < 10; ++i) ASSERT_TRUE(file->Put(3, {i}, FromEpochMillis(1)));
   ASSERT_TRUE(file->WriteOut(IndexFile::Amount::kAll).ok());
   auto raw = files().Open("/idx/20260101000000000", OpenMode::kReadWrite);
   for (uint64_t entry = 1; entry <= 10; ++entry) {

@@ -97,7 +97,7 @@ TEST_F(IndexBlocksTest, WhereTheyCannotBeReserved_TheyAreWritten) {
 TEST_F(IndexBlocksTest, AFileWithHoles_GetsItsBlocksBeforeItIsWrittenTo) {
   const auto index = OpenSparse();
   ASSERT_LT(FirstHole(), kMappedBytes) << "this file system keeps no holes: nothing is shown here";
-  index->Put(7, {100}, FromEpochMillis(1));
+  ASSERT_TRUE(index->Put(7, {100}, FromEpochMillis(1)));
   ASSERT_TRUE(index->WriteOut(IndexFile::Amount::kAll).ok());
   EXPECT_GE(FirstHole(), kMappedBytes);
 }
@@ -109,7 +109,7 @@ TEST_F(IndexBlocksTest, AFileWithHoles_RebuiltByRecovery_GetsItsBlocksFirst) {
 
 TEST_F(IndexBlocksTest, AFileWithHoles_OnAFullDisk_IsAnErrorAndIsTriedAgain) {
   const auto index = OpenSparse();
-  index->Put(7, {100}, FromEpochMillis(1));
+  ASSERT_TRUE(index->Put(7, {100}, FromEpochMillis(1)));
   {
     const SyscallFaults faults({.at = 1, .error = ENOSPC});
     const Status full = index->WriteOut(IndexFile::Amount::kAll);
