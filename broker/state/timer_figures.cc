@@ -9,11 +9,6 @@
 #include "remoting/protocol/json.h"
 
 namespace orbitmq::broker {
-namespace {
-
-int64_t WeightOf(const TimerEntry& entry) { return entry.kind == TimerEntry::Kind::kRecall ? -1 : 1; }
-
-}  // namespace
 
 void TimerFigures::ForgetPending() {
   MutexLock lock(mutex_);
@@ -23,7 +18,7 @@ void TimerFigures::ForgetPending() {
 bool TimerFigures::Pending(const TimerEntry& entry) {
   MutexLock lock(mutex_);
   OfTopic& topic = topics_[entry.topic_hash];
-  topic.balance += WeightOf(entry);
+  topic.balance += entry.weight();
   ++version_;
   return !topic.name.empty();
 }
@@ -45,7 +40,7 @@ void TimerFigures::TakenIn(const TimerEntry& entry, int64_t wait_ms) {
 void TimerFigures::Finished(const TimerEntry& entry, std::optional<int64_t> late_ms) {
   MutexLock lock(mutex_);
   OfTopic& topic = topics_[entry.topic_hash];
-  topic.balance -= WeightOf(entry);
+  topic.balance -= entry.weight();
   ++version_;
   if (!late_ms) return;
   ++topic.delivered;

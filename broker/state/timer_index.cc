@@ -149,7 +149,9 @@ Status TimerIndex::Take(const TimerEntry& entry) {
   if (slot == slots_.end()) return {};
   slot->second.last = entry.offset;
   if (pending) {
-    ++slot->second.count;
+    ++slot->second.count.records;
+    // Damaged records, and recalls that withdraw nothing, have no topic.
+    if (entry.topic_hash != 0) slot->second.count.messages += entry.weight();
     if (!parts_.figures.Pending(entry)) {
       const auto message = ReadMessage(parts_.store, entry.log_offset);
       const auto to = message.ok() ? DestinationOf(message->view) : message.status();
@@ -238,11 +240,14 @@ std::optional<int64_t> TimerIndex::next_ms() const {
   return earliest != nullptr ? earliest->at_ms : slot + 1;
 }
 
-int64_t TimerIndex::CountBetween(int64_t from_ms, int64_t to_ms) const {
-  int64_t count = 0;
+TimerIndex::Count TimerIndex::CountBetween(int64_t from_ms, int64_t to_ms) const {
+  Count count;
   for (auto slot = slots_.lower_bound(from_ms); slot != slots_.end() && slot->first < to_ms; ++slot) {
-    count += slot->second.count;
+    count.records += slot->second.count.records;
+    count.messages += slot->second.count.messages;
   }
+  // A message that is days ahead may wait in an earlier slot than its recall.
+  count.messages = std::max<int64_t>(0, count.messages);
   return count;
 }
 

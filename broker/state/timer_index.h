@@ -52,8 +52,12 @@ class TimerIndex final {
   std::optional<int64_t> next_ms() const;
   // For a walk in the order of the queue, from progress().floor() to end().
   Result<TimerEntry> At(int64_t offset);
-  // About how many records are to be worked off in the slots that begin in [from_ms, to_ms).
-  int64_t CountBetween(int64_t from_ms, int64_t to_ms) const;
+  struct Count {
+    int64_t records = 0;   // To be worked off.
+    int64_t messages = 0;  // Without recalls, and without what they withdraw.
+  };
+  // About what is in the slots that begin in [from_ms, to_ms).
+  Count CountBetween(int64_t from_ms, int64_t to_ms) const;
 
   TimerProgress& progress() { return progress_; }
   // Raises progress().floor() as far as the slots tell. All that Pop handed out must be finished.
@@ -65,7 +69,7 @@ class TimerIndex final {
   struct Slot {
     int64_t first = 0;  // Queue offsets.
     int64_t last = 0;
-    int64_t count = 0;
+    Count count{};
   };
   // The slot that is being worked off.
   struct Loaded {

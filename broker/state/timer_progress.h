@@ -41,6 +41,8 @@ struct TimerEntry {
   TimerKey key() const { return {at_ms, offset}; }
   TimerKey due() const { return {at_ms + int64_t{later_s} * 1000, offset}; }
   bool rolls() const { return later_s > 0; }
+  // What it adds to the number of pending messages.
+  int64_t weight() const { return kind == Kind::kRecall ? -1 : 1; }
   friend bool operator==(const TimerEntry&, const TimerEntry&) = default;
 };
 

@@ -212,7 +212,7 @@ TimerPace::Situation Timers::SituationAt(int64_t now_ms) const {
   const int64_t from_ms = wheel_.SlotOf(oldest_ms);
   const int64_t span_ms = std::max<int64_t>(1000, wheel_.precision_ms);
   const auto per_second = [&](int64_t at_ms) {
-    return index_->CountBetween(at_ms, at_ms + span_ms) * 1000 / span_ms;
+    return index_->CountBetween(at_ms, at_ms + span_ms).records * 1000 / span_ms;
   };
   return {.rate = options->timer_burst_per_second > 0 ? options->timer_burst_per_second
                                                       : kBurstPerProcessor * options->processor_count,
@@ -348,7 +348,7 @@ void Timers::Save(Completion<Done> done) {
       const int64_t now_ms = parts_.env.clock().WallMillis();
       for (size_t i = 0; i < soon.size(); ++i) {
         const int64_t from_ms = i == 0 ? 0 : now_ms + TimerFigures::kSoonBoundsS[i - 1] * 1000;
-        soon[i] = index_->CountBetween(from_ms, now_ms + TimerFigures::kSoonBoundsS[i] * 1000);
+        soon[i] = index_->CountBetween(from_ms, now_ms + TimerFigures::kSoonBoundsS[i] * 1000).messages;
       }
       const int64_t version = figures_.ByTopic().data_version.counter;
       if (std::exchange(figures_saved_, version) != version) {

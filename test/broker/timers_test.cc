@@ -35,6 +35,12 @@ class TimersTest : public BrokerFixture {
     Stop();
     Open();
   }
+  std::unique_ptr<store::MessageStore> StoreAlone() {
+    Stop();
+    Boot();
+    return store::MessageStore::Open(*broker_env_, ToStoreOptions(options_), [](const store::Arrival&) {})
+        .value();
+  }
   int64_t Now() { return broker_env_->clock().WallMillis(); }
   static std::string With(std::string_view name, const auto& value) {
     return StrCat(name, "\001", value, "\002");
@@ -420,19 +426,28 @@ TEST_F(TimersTest, Index_SlotIsLargerThanItsMemory_GivesAllInOrder) {
   Open();
   const int64_t slot = Now() / 1000 * 1000 + 60'000;
   for (int i = 0; i < 200; ++i) SendIn(Millis(slot + 1 + i * 37 % 50 - Now()), "m");
-  Stop();
-  Boot();
-  auto store =
-      store::MessageStore::Open(*broker_env_, ToStoreOptions(options_), [](const store::Arrival&) {});
-  ASSERT_TRUE(store.ok()) << store.status().ToString();
+  const auto store = StoreAlone();
   TimerFigures figures(*broker_env_);
-  TimerIndex index({*broker_env_, **store, figures, 8}, options_, {});
+  TimerIndex index({*broker_env_, *store, figures, 8}, options_, {});
   while (index.CatchUp().value() == Progress::kMore) continue;
   std::vector<TimerKey> keys;
   for (; const TimerEntry* front = index.Front(slot + 1000).value(); index.Pop())
     keys.push_back(front->key());
   EXPECT_EQ(keys.size(), 200u);
   EXPECT_EQ(std::ranges::adjacent_find(keys, std::greater_equal()), keys.end());
+}
+
+TEST_F(TimersTest, Index_CountsNeitherRecallsNorWhatTheyWithdraw) {
+  Open();
+  for (int i = 0; i < 3; ++i) SendIn(seconds(60), "kept");
+  const std::string handle = SendIn(seconds(60), "recalled");
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(Recall(handle).code, ResponseCode::kSuccess);
+  const auto store = StoreAlone();
+  TimerFigures figures(*broker_env_);
+  TimerIndex index({*broker_env_, *store, figures}, options_, {});
+  while (index.CatchUp().value() == Progress::kMore) continue;
+  EXPECT_EQ(index.CountBetween(0, INT64_MAX).records, 6);
+  EXPECT_EQ(index.CountBetween(0, INT64_MAX).messages, 3);
 }
 
 TEST(TimerProgress, Steps_CoverWhatTheySayAndStayFew) {
