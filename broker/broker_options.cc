@@ -341,7 +341,7 @@ void AddStore(Rows& rows) {
            "True, unlike Apache's."),
        IntOption<&B::max_hash_slot_num>("maxHashSlotNum", {1, 500'000'000}, Reload::kNo,
                                         "Slots of one index file."),
-       IntOption<&B::max_index_num>("maxIndexNum", {1, 500'000'000}, Reload::kNo,
+       IntOption<&B::max_index_num>("maxIndexNum", {2, 500'000'000}, Reload::kNo,
                                     "Entries of one index file."),
        BoolOption<&B::message_index_enable>("messageIndexEnable", Reload::kNo, "Builds the key index."),
        ChoiceOption<&B::flush_disk_type>("flushDiskType", kFlushTypes, Reload::kNo,
