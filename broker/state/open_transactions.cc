@@ -246,4 +246,22 @@ TransactionReach OpenTransactions::reach() const {
   return reach;
 }
 
+void RecentEnds::Add(uint64_t key, TransactionFigures::End how, LogOffset log_end) {
+  by_key_.insert_or_assign(key, Ending{how, log_end});
+  order_.emplace_back(log_end, key);
+}
+
+std::optional<TransactionFigures::End> RecentEnds::Of(const OpenTransaction& half) const {
+  const auto found = by_key_.find(half.key);
+  if (found == by_key_.end() || half.log_offset >= found->second.log_end) return std::nullopt;
+  return found->second.how;
+}
+
+void RecentEnds::ForgetBelow(LogOffset told) {
+  for (; !order_.empty() && order_.front().first <= told; order_.pop_front()) {
+    const auto found = by_key_.find(order_.front().second);
+    if (found != by_key_.end() && found->second.log_end <= told) by_key_.erase(found);
+  }
+}
+
 }  // namespace orbitmq::broker

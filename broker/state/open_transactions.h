@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/state/transaction_figures.h"
 #include "common/clock.h"
 #include "common/ids.h"
 
@@ -146,6 +147,28 @@ class OpenTransactions final {
   std::deque<Ops> ops_;
   int64_t half_next_ = 0;  // After the last half message that was added.
   int64_t op_next_ = 0;    // After the last op message.
+};
+
+// How transactions have just ended. A send is answered before its message is dispatched, so the end of a
+// transaction may overtake a second half message of it, which must then end in the same way.
+//
+// Threads: one executor.
+class RecentEnds final {
+ public:
+  // `log_end` never falls.
+  void Add(uint64_t key, TransactionFigures::End how, LogOffset log_end);
+  // How its transaction ended while this half message was in the log already; nullopt: it has not.
+  std::optional<TransactionFigures::End> Of(const OpenTransaction& half) const;
+  // No half message below `told` will be asked about any more.
+  void ForgetBelow(LogOffset told);
+
+ private:
+  struct Ending {
+    TransactionFigures::End how;
+    LogOffset log_end;
+  };
+  std::unordered_map<uint64_t, Ending> by_key_;
+  std::deque<std::pair<LogOffset, uint64_t>> order_;  // Log end and key.
 };
 
 }  // namespace orbitmq::broker

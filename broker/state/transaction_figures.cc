@@ -25,11 +25,11 @@ void TransactionFigures::Ended(const std::string& topic, End end, int64_t second
   figures.took.Record(seconds);
 }
 
-int64_t TransactionFigures::open() const {
+int64_t TransactionFigures::Sum(int64_t OfTopic::*figure) const {
   MutexLock lock(mutex_);
-  int64_t open = 0;
-  for (const auto& [topic, figures] : topics_) open += figures.open;
-  return open;
+  int64_t sum = 0;
+  for (const auto& [topic, figures] : topics_) sum += figures.*figure;
+  return sum;
 }
 
 void TransactionFigures::AddTo(Exposition& page, const MetricLabels& node) const {

@@ -25,7 +25,8 @@ class TransactionFigures final {
   void Opened(const std::string& topic);
   void Ended(const std::string& topic, End end, int64_t seconds);
 
-  int64_t open() const;
+  int64_t open() const { return Sum(&OfTopic::open); }
+  int64_t given_up() const { return Sum(&OfTopic::given_up); }  // Since the start.
   // Apache's families.
   void AddTo(Exposition& page, const MetricLabels& node) const;
 
@@ -39,6 +40,8 @@ class TransactionFigures final {
     int64_t given_up = 0;
     BoundedCounts took{kTookBounds};  // From the first half to the commit.
   };
+  int64_t Sum(int64_t OfTopic::*figure) const;
+
   std::atomic<int64_t> unasked_{0};
   mutable Mutex mutex_;
   std::map<std::string, OfTopic> topics_ ORBITMQ_GUARDED_BY(mutex_);

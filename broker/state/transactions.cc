@@ -25,6 +25,7 @@ using proto::ResponseCode;
 constexpr Duration kRetryAfter = std::chrono::seconds(1);
 // A producer gets its questions one by one: after an outage thousands may be due at once.
 constexpr Duration kBetweenQuestions = std::chrono::milliseconds(1);
+constexpr Duration kLookForProducersEvery = std::chrono::seconds(2);
 constexpr int kStepsAtOnce = 256;
 constexpr size_t kCopyBytesTogether = size_t{128} << 10;
 
@@ -104,6 +105,7 @@ void Transactions::BeginNow() {
   begun_ = true;
   seen_ = open_.next();
   early_.clear();
+  recent_ends_ = {};
   figures_.Begin();
   std::set<int64_t> ended;
   {
@@ -164,11 +166,18 @@ Duration Transactions::Immunity(int32_t seconds) const {
 void Transactions::AddNew(const New& half, std::string_view properties, MonoTime now) {
   OpenTransaction read = open_.Read(half.offset, half.log_offset, half.stored, properties, half.body_crc);
   read.due = now + Immunity(read.immunity);
-  figures_.Opened(open_.Add(std::move(read)).parties->topic);
+  OpenTransaction& added = open_.Add(std::move(read));
+  figures_.Opened(added.parties->topic);
+  if (const auto how = recent_ends_.Of(added)) {
+    Remove(added, *how);
+    pulse_.Signal();
+  }
 }
 
 void Transactions::TakeArrivals() {
   timeout_ = parts_.options.Get()->transaction_timeout;
+  // Read first: the dispatcher has told of everything below it.
+  const LogOffset dispatched = store_->watermarks().dispatched;
   Arrivals arrivals;
   {
     MutexLock lock(mutex_);
@@ -187,12 +196,14 @@ void Transactions::TakeArrivals() {
       AddNew(half, properties, now);
     }
   }
+  recent_ends_.ForgetBelow(dispatched);
 }
 
 Progress Transactions::Step() {
   if (!begun_) return Progress::kIdle;
   TakeArrivals();
   const MonoTime now = Now();
+  LookForProducers(now);
   int steps = 0;
   for (; steps < kStepsAtOnce; ++steps) {
     OpenTransaction* half = open_.Due(now);
@@ -208,7 +219,8 @@ Progress Transactions::Step() {
 void Transactions::WakeUp() {
   timer_.Cancel();
   if (const auto due = open_.next_due()) {
-    timer_ = parts_.executor.PostAt(*due, [this] { pulse_.Signal(); });
+    timer_ = parts_.executor.PostAt(absent_groups_.empty() ? *due : std::min(*due, look_at_),
+                                    [this] { pulse_.Signal(); });
   }
 }
 
@@ -252,7 +264,7 @@ void Transactions::Append(PutMessage message, OpenTransaction& half,
       turn_.GuardOn(parts_.executor, [this, offset = half.offset](bool ok) { Appended(offset, ok); });
   append->done = [appended = std::move(appended),
                   asked_by = std::move(asked_by)](const Result<store::AppendReceipt>& receipt) mutable {
-    appended(receipt.ok());  // First, so that the producer's next request finds the transaction ended.
+    appended(receipt.ok());  // First, so that the producer no longer finds the transaction listed.
     if (receipt.ok()) return Answer(asked_by, ResponseCode::kSuccess, {});
     Answer(asked_by, ResponseCode::kServiceNotAvailable,
            StrCat("not committed yet, the broker tries again: ", receipt.status().text()));
@@ -290,6 +302,7 @@ void Transactions::SetAnswer(OpenTransaction& half, TransactionAnswer answer) {
 }
 
 void Transactions::Ended(OpenTransaction& half, TransactionFigures::End how) {
+  recent_ends_.Add(half.key, how, store_->watermarks().appended);
   for (const int64_t twin : open_.Twins(half)) Remove(*open_.Find(twin), how);
   Remove(half, how);
   pulse_.Signal();
@@ -319,6 +332,7 @@ void Transactions::NextStepOf(OpenTransaction& half, MonoTime now) {
     // Whether an earlier process has committed it is looked up without a producer, too.
     if (producer == nullptr && !half.inherited) {
       SetAnswer(half, TransactionAnswer::kNobody);
+      absent_groups_.insert(half.parties->group);
       return open_.Wait(half, now + options->transaction_check_interval);
     }
     if (producer != nullptr && !std::exchange(half.in_turn, false)) {
@@ -348,6 +362,25 @@ void Transactions::NextStepOf(OpenTransaction& half, MonoTime now) {
   if (producer == nullptr) return NextStepOf(half, now);  // It has to wait for one.
   Ask(message->view, half, *producer);
   open_.Wait(half, now + options->transaction_check_interval);
+}
+
+// A producer that connects is asked now and not after transactionCheckInterval. Meanwhile administrators
+// would be told that nobody can end its transactions, and might do that by hand.
+void Transactions::LookForProducers(MonoTime now) {
+  if (figures_.unasked() == 0) absent_groups_.clear();
+  if (now < look_at_) return;
+  look_at_ = now + kLookForProducersEvery;
+  if (std::erase_if(absent_groups_,
+                    [this](const std::string& group) { return ProducerOf(group) != nullptr; }) == 0) {
+    return;
+  }
+  for (const auto& [offset, half] : open_.all()) {
+    if (half.answer != TransactionAnswer::kNobody || half.in_turn || UnderWay(half) ||
+        absent_groups_.contains(half.parties->group)) {
+      continue;
+    }
+    open_.Wait(*open_.Find(offset), now);
+  }
 }
 
 std::shared_ptr<net::Peer> Transactions::ProducerOf(const std::string& group) {
@@ -479,9 +512,13 @@ size_t Transactions::Adopt(int32_t /*code*/, const proto::Command& reply) {
 
 // Apache's tools expect no further lines, so there are some only if there is something to tell.
 std::map<std::string, std::string> Transactions::RuntimeInfo() const {
-  if (figures_.open() == 0) return {};
-  return {{"transactionsOpen", StrCat(figures_.open())},
-          {"transactionsWithoutProducer", StrCat(figures_.unasked())}};
+  std::map<std::string, std::string> info;
+  if (const int64_t open = figures_.open(); open > 0) {
+    info = {{"transactionsOpen", StrCat(open)}, {"transactionsWithoutProducer", StrCat(figures_.unasked())}};
+  }
+  if (const int64_t given_up = figures_.given_up(); given_up > 0)
+    info["transactionsGivenUp"] = StrCat(given_up);
+  return info;
 }
 
 void Transactions::AddFigures(Exposition& page, const MetricLabels& node) const {

@@ -107,6 +107,7 @@ class Transactions final : public MasterDuty {
   void Ended(OpenTransaction& half, TransactionFigures::End how);
 
   void NextStepOf(OpenTransaction& half, MonoTime now);
+  void LookForProducers(MonoTime now);
   std::shared_ptr<net::Peer> ProducerOf(const std::string& group);
   void Ask(const MessageView& message, OpenTransaction& half, net::Peer& producer);
   void GiveUp(const MessageView& message, OpenTransaction& half);
@@ -116,6 +117,7 @@ class Transactions final : public MasterDuty {
   void PublishReach();
   void LetFilesGo();
 
+  void WarnOfConflict(std::string_view id, std::string_view why);
   void Resume(net::ServerRequest request);
   void EndAgain(LogOffset half, TransactionType told, net::ServerRequest request);
   // Stores the message as a new half message, and then gives the answer `stored`.
@@ -133,9 +135,12 @@ class Transactions final : public MasterDuty {
   bool begun_ = false;  // It is known what is open.
   bool away_ = false;   // A slave does the duty: it cannot write to its own log.
   OpenTransactions open_;
+  RecentEnds recent_ends_;
   std::set<int64_t> early_;  // Ended before the dispatcher told of them.
   int64_t seen_ = 0;         // Up to here it has told of all.
   uint64_t turn_of_producers_ = 0;
+  std::set<std::string> absent_groups_;  // A question found no producer of them.
+  MonoTime look_at_{};                   // For their producers.
   struct Published {
     TransactionReach reach;
     LogOffset marked_at;  // May be published once this is on the disk.

@@ -116,8 +116,10 @@ void Transactions::EndAsTold(const Decision& told, net::ServerRequest request) {
       return net::ReplyError(request, ResponseCode::kServiceNotAvailable,
                              "the transaction is just being given up; try again");
     }
-    return net::ReplyError(request, commit ? ResponseCode::kSuccess : ResponseCode::kIllegalOperation,
-                           "the transaction is being committed already");
+    constexpr std::string_view kWhy = "the transaction is being committed already";
+    if (commit) return net::ReplyOk(request, std::string(kWhy));
+    WarnOfConflict(FindProperty(view.properties, property::kUniqueKey).value_or(""), kWhy);
+    return net::ReplyError(request, ResponseCode::kIllegalOperation, std::string(kWhy));
   }
   if (commit) return Commit(view, *half, std::move(request));
   Ended(*half, TransactionFigures::End::kRolledBack);
@@ -157,6 +159,11 @@ void Transactions::Resume(net::ServerRequest request) {
   if (const auto to = DestinationOf(message->view); !to.ok()) {
     return net::ReplyError(request, ResponseCode::kSystemError, "this is not the message of a transaction");
   }
+  // It may have been resumed before. Open once more, a commit by hand would make a second copy.
+  if (const auto copy = CommittedCopy(message->view, *store_, parts_.topics, put_);
+      copy.ok() && IsCommitted(*copy, *store_)) {
+    return net::ReplyOk(request, std::string(kEndedAlready));
+  }
   Reopen(message->view, std::move(request), {ResponseCode::kSuccess, {}});
 }
 
@@ -178,11 +185,13 @@ void Transactions::EndAgain(LogOffset half, TransactionType told, net::ServerReq
   std::string why =
       StrCat(kEndedAlready, commit ? ", and was not committed at this broker" : ", and was committed",
              ": a checker or an operator decided first");
-  if (conflict_lines_.Allows(parts_.env.clock())) {
-    parts_.env.log().Warn("a producer's decision came too late",
-                          {{"id", copy->system.unique_key}, {"why", why}});
-  }
+  WarnOfConflict(copy->system.unique_key, why);
   net::ReplyError(request, ResponseCode::kIllegalOperation, std::move(why));
+}
+
+void Transactions::WarnOfConflict(std::string_view id, std::string_view why) {
+  if (!conflict_lines_.Allows(parts_.env.clock())) return;
+  parts_.env.log().Warn("a producer's decision came too late", {{"id", id}, {"why", why}});
 }
 
 void Transactions::Reopen(const MessageView& message, net::ServerRequest request, PutRefusal stored) {

@@ -54,6 +54,9 @@ class Life final : public ModelCluster<RoleChangeTest> {
   using Wait = ModelMessage::Wait;
   using Entry = std::pair<const std::string, ModelMessage>;
   static constexpr int32_t kWindows[] = {4, 30, 2 * 86'400};
+  static constexpr Millis kStall{20};
+  static constexpr std::string_view kStalled[] = {"store-dispatch", "store-log", "store-flush",
+                                                  "bk-trans",       "bk-timer",  "bk-delay"};
 
   void Adjust(BrokerOptions& options) const override {
     options.transaction_timeout = seconds(2);
@@ -94,7 +97,13 @@ class Life final : public ModelCluster<RoleChangeTest> {
     producer_->CallAt(leader_, ProducerHeartbeat());
   }
 
+  void Stall(std::string_view executor) {
+    Trace("stall of ", executor);
+    (leader_ == kMaster ? broker_env_ : slave_env_)->Stall(executor, kStall);
+  }
+
   void Produce() {
+    if (random_.Chance(1, 8)) Stall(kStalled[random_.Below(std::size(kStalled))]);
     const uint64_t draw = random_.Below(36);
     if (draw < 9) return SendHalf();
     if (draw < 18) return EndOne();
@@ -274,10 +283,17 @@ class Life final : public ModelCluster<RoleChangeTest> {
     sent.fate = Fate::kOpen;
     const std::string timer = random_.Chance(1, 4) ? DrawTimer(sent) : "";
     const int times = random_.Chance(1, 10) ? 2 : 1;  // The second one after a time-out, say.
+    // Sends are answered before they are dispatched, so an end may overtake the dispatcher.
+    const bool overtakes = times == 2 && random_.Chance(1, 2);
+    if (overtakes) Stall("store-dispatch");
     for (int i = 0; i < times; ++i) {
       Trace("half ", key, " ", Printable(timer));
       sent.half = HalfOf(key, Ask(SendRequest(HalfArguments(key, timer))));
     }
+    if (!overtakes) return;
+    End(sent);
+    Run(2 * kStall);
+    if (sent.fate != Fate::kOpen) End(sent);
   }
   // Also one that has ended.
   Entry* AnyTransaction() {

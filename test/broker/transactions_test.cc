@@ -154,7 +154,10 @@ TEST_F(TransactionsTest, NobodyToAsk_DoesNotCount) {
   EXPECT_EQ(open.transactions[0].asked, 0);
   const auto producer = NewCaller("producer", "10.0.0.7");
   const auto questions = Connect(*producer);
-  RunConnected(*producer, seconds(30));
+  Run(seconds(3));
+  EXPECT_EQ(questions->size(), 1u) << "soon, and not after transactionCheckInterval";
+  EXPECT_EQ(Open().transactions.at(0).answer, "none");
+  Run(seconds(25));
   EXPECT_EQ(questions->size(), 1u);
 }
 
@@ -182,6 +185,9 @@ TEST_F(TransactionsTest, AskedTooOften_IsGivenUpWhereItCanBeFound) {
   producer->Oneway(AnswerTo(questions->back(), kCommit));
   Run(seconds(1));
   EXPECT_EQ(Bodies("T"), Texts{"a"});
+  EXPECT_EQ(caller_->Call(RequestCode::kResumeCheckHalfMessage, resume).code, ResponseCode::kSuccess);
+  Run(seconds(1));
+  EXPECT_EQ(Open().count, 0) << "what is committed is not opened again";
 }
 
 TEST_F(TransactionsTest, Restart_KnowsWhatIsOpenAndHowOftenItWasAskedAbout) {
@@ -293,6 +299,26 @@ TEST_F(TransactionsTest, SentTwice_CommittedOnce_IsStoredOnceAndNobodyIsAsked) {
   EXPECT_EQ(questions->size(), 0u);
   EXPECT_EQ(Open().count, 0);
   EXPECT_EQ(Bodies("T"), Texts{"a"});
+}
+
+// A send is answered before the dispatcher has seen its message.
+TEST_F(TransactionsTest, SentTwice_EndedBeforeBothAreDispatched_TheFirstEndCounts) {
+  Start();
+  broker_env_->Stall("store-dispatch", seconds(1));
+  const Half rolled_back[] = {SendHalf("a"), SendHalf("a")};
+  const Half committed[] = {SendHalf("b"), SendHalf("b")};
+  EXPECT_EQ(End(rolled_back[0], kRollback).code, ResponseCode::kSuccess);
+  EXPECT_EQ(End(committed[1], kCommit).code, ResponseCode::kSuccess);
+  EXPECT_EQ(End(committed[0], kCommit).code, ResponseCode::kSuccess);
+  Run(seconds(2));
+  EXPECT_EQ(Open().count, 0);
+  EXPECT_EQ(End(rolled_back[1], kCommit).code, ResponseCode::kIllegalOperation);
+  Run(seconds(1));
+  EXPECT_EQ(Bodies("T"), Texts{"b"});
+  EXPECT_EQ(End(SendHalf("a"), kCommit).code, ResponseCode::kSuccess)
+      << "sent after the end, it is a new one";
+  Run(seconds(1));
+  EXPECT_EQ(Bodies("T"), (Texts{"b", "a"}));
 }
 
 TEST_F(TransactionsTest, DelayOfATransaction_BeginsWithItsCommit) {

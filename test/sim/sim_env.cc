@@ -69,6 +69,13 @@ std::unique_ptr<Executor> SimEnv::NewExecutor(ExecutorOptions options) {
   return std::make_unique<SimExecutor>(scheduler_, std::move(queue));
 }
 
+void SimEnv::Stall(std::string_view executor, Duration span) {
+  for (const auto& queue : queues_) {
+    if (queue->name.ends_with(executor))
+      queue->busy_until = std::max(queue->busy_until, scheduler_.now() + span);
+  }
+}
+
 void SimEnv::Pause(Duration span) {
   for (const auto& queue : queues_) queue->busy_until = std::max(queue->busy_until, scheduler_.now() + span);
 }

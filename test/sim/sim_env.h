@@ -64,6 +64,8 @@ class SimEnv final : public Env {
   void MarkKilled();
   // Nothing of this process runs for so long, as after SIGSTOP. Its connections stay open.
   void Pause(Duration span);
+  // Only one executor does not run for so long, as when the kernel gives its thread no processor.
+  void Stall(std::string_view executor, Duration span);
   void FinishKill(Loss loss);
   bool killed() const { return killed_; }
   SimHost& host() { return host_; }
