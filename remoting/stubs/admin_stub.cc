@@ -69,6 +69,12 @@ void AdminStub::EndTransaction(const Endpoint& to, const proto::EndTransactionRe
   Ask(rpc_, to, MakeRequest(RequestCode::kEndTransaction, header), timeout, std::move(done));
 }
 
+void AdminStub::ResumeTransaction(const Endpoint& to,
+                                  const proto::ResumeCheckHalfMessageRequestHeader& header, Duration timeout,
+                                  Completion<Done> done) {
+  Ask(rpc_, to, MakeRequest(RequestCode::kResumeCheckHalfMessage, header), timeout, std::move(done));
+}
+
 void AdminStub::GetTopic(const Endpoint& to, const std::string& topic, Duration timeout,
                          Completion<proto::TopicConfigAndQueueMapping> done) {
   Ask(rpc_, to, NameRequest(RequestCode::kGetTopicConfig, &proto::GetTopicConfigRequestHeader::topic, topic),

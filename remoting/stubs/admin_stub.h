@@ -59,6 +59,9 @@ class AdminStub final {
   // Commits or rolls back; the broker does not answer a request that does neither.
   void EndTransaction(const Endpoint& to, const proto::EndTransactionRequestHeader& header, Duration timeout,
                       Completion<Done> done);
+  // Opens a transaction again that the broker has given up.
+  void ResumeTransaction(const Endpoint& to, const proto::ResumeCheckHalfMessageRequestHeader& header,
+                         Duration timeout, Completion<Done> done);
 
   // ---- groups
   void UpdateGroup(const Endpoint& to, const proto::SubscriptionGroupConfig& body, Duration timeout,

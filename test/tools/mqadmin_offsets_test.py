@@ -72,10 +72,10 @@ def a_slave_resets_nothing(setting):
     assert offset_of(setting, "led", topic) == 2
 
 
-def open_transactions(setting, topic, group, names):
+def open_transactions(setting, topic, group, names, **more):
     with wire.Connection(setting.broker) as connection:
         for name in names:
-            properties = wire.properties({"TRAN_MSG": "true", "PGROUP": group, "UNIQ_KEY": name})
+            properties = wire.properties({"TRAN_MSG": "true", "PGROUP": group, "UNIQ_KEY": name, **more})
             header = {"a": group, "b": topic, "c": "TBW102", "d": 4, "e": 0, "f": 4, "g": 0, "h": 0,
                       "i": properties, "j": 0}
             sent = connection.call(310, header, name.encode())
@@ -97,6 +97,27 @@ def transactions_are_listed_and_ended_by_hand(setting):
     setting.run(*end, "paid", "-m", "commit", code=1)
     setting.until(lambda: "paid" in setting.run("consume", "-t", topic, "-e").stdout)
     assert "refused" not in setting.run("consume", "-t", topic, "-e").stdout
+
+
+@case
+def a_transaction_that_was_given_up_is_told_of_and_resumed(setting):
+    topic = setting.topic("Forgotten")
+    option = ("updateBrokerConfig", "-b", setting.broker, "-k", "transactionTimeOut", "-v")
+    setting.run(*option, 1)
+    open_transactions(setting, topic, "silent", ["lost"], TRANSACTION_CHECK_TIMES=15)
+    setting.until(lambda: "ended them: 1" in setting.call("doctor").stdout)
+    setting.run(*option, 6000)
+    given_up = ("printMsg", "-t", "TRANS_CHECK_MAX_TIME_TOPIC")
+    setting.until(lambda: "MSGID: lost" in setting.call(*given_up).stdout)
+    commit = ("endTransaction", "-b", setting.broker, "-i", "lost", "-m", "commit", "--yes")
+    assert "resumeTransaction" in setting.run(*commit, code=1).stderr
+    resume = ("resumeTransaction", "-b", setting.broker, "-i")
+    assert "has not given up" in setting.run(*resume, "other", code=1).stderr
+    assert "would open" in setting.run(*resume, "lost", "--dry-run").stdout
+    setting.run(*commit, code=1)
+    assert "open again" in setting.run(*resume, "lost").stdout
+    setting.until(lambda: setting.call(*commit).returncode == 0)
+    setting.until(lambda: setting.run("consume", "-t", topic, "-e").stdout == "lost\n")
 
 
 @case

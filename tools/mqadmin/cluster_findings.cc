@@ -149,6 +149,11 @@ void ExamineBrokers(const ClusterFacts& facts, Findings& to) {
               StrCat(open, " transactions are open, and no producer that could end them is connected"),
               "start a producer of their group; or end them by hand: mqadmin transactions, endTransaction");
     }
+    if (const std::string given_up = ValueOf(broker.runtime, "transactionsGivenUp"); !given_up.empty()) {
+      Warning(to, PlaceOf(broker),
+              StrCat("transactions given up since its start, because no producer ended them: ", given_up),
+              "mqadmin printMsg -t TRANS_CHECK_MAX_TIME_TOPIC shows them; resumeTransaction opens one again");
+    }
     if (const int64_t ahead = broker.clock_ahead_ms.value_or(0); std::abs(ahead) > kClockMillisMax) {
       Warning(to, PlaceOf(broker),
               StrCat("its clock is ", std::abs(ahead) / 1000, " s ", ahead > 0 ? "ahead of" : "behind",

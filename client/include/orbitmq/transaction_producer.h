@@ -80,9 +80,10 @@ class ORBITMQ_EXPORT Transaction final {
   // The message as it was stored; see TransactionResult::half.
   const SendResult& half() const;
 
-  // Ends the transaction. OK: the broker has done it. kFailedPrecondition: it was ended or moved from before,
-  // or the producer is shut down. After any other error the broker perhaps does not know; then it asks the
-  // checker, and nothing needs to be done.
+  // Ends the transaction. OK: the broker has done it. kFailedPrecondition: a checker or an operator has
+  // decided first, and perhaps otherwise, so compare the message's fate with your work; also if this object
+  // was ended or moved from before, or the producer is shut down. After any other error the broker perhaps
+  // does not know; then it asks the checker, and nothing needs to be done.
   Status Commit();
   Status Rollback();
 

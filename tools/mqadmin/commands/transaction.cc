@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// Extensions of ours: what is open, and ending a transaction by hand.
+// Extensions of ours: what is open, ending a transaction by hand, and opening one again.
 #include <algorithm>
 
+#include "common/names.h"
 #include "common/strings.h"
 #include "common/sys_flag.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/transaction_bodies.h"
+#include "tools/mqadmin/message_view.h"
 #include "tools/mqadmin/session.h"
 
 namespace orbitmq::tools {
@@ -54,8 +56,9 @@ Status RunEndTransaction(Session& session) {
   if (!list.ok()) return OnlyOurs(list.status());
   const auto open = std::ranges::find(list->transactions, id, &proto::OpenTransactionEntry::msg_id);
   if (open == list->transactions.end()) {
-    return {StatusCode::kNotFound, StrCat(broker->ToString(), " has no open transaction ", Printable(id),
-                                          "; mqadmin transactions lists them")};
+    return {StatusCode::kNotFound,
+            StrCat(broker->ToString(), " has no open transaction ", Printable(id),
+                   "; mqadmin transactions lists them, and resumeTransaction opens one that was given up")};
   }
   const bool commit = session.args().Text("method") == "commit";
   const std::string what =
@@ -79,6 +82,41 @@ Status RunEndTransaction(Session& session) {
   return ended.status();
 }
 
+Result<ShownMessage> FindGivenUp(Session& session, const Endpoint& broker, const std::string& id) {
+  proto::QueryMessageRequestHeader query;
+  query.topic = names::kTransCheckMaxTimeTopic;
+  query.key = id;
+  query.max_num = 32;
+  query.end_timestamp = INT64_MAX;
+  query.unique_key_query = true;
+  const auto records = session.admin().Call(&net::AdminStub::QueryMessages, broker, query);
+  if (!records.ok() && records.status().wire_code() != proto::ResponseCode::kQueryNotFound)
+    return records.status();
+  auto messages = DecodeMessages(records.ok() ? records->view() : "", {});
+  if (!messages.ok()) return messages.status();
+  std::erase_if(*messages, [&id](const ShownMessage& message) { return message.UniqueKey() != id; });
+  if (!messages->empty()) return std::move(messages->back());
+  return Status(StatusCode::kNotFound,
+                StrCat(broker.ToString(), " has not given up a transaction ", Printable(id),
+                       "; mqadmin printMsg -t ", query.topic, " shows the MSGID of each"));
+}
+
+Status RunResumeTransaction(Session& session) {
+  const auto broker = session.Address("brokerAddr");
+  if (!broker.ok()) return broker.status();
+  const std::string id = session.args().Text("msgId");
+  const auto message = FindGivenUp(session, *broker, id);
+  if (!message.ok()) return message.status();
+  proto::ResumeCheckHalfMessageRequestHeader header;
+  header.topic = message->Property(property::kRealTopic, "");
+  header.msg_id = message->OffsetId();
+  const auto resumed =
+      session.Change(StrCat("open the transaction ", id, " for the topic ", header.topic, " again"),
+                     &net::AdminStub::ResumeTransaction, *broker, header);
+  if (resumed.ok()) session.Did(StrCat(id, " is open again, unless it has been committed meanwhile"));
+  return resumed.status();
+}
+
 constexpr OptionSpec kTransactions[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "only this broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "only the masters of this cluster"},
@@ -87,6 +125,10 @@ constexpr OptionSpec kEndTransaction[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired, "the broker that has it"},
     {"i", "msgId", ValueKind::kText, Need::kRequired, "its message id, as `transactions` shows it"},
     {"m", "method", ValueKind::kChoice, Need::kRequired, "how it ends", "commit|rollback"}};
+constexpr OptionSpec kResumeTransaction[] = {
+    {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired, "the broker that gave it up"},
+    {"i", "msgId", ValueKind::kText, Need::kRequired,
+     "its MSGID, as `printMsg -t TRANS_CHECK_MAX_TIME_TOPIC` shows it"}};
 
 constexpr CommandSpec kTransactionCommands[] = {
     {"transactions", "message", "Lists open transactions, the oldest of each broker first", kTransactions,
@@ -95,6 +137,9 @@ constexpr CommandSpec kTransactionCommands[] = {
      kEndTransaction,
      "mqadmin endTransaction -b 10.0.0.1:10911 -i 0A0000010ED118B4AAC2534F2A1D0001 -m commit --yes",
      Needs::kNothing, RunEndTransaction},
+    {"resumeTransaction", "message", "Opens a transaction again that the broker has given up",
+     kResumeTransaction, "mqadmin resumeTransaction -b 10.0.0.1:10911 -i 0A0000010ED118B4AAC2534F2A1D0001",
+     Needs::kNothing, RunResumeTransaction},
 };
 
 }  // namespace
