@@ -59,6 +59,7 @@ void ReplicaAcks::Set(const ReplicaCount& count) {
   {
     const MutexLock lock(mutex_);
     in_sync_.store(count.in_sync, std::memory_order_release);
+    everywhere_.store(count.everywhere.value, std::memory_order_release);
     replicated_.store(std::max(replicated().value, count.replicated.value), std::memory_order_release);
     while (!waiting_.empty() && waiting_.front().end <= replicated()) {
       covered.push_back(std::move(waiting_.front()));

@@ -46,6 +46,7 @@ class ReplicaAcks final {
   bool empty() const;
   std::optional<MonoTime> next_deadline() const;
   LogOffset replicated() const { return {replicated_.load(std::memory_order_acquire)}; }
+  LogOffset everywhere() const { return {everywhere_.load(std::memory_order_acquire)}; }
   int32_t in_sync() const { return in_sync_.load(std::memory_order_acquire); }
 
  private:
@@ -58,6 +59,7 @@ class ReplicaAcks final {
   std::atomic<bool> adapt_;
   std::atomic<bool> elected_{false};
   std::atomic<int64_t> replicated_{0};
+  std::atomic<int64_t> everywhere_{INT64_MAX};
   std::atomic<int32_t> in_sync_{1};
   mutable Mutex mutex_;
   std::deque<CommitWaiters::Waiter> waiting_ ORBITMQ_GUARDED_BY(mutex_);

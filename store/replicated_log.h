@@ -15,8 +15,9 @@ namespace orbitmq::store {
 
 // How many replicas a leader has. The part of the broker that ships the log reports it.
 struct ReplicaCount {
-  int32_t in_sync = 1;   // In-sync replicas, the leader included.
-  LogOffset replicated;  // As many replicas as in_sync_replicas asks for have the log up to here.
+  int32_t in_sync = 1;              // In-sync replicas, the leader included.
+  LogOffset replicated;             // As many replicas as in_sync_replicas asks for have the log up to here.
+  LogOffset everywhere{INT64_MAX};  // All other in-sync replicas have it up to here.
 };
 
 // How many replicas an append with Durability::kStoreDefault waits for. The first values come from
@@ -64,6 +65,8 @@ class ReplicatedLog {
   // Completes the appends that wait for replicas up to `count.replicated`, on the calling thread.
   // `replicated` never falls within a generation.
   virtual void SetReplicas(const ReplicaCount& count) = 0;
+  // ReplicaCount::everywhere, as last reported. It means nothing on a follower.
+  virtual LogOffset everywhere() const = 0;
   // Applies to later appends. Those that wait already go on waiting, unless no replica is asked for any more.
   virtual void SetDemand(const ReplicaDemand& demand) = 0;
   // Those of the topics behind `after_topic`, in whole topics, until there are `count` queues or more.

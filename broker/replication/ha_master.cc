@@ -349,6 +349,7 @@ HaMaster::Replicated HaMaster::CountSlaves() const {
   if (options->all_ack_in_sync_state_set) at = std::max(at, acks.size());
   if (Planted(Bug::kAckOneReplicaShort)) at = std::max<size_t>(1, at - 1);
   store::ReplicaCount count{.in_sync = in_sync, .replicated = {}};
+  if (in_sync > 1) count.everywhere = least;
   if (acks.size() >= at) count.replicated = acks[at - 1];
   return {count, least >= end};
 }

@@ -26,6 +26,8 @@ constexpr Duration kLookEvery = std::chrono::seconds(1);
 constexpr Duration kLookSoon = std::chrono::milliseconds(100);
 // If the log consists of pending messages, appending them again makes no room. Then it is done slowly.
 constexpr Duration kPauseAfterChurn = std::chrono::seconds(60);
+// Longer than a master takes to notice that a slave is gone. A slave that is stuck must not fill the disk.
+constexpr Duration kWaitForSlavesMax = std::chrono::seconds(30);
 // Messages a second. With this, two processors deliver a million in 18 s and stay two thirds idle.
 constexpr int64_t kBurstPerProcessor = 29'000;
 
@@ -271,6 +273,14 @@ bool Timers::RescuePauses() {
   return false;
 }
 
+// Copies that only this broker has are cut off if a slave takes its place. Without the old file it would then
+// lack these messages, and lose them once it leads again.
+bool Timers::CopiesAreSafe(const Expiring& old) const {
+  if (!old.copies_end || *old.copies_end > store_->watermarks().durable()) return false;
+  return delivery_->role() != Role::kMaster || *old.copies_end <= store_->replication().everywhere() ||
+         parts_.env.clock().Monotonic() >= old.slaves_until;
+}
+
 Result<Progress> Timers::LetFilesGo() {
   if (expiring_.empty()) return Progress::kIdle;
   Expiring& oldest = expiring_.front();
@@ -280,10 +290,11 @@ Result<Progress> Timers::LetFilesGo() {
     if (*rescued == TimerDelivery::Rescued::kSome) return Progress::kMore;
     if (*rescued == TimerDelivery::Rescued::kAll) {
       oldest.copies_end = index_->end() > 0 ? store_->watermarks().appended : LogOffset{};
+      oldest.slaves_until = parts_.env.clock().Monotonic() + kWaitForSlavesMax;
       NoteRescued(oldest.file.end - oldest.file.begin);
     }
   }
-  if (!oldest.copies_end || *oldest.copies_end > store_->watermarks().durable()) {
+  if (!CopiesAreSafe(oldest)) {
     WakeIn(oldest.copies_end ? kLookSoon : kLookEvery);
     return Progress::kIdle;
   }

@@ -66,6 +66,7 @@ class Timers final : public MasterDuty {
     store::ExpiringFile file;
     int64_t queue_end = 0;                  // Its records are all below this.
     std::optional<LogOffset> copies_end{};  // Set when nothing in it is pending any more.
+    MonoTime slaves_until{};                // So long it waits for slaves to get the copies.
   };
   // Files that had to be appended again almost whole. If that went on for the whole log, rescues pause.
   struct Churn {
@@ -82,6 +83,7 @@ class Timers final : public MasterDuty {
   Status FollowLog();
   TimerPace::Situation SituationAt(int64_t now_ms) const;
   Result<Progress> DeliverDue();
+  bool CopiesAreSafe(const Expiring& old) const;
   Result<Progress> LetFilesGo();
   void NoteRescued(int64_t file_bytes);
   bool RescuePauses();

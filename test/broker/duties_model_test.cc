@@ -49,6 +49,31 @@ class Life final : public ModelCluster<RoleChangeTest> {
     return verdict();
   }
 
+  // The master appends a pending timer again where its slave cannot see that, fails, and leads again soon.
+  std::string LoseMasterWhileFilesExpire() {
+    StartAll();
+    EXPECT_EQ(CreateTopic("T", 1).code, ResponseCode::kSuccess);
+    Await("the topic at the slave", [this] { return SlaveHasTopic("T"); });
+    Entry& entry = NewMessage();
+    entry.second.wait = Wait::kTimer;
+    entry.second.due = Now() + hours(24);
+    Store(entry, StrCat(property::kTimerDelaySec, "\00186400\002"));
+    for (int i = 0; i < 3; ++i) Fill();
+    network_.Block(leader_.host, follower_.host);
+    broker_host_.skew += hours(2);
+    Run(seconds(11));
+    KillMaster(scheduler_.now());
+    Promote();
+    network_.HealAll();
+    StartAt(follower_);
+    AwaitMaster();
+    SwitchMaster();
+    AwaitMaster();
+    Reconnect();
+    if (well()) Settle();
+    return verdict();
+  }
+
  private:
   using Fate = ModelMessage::Fate;
   using Wait = ModelMessage::Wait;
@@ -419,6 +444,11 @@ class Life final : public ModelCluster<RoleChangeTest> {
 
 TEST(DutiesModel, TransactionsDelaysAndTimers_EndAsTheirProducerDecided) {
   RunLives<Life>(kOperationsOfALife, 16);
+}
+
+TEST(DutiesModel, MasterIsLostWhileFilesExpire_KeepsPendingTimers) {
+  constexpr uint64_t kPairedAndExpiring = 2;
+  EXPECT_EQ(Life(kPairedAndExpiring).LoseMasterWhileFilesExpire(), "");
 }
 
 }  // namespace
