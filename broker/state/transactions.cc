@@ -332,6 +332,7 @@ void Transactions::NextStepOf(OpenTransaction& half, MonoTime now) {
     // Whether an earlier process has committed it is looked up without a producer, too.
     if (producer == nullptr && !half.inherited) {
       SetAnswer(half, TransactionAnswer::kNobody);
+      half.in_turn = false;
       absent_groups_.insert(half.parties->group);
       return open_.Wait(half, now + options->transaction_check_interval);
     }

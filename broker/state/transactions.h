@@ -119,6 +119,8 @@ class Transactions final : public MasterDuty {
 
   void WarnOfConflict(std::string_view id, std::string_view why);
   void Resume(net::ServerRequest request);
+  bool RefusedForLateIndex(bool indexed, net::ServerRequest& request) const;
+  void ResumeAt(LogOffset at, net::ServerRequest request);
   void EndAgain(LogOffset half, TransactionType told, net::ServerRequest request);
   // Stores the message as a new half message, and then gives the answer `stored`.
   void Reopen(const MessageView& message, net::ServerRequest request, PutRefusal stored);

@@ -104,6 +104,7 @@ void Transactions::EndAsTold(const Decision& told, net::ServerRequest request) {
     return WhenIndexed(
         parts_, *store_,
         [this, at = view.log_offset, type = told.type, request = std::move(request)](bool indexed) mutable {
+          if (RefusedForLateIndex(indexed, request)) return;
           if (!indexed || away_ || ended_elsewhere_.contains(at.value))
             return net::ReplyOk(request, std::string(kEndedAlready));
           EndAgain(at, type, std::move(request));
@@ -154,15 +155,36 @@ void Transactions::Resume(net::ServerRequest request) {
   if (!header) return;
   const auto id = DecodeOffsetMessageId(header->msg_id);
   if (!id.ok()) return net::ReplyBadRequest(request, id.status());
-  const auto message = ReadMessage(*store_, id->log_offset);
+  WhenIndexed(parts_, *store_,
+              [this, at = id->log_offset, request = std::move(request)](bool indexed) mutable {
+                if (!RefusedForLateIndex(indexed, request)) ResumeAt(at, std::move(request));
+              });
+}
+
+// Only the key index tells whether a transaction that is not open was committed.
+bool Transactions::RefusedForLateIndex(bool indexed, net::ServerRequest& request) const {
+  if (indexed || !parts_.options.Get()->message_index_enable) return false;
+  net::ReplyError(
+      request, ResponseCode::kServiceNotAvailable,
+      "the broker cannot tell yet how the transaction has ended, as its key index is behind; try again");
+  return true;
+}
+
+void Transactions::ResumeAt(LogOffset at, net::ServerRequest request) {
+  const auto message = ReadMessage(*store_, at);
   if (!message.ok()) return net::ReplyBadRequest(request, message.status());
   if (const auto to = DestinationOf(message->view); !to.ok()) {
     return net::ReplyError(request, ResponseCode::kSystemError, "this is not the message of a transaction");
   }
+  const auto copy = CommittedCopy(message->view, *store_, parts_.topics, put_);
+  if (!copy.ok()) {
+    return net::ReplyError(request, ResponseCode::kIllegalOperation,
+                           StrCat("it could not be committed any more: ", copy.status().text()));
+  }
   // It may have been resumed before. Open once more, a commit by hand would make a second copy.
-  if (const auto copy = CommittedCopy(message->view, *store_, parts_.topics, put_);
-      copy.ok() && IsCommitted(*copy, *store_)) {
-    return net::ReplyOk(request, std::string(kEndedAlready));
+  if (IsCommitted(*copy, *store_)) {
+    return net::ReplyError(request, ResponseCode::kIllegalOperation,
+                           StrCat(kEndedAlready, ", and was committed"));
   }
   Reopen(message->view, std::move(request), {ResponseCode::kSuccess, {}});
 }

@@ -14,6 +14,7 @@ orbitmq_test(NAME broker_test
     errata_test.cc
     handler_table_test.cc
     master_duties_test.cc
+    open_transactions_test.cc
     parked_requests_test.cc
     pull_handler_test.cc
     put_hooks_test.cc

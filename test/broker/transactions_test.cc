@@ -185,9 +185,48 @@ TEST_F(TransactionsTest, AskedTooOften_IsGivenUpWhereItCanBeFound) {
   producer->Oneway(AnswerTo(questions->back(), kCommit));
   Run(seconds(1));
   EXPECT_EQ(Bodies("T"), Texts{"a"});
-  EXPECT_EQ(caller_->Call(RequestCode::kResumeCheckHalfMessage, resume).code, ResponseCode::kSuccess);
+}
+
+TEST_F(TransactionsTest, Resume_RefusesWhatIsCommittedOrHasLostItsTopic) {
+  Start();
+  SendHalf("a", "TRANSACTION_CHECK_TIMES\00115\002");
+  SendHalf("b", "TRANSACTION_CHECK_TIMES\00115\002");
+  Run(seconds(7));
+  const auto given_up = PullAll(std::string(names::kTransCheckMaxTimeTopic));
+  ASSERT_EQ(given_up.size(), 2u);
+  const auto resume = [&](size_t which) {
+    proto::ResumeCheckHalfMessageRequestHeader header;
+    header.msg_id = EncodeOffsetMessageId({{}, LogOffset{given_up[which].log_offset}});
+    return caller_->Call(RequestCode::kResumeCheckHalfMessage, header).code;
+  };
+  ASSERT_EQ(resume(0), ResponseCode::kSuccess);
   Run(seconds(1));
-  EXPECT_EQ(Open().count, 0) << "what is committed is not opened again";
+  const proto::OpenTransactionEntry open = Open().transactions.at(0);
+  const Half again{"a", open.queue_offset, open.commit_log_offset};
+  broker_env_->Stall("store-dispatch", seconds(10));
+  EXPECT_EQ(End(again, kCommit).code, ResponseCode::kSuccess);
+  EXPECT_EQ(resume(0), ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(End(again, kRollback).code, ResponseCode::kServiceNotAvailable);
+  Run(seconds(10));
+  EXPECT_EQ(resume(0), ResponseCode::kIllegalOperation);
+  ASSERT_EQ(DeleteTopic("T").code, ResponseCode::kSuccess);
+  EXPECT_EQ(resume(1), ResponseCode::kIllegalOperation);
+  EXPECT_EQ(Open().count, 0);
+}
+
+TEST_F(TransactionsTest, ProducerLeavesAmidTheQuestions_TheNextIsAskedSoon) {
+  Start();
+  for (int i = 0; i < 100; ++i) SendHalf(StrCat(i));
+  Run(seconds(7));
+  const auto first = NewCaller("first", "10.0.0.7");
+  const auto asked_first = Connect(*first);
+  ASSERT_TRUE(scheduler_.RunUntil(scheduler_.now() + seconds(3), [&] { return !asked_first->empty(); }));
+  first->Disconnect();
+  Run(seconds(1));
+  const auto second = NewCaller("second", "10.0.0.9");
+  const auto asked_second = Connect(*second);
+  Run(seconds(3));
+  EXPECT_GT(asked_second->size(), 90u);
 }
 
 TEST_F(TransactionsTest, Restart_KnowsWhatIsOpenAndHowOftenItWasAskedAbout) {
@@ -518,67 +557,6 @@ TEST_F(ApachesTransactionsTest, StoredAgain_ItIsAsOldAsItsFirstCopy) {
   const auto open = Open();
   ASSERT_EQ(open.count, 1);
   EXPECT_GE(open.transactions[0].age_ms, 100'000);
-}
-
-TEST(TransactionMarksTest, RoundTrip) {
-  EXPECT_EQ(EncodeMarks({.ended = {12}, .asked = {}}), "12") << "Apache's broker 4.x reads no list";
-  EXPECT_EQ(EncodeMarks({.ended = {0, 12}, .asked = {0, 7}}), "0,12,-1,-8,");
-  const TransactionMarks marks = DecodeMarks("0,12,-1,-8,");
-  EXPECT_EQ(marks.ended, (std::vector<int64_t>{0, 12}));
-  EXPECT_EQ(marks.asked, (std::vector<int64_t>{0, 7}));
-  EXPECT_EQ(DecodeMarks("12").ended, std::vector<int64_t>{12});
-  EXPECT_EQ(DecodeMarks(",x,99999999999999999999,5").ended, std::vector<int64_t>{5});
-  EXPECT_EQ(DecodeReach("3,4"), (TransactionReach{3, 4}));
-  EXPECT_EQ(DecodeReach("3"), std::nullopt);
-  EXPECT_EQ(DecodeReach("-3,4"), std::nullopt);
-}
-
-TEST(OpenTransactionsTest, Reach_StaysBeforeWhatIsNotMarkedYet) {
-  OpenTransactions open;
-  open.Begin({10, 5});
-  for (int64_t offset = 10; offset < 14; ++offset) {
-    open.Add(open.Read(offset, LogOffset{offset * 100}, WallTime{}, "PGROUP\001P\002", 0));
-  }
-  open.End(10);
-  open.End(12);
-  EXPECT_EQ(open.reach().half, 10);
-  EXPECT_EQ(open.TakeMarks(), "10,12,");
-  EXPECT_EQ(open.TakeMarks(), "") << "one op message at a time";
-  open.End(11);
-  EXPECT_EQ(open.reach(), (TransactionReach{11, 5}));
-  open.MarksFailed();
-  EXPECT_EQ(open.reach().half, 10);
-  EXPECT_EQ(open.TakeMarks(), "10,11,12,");
-  open.MarksStored(5);
-  EXPECT_EQ(open.reach(), (TransactionReach{13, 6}));
-}
-
-// Apache's broker 4.x reads no list.
-TEST(OpenTransactionsTest, Twins_AreKnownUntilOneIsLeft) {
-  OpenTransactions open;
-  for (int64_t offset = 0; offset < 5; ++offset) {
-    const uint32_t body_crc = offset < 3 ? 7 : static_cast<uint32_t>(offset);
-    open.Add(open.Read(offset, LogOffset{offset * 100}, WallTime{}, "PGROUP\001P\002", body_crc));
-  }
-  open.End(3);
-  open.End(0);
-  open.End(4);
-  EXPECT_EQ(open.Twins(*open.Find(1)), std::vector<int64_t>{2});
-  open.End(2);
-  EXPECT_TRUE(open.Twins(*open.Find(1)).empty());
-}
-
-TEST(OpenTransactionsTest, Marks_ASingleEndStandsAlone) {
-  OpenTransactions open;
-  open.Begin({10, 5});
-  for (int64_t offset = 10; offset < 12; ++offset) {
-    open.Add(open.Read(offset, LogOffset{offset * 100}, WallTime{}, "PGROUP\001P\002", 0));
-  }
-  open.Asked(*open.Find(11));
-  open.End(10);
-  EXPECT_EQ(open.TakeMarks(), "10");
-  open.MarksStored(5);
-  EXPECT_EQ(open.TakeMarks(), "-12");
 }
 
 }  // namespace

@@ -98,7 +98,8 @@ Result<ShownMessage> FindGivenUp(Session& session, const Endpoint& broker, const
   if (!messages->empty()) return std::move(messages->back());
   return Status(StatusCode::kNotFound,
                 StrCat(broker.ToString(), " has not given up a transaction ", Printable(id),
-                       "; mqadmin printMsg -t ", query.topic, " shows the MSGID of each"));
+                       ", or has no key index (messageIndexEnable); mqadmin printMsg -t ", query.topic,
+                       " shows the MSGID of each"));
 }
 
 Status RunResumeTransaction(Session& session) {
@@ -113,7 +114,7 @@ Status RunResumeTransaction(Session& session) {
   const auto resumed =
       session.Change(StrCat("open the transaction ", id, " for the topic ", header.topic, " again"),
                      &net::AdminStub::ResumeTransaction, *broker, header);
-  if (resumed.ok()) session.Did(StrCat(id, " is open again, unless it has been committed meanwhile"));
+  if (resumed.ok()) session.Did(StrCat(id, " is open again"));
   return resumed.status();
 }
 
