@@ -135,8 +135,7 @@ OpenTransaction OpenTransactions::Read(int64_t offset, LogOffset log_offset, Wal
           .asked = read.asked};
 }
 
-OpenTransaction& OpenTransactions::Add(OpenTransaction half) {
-  Skip(half.offset);
+OpenTransaction& OpenTransactions::AddEarly(OpenTransaction half) {
   OpenTransaction& added = open_.emplace_hint(open_.end(), half.offset, std::move(half))->second;
   Wait(added, std::exchange(added.due, kNever));
   if (by_key_.contains(added.key)) ++repeated_keys_;

@@ -92,9 +92,14 @@ class OpenTransactions final {
   // What the record of a half message says about it.
   OpenTransaction Read(int64_t offset, LogOffset log_offset, WallTime stored, std::string_view properties,
                        uint32_t body_crc);
-  // No half message with this offset may be open.
-  OpenTransaction& Add(OpenTransaction half);
-  // The half message with this offset has ended already.
+  // No half message with this offset may be open. All before it must have been added or skipped.
+  OpenTransaction& Add(OpenTransaction half) {
+    Skip(half.offset);
+    return AddEarly(std::move(half));
+  }
+  // The same, but half messages before it may be unknown yet. Skip it when its turn has come.
+  OpenTransaction& AddEarly(OpenTransaction half);
+  // The half message with this offset has ended already, or was added early.
   void Skip(int64_t offset) { half_next_ = std::max(half_next_, offset + 1); }
   void Wait(OpenTransaction& half, MonoTime until);
   // The one that has been due longest; null: none is due.
@@ -118,7 +123,7 @@ class OpenTransactions final {
   TransactionReach reach() const;
 
   const std::map<int64_t, OpenTransaction>& all() const { return open_; }
-  // The offset after the last half message that was added or skipped.
+  // The offset after the last half message that was added in order or skipped.
   int64_t next() const { return half_next_; }
 
   // An open half message with this key; null: there is none.
@@ -145,7 +150,7 @@ class OpenTransactions final {
   std::vector<int64_t> asked_;
   std::optional<TransactionMarks> taken_;
   std::deque<Ops> ops_;
-  int64_t half_next_ = 0;  // After the last half message that was added.
+  int64_t half_next_ = 0;  // See next().
   int64_t op_next_ = 0;    // After the last op message.
 };
 

@@ -166,7 +166,7 @@ Duration Transactions::Immunity(int32_t seconds) const {
 void Transactions::AddNew(const New& half, std::string_view properties, MonoTime now) {
   OpenTransaction read = open_.Read(half.offset, half.log_offset, half.stored, properties, half.body_crc);
   read.due = now + Immunity(read.immunity);
-  OpenTransaction& added = open_.Add(std::move(read));
+  OpenTransaction& added = open_.AddEarly(std::move(read));
   figures_.Opened(added.parties->topic);
   if (const auto how = recent_ends_.Of(added)) {
     Remove(added, *how);
@@ -190,11 +190,9 @@ void Transactions::TakeArrivals() {
     rest.remove_prefix(properties.size());
     if (half.offset < seen_) continue;
     seen_ = half.offset + 1;
-    if (early_.erase(half.offset) > 0) {
-      open_.Skip(half.offset);
-    } else if (open_.Find(half.offset) == nullptr) {
-      AddNew(half, properties, now);
-    }
+    if (early_.erase(half.offset) == 0 && open_.Find(half.offset) == nullptr) AddNew(half, properties, now);
+    // Only here, in the order of the queue: a start reads nothing below what the marks say is done.
+    open_.Skip(half.offset);
   }
   recent_ends_.ForgetBelow(dispatched);
 }

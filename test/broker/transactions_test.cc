@@ -360,6 +360,20 @@ TEST_F(TransactionsTest, SentTwice_EndedBeforeBothAreDispatched_TheFirstEndCount
   EXPECT_EQ(Bodies("T"), (Texts{"b", "a"}));
 }
 
+TEST_F(TransactionsTest, EndOvertakesEarlierHalfMessages_TheyAreOpenAfterACrash) {
+  Start();
+  broker_env_->Stall("store-dispatch", seconds(1));
+  const Half earlier = SendHalf("a");
+  EXPECT_EQ(End(SendHalf("b"), kRollback).code, ResponseCode::kSuccess);
+  Run(seconds(2));
+  Crash();
+  Start();
+  Run(seconds(1));
+  EXPECT_EQ(End(earlier, kCommit).code, ResponseCode::kSuccess);
+  Run(seconds(1));
+  EXPECT_EQ(Bodies("T"), Texts{"a"});
+}
+
 TEST_F(TransactionsTest, DelayOfATransaction_BeginsWithItsCommit) {
   Start();
   std::string delay;
