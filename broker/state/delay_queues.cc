@@ -153,6 +153,7 @@ bool DelayQueues::FillDue(Level& level) {
   const int64_t from = level.next + static_cast<int64_t>(level.deliveries.size());
   const auto units = store_->ReadUnits(LevelQueue(level.number), QueueOffset{from},
                                        kDeliveriesMax - level.deliveries.size());
+  if (units.empty() && level.deliveries.empty() && PassOverExpired(level)) return true;
   const int64_t now = parts_.env.clock().WallMillis();
   const int64_t delay = delays_[static_cast<size_t>(level.number) - 1].count();
   if (units.empty()) level.set_back = 0;  // It says nothing about messages that are still to come.
@@ -175,6 +176,18 @@ bool DelayQueues::FillDue(Level& level) {
     }
   }
   return !units.empty() && level.deliveries.size() < kDeliveriesMax;
+}
+
+// False: the level's next message is not in a log file that has been deleted.
+bool DelayQueues::PassOverExpired(Level& level) {
+  const int64_t min = store_->Range(LevelQueue(level.number)).value_or(store::OffsetRange{}).min.value;
+  if (level.next >= min) return false;
+  parts_.env.log().Error("delayed messages were deleted with their log file, and are passed over",
+                         {{"level", level.number}, {"from", level.next}, {"count", min - level.next}});
+  level.next = min;
+  level.unsafe.emplace_back(min, LogOffset{});
+  RaiseDurable(level);
+  return true;
 }
 
 void DelayQueues::WakeLevelAt(Level& level, Duration from_now) {

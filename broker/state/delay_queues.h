@@ -101,6 +101,7 @@ class DelayQueues final : public MasterDuty {
   void SignalLevels();
   Progress Step(Level& level);
   bool FillDue(Level& level);
+  bool PassOverExpired(Level& level);
   void Deliver(Level& level, int64_t offset);
   void Delivered(int32_t level_number, int64_t offset, Result<store::AppendReceipt> receipt);
   void Delivering(int32_t level_number, int64_t offset, store::AppendRequest append);

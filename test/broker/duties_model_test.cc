@@ -74,6 +74,23 @@ class Life final : public ModelCluster<RoleChangeTest> {
     return verdict();
   }
 
+  // A delayed message expires with its log file while its level waits for it.
+  std::string ExpireUnderADelay() {
+    StartAll();
+    EXPECT_EQ(CreateTopic("T", 1).code, ResponseCode::kSuccess);
+    const std::string ten_seconds = StrCat(property::kDelayTimeLevel, "\0014\002");
+    Run(seconds(5));
+    Ask(SendRequest({.properties = ten_seconds}));
+    for (int i = 0; i < 3; ++i) Fill();
+    StepClocks(hours(2));
+    Run(seconds(15));
+    Entry& later = NewMessage();
+    later.second.wait = Wait::kLevel;
+    Store(later, ten_seconds);
+    if (well()) Settle();
+    return verdict();
+  }
+
  private:
   using Fate = ModelMessage::Fate;
   using Wait = ModelMessage::Wait;
@@ -449,6 +466,11 @@ TEST(DutiesModel, TransactionsDelaysAndTimers_EndAsTheirProducerDecided) {
 TEST(DutiesModel, MasterIsLostWhileFilesExpire_KeepsPendingTimers) {
   constexpr uint64_t kPairedAndExpiring = 2;
   EXPECT_EQ(Life(kPairedAndExpiring).LoseMasterWhileFilesExpire(), "");
+}
+
+TEST(DutiesModel, DelayedMessageExpires_ItsLevelGoesOn) {
+  constexpr uint64_t kAloneAndExpiring = 3;
+  EXPECT_EQ(Life(kAloneAndExpiring).ExpireUnderADelay(), "");
 }
 
 }  // namespace
