@@ -5,6 +5,7 @@
 #include "broker/state/open_transactions.h"
 #include "common/message_properties.h"
 #include "common/names.h"
+#include "common/strings.h"
 #include "remoting/protocol/transaction_bodies.h"
 #include "store/message_store.h"
 #include "test/broker/half_message.h"
