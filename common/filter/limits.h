@@ -15,5 +15,8 @@ inline constexpr size_t kSqlPropertiesMax = 128;
 // Maximum bytes that filters may examine in one operation (MessageFilter::MaxBytesExamined). Beyond this, a
 // read returns early, and a new message wakes the remaining parked requests without evaluating their filters.
 inline constexpr size_t kFilterWorkMax = size_t{8} << 20;
+// Maximum bytes that one request's filter may examine on a thread that all clients depend on: an I/O thread,
+// or the dispatcher while the request is parked. More expensive work moves to the read executors.
+inline constexpr size_t kSharedThreadFilterWorkMax = size_t{512} << 10;
 
 }  // namespace orbitmq::limits

@@ -22,6 +22,7 @@ uint64_t FileBytes(IndexShape shape) {
 }
 
 constexpr size_t kHeadBucketsMin = 256;
+constexpr int64_t kClockRollbackMsMax = int64_t{1} << 50;  // Prevents overflow.
 
 // Rewrites the current contents, so that every hole is backed by disk blocks.
 Status RewriteInPlace(File& file, uint64_t bytes) {
@@ -143,7 +144,16 @@ Result<std::shared_ptr<IndexFile>> IndexFile::Open(FileSystem& files, const std:
                   StrCat(path, ": invalid header: ", header.next_entry, " entries of ", shape.entries,
                          " and log offsets ", header.begin_log_offset, "..", header.end_log_offset));
   }
-  return std::make_shared<IndexFile>(*std::move(file), *std::move(mapping), path, shape, header);
+  char unused_entry[kEntryBytes] = {};
+  if (auto read = (*file)->ReadAt(MappedBytes(shape), unused_entry); !read.ok()) return read.status();
+  auto index = std::make_shared<IndexFile>(*std::move(file), *std::move(mapping), path, shape, header);
+  const MutexLock lock(index->mutex_);
+  // Apache's broker records no rollback, but its header may reveal one.
+  const auto bounded = [](int64_t ms) { return std::clamp<int64_t>(ms, 0, kClockRollbackMsMax); };
+  index->written_rollback_ms_ = bounded(LoadBigEndian<int64_t>(unused_entry));
+  index->clock_rollback_ms_ =
+      std::max(index->written_rollback_ms_, bounded(header.begin_time_ms) - bounded(header.end_time_ms));
+  return index;
 }
 
 IndexHeader IndexFile::header() const {
@@ -188,6 +198,10 @@ bool IndexFile::Put(int32_t hash, LogOffset at, WallTime store_time) {
   if (header_.next_entry <= 1) {
     header_.begin_log_offset = at.value;
     header_.begin_time_ms = time_ms;
+  } else if (time_ms < header_.end_time_ms) {
+    const int64_t step = std::min(header_.end_time_ms, kClockRollbackMsMax) - std::max<int64_t>(time_ms, 0);
+    clock_rollback_ms_ =
+        std::clamp<int64_t>(clock_rollback_ms_ + step, clock_rollback_ms_, kClockRollbackMsMax);
   }
   if (previous == 0) ++header_.slots_used;
   ++header_.next_entry;
@@ -200,14 +214,23 @@ Status IndexFile::WriteOut(WriteMode mode) {
   std::string entries;
   int32_t first = 0;
   IndexHeader header;
+  int64_t rollback_ms = 0;
   {
     const MutexLock lock(mutex_);
     if (pending_.empty() || (mode == WriteMode::kIfBufferFull && pending_.size() < kWriteOutBytes)) return {};
     entries = pending_;
     first = written_;
     header = header_;
+    rollback_ms = clock_rollback_ms_;
   }
   if (Status s = Reserve(); !s.ok()) return s;
+  if (rollback_ms != written_rollback_ms_) {
+    char bytes[sizeof(int64_t)];
+    StoreBigEndian<int64_t>(bytes, rollback_ms);
+    const std::string_view rollback[] = {{bytes, sizeof(bytes)}};
+    if (Status s = file_->WriteAt(EntryAt(0), rollback); !s.ok()) return s;
+    written_rollback_ms_ = rollback_ms;
+  }
   const std::string_view pieces[] = {entries};
   if (Status s = file_->WriteAt(EntryAt(first), pieces); !s.ok()) return s;
   const std::string encoded = header.Encode();
@@ -229,13 +252,18 @@ Status IndexFile::Sync() {
   return file_->Sync();
 }
 
-bool IndexFile::Find(const Query& query, Visitor& visit) const {
+Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
   int32_t number = 0;
   int32_t written = 0;
+  int64_t rollback_ms = 0;
   IndexHeader header;
   std::string pending;
   {
     const MutexLock lock(mutex_);
+    rollback_ms = clock_rollback_ms_;
+    if (header_.end_time_ms + rollback_ms < query.begin_ms ||
+        header_.begin_time_ms - rollback_ms > query.end_ms)
+      return true;
     number = pending_heads_.Find(SlotOf(query.hash));
     if (number == 0) number = LoadBigEndian<int32_t>(Slot(SlotOf(query.hash)));
     header = header_;
@@ -252,19 +280,22 @@ bool IndexFile::Find(const Query& query, Visitor& visit) const {
       std::memcpy(raw, pending.data() + at, kEntryBytes);
     } else {
       const auto read = file_->ReadAt(EntryAt(number), raw);
-      if (!read.ok() || *read != kEntryBytes) return true;
+      if (!read.ok()) return read.status();
+      if (*read != kEntryBytes) return true;
     }
-    const auto seconds = LoadBigEndian<int32_t>(raw + 12);
+    // As in Apache's files, the time in the first entry is relative to the end of the previous file.
+    const int32_t seconds = number == 1 ? 0 : LoadBigEndian<int32_t>(raw + 12);
     if (seconds < 0) return true;
-    // The record was stored within the second that begins at from_ms.
+    // The record was stored within the second that begins at from_ms, or earlier if `seconds` was clamped.
     const int64_t from_ms = header.begin_time_ms + int64_t{seconds} * 1000;
     const bool too_old = from_ms + 999 < query.begin_ms;
-    if (LoadBigEndian<int32_t>(raw) == query.hash && !too_old && from_ms <= query.end_ms &&
+    const bool too_new = from_ms - (seconds == 0 ? rollback_ms : 0) > query.end_ms;
+    if (LoadBigEndian<int32_t>(raw) == query.hash && !too_old && !too_new &&
         !visit({LoadBigEndian<int64_t>(raw + 4)})) {
       return false;
     }
     const auto previous = LoadBigEndian<int32_t>(raw + 16);
-    if (previous >= number || too_old) return true;
+    if (previous >= number || from_ms + 999 + rollback_ms < query.begin_ms) return true;
     number = previous;
   }
   return true;

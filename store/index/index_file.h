@@ -69,6 +69,9 @@ class ChainHeads final {
 // of a later signal; if the file system cannot reserve blocks, they are written instead. This also covers
 // sparse files created by other implementations.
 //
+// Store times decrease if the clock is set back. The sum of all such steps bounds how far entries can be out
+// of order, and queries widen their range by it. It is stored in entry 0, which Apache's format does not use.
+//
 // Invariant: a slot in the file never points to an entry that is not in the file. After the process is
 // killed, any broker, including Apache's, can therefore open the file and find all older keys.
 //
@@ -102,8 +105,8 @@ class IndexFile final {
   // Receives log offsets, newest first, until it returns false. An entry stores only a hash and whole
   // seconds, so the record may have a different key or a store time up to one second outside the range.
   using Visitor = UniqueFunction<bool(LogOffset)>;
-  // Returns false if `visit` stopped the search.
-  bool Find(const Query& query, Visitor& visit) const;
+  // Returns false if `visit` stopped the search, and an error if the file cannot be read.
+  Result<bool> Find(const Query& query, Visitor& visit) const;
 
   // --- recovery
   // How many of the file's newest entries belong to the record at `at`. Buffered entries are not counted.
@@ -127,9 +130,12 @@ class IndexFile final {
   std::unique_ptr<Mapping> mapping_;
   const std::string path_;
   const IndexShape shape_;
-  bool reserved_ = false;  // Owned by recovery, then by the dispatch executor.
+  // These two are owned by recovery, then by the dispatch executor.
+  bool reserved_ = false;
+  int64_t written_rollback_ms_ = 0;
   mutable Mutex mutex_;
   IndexHeader header_ ORBITMQ_GUARDED_BY(mutex_);
+  int64_t clock_rollback_ms_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int32_t written_ ORBITMQ_GUARDED_BY(mutex_) = 1;  // Entries below this number are in the file.
   std::string pending_ ORBITMQ_GUARDED_BY(mutex_);
   ChainHeads pending_heads_ ORBITMQ_GUARDED_BY(mutex_);  // The chains whose newest entry is in pending_.

@@ -12,9 +12,8 @@
 namespace orbitmq::store {
 namespace {
 
-// How many consecutive file names, one millisecond apart, may already exist before creation fails.
+// How many consecutive file names may already exist before creation fails.
 constexpr int kNameCollisionsMax = 1000;
-constexpr Duration kKeyWarningInterval = std::chrono::minutes(1);
 
 // Local time as yyyyMMddHHmmssSSS, as Apache names index files.
 std::string IndexFileName(WallTime time) {
@@ -85,18 +84,16 @@ Result<std::shared_ptr<IndexFile>> KeyIndex::WritableFile() {
     initial_header.begin_log_offset = initial_header.end_log_offset = last.end_log_offset;
   }
   if (Status s = CreateDirectoriesDurably(files_, directory_); !s.ok()) return s;
-  WallTime name_time = clock_.Wall();
-  std::string path = directory_ + "/" + IndexFileName(name_time);
   // Names must sort by age, even if two files are created within a millisecond or the clock was set back.
-  int collisions = 0;
-  while (files_.Exists(path) || (!current->empty() && path <= current->back()->path())) {
+  int64_t name = ParseInt<int64_t>(IndexFileName(clock_.Wall())).value_or(0);
+  if (!current->empty()) name = std::max(name, ParseInt<int64_t>(position().file).value_or(0) + 1);
+  std::string path = StrCat(directory_, "/", name);
+  for (int collisions = 0; files_.Exists(path); path = StrCat(directory_, "/", ++name)) {
     // If the disk cannot be read, Exists is true for every name.
-    if (files_.Exists(path) && ++collisions > kNameCollisionsMax) {
+    if (++collisions > kNameCollisionsMax) {
       return Status(StatusCode::kIoError, StrCat("create an index file: ", path, " and the ",
                                                  kNameCollisionsMax, " names before it appear to exist"));
     }
-    name_time += Millis(1);
-    path = directory_ + "/" + IndexFileName(name_time);
   }
   auto created = IndexFile::Create(files_, path, shape_, initial_header);
   if (!created.ok()) {
@@ -142,13 +139,9 @@ Status KeyIndex::Put(const MessageView& record) {
     if (Status s = put("", indexed.unique_key); !s.ok()) return s;
   }
   std::string_view rest = indexed.keys;
-  for (int keys = 0; !rest.empty();) {
+  while (!rest.empty()) {
     const size_t end_of_key = std::min(rest.find(property::kKeySeparator), rest.size());
     if (end_of_key > 0) {
-      if (++keys > kIndexedKeysMax) {
-        WarnTooManyKeys(record);
-        break;
-      }
       if (Status s = put("", rest.substr(0, end_of_key)); !s.ok()) return s;
     }
     rest.remove_prefix(std::min(end_of_key + 1, rest.size()));
@@ -157,16 +150,6 @@ Status KeyIndex::Put(const MessageView& record) {
     if (Status s = put("T#", indexed.tag); !s.ok()) return s;
   }
   return {};
-}
-
-void KeyIndex::WarnTooManyKeys(const MessageView& record) {
-  const MonoTime now = clock_.Monotonic();
-  if (now < next_warning_) return;
-  next_warning_ = now + kKeyWarningInterval;
-  log_.Warn("message has too many keys; the excess keys are not indexed",
-            {{"topic", Printable(record.topic)},
-             {"log_offset", record.log_offset.value},
-             {"max", kIndexedKeysMax}});
 }
 
 Status KeyIndex::WriteOut(IndexFile::WriteMode mode) {
@@ -205,20 +188,18 @@ void KeyIndex::RemoveBelow(LogOffset log_min) {
   }
 }
 
-IndexHeader KeyIndex::Find(const QueryRequest& request, IndexFile::Visitor visit) const {
+Result<IndexHeader> KeyIndex::Find(const QueryRequest& request, IndexFile::Visitor visit) const {
   const auto current = all();
-  if (current->empty()) return {};
+  if (current->empty()) return IndexHeader{};
   const std::string_view kind = request.type == KeyType::kTag ? "T#" : "";
   const IndexFile::Query query{.hash = IndexKeyHash(StrCat(request.topic, "#", kind, request.key)),
                                .begin_ms = ToEpochMillis(request.begin),
                                .end_ms = ToEpochMillis(request.end)};
+  // Every file is considered, because the clock may have been set back between two of them.
   for (auto it = current->rbegin(); it != current->rend(); ++it) {
-    const IndexHeader header = (*it)->header();
-    if (header.end_time_ms >= query.begin_ms && header.begin_time_ms <= query.end_ms &&
-        !(*it)->Find(query, visit)) {
-      break;
-    }
-    if (header.begin_time_ms < query.begin_ms) break;
+    const Result<bool> more = (*it)->Find(query, visit);
+    if (!more.ok()) return more.status();
+    if (!*more) break;
   }
   return current->back()->header();
 }

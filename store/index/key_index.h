@@ -15,10 +15,6 @@
 
 namespace orbitmq::store {
 
-// The maximum number of keys indexed per message. Queries by any further key do not find the message.
-// Properties can hold 16,000 keys, whose entries would use ten times as much disk space as the message.
-inline constexpr int kIndexedKeysMax = 128;
-
 // The message index by key: a sequence of IndexFiles, of which the last one grows.
 //
 // Threads: Put, WriteOut on the dispatch executor (recovery before that); Sync, RemoveBelow on the disk
@@ -27,7 +23,7 @@ class KeyIndex final {
  public:
   KeyIndex(FileSystem& files, Clock& clock, Logger& log, const StoreOptions& options);
 
-  // Indexes a record's UNIQ_KEY, first KEYS and tag. Ignores records below the end of the index; for the last
+  // Indexes a record's UNIQ_KEY, KEYS and tag. Ignores records below the end of the index; for the last
   // indexed record, adds only the missing entries. Returns kResourceExhausted or kIoError if a new file
   // cannot be created; the call may be retried.
   Status Put(const MessageView& record);
@@ -36,8 +32,9 @@ class KeyIndex final {
   void RemoveBelow(LogOffset log_min);
 
   // Calls `visit` with the log offsets of candidate records (see IndexFile::Visitor), newest first and
-  // possibly with duplicates. Check each candidate with Matches. Returns the header of the newest file.
-  IndexHeader Find(const QueryRequest& request, IndexFile::Visitor visit) const;
+  // possibly with duplicates. Check each candidate with Matches. Returns the header of the newest file, or
+  // the error that made the search incomplete.
+  Result<IndexHeader> Find(const QueryRequest& request, IndexFile::Visitor visit) const;
   // Whether the record matches the request's topic, key and time range.
   static bool Matches(const MessageView& record, const QueryRequest& request);
 
@@ -72,7 +69,6 @@ class KeyIndex final {
   void Publish(Files files);
   Status PutKey(std::string_view key_text, const MessageView& record);
   void FindNewestRecord();
-  void WarnTooManyKeys(const MessageView& record);
   Result<std::shared_ptr<IndexFile>> WritableFile();
   Status DropFrom(size_t first);
 
@@ -84,7 +80,6 @@ class KeyIndex final {
   const bool enabled_;
   std::shared_ptr<IndexFile> active_;  // The file that received the last key; null if Put must look it up.
   std::string key_text_;
-  MonoTime next_warning_{};  // Rate-limits the warning about too many keys.
   // The record of the newest entry, and how many entries it has so far. Some may be missing, because the next
   // file could not be created or was lost in a crash.
   int64_t newest_record_ = -1;

@@ -63,8 +63,12 @@ struct StoreReader::Scan {
   QueueOffset at;
   LogView view;
   size_t bytes = 0;
+  // On a thread that must not block, the scan stops before it exceeds a small budget of filter work.
+  bool shared_thread = false;
   size_t filter_work = 0;
+  size_t filtered_body_bytes = 0;
   bool full = false;
+  bool too_expensive = false;
 
   bool Fits(size_t more, bool cold) const {
     const int32_t count_max =
@@ -76,8 +80,11 @@ struct StoreReader::Scan {
   // Applies the filter to a message and charges the work, including reading the body, to this scan.
   bool Matches(std::string_view properties, std::string_view body) {
     if (filter == nullptr) return true;
-    filter_work += body.size() + filter->MaxBytesExamined(properties);
-    full = filter_work > orbitmq::limits::kFilterWorkMax;
+    filter_work += filter->MaxBytesExamined(properties);
+    filtered_body_bytes += body.size();
+    too_expensive = shared_thread && filter_work > orbitmq::limits::kSharedThreadFilterWorkMax;
+    full = too_expensive || filter_work + filtered_body_bytes > orbitmq::limits::kFilterWorkMax;
+    if (too_expensive) return false;
     if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
     return filter->MatchesProperties(properties);
   }
@@ -180,8 +187,10 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
               .slice = slice,
               .at = from,
               .view{deps_.commit_log, in_memory ? RecentRecords::kReferenced : RecentRecords::kCopied,
-                    cold_reads_, QueueKeyHash()(params.queue), deps_.clock.Monotonic()}};
+                    cold_reads_, QueueKeyHash()(params.queue), deps_.clock.Monotonic()},
+              .shared_thread = params.mode == ReadMode::kMemory};
     Collect(units, scan);
+    if (scan.too_expensive) return std::nullopt;
   }
   return slice;
 }
@@ -291,7 +300,7 @@ Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {
   QueryReply reply;
   std::vector<LogOffset> matched;  // A record has an index entry for each key, including repeated keys.
   size_t unmatched_bytes = 0;
-  const IndexHeader last = deps_.index.Find(request, [&](LogOffset at) {
+  const Result<IndexHeader> last = deps_.index.Find(request, [&](LogOffset at) {
     if (std::find(matched.begin(), matched.end(), at) != matched.end()) return true;
     // Index entries may outlive their records; skip those.
     auto record = ReadAt(at);
@@ -305,10 +314,15 @@ Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {
     }
     return matched.size() < wanted && unmatched_bytes < kQueryUnmatchedBytesMax;
   });
+  if (!last.ok()) return last.status();
+  if (reply.records.empty() && unmatched_bytes >= kQueryUnmatchedBytesMax) {
+    return Status(StatusCode::kResourceExhausted,
+                  "the search stopped after too many records with similar keys; narrow the time range");
+  }
   // The index returns the newest first, but Apache responds in log order.
   std::reverse(reply.records.begin(), reply.records.end());
-  reply.index_update_time = FromEpochMillis(last.end_time_ms);
-  reply.index_update_offset = {last.end_log_offset};
+  reply.index_update_time = FromEpochMillis(last->end_time_ms);
+  reply.index_update_offset = {last->end_log_offset};
   return reply;
 }
 

@@ -48,6 +48,7 @@ inline void AddToDraft(const TestMessage& message, RecordDraft& draft) {
   fields.properties = properties;
   const Status added = AppendRecord(fields, draft);
   ASSERT_TRUE(added.ok()) << added.ToString();
+  if (FindProperty(properties, "INNER_MULTI_DISPATCH")) draft.offsets_in_properties = true;
 }
 
 // The result of an append, set on completion.
@@ -74,6 +75,7 @@ class StoreHarness {
   virtual Env& env() { return *env_; }
   FileSystem& files() { return env().files(); }
   sim::SimDisk& disk() { return host_.disk; }
+  void SetClockSkew(Duration skew) { host_.skew = skew; }
   sim::Scheduler& scheduler() { return scheduler_; }
   MessageStore& store() const { return *store_; }
   bool is_open() const { return store_ != nullptr; }

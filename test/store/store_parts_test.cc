@@ -339,7 +339,7 @@ class IndexFileTest : public StoreTest {
       found.push_back(at.value);
       return found.size() < count;
     };
-    const bool wants_more = file.Find(query, visit);
+    const bool wants_more = file.Find(query, visit).value();
     EXPECT_EQ(wants_more, found.size() < count);
     return found;
   }

@@ -25,7 +25,6 @@ struct KeyHashes {
 
 KeyHashes HashesOf(const MessageView& record) {
   KeyHashes hashes;
-  int keys = 0;
   const auto hash = [&record](std::string_view key) {
     return store::IndexKeyHash(StrCat(record.topic, "#", key));
   };
@@ -35,7 +34,7 @@ KeyHashes HashesOf(const MessageView& record) {
   for (const std::string_view key :
        Split(FindProperty(record.properties, property::kKeys).value_or(""), property::kKeySeparator)) {
     if (key.empty()) continue;
-    (++keys <= store::kIndexedKeysMax ? hashes.required : hashes.allowed).push_back(hash(key));
+    hashes.required.push_back(hash(key));
   }
   hashes.allowed.insert(hashes.allowed.end(), hashes.required.begin(), hashes.required.end());
   if (const auto tag = FindProperty(record.properties, property::kTags)) {

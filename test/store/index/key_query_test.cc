@@ -59,19 +59,42 @@ TEST_F(KeyQueryTest, RepeatedKey_ReturnsEachMessageOnce) {
             (std::vector<std::string>{"1", "2", "3"}));
 }
 
-// A client must not be able to fill the disk with index entries.
-TEST_F(KeyQueryTest, TooManyKeys_IndexesFirst128) {
+// A trace message of Apache's Java client has one key for every message that it describes.
+TEST_F(KeyQueryTest, ManyKeys_AllAreIndexed) {
   options.index_entries = 1000;
   Open();
   std::string keys;
-  for (int i = 0; i < 6500; ++i) StrAppend(keys, i == 0 ? "" : " ", i);
-  for (int i = 0; i < 3; ++i) Append({.body = StrCat(i), .tags = "tag", .keys = keys.substr(0, 8000)});
+  for (int i = 0; i < 1500; ++i) StrAppend(keys, i == 0 ? "" : " ", i);
+  for (int i = 0; i < 3; ++i) Append({.body = StrCat(i), .tags = "tag", .keys = keys});
   WaitForDispatch();
-  EXPECT_EQ(Query({.topic = "T", .key = "127"}).size(), 3u);
-  EXPECT_TRUE(Query({.topic = "T", .key = "128"}).empty());
+  for (const char* key : {"0", "128", "999", "1499"})
+    EXPECT_EQ(Query({.topic = "T", .key = key}).size(), 3u) << key;
   EXPECT_EQ(Query({.topic = "T", .key = "tag", .type = KeyType::kTag}).size(), 3u);
-  EXPECT_EQ(files().List("/store/index")->size(), 1u);
 }
+
+// The parameter is the number of entries per index file.
+class ClockRollbackTest : public KeyQueryTest, public testing::WithParamInterface<int32_t> {};
+
+TEST_P(ClockRollbackTest, ClockWasInTheFuture_EveryMessageIsFoundByItsStoreTime) {
+  options.index_entries = GetParam();
+  Open();
+  std::vector<WallTime> times;
+  for (const int days_ahead : {365, 0, 0, 30, 0, -1, 0}) {
+    SetClockSkew(std::chrono::hours(24 * days_ahead));
+    times.push_back(Append({.body = StrCat(times.size()), .keys = "k"}).store_time);
+    RunFor(std::chrono::seconds(3));
+  }
+  for (const char* when : {"before the restart", "after the restart"}) {
+    WaitForDispatch();
+    for (size_t i = 0; i < times.size(); ++i) {
+      EXPECT_EQ(Query({.topic = "T", .key = "k", .begin = times[i], .end = times[i]}), std::vector{StrCat(i)})
+          << when;
+    }
+    Reopen();
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Files, ClockRollbackTest, testing::Values(3, 400));
 
 TEST_F(KeyQueryTest, Window_IsExactToTheMillisecond) {
   Open();
