@@ -30,6 +30,18 @@ LogOffset WindowEnd(std::span<const QueueUnit> units, LogOffset limit) {
   return end;
 }
 
+// The end of the next records, if they are interleaved with other queues' records: too far apart to be copied
+// with one call, but close enough to share page faults. Otherwise nullopt.
+std::optional<LogOffset> InterleavedEnd(std::span<const QueueUnit> units, LogOffset limit) {
+  constexpr size_t kRecordsMin = 8;
+  constexpr int64_t kAverageDistanceMax = int64_t{16} << 10;
+  units = units.first(std::min(units.size(), kUnitsHinted));
+  const LogOffset end = EndOf(units.back());
+  if (units.size() < kRecordsMin || end > limit || end < EndOf(units.front())) return std::nullopt;
+  if (end - units.front().log_offset > std::ssize(units) * kAverageDistanceMax) return std::nullopt;
+  return WindowEnd(units, limit) < units[kRecordsMin - 1].log_offset ? std::optional(end) : std::nullopt;
+}
+
 }  // namespace
 
 std::shared_ptr<SegmentFile> LogView::FirstAtOrAfter(LogOffset at) const {
@@ -50,20 +62,27 @@ Result<Bytes> LogView::Read(std::span<const QueueUnit> units) {
                   StrCat("a record of ", count, " bytes at log offset ", at.value, " does not fit its file"));
   }
   const bool referenced = recent_ == RecentRecords::kReferenced && log_.CanReadByReference(at, appended_);
-  if (referenced) return ReadByReference(*segment, units);
+  if (referenced) return ReadByReference(*segment, units, segment->end());
+  if (!hinted_) {
+    SendHints(units);
+    const auto end = InterleavedEnd(units, std::min(segment->end(), appended_));
+    if (end && segment->Resident(at, static_cast<size_t>(*end - at)))
+      return ReadByReference(*segment, units, *end);
+  }
   return ReadByCopy(*segment, units);
 }
 
-Result<Bytes> LogView::ReadByReference(SegmentFile& segment, std::span<const QueueUnit> units) {
+Result<Bytes> LogView::ReadByReference(SegmentFile& segment, std::span<const QueueUnit> units,
+                                       LogOffset end) {
   const LogOffset at = units.front().log_offset;
   // Pin only from this record on, because older ones may have been evicted.
-  auto rest = segment.Pin(at, static_cast<size_t>(segment.end() - at));
+  auto rest = segment.Pin(at, static_cast<size_t>(end - at));
   if (!rest.ok()) return rest;
   window_begin_ = at;
   window_ = *std::move(rest);
   // The reader checks each record's header. In a backlog each is a cache miss, so prefetch them in parallel.
   for (const QueueUnit& unit : units.first(std::min(units.size(), kUnitsHinted))) {
-    if (unit.log_offset < at || segment.end() - unit.log_offset < kPrefetchedBytes) continue;
+    if (unit.log_offset < at || end - unit.log_offset < kPrefetchedBytes) continue;
     const char* const head = window_.data() + (unit.log_offset - at);
     __builtin_prefetch(head);
     __builtin_prefetch(head + kPrefetchedBytes - 1);
@@ -72,7 +91,6 @@ Result<Bytes> LogView::ReadByReference(SegmentFile& segment, std::span<const Que
 }
 
 Result<Bytes> LogView::ReadByCopy(const SegmentFile& segment, std::span<const QueueUnit> units) {
-  if (!hinted_) SendHints(units);
   const LogOffset at = units.front().log_offset;
   const LogOffset end = WindowEnd(units, std::min(segment.end(), appended_));
   const auto count = static_cast<size_t>(end - at);
@@ -90,6 +108,9 @@ void LogView::SendHints(std::span<const QueueUnit> units) {
   const ColdReads::Hints hints = cold_reads_.Next(
       reader_, {units.front().log_offset, std::max(EndOf(units.front()), EndOf(last))}, now_);
   AdviseRange(*segments_, hints.will_need.begin, hints.will_need.end, Access::kWillNeed);
+  // The page cache keeps mapped pages. The mapping is created again on demand.
+  const auto passed = hints.dont_need.empty() ? nullptr : CommitLog::Find(*segments_, hints.dont_need.begin);
+  if (passed != nullptr && !log_.CanReadByReference(passed->end(), appended_)) passed->Unmap();
   AdviseRange(*segments_, hints.dont_need.begin, hints.dont_need.end, Access::kDontNeed);
 }
 

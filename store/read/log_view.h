@@ -41,7 +41,7 @@ class LogView final {
   std::shared_ptr<SegmentFile> FirstAtOrAfter(LogOffset at) const;
 
  private:
-  Result<Bytes> ReadByReference(SegmentFile& segment, std::span<const QueueUnit> units);
+  Result<Bytes> ReadByReference(SegmentFile& segment, std::span<const QueueUnit> units, LogOffset end);
   Result<Bytes> ReadByCopy(const SegmentFile& segment, std::span<const QueueUnit> units);
   void SendHints(std::span<const QueueUnit> units);
 

@@ -93,6 +93,19 @@ TEST_F(CopiedReadTest, InterleavedQueues_ReturnCorrectRecords) {
   for (QueueId queue = 0; queue < 3; ++queue) ExpectQueue("T", queue, bodies[static_cast<size_t>(queue)]);
 }
 
+TEST_F(CopiedReadTest, InterleavedRecords_AreCopiedOnlyIfEvicted) {
+  for (int i = 0; i < 64; ++i) Append({.queue_id = i % 4});
+  WaitForDispatch();
+  const auto read = [this] { return store().Read({"T", 1}, {0}, {}, nullptr).records.at(9); };
+  EXPECT_FALSE(store().ReadInMemory({"T", 1}, {0}, {}, nullptr).has_value());
+  const Bytes reference = read();
+  EXPECT_EQ(read().data(), reference.data());
+  disk().EvictPages();
+  const Bytes copy = read();
+  EXPECT_NE(copy.data(), reference.data());
+  EXPECT_EQ(copy.view(), reference.view());
+}
+
 TEST_F(CopiedReadTest, AdjacentRecords_ShareOneCopy) {
   AppendMany(10, {});
   WaitForDispatch();
