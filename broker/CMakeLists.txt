@@ -5,16 +5,19 @@ orbitmq_module(NAME broker
     broker.cc
     broker_tables.cc
     handler_table.cc
+    limit_probes.cc
     request_dispatcher.cc
     admin/broker_admin.cc
     admin/broker_metrics.cc
     admin/client_relay.cc
+    admin/consumer_lag.cc
     admin/group_admin.cc
     admin/ha_admin.cc
     admin/offset_admin.cc
     admin/topic_admin.cc
     clients/client_table.cc
     clients/draining_queues.cc
+    clients/member_notifier.cc
     clients/parked_requests.cc
     clients/queue_locks.cc
     clients/request_filters.cc
@@ -45,9 +48,11 @@ orbitmq_module(NAME broker
     metadata/consumer_offsets.cc
     metadata/derived_topics.cc
     metadata/group_table.cc
+    metadata/offset_table.cc
     metadata/persisted_file.cc
     metadata/request_modes.cc
     metadata/saves.cc
+    metadata/table_journal.cc
     metadata/topic_table.cc
     pop/apache_revive_log.cc
     pop/pop_consumers.cc

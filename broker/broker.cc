@@ -16,6 +16,7 @@
 #include "broker/failover/elected_role.h"
 #include "broker/failover/static_role.h"
 #include "broker/handler_table.h"
+#include "broker/limit_probes.h"
 #include "broker/metadata/saves.h"
 #include "broker/replication/ha_service.h"
 #include "broker/request_dispatcher.h"
@@ -33,6 +34,12 @@ constexpr Duration kUnregisterTimeout = std::chrono::seconds(2);
 constexpr Duration kRoleChangePollInterval = std::chrono::milliseconds(10);
 // How long a stopping broker waits for its slaves to fetch the end of the log.
 constexpr Duration kSlaveCatchUpTimeout = std::chrono::seconds(3);
+
+std::vector<Executor*> PointersTo(const std::vector<std::unique_ptr<Executor>>& executors) {
+  std::vector<Executor*> pointers;
+  for (const auto& executor : executors) pointers.push_back(executor.get());
+  return pointers;
+}
 
 // The executors owned by the broker. docs/internals/threading/executors.md lists what runs on each.
 struct BrokerExecutors {
@@ -95,6 +102,8 @@ class BrokerProcess final : public Broker {
 
   Env& env_;
   SnapshotCell<BrokerOptions> options_;
+  const std::shared_ptr<LimitRegistry> limits_ =
+      std::make_shared<LimitRegistry>(LimitScope::kBroker, options_.Get()->limits);
   BrokerIdentity identity_;
   Endpoint local_;
   size_t offsets_lowered_ = 0;  // Consumer offsets that were clamped to the end of their queue at startup.
@@ -170,12 +179,10 @@ Status BrokerProcess::Open() {
   const auto options = options_.Get();
   FillIdentity(static_cast<uint16_t>(options->listen_port));
   stats_ = std::make_unique<BrokerStats>(env_.clock(), options->broker_cluster_name);
-  clients_ = std::make_unique<ClientTable>(env_.clock());
-  locks_ = std::make_unique<QueueLocks>(env_.clock());
-  parked_requests_ =
-      std::make_unique<ParkedRequests>(env_, *executors_.housekeeping, [this](uint64_t peer, Task task) {
-        executors_.io[peer % executors_.io.size()]->Post(std::move(task));
-      });
+  clients_ = std::make_unique<ClientTable>(env_.clock(), (*limits_)[Limit::kClientMemory]);
+  locks_ = std::make_unique<QueueLocks>(env_.clock(), (*limits_)[Limit::kQueueLockMemory]);
+  parked_requests_ = std::make_unique<ParkedRequests>(
+      env_, *executors_.housekeeping, PointersTo(executors_.io), (*limits_)[Limit::kParkedRequests]);
   if (Status compatible = ElectionFiles::CheckMode(env_, *options); !compatible.ok()) return compatible;
   if (Status created = BrokerTables::CreateConfigDirectory(env_.files(), *options); !created.ok())
     return created;
@@ -198,7 +205,8 @@ Status BrokerProcess::Open() {
   if (election_files_ != nullptr) {
     if (Status s = election_files_->CheckLogEnd(store_->watermarks().appended); !s.ok()) return s;
   }
-  if (Status loaded = tables_.Load({env_, *executors_.disk, options_, identity_, *clients_, *stats_});
+  if (Status loaded =
+          tables_.Load({env_, *executors_.disk, options_, identity_, *clients_, *stats_, *limits_});
       !loaded.ok()) {
     return loaded;
   }
@@ -240,8 +248,6 @@ void BrokerProcess::ChooseRolePolicy(Handlers::Dependencies& handlers) {
 void BrokerProcess::CreateHandlers() {
   draining_queues_ = std::make_unique<DrainingQueues>(
       DrainingQueues::Dependencies{env_, *tables_.topics, *tables_.offsets, *clients_, *store_});
-  std::vector<Executor*> readers;
-  for (const auto& executor : executors_.read) readers.push_back(executor.get());
   Handlers::Dependencies deps{.env = env_,
                               .options = options_,
                               .identity = identity_,
@@ -255,11 +261,13 @@ void BrokerProcess::CreateHandlers() {
                               .draining_queues = *draining_queues_,
                               .deleted_unread = *deleted_unread_,
                               .stats = *stats_,
+                              .limits = *limits_,
                               .store = *store_,
                               .ha = *ha_,
                               .promotion_time = *promotion_time_,
                               .replica = *replica_,
-                              .readers = std::move(readers),
+                              .housekeeping = *executors_.housekeeping,
+                              .readers = PointersTo(executors_.read),
                               .offsets_lowered = offsets_lowered_};
   ChooseRolePolicy(deps);
   handlers_ = std::make_unique<Handlers>(deps);
@@ -289,9 +297,9 @@ Status BrokerProcess::Listen() {
   server.tls_mode = options->tls.mode;
   server.tls = *std::move(tls);
   server.idle_timeout = std::chrono::seconds(options->server_channel_max_idle_seconds);
-  std::vector<Executor*> io;
-  for (const auto& executor : executors_.io) io.push_back(executor.get());
-  server_ = net::RpcServer::New(env_, std::move(server), std::move(io));
+  server.limits = limits_;
+  server_ = net::RpcServer::New(env_, std::move(server), PointersTo(executors_.io));
+  SetLimitProbes({tables_, *clients_, *store_}, *limits_);
   size_t reader = 0;
   for (const HandlerRow& row : HandlerTable()) Register(row, reader);
   server_->OnPeerClosed(
@@ -306,10 +314,10 @@ Status BrokerProcess::Listen() {
 
 Status BrokerProcess::StartMetrics() {
   const auto options = options_.Get();
-  metrics_ = std::make_unique<BrokerMetrics>(
-      BrokerMetrics::Dependencies{env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_,
-                                  *tables_.offsets, *parked_requests_, *stats_, *store_, *deleted_unread_,
-                                  *tables_.services, *ha_, [this] { return server_->connection_count(); }});
+  metrics_ = std::make_unique<BrokerMetrics>(BrokerMetrics::Dependencies{
+      env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_, *tables_.offsets,
+      *parked_requests_, *stats_, *store_, *deleted_unread_, *tables_.services, *ha_, *limits_,
+      [this] { return server_->connection_count(); }});
   auto server = net::StartMetricsServer(
       env_, options->metrics,
       {.host = options->bind_address, .io = &loop(), .worker = executors_.admin.get()},
@@ -385,7 +393,7 @@ Status BrokerProcess::Serve() {
   CreateHandlers();
   listeners_ready_.store(true);
   tables_.topics->OnChange([this] {
-    replica_->publisher.RegisterSoon();
+    replica_->publisher.TopicsChanged();
     if (durable_state_ != nullptr)
       durable_state_->metadata.Flush();  // Log it before the topic's first message.
   });
@@ -412,6 +420,7 @@ void BrokerProcess::RunPeriodically(Duration period, UniqueFunction<void()> work
 
 void BrokerProcess::StartTimers() {
   const auto options = options_.Get();
+  limits_->StartMonitor(env_, *executors_.housekeeping);
   RunPeriodically(kSampleInterval, [this] { stats_->Sample(); });
   RunPeriodically(kSweepInterval, [this] {
     handlers_->clients.Sweep();

@@ -89,23 +89,26 @@ std::function<bool(std::string_view)> BrokerTables::BatchTopicPredicate(FileSyst
 
 Status BrokerTables::Load(const Dependencies& deps) {
   const std::string config = ConfigDirectoryOf(*deps.options.Get());
-  auto loaded_topics = TopicTable::Load({deps.env, deps.disk, deps.options, StrCat(config, "/topics.json")});
+  auto loaded_topics = TopicTable::Load(
+      {deps.env, deps.disk, deps.options, deps.limits[Limit::kTopics], StrCat(config, "/topics.json")});
   if (!loaded_topics.ok()) return loaded_topics.status();
   topics = *std::move(loaded_topics);
   topics_loaded_.store(true);
   auto loaded_groups =
-      GroupTable::Load({deps.env, deps.disk, deps.options, StrCat(config, "/subscriptionGroup.json")},
+      GroupTable::Load({deps.env, deps.disk, deps.options, deps.limits[Limit::kConsumerGroups],
+                        StrCat(config, "/subscriptionGroup.json")},
                        StrCat(config, "/messageRequestMode.json"));
   if (!loaded_groups.ok()) return loaded_groups.status();
   groups = *std::move(loaded_groups);
-  ConsumerOffsets::Dependencies offsets_deps{deps.env, deps.disk, StrCat(config, "/consumerOffset.json"),
+  ConsumerOffsets::Dependencies offsets_deps{deps.env, deps.disk, deps.limits[Limit::kConsumerOffsets],
+                                             StrCat(config, "/consumerOffset.json"),
                                              StrCat(config, "/lmqConsumerOffset.json")};
   if (deps.options.Get()->enable_lmq) std::swap(offsets_deps.path, offsets_deps.fallback_path);
   auto loaded_offsets = ConsumerOffsets::Load(std::move(offsets_deps));
   if (!loaded_offsets.ok()) return loaded_offsets.status();
   offsets = *std::move(loaded_offsets);
   auto loaded_services = LoadServices({deps.env, deps.disk, deps.options, deps.identity, *topics, *groups,
-                                       *offsets, deps.clients, deps.stats});
+                                       *offsets, deps.clients, deps.stats, deps.limits});
   if (!loaded_services.ok()) return loaded_services.status();
   services = *std::move(loaded_services);
   return {};
@@ -115,8 +118,8 @@ void BrokerTables::Save(Completion<Done> done) {
   // Save the services first, because some of them commit offsets.
   SaveSequentially({[this](Completion<Done> saved) { services->Save(std::move(saved)); },
                     [this](Completion<Done> saved) { offsets->Save(std::move(saved)); },
-                    [this](Completion<Done> saved) { topics->WhenDurable(std::move(saved)); },
-                    [this](Completion<Done> saved) { groups->Save(std::move(saved)); }},
+                    [this](Completion<Done> saved) { topics->Flush(std::move(saved)); },
+                    [this](Completion<Done> saved) { groups->Flush(std::move(saved)); }},
                    std::move(done));
 }
 

@@ -12,6 +12,7 @@
 #include "broker/service/master_services.h"
 #include "common/base/completion.h"
 #include "common/env/env.h"
+#include "common/limits/limit_registry.h"
 
 namespace orbitmq::broker {
 
@@ -27,6 +28,7 @@ struct BrokerTables final {
     const BrokerIdentity& identity;
     const ClientTable& clients;
     BrokerStats& stats;
+    LimitRegistry& limits;
   };
   // Creates config/ in a new data directory. Call it before opening the store: the store creates the first
   // segment, and a log without config/ means that the tables were lost. Errors: kNotFound in that case, or

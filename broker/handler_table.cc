@@ -157,6 +157,7 @@ constexpr std::array kRows = {
     ROW(kGetEndedTransactions, kGet, kNoSubjects, kInline, kAnyRole, kReadOnly, services, Serve),
     ROW(kGetOpenTransactions, kGet, kNoSubjects, kInline, kAnyRole, kReadOnly, services, Serve),
     ROW(kGetExpiredQueues, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, topic_admin, ExpiredQueues),
+    ROW(kGetLimits, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetLimits),
 };
 #undef ROW
 
@@ -208,17 +209,18 @@ constexpr auto kRejectedCodes = [] {
 
 Handlers::Handlers(const Dependencies& p)
     : put(PutContextOf(p.options, p.env.clock())),
-      reads(p.options, p.store, p.readers),
-      send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.store, p.stats, put}),
+      reads(p.env.clock(), p.options, p.store, p.readers, p.limits[Limit::kQueuedRequests]),
+      send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.store, p.stats, p.limits, put}),
       pull({p.env, p.options, p.topics, p.groups, p.clients, p.offsets, reads, p.parked_requests, p.store,
             p.stats, p.replica.replicas}),
       offsets({p.options, p.topics, p.groups, p.offsets, p.store,
                p.durable_state == nullptr ? nullptr : &p.durable_state->journal}),
-      clients({p.env, p.options, p.topics, p.groups, p.clients, p.locks, p.parked_requests}),
+      clients({p.env, p.options, p.topics, p.groups, p.clients, p.locks, p.parked_requests, p.housekeeping}),
       retry({p.env, p.options, p.identity, p.topics, p.groups, p.store, p.stats, put}),
       assignment({p.options, p.groups.modes(), p.clients, p.replica.routes, *p.readers.back()}),
       query(p.options, p.store),
-      reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats}),
+      reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats,
+             p.limits[Limit::kUnconfirmedReplies]}),
       topic_admin({p.env, p.identity, p.topics, p.offsets, p.clients, p.store, p.stats, p.parked_requests,
                    p.draining_queues,
                    [&replica = p.replica] {
@@ -231,7 +233,7 @@ Handlers::Handlers(const Dependencies& p)
       offset_admin({p.env, p.options, p.identity, p.topics, p.groups, p.clients, p.offsets, p.store, p.stats,
                     p.deleted_unread, p.parked_requests}),
       broker_admin({p.env, p.options, p.topics, p.identity, p.clients, p.services, p.store, p.stats, p.ha,
-                    *p.replica.policy, p.env.clock().Wall(),
+                    *p.replica.policy, p.limits, p.env.clock().Wall(),
                     [&publisher = p.replica.publisher] { publisher.RegisterSoon(); }, p.offsets_lowered}),
       relay({p.env, p.identity, p.topics, p.groups, p.clients, p.store}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,

@@ -48,10 +48,12 @@ struct Handlers final {
     DrainingQueues& draining_queues;
     DeletedUnreadCounter& deleted_unread;
     BrokerStats& stats;
+    LimitRegistry& limits;
     store::MessageStore& store;
     HaService& ha;
     PromotionTime& promotion_time;
     ReplicaContext& replica;
+    Executor& housekeeping;
     std::vector<Executor*> readers;             // The executors of QueueReads.
     size_t offsets_lowered = 0;                 // See BrokerAdmin::Dependencies.
     SplitBrainDetector* split_brain = nullptr;  // Null with a controller.

@@ -24,6 +24,7 @@ orbitmq_module(
     env/coalesced_task.cc
     env/file_with_backup.cc
     env/exhausted_resource.cc
+    env/fair_queue.cc
     env/wake_batch.cc
     filter/message_filter.cc
     filter/sql_filter.cc
@@ -31,6 +32,9 @@ orbitmq_module(
     filter/subscription.cc
     filter/suspicious_tag.cc
     filter/tag_filter.cc
+    limits/limit_registry.cc
+    limits/limit_table.cc
+    limits/shared_limit.cc
     message/allocation.cc
     message/compression.cc
     message/delay_levels.cc

@@ -116,8 +116,9 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
 net::Response ConfigHandlers::GetOptions(const net::ServerRequest&) const {
   NamesrvOptions options = *options_.Get();
   // The TLS options are omitted, because they include a password.
-  return net::BodyResponse(RenderProperties(
-      {NamesrvOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics)}));
+  return net::BodyResponse(
+      RenderProperties({NamesrvOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
+                        LimitOptionTable(LimitScope::kServer).Bind(options.limits)}));
 }
 
 }  // namespace orbitmq::namesrv

@@ -9,6 +9,8 @@ namespace orbitmq::limits {
 
 // The most parts in which a broker may register its topics. A registration with more is rejected.
 inline constexpr int32_t kRegistrationPartsMax = 64;
+// Total size of the multi-part registrations that are not complete yet.
+inline constexpr size_t kPartialRegistrationsBytesMax = size_t{256} << 20;
 inline constexpr size_t kKvEntriesMax = 100000;
 
 }  // namespace orbitmq::limits

@@ -9,6 +9,8 @@
 #include "namesrv/controller/controller.h"
 #include "namesrv/kv_config.h"
 #include "namesrv/route_handlers.h"
+#include "remoting/protocol/codes.h"
+#include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/rpc_server.h"
 #include "remoting/transport/port_check.h"
 
@@ -24,6 +26,7 @@ class NamesrvProcess final : public Namesrv {
       : env_(env),
         options_(std::move(options)),
         kv_(std::move(kv)),
+        limits_(std::make_shared<LimitRegistry>(LimitScope::kServer, options_.Get()->limits)),
         route_executor_(env.NewExecutor({"route", ExecutorKind::kCpu})),
         disk_executor_(env.NewExecutor({"disk", ExecutorKind::kMayBlock})),
         routes_({env, *route_executor_, options_, *kv_},
@@ -45,6 +48,7 @@ class NamesrvProcess final : public Namesrv {
     if (!tls.ok()) return tls.status();
     net::RpcServerOptions server;
     server.name = "namesrv";
+    server.limits = limits_;
     server.listen = {{options->bind_address, static_cast<uint16_t>(options->listen_port)}};
     server.tls_mode = options->tls.mode;
     server.tls = *std::move(tls);
@@ -62,6 +66,8 @@ class NamesrvProcess final : public Namesrv {
     server_ = net::RpcServer::New(env_, std::move(server), std::move(io));
     routes_.AddTo(*server_);
     configs_.AddTo(*server_);
+    server_->Handle({proto::RequestCode::kGetLimits, net::Action::kGet}, disk_executor_.get(),
+                    [this](net::ServerRequest request) { request.Reply(net::LimitsResponse(*limits_)); });
     if (Status s = server_->Start(); !s.ok()) return s;
     local_ = server_->local_endpoints().front();
     auto metrics = net::StartMetricsServer(
@@ -71,6 +77,7 @@ class NamesrvProcess final : public Namesrv {
     if (!metrics.ok()) return metrics.status();
     metrics_server_ = *std::move(metrics);
     routes_.StartScan();
+    limits_->StartMonitor(env_, *disk_executor_);
     env_.log().Info("NameServer is listening", {{"address", local_.ToString()}});
     return {};
   }
@@ -90,7 +97,8 @@ class NamesrvProcess final : public Namesrv {
     if (!options.enable_controller) return {};
     // The controller's metrics are served on the NameServer's metrics endpoint.
     auto started = controller::Controller::Start(
-        env_, options.controller, {options.bind_address, options.home, options.config_file, options.tls, {}});
+        env_, options.controller,
+        {options.bind_address, options.home, options.config_file, options.tls, {}, options.limits});
     if (!started.ok()) return started.status();
     controller_ = *std::move(started);
     return {};
@@ -101,7 +109,7 @@ class NamesrvProcess final : public Namesrv {
     using Type = Exposition::Type;
     const auto routes = routes_.snapshot();
     const proto::ClusterInfo clusters = routes->Clusters();
-    Exposition scrape(static_cast<size_t>(options_.Get()->metrics.series_max));
+    Exposition scrape;
     scrape.Family("rocketmq_namesrv_broker_registered", Type::kGauge,
                   "Always 1, with one series for each broker that is registered with this NameServer.");
     for (const auto& [name, broker] : clusters.broker_addr_table) {
@@ -116,12 +124,14 @@ class NamesrvProcess final : public Namesrv {
     scrape.Family("rocketmq_namesrv_connections", Type::kGauge,
                   "Number of open connections from brokers, clients and tools.");
     scrape.Sample({}, static_cast<int64_t>(server_->connection_count()));
+    limits_->AddMetrics(scrape, {});
     return controller_ == nullptr ? scrape.Take() : scrape.Take() + controller_->Metrics();
   }
 
   Env& env_;
   SnapshotCell<NamesrvOptions> options_;
   std::unique_ptr<KvConfig> kv_;
+  const std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<Executor> route_executor_;
   std::unique_ptr<Executor> disk_executor_;
   RouteHandlers routes_;

@@ -108,6 +108,7 @@ const OptionTable<NamesrvOptions>& NamesrvOptionTable() {
 std::vector<OptionBinding> BindNamesrvOptions(NamesrvOptions& options) {
   return {NamesrvOptionTable().Bind(options), net::TlsServerOptionTable().Bind(options.tls),
           net::MetricsOptionTable().Bind(options.metrics),
+          LimitOptionTable(LimitScope::kServer).Bind(options.limits),
           controller::ControllerOptionTable().Bind(options.controller)};
 }
 

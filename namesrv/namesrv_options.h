@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/config/config.h"
+#include "common/limits/limit_table.h"
 #include "namesrv/controller/controller_options.h"
 #include "remoting/http/metrics_server.h"
 #include "remoting/rpc/server_options.h"
@@ -39,6 +40,7 @@ struct NamesrvOptions {
   bool enable_controller = false;
   controller::ControllerOptions controller;
   net::TlsServerSettings tls;
+  LimitOptions limits;
   // Not 5557, the broker's default, because both often run on the same machine.
   net::MetricsSettings metrics = net::MetricsSettings::OnPort(5558);
 

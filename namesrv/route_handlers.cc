@@ -179,13 +179,16 @@ void RouteHandlers::AddTopicListHandlers(net::RpcServer& server) {
 template <class Header>
 void RouteHandlers::AddWriteHandler(net::RpcServer& server, const net::RequestKind& kind,
                                     WriteHandler<Header> handler) {
-  server.Handle(kind, &deps_.route, [this, handler](net::ServerRequest request) {
-    const auto header = proto::DecodeHeader<Header>(request.command());
-    if (!header.ok()) return request.Reply(net::BadRequestResponse(header.status()));
-    net::Response response = (this->*handler)(*header, request);
-    Publish();
-    request.Reply(std::move(response));
-  });
+  server.Handle(
+      kind, &deps_.route,
+      [this, handler](net::ServerRequest request) {
+        const auto header = proto::DecodeHeader<Header>(request.command());
+        if (!header.ok()) return request.Reply(net::BadRequestResponse(header.status()));
+        net::Response response = (this->*handler)(*header, request);
+        Publish();
+        request.Reply(std::move(response));
+      },
+      net::Scheduling::kUrgent);
 }
 
 void RouteHandlers::AddWriteHandlers(net::RpcServer& server) {

@@ -11,6 +11,7 @@
 #include "common/base/snapshot_cell.h"
 #include "common/env/env.h"
 #include "namesrv/kv_config.h"
+#include "namesrv/limits.h"
 #include "namesrv/namesrv_options.h"
 #include "namesrv/route_table.h"
 #include "remoting/protocol/headers/namesrv.h"
@@ -94,7 +95,7 @@ class RouteHandlers final {
   // Reserves memory for the next part of this connection's registration. If the budget is exhausted, evicts
   // expired partial registrations of other connections.
   std::optional<MemoryBudget::Units> ReserveForPart(uint64_t peer, size_t bytes);
-  MemoryBudget partial_budget_{limits::kServerBytesInFlightMax};
+  MemoryBudget partial_budget_{limits::kPartialRegistrationsBytesMax};
   std::map<uint64_t, PartialRegistration> partial_registrations_;
   Timer scan_timer_;
   const MonoTime started_;

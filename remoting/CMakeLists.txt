@@ -7,7 +7,9 @@ orbitmq_module(NAME remoting
     http/http_server.cc
     http/metrics_server.cc
     rpc/client_link.cc
+    rpc/limits_reply.cc
     rpc/local_client.cc
+    rpc/partial_frames.cc
     rpc/peer_backlog.cc
     rpc/request_kind.cc
     rpc/rpc_client.cc

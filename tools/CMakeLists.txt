@@ -42,6 +42,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/group_change.cc
     mqadmin/commands/ha.cc
     mqadmin/commands/help.cc
+    mqadmin/commands/limits.cc
     mqadmin/commands/message.cc
     mqadmin/commands/message_print.cc
     mqadmin/commands/monitor.cc
@@ -64,6 +65,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/diagnose/controller_findings.cc
     mqadmin/diagnose/group_collector.cc
     mqadmin/diagnose/group_diagnosis.cc
+    mqadmin/diagnose/limit_findings.cc
     mqadmin/diagnose/master_switch.cc
     mqadmin/diagnose/replica_findings.cc
     mqadmin/diagnose/timer_findings.cc

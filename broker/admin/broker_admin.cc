@@ -10,6 +10,7 @@
 #include "common/config/config_file.h"
 #include "remoting/protocol/bodies/admin_bodies.h"
 #include "remoting/protocol/json/json.h"
+#include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
 #include "store/log/tail_backup.h"
 
@@ -113,6 +114,7 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   if (!report.changed.empty() || options.min_in_sync_explicit != before->min_in_sync_explicit) {
     deps_.store.replication().SetAckPolicy(ToAckPolicy(options));
     deps_.store.SetRetentionRules(*std::move(retention_rules));
+    deps_.limits.Reload(options.limits);
     deps_.options.Set(std::move(options));
     ++version_.counter;
     version_.timestamp = deps_.env.clock().WallMillis();
@@ -182,7 +184,8 @@ void BrokerAdmin::GetConfig(net::ServerRequest request) {
   // Omit the TLS options, which include a password.
   ReplyHeader(
       request, header,
-      RenderProperties({BrokerOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics)}));
+      RenderProperties({BrokerOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
+                        LimitOptionTable(LimitScope::kBroker).Bind(options.limits)}));
 }
 
 void BrokerAdmin::AddIdentity(Table& table) const {
@@ -255,12 +258,14 @@ void BrokerAdmin::AddStoreHealth(Table& table) const {
   constexpr size_t kDuplicatesShownMax = 10;
   std::vector<ClientTable::DuplicateId> duplicates = deps_.clients.FindDuplicateIds();
   if (duplicates.empty()) return;
-  duplicates.resize(std::min(duplicates.size(), kDuplicatesShownMax));
+  const size_t count = duplicates.size();
+  duplicates.resize(std::min(count, kDuplicatesShownMax));
   std::string& text = table["equalClientIds"];
   for (const ClientTable::DuplicateId& pair : duplicates) {
     StrAppend(text, text.empty() ? "" : "; ", pair.group, ": ", Printable(pair.client_id), " at ",
               pair.address.ToString(), " and ", pair.other_address.ToString());
   }
+  if (count > duplicates.size()) StrAppend(text, "; and ", count - duplicates.size(), " more");
 }
 
 // OrbitMQ extensions: replication state.
@@ -321,6 +326,8 @@ void BrokerAdmin::RuntimeInfo(net::ServerRequest request) {
   AddReplication(body.table);
   ReplyBody(request, proto::EncodeBody(body));
 }
+
+void BrokerAdmin::GetLimits(net::ServerRequest request) { request.Reply(net::LimitsResponse(deps_.limits)); }
 
 void BrokerAdmin::ViewStats(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::ViewBrokerStatsDataRequestHeader>(request);

@@ -14,6 +14,7 @@
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
 #include "broker/stats/broker_stats.h"
+#include "common/limits/limit_registry.h"
 #include "remoting/protocol/bodies/data_version.h"
 #include "remoting/rpc/rpc_server.h"
 #include "store/api/message_store.h"
@@ -21,7 +22,8 @@
 namespace orbitmq::broker {
 
 // Handles admin requests about the broker itself: configuration (25, 26), runtime info (28), statistics
-// (315), consume queue entries (321), and cleanup (306, 329). Threads: the admin executor.
+// (315), consume queue entries (321), shared limits (900221), and cleanup (306, 329). Threads: the admin
+// executor.
 class BrokerAdmin final {
  public:
   struct Dependencies {
@@ -35,6 +37,7 @@ class BrokerAdmin final {
     BrokerStats& stats;
     const HaService& ha;
     RolePolicy& role;
+    LimitRegistry& limits;
     WallTime boot_time;
     // Called after the options have changed, so that the broker can register with the NameServers again.
     UniqueFunction<void()> on_reload;
@@ -45,6 +48,7 @@ class BrokerAdmin final {
   void UpdateConfig(net::ServerRequest request);
   void GetConfig(net::ServerRequest request);
   void RuntimeInfo(net::ServerRequest request);
+  void GetLimits(net::ServerRequest request);
   void ViewStats(net::ServerRequest request);
   void QueryConsumeQueue(net::ServerRequest request);
   // Both respond immediately. CleanExpiredQueues is a no-op, because consume queues are trimmed automatically

@@ -15,9 +15,6 @@ namespace {
 
 using Type = Exposition::Type;
 
-// Maximum number of message age lookups per scrape. Each may read from disk.
-constexpr int kAgeLookupsMax = 1000;
-
 std::string Lower(std::string_view text) {
   std::string lower(text);
   for (char& c : lower) {
@@ -34,15 +31,6 @@ MetricLabels LabelsOf(const KeyParts& key_parts) {
           {"is_system", BoolLabel(IsSystemTopic(key_parts.topic) || IsSystemGroup(key_parts.group))}};
 }
 
-// The lag of one group on one topic.
-struct Lag {
-  int64_t messages = 0;            // Not committed.
-  int64_t ready = 0;               // Not pulled.
-  int64_t in_flight = 0;           // Pulled and not committed.
-  int64_t uncommitted_age_ms = 0;  // The age of the oldest message that is not committed.
-  int64_t unpulled_age_ms = 0;     // The age of the oldest message that is not pulled.
-};
-
 }  // namespace
 
 MetricLabels BrokerMetrics::Labels(MetricLabels more) const {
@@ -53,7 +41,7 @@ MetricLabels BrokerMetrics::Labels(MetricLabels more) const {
 }
 
 std::string BrokerMetrics::Scrape() {
-  Exposition scrape(static_cast<size_t>(deps_.options.Get()->metrics.series_max));
+  Exposition scrape(static_cast<size_t>(deps_.options.Get()->metrics.series_max), Labels({}));
   AddTables(scrape);
   AddTraffic(scrape);
   AddStore(scrape);
@@ -62,8 +50,10 @@ std::string BrokerMetrics::Scrape() {
   AddConnections(scrape);
   AddLag(scrape);
   deps_.services.AddMetrics(scrape, Labels({}));
-  scrape.Family("rocketmq_metrics_omitted_series", Type::kGauge,
-                "Number of series omitted from this scrape because of metricsOtelCardinalityLimit.");
+  deps_.limits.AddMetrics(scrape, Labels({}));
+  scrape.Family(
+      "rocketmq_metrics_omitted_series", Type::kGauge,
+      "Number of series that were aggregated into overflow series because of metricsOtelCardinalityLimit.");
   scrape.Sample(Labels({}), static_cast<int64_t>(scrape.omitted()));
   return scrape.Take();
 }
@@ -291,84 +281,38 @@ void BrokerMetrics::AddConnections(Exposition& scrape) const {
   }
 }
 
-// Adds groups that have pulled messages but not committed an offset yet, since they lag too. Skips
-// broadcasting and pull consumers, which may store their offsets elsewhere.
-void BrokerMetrics::AddUncommittedGroups(proto::ConsumerOffsetSerializeWrapper& offsets) const {
-  const auto consumers = deps_.clients.AllConsumers();
-  for (const auto& [key, queues] : *offsets.pull_offset_table) {
-    const KeyParts key_parts = SplitKey(key);
-    const auto group = consumers.find(std::string(key_parts.group));
-    if (group == consumers.end() || group->second.message_model != proto::MessageModel::kClustering ||
-        group->second.consume_type != proto::ConsumeType::kConsumePassively) {
-      continue;
-    }
-    for (const auto& [id, pulled] : queues) {
-      const auto first_pull = deps_.offsets.FirstPullOffset({key_parts.group, key_parts.topic, id});
-      if (first_pull) offsets.offset_table[key].emplace(id, *first_pull);
-    }
-  }
-}
-
-void BrokerMetrics::AddLag(Exposition& scrape) const {
-  const WallTime now = deps_.env.clock().Wall();
-  std::vector<std::pair<KeyParts, Lag>> lags;
-  auto offsets = deps_.offsets.All();
-  AddUncommittedGroups(offsets);
-  int age_lookups = 0;
-  // Age of the message at `offset` in milliseconds; 0 at the end of the queue.
-  const auto age = [&](const QueueKey& queue, int64_t offset, int64_t end) -> int64_t {
-    if (offset >= end || ++age_lookups > kAgeLookupsMax) return 0;
-    const auto stored = deps_.store.StoreTimeAt(queue, QueueOffset{offset});
-    return stored ? std::max<int64_t>(ToEpochMillis(now) - ToEpochMillis(*stored), 0) : 0;
-  };
-  for (const auto& [key, queues] : offsets.offset_table) {
-    const KeyParts key_parts = SplitKey(key);
-    Lag lag;
-    for (const auto& [id, committed] : queues) {
-      const QueueKey queue{std::string(key_parts.topic), id};
-      const auto range = deps_.store.Range(queue);
-      if (!range) continue;
-      const int64_t begin = std::max(committed, range->min.value);
-      const int64_t pulled =
-          std::clamp(deps_.offsets.NextPullOffset({key_parts.group, key_parts.topic, id}).value_or(begin),
-                     begin, std::max(begin, range->max.value));
-      lag.messages += std::max<int64_t>(range->max.value - begin, 0);
-      lag.ready += std::max<int64_t>(range->max.value - pulled, 0);
-      lag.in_flight += pulled - begin;
-      const int64_t uncommitted_age = age(queue, begin, range->max.value);
-      lag.uncommitted_age_ms = std::max(lag.uncommitted_age_ms, uncommitted_age);
-      lag.unpulled_age_ms = std::max(
-          lag.unpulled_age_ms, pulled == begin ? uncommitted_age : age(queue, pulled, range->max.value));
-    }
-    lags.emplace_back(key_parts, lag);
-  }
+void BrokerMetrics::AddLag(Exposition& scrape) {
+  const ConsumerLag::Report report = lag_.Compute(scrape.series_max());
   const auto family = [&](const char* name, const char* help, int64_t Lag::*value) {
-    scrape.Family(name, Type::kGauge, help);
-    for (const auto& [key_parts, lag] : lags) {
-      MetricLabels labels = LabelsOf(key_parts);
-      labels.emplace_back("is_retry", BoolLabel(IsRetryTopic(key_parts.topic)));
-      scrape.Sample(Labels(std::move(labels)), lag.*value);
+    scrape.Family(name, Type::kGauge, help, Exposition::Cardinality::kFixed);
+    for (const ConsumerLag::Row& row : report.rows) {
+      MetricLabels labels = LabelsOf({row.topic, row.group});
+      labels.emplace_back("is_retry", BoolLabel(IsRetryTopic(row.topic)));
+      scrape.Sample(Labels(std::move(labels)), row.lag.*value);
     }
+    if (report.overflow_count > 0) scrape.Sample(scrape.OverflowLabels(), report.overflow.*value);
+    scrape.AddOmitted(report.overflow_count);
   };
-  family("rocketmq_consumer_lag_messages", "Number of messages that the group has not committed.",
+  family("rocketmq_consumer_lag_messages", "Number of messages that are ready or in flight for the group.",
          &Lag::messages);
   family("rocketmq_consumer_lag_latency_milliseconds",
-         "Age of the oldest message that the group has not committed, in milliseconds.",
-         &Lag::uncommitted_age_ms);
+         "Age of the oldest message that is ready or in flight for the group, in milliseconds.",
+         &Lag::oldest_age_ms);
   family("rocketmq_consumer_queueing_latency_milliseconds",
-         "Age of the oldest message that the group has not pulled, in milliseconds.", &Lag::unpulled_age_ms);
-  family("rocketmq_consumer_ready_messages", "Number of messages that the group has not pulled.",
+         "Age of the oldest message that the group has not pulled or popped, in milliseconds.",
+         &Lag::oldest_ready_age_ms);
+  family("rocketmq_consumer_ready_messages", "Number of messages that the group has not pulled or popped.",
          &Lag::ready);
   family("rocketmq_consumer_inflight_messages",
-         "Number of messages that the group has pulled but not committed.", &Lag::in_flight);
+         "Number of messages that the group has pulled but not committed, or popped but not acknowledged.",
+         &Lag::in_flight);
   scrape.Family("rocketmq_consumer_deleted_unread_messages_total", Type::kCounter,
                 "Total number of messages that retention deleted before the group had committed them.");
   for (const auto& [key, count] : deps_.deleted_unread.Totals())
     scrape.Sample(Labels(LabelsOf(SplitKey(key))), count);
-  scrape.Family(
-      "rocketmq_metrics_omitted_lag_latencies", Type::kGauge,
-      "Number of queues whose oldest message was not looked up for this scrape, to limit disk reads.");
-  scrape.Sample(Labels({}), static_cast<int64_t>(std::max(age_lookups - kAgeLookupsMax, 0)));
+  scrape.Family("rocketmq_metrics_estimated_lag_latencies", Type::kGauge,
+                "Number of message ages that this scrape replaced with an upper bound, to limit disk reads.");
+  scrape.Sample(Labels({}), report.estimated_ages);
 }
 
 }  // namespace orbitmq::broker

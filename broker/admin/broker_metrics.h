@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "broker/admin/consumer_lag.h"
 #include "broker/clients/client_table.h"
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
@@ -21,8 +22,8 @@ namespace orbitmq::broker {
 
 // Renders the response to a /metrics scrape. Metrics that Apache 5.x also exports use Apache's names and
 // labels. Each scrape is built from the current topic, group and offset tables, so the series of a deleted
-// topic or group disappear with it. A metric has at most `series_max` series (metricsOtelCardinalityLimit);
-// the rest are omitted and counted.
+// topic or group disappear with it. Beyond `series_max` series of a metric (metricsOtelCardinalityLimit), the
+// smallest are aggregated into one.
 //
 // Threads: call Scrape on an executor that may block, one call at a time. It reads the log, possibly from
 // disk, to find the age of each group's oldest message.
@@ -42,6 +43,7 @@ class BrokerMetrics final {
     const DeletedUnreadCounter& deleted_unread;
     const MasterServices& services;
     const HaService& ha;
+    const LimitRegistry& limits;
     UniqueFunction<size_t()> connections;
   };
   explicit BrokerMetrics(Dependencies deps) : deps_(std::move(deps)) {}
@@ -55,10 +57,10 @@ class BrokerMetrics final {
   void AddCommitLog(Exposition& scrape);
   void AddReplication(Exposition& scrape) const;
   void AddConnections(Exposition& scrape) const;
-  void AddUncommittedGroups(proto::ConsumerOffsetSerializeWrapper& offsets) const;
-  void AddLag(Exposition& scrape) const;
+  void AddLag(Exposition& scrape);
 
   Dependencies deps_;
+  ConsumerLag lag_{{deps_.env.clock(), deps_.offsets, deps_.clients, deps_.store}};
 };
 
 }  // namespace orbitmq::broker

@@ -114,12 +114,13 @@ void GroupAdmin::GetAll(net::ServerRequest request) {
 void GroupAdmin::Get(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetSubscriptionGroupConfigRequestHeader>(request);
   if (!header) return;
-  const GroupRef group = deps_.groups.FindOrCreate(header->group);
-  if (group == nullptr) {
-    return ReplyError(request, ResponseCode::kSubscriptionGroupNotExist,
-                      StrCat("No group in this broker. group: ", header->group));
+  const auto group = deps_.groups.FindOrCreate(header->group, request.peer()->address());
+  if (!group.ok()) {
+    return ReplyError(
+        request, ResponseCode::kSubscriptionGroupNotExist,
+        WithLimitReason(StrCat("No group in this broker. group: ", header->group), group.status()));
   }
-  ReplyBody(request, proto::EncodeBody(*group));
+  ReplyBody(request, proto::EncodeBody(**group));
 }
 
 void GroupAdmin::UpdateAndGetForbidden(net::ServerRequest request) {
@@ -212,8 +213,9 @@ void GroupAdmin::SetRequestMode(net::ServerRequest request) {
   if (deps_.topics.Find(setting->topic) == nullptr) {
     return ReplyError(request, ResponseCode::kTopicNotExist, StrCat("topic[", setting->topic, "] not exist"));
   }
-  if (deps_.groups.FindOrCreate(setting->consumer_group) == nullptr) {
-    return ReplyError(request, ResponseCode::kSubscriptionGroupNotExist, "subscription group does not exist");
+  if (const auto group = deps_.groups.FindOrCreate(setting->consumer_group, kPrivileged); !group.ok()) {
+    return ReplyError(request, ResponseCode::kSubscriptionGroupNotExist,
+                      WithLimitReason("subscription group does not exist", group.status()));
   }
   if (!setting->mode) {
     return ReplyError(request, ResponseCode::kInvalidParameter, "the mode is neither PULL nor POP");

@@ -19,8 +19,8 @@ void OffsetAdmin::AllConsumerOffsets(net::ServerRequest request) {
   // In controller mode an Apache slave may join at any time, and it cannot skip pullOffsetTable if the keys
   // are unquoted.
   const bool controller_mode = deps_.options.Get()->enable_controller_mode;
-  ReplyBody(request, proto::EncodeBody(deps_.offsets.All(), controller_mode ? proto::JsonStyle::kStandard
-                                                                            : proto::JsonStyle::kFastjson));
+  ReplyBody(request, deps_.offsets.Encode(controller_mode ? proto::JsonStyle::kStandard
+                                                          : proto::JsonStyle::kFastjson));
 }
 
 // Returns -1 if there is no such record.
@@ -38,7 +38,13 @@ proto::ConsumeStats OffsetAdmin::StatsOf(const std::string& group, const proto::
     proto::OffsetWrapper offset;
     if (const auto range = deps_.store.Range(queue)) offset.broker_offset = range->max.value;
     offset.consumer_offset = deps_.offsets.Query(key).value_or(0);
-    offset.pull_offset = std::max(offset.consumer_offset, deps_.offsets.NextPullOffset(key).value_or(0));
+    const QueuePosition position = deps_.offsets.Position(key);
+    offset.pull_offset = std::max(offset.consumer_offset, position.next_pull.get().value_or(0));
+    if (position.pop_in_flight != QueuePosition::kNotPopped &&
+        offset.pull_offset - position.pop_in_flight > offset.consumer_offset) {
+      offset.committed_offset =
+          std::exchange(offset.consumer_offset, offset.pull_offset - position.pop_in_flight);
+    }
     offset.last_timestamp = std::max<int64_t>(0, StoreTime(queue, offset.consumer_offset - 1));
     stats.offset_table.emplace(QueueOf(topic.topic_name, id), offset);
   }
@@ -56,13 +62,16 @@ void OffsetAdmin::ConsumeStats(net::ServerRequest request) {
   if (topics.empty() && !header->topic.empty()) topics.insert(header->topic);
   if (topics.empty()) topics = deps_.offsets.TopicsOf(header->consumer_group);
   proto::ConsumeStats all;
+  std::set<std::string> popped_topics;
   for (const std::string& name : topics) {
     const TopicRef topic = deps_.topics.Find(name);
     if (topic == nullptr) continue;
     proto::ConsumeStats topic_stats = StatsOf(header->consumer_group, topic->config);
     all.consume_tps += topic_stats.consume_tps;
     all.offset_table.merge(topic_stats.offset_table);
+    if (deps_.offsets.PoppedRecently(header->consumer_group, name)) popped_topics.insert(name);
   }
+  if (!popped_topics.empty()) all.popped_topics = std::move(popped_topics);
   for (const auto& [key, count] : deps_.deleted_unread.Totals()) {
     const KeyParts key_parts = SplitKey(key);
     if (key_parts.group != header->consumer_group || !topics.contains(std::string(key_parts.topic))) continue;
@@ -149,8 +158,8 @@ void OffsetAdmin::CloneGroup(net::ServerRequest request) {
   if (!valid.ok() && !store::IsValidLmqName(header->dest_group)) {
     return ReplyError(request, ResponseCode::kInvalidParameter, std::string(valid.text()));
   }
-  deps_.offsets.Clone(header->src_group, header->dest_group, header->topic);
-  ReplyOk(request);
+  const Status cloned = deps_.offsets.Clone(header->src_group, header->dest_group, header->topic);
+  cloned.ok() ? ReplyOk(request) : ReplyBadRequest(request, cloned);
 }
 
 namespace {
@@ -230,9 +239,7 @@ void OffsetAdmin::Reset(net::ServerRequest request) {
   const bool notify_each = details && MustNotifyEachMember(*details);
   for (const auto& [queue, offset] : targets->offset_table) {
     const OffsetKey key{header->group, header->topic, queue.queue_id};
-    if (!deps_.offsets.Reset(key, offset)) {
-      return ReplyError(request, ResponseCode::kSystemError, std::string(kOffsetTableFull));
-    }
+    if (Status reset = deps_.offsets.Reset(key, offset); !reset.ok()) return ReplyBadRequest(request, reset);
     // Consume the pending reset, or the member that pulls next would rewind twice.
     if (notify_each) (void)deps_.offsets.TakePendingReset(key, offset);
   }

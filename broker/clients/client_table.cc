@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/config/limits.h"
+#include "remoting/protocol/bodies/client_bodies.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -20,7 +21,7 @@ bool SameSubscription(const SubscriptionData& a, const SubscriptionData& b) {
 constexpr Duration kDuplicateIdGracePeriod = std::chrono::seconds(5);
 
 // Memory per client and group, excluding the client id and subscriptions.
-constexpr size_t kMembershipBytes = 700;
+constexpr size_t kMembershipBytes = 800;
 
 size_t SubscriptionBytes(const SubscriptionData& requested) {
   constexpr size_t kEntry = 400;  // Includes the filter.
@@ -116,7 +117,7 @@ bool ClientTable::SetSubscriptions(MemberSubscriptions subscriptions, ConsumerGr
   const bool changed = !std::ranges::equal(subscriptions, member.subscriptions, {},
                                            &MemberSubscription::entry, &MemberSubscription::entry);
   member.subscriptions = std::move(subscriptions);
-  const size_t bytes = kMembershipBytes + member.client.client_id.size() +
+  const size_t bytes = kMembershipBytes + 3 * member.client.client_id.size() +
                        member.subscriptions.size() * sizeof(MemberSubscription);
   if (member.reservation.bytes() != bytes) member.reservation = budget_.ForceTake(bytes);
   if (!changed && member.last_change != 0) return false;
@@ -152,16 +153,30 @@ ClientTable::Member* ClientTable::Join(const proto::ConsumerData& data, ClientEn
   if (joined) {
     member.joined_at = client.last_heartbeat;
     Member* newest = nullptr;
-    for (auto& [other_id, other] : group.members) {
-      if (other_id == id || other.client.client_id != client.client_id) continue;
+    for (auto same = group.client_ids.lower_bound({client.client_id, 0});
+         same != group.client_ids.end() && same->first == client.client_id; ++same) {
+      const uint64_t other_id = same->second;
+      Member& other = group.members.at(other_id);
       if (newest != nullptr && other.joined_at <= newest->joined_at) continue;
       newest = &other;
       member.same_id_peer = other_id;
     }
     if (newest != nullptr) newest->same_id_peer = id;
   }
+  if (joined || member.client.client_id != client.client_id) {
+    group.client_ids.erase({member.client.client_id, id});
+    group.client_ids.emplace(client.client_id, id);
+    group.encoded_client_ids = {};
+  }
   member.client = std::move(client);
   return &member;
+}
+
+void ClientTable::EraseMember(ConsumerGroup& group, uint64_t peer_id) {
+  const auto member = group.members.extract(peer_id);
+  group.client_ids.erase({member.mapped().client.client_id, peer_id});
+  group.encoded_client_ids = {};
+  group.up_to_date = false;
 }
 
 // Called for each heartbeat. Returns true once, when a heartbeat on the older connection proves that two
@@ -245,7 +260,7 @@ ClientTable::Membership ClientTable::UpdateMemberWithoutSubscriptions(const prot
   };
   if (!same &&
       (group.last_fingerprint != fingerprint || !std::ranges::all_of(group.last_announced, is_tag_filter))) {
-    if (existing != group.members.end()) existing->second.client = std::move(client);
+    if (existing != group.members.end()) Join(data, std::move(client), group);
     return Membership::kUnknownFingerprint;
   }
   Member* member = Join(data, std::move(client), group);
@@ -269,8 +284,8 @@ bool ClientTable::EraseProducer(Shard& shard, std::string_view group, uint64_t p
 
 bool ClientTable::EraseConsumer(Shard& shard, std::string_view group, uint64_t peer_id) {
   const auto found = shard.consumers.find(group);
-  if (found == shard.consumers.end() || found->second.members.erase(peer_id) == 0) return false;
-  found->second.up_to_date = false;
+  if (found == shard.consumers.end() || !found->second.members.contains(peer_id)) return false;
+  EraseMember(found->second, peer_id);
   if (found->second.members.empty()) shard.consumers.erase(found);
   return true;
 }
@@ -333,10 +348,12 @@ std::vector<std::string> ClientTable::RemoveExpired(Duration timeout) {
   for (Shard& shard : shards_) {
     MutexLock lock(shard.mutex);
     for (auto group = shard.consumers.begin(); group != shard.consumers.end();) {
-      if (std::erase_if(group->second.members, expire) != 0) {
-        group->second.up_to_date = false;
-        changed.push_back(group->first);
+      std::vector<uint64_t> expired_members;
+      for (const auto& member : group->second.members) {
+        if (expire(member)) expired_members.push_back(member.first);
       }
+      for (const uint64_t id : expired_members) EraseMember(group->second, id);
+      if (!expired_members.empty()) changed.push_back(group->first);
       group = group->second.members.empty() ? shard.consumers.erase(group) : std::next(group);
     }
     for (auto group = shard.producers.begin(); group != shard.producers.end();) {
@@ -377,14 +394,22 @@ std::vector<ClientTable::PeerUsage> ClientTable::UsageByPeer() const {
   return sorted;
 }
 
+LimitUsage ClientTable::MemoryByPeer() const {
+  LimitUsage usage;
+  for (const PeerUsage& peer : UsageByPeer()) usage[peer.peer->address()] += static_cast<int64_t>(peer.bytes);
+  return usage;
+}
+
 ClientTable::Eviction ClientTable::EvictLargestClients() {
   Eviction eviction;
   // Free an eighth of the budget so that eviction does not run on every heartbeat.
-  const size_t target_bytes = budget_.bytes_max() - budget_.bytes_max() / 8;
-  if (budget_.bytes_in_use() <= budget_.bytes_max() || evicting_.exchange(true)) return eviction;
+  const int64_t capacity = memory_limit_.capacity();
+  const int64_t target_bytes = capacity - capacity / 8;
+  if (memory_bytes() <= capacity || evicting_.exchange(true)) return eviction;
   std::set<std::string> changed;
   for (PeerUsage& largest : UsageByPeer()) {
-    if (budget_.bytes_in_use() <= target_bytes) break;
+    if (memory_bytes() <= target_bytes) break;
+    memory_limit_.CountRejection();
     for (const std::string& name : RemovePeer(largest.peer->id())) {
       changed.insert(name);
       ReleaseUnusedSubscriptions(name);
@@ -432,24 +457,47 @@ GroupView ClientTable::View(std::string_view group, std::string_view topic, uint
   return view;
 }
 
-std::vector<std::string> ClientTable::ClientIds(std::string_view group) const {
-  const Shard& shard = ShardOf(group);
-  std::set<std::string> ids;
-  {
-    MutexLock lock(shard.mutex);
-    const auto found = shard.consumers.find(group);
-    if (found == shard.consumers.end()) return {};
-    for (const auto& [id, member] : found->second.members) ids.insert(member.client.client_id);
+std::vector<std::string> ClientTable::ClientIdsOf(const ConsumerGroup& group) {
+  std::vector<std::string> ids;
+  for (const auto& [id, peer] : group.client_ids) {
+    if (ids.empty() || ids.back() != id) ids.push_back(id);
   }
-  return {ids.begin(), ids.end()};
+  return ids;
 }
 
-std::vector<std::shared_ptr<net::Peer>> ClientTable::Members(std::string_view group) const {
+std::vector<std::string> ClientTable::ClientIds(std::string_view group) const {
+  const Shard& shard = ShardOf(group);
+  MutexLock lock(shard.mutex);
+  const auto found = shard.consumers.find(group);
+  return found == shard.consumers.end() ? std::vector<std::string>() : ClientIdsOf(found->second);
+}
+
+Bytes ClientTable::EncodedClientIds(std::string_view group) const {
+  Shard& shard = ShardOf(group);
+  MutexLock lock(shard.mutex);
+  const auto found = shard.consumers.find(group);
+  if (found == shard.consumers.end()) return {};
+  Bytes& encoded = found->second.encoded_client_ids;
+  if (encoded.empty())
+    encoded = Bytes(proto::EncodeBody(proto::GetConsumerListByGroupResponseBody{ClientIdsOf(found->second)}));
+  return encoded;
+}
+
+bool ClientTable::CommitsToBroker(std::string_view group) const {
+  const Shard& shard = ShardOf(group);
+  MutexLock lock(shard.mutex);
+  const auto found = shard.consumers.find(group);
+  return found != shard.consumers.end() && found->second.message_model == proto::MessageModel::kClustering &&
+         found->second.consume_type == proto::ConsumeType::kConsumePassively;
+}
+
+std::vector<std::shared_ptr<net::Peer>> ClientTable::RebalancingMembers(std::string_view group) const {
   const Shard& shard = ShardOf(group);
   std::vector<std::shared_ptr<net::Peer>> members;
   MutexLock lock(shard.mutex);
   const auto found = shard.consumers.find(group);
-  if (found == shard.consumers.end()) return members;
+  if (found == shard.consumers.end() || found->second.message_model == proto::MessageModel::kBroadcasting)
+    return members;
   for (const auto& [id, member] : found->second.members) members.push_back(member.client.peer);
   return members;
 }

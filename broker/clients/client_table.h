@@ -68,8 +68,7 @@ struct ConsumerGroupDetails {
 // locks, a documented exception to executor ownership. Members are notified after the lock is released.
 class ClientTable final {
  public:
-  explicit ClientTable(const Clock& clock, size_t bytes_max = limits::kClientsBytesMax)
-      : clock_(clock), budget_(bytes_max) {}
+  ClientTable(const Clock& clock, SharedLimit& memory_limit) : clock_(clock), memory_limit_(memory_limit) {}
 
   enum class Membership : uint8_t {
     kUnchanged,
@@ -99,8 +98,10 @@ class ClientTable final {
     std::vector<std::shared_ptr<net::Peer>> peers;  // The caller must close them.
     std::vector<std::string> changed_groups;        // The consumer groups that lost a member.
   };
-  // If the table exceeds limits::kClientsBytesMax, evicts the clients that use the most memory.
+  // If the table exceeds its memory limit, evicts the clients that use the most.
   Eviction EvictLargestClients();
+  int64_t memory_bytes() const { return static_cast<int64_t>(budget_.bytes_in_use()); }
+  LimitUsage MemoryByPeer() const;
   // Removes clients that have sent no heartbeat for longer than `timeout` and closes their connections.
   // Returns the consumer groups that lost a member.
   std::vector<std::string> RemoveExpired(Duration timeout);
@@ -108,7 +109,14 @@ class ClientTable final {
   // Returns the group state as seen by the client on connection `peer_id`; 0 means no particular client.
   GroupView View(std::string_view group, std::string_view topic, uint64_t peer_id = 0) const;
   std::vector<std::string> ClientIds(std::string_view group) const;
-  std::vector<std::shared_ptr<net::Peer>> Members(std::string_view group) const;
+  // The body of the response to GET_CONSUMER_LIST_BY_GROUP; empty if no member is online. It is cached,
+  // because every member requests it after each change.
+  Bytes EncodedClientIds(std::string_view group) const;
+  // The members of a clustering group; none for a broadcasting one.
+  std::vector<std::shared_ptr<net::Peer>> RebalancingMembers(std::string_view group) const;
+  // Whether the group is online and consists of clustering push consumers. Others may store offsets
+  // elsewhere.
+  bool CommitsToBroker(std::string_view group) const;
   std::optional<ClientEntry> FindMember(std::string_view group, std::string_view client_id) const;
   // Two processes in one group with the same client id. Both consume the same queues and leave other queues
   // unassigned. A reconnected client is not reported, because heartbeats on its old connection stop.
@@ -152,8 +160,10 @@ class ClientTable final {
     proto::ConsumeFromWhere from_where = proto::ConsumeFromWhere::kConsumeFromLastOffset;
     proto::ConsumeType consume_type = proto::ConsumeType::kConsumePassively;
     proto::MessageModel message_model = proto::MessageModel::kClustering;
-    std::map<uint64_t, Member> members;  // By peer.
-    uint64_t change_count = 0;           // Number of changes to members' subscriptions.
+    std::map<uint64_t, Member> members;                     // By peer.
+    std::set<std::pair<std::string, uint64_t>> client_ids;  // The client id and peer of each member.
+    Bytes encoded_client_ids;                               // Empty if it must be rebuilt.
+    uint64_t change_count = 0;                              // Number of changes to members' subscriptions.
     // By topic, from the member whose subscriptions changed last. Subscriptions() rebuilds it when
     // `up_to_date` is false.
     NameMap<MemberSubscription> subscriptions;
@@ -196,6 +206,8 @@ class ClientTable final {
   static const MemberSubscription* Find(const MemberSubscriptions& subscriptions, std::string_view topic);
   static const NameMap<MemberSubscription>& Subscriptions(ConsumerGroup& group);
   static ConsumerGroupDetails DetailsOf(ConsumerGroup& group);
+  static void EraseMember(ConsumerGroup& group, uint64_t peer_id);
+  static std::vector<std::string> ClientIdsOf(const ConsumerGroup& group);
   static Member* Join(const proto::ConsumerData& data, ClientEntry client, ConsumerGroup& group);
   bool SetSubscriptions(MemberSubscriptions subscriptions, ConsumerGroup& group, Member& member);
   static bool DetectDuplicateId(ConsumerGroup& group, Member& member);
@@ -204,7 +216,8 @@ class ClientTable final {
 
   static constexpr size_t kShards = 16;
   const Clock& clock_;
-  MemoryBudget budget_;
+  SharedLimit& memory_limit_;
+  MemoryBudget budget_{SIZE_MAX};  // Only counts; EvictLargestClients enforces the limit.
   mutable std::array<Shard, kShards> shards_;
   std::array<PeerShard, kShards> peers_;
   Requesters requesters_;

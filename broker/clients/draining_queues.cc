@@ -10,7 +10,7 @@ namespace {
 // A group's read position. Broadcasting members store their own offsets, so the broker knows only the
 // position of the last pull by any member.
 std::optional<int64_t> ReadPosition(const ConsumerOffsets& offsets, const OffsetKey& key, bool broadcasting) {
-  return broadcasting ? offsets.NextPullOffset(key) : offsets.Query(key);
+  return broadcasting ? offsets.Position(key).next_pull.get() : offsets.Query(key);
 }
 
 }  // namespace

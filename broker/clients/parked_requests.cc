@@ -9,8 +9,17 @@
 
 namespace orbitmq::broker {
 
-ParkedRequests::ParkedRequests(Env& env, Executor& housekeeping, PostToPeerExecutor post)
-    : env_(env), housekeeping_(housekeeping), post_(std::move(post)) {}
+namespace {
+
+size_t HashOf(std::string_view group) { return std::hash<std::string_view>()(group); }
+
+}  // namespace
+
+ParkedRequests::ParkedRequests(Env& env, Executor& housekeeping, std::span<Executor* const> workers,
+                               SharedLimit& limit)
+    : env_(env), housekeeping_(housekeeping), limit_(limit) {
+  for (Executor* worker : workers) workers_.emplace_back(*worker, env.clock());
+}
 
 template <class Visit>
 void ParkedRequests::ForEachCondition(uint64_t id, const Wait& wait, Visit visit) {
@@ -20,25 +29,28 @@ void ParkedRequests::ForEachCondition(uint64_t id, const Wait& wait, Visit visit
   for (const int32_t code : *codes) visit(WakeCondition(code, wait.offset, id));
 }
 
-// A filter without tags is charged as the number of tags that would use the same memory.
-size_t ParkedRequests::TagCountOf(const Wait& wait) {
+int64_t ParkedRequests::WeightOf(const Wait& wait) {
   constexpr size_t kTagBytes = 200;
-  if (wait.filter == nullptr) return 0;
+  if (wait.filter == nullptr) return 1;
   const std::vector<int32_t>* codes = wait.filter->codes();
-  return codes == nullptr ? wait.filter->cost().bytes / kTagBytes : codes->size();
+  const size_t bytes = codes == nullptr ? wait.filter->cost().bytes : codes->size() * kTagBytes;
+  return static_cast<int64_t>(1 + bytes / limits::kFilterBytesPerParkedRequest);
 }
 
 // Whether the filter of a kAnyTag request may match the message. Expensive filters must not stall dispatch
-// for all topics, so once the `work` budget is spent, requests are woken to evaluate their own filters.
-bool ParkedRequests::FilterMayMatch(uint64_t id, const store::Arrival& arrival, size_t& work) const {
-  const FilterRef& filter = parked_.find(id)->second.wait.filter;
+// for all topics, so once the budget of the request, or the arrival's `work` budget, is spent, the request is
+// woken to evaluate its own filter.
+bool ParkedRequests::FilterMayMatch(uint64_t id, const store::Arrival& arrival, size_t& work) {
+  ParkedRequest& parked = parked_.find(id)->second;
+  const FilterRef& filter = parked.wait.filter;
   if (filter == nullptr) return true;
   if (BugInjected(Bug::kSqlNeverWakes)) return false;
-  work += filter->MaxBytesExamined(arrival.properties);
-  return work > limits::kFilterWorkMax || filter->MatchesProperties(arrival.properties);
+  const size_t cost = filter->MaxBytesExamined(arrival.properties);
+  if ((parked.filter_work += cost) > limits::kSharedThreadFilterWorkMax) return true;
+  return (work += cost) > limits::kFilterWorkMax || filter->MatchesProperties(arrival.properties);
 }
 
-std::vector<uint64_t> ParkedRequests::FindMatching(const store::Arrival& arrival) const {
+std::vector<uint64_t> ParkedRequests::FindMatching(const store::Arrival& arrival) {
   std::vector<uint64_t> ids;
   const auto topic = conditions_.find(arrival.queue.topic);
   if (topic == conditions_.end()) return ids;
@@ -71,7 +83,7 @@ void ParkedRequests::Register(uint64_t id, ParkedRequest parked) {
   ScheduleTimer(wait.deadline);
   auto& conditions = conditions_[wait.queue.topic][wait.queue.queue_id];
   ForEachCondition(id, wait, [&conditions](const WakeCondition& condition) { conditions.insert(condition); });
-  tag_count_ += TagCountOf(wait);
+  by_member_.emplace(wait.peer, HashOf(wait.group), id);
   parked_.emplace(id, std::move(parked));
 }
 
@@ -86,12 +98,14 @@ ParkedRequests::Table::node_type ParkedRequests::Unregister(uint64_t id) {
   });
   if (queue->second.empty()) topic->second.erase(queue);
   if (topic->second.empty()) conditions_.erase(topic);
-  tag_count_ -= TagCountOf(wait);
+  by_member_.erase({wait.peer, HashOf(wait.group), id});
   return node;
 }
 
-bool ParkedRequests::Park(Wait wait, WakeUp wake, UniqueFunction<bool()> message_arrived) {
-  ParkedRequest parked{std::move(wait), std::move(wake)};
+Status ParkedRequests::Park(Wait wait, WakeUp wake, UniqueFunction<bool()> message_arrived) {
+  auto reservation = limit_.Reserve(std::exchange(wait.holder, {}), WeightOf(wait));
+  if (!reservation.ok()) return reservation.status();
+  ParkedRequest parked{std::move(wait), std::move(wake), *std::move(reservation)};
   if (BugInjected(Bug::kLostWakeUp)) {
     // Registers late and skips the re-check.
     auto late = [this, parked = std::move(parked)]() mutable {
@@ -99,28 +113,26 @@ bool ParkedRequests::Park(Wait wait, WakeUp wake, UniqueFunction<bool()> message
       if (!shut_down_) Register(next_id_++, std::move(parked));
     };
     housekeeping_.PostAt(env_.clock().Monotonic() + std::chrono::milliseconds(2), std::move(late)).Detach();
-    return true;
+    return {};
   }
   uint64_t id = 0;
   bool changed = false;
   {
     MutexLock lock(mutex_);
-    const size_t tags = tag_count_ + TagCountOf(parked.wait);
-    if (shut_down_ || parked_.size() >= limits::kParkedPullsMax || tags > limits::kParkedTagsMax)
-      return false;
+    if (shut_down_) return {StatusCode::kUnavailable, "the broker is shutting down"};
     id = next_id_++;
     changed = parked.wait.topic_change_count != topic_change_count_.load();
     Register(id, std::move(parked));
   }
   // Re-check: a message that became visible before Register did not wake this request.
-  if (!changed && !message_arrived()) return true;
+  if (!changed && !message_arrived()) return {};
   Nodes ready;
   {
     MutexLock lock(mutex_);
     if (parked_.contains(id)) ready.push_back(Unregister(id));
   }
   PostWakeUps(std::move(ready), Reason::kArrived);
-  return true;
+  return {};
 }
 
 void ParkedRequests::Arrived(const store::Arrival& arrival) {
@@ -150,10 +162,27 @@ void ParkedRequests::WakeTopic(const std::string& topic, std::string_view group)
   PostWakeUps(std::move(ready), Reason::kArrived);
 }
 
+void ParkedRequests::WakeMember(uint64_t peer, std::string_view group) {
+  Nodes ready;
+  {
+    MutexLock lock(mutex_);
+    topic_change_count_.fetch_add(1);
+    const size_t hash = HashOf(group);
+    const auto end = by_member_.upper_bound({peer, hash, UINT64_MAX});
+    for (auto entry = by_member_.lower_bound({peer, hash, 0}); entry != end;) {
+      ready.push_back(Unregister(std::get<2>(*entry++)));
+    }
+  }
+  PostWakeUps(std::move(ready), Reason::kArrived);
+}
+
 void ParkedRequests::PostWakeUps(Nodes nodes, Reason reason) {
   for (auto& node : nodes) {
     const uint64_t peer = node.mapped().wait.peer;
-    post_(peer, [node = std::move(node), reason]() mutable { node.mapped().wake(reason); });
+    workers_[peer % workers_.size()].Post(peer, [node = std::move(node), reason]() mutable {
+      node.mapped().reservation.Release();  // The request may park again.
+      node.mapped().wake(reason);
+    });
   }
 }
 
@@ -185,7 +214,7 @@ void ParkedRequests::WakeAllWithReason(Reason reason) {
     for (const auto& [deadline, id] : deadlines_) all.push_back(parked_.extract(id));
     deadlines_.clear();
     conditions_.clear();
-    tag_count_ = 0;
+    by_member_.clear();
   }
   PostWakeUps(std::move(all), reason);
 }

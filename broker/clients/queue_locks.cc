@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/clients/queue_locks.h"
 
-#include "broker/config/limits.h"
-
 namespace orbitmq::broker {
 namespace {
 
-size_t LockBytes(std::string_view group, const MessageQueue& queue, std::string_view client_id) {
+int64_t LockBytes(std::string_view group, const MessageQueue& queue, std::string_view client_id) {
   constexpr size_t kNode = 256;  // The map node plus the overhead of each string.
-  return kNode + group.size() + queue.topic.size() + queue.broker_name.size() + client_id.size();
+  return static_cast<int64_t>(kNode + group.size() + queue.topic.size() + queue.broker_name.size() +
+                              client_id.size());
 }
 
 }  // namespace
 
 std::set<MessageQueue> QueueLocks::Lock(std::string_view group, std::string_view client_id,
-                                        const std::set<MessageQueue>& queues) {
+                                        const std::set<MessageQueue>& queues, std::string_view holder) {
   const MonoTime now = clock_.Monotonic();
   std::set<MessageQueue> locked;
   MutexLock lock(mutex_);
-  if (groups_.size() >= limits::kGroupsMax && groups_.find(group) == groups_.end()) return locked;
   auto& held = groups_[std::string(group)];
   for (const MessageQueue& queue : queues) {
     const auto found = held.find(queue);
@@ -28,8 +26,8 @@ std::set<MessageQueue> QueueLocks::Lock(std::string_view group, std::string_view
     if (found != held.end() && found->second.client_id == client_id) {
       found->second.renewed_at = now;
     } else {
-      auto reservation = budget_.TryTake(LockBytes(group, queue, client_id));
-      if (!reservation) continue;
+      auto reservation = memory_limit_.Reserve(holder, LockBytes(group, queue, client_id));
+      if (!reservation.ok()) continue;
       held[queue] = Lease{std::string(client_id), now, *std::move(reservation)};
     }
     locked.insert(queue);

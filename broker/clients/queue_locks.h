@@ -6,10 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "broker/config/limits.h"
 #include "broker/metadata/topic_table.h"
 #include "common/base/clock.h"
-#include "common/base/memory_budget.h"
+#include "common/limits/shared_limit.h"
 #include "orbitmq/message_queue.h"
 
 namespace orbitmq::broker {
@@ -20,12 +19,12 @@ namespace orbitmq::broker {
 class QueueLocks final {
  public:
   static constexpr Duration kLease = std::chrono::seconds(60);
-  explicit QueueLocks(const Clock& clock) : clock_(clock) {}
+  QueueLocks(const Clock& clock, SharedLimit& memory_limit) : clock_(clock), memory_limit_(memory_limit) {}
 
-  // Locks the queues that are free, expired or already held by this client, and returns them. No new locks
-  // are granted while the existing ones use limits::kQueueLocksBytesMax of memory.
+  // Locks the queues that are free, expired or already held by this client, and returns them. New locks are
+  // granted only if the memory limit admits `holder`, the address of the client's connection.
   std::set<MessageQueue> Lock(std::string_view group, std::string_view client_id,
-                              const std::set<MessageQueue>& queues);
+                              const std::set<MessageQueue>& queues, std::string_view holder);
   // Releases those of `queues` that this client holds.
   void Unlock(std::string_view group, std::string_view client_id, const std::set<MessageQueue>& queues);
   // Whether any queue of the group is locked, which indicates ordered consumption.
@@ -37,10 +36,10 @@ class QueueLocks final {
   struct Lease {
     std::string client_id;
     MonoTime renewed_at;
-    MemoryBudget::Units reservation;
+    SharedLimit::Reservation reservation;
   };
   const Clock& clock_;
-  MemoryBudget budget_{limits::kQueueLocksBytesMax};
+  SharedLimit& memory_limit_;
   mutable Mutex mutex_;
   NameMap<std::map<MessageQueue, Lease>> groups_ ORBITMQ_GUARDED_BY(mutex_);
 };

@@ -313,6 +313,10 @@ void AddClients(Rows& rows) {
       {BoolOption<&B::enable_property_filter>(
            "enablePropertyFilter", Reload::kYes,
            "Whether consumers may filter messages with SQL92 expressions."),
+       BoolOption<&B::remove_expired_lmq_files>(
+           "removeExpiredLmqFiles", Reload::kNo,
+           "Removes the files of light queues whose messages have all expired. Their offsets are then kept "
+           "only in a checkpoint that Apache's broker does not read."),
        BoolOption<&B::enable_lmq>("enableLmq", Reload::kNo,
                                   "Whether to enable light message queues. Set it on the slaves as well."),
        BoolOption<&B::enable_multi_dispatch>(
@@ -504,7 +508,8 @@ const OptionTable<BrokerOptions>& BrokerOptionTable() {
 
 std::vector<OptionBinding> BindBrokerOptions(BrokerOptions& options) {
   return {BrokerOptionTable().Bind(options), net::TlsServerOptionTable().Bind(options.tls),
-          net::MetricsOptionTable().Bind(options.metrics)};
+          net::MetricsOptionTable().Bind(options.metrics),
+          LimitOptionTable(LimitScope::kBroker).Bind(options.limits)};
 }
 
 }  // namespace orbitmq::broker

@@ -9,6 +9,7 @@
 
 #include "common/base/snapshot_cell.h"
 #include "common/config/config.h"
+#include "common/limits/limit_table.h"
 #include "common/message/delay_levels.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
@@ -53,6 +54,7 @@ struct BrokerOptions {
 
   net::TlsServerSettings tls;    // Has its own option table, TlsServerOptionTable.
   net::MetricsSettings metrics;  // Likewise, MetricsOptionTable.
+  LimitOptions limits;           // Likewise, LimitOptionTable.
 
   // Replication. A slave's log is written only by the replication stream from its master.
   std::string ha_master_address;
@@ -151,6 +153,7 @@ struct BrokerOptions {
   int64_t mapped_file_size_consume_queue = 6'000'000;
   int64_t mapped_file_size_batch_queue = 13'800'000;
   bool enable_lmq = false;
+  bool remove_expired_lmq_files = false;
   bool enable_multi_dispatch = false;
   int32_t max_message_size = limits::kMessageBodyBytesDefault;
   int32_t max_hash_slot_num = 5'000'000;

@@ -163,6 +163,7 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.queue_file_units = (options.mapped_file_size_consume_queue + 19) / 20;
   store.batch_queue_file_units = (options.mapped_file_size_batch_queue + 45) / 46;
   store.light_queues = options.enable_lmq;
+  store.remove_expired_light_queues = options.remove_expired_lmq_files;
   store.index_slots = options.max_hash_slot_num;
   store.index_entries = options.max_index_num;
   store.index_enabled = options.message_index_enable;
@@ -183,6 +184,8 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.in_sync_replicas_min = options.min_in_sync_replicas;
   store.in_sync_replicas_adapt = options.enable_auto_in_sync_replicas;
   store.replica_timeout = options.slave_timeout;
+  store.append_queue_bytes_max = options.limits[Limit::kAppendQueue];
+  store.topics_and_light_queues_max = static_cast<size_t>(options.limits[Limit::kLightQueues]);
   // Cannot fail: ResolveDefaults has checked the option.
   if (auto levels = ParseDelayLevels(options.message_delay_level); levels.ok()) {
     store.delay_levels.assign(levels->begin(), levels->end());

@@ -122,7 +122,7 @@ void OffsetJournal::Tick() {
   // The recorded position trails by one tick, because a slave's copy of the offset table is not atomic.
   const int64_t end = deps_.store.Range(OffsetsQueue()).value_or(store::OffsetRange{}).max.value;
   if (const int64_t covered = std::exchange(previous_end_, end); covered > 0) {
-    deps_.offsets.Commit(kJournalPosition, covered);
+    (void)deps_.offsets.Commit(kJournalPosition, covered);
   }
 }
 

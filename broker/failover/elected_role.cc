@@ -277,7 +277,7 @@ void ElectedRole::RestoreTopics() {
     if (unknown(queue.topic)) queue_counts[queue.topic] = queue.queue_id + 1;
   }
   for (const auto& [topic, count] : queue_counts) {
-    if (deps_.topics.CreateWithoutTemplate(topic, count, perm::kReadWrite, 0) == nullptr) continue;
+    if (!deps_.topics.CreateWithoutTemplate(topic, count, perm::kReadWrite, 0).ok()) continue;
     deps_.env.log().Warn("re-created a topic of the previous master from its messages; check its settings",
                          {{"topic", topic}, {"queues", count}});
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "broker/config/limits.h"
 #include "broker/message/timer_messages.h"
 #include "common/base/strings.h"
 #include "common/message/delay_levels.h"
@@ -49,6 +50,13 @@ std::optional<PutRejection> RouteTransaction(PutMessage& message, const PutConte
                                property::kTransactionPrepared, " is not true")};
   }
   if (context.options.Get()->reject_transaction_message) return RejectTransaction(message, context);
+  // The broker keeps the group of every open transaction in memory.
+  if (const size_t bytes = FindProperty(message.properties, property::kProducerGroup).value_or("").size();
+      bytes > limits::kTransactionGroupBytesMax) {
+    return PutRejection{proto::ResponseCode::kMessageIllegal,
+                        StrCat("the producer group (", property::kProducerGroup, ") is ", bytes,
+                               " bytes long, but the limit is ", limits::kTransactionGroupBytesMax)};
+  }
   SetProperty(message.properties, property::kTransactionId, message.system.unique_key);
   SetProperty(message.properties, property::kRealTopic, message.topic);
   SetProperty(message.properties, property::kRealQueueId, StrCat(message.queue_id));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -12,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/metadata/offset_table.h"
 #include "broker/metadata/persisted_file.h"
 #include "broker/metadata/topic_table.h"
 #include "common/base/ids.h"
@@ -28,55 +28,50 @@ struct KeyParts {
 };
 KeyParts SplitKey(std::string_view key);
 
-// The remark for a commit that is rejected because the table is full.
-inline constexpr std::string_view kOffsetTableFull =
-    "the broker's consumer offset table is full; delete unused groups or topics";
-
-// Identifies the offset of a group in a queue.
-struct OffsetKey {
-  std::string_view group;
-  std::string_view topic;
-  QueueId queue_id = 0;
-};
-
 // The next offset to consume of every group and queue.
 //
-// Threads: any. Every pull can carry a commit, so the map is sharded by "topic@group" and guarded by leaf
-// locks, a documented exception to executor ownership. Format: Apache's config/consumerOffset.json.
+// Threads: any. Format: Apache's config/consumerOffset.json.
 class ConsumerOffsets final {
  public:
   struct Dependencies {
     Env& env;
     Executor& disk;
+    SharedLimit& limit;
     std::string path;
     // Fallback if `path` does not exist: toggling enableLmq moves all offsets to a different file.
     std::string fallback_path{};
   };
-  // Limit on the table's estimated size as JSON. It keeps the file, and the copy that slaves fetch, within
-  // the JSON parser's limits on bytes and values. One queue of one group counts as about 700 bytes.
-  static constexpr uint64_t kEstimatedBytesMax = limits::kTableFileBytesMax;
+  // A waiting pop is retried every few seconds, which counts as popping.
+  static constexpr Duration kRecentPop = std::chrono::seconds(30);
   static Result<std::unique_ptr<ConsumerOffsets>> Load(Dependencies deps);
   explicit ConsumerOffsets(Dependencies deps);
 
-  // As in Apache, an offset may move backwards; this is logged. Returns false and changes nothing if the
-  // queue is new to the group and the table is full (kEstimatedBytesMax).
-  bool Commit(const OffsetKey& key, int64_t offset);
-  // Whether the table is more than half full. The remainder is reserved for queues that exist.
-  bool HalfFull() const { return estimated_bytes_.load(std::memory_order_relaxed) > kEstimatedBytesMax / 2; }
+  // As in Apache, an offset may move backwards; this is logged. Fails with kResourceExhausted, and changes
+  // nothing, if the queue is new to the group and the limit rejects `creator`, a connection's address.
+  Status Commit(const OffsetKey& key, int64_t offset, std::string_view creator = kPrivileged);
   std::optional<int64_t> Query(const OffsetKey& key) const;
   // All queues of one group and topic.
   proto::QueueOffsetMap QueryTopic(std::string_view group, std::string_view topic) const;
 
   // Records that a group pulled from offset `from` and will continue at `next`. Neither value is persisted.
-  void RecordPull(const OffsetKey& key, int64_t from, int64_t next);
-  std::optional<int64_t> NextPullOffset(const OffsetKey& key) const;
-  // The offset of the group's first pull, as long as the group has not committed an offset.
-  std::optional<int64_t> FirstPullOffset(const OffsetKey& key) const;
+  void RecordPull(const OffsetKey& key, int64_t from, int64_t next, std::string_view creator);
+  // The same for a popped queue, until ClearPop. `in_flight` messages below `next` are unacknowledged.
+  void RecordPop(const OffsetKey& key, int64_t next, int32_t in_flight);
+  void ClearPop(const OffsetKey& key);
+  // Pop consumers need not send heartbeats, so their requests are the only sign that they are online.
+  void RecordPopRequest(std::string_view group, std::string_view topic);
+  bool PoppedRecently(std::string_view group, std::string_view topic) const;
+
+  // An empty position if the group has none in this queue.
+  QueuePosition Position(const OffsetKey& key) const {
+    return table_.Find(key).value_or(QueuePosition{.id = key.queue_id});
+  }
+  const OffsetTable& table() const { return table_; }
 
   // Applies an administrator's offset reset, effective immediately. OffsetHandler ignores the consumer's
   // commits until TakePendingReset has delivered the reset in response to its next pull (at `pulled_from`).
-  // Returns false under the same conditions as Commit.
-  bool Reset(const OffsetKey& key, int64_t offset);
+  // Errors: those of Commit.
+  Status Reset(const OffsetKey& key, int64_t offset);
   std::optional<int64_t> TakePendingReset(const OffsetKey& key, int64_t pulled_from);
   bool ResetPending(const OffsetKey& key) const;
 
@@ -94,8 +89,8 @@ class ConsumerOffsets final {
   void RemoveTopic(std::string_view topic, const std::set<std::string>& subscribers);
   // After a purge, advances offsets that are below the new start of their queue.
   void SkipPurgedMessages(std::string_view topic, store::QueueReader& queues);
-  // Copies the offsets of one group to another; an empty topic means all.
-  void Clone(std::string_view from_group, std::string_view to_group, std::string_view topic);
+  // Copies the offsets of one group to another; an empty topic means all. Errors: those of Commit.
+  Status Clone(std::string_view from_group, std::string_view to_group, std::string_view topic);
 
   // Called after Reset, RemoveGroup, RemoveTopic, SkipPurgedMessages and Clone, on the caller's thread; must
   // not block. Set before any of them is used.
@@ -106,7 +101,8 @@ class ConsumerOffsets final {
 
   std::set<std::string> TopicsOf(std::string_view group) const;
   std::set<std::string> GroupsOf(std::string_view topic) const;
-  proto::ConsumerOffsetSerializeWrapper All() const;
+  // The table as a ConsumerOffsetSerializeWrapper. kPretty selects the form for the file.
+  std::string Encode(proto::JsonStyle style) const;
 
   // For OffsetJournal. Export adds the offset and the pending reset of one queue to `record`. Import replaces
   // those of all queues in `record`; it skips the offsets of topics for which `deleted` returns true.
@@ -144,46 +140,20 @@ class ConsumerOffsets final {
   void Save(Completion<Done> done);
 
  private:
-  struct QueueState {
-    std::optional<int64_t> offset{};
-    std::optional<int64_t> next_pull{};
-    std::optional<int64_t> first_pull{};  // See FirstPullOffset.
-    std::optional<int64_t> pending_reset{};
-    bool topic_deleted = false;       // The reset comes from RemoveTopic.
-    bool committed_on_slave = false;  // Possibly not yet known to the master.
-  };
-  using Queues = std::map<QueueId, QueueState>;
-  struct Shard {
-    mutable Mutex mutex;
-    NameMap<Queues> table ORBITMQ_GUARDED_BY(mutex);
-    uint64_t estimated_bytes ORBITMQ_GUARDED_BY(mutex) = 0;  // Sum over this shard's keys and queues.
-  };
-  static std::string KeyText(std::string_view group, std::string_view topic);
-  Shard& ShardOf(std::string_view key_text) const;
-  template <class Fn>
-  auto WithQueue(const OffsetKey& key, Fn fn);
-  template <class Fn>
-  auto PeekQueue(const OffsetKey& key, Fn fn) const;
-  static void Export(const std::string& key_text, QueueId id, const QueueState& queue,
-                     proto::ConsumerOffsetSerializeWrapper& to);
-  void ReplaceResets(const proto::ConsumerOffsetSerializeWrapper& master);
-  void AddResets(const proto::ConsumerOffsetSerializeWrapper& from);
-  // Calls the OnCommit listener for each "topic@group" and queue.
-  void Notify(const std::vector<std::pair<std::string, QueueId>>& changed) const;
-  Status Read(std::string_view text);
-  void BumpVersion();
-  // Whether the entry exists or can be added.
-  bool HasCapacityFor(const OffsetKey& key) const;
-  // Recomputes the size estimates after a bulk change.
-  void RecomputeEstimatedBytes();
+  using ChangedQueues = std::vector<std::pair<std::string, QueueId>>;  // Group and queue.
 
-  static constexpr size_t kShards = 16;
+  void AddResets(const proto::ConsumerOffsetSerializeWrapper& from);
+  // Calls the OnCommit listener for each queue.
+  void Notify(std::string_view topic, const ChangedQueues& changed) const;
+  Status Read(std::string_view text);
+  proto::DataVersion version() const;
+  void BumpVersion();
+
   static constexpr size_t kOffsetsAheadOfMasterMax = 1000;
   // Maximum number of queues of deleted topics whose reset is remembered.
   static constexpr size_t kDeletedQueueResetsMax = 100'000;
   Dependencies deps_;
-  mutable std::array<Shard, kShards> shards_;
-  std::atomic<uint64_t> estimated_bytes_{0};  // Sum over all shards.
+  OffsetTable table_;
   std::atomic<uint64_t> change_count_{0};
   std::atomic<uint64_t> saved_change_count_{0};
   std::atomic<int64_t> version_counter_{0};

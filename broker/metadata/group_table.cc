@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/config/limits.h"
 #include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
@@ -56,6 +55,7 @@ Result<std::unique_ptr<GroupTable>> GroupTable::Load(Dependencies deps, std::str
   const Status read = PersistedFile::Load(table->deps_.env, table->deps_.path,
                                           [&table](std::string_view text) { return table->Read(text); });
   if (!read.ok()) return read;
+  if (Status replayed = table->ReplayJournal(); !replayed.ok()) return replayed;
   if (Status loaded = table->modes_.Load(); !loaded.ok()) return loaded;
   {
     MutexLock lock(table->mutex_);
@@ -84,9 +84,26 @@ Status GroupTable::Read(std::string_view text) {
   return {};
 }
 
+Status GroupTable::ReplayJournal() {
+  proto::DataVersion replayed = version();
+  const Status status = file_.journal().Replay(replayed, [this](std::string_view json) {
+    const auto config = proto::DecodeBody<proto::SubscriptionGroupConfig>(json);
+    MutexLock lock(mutex_);
+    if (config.ok()) Store(*config);
+    return config.ok();
+  });
+  MutexLock lock(mutex_);
+  version_ = replayed;
+  return status;
+}
+
 GroupRef GroupTable::Insert(proto::SubscriptionGroupConfig config) {
-  BumpVersion();
+  BumpVersion(&config);
   if (LogsChanges()) changes_.push_back({version_, "put", proto::EncodeBody(config)});
+  return Store(std::move(config));
+}
+
+GroupRef GroupTable::Store(proto::SubscriptionGroupConfig config) {
   auto entry = std::make_shared<const proto::SubscriptionGroupConfig>(std::move(config));
   GroupRef& slot = groups_[entry->group_name];
   estimated_bytes_ += FileBytesOf(*entry) - (slot == nullptr ? 0 : FileBytesOf(*slot));
@@ -110,10 +127,13 @@ void GroupTable::RecomputeEstimatedBytes() {
   }
 }
 
-void GroupTable::BumpVersion() {
-  if (follower_.load(std::memory_order_relaxed)) return;
+void GroupTable::BumpVersion(const proto::SubscriptionGroupConfig* put) {
+  if (follower_.load(std::memory_order_relaxed)) return file_.journal().RequireRewrite();
+  const proto::DataVersion before = version_;
   ++version_.counter;
   version_.timestamp = deps_.env.clock().WallMillis();
+  if (put == nullptr || groups_.size() < TableJournal::kTableSizeMin) return file_.journal().RequireRewrite();
+  file_.journal().Add(before, version_, proto::EncodeBody(*put));
 }
 
 void GroupTable::BeginEpoch(int64_t epoch) {
@@ -174,18 +194,20 @@ GroupRef GroupTable::Find(std::string_view group) const {
   return found == groups_.end() ? nullptr : found->second;
 }
 
-GroupRef GroupTable::FindOrCreate(std::string_view group) {
+Result<GroupRef> GroupTable::FindOrCreate(std::string_view group, std::string_view creator) {
   if (GroupRef found = Find(group)) return found;
-  if (!CheckGroupName(group).ok()) return nullptr;
-  if (!deps_.options.Get()->auto_create_subscription_group && !IsSystemGroup(group)) return nullptr;
+  if (Status valid = CheckGroupName(group); !valid.ok()) return valid;
+  if (!deps_.options.Get()->auto_create_subscription_group && !IsSystemGroup(group))
+    return Status(StatusCode::kNotFound, "autoCreateSubscriptionGroup is false");
   GroupRef created;
   {
     MutexLock lock(mutex_);
     if (const auto found = groups_.find(group); found != groups_.end()) return found->second;
-    if (groups_.size() >= limits::kGroupsMax) return nullptr;
+    if (Status admitted = deps_.limit.AdmitCreation(creator, std::ssize(groups_)); !admitted.ok())
+      return admitted;
     proto::SubscriptionGroupConfig config;
     config.group_name = group;
-    if (!CheckCapacity(FileBytesOf(config), 0).ok()) return nullptr;
+    if (Status capacity = CheckCapacity(FileBytesOf(config), 0); !capacity.ok()) return capacity;
     created = Insert(std::move(config));
   }
   deps_.env.log().Info("consumer group created on first use", {{"group", group}});
@@ -207,9 +229,10 @@ Status GroupTable::Update(proto::SubscriptionGroupConfig config) {
     MutexLock lock(mutex_);
     const auto found = groups_.find(config.group_name);
     const bool exists = found != groups_.end();
-    if (!exists && groups_.size() >= limits::kGroupsMax) {
-      return Status(StatusCode::kResourceExhausted,
-                    StrCat("the broker has ", groups_.size(), " groups, which is the limit"));
+    // A slave accepts whatever its master has accepted, even if its own limit is lower.
+    if (!exists && !follower_.load(std::memory_order_relaxed)) {
+      if (Status admitted = deps_.limit.AdmitCreation(kPrivileged, std::ssize(groups_)); !admitted.ok())
+        return admitted;
     }
     if (Status capacity = CheckCapacity(FileBytesOf(config), exists ? FileBytesOf(*found->second) : 0);
         !capacity.ok())
@@ -245,6 +268,7 @@ SnapshotOutcome GroupTable::InstallSnapshot(const proto::SubscriptionGroupWrappe
     }
     if (!changed) return outcome;
     RecomputeEstimatedBytes();
+    file_.journal().RequireRewrite();
   }
   Save({});
   return outcome;
@@ -288,11 +312,16 @@ Status GroupTable::SetMode(const RequestModes::Entry& entry) {
 
 Status GroupTable::InstallModes(std::string_view json) {
   const Result<bool> changed = modes_.InstallSnapshot(json);
-  if (changed.ok() && *changed) Save({});
+  if (changed.ok() && *changed) Flush({});
   return changed.status();
 }
 
 void GroupTable::Save(Completion<Done> done) { file_.Save(std::move(done)); }
+
+void GroupTable::Flush(Completion<Done> done) {
+  file_.journal().RequireRewrite();
+  Save(std::move(done));
+}
 
 Status GroupTable::SetReadable(std::string_view group, std::string_view topic, bool readable) {
   if (Status valid = CheckGroupName(group); !valid.ok()) return valid;
@@ -334,12 +363,29 @@ size_t GroupTable::size() const {
   return groups_.size();
 }
 
+std::vector<GroupRef> GroupTable::List() const {
+  MutexLock lock(mutex_);
+  return Entries();
+}
+
+std::vector<GroupRef> GroupTable::Entries() const {
+  std::vector<GroupRef> entries;
+  entries.reserve(groups_.size());
+  for (const auto& [name, config] : groups_) entries.push_back(config);
+  return entries;
+}
+
 proto::SubscriptionGroupWrapper GroupTable::All() const {
   proto::SubscriptionGroupWrapper all;
-  MutexLock lock(mutex_);
-  all.data_version = version_;
-  all.forbidden_table = forbidden_;
-  for (const auto& [name, config] : groups_) all.subscription_group_table.emplace(name, *config);
+  // Copy the configurations outside the lock, because every pull needs it.
+  std::vector<GroupRef> entries;
+  {
+    MutexLock lock(mutex_);
+    all.data_version = version_;
+    all.forbidden_table = forbidden_;
+    entries = Entries();
+  }
+  for (const GroupRef& config : entries) all.subscription_group_table.emplace(config->group_name, *config);
   return all;
 }
 

@@ -28,11 +28,11 @@ class GroupTable final : public ReplicatedTable {
   // Returns null if the group does not exist. Never creates it.
   GroupRef Find(std::string_view group) const;
   // Creates a missing group with default settings if autoCreateSubscriptionGroup is set or it is a system
-  // group, as Apache does on every client lookup. Returns null if creation is not allowed, the name is
-  // invalid, or the table is full.
-  GroupRef FindOrCreate(std::string_view group);
+  // group, as Apache does on every client lookup. `creator` is a connection's address. Errors: kNotFound if
+  // creation is not allowed, kInvalidArgument for the name, or kResourceExhausted.
+  Result<GroupRef> FindOrCreate(std::string_view group, std::string_view creator);
 
-  // kResourceExhausted: the file would become too large to load at the next startup.
+  // kResourceExhausted: the limit is reached, or the file would become too large to load at the next startup.
   Status Update(proto::SubscriptionGroupConfig config);
   bool Delete(std::string_view group);
 
@@ -58,17 +58,25 @@ class GroupTable final : public ReplicatedTable {
 
   proto::SubscriptionGroupWrapper All() const;
   size_t size() const;
+  std::vector<GroupRef> List() const;  // Unordered.
   // Writes both files, the modes first, so that the saved version never covers an unsaved mode. `done` may
   // be empty.
   void Save(Completion<Done> done);
+  // Like Save, but leaves nothing in the journal, so that any broker can use the file.
+  void Flush(Completion<Done> done);
 
  private:
   Status Read(std::string_view text);
   GroupRef Insert(proto::SubscriptionGroupConfig config) ORBITMQ_REQUIRES(mutex_);
+  // Like Insert, but does not count as a change.
+  GroupRef Store(proto::SubscriptionGroupConfig config) ORBITMQ_REQUIRES(mutex_);
+  std::vector<GroupRef> Entries() const ORBITMQ_REQUIRES(mutex_);
   // Checks that the file can hold an entry of `added_bytes` that replaces one of `removed_bytes`.
   Status CheckCapacity(uint64_t added_bytes, uint64_t removed_bytes) const ORBITMQ_REQUIRES(mutex_);
   void RecomputeEstimatedBytes() ORBITMQ_REQUIRES(mutex_);
-  void BumpVersion() ORBITMQ_REQUIRES(mutex_);
+  // `put` is the new entry, if that is the only change.
+  void BumpVersion(const proto::SubscriptionGroupConfig* put = nullptr) ORBITMQ_REQUIRES(mutex_);
+  Status ReplayJournal();
   // Whether changes are collected for TakeChanges.
   bool LogsChanges() const { return controller_mode_ && !follower_.load(std::memory_order_relaxed); }
 

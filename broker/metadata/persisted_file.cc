@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "common/base/limits.h"
 #include "common/env/file_with_backup.h"
 
 namespace orbitmq::broker {
@@ -15,6 +14,7 @@ PersistedFile::PersistedFile(Env& env, Executor& disk, std::string path, Render 
       path_(std::move(path)),
       render_(std::move(render)),
       before_write_(std::move(before_write)),
+      journal_(env.files(), path_),
       step_task_(disk, [this] { return Write(); }) {}
 
 void PersistedFile::Save(Completion<Done> done) {
@@ -31,6 +31,23 @@ Status PersistedFile::SaveNow() {
   return WriteFileAtomically(env_.files(), path_, content);
 }
 
+Status PersistedFile::AppendOrRewrite() {
+  const bool was_empty = journal_.empty();
+  if (!journal_.TryAppend()) {
+    fold_journal_.Cancel();
+    const Status status = SaveNow();
+    journal_.OnRewritten(status);
+    return status;
+  }
+  if (was_empty) {
+    fold_journal_ = disk_.PostAt(env_.clock().Monotonic() + kFoldJournalAfter, [this] {
+      journal_.RequireRewrite();
+      step_task_.Signal();
+    });
+  }
+  return {};
+}
+
 Progress PersistedFile::Write() {
   std::vector<Completion<Done>> waiting;
   {
@@ -38,7 +55,7 @@ Progress PersistedFile::Write() {
     MutexLock lock(mutex_);
     waiting.swap(waiting_);
   }
-  const Status status = SaveNow();
+  const Status status = AppendOrRewrite();
   if (!status.ok()) {
     env_.log().Error("cannot write a configuration file; retrying",
                      {{"path", path_}, {"error", status.ToString()}});
@@ -54,15 +71,15 @@ Progress PersistedFile::Write() {
   return Progress::kIdle;
 }
 
-Status PersistedFile::Load(Env& env, const std::string& path, UniqueFunction<Status(std::string_view)> read) {
-  auto version =
-      LoadFileWithBackup(env.files(), env.log(), {.path = path, .bytes_max = limits::kTableFileBytesMax},
-                         [&read](std::string_view text) -> Status {
-                           const Status parsed = read(text);
-                           if (parsed.ok()) return parsed;
-                           // Report any error as corruption so that the backup is tried.
-                           return {StatusCode::kCorrupt, std::string(parsed.text())};
-                         });
+Status PersistedFile::Load(Env& env, const std::string& path, UniqueFunction<Status(std::string_view)> read,
+                           uint64_t bytes_max) {
+  auto version = LoadFileWithBackup(env.files(), env.log(), {.path = path, .bytes_max = bytes_max},
+                                    [&read](std::string_view text) -> Status {
+                                      const Status parsed = read(text);
+                                      if (parsed.ok()) return parsed;
+                                      // Report any error as corruption so that the backup is tried.
+                                      return {StatusCode::kCorrupt, std::string(parsed.text())};
+                                    });
   return version.ok() ? Status() : version.status();
 }
 

@@ -4,7 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "broker/metadata/table_journal.h"
 #include "common/base/completion.h"
+#include "common/base/limits.h"
 #include "common/base/mutex.h"
 #include "common/env/coalesced_task.h"
 #include "common/env/env.h"
@@ -15,8 +17,8 @@ namespace orbitmq::broker {
 // replaced on the disk executor; changes made during a write are coalesced into the next one.
 //
 // Threads: Save from any thread. Destroy it after the disk executor has stopped.
-// Invariants: (1) when a Save completes successfully, the file has everything that the table held at the time
-// of the call; (2) a failed write is retried automatically after kRetryAfter.
+// Invariants: (1) when a Save completes successfully, the file and its journal have everything that the table
+// held at the time of the call; (2) a failed write is retried automatically after kRetryAfter.
 class PersistedFile final {
  public:
   // Called on the disk executor; must be thread-safe.
@@ -28,6 +30,9 @@ class PersistedFile final {
 
   // `done` (may be empty) is called on the disk executor.
   void Save(Completion<Done> done = {});
+  // A table that reports its changes here may have them appended instead of rewriting the file. The file is
+  // then rewritten within kFoldJournalAfter.
+  TableJournal& journal() { return journal_; }
   // Writes on the calling thread, which must be allowed to block. Other classes may call it only before the
   // first Save.
   Status SaveNow();
@@ -35,18 +40,24 @@ class PersistedFile final {
   // Passes the file's content to `read`. If the file is missing or `read` rejects it, falls back to the .bak
   // file and logs which one was used. If neither exists, `read` is not called. kCorrupt: neither file is
   // intact (common/env/file_with_backup.h). Blocks.
-  static Status Load(Env& env, const std::string& path, UniqueFunction<Status(std::string_view)> read);
+  static Status Load(Env& env, const std::string& path, UniqueFunction<Status(std::string_view)> read,
+                     uint64_t bytes_max = limits::kTableFileBytesMax);
 
  private:
   Progress Write();
+  Status AppendOrRewrite();
 
   static constexpr Duration kRetryAfter = std::chrono::seconds(1);
+  static constexpr Duration kFoldJournalAfter = std::chrono::seconds(30);
   Env& env_;
   Executor& disk_;
   const std::string path_;
   Render render_;
   BeforeWrite before_write_;
-  Timer retry_;  // Owned by the disk executor.
+  TableJournal journal_;
+  // The timers are owned by the disk executor.
+  Timer retry_;
+  Timer fold_journal_;
   Mutex mutex_;
   std::vector<Completion<Done>> waiting_ ORBITMQ_GUARDED_BY(mutex_);
   CoalescedTask step_task_;

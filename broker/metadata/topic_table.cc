@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "common/base/java_int.h"
-#include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/bodies/batch_topics.h"
 #include "remoting/rpc/replies.h"
 #include "store/queue/light_queues.h"
 
@@ -37,6 +37,7 @@ Result<std::unique_ptr<TopicTable>> TopicTable::Load(Dependencies deps) {
   const Status read = PersistedFile::Load(table->deps_.env, table->deps_.path,
                                           [&table](std::string_view text) { return table->Read(text); });
   if (!read.ok()) return read;
+  if (Status replayed = table->ReplayJournal(); !replayed.ok()) return replayed;
   table->AddSystemTopics();
   table->Save({});
   return table;
@@ -49,10 +50,28 @@ Status TopicTable::Read(std::string_view text) {
   version_ = wrapper->data_version;
   for (auto& [name, config] : wrapper->topic_config_table) {
     config.topic_name = name;
-    if (config.kept_queue_nums) any_draining_.store(true, std::memory_order_relaxed);
-    topics_[name] = std::make_shared<const TopicEntry>(std::move(config), 0);
+    AddLoaded(std::move(config));
   }
   return {};
+}
+
+void TopicTable::AddLoaded(proto::TopicConfig config) {
+  if (config.kept_queue_nums) any_draining_.store(true, std::memory_order_relaxed);
+  TopicRef& slot = topics_[config.topic_name];
+  slot = std::make_shared<const TopicEntry>(std::move(config), 0);
+}
+
+Status TopicTable::ReplayJournal() {
+  proto::DataVersion replayed = version();
+  const Status status = file_.journal().Replay(replayed, [this](std::string_view json) {
+    auto config = proto::DecodeBody<proto::TopicConfig>(json);
+    MutexLock lock(mutex_);
+    if (config.ok()) AddLoaded(*std::move(config));
+    return config.ok();
+  });
+  MutexLock lock(mutex_);
+  version_ = replayed;
+  return status;
 }
 
 void TopicTable::AddSystemTopic(std::string_view name, int32_t queues, int32_t perm) {
@@ -120,8 +139,12 @@ QueueId TopicTable::CurrentQueueId(std::string_view topic, QueueId requested) co
   return requested % ReadWriteQueueCount(found->config);
 }
 
+Status TopicTable::Admit(std::string_view creator) const {
+  return deps_.limit.AdmitCreation(creator, std::ssize(topics_));
+}
+
 TopicRef TopicTable::Insert(proto::TopicConfig config) {
-  RecordChange();
+  RecordChange(&config);
   if (LogsChanges()) changes_.push_back({version_, "put", proto::EncodeBody(config)});
   TopicRef& slot = topics_[config.topic_name];
   if (config.kept_queue_nums) any_draining_.store(true, std::memory_order_relaxed);
@@ -154,24 +177,31 @@ bool TopicTable::FinishDraining(const TopicEntry& entry) {
   return true;
 }
 
-void TopicTable::RecordChange() {
+void TopicTable::RecordChange(const proto::TopicConfig* put) {
   ++last_change_seq_;
-  if (follower_.load(std::memory_order_relaxed)) return;
+  if (follower_.load(std::memory_order_relaxed)) return file_.journal().RequireRewrite();
+  const proto::DataVersion before = version_;
   ++version_.counter;
   version_.timestamp = deps_.env.clock().WallMillis();
+  // The store's recovery reads the batch topics from the file, before the journal is replayed.
+  if (put == nullptr || topics_.size() < TableJournal::kTableSizeMin || proto::IsBatchTopic(*put))
+    return file_.journal().RequireRewrite();
+  file_.journal().Add(before, version_, proto::EncodeBody(*put));
 }
 
-TopicRef TopicTable::CreateForSend(const AutoCreateRequest& request) {
+Result<TopicRef> TopicTable::CreateForSend(const AutoCreateRequest& request) {
   const bool may_inherit = deps_.options.Get()->auto_create_topic_enable;
   TopicRef created;
   {
     MutexLock lock(mutex_);
     if (const auto found = topics_.find(request.topic); found != topics_.end()) return found->second;
     const auto source = topics_.find(request.default_topic);
-    if (source == topics_.end() || topics_.size() >= limits::kTopicsMax) return nullptr;
+    if (source == topics_.end() || !perm::Inherited(source->second->config.perm) ||
+        (request.default_topic == names::kAutoCreateTopic && !may_inherit)) {
+      return Status(StatusCode::kNotFound, "the topic cannot be created automatically");
+    }
+    if (Status admitted = Admit(request.creator); !admitted.ok()) return admitted;
     const proto::TopicConfig& template_config = source->second->config;
-    if (!perm::Inherited(template_config.perm)) return nullptr;
-    if (request.default_topic == names::kAutoCreateTopic && !may_inherit) return nullptr;
     proto::TopicConfig config;
     config.topic_name = request.topic;
     // If the first send specifies no queue count, Apache creates an unusable topic with no queues. OrbitMQ
@@ -191,15 +221,16 @@ TopicRef TopicTable::CreateForSend(const AutoCreateRequest& request) {
   return created;
 }
 
-TopicRef TopicTable::CreateWithoutTemplate(std::string_view topic, int32_t queue_nums, int32_t perm,
-                                           int32_t sys_flag) {
+Result<TopicRef> TopicTable::CreateWithoutTemplate(std::string_view topic, int32_t queue_nums, int32_t perm,
+                                                   int32_t sys_flag, std::string_view creator) {
   // The name would not fit into a record. This can happen when a prefix is added to a long %LMQ% group name.
-  if (topic.size() > limits::kRetryTopicBytesMax) return nullptr;
+  if (topic.size() > limits::kRetryTopicBytesMax)
+    return Status(StatusCode::kInvalidArgument, "the topic name is too long");
   TopicRef created;
   {
     MutexLock lock(mutex_);
     if (const auto found = topics_.find(topic); found != topics_.end()) return found->second;
-    if (topics_.size() >= limits::kTopicsMax) return nullptr;
+    if (Status admitted = Admit(creator); !admitted.ok()) return admitted;
     proto::TopicConfig config;
     config.topic_name = topic;
     config.read_queue_nums = queue_nums;
@@ -217,10 +248,7 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes) {
     MutexLock lock(mutex_);
     const auto found = topics_.find(config.topic_name);
     const bool creating = found == topics_.end();
-    if (creating && topics_.size() >= limits::kTopicsMax) {
-      return Status(StatusCode::kResourceExhausted,
-                    StrCat("the broker has ", topics_.size(), " topics, which is the limit"));
-    }
+    if (Status admitted = creating ? Admit(kPrivileged) : Status(); !admitted.ok()) return admitted;
     config.attributes.clear();
     config.kept_queue_nums.reset();
     if (!creating) config.attributes = found->second->config.attributes;
@@ -311,6 +339,11 @@ void TopicTable::SaveAndNotify() {
   if (on_change_) on_change_();
 }
 
+void TopicTable::Flush(Completion<Done> done) {
+  file_.journal().RequireRewrite();
+  Save(std::move(done));
+}
+
 void TopicTable::Save(Completion<Done> done) {
   uint64_t change = 0;
   {
@@ -328,9 +361,16 @@ void TopicTable::Save(Completion<Done> done) {
 
 proto::TopicConfigSerializeWrapper TopicTable::All() const {
   proto::TopicConfigSerializeWrapper all;
-  MutexLock lock(mutex_);
-  all.data_version = version_;
-  for (const auto& [name, entry] : topics_) all.topic_config_table.emplace(name, entry->config);
+  // Copy the configurations outside the lock, because every send needs it.
+  std::vector<TopicRef> entries;
+  {
+    MutexLock lock(mutex_);
+    all.data_version = version_;
+    entries.reserve(topics_.size());
+    for (const auto& [name, entry] : topics_) entries.push_back(entry);
+  }
+  for (const TopicRef& entry : entries)
+    all.topic_config_table.emplace(entry->config.topic_name, entry->config);
   return all;
 }
 
@@ -453,6 +493,11 @@ Status ApplyAttributeChanges(std::string_view changes, bool creating,
   }
   attributes = std::move(result);
   return {};
+}
+
+std::string WithLimitReason(std::string remark, const Status& creation) {
+  if (creation.code() != StatusCode::kResourceExhausted) return remark;
+  return StrCat(remark, "\nIt cannot be created because ", creation.text());
 }
 
 std::string TopicNotFoundRemark(std::string_view topic) {

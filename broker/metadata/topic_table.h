@@ -16,6 +16,7 @@
 #include "broker/metadata/persisted_file.h"
 #include "broker/metadata/replicated_table.h"
 #include "common/base/ids.h"
+#include "common/limits/shared_limit.h"
 #include "remoting/protocol/bodies/topic_config.h"
 
 namespace orbitmq::broker {
@@ -88,6 +89,7 @@ class TopicTable final : public ReplicatedTable {
     Env& env;
     Executor& disk;
     const SnapshotCell<BrokerOptions>& options;
+    SharedLimit& limit;
     std::string path;
   };
   // Reads the file and adds Apache's system topics. kCorrupt names the file. Blocks.
@@ -106,12 +108,15 @@ class TopicTable final : public ReplicatedTable {
     std::string default_topic;
     int32_t queue_nums = 0;
     int32_t sys_flag = 0;
+    std::string_view creator;  // The address of the producer's connection.
   };
-  // Creates a topic for a send by copying the template topic (usually TBW102). Returns null if the template
-  // lacks the INHERIT permission or the table is full.
-  TopicRef CreateForSend(const AutoCreateRequest& request);
-  // Creates a retry, DLQ or other topic that needs no template.
-  TopicRef CreateWithoutTemplate(std::string_view topic, int32_t queue_nums, int32_t perm, int32_t sys_flag);
+  // Creates a topic for a send by copying the template topic (usually TBW102). Errors: kNotFound if the
+  // template lacks the INHERIT permission, or the limit's kResourceExhausted.
+  Result<TopicRef> CreateForSend(const AutoCreateRequest& request);
+  // Creates a retry, DLQ or other topic that needs no template. Errors: kInvalidArgument if the name is too
+  // long, or the limit's kResourceExhausted.
+  Result<TopicRef> CreateWithoutTemplate(std::string_view topic, int32_t queue_nums, int32_t perm,
+                                         int32_t sys_flag, std::string_view creator = kPrivileged);
 
   // For DrainingQueues. DrainingTopics returns the topics that have queues pending removal. FinishDraining
   // removes those queues from one topic, and returns false if the topic has changed in the meantime.
@@ -125,13 +130,15 @@ class TopicTable final : public ReplicatedTable {
   // Returns false if the topic did not exist.
   bool Delete(std::string_view topic);
 
-  // Whether this entry has been persisted to topics.json. Messages are not acknowledged before that, because
+  // Whether this entry has been persisted. Messages are not acknowledged before that, because
   // they would be unreadable if a crash lost their topic.
   bool IsDurable(const TopicEntry& entry) const {
     return entry.change_seq <= persisted_change_seq_.load(std::memory_order_acquire);
   }
   // Calls `done` on the disk executor once all earlier changes are on disk.
   void WhenDurable(Completion<Done> done) { Save(std::move(done)); }
+  // Like WhenDurable, but leaves nothing in the journal, so that any broker can use the file.
+  void Flush(Completion<Done> done);
 
   // On a slave, local additions (retry topics of its consumers) do not increment the version, which would
   // otherwise never match the master's again. May be called at any time, when the role changes.
@@ -161,7 +168,11 @@ class TopicTable final : public ReplicatedTable {
   void AddSystemTopics();
   void AddSystemTopic(std::string_view name, int32_t queues, int32_t perm);
   TopicRef Insert(proto::TopicConfig config) ORBITMQ_REQUIRES(mutex_);
-  void RecordChange() ORBITMQ_REQUIRES(mutex_);
+  // `put` is the new entry, if that is the only change.
+  void RecordChange(const proto::TopicConfig* put = nullptr) ORBITMQ_REQUIRES(mutex_);
+  Status Admit(std::string_view creator) const ORBITMQ_REQUIRES(mutex_);
+  Status ReplayJournal();
+  void AddLoaded(proto::TopicConfig config) ORBITMQ_REQUIRES(mutex_);
   // Whether changes are collected for TakeChanges.
   bool LogsChanges() const { return controller_mode_ && !follower_.load(std::memory_order_relaxed); }
   void Save(Completion<Done> done);
@@ -186,6 +197,9 @@ class TopicTable final : public ReplicatedTable {
 // invalid, nothing changes and the kInvalidArgument error names that item.
 Status ApplyAttributeChanges(std::string_view changes, bool creating,
                              std::map<std::string, std::string>& attributes);
+
+// Returns `remark`, followed by the reason if a limit prevented the creation of a topic or group.
+std::string WithLimitReason(std::string remark, const Status& creation);
 
 // The remark for a read from an unknown topic. It starts with the same text as Apache's.
 std::string TopicNotFoundRemark(std::string_view topic);

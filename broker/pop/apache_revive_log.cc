@@ -219,9 +219,10 @@ uint64_t ImportCheckpoint(const PopContext& context, PopTracker& tracker, const 
   if (checkpoint.unacked.empty() || !range || service.groups.Find(key.group) == nullptr) return 0;
   const OffsetKey where{key.group, key.topic, key.queue_id};
   // The Apache broker was killed before it saved this offset for the first time.
-  if (!service.offsets.Query(where)) service.offsets.Commit(where, key.start);
-  PopQueue* queue = tracker.FindOrCreate(where, PopStart::kFirst);
-  if (queue == nullptr) return 0;
+  if (!service.offsets.Query(where)) (void)service.offsets.Commit(where, key.start);
+  const Result<PopQueue*> found = tracker.FindOrCreate(where, PopStart::kFirst, kPrivileged);
+  if (!found.ok()) return 0;
+  PopQueue* queue = *found;
   const int64_t left_ms = key.pop_ms + checkpoint.invisible_ms - service.env.clock().WallMillis();
   const InFlightMessage message{.pop_ms = key.pop_ms,
                                 .renewed_ms = key.pop_ms,
@@ -246,7 +247,8 @@ void SaveImportProgress(ConsumerOffsets& offsets, std::vector<ReviveCursor> queu
   offsets.Save([&offsets, read = std::move(queues)](const Result<Done>& saved) {
     if (!saved.ok()) return;
     for (const ReviveCursor& cursor : read)
-      offsets.Commit({names::kReviveTakeoverGroup, cursor.queue.topic, cursor.queue.queue_id}, cursor.end);
+      (void)offsets.Commit({names::kReviveTakeoverGroup, cursor.queue.topic, cursor.queue.queue_id},
+                           cursor.end);
     offsets.Save({});
   });
 }

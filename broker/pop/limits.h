@@ -7,11 +7,6 @@
 // Limits for pop consumption.
 namespace orbitmq::limits {
 
-// In-flight messages across all groups. Exceeding it returns POLLING_FULL.
-inline constexpr size_t kPopInFlightMax = 1'000'000;
-// Total size of the filter expressions of all parked pops (at most kParkedPullsMax of them). Exceeding it
-// returns POLLING_FULL.
-inline constexpr size_t kParkedPopFiltersBytesMax = size_t{8} << 20;
 // Total size of the replies waiting for a journal write. Exceeding it delays further requests.
 inline constexpr size_t kPopRepliesBytesMax = size_t{64} << 20;
 // How many expired deliveries still accept a late ack, newest first. Older ones are redelivered regardless.

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "broker/config/limits.h"
-#include "broker/pop/limits.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 
@@ -16,9 +15,6 @@ using proto::ResponseCode;
 constexpr int kTimeoutsPerStep = 256;
 // Searches can be numerous and expensive. After this long, yield to other subscriptions, acks and expiries.
 constexpr Millis kPollTimeSlice{5};
-// A connection may hold up to this multiple of the remaining capacity, i.e. four fifths of the total if it is
-// the only one. A proxy gets a large share, but cannot lock out other connections.
-constexpr size_t kPeerUsageToFreeRatioMax = 4;
 
 void ReplyEmptyPoll(net::ServerRequest& request, const PopPoll& poll, PopSearchResult found) {
   const bool full = !found.limit_reason.empty();
@@ -95,7 +91,7 @@ PopPolls::Outcome PopPolls::TryServe(ParkedPoll& parked) {
   }
   const PopContext& context = deps_;
   PopSearchResult found = SearchQueues(
-      {context, deps_.tracker, deps_.counters, poll, *topic, random_.Next(), parked.request.peer()->id()});
+      {context, deps_.tracker, deps_.counters, poll, *topic, random_.Next(), *parked.request.peer()});
   if (poll.kind == PopPoll::Kind::kPeek) found.header.pop_time = 0;
   if (found.messages_available) {
     ReplyHeader(parked.request, proto::NotificationResponseHeader{.has_msg = true});
@@ -117,21 +113,15 @@ PopPolls::Outcome PopPolls::TryServe(ParkedPoll& parked) {
 }
 
 void PopPolls::Park(ParkedPoll parked) {
-  if (parked_polls_.size() >= limits::kParkedPullsMax ||
-      filter_bytes_ + parked.poll.filter_bytes > limits::kParkedPopFiltersBytesMax) {
+  const auto weight =
+      static_cast<int64_t>(1 + parked.poll.filter_bytes / limits::kFilterBytesPerParkedRequest);
+  auto reservation =
+      deps_.service.limits[Limit::kParkedRequests].Reserve(parked.request.peer()->address(), weight);
+  if (!reservation.ok()) {
     return ReplyEmptyPoll(parked.request, parked.poll,
-                          {.limit_reason = "too many parked pops on this broker"});
+                          {.limit_reason = std::string(reservation.status().text())});
   }
-  parked.peer = parked.request.peer()->id();
-  // A new entry always passes the check below, so no empty entry is left behind.
-  PeerUsage& usage = by_peer_[parked.peer];
-  if (usage.poll_count >= kPeerUsageToFreeRatioMax * (limits::kParkedPullsMax - parked_polls_.size()) ||
-      usage.filter_bytes > kPeerUsageToFreeRatioMax * (limits::kParkedPopFiltersBytesMax - filter_bytes_)) {
-    return ReplyEmptyPoll(parked.request, parked.poll,
-                          {.limit_reason = "too many parked pops on this connection"});
-  }
-  ++usage.poll_count;
-  usage.filter_bytes += parked.poll.filter_bytes;
+  parked.reservation = *std::move(reservation);
   parked.request.ReleaseFrame();
   const PopSubscription subscription(parked.poll.group, parked.poll.topic);
   std::set<uint64_t>& ids = by_subscription_[subscription];
@@ -140,7 +130,6 @@ void PopPolls::Park(ParkedPoll parked) {
     Wake(subscription);
   }
   ids.insert(++last_id_);
-  filter_bytes_ += parked.poll.filter_bytes;
   deadlines_.emplace(parked.poll.deadline, last_id_);
   parked_polls_.emplace(last_id_, std::move(parked));
 }
@@ -148,10 +137,6 @@ void PopPolls::Park(ParkedPoll parked) {
 void PopPolls::Unpark(uint64_t id) {
   const auto node = parked_polls_.extract(id);
   const PopPoll& poll = node.mapped().poll;
-  filter_bytes_ -= poll.filter_bytes;
-  const auto usage = by_peer_.find(node.mapped().peer);
-  usage->second.filter_bytes -= poll.filter_bytes;
-  if (--usage->second.poll_count == 0) by_peer_.erase(usage);
   deadlines_.erase({poll.deadline, id});
   const auto ids = by_subscription_.find({poll.group, poll.topic});
   ids->second.erase(id);

@@ -72,12 +72,7 @@ class PopPolls final {
   struct ParkedPoll {
     net::ServerRequest request;
     PopPoll poll;
-    uint64_t peer = 0;  // The connection id, kept because `request` is invalid after the reply.
-  };
-  // Resources held by the parked polls of one connection.
-  struct PeerUsage {
-    size_t poll_count = 0;
-    size_t filter_bytes = 0;
+    SharedLimit::Reservation reservation{};
   };
   // One pass over the parked polls of a subscription. It may span several steps.
   struct Round {
@@ -102,8 +97,6 @@ class PopPolls final {
   Random random_;
   std::map<uint64_t, ParkedPoll> parked_polls_;  // Keyed by an increasing id.
   uint64_t last_id_ = 0;
-  size_t filter_bytes_ = 0;
-  std::map<uint64_t, PeerUsage> by_peer_;
   std::map<PopSubscription, std::set<uint64_t>> by_subscription_;
   std::set<std::pair<MonoTime, uint64_t>> deadlines_;
   std::set<PopSubscription> woken_subscriptions_;

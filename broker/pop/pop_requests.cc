@@ -21,8 +21,8 @@ using proto::ResponseCode;
 
 // Caps the poll time that a client can request.
 constexpr int64_t kPollMsMax = 600'000;
-// A filter whose compiled form exceeds this many bytes per byte of text is charged as a longer expression.
-constexpr size_t kCompiledBytesPerByte = 16;
+// The estimated memory of a tag filter per byte of its expression.
+constexpr size_t kFilterBytesPerTextByte = 16;
 
 std::string NoSuchQueue(const net::ServerRequest& request, const TopicEntry& topic, QueueId id) {
   return StrCat("queueId[", id, "] is illegal, topic:[", topic.config.topic_name,
@@ -143,7 +143,7 @@ class PopRequestDecoder final {
     if (!filter.ok()) return Reject(filter.status().wire_code(), std::string(filter.status().text()));
     poll.filter = *std::move(filter);
     const size_t compiled_bytes = poll.filter == nullptr ? 0 : poll.filter->cost().bytes;
-    poll.filter_bytes = std::max(header.exp.size(), compiled_bytes / kCompiledBytesPerByte);
+    poll.filter_bytes = std::max(header.exp.size() * kFilterBytesPerTextByte, compiled_bytes);
     return poll;
   }
 
@@ -223,12 +223,14 @@ TopicRef PollTopicOrReply(net::ServerRequest& request, const PopPoll& poll,
   if (poll.queue_id >= topic->config.read_queue_nums) {
     return reject(ResponseCode::kInvalidParameter, NoSuchQueue(request, *topic, poll.queue_id));
   }
-  const GroupRef group = broker.groups.FindOrCreate(poll.group);
-  if (group == nullptr) {
-    return reject(ResponseCode::kSubscriptionGroupNotExist, "subscription group [", Printable(poll.group),
-                  "] does not exist, ", net::kFaq);
+  const auto group = broker.groups.FindOrCreate(poll.group, request.peer()->address());
+  if (!group.ok()) {
+    return reject(ResponseCode::kSubscriptionGroupNotExist,
+                  WithLimitReason(
+                      StrCat("subscription group [", Printable(poll.group), "] does not exist, ", net::kFaq),
+                      group.status()));
   }
-  if (!group->consume_enable) {
+  if (!(*group)->consume_enable) {
     return reject(ResponseCode::kNoPermission, "subscription group no permission, ", poll.group);
   }
   if (!broker.groups.Readable(poll.group, poll.topic)) {

@@ -27,7 +27,7 @@ struct PopPoll {
   MonoTime deadline{};
   bool from_first = true;
   FilterRef filter{};
-  size_t filter_bytes = 0;  // The size of the filter expression.
+  size_t filter_bytes = 0;  // The estimated memory of the filter.
   bool ordered = false;
   std::string attempt_id{};
 };

@@ -226,12 +226,12 @@ Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_
   const bool last_attempt = !message.skip_retry_count && retries >= RetriesMax(queue);
   if (last_attempt || queue.ordered) message.copy_target = PopCopyTarget::kDeadLetters;
   const QueueKey target = CopyQueueOf(queue, message.copy_target);
-  const TopicRef topic = deps_.service.topics.CreateWithoutTemplate(target.topic, 1, perm::kReadWrite, 0);
-  if (topic == nullptr) {
+  const auto topic = deps_.service.topics.CreateWithoutTemplate(target.topic, 1, perm::kReadWrite, 0);
+  if (!topic.ok()) {
     return Status(StatusCode::kResourceExhausted,
-                  StrCat("topic table is full: cannot create topic ", target.topic));
+                  StrCat("cannot create topic ", target.topic, ": ", topic.status().text()));
   }
-  has_unsaved_topics_ = has_unsaved_topics_ || !deps_.service.topics.IsDurable(*topic);
+  has_unsaved_topics_ = has_unsaved_topics_ || !deps_.service.topics.IsDurable(**topic);
   message.copy_offset_min = deps_.store.Range(target).value_or(store::OffsetRange{}).max.value;
 
   PutMessage copy = CopyStoredMessage(original->view, target);
@@ -286,9 +286,10 @@ void PopRetries::OnCopyStored(const PopMessageRef& ref, int64_t copy_offset) {
   deps_.service.stats.RecordSendBack(topic, group);
   if (message.copy_target == PopCopyTarget::kDeadLetters)
     return deps_.service.stats.RecordDeadLetter(topic, group);
-  const PopQueue* retries =
-      deps_.tracker.FindOrCreate({group, target.topic, target.queue_id}, PopStart::kFirst);
-  if (retries == nullptr) return;
+  const Result<PopQueue*> retry_queue =
+      deps_.tracker.FindOrCreate({group, target.topic, target.queue_id}, PopStart::kFirst, kPrivileged);
+  if (!retry_queue.ok()) return;
+  const PopQueue* retries = *retry_queue;
   // The retry topic is being deleted and its offsets have restarted. A late ack would follow a cycle.
   if (retries->id == ref.queue && copy_offset <= ref.offset) return;
   late_ack_targets_.insert_or_assign(ref, LateAckTarget{message, {retries->id, copy_offset}});

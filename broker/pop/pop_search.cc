@@ -5,7 +5,6 @@
 #include <span>
 #include <utility>
 
-#include "broker/pop/limits.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
@@ -53,6 +52,8 @@ class Searcher final {
       SearchQueue(key);
     }
     if (!retries_first) SearchRetryTopics();
+    if (poll_.kind != PopPoll::Kind::kPeek)
+      search_.service.offsets.RecordPopRequest(poll_.group, poll_.topic);
     return std::move(result_);
   }
 
@@ -76,7 +77,8 @@ class Searcher final {
       TopicRef topic = search_.service.topics.Find(key.topic);
       // A promoted slave may have the messages of a new topic but not its configuration.
       if (topic == nullptr && search_.store.Range(key)) {
-        topic = search_.service.topics.CreateWithoutTemplate(key.topic, 1, perm::kReadWrite, 0);
+        auto created = search_.service.topics.CreateWithoutTemplate(key.topic, 1, perm::kReadWrite, 0);
+        if (created.ok()) topic = *std::move(created);
       }
       for (; topic != nullptr && key.queue_id < topic->config.read_queue_nums; ++key.queue_id)
         SearchQueue(key);
@@ -87,12 +89,13 @@ class Searcher final {
     const auto range = search_.store.Range(key).value_or(store::OffsetRange{});
     const OffsetKey offset_key{poll_.group, key.topic, key.queue_id};
     if (poll_.kind != PopPoll::Kind::kPop) return PeekQueue(key, range, offset_key);
-    PopQueue* queue =
-        search_.tracker.FindOrCreate(offset_key, poll_.from_first ? PopStart::kFirst : PopStart::kLast);
-    if (queue == nullptr) {
-      result_.limit_reason = kOffsetTableFull;
+    const Result<PopQueue*> found = search_.tracker.FindOrCreate(
+        offset_key, poll_.from_first ? PopStart::kFirst : PopStart::kLast, search_.peer.address());
+    if (!found.ok()) {
+      result_.limit_reason = found.status().text();
       return;
     }
+    PopQueue* queue = *found;
     if (IsOrderedQueueBlocked(*queue)) return;
     if (!poll_.ordered) search_.tracker.SetOrder(*queue, std::nullopt);
     proto::PoppedQueue popped{.source = proto::PopSourceOf(key.topic), .queue_id = key.queue_id};
@@ -163,17 +166,14 @@ class Searcher final {
   void DeliverNew(PopQueue& queue, const store::OffsetRange& range, proto::PoppedQueue& popped) {
     const size_t redelivered = popped.offsets.size();
     while (queue.next < range.max.value && RemainingCount() > 0 && popped.offsets.size() == redelivered) {
-      const size_t capacity = search_.tracker.RemainingCapacity(queue);
-      if (capacity == 0) {
-        result_.limit_reason =
-            StrCat("too many in-flight messages; acknowledge some first. The limits are ",
-                   search_.service.options.Get()->pop_in_flight_per_group_max,
-                   " per group (popInFlightPerGroupMax) and ", limits::kPopInFlightMax, " in total");
+      const Result<size_t> capacity = search_.tracker.RemainingCapacity(queue);
+      if (!capacity.ok()) {
+        result_.limit_reason = capacity.status().text();
         return;
       }
       result_.stopped_early = empty_reads_ >= kEmptyReadsMax;
       if (result_.stopped_early) return;
-      store::QueueSlice slice = Read(queue.queue, queue.next, std::min(capacity, RemainingCount()));
+      store::QueueSlice slice = Read(queue.queue, queue.next, std::min(*capacity, RemainingCount()));
       if (slice.next_begin.value <= queue.next) return;
       popped.offsets.reserve(slice.offsets.size());
       result_.records.reserve(static_cast<size_t>(poll_.messages_max));
@@ -185,7 +185,7 @@ class Searcher final {
       const auto delivered = std::span(popped.offsets).subspan(redelivered);
       if (!delivered.empty() && !poll_.ordered) {
         if (new_delivery_.consumer == nullptr)
-          new_delivery_.consumer = search_.tracker.consumers().FindOrCreate(search_.peer_id, poll_.group);
+          new_delivery_.consumer = search_.tracker.consumers().FindOrCreate(search_.peer.id(), poll_.group);
         new_delivery_.batch = new_delivery_.consumer->NextBatch();
       }
       search_.tracker.Put(queue, delivered, new_delivery_);

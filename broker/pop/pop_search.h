@@ -28,8 +28,8 @@ struct PopSearch : PopContext {
   PopCounters& counters;
   const PopPoll& poll;
   const TopicEntry& topic;
-  uint64_t random = 0;   // A random number that selects the first queue to read.
-  uint64_t peer_id = 0;  // The id of the requesting connection.
+  uint64_t random;  // A random number that selects the first queue to read.
+  const net::Peer& peer;
 };
 
 // A pop adds the messages it finds to the tracker; peeks and notifications do not. Blocks.

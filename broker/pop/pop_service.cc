@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "broker/pop/apache_revive_log.h"
-#include "broker/pop/limits.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/pop_codec.h"
@@ -28,6 +27,7 @@ constexpr Millis kPopJobTimeSlice{5};
 constexpr Millis kDispatchPollInterval{2};
 constexpr Millis kPopRecoveryRetryDelay{1000};
 constexpr Millis kPopReconcileInterval{5000};
+constexpr Millis kUsageSnapshotInterval{500};
 
 Status NotMaster() { return {StatusCode::kUnavailable, "this broker is not the master"}; }
 
@@ -65,6 +65,8 @@ PopService::~PopService() = default;
 
 void PopService::Attach(store::MessageStore& store, store::LogAppender& /*copies*/) {
   store_ = &store;
+  deps_.limits.SetProbe(Limit::kPopInFlight, {[this] { return in_flight_count_.load(); },
+                                              [this] { return *in_flight_by_group_.Get(); }});
   deps_.offsets.OnAdminChange([this] {
     if (never_used()) return;
     offsets_set_externally_.store(true);
@@ -115,17 +117,18 @@ void PopService::Serve(net::ServerRequest request) {
   auto operation = DecodePopOrReply(request, deps_, *store_, filters_);
   if (!operation) return;
   // Frame size does not bound the number of acks, because a batch can encode an ack in one bit.
-  if (const size_t acks = AckCount(*operation); acks > 0) {
-    if (queued_acks_.load() > limits::kPopInFlightMax) {
-      return ReplyError(request, ResponseCode::kSystemBusy, "[OVERLOAD]system busy, too many pending acks");
-    }
-    queued_acks_.fetch_add(acks);
+  SharedLimit::Reservation acks;
+  if (const size_t count = AckCount(*operation); count > 0) {
+    auto reserved =
+        deps_.limits[Limit::kQueuedAcks].Reserve(request.peer()->address(), static_cast<int64_t>(count));
+    if (!reserved.ok()) return request.Reply(net::BusyResponse(reserved.status()));
+    acks = *std::move(reserved);
   }
   bool first = false;
   {
     MutexLock lock(mutex_);
     first = inbox_.empty();
-    inbox_.push_back({std::move(request), *std::move(operation)});
+    inbox_.push_back({std::move(request), *std::move(operation), std::move(acks)});
   }
   if (first) Signal();
 }
@@ -142,13 +145,8 @@ void PopService::DrainInbox() {
 Progress PopService::Step() {
   CHECK_ON(deps_.executor);
   DrainInbox();
-  const MonoTime next = term_ == nullptr               ? BeginTerm()
-                        : term_->master_term->active() ? RunTermStep()
-                                                       : EndTerm();
-  in_flight_count_.store(term_ == nullptr ? 0 : static_cast<int64_t>(term_->tracker.size()),
-                         std::memory_order_relaxed);
-  parked_count_.store(term_ == nullptr ? 0 : static_cast<int64_t>(term_->polls.size()),
-                      std::memory_order_relaxed);
+  MonoTime next = term_ == nullptr ? BeginTerm() : term_->master_term->active() ? RunTermStep() : EndTerm();
+  next = std::min(next, PublishUsage());
   if (next <= deps_.env.clock().Monotonic()) return Progress::kMore;
   if (next < timer_deadline_) {
     timer_deadline_ = next;
@@ -158,6 +156,21 @@ Progress PopService::Step() {
     });
   }
   return Progress::kIdle;
+}
+
+MonoTime PopService::PublishUsage() {
+  in_flight_count_.store(term_ == nullptr ? 0 : static_cast<int64_t>(term_->tracker.size()),
+                         std::memory_order_relaxed);
+  parked_count_.store(term_ == nullptr ? 0 : static_cast<int64_t>(term_->polls.size()),
+                      std::memory_order_relaxed);
+  const MonoTime now = deps_.env.clock().Monotonic();
+  if (now < next_usage_snapshot_) return next_usage_snapshot_;
+  next_usage_snapshot_ = now + kUsageSnapshotInterval;
+  LimitUsage usage;
+  if (term_ != nullptr)
+    usage.insert(term_->tracker.size_by_group().begin(), term_->tracker.size_by_group().end());
+  in_flight_by_group_.Set(std::move(usage));
+  return kNever;
 }
 
 MonoTime PopService::BeginTerm() {
@@ -258,15 +271,11 @@ MonoTime PopService::EndTerm() {
 
 void PopService::RejectJobs(const Status& error) {
   for (Job& job : std::exchange(deferred_acks_, {})) jobs_.push_back(std::move(job));
-  for (Job& job : std::exchange(jobs_, {})) {
-    queued_acks_.fetch_sub(AckCount(job.operation));
-    ReplyPopUnavailable(job.request, error);
-  }
+  for (Job& job : std::exchange(jobs_, {})) ReplyPopUnavailable(job.request, error);
 }
 
 void PopService::RunJob(Job job) {
   if (const Status& writable = term_->journal.status(); !writable.ok()) {
-    queued_acks_.fetch_sub(AckCount(job.operation));
     return ReplyPopUnavailable(job.request, writable);
   }
   if (auto* poll = std::get_if<PopPoll>(&job.operation))
@@ -288,7 +297,6 @@ bool PopService::Ack(PopAcks& acks) {
     if (PopQueue* queue = term_->tracker.Find(receipt.key())) {
       receipt.offsets = term_->retries.Ack(*queue, offsets, receipt.pop_ms);
     }
-    queued_acks_.fetch_sub(offsets.size() - receipt.offsets.size());
     all = all && receipt.offsets.empty();
   }
   return all;

@@ -63,12 +63,15 @@ class PopService final : public MasterService {
   struct Job {
     net::ServerRequest request;
     PopOperation operation;
+    SharedLimit::Reservation acks{};  // Against Limit::kQueuedAcks.
   };
   bool HasJournal() const;
   bool CanServe() const;
   void Signal();
   Progress Step();
   void DrainInbox();
+  // Returns when it must be called again.
+  MonoTime PublishUsage();
   // These three return the time of the next step.
   MonoTime BeginTerm();
   MonoTime RunTermStep();
@@ -86,7 +89,8 @@ class PopService final : public MasterService {
   std::atomic<bool> offsets_set_externally_{false};
   std::atomic<int64_t> in_flight_count_{0};
   std::atomic<int64_t> parked_count_{0};
-  std::atomic<size_t> queued_acks_{0};
+  SnapshotCell<LimitUsage> in_flight_by_group_;  // Slightly out of date.
+  MonoTime next_usage_snapshot_{};
   PopCounters counters_;
   PopArrivals arrivals_;
   Mutex mutex_;

@@ -5,6 +5,7 @@
 
 #include "broker/pop/limits.h"
 #include "common/base/injected_bug.h"
+#include "common/base/strings.h"
 #include "common/message/names.h"
 
 namespace orbitmq::broker {
@@ -105,7 +106,7 @@ PopQueue* PopTracker::FindReconciled(const OffsetKey& key) {
   return queue != nullptr && Reconcile(*queue) ? queue : nullptr;
 }
 
-PopQueue* PopTracker::FindOrCreate(const OffsetKey& key, PopStart start) {
+Result<PopQueue*> PopTracker::FindOrCreate(const OffsetKey& key, PopStart start, std::string_view creator) {
   if (PopQueue* known = FindReconciled(key)) {
     known->last_used_at = context_.service.env.clock().Monotonic();
     return known;
@@ -119,7 +120,7 @@ PopQueue* PopTracker::FindOrCreate(const OffsetKey& key, PopStart start) {
   const bool first = start == PopStart::kFirst || IsRetryTopic(key.topic) || range.min.value == 0;
   const int64_t next =
       std::clamp(begin.value_or(first ? 0 : range.max.value - 1), range.min.value, range.max.value);
-  if (!offsets.Commit(key, next)) return nullptr;
+  if (Status committed = offsets.Commit(key, next, creator); !committed.ok()) return committed;
   PopQueue& queue = Add(key);
   queue.next = queue.committed = next;
   LogPosition(queue);
@@ -143,6 +144,7 @@ void PopTracker::DropUnlogged(PopQueue& queue) {
 }
 
 void PopTracker::Drop(PopQueue& queue) {
+  context_.service.offsets.ClearPop(queue.key());
   LogOffsetEntry(queue, Entry::kDropped, queue.next);
   DropUnlogged(queue);
 }
@@ -174,6 +176,7 @@ void PopTracker::Insert(PopQueue& queue, const InFlightRun& run) {
   IndexRun(queue, run);
   const auto count = static_cast<size_t>(run.offsets.end - run.offsets.begin);
   size_ += count;
+  queue.in_flight_count += static_cast<int32_t>(count);
   size_by_group_[queue.group] += count;
   AdvanceNextOffset(queue, run.offsets.end);
   MarkForCommit(queue);
@@ -211,6 +214,7 @@ void PopTracker::Erase(PopQueue& queue, OffsetRun offsets) {
   }
   if (count == 0) return;
   size_ -= count;
+  queue.in_flight_count -= static_cast<int32_t>(count);
   const auto group = size_by_group_.find(queue.group);
   if ((group->second -= count) == 0) size_by_group_.erase(group);
   MarkForCommit(queue);
@@ -242,12 +246,21 @@ void PopTracker::SetOrder(PopQueue& queue, std::optional<std::string_view> attem
   }
 }
 
-size_t PopTracker::RemainingCapacity(const PopQueue& queue) const {
-  const auto left = [](size_t used, size_t limit) { return limit - std::min(used, limit); };
+Result<size_t> PopTracker::RemainingCapacity(const PopQueue& queue) const {
   const auto group = size_by_group_.find(queue.group);
-  return std::min(left(size_, limits::kPopInFlightMax),
-                  left(group == size_by_group_.end() ? 0 : group->second,
-                       static_cast<size_t>(context_.service.options.Get()->pop_in_flight_per_group_max)));
+  const SharedLimit::Demand demand{
+      .holder = queue.group,
+      .used = static_cast<int64_t>(size_),
+      .held = group == size_by_group_.end() ? 0 : static_cast<int64_t>(group->second)};
+  const int64_t group_max = context_.service.options.Get()->pop_in_flight_per_group_max;
+  if (demand.held >= group_max) {
+    return Status(StatusCode::kResourceExhausted,
+                  StrCat("too many in-flight messages; acknowledge some first. The limit is ", group_max,
+                         " per group (popInFlightPerGroupMax)"));
+  }
+  SharedLimit& limit = context_.service.limits[Limit::kPopInFlight];
+  if (Status admitted = limit.Check(demand); !admitted.ok()) return admitted;
+  return static_cast<size_t>(std::clamp<int64_t>(limit.Available(demand), 1, group_max - demand.held));
 }
 
 bool PopTracker::Reconcile(PopQueue& queue) {
@@ -258,7 +271,7 @@ bool PopTracker::Reconcile(PopQueue& queue) {
     // After a restart, slaves restore offsets that the master's table lost. The journal is more recent.
     if (*committed >= queue.committed_at_replay &&
         context_.service.env.clock().Monotonic() < restore_deadline_) {
-      context_.service.offsets.Commit(queue.key(), queue.committed);
+      (void)context_.service.offsets.Commit(queue.key(), queue.committed);
       return true;
     }
   }
@@ -296,8 +309,8 @@ void PopTracker::CommitOffsets() {
     queue->last_used_at = context_.service.env.clock().Monotonic();
     const int64_t oldest = queue->oldest();
     if (std::exchange(queue->committed, oldest) != oldest)
-      context_.service.offsets.Commit(queue->key(), oldest);
-    context_.service.offsets.RecordPull(queue->key(), oldest, queue->next);
+      (void)context_.service.offsets.Commit(queue->key(), oldest);
+    context_.service.offsets.RecordPop(queue->key(), queue->next, queue->in_flight_count);
   }
   queues_to_commit_.clear();
 }
@@ -418,13 +431,13 @@ void PopTracker::ReconcileAfterReplay(PopQueue& queue) {
   // TakePendingReset clears a reset left by an earlier deletion of the topic. It returns a value only for an
   // operator's reset, which must stay pending.
   if (const auto reset = offsets.TakePendingReset(queue.key(), 0)) {
-    offsets.Reset(queue.key(), *reset);
+    (void)offsets.Reset(queue.key(), *reset);
     return Drop(queue);
   }
   queue.committed_at_replay = offsets.Query(queue.key()).value_or(0);
   if (!AdvanceToCommitted(queue, queue.committed_at_replay)) return;
   queue.committed = queue.oldest();
-  if (!offsets.Commit(queue.key(), queue.committed)) Drop(queue);
+  if (!offsets.Commit(queue.key(), queue.committed).ok()) Drop(queue);
 }
 
 void PopTracker::BeginSnapshot() {

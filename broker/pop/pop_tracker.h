@@ -77,6 +77,7 @@ struct PopQueue {
   int64_t next = 0;  // The first offset that no pop has scanned.
   // All below `next`. Keyed by end offset, which does not change while acks arrive in order.
   std::map<int64_t, InFlightRun> in_flight{};
+  int32_t in_flight_count = 0;  // The number of messages in `in_flight`.
   std::set<int64_t>
       cancelled_copies{};    // Retry copies at or above `next` whose originals were acknowledged late.
   bool ordered = false;      // Whether the last pop was ordered.
@@ -129,9 +130,9 @@ class PopTracker final {
   const InFlightMessage* Find(const PopMessageRef& ref);
   // Like Find, but first applies any external change to the committed offset.
   PopQueue* FindReconciled(const OffsetKey& key);
-  // Like FindReconciled, but creates a missing queue at the committed offset. Returns null if the offset
-  // table is full.
-  PopQueue* FindOrCreate(const OffsetKey& key, PopStart start);
+  // Like FindReconciled, but creates a missing queue at the committed offset. `creator` and the errors are
+  // those of ConsumerOffsets::Commit.
+  Result<PopQueue*> FindOrCreate(const OffsetKey& key, PopStart start, std::string_view creator);
   const std::map<uint64_t, PopQueue>& queues() const { return queues_; }
   PopConsumers& consumers() { return consumers_; }
 
@@ -149,8 +150,9 @@ class PopTracker final {
   // Pass nullopt to mark the queue as unordered.
   void SetOrder(PopQueue& queue, std::optional<std::string_view> attempt_id);
 
-  // How many more messages this queue's group may have in flight.
-  size_t RemainingCapacity(const PopQueue& queue) const;
+  // How many more messages this queue's group may have in flight. kResourceExhausted if none.
+  Result<size_t> RemainingCapacity(const PopQueue& queue) const;
+  const NameMap<size_t>& size_by_group() const { return size_by_group_; }
   size_t size() const { return size_; }
   MonoTime next_due() const { return due_.empty() ? kNever : due_.begin()->first; }
   PopMessageRef first_due() const;

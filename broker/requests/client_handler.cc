@@ -62,14 +62,13 @@ Status ClientHandler::RegisterConsumer(const proto::HeartbeatData& heartbeat, co
                                        const ClientEntry& client) {
   // Like Apache's broker, register the client even if its group is unknown and cannot be created. Its pulls
   // then get SUBSCRIPTION_GROUP_NOT_EXIST.
-  bool notify = true;
   if (Status valid = CheckGroupName(data.group_name); !valid.ok()) return valid;
-  if (const GroupRef group = deps_.groups.FindOrCreate(data.group_name)) {
-    notify = group->notify_consumer_ids_changed_enable;
-    if (group->retry_queue_nums > 0) {
-      deps_.topics.CreateWithoutTemplate(RetryTopic(data.group_name), group->retry_queue_nums,
-                                         perm::kReadWrite, data.unit_mode ? topic_flag::kUnitSubscribed : 0);
-    }
+  const std::string& creator = client.peer->address();
+  if (const auto group = deps_.groups.FindOrCreate(data.group_name, creator);
+      group.ok() && (*group)->retry_queue_nums > 0) {
+    (void)deps_.topics.CreateWithoutTemplate(RetryTopic(data.group_name), (*group)->retry_queue_nums,
+                                             perm::kReadWrite,
+                                             data.unit_mode ? topic_flag::kUnitSubscribed : 0, creator);
   }
   const int32_t fingerprint = heartbeat.heartbeat_fingerprint;
   switch (heartbeat.without_sub ? deps_.clients.RegisterWithoutSubscriptions(data, client, fingerprint)
@@ -83,8 +82,10 @@ Status ClientHandler::RegisterConsumer(const proto::HeartbeatData& heartbeat, co
                                                       {"client", client.client_id},
                                                       {"peer", client.peer->remote().ToString()}});
       WarnIfFilterInvalid(data, client);
-      WakeParkedPulls(data);
-      if (notify) NotifyMembers(data.group_name);
+      // The new subscription may match messages that the old one skipped.
+      if (!BugInjected(Bug::kKeepOldFilter))
+        deps_.parked_requests.WakeMember(client.peer->id(), data.group_name);
+      notifier_.GroupChanged(data.group_name);
       return {};
     case ClientTable::Membership::kUnchanged:
       return {};
@@ -116,32 +117,15 @@ void ClientHandler::WarnIfFilterInvalid(const proto::ConsumerData& data, const C
   }
 }
 
-void ClientHandler::WakeParkedPulls(const proto::ConsumerData& data) const {
-  if (BugInjected(Bug::kKeepOldFilter)) return;
-  for (const SubscriptionData& subscription : data.subscription_data_set) {
-    deps_.parked_requests.WakeTopic(subscription.topic, data.group_name);
-  }
-}
-
-void ClientHandler::NotifyMembers(std::string_view group) const {
-  if (!deps_.options.Get()->notify_consumer_ids_changed_enable) return;
-  for (const auto& peer : deps_.clients.Members(group)) {
-    proto::Command notice = proto::MakeRequest(
-        proto::RequestCode::kNotifyConsumerIdsChanged,
-        proto::NotifyConsumerIdsChangedRequestHeader{.consumer_group = std::string(group), .rpc = {}});
-    peer->Oneway(std::move(notice));
-  }
-}
-
-void ClientHandler::EvictClientsIfOverBudget() const {
+void ClientHandler::EvictClientsIfOverBudget() {
   const ClientTable::Eviction eviction = deps_.clients.EvictLargestClients();
   for (const auto& peer : eviction.peers) {
     deps_.env.log().Warn(
         "client table is full; closing the connection whose groups and subscriptions use the most memory",
-        {{"peer", peer->remote().ToString()}, {"limit", limits::kClientsBytesMax}});
+        {{"peer", peer->remote().ToString()}, {"option", SpecOf(Limit::kClientMemory).option}});
     peer->Close();
   }
-  for (const std::string& group : eviction.changed_groups) NotifyMembers(group);
+  for (const std::string& group : eviction.changed_groups) notifier_.GroupChanged(group);
 }
 
 void ClientHandler::Unregister(net::ServerRequest request) {
@@ -150,21 +134,20 @@ void ClientHandler::Unregister(net::ServerRequest request) {
   const uint64_t peer = request.peer()->id();
   if (!header->producer_group.empty()) deps_.clients.RemoveProducer(header->producer_group, peer);
   if (!header->consumer_group.empty() && deps_.clients.RemoveConsumer(header->consumer_group, peer)) {
-    const GroupRef group = deps_.groups.Find(header->consumer_group);
-    if (group == nullptr || group->notify_consumer_ids_changed_enable) NotifyMembers(header->consumer_group);
+    notifier_.GroupChanged(header->consumer_group);
   }
   ReplyOk(request);
 }
 
 void ClientHandler::PeerClosed(const net::Peer& peer) {
-  for (const std::string& group : deps_.clients.RemovePeer(peer.id())) NotifyMembers(group);
+  for (const std::string& group : deps_.clients.RemovePeer(peer.id())) notifier_.GroupChanged(group);
 }
 
 void ClientHandler::Sweep() {
   const Millis timeout = deps_.options.Get()->channel_expired_timeout;
   for (const std::string& group : deps_.clients.RemoveExpired(timeout)) {
     deps_.env.log().Info("removed a client after a heartbeat timeout", {{"group", group}});
-    NotifyMembers(group);
+    notifier_.GroupChanged(group);
   }
   deps_.locks.Sweep();
 }
@@ -172,20 +155,20 @@ void ClientHandler::Sweep() {
 void ClientHandler::ListMembers(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetConsumerListByGroupRequestHeader>(request);
   if (!header) return;
-  proto::GetConsumerListByGroupResponseBody body;
-  body.consumer_id_list = deps_.clients.ClientIds(header->consumer_group);
-  if (body.consumer_id_list.empty()) {
+  Bytes body = deps_.clients.EncodedClientIds(header->consumer_group);
+  if (body.empty()) {
     return ReplyError(request, ResponseCode::kSystemError,
                       StrCat("no consumer for this group, ", header->consumer_group));
   }
-  ReplyBody(request, proto::EncodeBody(body));
+  request.Reply({.code = ResponseCode::kSuccess, .remark = {}, .ext = {}, .body = {std::move(body)}});
 }
 
 void ClientHandler::LockQueues(net::ServerRequest request) {
   const auto body = BodyOrReply<proto::LockBatchRequestBody>(request);
   if (!body) return;
   proto::LockBatchResponseBody reply;
-  reply.lock_ok_mq_set = deps_.locks.Lock(body->consumer_group, body->client_id, body->mq_set);
+  reply.lock_ok_mq_set =
+      deps_.locks.Lock(body->consumer_group, body->client_id, body->mq_set, request.peer()->address());
   ReplyBody(request, proto::EncodeBody(reply));
 }
 

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "broker/clients/client_table.h"
+#include "broker/clients/member_notifier.h"
 #include "broker/clients/parked_requests.h"
 #include "broker/clients/queue_locks.h"
 #include "broker/clients/request_filters.h"
@@ -28,6 +29,7 @@ class ClientHandler final {
     ClientTable& clients;
     QueueLocks& locks;
     ParkedRequests& parked_requests;
+    Executor& housekeeping;
   };
   explicit ClientHandler(Dependencies deps) : deps_(deps) {}
 
@@ -47,14 +49,13 @@ class ClientHandler final {
   // kNotFound: the heartbeat omitted the subscriptions, and the broker does not have them.
   Status RegisterConsumer(const proto::HeartbeatData& heartbeat, const proto::ConsumerData& data,
                           const ClientEntry& client);
-  void NotifyMembers(std::string_view group) const;
-  void EvictClientsIfOverBudget() const;
-  // Wakes the group's parked pulls: the new subscription may match messages that the old one skipped.
-  void WakeParkedPulls(const proto::ConsumerData& data) const;
+  void EvictClientsIfOverBudget();
   void WarnIfFilterInvalid(const proto::ConsumerData& data, const ClientEntry& client) const;
 
   Dependencies deps_;
   RequestFilters filters_{deps_.options};
+  MemberNotifier notifier_{
+      {deps_.env.clock(), deps_.housekeeping, deps_.options, deps_.groups, deps_.clients}};
 };
 
 }  // namespace orbitmq::broker

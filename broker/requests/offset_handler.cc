@@ -5,6 +5,7 @@
 
 #include "broker/durability/ack_gate.h"
 #include "common/base/strings.h"
+#include "common/message/limits.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
@@ -63,10 +64,9 @@ void OffsetHandler::Update(net::ServerRequest request) {
   if (topic == nullptr) {
     return ReplyError(request, ResponseCode::kTopicNotExist, StrCat("Topic ", header->topic, " not exist!"));
   }
-  // Apache accepts any queue id. OrbitMQ rejects nonexistent ids once the offset table is half full, so that
-  // a client cannot fill it with bogus ones.
-  const bool exists = header->queue_id >= 0 && header->queue_id < topic->config.read_queue_nums;
-  if (!exists && deps_.offsets.HalfFull()) {
+  // Apache accepts any queue id. OrbitMQ rejects those that no topic can have, which bounds a group's
+  // entries.
+  if (header->queue_id <= -limits::kQueuesPerTopicMax || header->queue_id >= limits::kQueuesPerTopicMax) {
     return ReplyError(request, ResponseCode::kInvalidParameter,
                       StrCat("queueId ", header->queue_id, " is illegal: topic ", header->topic, " has ",
                              topic->config.read_queue_nums, " read queues"));
@@ -86,8 +86,9 @@ void OffsetHandler::Update(net::ServerRequest request) {
         request, ResponseCode::kServiceNotAvailable,
         "a forwarded commit cannot move an offset back; refresh the route and send it to the master");
   }
-  if (!deps_.offsets.Commit(key, header->commit_offset)) {
-    return ReplyError(request, ResponseCode::kSystemError, std::string(kOffsetTableFull));
+  if (Status committed = deps_.offsets.Commit(key, header->commit_offset, request.peer()->address());
+      !committed.ok()) {
+    return ReplyError(request, ResponseCode::kSystemError, std::string(committed.text()));
   }
   if (deps_.journal == nullptr || request.command().oneway()) return ReplyOk(request);
   deps_.journal->WhenReplicated(key, [request = std::move(request)](const Result<Done>& replicated) mutable {

@@ -120,6 +120,7 @@ void PullHandler::Handle(net::ServerRequest request) {
               .is_tag_filter = IsTagExpression(header.expression_type),
               .sub_version = header.sub_version.value_or(0)};
   job.read.whole_batches = SplitsBatches(job.request.command());
+  job.read.peer = job.request.peer()->id();
   auto rejection = ValidateAndRefresh(job);
   if (!rejection && job.has_inline_filter) {
     rejection = SetFilter(filters_.Resolve(header.topic, header.subscription, header.expression_type), job);
@@ -130,7 +131,7 @@ void PullHandler::Handle(net::ServerRequest request) {
   const auto reset = deps_.offsets.TakePendingReset(key, header.queue_offset);
   if (!reset && (header.sys_flag & pull_flag::kCommitOffset) != 0 && header.commit_offset >= 0) {
     // The pull proceeds even if the commit is rejected. The consumer sees the error on its explicit commits.
-    (void)deps_.offsets.Commit(key, header.commit_offset);
+    (void)deps_.offsets.Commit(key, header.commit_offset, job.request.peer()->address());
   }
   if (reset) return RespondWithReset(std::move(job), *reset);
   Read(std::move(job));
@@ -152,12 +153,15 @@ std::optional<PullHandler::Rejection> PullHandler::CheckBroker(const BrokerOptio
 std::optional<PullHandler::Rejection> PullHandler::ValidateAndRefresh(PullJob& job) const {
   job.topic_change_count = deps_.parked_requests.topic_change_count();
   if (auto rejection = CheckBroker(*deps_.options.Get())) return rejection;
-  const GroupRef group = deps_.groups.FindOrCreate(job.group);
-  if (group == nullptr) {
-    return Rejection{ResponseCode::kSubscriptionGroupNotExist,
-                     StrCat("subscription group [", job.group, "] does not exist, ", net::kFaq),
-                     {}};
+  const Result<GroupRef> found = deps_.groups.FindOrCreate(job.group, job.request.peer()->address());
+  if (!found.ok()) {
+    return Rejection{
+        ResponseCode::kSubscriptionGroupNotExist,
+        WithLimitReason(StrCat("subscription group [", job.group, "] does not exist, ", net::kFaq),
+                        found.status()),
+        {}};
   }
+  const GroupRef& group = *found;
   if (!group->consume_enable) {
     return Rejection{ResponseCode::kNoPermission, StrCat("subscription group no permission, ", job.group),
                      kGroupForbidden};
@@ -231,11 +235,12 @@ void PullHandler::Read(PullJob job) {
   if (auto slice = deps_.reads.TryReadInMemory(job.read))
     return RespondOrPark(std::move(job), *std::move(slice));
   QueueRead read = job.read;
+  const std::shared_ptr<net::Peer> peer = job.request.peer();
   deps_.reads.ReadFromDisk(
-      std::move(read), [this, job = std::move(job)](Result<store::QueueSlice> slice) mutable {
+      std::move(read), peer->address(),
+      [this, job = std::move(job)](Result<store::QueueSlice> slice) mutable {
         if (slice.ok()) return RespondOrPark(std::move(job), *std::move(slice));
-        Reject(job.request,
-               {ResponseCode::kSystemBusy, "[OVERLOAD]system busy, start flow control for a while", {}});
+        Reject(job.request, {ResponseCode::kSystemBusy, net::BusyResponse(slice.status()).remark, {}});
       });
 }
 
@@ -249,7 +254,7 @@ void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
                                   {}});
     }
   }
-  const Decision decision = DecideResponse(job, *deps_.options.Get(), slice);
+  Decision decision = DecideResponse(job, *deps_.options.Get(), slice);
   const MonoTime now = deps_.env.clock().Monotonic();
   if (!decision.wait || !job.may_wait || now >= job.deadline) {
     return Respond(std::move(job), std::move(slice), decision);
@@ -258,17 +263,19 @@ void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
   // Many pulls may be parked. Their frames must not exhaust the memory budget for requests in progress.
   job.request.ReleaseFrame();
   const auto shared_job = std::make_shared<PullJob>(std::move(job));
-  if (!Park(shared_job)) Respond(std::move(*shared_job), std::move(slice), decision);
+  decision.not_parked = Park(shared_job);
+  if (!decision.not_parked.ok()) Respond(std::move(*shared_job), std::move(slice), decision);
 }
 
-bool PullHandler::Park(const std::shared_ptr<PullJob>& job) {
+Status PullHandler::Park(const std::shared_ptr<PullJob>& job) {
   ParkedRequests::Wait wait{.queue = job->read.queue,
                             .offset = job->read.offset,
                             .filter = job->read.filter,
                             .group = job->group,
                             .topic_change_count = job->topic_change_count,
                             .deadline = job->deadline,
-                            .peer = job->request.peer()->id()};
+                            .peer = job->request.peer()->id(),
+                            .holder = job->request.peer()->address()};
   auto wake = [this, job = job](ParkedRequests::Reason reason) { Wake(std::move(*job), reason); };
   auto message_arrived = [&queues = deps_.queues, queue = job->read.queue, offset = job->read.offset] {
     const auto range = queues.Range(queue);
@@ -350,15 +357,17 @@ void PullHandler::Respond(PullJob job, store::QueueSlice slice, const Decision& 
   header.topic_sys_flag = job.topic_sys_flag;
   header.group_sys_flag = job.group_sys_flag;
   deps_.offsets.RecordPull({job.group, job.read.queue.topic, job.read.queue.queue_id}, job.read.offset,
-                           slice.next_begin.value);
+                           slice.next_begin.value, job.request.peer()->address());
   if (slice.record_count > 0) {
     deps_.stats.RecordGet(job.read.queue.topic, job.group, slice.message_count,
                           static_cast<int64_t>(ChainBytes(slice.records)));
   } else {
     deps_.stats.RecordGetMiss();
   }
-  net::ReplyTyped(job.request, decision.code, header, std::string(StatusName(slice.status)),
-                  std::move(slice.records));
+  std::string remark(StatusName(slice.status));
+  if (decision.not_parked.code() == StatusCode::kResourceExhausted)
+    StrAppend(remark, "; ", decision.not_parked.text());
+  net::ReplyTyped(job.request, decision.code, header, std::move(remark), std::move(slice.records));
 }
 
 void PullHandler::RespondWithReset(PullJob job, int64_t offset) {

@@ -84,8 +84,8 @@ class PullHandler final {
   void Read(PullJob job);
   // Responds with the result of the read, or parks the pull.
   void RespondOrPark(PullJob job, store::QueueSlice slice);
-  // Returns false and leaves the job unchanged if too many requests are already parked.
-  bool Park(const std::shared_ptr<PullJob>& job);
+  // Leaves the job unchanged if it cannot be parked.
+  Status Park(const std::shared_ptr<PullJob>& job);
   // Resumes a parked pull.
   void Wake(PullJob job, ParkedRequests::Reason reason);
   // The response to send if the pull completes now. If `wait` is set, the pull should be parked instead, if
@@ -95,6 +95,7 @@ class PullHandler final {
     BrokerId suggested_broker = kMasterId;
     bool wait = false;
     std::optional<Duration> wait_max{};
+    Status not_parked{};  // Why the pull could not wait.
   };
   Decision DecideResponse(const PullJob& job, const BrokerOptions& options, store::QueueSlice& slice) const;
   void Respond(PullJob job, store::QueueSlice slice, const Decision& decision);

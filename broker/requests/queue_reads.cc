@@ -3,28 +3,29 @@
 
 #include <utility>
 
-#include "broker/config/limits.h"
-
 namespace orbitmq::broker {
 
-QueueReads::QueueReads(const SnapshotCell<BrokerOptions>& options, store::QueueReader& queues,
-                       std::vector<Executor*> readers)
-    : options_(options), queues_(queues), readers_(std::move(readers)) {}
+QueueReads::QueueReads(const Clock& clock, const SnapshotCell<BrokerOptions>& options,
+                       store::QueueReader& queues, const std::vector<Executor*>& readers,
+                       SharedLimit& queued_limit)
+    : options_(options), queues_(queues), queued_limit_(queued_limit) {
+  for (Executor* reader : readers) readers_.emplace_back(*reader, clock);
+}
 
 std::optional<store::QueueSlice> QueueReads::TryReadInMemory(const QueueRead& read) const {
   return queues_.ReadInMemory(read.queue, QueueOffset{read.offset}, LimitsOf(read), read.filter.get());
 }
 
-void QueueReads::ReadFromDisk(QueueRead read, Completion<store::QueueSlice> done) {
-  if (pending_disk_reads_.fetch_add(1, std::memory_order_relaxed) >= limits::kPendingDiskReadsMax) {
-    pending_disk_reads_.fetch_sub(1, std::memory_order_relaxed);
-    return done(Status(StatusCode::kBusy, "too many pending disk reads"));
-  }
-  Executor* reader = readers_[QueueKeyHash()(read.queue) % readers_.size()];
-  reader->Post([this, read = std::move(read), done = std::move(done)]() mutable {
-    pending_disk_reads_.fetch_sub(1, std::memory_order_relaxed);
-    done(queues_.Read(read.queue, QueueOffset{read.offset}, LimitsOf(read), read.filter.get()));
-  });
+void QueueReads::ReadFromDisk(QueueRead read, std::string_view holder, Completion<store::QueueSlice> done) {
+  auto slot = queued_limit_.Reserve(holder);
+  if (!slot.ok()) return done(slot.status());
+  FairQueue& reader = readers_[QueueKeyHash()(read.queue) % readers_.size()];
+  const uint64_t peer = read.peer;
+  reader.Post(peer,
+              [this, read = std::move(read), slot = *std::move(slot), done = std::move(done)]() mutable {
+                slot.Release();
+                done(queues_.Read(read.queue, QueueOffset{read.offset}, LimitsOf(read), read.filter.get()));
+              });
 }
 
 store::ReadLimits QueueReads::LimitsOf(const QueueRead& read) const {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -10,7 +9,9 @@
 #include "common/base/completion.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
+#include "common/env/fair_queue.h"
 #include "common/filter/message_filter.h"
+#include "common/limits/shared_limit.h"
 #include "store/api/message_store.h"
 
 namespace orbitmq::broker {
@@ -22,6 +23,7 @@ struct QueueRead {
   int32_t messages_max = 0;
   FilterRef filter{};          // Null matches every message.
   bool whole_batches = false;  // As in store::ReadLimits.
+  uint64_t peer = 0;           // The connection id.
 };
 
 // Reads queues for consumer requests. I/O threads must never wait for the disk, because they also serve other
@@ -33,22 +35,22 @@ class QueueReads final {
  public:
   // Requires at least one reader executor, all of which may block. `queues` and the readers must outlive this
   // object.
-  QueueReads(const SnapshotCell<BrokerOptions>& options, store::QueueReader& queues,
-             std::vector<Executor*> readers);
+  QueueReads(const Clock& clock, const SnapshotCell<BrokerOptions>& options, store::QueueReader& queues,
+             const std::vector<Executor*>& readers, SharedLimit& queued_limit);
 
-  // Never blocks. Returns nullopt if the messages may not be in memory.
+  // Never blocks. Returns nullopt if the messages may not be in memory, or the filter is expensive.
   std::optional<store::QueueSlice> TryReadInMemory(const QueueRead& read) const;
-  // Reads on an executor that may block, and calls `done` there. If limits::kPendingDiskReadsMax reads are
-  // already pending, calls `done` inline with kBusy.
-  void ReadFromDisk(QueueRead read, Completion<store::QueueSlice> done);
+  // Reads on an executor that may block, where connections take turns, and calls `done` there. If the limit
+  // rejects `holder`, the connection's address, calls `done` inline with that error.
+  void ReadFromDisk(QueueRead read, std::string_view holder, Completion<store::QueueSlice> done);
 
  private:
   store::ReadLimits LimitsOf(const QueueRead& read) const;
 
   const SnapshotCell<BrokerOptions>& options_;
   store::QueueReader& queues_;
-  const std::vector<Executor*> readers_;
-  std::atomic<int32_t> pending_disk_reads_{0};  // Number of queued disk reads.
+  std::vector<FairQueue> readers_;
+  SharedLimit& queued_limit_;
 };
 
 }  // namespace orbitmq::broker

@@ -40,7 +40,7 @@ struct ReplyHandler::PendingResponse {
   proto::SendMessageResponseHeader response_header{
       .msg_id = "0"};  // Clients require an id even if no copy is stored.
   MemoryBudget::Units requester_budget;
-  MemoryBudget::Units total_budget;
+  SharedLimit::Reservation total_budget;
 };
 
 void ReplyHandler::Handle(net::ServerRequest request) {
@@ -82,13 +82,14 @@ void ReplyHandler::Forward(const Header& header, const std::shared_ptr<PendingRe
   const size_t bytes = pending->request.command().body.size() + header.properties.size() +
                        header.producer_group.size() + kReplyOverheadBytes;
   auto requester_budget = requester->unconfirmed_reply_budget.TryTake(bytes);
-  auto total_budget = unconfirmed_reply_budget_.TryTake(bytes);
-  if (!requester_budget || !total_budget) {
-    return pending->Fail(
-        proto::ResponseCode::kSystemBusy,
-        StrCat("too many replies are not yet confirmed by ",
-               requester_budget ? std::string("their requesters") : name, "; try again later"));
+  if (!requester_budget) {
+    return pending->Fail(proto::ResponseCode::kSystemBusy,
+                         StrCat("too many replies are not yet confirmed by ", name, "; try again later"));
   }
+  auto total_budget =
+      deps_.unconfirmed_limit.Reserve(requester->peer->address(), static_cast<int64_t>(bytes));
+  if (!total_budget.ok())
+    return pending->Fail(proto::ResponseCode::kSystemBusy, std::string(total_budget.status().text()));
   pending->requester_budget = *std::move(requester_budget);
   pending->total_budget = *std::move(total_budget);
   requester->peer->Call(

@@ -6,10 +6,8 @@
 #include "broker/clients/requesters.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
-#include "broker/config/limits.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/stats/broker_stats.h"
-#include "common/base/memory_budget.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/rpc_server.h"
 #include "store/api/message_store.h"
@@ -34,6 +32,7 @@ class ReplyHandler final {
     const Requesters& requesters;
     store::LogAppender& log;
     BrokerStats& stats;
+    SharedLimit& unconfirmed_limit;
   };
   explicit ReplyHandler(Dependencies deps) : deps_(deps) {}
 
@@ -49,7 +48,6 @@ class ReplyHandler final {
                  const std::shared_ptr<PendingResponse>& pending);
 
   Dependencies deps_;
-  MemoryBudget unconfirmed_reply_budget_{limits::kRepliesBytesMax};
 };
 
 }  // namespace orbitmq::broker

@@ -53,10 +53,11 @@ void RetryRouter::Handle(net::ServerRequest request) {
   const auto header = HeaderOrReply<Header>(request);
   if (!header) return;
   const auto options = deps_.options.Get();
-  const GroupRef group = deps_.groups.FindOrCreate(header->group);
-  if (group == nullptr) {
+  const auto group = deps_.groups.FindOrCreate(header->group, request.peer()->address());
+  if (!group.ok()) {
     return ReplyError(request, ResponseCode::kSubscriptionGroupNotExist,
-                      StrCat("subscription group not exist, ", header->group, " ", net::kFaq));
+                      WithLimitReason(StrCat("subscription group not exist, ", header->group, " ", net::kFaq),
+                                      group.status()));
   }
   if (!perm::Writable(options->broker_permission)) {
     return ReplyError(request, ResponseCode::kNoPermission,
@@ -75,7 +76,7 @@ void RetryRouter::Handle(net::ServerRequest request) {
         request, ResponseCode::kSystemError,
         StrCat("look message by offset failed, ", header->offset, ": ", message.status().text()));
   }
-  auto destination = Route(*header, request.command().version, *message, *group);
+  auto destination = Route(*header, request.command().version, *message, **group);
   if (!destination.ok()) return ReplyBadRequest(request, destination.status());
   Resend(std::move(request), *header, *message, *std::move(destination));
 }
@@ -93,11 +94,9 @@ Result<RetryRouter::Destination> RetryRouter::Route(const Header& header, int32_
   Destination destination;
   const std::string name = RetryTopic(header.group);
   const int32_t sys_flag = header.unit_mode ? topic_flag::kUnitSubscribed : 0;
-  destination.topic =
-      deps_.topics.CreateWithoutTemplate(name, group.retry_queue_nums, perm::kReadWrite, sys_flag);
-  if (destination.topic == nullptr) {
-    return Status(StatusCode::kResourceExhausted, StrCat("topic[", name, "] not exist"));
-  }
+  auto topic = deps_.topics.CreateWithoutTemplate(name, group.retry_queue_nums, perm::kReadWrite, sys_flag);
+  if (!topic.ok()) return topic.status().Annotate(StrCat("topic[", name, "] not exist"));
+  destination.topic = *std::move(topic);
   // The topic may have been created before the group's number of retry queues was changed.
   const auto queue_count = static_cast<uint64_t>(ReadWriteQueueCount(destination.topic->config));
   Random random(queue_seed_.fetch_add(0x9E3779B97F4A7C15ULL, std::memory_order_relaxed));
@@ -109,9 +108,9 @@ Result<RetryRouter::Destination> RetryRouter::Route(const Header& header, int32_
 
 Result<RetryRouter::Destination> RetryRouter::DeadLetterDestination(std::string_view group) {
   const std::string name = DlqTopic(group);
-  TopicRef topic = deps_.topics.CreateWithoutTemplate(name, 1, perm::kReadWrite, 0);
-  if (topic == nullptr) return Status(StatusCode::kResourceExhausted, StrCat("topic[", name, "] not exist"));
-  return Destination{.topic = std::move(topic), .queue_id = 0, .delay_level = 0};
+  auto topic = deps_.topics.CreateWithoutTemplate(name, 1, perm::kReadWrite, 0);
+  if (!topic.ok()) return topic.status().Annotate(StrCat("topic[", name, "] not exist"));
+  return Destination{.topic = *std::move(topic), .queue_id = 0, .delay_level = 0};
 }
 
 std::optional<PutRejection> RetryRouter::BuildRetryMessage(const MessageView& message,

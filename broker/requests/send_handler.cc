@@ -18,6 +18,7 @@
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 #include "store/api/inner_batch.h"
+#include "store/queue/light_queues.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -147,11 +148,14 @@ void SendHandler::Handle(net::ServerRequest request) {
   const Header& header = *decoded;
   auto options = deps_.options.Get();
   if (auto rejection = CheckSend(header, request, *options)) return Reject(request, *std::move(rejection));
-  TopicRef topic = FindOrCreateTopic(header);
-  if (topic == nullptr) {
+  auto found = FindOrCreateTopic(header, *request.peer());
+  if (!found.ok()) {
     return Reject(request, {ResponseCode::kTopicNotExist,
-                            StrCat("topic[", header.topic, "] not exist, apply first please!", net::kFaq)});
+                            WithLimitReason(
+                                StrCat("topic[", header.topic, "] not exist, apply first please!", net::kFaq),
+                                found.status())});
   }
+  TopicRef topic = *std::move(found);
   if (deps_.topics.IsDurable(*topic))
     return RouteAndAppend(std::move(request), header, std::move(topic), std::move(options));
   // The topic is not on disk yet. Handle the request again when it is.
@@ -193,19 +197,38 @@ std::optional<PutRejection> SendHandler::CheckSend(const Header& header, const n
   return std::nullopt;
 }
 
-TopicRef SendHandler::FindOrCreateTopic(const Header& header) const {
+Result<TopicRef> SendHandler::FindOrCreateTopic(const Header& header, const net::Peer& producer) const {
   if (TopicRef found = deps_.topics.Find(header.topic)) return found;
   const bool retry = IsRetryTopic(header.topic);
   int32_t sys_flag = 0;
   if (header.unit_mode.value_or(false)) sys_flag = retry ? topic_flag::kUnitSubscribed : topic_flag::kUnit;
-  TopicRef created = deps_.topics.CreateForSend({.topic = std::string(header.topic),
-                                                 .default_topic = std::string(header.default_topic),
-                                                 .queue_nums = header.default_topic_queue_nums,
-                                                 .sys_flag = sys_flag});
-  if (created == nullptr && retry) {
-    created = deps_.topics.CreateWithoutTemplate(header.topic, 1, perm::kReadWrite, sys_flag);
+  auto created = deps_.topics.CreateForSend({.topic = std::string(header.topic),
+                                             .default_topic = std::string(header.default_topic),
+                                             .queue_nums = header.default_topic_queue_nums,
+                                             .sys_flag = sys_flag,
+                                             .creator = producer.address()});
+  if (created.ok() || !retry) return created;
+  return deps_.topics.CreateWithoutTemplate(header.topic, 1, perm::kReadWrite, sys_flag, producer.address());
+}
+
+std::optional<PutRejection> SendHandler::Admit(const PutMessage& message, const net::Peer& producer) const {
+  if (message.topic == names::kTransHalfTopic) {
+    // TransactionTracker reserves the slot when the half message is dispatched.
+    const Status admitted = deps_.limits[Limit::kOpenTransactions].CheckReserve(producer.address());
+    if (!admitted.ok()) return Rejection(ResponseCode::kSystemBusy, net::BusyResponse(admitted).remark);
   }
-  return created;
+  if (!message.system.light_queues || !deps_.options.Get()->enable_lmq) return std::nullopt;
+  const auto names = store::LightQueuesOf(message.properties);
+  if (!names.ok() || IsRetryTopic(message.topic) || IsDlqTopic(message.topic)) return std::nullopt;
+  const int64_t created = std::ranges::count_if(*names, [this](std::string_view name) {
+    return !deps_.store.Range({std::string(name), 0});
+  });
+  if (created == 0) return std::nullopt;
+  // The store enforces the exact limit, including queues whose first message has not been dispatched yet.
+  const Status admitted = deps_.limits[Limit::kLightQueues].AdmitCreation(
+      producer.address(), deps_.store.stats().topics_and_light_queues, created);
+  if (admitted.ok()) return std::nullopt;
+  return Rejection(ResponseCode::kLmqQuotaExceeded, std::string(admitted.text()));
 }
 
 void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& header, TopicRef topic,
@@ -228,7 +251,7 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   std::string unique_key(message.system.unique_key);
   if (unique_key.empty()) unique_key = unique_ids_.Next();
   message.properties = StoredProperties(header.properties, message.system, unique_key, *options);
-  if (auto rejection = RedirectRetry(header, request.command().version, message, topic)) {
+  if (auto rejection = RedirectRetry(header, request, message, topic)) {
     return Reject(request, *std::move(rejection));
   }
   if (topic->config.topic_filter_type == proto::TopicFilterType::kMultiTag) {
@@ -251,6 +274,7 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   std::span<const PutHook> hooks = kSendHooks;
   if (batch) hooks = kBatchHooks;
   if (auto rejection = RunPutHooks(hooks, message, deps_.put)) return Reject(request, *std::move(rejection));
+  if (auto rejection = Admit(message, *request.peer())) return Reject(request, *std::move(rejection));
   if (batch && IsRetryTopic(header.topic)) {
     return Reject(request, {ResponseCode::kMessageIllegal,
                             StrCat("batch request does not support retry group ", header.topic)});
@@ -258,7 +282,7 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   RecordDraft draft{.bytes = {}, .record_count = 0, .crc = RecordCrcOf(*pending.options)};
   const int32_t body_bytes_max = pending.options->max_message_size;
   if (batch) {
-    if (auto rejection = EncodeBatch(message, pending, draft)) {
+    if (auto rejection = EncodeBatch(message, *request.peer(), pending, draft)) {
       return Reject(request, *std::move(rejection));
     }
   } else if (!EncodeMessage(message, draft).ok()) {
@@ -287,28 +311,32 @@ PutMessage SendHandler::MessageOf(const Header& header, const net::ServerRequest
 // Handles a message that a client sends directly to a retry topic, which it does after a failed
 // CONSUMER_SEND_MSG_BACK. After the last retry, or if the group consumes in order, the message goes to the
 // dead-letter queue. As in Apache, the limit is compared with > here but with >= in RetryRouter.
-std::optional<PutRejection> SendHandler::RedirectRetry(const Header& header, int32_t version,
-                                                       PutMessage& message, TopicRef& topic) const {
+std::optional<PutRejection> SendHandler::RedirectRetry(const Header& header,
+                                                       const net::ServerRequest& request, PutMessage& message,
+                                                       TopicRef& topic) const {
   if (!IsRetryTopic(header.topic)) return std::nullopt;
   const std::string group(GroupOfRetryOrDlqTopic(header.topic));
-  const GroupRef config = deps_.groups.FindOrCreate(group);
-  if (config == nullptr) {
-    return Rejection(ResponseCode::kSubscriptionGroupNotExist,
-                     StrCat("subscription group not exist, ", group, " ", net::kFaq));
+  const auto config = deps_.groups.FindOrCreate(group, request.peer()->address());
+  if (!config.ok()) {
+    return Rejection(
+        ResponseCode::kSubscriptionGroupNotExist,
+        WithLimitReason(StrCat("subscription group not exist, ", group, " ", net::kFaq), config.status()));
   }
+  const int32_t version = request.command().version;
   const int32_t max_times =
-      RetryLimit(*config, version >= kVersionMaxReconsumeTimes ? header.max_reconsume_times : std::nullopt);
+      RetryLimit(**config, version >= kVersionMaxReconsumeTimes ? header.max_reconsume_times : std::nullopt);
   if (message.reconsume_times <= max_times && !deps_.locks.HasLockedQueue(group)) return std::nullopt;
-  TopicRef dlq = deps_.topics.CreateWithoutTemplate(DlqTopic(group), 1, perm::kReadWrite, 0);
-  if (dlq == nullptr) {
-    return Rejection(ResponseCode::kSystemError, StrCat("topic[", DlqTopic(group), "] not exist"));
+  auto dlq = deps_.topics.CreateWithoutTemplate(DlqTopic(group), 1, perm::kReadWrite, 0);
+  if (!dlq.ok()) {
+    return Rejection(ResponseCode::kSystemError,
+                     WithLimitReason(StrCat("topic[", DlqTopic(group), "] not exist"), dlq.status()));
   }
   deps_.stats.RecordDeadLetter(FindProperty(message.properties, property::kRetryTopic).value_or(header.topic),
                                group);
   SetDelayLevel(message, -1);
-  message.topic = dlq->config.topic_name;
+  topic = *std::move(dlq);
+  message.topic = topic->config.topic_name;
   message.queue_id = 0;
-  topic = std::move(dlq);
   return std::nullopt;
 }
 
@@ -340,8 +368,8 @@ std::string SendHandler::StoredProperties(std::string_view producer_properties,
 
 // Encodes each message of the batch with its own properties. The properties of the batch itself are not
 // stored. For a BatchCQ topic the batch is stored as a single record if possible.
-std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, PendingResponse& pending,
-                                                     RecordDraft& draft) const {
+std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, const net::Peer& producer,
+                                                     PendingResponse& pending, RecordDraft& draft) const {
   if ((message.sys_flag & sys_flag::kCompressed) != 0) {
     return Rejection(ResponseCode::kMessageIllegal,
                      "a compressed batch cannot be stored; send it uncompressed");
@@ -360,6 +388,7 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Pendin
     message.properties = entry.properties;
     message.system = ReadSystemProperties(entry.properties);
     if (auto rejection = RunPutHooks(kBatchEntryHooks, message, deps_.put)) return rejection;
+    if (auto rejection = Admit(message, producer)) return rejection;
     if (inner) continue;
     // All other properties are stored unchanged, as Apache's broker does.
     if (message.system.has_broker_only) RemoveProperty(message.properties, property::kCrc32);
@@ -395,7 +424,7 @@ void SendHandler::Append(net::ServerRequest request, QueueKey queue, RecordDraft
     deps_.stats.RecordPutFailure();
     Reject(request, RejectionOf(receipt.status(), deps_.options.Get()->max_message_size));
   };
-  deps_.log.Append(std::move(append));
+  deps_.store.Append(std::move(append));
 }
 
 void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,

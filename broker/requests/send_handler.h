@@ -13,6 +13,7 @@
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/stats/broker_stats.h"
+#include "common/limits/limit_registry.h"
 #include "common/message/message_id.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/rpc_server.h"
@@ -35,8 +36,9 @@ class SendHandler final {
     TopicTable& topics;
     GroupTable& groups;
     const QueueLocks& locks;
-    store::LogAppender& log;
+    store::MessageStore& store;
     BrokerStats& stats;
+    LimitRegistry& limits;
     PutContext put;
   };
   explicit SendHandler(Dependencies deps);
@@ -49,16 +51,18 @@ class SendHandler final {
 
   std::optional<PutRejection> CheckSend(const Header& header, const net::ServerRequest& request,
                                         const BrokerOptions& options) const;
-  TopicRef FindOrCreateTopic(const Header& header) const;
+  Result<TopicRef> FindOrCreateTopic(const Header& header, const net::Peer& producer) const;
+  // Checks the limits on open transactions and light queues for a message that has passed the hooks.
+  std::optional<PutRejection> Admit(const PutMessage& message, const net::Peer& producer) const;
   void RouteAndAppend(net::ServerRequest request, const Header& header, TopicRef topic,
                       std::shared_ptr<const BrokerOptions> options);
-  std::optional<PutRejection> RedirectRetry(const Header& header, int32_t version, PutMessage& message,
-                                            TopicRef& topic) const;
+  std::optional<PutRejection> RedirectRetry(const Header& header, const net::ServerRequest& request,
+                                            PutMessage& message, TopicRef& topic) const;
   PutMessage MessageOf(const Header& header, const net::ServerRequest& request) const;
   std::string StoredProperties(std::string_view producer_properties, const SystemProperties& system,
                                std::string_view unique_key, const BrokerOptions& options) const;
-  std::optional<PutRejection> EncodeBatch(PutMessage& message, PendingResponse& pending,
-                                          RecordDraft& draft) const;
+  std::optional<PutRejection> EncodeBatch(PutMessage& message, const net::Peer& producer,
+                                          PendingResponse& pending, RecordDraft& draft) const;
   void Append(net::ServerRequest request, QueueKey queue, RecordDraft draft, PendingResponse pending,
               store::Durability durability);
   void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt, PendingResponse& pending,

@@ -22,6 +22,9 @@ namespace {
 constexpr Duration kRetryMin = std::chrono::milliseconds(100);
 constexpr Duration kRetryMax = std::chrono::seconds(1);
 
+constexpr int64_t kTopicsPerPause = 1000;
+constexpr Duration kRegistrationPause = std::chrono::milliseconds(50);
+
 // The NameServer did not respond; it may still be starting.
 bool IsUnreachable(const Status& status) {
   return status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kUnknown;
@@ -57,10 +60,12 @@ std::vector<TopicMap> SplitTopics(TopicMap topics, size_t bytes_max) {
 RoutePublisher::RoutePublisher(Dependencies deps)
     : deps_(std::move(deps)),
       running_since_ms_(ToEpochMillis(deps_.env.clock().Wall())),
-      step_task_(deps_.loop, [this] {
-        RegisterAll();
-        return Progress::kIdle;
-      }) {
+      step_task_(deps_.loop,
+                 [this] {
+                   RegisterAll();
+                   return Progress::kIdle;
+                 }),
+      topics_changed_task_(deps_.loop, [this] { return RegisterChangedTopics(); }) {
   for (const Endpoint& endpoint : deps_.nameservers) targets_.emplace_back().endpoint = endpoint;
   deps_.rpc.OnConnectionClosed(
       lifetime_.Guard([this](const Endpoint& endpoint) { ConnectionClosed(endpoint); }));
@@ -119,6 +124,19 @@ void RoutePublisher::Heartbeat() {
   }
   heartbeat_ = deps_.loop.PostAt(deps_.env.clock().Monotonic() + options->broker_heartbeat_interval,
                                  [this] { Heartbeat(); });
+}
+
+Progress RoutePublisher::RegisterChangedTopics() {
+  const MonoTime now = deps_.env.clock().Monotonic();
+  if (now < next_topic_registration_) {
+    topic_registration_ = deps_.loop.PostAt(next_topic_registration_, [this] { TopicsChanged(); });
+    return Progress::kIdle;
+  }
+  topic_registration_.Cancel();
+  next_topic_registration_ =
+      now + kRegistrationPause * (static_cast<int64_t>(deps_.topics.size()) / kTopicsPerPause);
+  RegisterAll();
+  return Progress::kIdle;
 }
 
 void RoutePublisher::RegisterAll() {

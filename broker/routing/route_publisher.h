@@ -29,9 +29,9 @@ struct MasterAddresses {
 // broker on shutdown.
 //
 // Threads: Start, Publish, Unregister and the destructor on the given loop (or after it has stopped);
-// RegisterSoon from any thread. Invariants: (1) at most one registration per NameServer is in flight; a
-// change during that time triggers another one afterwards, so the latest topic table wins; (2) the topic
-// table is read when the request is built, never earlier; (3) nothing is registered before Start.
+// RegisterSoon and TopicsChanged from any thread. Invariants: (1) at most one registration per NameServer is
+// in flight; a change during that time triggers another one afterwards, so the latest topic table wins; (2)
+// the topic table is read when the request is built, never earlier; (3) nothing is registered before Start.
 //
 // If the topics do not fit into one frame, they are sent sequentially in parts. Apache's NameServers treat
 // each part as a set of changed topics, and process it only if its version differs from that of the previous
@@ -61,6 +61,9 @@ class RoutePublisher final {
   // Calls `first` once the first registration has succeeded or failed on every NameServer.
   void Start(Completion<Done> first);
   void RegisterSoon() { step_task_.Signal(); }
+  // Like RegisterSoon, but a large table is registered at most about every 50 ms per thousand topics, because
+  // each registration carries all of them.
+  void TopicsChanged() { topics_changed_task_.Signal(); }
   // Registers again, or starts registering if Start has not been called. Calls `done` on the loop once the
   // registration has succeeded or failed on every NameServer.
   void Publish(Completion<Done> done);
@@ -92,6 +95,7 @@ class RoutePublisher final {
   };
   bool AddRound(Completion<Done> done);
   void RegisterAll();
+  Progress RegisterChangedTopics();
   void Register(size_t index);
   void OnRegistrationCheck(size_t index, const Result<Done>& allowed);
   // One registration: a single request, or several if the topics do not fit into one frame.
@@ -123,6 +127,9 @@ class RoutePublisher final {
   Timer tick_;
   Timer heartbeat_;
   CoalescedTask step_task_;
+  MonoTime next_topic_registration_{};
+  Timer topic_registration_;
+  CoalescedTask topics_changed_task_;
   // Cancels the callbacks of calls that outlive this object.
   Lifetime lifetime_;
 };

@@ -21,6 +21,7 @@
 #include "broker/stats/broker_stats.h"
 #include "common/base/completion.h"
 #include "common/env/env.h"
+#include "common/limits/limit_registry.h"
 #include "common/metrics/exposition.h"
 #include "remoting/protocol/command.h"
 #include "remoting/rpc/rpc_server.h"
@@ -54,6 +55,7 @@ class MasterService {
     ConsumerOffsets& offsets;
     const ClientTable& clients;
     BrokerStats& stats;
+    LimitRegistry& limits;
   };
   // The dependencies of one service.
   struct Dependencies : Broker {

@@ -50,10 +50,10 @@ void BrokerStats::RecordPut(const TopicEntry& topic, const Stored& stored, Durat
     traffic.ingress = IngressOf(topic.config.topic_name);
   });
   std::call_once(cluster_put_once_, [&] { cluster_put_ = FindOrCreate("BROKER_PUT_NUMS", cluster_); });
-  if (traffic.messages != nullptr) traffic.messages->Count(stored.messages);
-  if (traffic.bytes != nullptr) traffic.bytes->Count(stored.bytes);
-  if (cluster_put_ != nullptr) cluster_put_->Count(stored.messages);
-  if (traffic.ingress == nullptr || stored.messages == 0) return;
+  traffic.messages->Count(stored.messages);
+  traffic.bytes->Count(stored.bytes);
+  cluster_put_->Count(stored.messages);
+  if (stored.messages == 0) return;
   TopicIngress::PerType& ingress = traffic.ingress->types[static_cast<size_t>(stored.type)];
   ingress.messages.Add(messages);
   ingress.bytes.Add(bytes);
@@ -63,8 +63,8 @@ void BrokerStats::RecordPut(const TopicEntry& topic, const Stored& stored, Durat
 std::shared_ptr<TopicIngress> BrokerStats::IngressOf(std::string_view topic) {
   MutexLock lock(mutex_);
   if (const auto found = ingress_.find(topic); found != ingress_.end()) return found->second;
-  if (ingress_.size() >= kItemsMax) return nullptr;
-  return ingress_.emplace(topic, std::make_shared<TopicIngress>()).first->second;
+  if (ingress_.size() >= kItemsMax) topic = kOtherKey;
+  return ingress_.try_emplace(std::string(topic), std::make_shared<TopicIngress>()).first->second;
 }
 
 std::map<std::string, std::shared_ptr<const TopicIngress>> BrokerStats::IngressByTopic() const {
@@ -80,10 +80,10 @@ void BrokerStats::RecordGet(std::string_view topic, std::string_view group, int6
   get_found_.Add();
   transferred_.Add(static_cast<uint64_t>(messages));
   const GroupTraffic traffic = TrafficOf(topic, group);
-  if (traffic.messages != nullptr) traffic.messages->Count(messages);
-  if (traffic.bytes != nullptr) traffic.bytes->Count(bytes);
+  traffic.messages->Count(messages);
+  traffic.bytes->Count(bytes);
   std::call_once(cluster_get_once_, [&] { cluster_get_ = FindOrCreate("BROKER_GET_NUMS", cluster_); });
-  if (cluster_get_ != nullptr) cluster_get_->Count(messages);
+  cluster_get_->Count(messages);
 }
 
 BrokerStats::GroupTraffic BrokerStats::TrafficOf(std::string_view topic, std::string_view group) {
@@ -93,11 +93,8 @@ BrokerStats::GroupTraffic BrokerStats::TrafficOf(std::string_view topic, std::st
     if (const auto found = groups_.find(key); found != groups_.end()) return found->second;
   }
   GroupTraffic traffic{FindOrCreate("GROUP_GET_NUMS", key), FindOrCreate("GROUP_GET_SIZE", key)};
-  // This map cannot grow beyond items_, so it needs no bound of its own.
-  if (traffic.messages != nullptr && traffic.bytes != nullptr) {
-    MutexLock lock(mutex_);
-    groups_.emplace(key, traffic);
-  }
+  MutexLock lock(mutex_);
+  if (groups_.size() < kItemsMax) groups_.emplace(key, traffic);
   return traffic;
 }
 
@@ -110,15 +107,15 @@ void BrokerStats::RecordDeadLetter(std::string_view topic, std::string_view grou
 }
 
 void BrokerStats::Count(std::string_view name, std::string_view key, int64_t value) {
-  if (const auto item = FindOrCreate(name, key)) item->Count(value);
+  FindOrCreate(name, key)->Count(value);
 }
 
 std::shared_ptr<StatsItem> BrokerStats::FindOrCreate(std::string_view name, std::string_view key) {
   std::string full = StrCat(name, '/', key);
   MutexLock lock(mutex_);
+  if (items_.size() >= kItemsMax && !items_.contains(full)) full = StrCat(name, '/', kOtherKey);
   const auto found = items_.find(full);
   if (found != items_.end()) return found->second;
-  if (items_.size() >= kItemsMax) return nullptr;
   auto item = std::make_shared<StatsItem>();
   item->snapshots.push_back({clock_.Monotonic(), 0, 0});
   item->hourly_snapshots.push_back(item->snapshots.front());

@@ -125,9 +125,9 @@ class BrokerStats final {
   RateSample TakeRateSample() const;
   std::optional<double> RateOver(Rate rate, Duration window) const ORBITMQ_REQUIRES(mutex_);
 
-  // Creates the item if needed. Returns null if there are too many items.
+  // These two create the item if needed.
   std::shared_ptr<StatsItem> FindOrCreate(std::string_view name, std::string_view key);
-  std::shared_ptr<TopicIngress> IngressOf(std::string_view topic);  // Null if there are too many.
+  std::shared_ptr<TopicIngress> IngressOf(std::string_view topic);
   // The counters of one group and topic; looked up once per pull.
   struct GroupTraffic {
     std::shared_ptr<StatsItem> messages;
@@ -140,7 +140,9 @@ class BrokerStats final {
                                                 const std::deque<StatsItem::Snapshot>& snapshots,
                                                 MonoTime now, Duration window);
 
+  // Further topics and groups are counted together under kOtherKey, so that the totals stay correct.
   static constexpr size_t kItemsMax = 100'000;
+  static constexpr std::string_view kOtherKey = "%OTHER%";
   const Clock& clock_;
   const std::string cluster_;
   Counter put_;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/strings.h"
 #include "common/message/names.h"
 
 namespace orbitmq::broker {
@@ -24,18 +25,20 @@ void DeletedUnreadCounter::Scan() {
   const bool is_master = deps_.options.Get()->broker_role != BrokerRole::kSlave;
   std::map<QueueKey, int64_t> queue_starts;
   std::map<std::string, int64_t> lost;
-  for (const auto& [key, queues] : deps_.offsets.All().offset_table) {
-    if (IsReviveGroup(SplitKey(key).group)) continue;
-    for (const auto& [id, committed] : queues) {
-      const QueueKey queue{std::string(SplitKey(key).topic), id};
+  deps_.offsets.table().ForEach([&](std::string_view group, std::string_view topic,
+                                    const TopicPositions& positions) {
+    if (IsReviveGroup(group)) return;
+    for (const QueuePosition& position : positions.queues) {
+      const QueueKey queue{std::string(topic), position.id};
       const auto range = deps_.store.Range(queue);
-      if (!range) continue;
+      if (!range || !position.committed) continue;
       queue_starts[queue] = range->min.value;
       const auto before = queue_starts_.find(queue);
-      const int64_t from = std::max(committed, before == queue_starts_.end() ? 0 : before->second);
-      if (is_master && scanned_ && range->min.value > from) lost[key] += range->min.value - from;
+      const int64_t from = std::max(*position.committed, before == queue_starts_.end() ? 0 : before->second);
+      if (is_master && scanned_ && range->min.value > from)
+        lost[StrCat(topic, '@', group)] += range->min.value - from;
     }
-  }
+  });
   queue_starts_ = std::move(queue_starts);
   scanned_ = true;
   if (lost.empty()) return;

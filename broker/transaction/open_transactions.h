@@ -18,6 +18,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/ids.h"
+#include "common/limits/shared_limit.h"
+#include "common/message/message_codec.h"
 
 namespace orbitmq::broker {
 
@@ -69,7 +71,9 @@ struct OpenTransaction {
   int32_t immunity_seconds =
       0;  // Seconds before the first check, as requested by the producer; 0 for the default.
   std::shared_ptr<TransactionContext> context{};
-  int32_t check_count = 0;  // The number of transaction checks sent.
+  HostAddress producer{};                  // The connection that sent the half message.
+  SharedLimit::Reservation reservation{};  // Against Limit::kOpenTransactions, in the producer's name.
+  int32_t check_count = 0;                 // The number of transaction checks sent.
   CheckOutcome last_check = CheckOutcome::kNone;
   // Replaces an earlier half message that was resumed, or checked by an Apache broker.
   bool reappended = false;

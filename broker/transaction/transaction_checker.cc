@@ -134,7 +134,7 @@ void TransactionChecker::SendCheck(const MessageView& message, OpenTransaction& 
 // Moves the message to TRANS_CHECK_MAX_TIME_TOPIC, where operators can find it, as Apache's broker does.
 void TransactionChecker::Discard(const MessageView& message, OpenTransaction& half) {
   const std::string topic(names::kTransCheckMaxTimeTopic);
-  if (deps_.topics.Find(topic) == nullptr) deps_.topics.CreateWithoutTemplate(topic, 1, perm::kReadWrite, 0);
+  (void)deps_.topics.CreateWithoutTemplate(topic, 1, perm::kReadWrite, 0);
   if (discard_log_throttle_.Allows(deps_.env.clock())) {
     deps_.env.log().Error(
         "discarding transactions that no producer resolved; their messages are in TRANS_CHECK_MAX_TIME_TOPIC",

@@ -91,6 +91,7 @@ class Recovery final {
   void AddHalf(int64_t offset, const MessageView& message) {
     OpenTransaction half = open_.FromRecord(offset, message.log_offset, message.store_time,
                                             message.properties, message.body_crc);
+    half.producer = message.born_host;
     const int32_t apache_checks = half.check_count;
     const auto first = FindProperty(message.properties, property::kTransactionPreparedQueueOffset);
     const bool reappended = apache_checks > 0 || first.has_value();

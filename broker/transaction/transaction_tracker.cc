@@ -78,7 +78,7 @@ Status TransactionTracker::Begin(const MasterTerm& term) {
       acting_master_ ? open_.RemoveWithoutOp(offset) : open_.End(offset);
       continue;
     }
-    metrics_.RecordOpened(half.context->topic);
+    CountAsOpen(half);
     const Duration immunity = ImmunityTime(half.immunity_seconds);
     const Duration age = deps_.env.clock().Wall() - half.stored;
     open_.Schedule(half, Now() + std::clamp(immunity - age, Duration{}, immunity));
@@ -111,7 +111,7 @@ void TransactionTracker::Arrived(const store::Arrival& arrival) {
     MutexLock lock(mutex_);
     first = arrivals_.halves.empty();
     arrivals_.halves.push_back({arrival.queue_offset.value, arrival.log_offset, arrival.store_time,
-                                arrival.body_crc, arrival.properties.size()});
+                                arrival.body_crc, arrival.born_host, arrival.properties.size()});
     arrivals_.properties += arrival.properties;
   }
   if (first) wake_();
@@ -121,12 +121,18 @@ Duration TransactionTracker::ImmunityTime(int32_t seconds) const {
   return std::max<Duration>(timeout_, std::chrono::seconds(seconds));
 }
 
+void TransactionTracker::CountAsOpen(OpenTransaction& half) {
+  half.reservation = deps_.limits[Limit::kOpenTransactions].ForceReserve(half.producer.ToString());
+  metrics_.RecordOpened(half.context->topic);
+}
+
 void TransactionTracker::AddNew(const NewHalf& half, std::string_view properties, MonoTime now) {
   OpenTransaction read =
       open_.FromRecord(half.offset, half.log_offset, half.stored, properties, half.body_crc);
+  read.producer = half.producer;
   read.due = now + ImmunityTime(read.immunity_seconds);
   OpenTransaction& added = open_.AddOutOfOrder(std::move(read));
-  metrics_.RecordOpened(added.context->topic);
+  CountAsOpen(added);
   if (recent_commits_.Covers(added)) {
     Remove(added, TransactionMetrics::End::kCommitted);
     wake_();
@@ -138,7 +144,7 @@ void TransactionTracker::OpenBeforeDispatch(const MessageView& half) {
   if (offset < dispatched_half_end_ || open_.Find(offset) != nullptr ||
       ended_before_dispatch_.contains(offset))
     return;
-  AddNew({offset, half.log_offset, half.store_time, half.body_crc}, half.properties, Now());
+  AddNew({offset, half.log_offset, half.store_time, half.body_crc, half.born_host}, half.properties, Now());
 }
 
 void TransactionTracker::ProcessArrivals() {

@@ -83,6 +83,7 @@ class TransactionTracker final {
     LogOffset log_offset;
     WallTime stored;
     uint32_t body_crc = 0;
+    HostAddress producer{};
     size_t properties_bytes = 0;
   };
   struct Arrivals {
@@ -101,6 +102,7 @@ class TransactionTracker final {
 
   Status Recover(const std::atomic<bool>& keep_running, OpenTransactions& open) const;
   void AddNew(const NewHalf& half, std::string_view properties, MonoTime now);
+  void CountAsOpen(OpenTransaction& half);
   void OnAppended(int64_t offset, bool stored);
   void Remove(OpenTransaction& half, TransactionMetrics::End how);
   void WriteOpMessage();

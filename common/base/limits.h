@@ -13,5 +13,6 @@ inline constexpr size_t kControllersMax = 7;          // Maximum size of a contr
 // Size limits for files that are read into memory in full. A larger file is an error.
 inline constexpr uint64_t kConfigFileBytesMax = uint64_t{1} << 20;
 inline constexpr uint64_t kTableFileBytesMax = uint64_t{256} << 20;  // config/*.json.
+inline constexpr uint64_t kOffsetsFileBytesMax = uint64_t{4} << 30;  // Except config/consumerOffset.json.
 
 }  // namespace orbitmq::limits

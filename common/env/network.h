@@ -55,6 +55,8 @@ class Listener {
   virtual ~Listener() = default;  // Stops accepting. Accepted connections stay open.
   // The address in use, with the real port if port 0 was requested.
   virtual const Endpoint& local() const = 0;
+  // Approximately how many connections the operating system allows this process.
+  virtual int64_t connections_max() const { return INT64_MAX; }
 };
 
 // Called on the new connection's executor, before any input.

@@ -7,6 +7,7 @@
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
 #include "namesrv/controller/supervisor.h"
+#include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/transport/port_check.h"
 
@@ -35,6 +36,7 @@ class ControllerProcess final : public Controller {
         options_(options),
         host_(std::move(host)),
         local_{host_.bind_address, peers.at(options.self_id).port},
+        limits_(std::make_shared<LimitRegistry>(LimitScope::kServer, host_.limits)),
         io_(env.NewExecutor({"ctl-io", ExecutorKind::kIo})),
         executor_(env.NewExecutor({"ctl-raft", ExecutorKind::kMayBlock})),
         rpc_(net::RpcClient::New(env,
@@ -59,19 +61,29 @@ class ControllerProcess final : public Controller {
     auto tls = net::NewServerTlsContext(host_.tls);
     if (!tls.ok()) return tls.status();
     if (Status s = consensus_.Open(); !s.ok()) return s;
-    server_ = net::RpcServer::New(
-        env_, {.listen = {local_}, .tls_mode = host_.tls.mode, .tls = *std::move(tls), .name = "controller"},
-        {io_.get()});
+    server_ = net::RpcServer::New(env_,
+                                  {.listen = {local_},
+                                   .tls_mode = host_.tls.mode,
+                                   .tls = *std::move(tls),
+                                   .limits = limits_,
+                                   .name = "controller"},
+                                  {io_.get()});
     AddHandlers();
     auto metrics = net::StartMetricsServer(
         env_, host_.metrics, {.host = host_.bind_address, .io = io_.get(), .worker = executor_.get()},
-        [this] { return RenderMetrics(); });
+        [this] {
+          Exposition scrape;
+          supervisor_.AddMetrics(scrape);
+          limits_->AddMetrics(scrape, {});
+          return scrape.Take();
+        });
     if (!metrics.ok()) return metrics.status();
     metrics_server_ = *std::move(metrics);
     executor_->Post([this] {
       consensus_.Start([this](const Result<Done>& probed) { probed_.set_value(probed.status()); });
     });
     if (Status s = server_->Start(); !s.ok()) return s;
+    limits_->StartMonitor(env_, *executor_);
     env_.log().Info("controller is listening",
                     {{"address", local_.ToString()}, {"name", options_.Get()->self_id}});
     return {};
@@ -89,11 +101,16 @@ class ControllerProcess final : public Controller {
  private:
   void AddHandlers() {
     using enum net::Action;
-    const auto add = [this](int32_t code, net::Action action, auto& part, auto method) {
-      server_->Handle({code, action}, executor_.get(),
-                      [&part, method](net::ServerRequest request) { (part.*method)(std::move(request)); });
+    // Raft messages and heartbeats are urgent: if they waited behind queries, the controller would lose its
+    // leadership or declare brokers dead.
+    constexpr auto kUrgent = net::Scheduling::kUrgent;
+    const auto add = [this](int32_t code, net::Action action, auto& part, auto method,
+                            net::Scheduling scheduling = net::Scheduling::kFair) {
+      server_->Handle(
+          {code, action}, executor_.get(),
+          [&part, method](net::ServerRequest request) { (part.*method)(std::move(request)); }, scheduling);
     };
-    add(RequestCode::kBrokerHeartbeat, kUpdate, supervisor_, &Supervisor::Heartbeat);
+    add(RequestCode::kBrokerHeartbeat, kUpdate, supervisor_, &Supervisor::Heartbeat, kUrgent);
     add(RequestCode::kControllerAlterSyncStateSet, kUpdate, supervisor_, &Supervisor::AlterSet);
     add(RequestCode::kControllerElectMaster, kUpdate, supervisor_, &Supervisor::ElectMaster);
     add(RequestCode::kControllerRegisterBroker, kUpdate, supervisor_, &Supervisor::RegisterBroker);
@@ -105,8 +122,9 @@ class ControllerProcess final : public Controller {
     add(RequestCode::kCleanBrokerData, kDelete, supervisor_, &Supervisor::CleanBrokers);
     add(RequestCode::kControllerGetNextBrokerId, kGet, supervisor_, &Supervisor::NextId);
     add(RequestCode::kControllerApplyBrokerId, kUpdate, supervisor_, &Supervisor::ApplyId);
-    add(RequestCode::kControllerHello, kGet, *this, &ControllerProcess::HandleHello);
-    add(RequestCode::kControllerRaft, kUpdate, *this, &ControllerProcess::HandleRaftMessage);
+    add(RequestCode::kControllerHello, kGet, *this, &ControllerProcess::HandleHello, kUrgent);
+    add(RequestCode::kControllerRaft, kUpdate, *this, &ControllerProcess::HandleRaftMessage, kUrgent);
+    add(RequestCode::kGetLimits, kGet, *this, &ControllerProcess::GetLimits);
     server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
       executor_->Post([this, connection = peer->id()] { supervisor_.PeerClosed(connection); });
     });
@@ -117,16 +135,13 @@ class ControllerProcess final : public Controller {
     const MonoTime now = env_.clock().Monotonic();
     if (now < next_metrics_) return;
     next_metrics_ = now + kMetricsEvery;
-    metrics_.Set(RenderMetrics());
-  }
-
-  std::string RenderMetrics() const {
-    Exposition scrape(static_cast<size_t>(host_.metrics.series_max));
+    Exposition scrape;
     supervisor_.AddMetrics(scrape);
-    return scrape.Take();
+    metrics_.Set(scrape.Take());
   }
 
   void Describe(net::ServerRequest request) { ReplyHeader(request, consensus_.Describe()); }
+  void GetLimits(net::ServerRequest request) { request.Reply(net::LimitsResponse(*limits_)); }
   void HandleHello(net::ServerRequest request) { ReplyHeader(request, consensus_.hello()); }
 
   void HandleRaftMessage(net::ServerRequest request) {
@@ -174,6 +189,7 @@ class ControllerProcess final : public Controller {
   std::promise<Status> probed_;
   SnapshotCell<std::string> metrics_;
   MonoTime next_metrics_;
+  const std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<Executor> io_;
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<net::RpcClient> rpc_;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/env/env.h"
+#include "common/limits/limit_table.h"
 #include "namesrv/controller/controller_options.h"
 #include "remoting/http/metrics_server.h"
 #include "remoting/rpc/server_options.h"
@@ -18,6 +19,7 @@ struct ControllerHost {
   std::string config_file;  // Where remote option changes are saved; empty = they last only until restart.
   net::TlsServerSettings tls;
   net::MetricsSettings metrics = net::MetricsSettings::OnPort(5559);
+  LimitOptions limits{};
 };
 // The mqcontroller options for bind_address and home.
 const OptionTable<ControllerHost>& ControllerHostTable();

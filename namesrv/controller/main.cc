@@ -34,7 +34,8 @@ Status Serve(process::FileLogger& log) {
   host.config_file = FLAGS_c;
   const OptionBinding tables[] = {ControllerOptionTable().Bind(options), ControllerHostTable().Bind(host),
                                   net::TlsServerOptionTable().Bind(host.tls),
-                                  net::MetricsOptionTable().Bind(host.metrics)};
+                                  net::MetricsOptionTable().Bind(host.metrics),
+                                  LimitOptionTable(LimitScope::kServer).Bind(host.limits)};
   const Status read = process::ReadOptions(env->files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, tables, log);
   if (!read.ok()) return read;
   if (FLAGS_p) {

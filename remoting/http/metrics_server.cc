@@ -23,8 +23,8 @@ const OptionTable<MetricsSettings>& MetricsOptionTable() {
                           "Port of the metrics endpoint. The default is 5558 for a NameServer and 5559 for a "
                           "standalone controller. 0 picks a free port and logs it."),
       IntOption<&S::series_max>("metricsOtelCardinalityLimit", {1, 10'000'000}, Reload::kNo,
-                                "Maximum number of time series per metric name. Further series are omitted, "
-                                "and the endpoint reports how many."),
+                                "Maximum number of time series per broker metric. The smallest are "
+                                "aggregated into one series with the label otel_metric_overflow."),
   });
   return table;
 }

@@ -18,7 +18,7 @@ struct MetricsSettings {
   MetricsExporter exporter = MetricsExporter::kDisable;
   std::string host;  // If empty, the server's listen address is used.
   int32_t port = 5557;
-  int32_t series_max = 50'000;
+  int32_t series_max = 2000;
 
   // The default settings with a different port.
   static MetricsSettings OnPort(int32_t port) {

@@ -5,19 +5,15 @@
 #include <chrono>
 
 #include "common/base/injected_bug.h"
-#include "remoting/protocol/frame_decoder.h"
 
 namespace orbitmq::net {
 namespace {
 
-// Backlogs up to these sizes are not counted. This bounds the uncounted unread responses of 65,536
-// connections at 256 MiB, and small requests never wait for large incomplete ones.
+// A backlog up to this size is not counted. This bounds the uncounted unread responses of 65,536 connections
+// at 256 MiB.
 constexpr size_t kUnsentOutputExemptBytes = size_t{4} << 10;
-constexpr size_t kPartialFrameExemptBytes = size_t{16} << 10;
 // A peer that reads at least this fast is never disconnected: topic lists and large pulls take time.
 constexpr uint64_t kMinReadBytesPerSecond = uint64_t{4} << 20;
-// A peer that sends at least this fast is never disconnected: many peers may share a slow link.
-constexpr uint64_t kMinSendBytesPerSecond = uint64_t{256} << 10;
 
 uint64_t BytesIn(Duration time, uint64_t per_second) {
   return per_second *
@@ -35,13 +31,6 @@ PeerBacklog::Usage PeerBacklog::UnsentOutputUsage(size_t pending) {
   const uint64_t since = read - std::min(read, age_start_position_);
   if (since >= BytesIn(age, kMinReadBytesPerSecond)) return {};
   return {reply_units_.bytes(), age};
-}
-
-PeerBacklog::Usage PeerBacklog::PartialFrameUsage() const {
-  if (partial_units_.bytes() == 0) return {};
-  const Duration age = clock_.Monotonic() - partial_since_;
-  if (partial_bytes_ >= BytesIn(age, kMinSendBytesPerSecond)) return {};
-  return {partial_units_.bytes(), age};
 }
 
 void PeerBacklog::TrackUnsentOutput(size_t pending) {
@@ -62,26 +51,6 @@ bool PeerBacklog::MustWaitForOutputToDrain(size_t pending) const {
   const size_t in_use = unsent_output_budget_.bytes_in_use();
   if (BugInjected(Bug::kSlowReaderBlocksAll) && in_use > unsent_output_budget_.bytes_max() / 16) return true;
   return in_use > unsent_output_budget_.bytes_max() && pending > kUnsentOutputExemptBytes;
-}
-
-// A large request reserves its full length up front, so two requests that hold reservations cannot deadlock.
-bool PeerBacklog::ReservePartialFrame(std::string_view partial) {
-  partial_bytes_ = partial.size();
-  if (partial.size() <= kPartialFrameExemptBytes || partial_units_.bytes() > 0) return true;
-  const size_t frame_bytes = proto::FrameBytes(partial);
-  auto units = partial_frame_budget_.TryTake(frame_bytes);
-  if (!units && partial_frame_budget_.bytes_in_use() == 0)
-    units = partial_frame_budget_.ForceTake(frame_bytes);
-  if (!units) return false;
-  partial_units_ = std::move(*units);
-  partial_since_ = clock_.Monotonic();
-  return true;
-}
-
-bool PeerBacklog::ReleasePartialFrame() {
-  if (partial_units_.bytes() == 0) return false;
-  partial_units_.Release();
-  return true;
 }
 
 }  // namespace orbitmq::net

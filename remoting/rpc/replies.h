@@ -30,6 +30,12 @@ inline Response BadRequestResponse(const Status& why) {
   return ErrorResponse(proto::ResponseCode::kSystemError, std::string(why.text()));
 }
 
+// For a request that a limit has rejected. The remark starts with Apache's text, which operators search for.
+inline Response BusyResponse(const Status& why) {
+  return ErrorResponse(proto::ResponseCode::kSystemBusy,
+                       "[OVERLOAD]system busy, start flow control for a while; " + std::string(why.text()));
+}
+
 inline Response BodyResponse(std::string body) {
   Response response;
   if (!body.empty()) response.body.emplace_back(std::move(body));

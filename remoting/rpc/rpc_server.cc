@@ -14,21 +14,23 @@ class RemotingServer final : public RpcServer {
  public:
   RemotingServer(Env& env, RpcServerOptions options, const std::vector<Executor*>& io)
       : core_(std::make_shared<ServerCore>(env, std::move(options), io)), io_(io) {
-    core_->budget.emplace(
-        MemoryBudget::Options{core_->options.total_bytes_max, 0, [weak = std::weak_ptr<ServerCore>(core_)] {
-                                if (const auto core = weak.lock()) OnMemoryAvailable(core);
-                              }});
+    core_->budget.emplace(MemoryBudget::Options{core_->CapacityOf(Limit::kRequestMemory), 0,
+                                                [weak = std::weak_ptr<ServerCore>(core_)] {
+                                                  if (const auto core = weak.lock()) OnMemoryAvailable(core);
+                                                }});
+    SetProbes();
   }
   ~RemotingServer() override { Shutdown({}); }
 
   void Handle(const RequestKind& kind, Executor* executor, RequestHandler handler,
-              size_t pending_max) override {
+              Scheduling scheduling) override {
     ORBITMQ_CHECK(!started_, "handlers must be registered before Start");
     auto entry = std::make_unique<ServerCore::Handler>();
     entry->kind = kind;
     entry->executor = executor;
     entry->handle = std::move(handler);
-    entry->pending_max = pending_max;
+    if (executor != nullptr && scheduling == Scheduling::kFair)
+      entry->queue = &core_->fair_queues.try_emplace(executor, *executor, core_->env.clock()).first->second;
     ORBITMQ_CHECK(core_->handlers.emplace(kind.code, std::move(entry)).second,
                   "duplicate handler for a request code");
   }
@@ -89,6 +91,31 @@ class RemotingServer final : public RpcServer {
   }
 
  private:
+  // The core owns the registry, and the registry may outlive the core, so the probes hold weak references.
+  void SetProbes() {
+    const auto with_core = [weak = std::weak_ptr(core_)](auto read) {
+      return [weak, read] {
+        const auto core = weak.lock();
+        return core == nullptr ? decltype(read(*core))() : read(*core);
+      };
+    };
+    core_->limits->SetProbe(
+        Limit::kRequestMemory,
+        {with_core([](ServerCore& core) { return static_cast<int64_t>(core.budget->bytes_in_use()); }),
+         with_core([](ServerCore& core) { return core.UsageByPeer(&ServerConnection::in_flight_bytes); })});
+    const auto largest_backlog = [](ServerCore& core) {
+      size_t bytes = 0;
+      for (const auto& shard : core.shards) {
+        bytes = std::max(
+            {bytes, shard->unsent_output_budget.bytes_in_use(), shard->partial_frames.unreserved_bytes()});
+      }
+      return static_cast<int64_t>(bytes);
+    };
+    core_->limits->SetProbe(Limit::kPeerBacklog, {with_core(largest_backlog), with_core([](ServerCore& core) {
+                                                    return core.UsageByPeer(&ServerConnection::backlog_bytes);
+                                                  })});
+  }
+
   Status ListenOn(const Endpoint& endpoint) {
     auto on_accept = std::make_shared<UniqueFunction<void(std::unique_ptr<Connection>)>>(
         [core = core_](std::unique_ptr<Connection> connection) {
@@ -100,6 +127,8 @@ class RemotingServer final : public RpcServer {
         });
     auto listener = core_->env.network().Listen({endpoint, io_}, std::move(on_accept));
     if (!listener.ok()) return listener.status();
+    SharedLimit& connections = (*core_->limits)[Limit::kConnections];
+    connections.set_capacity(std::min(connections.capacity(), (*listener)->connections_max()));
     local_endpoints_.push_back((*listener)->local());
     listeners_.push_back(std::move(*listener));
     return Status::Ok();

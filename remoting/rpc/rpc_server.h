@@ -10,6 +10,7 @@
 
 #include "common/base/memory_budget.h"
 #include "common/env/env.h"
+#include "common/limits/limit_registry.h"
 #include "common/message/message_codec.h"
 #include "remoting/protocol/command.h"
 #include "remoting/rpc/limits.h"
@@ -27,6 +28,8 @@ class Peer {
   virtual ~Peer() = default;
   virtual uint64_t id() const = 0;  // Unique in this process, never reused.
   virtual const Endpoint& remote() const = 0;
+  // remote() as text. It identifies the connection as the holder of a shared limit.
+  virtual const std::string& address() const = 0;
   // The address of remote() in record format; all zeros if remote() has no IP address.
   virtual const HostAddress& remote_host() const = 0;
   virtual const Endpoint& local() const = 0;
@@ -116,19 +119,24 @@ struct RpcServerOptions {
   // Limit on one connection's in-flight requests and responses. Above it, the server pauses reading from that
   // connection.
   size_t connection_bytes_max = limits::kConnectionBytesInFlightMax;
-  // Limit on fully received in-flight requests across all connections. Above it, the server pauses all
-  // reading.
-  size_t total_bytes_max = limits::kServerBytesInFlightMax;
-  // Limit per I/O executor on responses that peers have not read, and separately on partially received
-  // requests. Neither counts against total_bytes_max. Above the limit, the server closes the connection with
-  // the largest product of backlog size and age, but only once that age reaches peer_timeout.
-  size_t backlog_bytes_max = limits::kPeerBacklogBytesMax;
+  // The server enforces the limits of LimitScope::kServer and sets their probes. Null means the defaults.
+  std::shared_ptr<LimitRegistry> limits = {};
+  // How long a peer may stall before it can be disconnected for its backlog.
   Duration peer_timeout = std::chrono::milliseconds(limits::kPeerTimeoutMs);
-  size_t connections_max = limits::kConnectionsMax;
   std::string name = {};  // For logs: "broker", "namesrv".
   // Called on the connection's I/O executor before each request's handler, so it must not block. Calls may be
   // concurrent. If null, every request is allowed.
   RequestCheck check = {};
+};
+
+// How requests wait for a handler that has its own executor.
+enum class Scheduling : uint8_t {
+  // Connections take turns (FairQueue). Requests count against Limit::kQueuedRequests and are rejected with
+  // SYSTEM_BUSY (2) beyond it.
+  kFair,
+  // In arrival order and ahead of the kFair requests, limited only by request memory. For cheap requests
+  // between servers, which must not wait for clients and must not be reordered with OnPeerClosed.
+  kUrgent,
 };
 
 // The server side of the remoting protocol: decodes frames, finds the handler, sends replies.
@@ -139,6 +147,7 @@ struct RpcServerOptions {
 // 1. Every two-way request gets exactly one response frame, or its connection closes.
 // 2. A frame that cannot be decoded closes only its own connection. The peer and the reason are logged.
 // 3. An unknown code gets REQUEST_CODE_NOT_SUPPORTED (3) with the remark " request type N not supported".
+// 4. A connection yields its I/O executor after a few milliseconds, however many requests it has pipelined.
 class RpcServer {
  public:
   // `io` executors must be of kind kIo and outlive the server.
@@ -146,10 +155,9 @@ class RpcServer {
   virtual ~RpcServer() = default;
 
   // Routes requests of this kind to `handler`. If `executor` is null, the handler runs on the I/O executor
-  // and must not block. Otherwise at most `pending_max` requests queue for the executor; further ones are
-  // rejected immediately with SYSTEM_BUSY (2).
+  // and must not block.
   virtual void Handle(const RequestKind& kind, Executor* executor, RequestHandler handler,
-                      size_t pending_max = 10000) = 0;
+                      Scheduling scheduling = Scheduling::kFair) = 0;
   // `listener` is called on the connection's I/O executor when an accepted connection closes.
   virtual void OnPeerClosed(UniqueFunction<void(const std::shared_ptr<Peer>&)> listener) = 0;
   // Starts listening. Fails with kAlreadyExists, naming the port, if a port is in use. Afterwards

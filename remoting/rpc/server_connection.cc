@@ -11,12 +11,16 @@
 #include "remoting/protocol/frame_decoder.h"
 #include "remoting/protocol/limits.h"
 #include "remoting/rpc/limits.h"
+#include "remoting/rpc/replies.h"
 #include "remoting/transport/connection_router.h"
 
 namespace orbitmq::net {
 namespace {
 
 constexpr int kIdleTicksMax = 4;
+// How long one connection's requests may occupy the I/O executor. Ordinary pipelined requests need less, so
+// they are still read and answered in large batches.
+constexpr Duration kReadTimeSlice = std::chrono::milliseconds(10);
 
 HostAddress HostOf(const Endpoint& endpoint) {
   const auto host = ParseHostAddress(endpoint.host, endpoint.port);
@@ -44,10 +48,18 @@ ServerConnection::ServerConnection(std::shared_ptr<ServerCore> core, ServerShard
       remote_(connection_->remote()),
       local_(connection_->local()),
       remote_host_(HostOf(remote_)),
+      address_(remote_.ToString()),
       first_byte_received_(origin == Origin::kInProcess),
-      backlog_(core_->env.clock(), shard.unsent_output_budget, shard.partial_frame_budget) {}
+      backlog_(core_->env.clock(), shard.unsent_output_budget) {
+  const MutexLock lock(core_->mutex);
+  core_->all_connections.emplace(id_, this);
+}
 
 ServerConnection::~ServerConnection() {
+  {
+    const MutexLock lock(core_->mutex);
+    core_->all_connections.erase(id_);
+  }
   // Calls remain only if the executor was stopped before Detach could fail them.
   for (auto& [opaque, call] : calls_) shard_.deadlines.Remove(*call);
 }
@@ -56,12 +68,12 @@ void ServerConnection::Accept(const std::shared_ptr<ServerCore>& core, ServerSha
                               std::unique_ptr<Connection> connection, Origin origin) {
   CHECK_ON(shard.io);
   if (shard.closing) return;
-  if (core->connection_count.load(std::memory_order_relaxed) >= core->options.connections_max) {
+  auto slot = (*core->limits)[Limit::kConnections].Reserve(connection->remote().host);
+  if (!slot.ok()) {
     if (core->MayLog())
-      core->env.log().Warn("rejected a connection: connection limit reached",
-                           {{"server", core->options.name},
-                            {"peer", connection->remote().ToString()},
-                            {"max", core->options.connections_max}});
+      core->env.log().Warn("rejected a connection", {{"server", core->options.name},
+                                                     {"peer", connection->remote().ToString()},
+                                                     {"reason", slot.status().text()}});
     return;
   }
   core->connection_count.fetch_add(1, std::memory_order_relaxed);
@@ -69,6 +81,7 @@ void ServerConnection::Accept(const std::shared_ptr<ServerCore>& core, ServerSha
       core->options.tls_mode != TlsMode::kDisabled)
     connection = NewConnectionRouter(std::move(connection));
   auto accepted = std::make_shared<ServerConnection>(core, shard, std::move(connection), origin);
+  accepted->connection_slot_ = *std::move(slot);
   shard.connections.emplace(accepted->id_, accepted);
   accepted->connection_->Start(accepted.get());
 }
@@ -109,6 +122,8 @@ ServerConnection::SniffResult ServerConnection::SniffFirstByte(char first) {
 
 size_t ServerConnection::ReadFrames(std::string_view input) {
   size_t consumed = 0;
+  const Clock& clock = core_->env.clock();
+  const MonoTime slice_end = clock.Monotonic() + kReadTimeSlice;
   while (!closed() && !paused_) {
     auto frame = proto::NextFrame(input.substr(consumed), limits::kFrameBytesMax);
     if (!frame.ok()) {
@@ -117,12 +132,16 @@ size_t ServerConnection::ReadFrames(std::string_view input) {
     }
     if (!frame->has_value()) {
       // Partial frames count against a budget too, so a peer cannot use them to pin memory.
-      ReservePartialFrameOrPause(input.substr(consumed));
+      OnPartialFrame(input.substr(consumed));
+      return consumed;
+    }
+    if (consumed > 0 && clock.Monotonic() >= slice_end) {
+      Yield();
       return consumed;
     }
     MemoryBudget::Units units;
     if (!Admit((*frame)->frame_bytes, units)) return consumed;
-    ReleasePartialFrame();
+    ReleasePartialFrame(PartialFrames::Outcome::kCompleted);
     consumed += (*frame)->frame_bytes;
     if (const Status status = OnFrame(**frame, std::move(units)); !status.ok())
       Drop(status.Annotate("bad frame header"));
@@ -130,12 +149,31 @@ size_t ServerConnection::ReadFrames(std::string_view input) {
   return consumed;
 }
 
+void ServerConnection::Yield() {
+  paused_ = true;
+  connection_->PauseReading();
+  (void)io().Post([self = shared_from_this()] { self->ResumeAfterMemoryAvailable(); });
+}
+
+// Whether the frame would fit only into the part of the server's budget that is reserved for other
+// connections.
+bool ServerConnection::ExceedsFairShare(size_t frame_bytes) const {
+  const auto used = static_cast<int64_t>(core_->budget->bytes_in_use());
+  const auto amount = static_cast<int64_t>(frame_bytes);
+  const SharedLimit& limit = (*core_->limits)[Limit::kRequestMemory];
+  return used + amount <= limit.capacity() &&
+         amount > limit.Available({address_, used, static_cast<int64_t>(in_flight_bytes_.load())});
+}
+
 // Returns whether the server may process the next frame. If not, pauses reading until memory is available.
 bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& units) {
   const size_t pending = connection_->PendingBytes();
   const size_t used = in_flight_bytes_.load(std::memory_order_relaxed) + pending;
-  if ((used > 0 && used + frame_bytes > core_->options.connection_bytes_max) ||
+  const bool exceeds_share = ExceedsFairShare(frame_bytes);
+  if (exceeds_share) (*core_->limits)[Limit::kRequestMemory].CountRejection();
+  if ((used > 0 && used + frame_bytes > core_->options.connection_bytes_max) || exceeds_share ||
       backlog_.MustWaitForOutputToDrain(pending)) {
+    next_frame_bytes_ = frame_bytes;
     PauseForConnectionLimit();
     return false;
   }
@@ -150,17 +188,37 @@ bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& units) {
   return true;
 }
 
-void ServerConnection::ReservePartialFrameOrPause(std::string_view partial) {
-  if (backlog_.ReservePartialFrame(partial)) return;
-  paused_ = true;
-  connection_->PauseReading();
-  shard_.waiting_frames.push_back({weak_from_this(), proto::FrameBytes(partial)});
-  shard_.ScheduleBacklogCheck(core_);
+void ServerConnection::OnPartialFrame(std::string_view partial) {
+  partial_bytes_.store(partial.size(), std::memory_order_relaxed);
+  if (!shard_.partial_frames.Update(*this, partial_frame_, partial)) {
+    paused_ = true;
+    connection_->PauseReading();
+  }
+  if (shard_.partial_frames.contended()) shard_.ScheduleBacklogCheck(core_);
 }
 
-void ServerConnection::ReleasePartialFrame() {
-  if (!backlog_.ReleasePartialFrame() || shard_.waiting_frames.empty()) return;
-  (void)io().Post([core = core_, shard = &shard_] { shard->ResumeWaitingFrames(); });
+void ServerConnection::ReleasePartialFrame(PartialFrames::Outcome outcome) {
+  partial_bytes_.store(0, std::memory_order_relaxed);
+  shard_.partial_frames.Remove(partial_frame_, outcome);
+}
+
+void ServerConnection::TrackUnsentOutput() {
+  const size_t pending = connection_->PendingBytes();
+  unsent_bytes_.store(pending, std::memory_order_relaxed);
+  backlog_.TrackUnsentOutput(pending);
+}
+
+size_t ServerConnection::backlog_bytes() const {
+  if (closed()) return 0;
+  return std::max(unsent_bytes_.load(std::memory_order_relaxed),
+                  partial_bytes_.load(std::memory_order_relaxed));
+}
+
+void ServerConnection::DropForBacklog(const Status& why) {
+  SharedLimit& limit = (*core_->limits)[Limit::kPeerBacklog];
+  limit.CountRejection();
+  Drop({why.code(), StrCat(why.text(), ", and the limit ", limit.spec().name, " is reached (",
+                           limit.spec().option, ")")});
 }
 
 void ServerConnection::PauseForConnectionLimit() {
@@ -172,6 +230,7 @@ void ServerConnection::PauseForConnectionLimit() {
 }
 
 void ServerConnection::PauseForServerBudget() {
+  (*core_->limits)[Limit::kRequestMemory].CountRejection();
   paused_ = true;
   connection_->PauseReading();
   shard_.waiting_for_memory.push_back(weak_from_this());
@@ -181,7 +240,7 @@ void ServerConnection::MaybeResume() {
   if (closed() || !over_connection_limit_.load()) return;
   const size_t pending = connection_->PendingBytes();
   const size_t used = in_flight_bytes_.load() + pending;
-  if ((used > 0 && used > core_->options.connection_bytes_max / 2) ||
+  if ((used > 0 && used > core_->options.connection_bytes_max / 2) || ExceedsFairShare(next_frame_bytes_) ||
       backlog_.MustWaitForOutputToDrain(pending))
     return;
   over_connection_limit_.store(false);
@@ -213,6 +272,8 @@ Status ServerConnection::OnFrame(const proto::FrameView& frame, MemoryBudget::Un
 }
 
 void ServerConnection::OnRequest(proto::CommandView view, size_t frame_bytes, MemoryBudget::Units units) {
+  frame_bytes =
+      std::max(frame_bytes, core_->options.connection_bytes_max / limits::kConnectionRequestsInFlightMax);
   in_flight_bytes_.fetch_add(frame_bytes, std::memory_order_relaxed);
   const int32_t code = view.code;
   auto rep = std::make_unique<ServerRequest::Rep>(shared_from_this(), std::move(view), frame_bytes,
@@ -234,22 +295,20 @@ void ServerConnection::OnRequest(proto::CommandView view, size_t frame_bytes, Me
     handler.handle(ServerRequest(std::move(rep)));
     return;
   }
-  if (handler.pending.fetch_add(1, std::memory_order_relaxed) >= handler.pending_max) {
-    handler.pending.fetch_sub(1, std::memory_order_relaxed);
-    ServerRequest::Rep::Respond(
-        std::move(rep),
-        {proto::ResponseCode::kSystemBusy, "[OVERLOAD]system busy, start flow control for a while", {}, {}});
-    return;
+  SharedLimit::Reservation slot;
+  if (handler.queue != nullptr) {
+    auto reserved = (*core_->limits)[Limit::kQueuedRequests].Reserve(address_);
+    if (!reserved.ok()) return ServerRequest::Rep::Respond(std::move(rep), BusyResponse(reserved.status()));
+    slot = *std::move(reserved);
   }
-  rep->queued_for_handler = &handler;
   rep->Retain();
-  ServerRequest::Rep* const waiting = rep.get();
-  // Post fails only when the executor has stopped. Then the request is destroyed, which sends an error reply.
-  (void)handler.executor->Post([request = ServerRequest(std::move(rep)), waiting, &handler]() mutable {
-    waiting->queued_for_handler = nullptr;
-    handler.pending.fetch_sub(1, std::memory_order_relaxed);
+  // If the executor has stopped, the request is destroyed, which sends an error reply.
+  Task run = [request = ServerRequest(std::move(rep)), slot = std::move(slot), &handler]() mutable {
+    slot.Release();
     handler.handle(std::move(request));
-  });
+  };
+  if (handler.queue != nullptr) return handler.queue->Post(id_, std::move(run));
+  (void)handler.executor->Post(std::move(run));
 }
 
 void ServerConnection::OnResponse(const proto::CommandView& view) {
@@ -354,7 +413,7 @@ void ServerConnection::Send(BytesChain frame) {
   }
   backlog_.RecordWritten(ChainBytes(frame));
   connection_->Write(std::move(frame));
-  backlog_.TrackUnsentOutput(connection_->PendingBytes());
+  TrackUnsentOutput();
   if (shard_.unsent_output_budget.bytes_in_use() > shard_.unsent_output_budget.bytes_max())
     shard_.ScheduleBacklogCheck(core_);
 }
@@ -362,7 +421,7 @@ void ServerConnection::Send(BytesChain frame) {
 void ServerConnection::OnDrained() {
   if (closed()) return;
   active_ = true;
-  backlog_.TrackUnsentOutput(connection_->PendingBytes());
+  TrackUnsentOutput();
   MaybeResume();
 }
 
@@ -401,8 +460,9 @@ void ServerConnection::Drop(const Status& why) {
 void ServerConnection::Detach() {
   const auto self = shared_from_this();
   closed_.store(true, std::memory_order_release);
-  ReleasePartialFrame();
+  ReleasePartialFrame(PartialFrames::Outcome::kAbandoned);
   backlog_.ReleaseUnsentOutput();
+  connection_slot_.Release();
   // Destroyed in a later task, because one of the connection's own functions may be running now.
   (void)io().Post([self, dead = std::move(connection_)]() mutable { dead.reset(); });
   auto calls = std::exchange(calls_, {});
@@ -412,6 +472,7 @@ void ServerConnection::Detach() {
   }
   shard_.connections.erase(id_);
   core_->connection_count.fetch_sub(1, std::memory_order_relaxed);
+  core_->limits->ForgetCreator(address_);
   if (core_->on_peer_closed) core_->on_peer_closed(self);
   if (shard_.closing && shard_.connections.empty()) core_->ShardClosed(shard_);
 }

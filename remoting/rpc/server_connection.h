@@ -17,10 +17,11 @@
 
 namespace orbitmq::net {
 
-// One accepted connection. Threads: the methods of Peer, SendFromAnyThread and OnFrameFreed from any thread,
-// the rest on the shard's executor.
+// One accepted connection. Threads: the methods of Peer, SendFromAnyThread, OnFrameFreed, in_flight_bytes and
+// backlog_bytes from any thread, the rest on the shard's executor.
 class ServerConnection final : public Peer,
                                public ConnectionEvents,
+                               public PartialFrames::Reader,
                                public std::enable_shared_from_this<ServerConnection> {
  public:
   // An in-process connection needs no TLS and is never closed for being idle.
@@ -34,6 +35,7 @@ class ServerConnection final : public Peer,
 
   uint64_t id() const override { return id_; }
   const Endpoint& remote() const override { return remote_; }
+  const std::string& address() const override { return address_; }
   const HostAddress& remote_host() const override { return remote_host_; }
   const Endpoint& local() const override { return local_; }
   bool closed() const override { return closed_.load(std::memory_order_acquire); }
@@ -53,16 +55,17 @@ class ServerConnection final : public Peer,
   void SendFromAnyThread(std::string frame);
   // Called, from any thread, when a request frame of this size has been freed.
   void OnFrameFreed(size_t bytes);
-  void ResumeAfterMemoryAvailable();
+  bool paused() const override { return paused_; }
+  void ResumeAfterMemoryAvailable() override;
+  void DropForBacklog(const Status& why) override;
+  size_t in_flight_bytes() const { return in_flight_bytes_.load(std::memory_order_relaxed); }
+  // Unread responses or an incomplete request, whichever is larger.
+  size_t backlog_bytes() const;
   void CloseAfterFlush();
   // One step of the idle check. Closes the connection after four steps without traffic.
   void Tick();
 
   PeerBacklog::Usage UnsentOutputUsage() { return backlog_.UnsentOutputUsage(connection_->PendingBytes()); }
-  // Returns zero while the server has paused reading.
-  PeerBacklog::Usage PartialFrameUsage() {
-    return paused_ ? PeerBacklog::Usage() : backlog_.PartialFrameUsage();
-  }
   // Resumes reading if it was paused for this connection's own limit and its usage has since dropped.
   void MaybeResume();
   // Closes the connection immediately. Logs `why` unless it is OK.
@@ -75,8 +78,11 @@ class ServerConnection final : public Peer,
   SniffResult SniffFirstByte(char first);
   size_t ReadFrames(std::string_view input);
   bool Admit(size_t frame_bytes, MemoryBudget::Units& units);
-  void ReservePartialFrameOrPause(std::string_view partial);
-  void ReleasePartialFrame();
+  bool ExceedsFairShare(size_t frame_bytes) const;
+  void OnPartialFrame(std::string_view partial);
+  void ReleasePartialFrame(PartialFrames::Outcome outcome);
+  void TrackUnsentOutput();
+  void Yield();
   void PauseForConnectionLimit();
   void PauseForServerBudget();
   Status OnFrame(const proto::FrameView& frame, MemoryBudget::Units units);
@@ -93,6 +99,8 @@ class ServerConnection final : public Peer,
   const Endpoint remote_;
   const Endpoint local_;
   const HostAddress remote_host_;
+  const std::string address_;
+  SharedLimit::Reservation connection_slot_;
   std::atomic<bool> closed_{false};
   Mutex outbox_mutex_;
   std::string outbox_ ORBITMQ_GUARDED_BY(outbox_mutex_);  // If not empty, a FlushOutbox is scheduled.
@@ -103,6 +111,10 @@ class ServerConnection final : public Peer,
   bool active_ = true;
   int idle_ticks_ = 0;
   PeerBacklog backlog_;
+  PartialFrames::FrameId partial_frame_ = PartialFrames::kNoFrame;
+  size_t next_frame_bytes_ = 0;  // The size of the frame for which reading is paused.
+  std::atomic<size_t> unsent_bytes_{0};
+  std::atomic<size_t> partial_bytes_{0};
   Opaque next_opaque_ = 1;
   std::unordered_map<Opaque, std::unique_ptr<PendingCall>> calls_;
 };
@@ -131,8 +143,6 @@ class ServerRequest::Rep final {
   MemoryBudget::Units units;
   std::unique_ptr<char[]> retained;
   std::vector<proto::ExtEntry> retained_ext;
-  // The handler whose `pending` counts this request; null if none does.
-  ServerCore::Handler* queued_for_handler = nullptr;
   bool responded = false;
   ReplyGate* gate = nullptr;
   int64_t log_offset = 0;

@@ -10,7 +10,9 @@
 
 #include "common/base/memory_budget.h"
 #include "common/base/mutex.h"
+#include "common/env/fair_queue.h"
 #include "remoting/protocol/command_codec.h"
+#include "remoting/rpc/partial_frames.h"
 #include "remoting/rpc/rpc_server.h"
 #include "remoting/transport/deadline_wheel.h"
 
@@ -22,27 +24,21 @@ struct ServerCore;
 
 // The server state that belongs to one I/O executor. Threads: that executor.
 struct ServerShard final {
-  ServerShard(Env& env, const RpcServerOptions& options, Executor& executor);
+  ServerShard(ServerCore& core, Executor& executor);
   // Resumes the connections that are waiting for the server-wide budget.
   void ResumeAfterMemoryAvailable();
-  void ResumeWaitingFrames();
   // Runs CheckBacklogs periodically for as long as the peer backlog exceeds its limit.
   void ScheduleBacklogCheck(const std::shared_ptr<ServerCore>& core);
-  // Closes the connections with the largest and oldest backlogs until enough memory is free.
   void CheckBacklogs(ServerCore& core);
+  // Closes the connections with the largest and oldest unread responses until enough memory is free.
+  void DropSlowReaders(ServerCore& core);
   Executor& io;
   DeadlineWheel deadlines;  // The deadlines of calls to peers.
   std::map<uint64_t, std::shared_ptr<ServerConnection>> connections;
   MemoryBudget unsent_output_budget;  // Replies that peers have not read.
-  MemoryBudget partial_frame_budget;  // Partially received frames.
+  PartialFrames partial_frames;
   // Connections that are waiting for the server-wide budget.
   std::vector<std::weak_ptr<ServerConnection>> waiting_for_memory;
-  // A partially received frame that is waiting for capacity in `partial_frame_budget`.
-  struct WaitingFrame {
-    std::weak_ptr<ServerConnection> connection;
-    size_t bytes = 0;
-  };
-  std::vector<WaitingFrame> waiting_frames;
   bool backlog_check_scheduled = false;
   Timer backlog_timer;
   proto::CommandDecoder decoder;  // Shared by all connections, so that idle ones need no memory for decoding.
@@ -58,17 +54,21 @@ struct ServerCore final {
     RequestKind kind;
     Executor* executor = nullptr;
     RequestHandler handle;
-    size_t pending_max = 0;
-    std::atomic<size_t> pending{0};
+    FairQueue* queue = nullptr;  // Only with an executor and Scheduling::kFair.
   };
 
   ServerCore(Env& environment, RpcServerOptions settings, const std::vector<Executor*>& io);
   // Rate-limits log lines per second, so that peers cannot fill the disk.
   bool MayLog();
   void ShardClosed(ServerShard& shard);
+  size_t CapacityOf(Limit limit) const { return static_cast<size_t>((*limits)[limit].capacity()); }
+  // The connections for which `bytes` is not zero, by address.
+  LimitUsage UsageByPeer(size_t (ServerConnection::*bytes)() const);
 
   Env& env;
   const RpcServerOptions options;
+  const std::shared_ptr<LimitRegistry> limits;
+  std::map<Executor*, FairQueue> fair_queues;
   std::vector<std::unique_ptr<ServerShard>> shards;
   std::unordered_map<int32_t, std::unique_ptr<Handler>> handlers;
   UniqueFunction<void(const std::shared_ptr<Peer>&)> on_peer_closed;
@@ -77,6 +77,8 @@ struct ServerCore final {
   std::atomic<uint64_t> next_id{1};
 
   Mutex mutex;
+  // Every ServerConnection that exists, for UsageByPeer.
+  std::map<uint64_t, const ServerConnection*> all_connections ORBITMQ_GUARDED_BY(mutex);
   Completion<Done> shutdown_done ORBITMQ_GUARDED_BY(mutex);
   size_t shards_open ORBITMQ_GUARDED_BY(mutex) = 0;
   int64_t log_second ORBITMQ_GUARDED_BY(mutex) = 0;

@@ -105,7 +105,6 @@ void ServerRequest::Abandon() {
 }
 
 ServerRequest::Rep::~Rep() {
-  if (queued_for_handler != nullptr) queued_for_handler->pending.fetch_sub(1, std::memory_order_relaxed);
   units.Release();
   connection().OnFrameFreed(frame_bytes);
 }

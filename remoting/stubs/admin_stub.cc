@@ -221,6 +221,10 @@ void AdminStub::GetRuntimeStats(const Endpoint& to, Duration timeout, Completion
   Invoke(rpc_, to, BareRequest(RequestCode::kGetBrokerRuntimeInfo), timeout, std::move(done));
 }
 
+void AdminStub::GetLimits(const Endpoint& to, Duration timeout, Completion<proto::LimitList> done) {
+  Invoke(rpc_, to, BareRequest(RequestCode::kGetLimits), timeout, std::move(done));
+}
+
 void AdminStub::GetTimerMetrics(const Endpoint& to, Duration timeout,
                                 Completion<proto::TimerMetricsSerializeWrapper> done) {
   Invoke(rpc_, to, BareRequest(RequestCode::kGetTimerMetrics), timeout, std::move(done));

@@ -112,6 +112,8 @@ class AdminStub final {
 
   // ---- broker
   void GetRuntimeStats(const Endpoint& to, Duration timeout, Completion<proto::KVTable> done);
+  // Works with brokers, NameServers and controllers. Apache's servers do not support it.
+  void GetLimits(const Endpoint& to, Duration timeout, Completion<proto::LimitList> done);
   void GetTimerMetrics(const Endpoint& to, Duration timeout,
                        Completion<proto::TimerMetricsSerializeWrapper> done);
   void ViewStats(const Endpoint& to, const proto::ViewBrokerStatsDataRequestHeader& header, Duration timeout,

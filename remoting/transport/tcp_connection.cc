@@ -164,14 +164,17 @@ void TcpConnection::ReadOnce() {
   } else {
     capacity -= leftover_.size;
   }
-  const ssize_t got = recv(socket_.fd(), start + leftover_.size, capacity, 0);
+  // Deliver buffered input before reading more. Otherwise the buffer would grow without bound for a consumer
+  // that pauses often.
+  const bool redeliver = std::exchange(redeliver_, false) && leftover_.size > 0;
+  const ssize_t got = redeliver ? 0 : recv(socket_.fd(), start + leftover_.size, capacity, 0);
   if (got < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR) {
     Fail(SocketError(StatusCode::kUnavailable, "connection with " + remote_.ToString() + " failed", errno));
     return;
   }
   const size_t fresh = got > 0 ? static_cast<size_t>(got) : 0;
-  if (got == 0) eof_ = true;
-  if (fresh > 0 || (std::exchange(redeliver_, false) && leftover_.size > 0)) {
+  if (got == 0 && !redeliver) eof_ = true;
+  if (fresh > 0 || redeliver) {
     const size_t size = leftover_.size + fresh;
     if (into_scratch && leftover_.size > 0) std::memcpy(start, leftover_.memory.get(), leftover_.size);
     bool destroyed = false;

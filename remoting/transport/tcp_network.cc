@@ -305,6 +305,7 @@ class TcpListener final : public Listener {
       : acceptor_(std::move(acceptor)), local_(std::move(local)) {}
   ~TcpListener() override { acceptor_->Stop(); }
   const Endpoint& local() const override { return local_; }
+  int64_t connections_max() const override { return DescriptorsForConnections(); }
 
  private:
   std::shared_ptr<Acceptor> acceptor_;

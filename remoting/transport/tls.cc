@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -227,11 +228,16 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   }
   void ResumeReading() override {
     if (!std::exchange(paused_, false)) return;
-    raw_->ResumeReading();
-    if (decrypted_.empty()) return;
-    // Input that was decrypted before the pause is delivered now, in a separate task, never inside this call.
+    if (decrypted_.empty()) return raw_->ResumeReading();
+    // Input that was decrypted before the pause is delivered in a separate task, never inside this call, and
+    // before more is read, so that it cannot pile up.
     (void)executor().Post(lifetime_.Guard([this] {
-      if (!paused_ && !failed_) Deliver();
+      if (paused_ || failed_) return;
+      const Lifetime::Watch lifetime = lifetime_.watch();
+      Deliver();
+      if (lifetime.expired() || paused_) return;
+      if (end_reason_) return FailLater(*end_reason_);
+      raw_->ResumeReading();
     }));
   }
   void CloseAfterFlush() override {
@@ -290,6 +296,8 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   BytesChain early_writes_;  // Data written before the handshake completed.
   size_t early_bytes_ = 0;
   std::string decrypted_;  // Decrypted, but not consumed yet.
+  // Set if the session ended while reading was paused. The consumer gets the remaining input first.
+  std::optional<std::string> end_reason_;
   uint64_t cipher_bytes_ = 0;
   uint64_t plaintext_bytes_ = 0;
   mutable std::deque<EncryptedChunk> encrypted_chunks_;
@@ -318,7 +326,12 @@ size_t TlsConnection::OnInput(std::string_view input) {
   if (lifetime.expired()) return input.size();
   // Some records, such as key updates, require a response.
   SendCipherText();
-  if (!open) FailLater(Reason());
+  if (open) return input.size();
+  if (paused_ && !decrypted_.empty()) {
+    end_reason_ = Reason();
+  } else {
+    FailLater(Reason());
+  }
   return input.size();
 }
 

@@ -236,6 +236,7 @@ struct Arrival {
   WallTime store_time;
   std::string_view properties;
   uint32_t body_crc = 0;
+  HostAddress born_host{};
   // Set for an inner batch. queue_offset is then that of its last message, and tags_code and properties do
   // not describe the inner messages.
   bool batch = false;
@@ -332,8 +333,10 @@ class MessageStore : public LogAppender, public QueueReader {
     int64_t append_count = 0;
     int64_t append_bytes = 0;
     int64_t append_queue_bytes = 0;
-    int64_t append_rejected = 0;  // Rejected with kBusy.
-    int64_t segment_waits = 0;    // How often the log had to wait for its next segment.
+    int64_t append_rejected = 0;          // Rejected with kBusy.
+    int64_t append_rejected_full = 0;     // Of these, because the queue had no capacity.
+    int64_t topics_and_light_queues = 0;  // Those that have had messages.
+    int64_t segment_waits = 0;            // How often the log had to wait for its next segment.
     int64_t flush_count = 0;
     int64_t dispatch_behind_bytes = 0;
     int64_t segment_count = 0;

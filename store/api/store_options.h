@@ -46,7 +46,7 @@ struct StoreOptions {
   // waitTimeMillsInSendQueue: new appends are rejected once the oldest queued append has waited longer. The
   // limit is up to ten times higher while the queue has spare capacity (see AppendQueue).
   Duration append_queue_age_max = std::chrono::milliseconds(200);
-  int64_t append_queue_bytes_max = static_cast<int64_t>(limits::kAppendQueueBytesMax);
+  int64_t append_queue_bytes_max = int64_t{64} << 20;  // maxAppendQueueBytes
   // Writes pause while queues and index lag the log by more than this.
   int64_t dispatch_behind_bytes_max = static_cast<int64_t>(limits::kDispatchBehindBytesMax);
   Duration retention = std::chrono::hours(72);  // fileReservedTime
@@ -61,6 +61,7 @@ struct StoreOptions {
   // Records within this distance of the log's end are returned by reference, without a copy. They were just
   // written, so they are in the page cache.
   int64_t reference_bytes = int64_t{256} << 20;
+  bool remove_expired_light_queues = false;                 // removeExpiredLmqFiles
   Duration queue_flush_interval = std::chrono::seconds(1);  // flushIntervalConsumeQueue
   Duration checkpoint_interval = std::chrono::seconds(5);   // Bounds the recovery scan.
   Duration clean_interval = std::chrono::seconds(10);       // cleanResourceInterval
@@ -73,8 +74,8 @@ struct StoreOptions {
   Duration replica_timeout = std::chrono::seconds(3);  // slaveTimeout
   std::vector<Duration> delay_levels;  // messageDelayLevel; for delivery times in the schedule topic
   bool light_queues = false;           // enableLmq
-  size_t topics_and_light_queues_max = limits::kTopicsAndLightQueuesMax;
-  int64_t batch_queue_file_units = 300000;  // mapperFileSizeBatchConsumeQueue / 46
+  size_t topics_and_light_queues_max = 200'000;  // maxLightQueues
+  int64_t batch_queue_file_units = 300000;       // mapperFileSizeBatchConsumeQueue / 46
   // Whether a topic has queue.type=BatchCQ. Recovery and dispatch call it for each new queue. Null = no batch
   // topics.
   std::function<bool(std::string_view topic)> is_batch_topic{};

@@ -7,6 +7,7 @@ namespace orbitmq::store {
 
 int64_t& QueueOffsets::Next(const QueueKey& queue) {
   std::vector<Entry>& queues = topics_[queue.topic];
+  if (queues.empty()) ++topic_count_;
   // Queue n is nearly always at index n.
   const auto at = static_cast<size_t>(std::max(0, queue.queue_id));
   if (at < queues.size() && queues[at].id == queue.queue_id) return queues[at].next;

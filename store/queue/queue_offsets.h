@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <unordered_map>
@@ -20,10 +21,13 @@ class QueueOffsets final {
   QueueOffset Allocate(const QueueKey& queue, int64_t count);
   // Undoes the allocation of the last `count` offsets, whose records could not be written.
   void RollBack(const QueueKey& queue, int64_t count) { Next(queue) -= count; }
-  void RemoveTopic(const std::string& topic) { topics_.erase(topic); }
-  void Clear() { topics_.clear(); }
+  void RemoveTopic(const std::string& topic) { topic_count_ -= topics_.erase(topic); }
+  void Clear() {
+    topics_.clear();
+    topic_count_ = 0;
+  }
   bool Has(const std::string& topic) const { return topics_.contains(topic); }
-  size_t topic_count() const { return topics_.size(); }
+  size_t topic_count() const { return topic_count_.load(std::memory_order_relaxed); }  // Threads: any.
 
  private:
   struct Entry {
@@ -34,6 +38,7 @@ class QueueOffsets final {
   int64_t& Next(const QueueKey& queue);
 
   std::unordered_map<std::string, std::vector<Entry>> topics_;  // Each vector is sorted by id.
+  std::atomic<size_t> topic_count_{0};
 };
 
 }  // namespace orbitmq::store

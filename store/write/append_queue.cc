@@ -69,6 +69,7 @@ void AppendQueue::Push(AppendRequest&& request) {
     accepted =
         !closed && has_capacity && within_age_limit &&
         pending_count_.load(std::memory_order_relaxed) < static_cast<int64_t>(limits::kAppendQueueCountMax);
+    if (!has_capacity) rejected_full_count_.fetch_add(1, std::memory_order_relaxed);
     if (accepted) {
       pending_count_.fetch_add(1, std::memory_order_acq_rel);
       bytes_.fetch_add(bytes, std::memory_order_relaxed);
@@ -107,11 +108,11 @@ void AppendQueue::Reject(AppendRequest& pending, MonoTime oldest, MonoTime now) 
   const std::string_view prefix =
       old ? "[TIMEOUT_CLEAN_QUEUE]broker busy, start flow control for a while, period in queue: "
           : "[OVERLOAD]system busy, start flow control for a while, period in queue: ";
-  const std::string text =
-      StrCat(prefix, waited_ms, "ms, size of queue: ", pending_count_.load(std::memory_order_relaxed),
-             ", bytes in queue: ", bytes(), ", slow stage: ", NameOf(slow.stage), " for ",
-             MillisOf(slow.took), "ms (limits: ", MillisOf(limit), "ms, ", limits::kAppendQueueCountMax,
-             " messages, ", deps_.options.append_queue_bytes_max, " bytes)");
+  const std::string text = StrCat(
+      prefix, waited_ms, "ms, size of queue: ", pending_count_.load(std::memory_order_relaxed),
+      ", bytes in queue: ", bytes(), ", slow stage: ", NameOf(slow.stage), " for ", MillisOf(slow.took),
+      "ms (limits: ", MillisOf(limit), "ms, ", limits::kAppendQueueCountMax, " messages, ",
+      deps_.options.append_queue_bytes_max, " bytes); see waitTimeMillsInSendQueue and maxAppendQueueBytes");
   pending.done(Status(StatusCode::kBusy, text).WithReason(Reason::kFlowControl));
 }
 

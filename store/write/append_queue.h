@@ -55,6 +55,7 @@ class AppendQueue final {
   bool drained() const { return pending_count_.load(std::memory_order_acquire) == 0; }
   // The size of the appends that are queued or being written.
   int64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  int64_t rejected_full_count() const { return rejected_full_count_.load(std::memory_order_relaxed); }
   int64_t rejected_count() const { return rejected_count_.load(std::memory_order_relaxed); }
   bool waits_for_segment() const { return waits_for_segment_.load(); }
   // How often the log had to wait for its next segment.
@@ -82,6 +83,7 @@ class AppendQueue final {
   std::atomic<int64_t> bytes_{0};
   std::atomic<int64_t> pending_count_{0};
   std::atomic<int64_t> rejected_count_{0};
+  std::atomic<int64_t> rejected_full_count_{0};
   std::atomic<int64_t> segment_waits_{0};
   std::atomic<MonoTime> oldest_in_batch_{kNever};
   std::atomic<bool> waits_for_segment_{false};

@@ -227,6 +227,7 @@ Status Dispatcher::DispatchOne(const MessageView& record) {
                       .store_time = record.store_time,
                       .properties = record.properties,
                       .body_crc = record.body_crc,
+                      .born_host = record.born_host,
                       .batch = IsInnerBatch(record.sys_flag)});
   };
   if (result->entered_queue) announce(record.topic, record.queue_id, record.queue_offset);

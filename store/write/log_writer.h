@@ -53,6 +53,7 @@ class LogWriter final {
   WriteResult WriteSome(std::span<AppendRequest> batch, MonoTime now);
 
   QueueOffsets& offsets() { return offsets_; }
+  size_t topic_count() const { return offsets_.topic_count(); }  // Threads: any.
 
   int64_t append_count() const { return append_count_.load(std::memory_order_relaxed); }
   int64_t append_bytes() const { return append_bytes_.load(std::memory_order_relaxed); }

@@ -34,10 +34,11 @@ struct OffsetPropertyEncoder {
       QueueKey queue{std::string(name), 0};
       if (request.if_too_many_queues == IfTooManyQueues::kReject &&
           offsets.topic_count() >= options.topics_and_light_queues_max && !offsets.Has(queue.topic)) {
-        return Status(StatusCode::kResourceExhausted,
-                      StrCat("cannot create the light message queue ", Printable(name),
-                             ": the store already has ", offsets.topic_count(),
-                             " topics and light queues; delete some (deleteTopic)"))
+        return Status(
+                   StatusCode::kResourceExhausted,
+                   StrCat("cannot create the light message queue ", Printable(name),
+                          ": the store already has ", offsets.topic_count(),
+                          " topics and light queues (maxLightQueues); delete some with mqadmin deleteTopic"))
             .WithReason(Reason::kLightQueueQuota);
       }
       const QueueOffset offset = offsets.Allocate(queue, deferred ? 0 : 1);

@@ -53,7 +53,9 @@ orbitmq_test(NAME broker_features_test
   SRCS
     broker_fixture.cc
     clients/request_filters_test.cc
+    clients/member_notifier_test.cc
     metadata/derived_topics_test.cc
+    metadata/table_journal_test.cc
     pop/apache_revive_log_test.cc
     pop/pop_model_test.cc
     pop/pop_restart_test.cc
@@ -62,6 +64,7 @@ orbitmq_test(NAME broker_features_test
     requests/assignment_test.cc
     requests/dead_letters_test.cc
     service/retention_hold_test.cc
+    shared_limits_test.cc
     timer/timer_rate_limiter_test.cc
     timer/timers_test.cc
   DEPS broker namesrv sim remoting protocol store common)

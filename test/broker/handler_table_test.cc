@@ -181,6 +181,7 @@ const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetEndedTransactions, SampleWithoutHeader},
     {Code::kGetOpenTransactions, SampleWithoutHeader},
     {Code::kGetExpiredQueues, SampleWithoutHeader},
+    {Code::kGetLimits, SampleWithoutHeader},
     {Code::kSendMessageV2, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},
     {Code::kSendReplyMessage, Sample<proto::SendMessageRequestHeader>},
     {Code::kSendReplyMessageV2, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},

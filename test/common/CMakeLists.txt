@@ -27,6 +27,7 @@ orbitmq_test(
     base/time_text_test.cc
     config/config_test.cc
     env/async_test.cc
+    env/fair_queue_test.cc
     env/lifetime_test.cc
     env/log_test.cc
     env/posix_file_system_test.cc
@@ -34,6 +35,7 @@ orbitmq_test(
     env/file_with_backup_test.cc
     env/wake_batch_test.cc
     filter/tag_filter_test.cc
+    limits/shared_limit_test.cc
     message/compression_test.cc
     message/golden_record_test.cc
     message/message_codec_test.cc

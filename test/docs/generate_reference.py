@@ -45,7 +45,7 @@ METRIC_SUBJECTS = [
     ("NameServer", "namesrv_"), ("Controller", "controller_"), ("Replication", "ha_"),
     ("Storage", "stor(e|age)_"), ("Pop", "pop_"), ("Delayed and timer messages", "tim(er|ing)_|delay_"),
     ("Transactions", "half_|commit_|rollback_|finish_|discarded_"),
-    ("Consumers", "consumer_(?!group)|send_to_dlq"), ("Broker", ""),
+    ("Consumers", "consumer_(?!group)|send_to_dlq"), ("Shared limits", "limit_"), ("Broker", ""),
 ]
 STRING = r'"(?:\\.|[^"\\])*"'
 # A call that registers a metric: its name, perhaps its type or value, and then the help text.
@@ -104,7 +104,8 @@ def configuration_pages(option_dump):
     text = f"# Broker configuration\n\nOptions of `mqbroker`. {intro}{contents(sections)}"
     for heading, page, _ in BROKER_SUBJECTS:
         text += f"\n## {heading}\n\n[Related guide](../{page})\n\n{option_table(sections[heading])}"
-    text += "\nBrokers also accept the [TLS and metrics options](server-configuration.md#tls).\n"
+    text += ("\nBrokers also accept the [TLS and metrics options](server-configuration.md#tls) and those of "
+             "the [shared limits](shared-limits.md).\n")
     yield "broker-configuration.md", text
 
     others = [("NameServer", "namesrv", "Options of `mqnamesrv`."),
@@ -116,8 +117,29 @@ def configuration_pages(option_dump):
     text += contents(heading for heading, _, _ in others)
     for heading, name, summary in others:
         text += f"\n## {heading}\n\n{summary}\n\n{option_table(keys[name, 'option'])}"
+    text += "\nAll servers also accept the options of the [shared limits](shared-limits.md#all-servers).\n"
     yield "server-configuration.md", text
+    yield "shared-limits.md", shared_limits_page(keys)
     yield "unsupported-options.md", unsupported_page(keys, [("Broker", "broker", ""), *others])
+
+
+def shared_limits_page(keys):
+    options = {fields[0]: fields for fields in keys["broker_limits", "option"]}
+    on_all_servers = {fields[0] for fields in keys["server_limits", "option"]}
+    sections = {"All servers": [], "Brokers": []}
+    for name, key, holder, effect, remedy in keys["limits", "shared"]:
+        _, _, default, allowed, reloadable, description = options[key]
+        notes = allowed + ("; dynamic" if reloadable == "yes" else "")
+        sections["All servers" if key in on_all_servers else "Brokers"].append(
+            [f"{code(name)}<br>{code(f'{key}={default}')}", f"{escape(description)}<br>*{notes}.*", holder,
+             f"{escape(effect)}<br>Remedy: {escape(remedy)}."])
+    text = ("# Shared limits\n\nThe resources that the clients of a server share, each with its option and "
+            "default. [Overload and fairness](../operating/overload.md) explains the fair share and the "
+            "warnings, and [Limits](limits.md) lists all other limits.\n")
+    for heading, rows in sections.items():
+        text += f"\n## {heading}\n\n"
+        text += table(["Limit", "Description", "Fair share per", "At the limit"], rows)
+    return text
 
 
 def unsupported_page(keys, tables):
@@ -173,7 +195,8 @@ def mqadmin_page(mqadmin):
 def metrics_page():
     """Reads the sources, because no single running server exposes all metrics."""
     sections = {heading: [] for heading, _ in reversed(METRIC_SUBJECTS)}
-    for path in sorted([*ROOT.glob("broker/**/*.cc"), *ROOT.glob("namesrv/**/*.cc")]):
+    for path in sorted(path for module in ("broker", "namesrv", "common/limits")
+                       for path in ROOT.glob(f"{module}/**/*.cc")):
         source = path.read_text()
         found = METRIC.findall(source)
         if unread := set(re.findall(r'"(rocketmq_\w+)"', source)) - {name for name, _, _ in found}:

@@ -3,6 +3,7 @@
 //   TABLE option KEY TYPE DEFAULT RANGE RELOADABLE DESCRIPTION
 //   TABLE ignored KEY
 //   TABLE rejected KEY ALLOWED_VALUE REASON
+//   limits shared NAME KEY HOLDER EFFECT REMEDY
 #include <cstdint>
 #include <cstdio>
 #include <limits>
@@ -48,6 +49,15 @@ void Print(std::string_view table, const OptionBinding& binding) {
   std::fputs(out.c_str(), stdout);
 }
 
+void PrintSharedLimits() {
+  for (size_t i = 0; i < kLimitCount; ++i) {
+    const LimitSpec& spec = SpecOf(static_cast<Limit>(i));
+    const std::string line = StrCat("limits\tshared\t", spec.name, "\t", spec.option, "\t", spec.holder, "\t",
+                                    spec.effect, "\t", spec.remedy, "\n");
+    std::fputs(line.c_str(), stdout);
+  }
+}
+
 }  // namespace
 }  // namespace orbitmq
 
@@ -61,5 +71,9 @@ int main() {
   orbitmq::Print("mqcontroller", orbitmq::controller::ControllerHostTable().Bind(host));
   orbitmq::Print("tls", orbitmq::net::TlsServerOptionTable().Bind(namesrv.tls));
   orbitmq::Print("metrics", orbitmq::net::MetricsOptionTable().Bind(broker.metrics));
+  using orbitmq::LimitScope;
+  orbitmq::Print("server_limits", orbitmq::LimitOptionTable(LimitScope::kServer).Bind(broker.limits));
+  orbitmq::Print("broker_limits", orbitmq::LimitOptionTable(LimitScope::kBroker).Bind(broker.limits));
+  orbitmq::PrintSharedLimits();
   return 0;
 }

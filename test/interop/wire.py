@@ -137,6 +137,26 @@ class Connection:
                 return reply
             self.pushed.append(reply)
 
+    def write(self, data, timeout=60.0):
+        """Sends raw bytes without waiting for a response."""
+        self._socket.settimeout(timeout)
+        self._socket.sendall(data)
+
+    def pipeline(self, requests, window=500, timeout=60.0):
+        """Sends (code, ext, body) requests, `window` at a time, and yields their responses in any order."""
+        requests = iter(requests)
+        while batch := [encode(*request)[0] for request in itertools.islice(requests, window)]:
+            self.write(b''.join(batch), timeout)
+            pending = len(batch)
+            while pending:
+                piece = self._socket.recv(1 << 20)
+                if not piece:
+                    raise EOFError('the server closed the connection')
+                frames, self._rest = split_frames(self._rest + piece)
+                responses = [frame for frame in map(Frame, frames) if frame.is_response]
+                pending -= len(responses)
+                yield from responses
+
     def close(self):
         self._socket.close()
 
@@ -220,11 +240,31 @@ def pull_header(topic, group, queue=0, offset=0, count=32, **changes):
     return {**header, 'subscription': '*', 'subVersion': 0, 'expressionType': 'TAG', **changes}
 
 
-def send(connection, topic, body, pairs, **changes):
-    """Sends one message with these properties to queue 0; returns the reply."""
+def send_request(topic, body, pairs, **changes):
+    """Returns a SEND_MESSAGE (10) to queue 0 with these properties, as (code, ext, body)."""
     header = {'producerGroup': 'P', 'topic': topic, 'defaultTopic': 'TBW102', 'defaultTopicQueueNums': 1}
     header.update(queueId=0, sysFlag=0, bornTimestamp=1, flag=0, properties=properties(pairs))
-    return connection.call(10, {**header, **changes}, body)
+    return 10, {**header, **changes}, body
+
+
+def send(connection, topic, body, pairs, **changes):
+    """Sends one message; returns the reply."""
+    return connection.call(*send_request(topic, body, pairs, **changes))
+
+
+def heartbeat_request(client_id, groups, topic):
+    """Returns the HEART_BEAT (34) of a push consumer in these groups, as (code, ext, body)."""
+    subscription = {'topic': topic, 'subString': '*', 'expressionType': 'TAG', 'subVersion': 1}
+    consumers = [
+        {
+            'groupName': group,
+            'consumeType': 'CONSUME_PASSIVELY',
+            'messageModel': 'CLUSTERING',
+            'subscriptionDataSet': [subscription],
+        }
+        for group in groups
+    ]
+    return 34, {}, json.dumps({'clientID': client_id, 'consumerDataSet': consumers}).encode()
 
 
 def read_queue(connection, topic, group, queue=0):

@@ -23,7 +23,7 @@ using Code = proto::RequestCode;
 // Only records the registered request kinds.
 class RecordingServer final : public net::RpcServer {
  public:
-  void Handle(const net::RequestKind& kind, Executor*, net::RequestHandler, size_t) override {
+  void Handle(const net::RequestKind& kind, Executor*, net::RequestHandler, net::Scheduling) override {
     kinds_.push_back(kind);
   }
   void OnPeerClosed(UniqueFunction<void(const std::shared_ptr<net::Peer>&)>) override {}

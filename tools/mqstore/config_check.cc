@@ -2,6 +2,7 @@
 // The part of `verify` that checks the checkpoints and the JSON files in config/.
 #include <algorithm>
 
+#include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/json/json.h"
@@ -13,7 +14,6 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr int64_t kYear2200Ms = 7'258'118'400'000;
-constexpr uint64_t kConfigBytesMax = uint64_t{1} << 30;
 
 // The file that the broker will read at startup: the file itself, or its .bak if the file is missing or
 // empty. nullopt if neither is usable.
@@ -25,7 +25,7 @@ struct ConfigFile {
 std::optional<ConfigFile> ReadConfigFile(StoreDirectory& store, const std::string& name, Findings& findings) {
   const std::string path = store.Path(StrCat("config/", name));
   for (const std::string& candidate : {path, path + ".bak"}) {
-    auto text = ReadWholeFile(store.files(), candidate, kConfigBytesMax);
+    auto text = ReadWholeFile(store.files(), candidate, limits::kOffsetsFileBytesMax);
     if (!text.ok()) {
       if (text.status().code() == StatusCode::kNotFound) continue;
       findings.Add("config files", {Severity::kCorruption, candidate, -1, std::string(text.status().text()),

@@ -7,6 +7,7 @@ namespace orbitmq::proto {
 
 ORBITMQ_BODY_CODEC(KVTable)
 ORBITMQ_BODY_CODEC(TopicList)
+ORBITMQ_BODY_CODEC(LimitList)
 ORBITMQ_BODY_CODEC(GroupList)
 ORBITMQ_BODY_CODEC(GroupForbidden)
 ORBITMQ_BODY_CODEC(QuerySubscriptionResponseBody)

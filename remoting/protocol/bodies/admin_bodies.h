@@ -29,6 +29,30 @@ struct TopicList {
   ORBITMQ_FIELDS(TopicList, ORBITMQ_OPTIONAL(broker_addr), ORBITMQ_OPTIONAL(topic_list))
 };
 
+// The response to GET_LIMITS (900221), an OrbitMQ extension. See LimitReport for the members.
+struct LimitHolder {
+  std::string name{};
+  int64_t used = 0;
+  ORBITMQ_FIELDS(LimitHolder, ORBITMQ_OPTIONAL(name), ORBITMQ_OPTIONAL(used))
+};
+struct LimitStatus {
+  int64_t capacity = 0;
+  std::vector<LimitHolder> largest{};
+  std::string name{};
+  std::string option{};
+  int64_t rejections = 0;
+  std::string remedy{};
+  int64_t used = 0;
+  bool warning = false;
+  ORBITMQ_FIELDS(LimitStatus, ORBITMQ_OPTIONAL(capacity), ORBITMQ_OPTIONAL(largest), ORBITMQ_OPTIONAL(name),
+                 ORBITMQ_OPTIONAL(option), ORBITMQ_OPTIONAL(rejections), ORBITMQ_OPTIONAL(remedy),
+                 ORBITMQ_OPTIONAL(used), ORBITMQ_OPTIONAL(warning))
+};
+struct LimitList {
+  std::vector<LimitStatus> limits{};
+  ORBITMQ_FIELDS(LimitList, ORBITMQ_OPTIONAL(limits))
+};
+
 // The response to QUERY_TOPIC_CONSUME_BY_WHO (300).
 struct GroupList {
   std::vector<std::string> group_list{};

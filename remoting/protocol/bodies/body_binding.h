@@ -295,6 +295,65 @@ class BodyReader final {
   std::string path_;
 };
 
+// The map in `member`, which is created if it is optional. Null for a member of another type.
+template <class T>
+auto* MapIn(T& member) {
+  if constexpr (kIsOptional<T>) {
+    if constexpr (kIsMap<typename T::value_type>) {
+      return member ? &*member : &member.emplace();
+    } else {
+      return static_cast<void*>(nullptr);
+    }
+  } else if constexpr (kIsMap<T>) {
+    return &member;
+  } else {
+    return static_cast<void*>(nullptr);
+  }
+}
+
+// Calls `visit` with the member of `body` that has this name, if it is a map. Returns its result, or false.
+template <class Body, class Visit>
+bool VisitMap(Body& body, std::string_view name, Visit visit) {
+  bool result = false;
+  ForEachField(body, [&](const auto& entry, auto& member) {
+    if constexpr (!std::is_same_v<decltype(MapIn(member)), void*>) {
+      if (entry.name.view() == name) result = visit(*MapIn(member));
+    }
+    return true;
+  });
+  return result;
+}
+
+// Like DecodeBody, for a body whose members are large maps with string keys. Each entry is decoded as soon as
+// it has been parsed. An invalid entry stays in the document, where the reader reports it with its path.
+template <class Body>
+Result<Body> DecodeByEntry(std::string_view json) {
+  Body tables;
+  const Result<JsonDocument> document =
+      JsonDocument::Parse(json, [&tables](std::string_view table, JsonRef key, JsonRef value) {
+        return key.Text() && !value.missing() && VisitMap(tables, table, [&]<class Map>(Map& map) {
+                 auto decoded = BodyReader().Read<typename Map::mapped_type>(value);
+                 if (decoded) map.insert_or_assign(std::string(*key.Text()), std::move(*decoded));
+                 return decoded.has_value();
+               });
+      });
+  if (!document.ok()) return document.status();
+  BodyReader reader;
+  std::optional<Body> body = reader.Read<Body>(document->root());
+  if (!body) return reader.failure();
+  for (const JsonRef::Member member : document->root().members()) {
+    if (!member.value.is_object()) continue;
+    const std::string_view name = member.key.Text().value_or("");
+    VisitMap(*body, name, [&]<class Map>(Map& map) {
+      return VisitMap(tables, name, [&]<class Decoded>(Decoded& decoded) {
+        if constexpr (std::is_same_v<Map, Decoded>) map.merge(decoded);
+        return true;
+      });
+    });
+  }
+  return *std::move(body);
+}
+
 }  // namespace orbitmq::proto::body_detail
 
 namespace orbitmq::proto {

@@ -5,7 +5,13 @@
 
 namespace orbitmq::proto {
 
-ORBITMQ_BODY_CODEC(ConsumerOffsetSerializeWrapper)
+template std::string EncodeBody(const ConsumerOffsetSerializeWrapper& body, JsonStyle style);
+
+template <>
+Result<ConsumerOffsetSerializeWrapper> DecodeBody(std::string_view json) {
+  return body_detail::DecodeByEntry<ConsumerOffsetSerializeWrapper>(json);
+}
+
 ORBITMQ_BODY_CODEC(DelayOffsetSerializeWrapper)
 ORBITMQ_BODY_CODEC(TimerMetricsSerializeWrapper)
 ORBITMQ_BODY_CODEC(ResetOffsetBody)

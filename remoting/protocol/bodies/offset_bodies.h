@@ -42,6 +42,10 @@ struct ConsumerOffsetSerializeWrapper {
                  ORBITMQ_OPTIONAL(pull_offset_table), ORBITMQ_OPTIONAL(reset_table))
 };
 
+// Decodes entry by entry, so the number of offsets is not subject to limits::kJsonValuesMax.
+template <>
+Result<ConsumerOffsetSerializeWrapper> DecodeBody(std::string_view json);
+
 // The file delayOffset.json and the response to GET_ALL_DELAY_OFFSET (45).
 struct DelayOffsetSerializeWrapper {
   std::optional<DataVersion> data_version{};

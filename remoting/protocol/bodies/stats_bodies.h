@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,13 +30,20 @@ struct TopicStatsTable {
   ORBITMQ_FIELDS(TopicStatsTable, ORBITMQ_OPTIONAL(offset_table), ORBITMQ_OPTIONAL(topic_put_tps))
 };
 
+// For a queue that is popped, consumer_offset is pull_offset minus the number of messages in flight, so that
+// the differences between the offsets are the lag and the in-flight count, as tools expect.
 struct OffsetWrapper {
   int64_t broker_offset = 0;
+  // OrbitMQ extension: the oldest unacknowledged offset. Absent if it equals consumer_offset.
+  std::optional<int64_t> committed_offset{};
   int64_t consumer_offset = 0;
   int64_t last_timestamp = 0;
   int64_t pull_offset = 0;
-  ORBITMQ_FIELDS(OffsetWrapper, ORBITMQ_OPTIONAL(broker_offset), ORBITMQ_OPTIONAL(consumer_offset),
-                 ORBITMQ_OPTIONAL(last_timestamp), ORBITMQ_OPTIONAL(pull_offset))
+  // Where the group would resume. Every earlier message has been consumed.
+  int64_t committed() const { return committed_offset.value_or(consumer_offset); }
+  ORBITMQ_FIELDS(OffsetWrapper, ORBITMQ_OPTIONAL(broker_offset), ORBITMQ_OPTIONAL(committed_offset),
+                 ORBITMQ_OPTIONAL(consumer_offset), ORBITMQ_OPTIONAL(last_timestamp),
+                 ORBITMQ_OPTIONAL(pull_offset))
 };
 
 // The response to GET_CONSUME_STATS (208).
@@ -45,8 +53,10 @@ struct ConsumeStats {
   // them. Absent if zero.
   std::optional<int64_t> deleted_unread{};
   std::map<MessageQueue, OffsetWrapper> offset_table{};
+  // OrbitMQ extension: the topics that the group has popped in the last 30 seconds. Absent if there are none.
+  std::optional<std::set<std::string>> popped_topics{};
   ORBITMQ_FIELDS(ConsumeStats, ORBITMQ_OPTIONAL(consume_tps), ORBITMQ_OPTIONAL(deleted_unread),
-                 ORBITMQ_OPTIONAL(offset_table))
+                 ORBITMQ_OPTIONAL(offset_table), ORBITMQ_OPTIONAL(popped_topics))
 };
 
 // The response to GET_BROKER_CONSUME_STATS (317).

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -69,6 +70,11 @@ class JsonDocument final {
   // Fails with kCorrupt, naming the byte position and the expected token, or with kResourceExhausted, naming
   // the limit. Strings without escapes point into `text`.
   static Result<JsonDocument> Parse(std::string_view text);
+  // Receives one entry of `table`, which is an object-valued member of the root. The references are valid
+  // only during the call. If it returns true, the entry is removed from the document.
+  using EntryConsumer = std::function<bool(std::string_view table, JsonRef key, JsonRef value)>;
+  // For large tables: consumed entries need no memory and do not count towards limits::kJsonValuesMax.
+  static Result<JsonDocument> Parse(std::string_view text, const EntryConsumer& consume);
 
   JsonDocument(JsonDocument&&) noexcept;
   JsonDocument& operator=(JsonDocument&&) noexcept;
@@ -89,6 +95,8 @@ class JsonDocument final {
     JsonKind kind = JsonKind::kNull;
   };
   JsonDocument();
+  JsonRef At(size_t node) const { return JsonRef(this, static_cast<uint32_t>(node)); }
+
   std::vector<Node> nodes_;
   std::unique_ptr<char[]> unescaped_;  // Same size as the text. Allocated at the first escaped string.
 };

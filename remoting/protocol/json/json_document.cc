@@ -13,7 +13,8 @@ namespace orbitmq::proto {
 // A recursive descent parser. It adds the document's nodes in the order in which the values begin.
 class JsonParser final {
  public:
-  JsonParser(std::string_view text, JsonDocument& document) : text_(text), document_(document) {}
+  JsonParser(std::string_view text, JsonDocument& document, const JsonDocument::EntryConsumer& consume)
+      : text_(text), document_(document), consume_(consume) {}
 
   Status Parse() {
     if (Value()) {
@@ -128,19 +129,28 @@ class JsonParser final {
     ++at_;
     ++depth_;
     uint32_t count = 0;
-    while (!Consume(close)) {
-      if (count > 0 && !Consume(','))
-        return Expected(kind == JsonKind::kObject ? "',' or '}'" : "',' or ']'");
+    for (bool first = true; !Consume(close); first = false) {
+      if (!first && !Consume(',')) return Expected(kind == JsonKind::kObject ? "',' or '}'" : "',' or ']'");
       // Accept a trailing comma, as fastjson 1 does.
-      if (count > 0 && Consume(close)) break;
+      if (!first && Consume(close)) break;
+      const size_t key = document_.nodes_.size();
       if (kind == JsonKind::kObject && (!Key() || (!Consume(':') && !Expected("':'")))) return false;
       if (!Value()) return false;
-      ++count;
+      if (kind != JsonKind::kObject || !ConsumeEntry(self, key)) ++count;
     }
     --depth_;
     document_.nodes_[self].count = count;
     document_.nodes_[self].next = static_cast<uint32_t>(document_.nodes_.size());
     if (kind == JsonKind::kObject) DropReference(self);
+    return true;
+  }
+
+  // Offers the member that starts at node `key` to the consumer if `object` is a table.
+  bool ConsumeEntry(size_t object, size_t key) {
+    auto& nodes = document_.nodes_;
+    if (!consume_ || depth_ != 2 || nodes.front().kind != JsonKind::kObject) return false;
+    if (!consume_(nodes[object - 1].text, document_.At(key), document_.At(nodes[key].next))) return false;
+    nodes.resize(key);
     return true;
   }
 
@@ -235,6 +245,7 @@ class JsonParser final {
 
   std::string_view text_;
   JsonDocument& document_;
+  const JsonDocument::EntryConsumer& consume_;
   size_t at_ = 0;
   size_t depth_ = 0;
   size_t unescaped_bytes_ = 0;
@@ -246,11 +257,13 @@ JsonDocument::JsonDocument(JsonDocument&&) noexcept = default;
 JsonDocument& JsonDocument::operator=(JsonDocument&&) noexcept = default;
 JsonDocument::~JsonDocument() = default;
 
-Result<JsonDocument> JsonDocument::Parse(std::string_view text) {
+Result<JsonDocument> JsonDocument::Parse(std::string_view text) { return Parse(text, {}); }
+
+Result<JsonDocument> JsonDocument::Parse(std::string_view text, const EntryConsumer& consume) {
   JsonDocument document;
   constexpr size_t kInitialNodes = 32;
   document.nodes_.reserve(kInitialNodes);
-  Status status = JsonParser(text, document).Parse();
+  Status status = JsonParser(text, document, consume).Parse();
   if (!status.ok()) return status;
   return document;
 }

@@ -134,38 +134,6 @@ TEST_F(AdminRequestsTest, ConsumeStats_AllGroups_ReportsTotalLag) {
   EXPECT_EQ(list.broker_addr, "10.0.0.1:10911");
 }
 
-TEST_F(AdminRequestsTest, FullOffsetTable_ReloadsAndRejectsNewQueues) {
-  StartWithProgress();
-  Stop();
-  StartProcess();
-  {
-    const auto disk = broker_env_->NewExecutor({"disk", ExecutorKind::kMayBlock});
-    auto offsets = ConsumerOffsets::Load(
-        {*broker_env_, *disk, Options().store_path_root_dir + "/config/consumerOffset.json"});
-    ASSERT_TRUE(offsets.ok()) << offsets.status().ToString();
-    int32_t queue = 0;
-    for (; (*offsets)->Commit({"G", "T", queue}, 0); ++queue) {
-      (*offsets)->RecordPull({"G", "T", queue}, 0, 0);
-      ASSERT_LT(queue, 2'000'000) << "a single client can grow the table without bound";
-    }
-    EXPECT_GT(queue, 400'000);
-    EXPECT_TRUE((*offsets)->Commit({"G", "T", 1}, 0)) << "existing entries can still be updated";
-    bool saved = false;
-    (*offsets)->Save([&saved](const Result<Done>& done) { saved = done.ok(); });
-    EXPECT_TRUE(scheduler_.RunUntil(scheduler_.now() + seconds(5), [&saved] { return saved; }));
-  }
-  const Status started = TryStart();
-  ASSERT_TRUE(started.ok()) << started.ToString();
-  proto::UpdateConsumerOffsetRequestHeader header;
-  header.consumer_group = "G";
-  header.topic = "T";
-  header.queue_id = 3'000'000;
-  header.commit_offset = 3;
-  EXPECT_EQ(caller_->Call(RequestCode::kUpdateConsumerOffset, header).code, ResponseCode::kInvalidParameter);
-  EXPECT_EQ(CommitOffset("T", 3).code, ResponseCode::kSuccess);
-  EXPECT_EQ(CommittedOffset("T"), 3);
-}
-
 TEST_F(AdminRequestsTest, CloneGroupOffset_CopiesOnlyTheGivenTopic) {
   StartWithProgress();
   ASSERT_EQ(Send({.topic = "Other"}).code, ResponseCode::kSuccess);

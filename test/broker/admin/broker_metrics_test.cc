@@ -156,16 +156,51 @@ TEST_F(BrokerMetricsTest, DeletedTopic_SeriesAreRemoved) {
   EXPECT_EQ(Get().find("topic=\"T\""), std::string::npos);
 }
 
-TEST_F(BrokerMetricsTest, SeriesOverTheLimit_AreCountedAndOmitted) {
+TEST_F(BrokerMetricsTest, SeriesOverTheLimit_KeepsTheLargestAndTheTotals) {
   BrokerOptions options = WithExporter();
-  options.metrics.series_max = 3;
+  options.metrics.series_max = 4;
   options.metrics.port = 7000;
   Start(options);
-  for (int i = 0; i < 5; ++i) ASSERT_EQ(Send({.topic = StrCat("T", i)}).code, ResponseCode::kSuccess);
+  // Topic i gets i messages. T1 lags longest, and T9 and T10 lag most.
+  for (int i = 1; i <= 10; ++i) {
+    const std::string topic = StrCat("T", i);
+    for (int n = 0; n < i; ++n) ASSERT_EQ(Send({.topic = topic}).code, ResponseCode::kSuccess);
+    ASSERT_EQ(Pull({.topic = topic}).code, ResponseCode::kSuccess);
+    ASSERT_EQ(CommitOffset(topic, 0).code, ResponseCode::kSuccess);
+    Run(seconds(1));
+  }
   const std::string page = Get("/metrics", 7000);
-  EXPECT_NE(page.find("topic=\"T2\""), std::string::npos);
-  EXPECT_EQ(page.find("topic=\"T3\""), std::string::npos);
+  const auto lag_of = [&](std::string_view topic) {
+    return Value(page, Series("rocketmq_consumer_lag_messages",
+                              StrCat("topic=\"", topic,
+                                     "\",consumer_group=\"G\",is_system=\"false\",is_retry=\"false\"")));
+  };
+  for (const int i : {1, 2, 9, 10}) EXPECT_EQ(lag_of(StrCat("T", i)), StrCat(i));
+  EXPECT_EQ(lag_of("T5"), "none");
+  constexpr char kOverflow[] = "otel_metric_overflow=\"true\"";
+  EXPECT_EQ(Value(page, Series("rocketmq_consumer_lag_messages", kOverflow)), StrCat(3 + 4 + 5 + 6 + 7 + 8));
+  EXPECT_GE(std::stoi(Value(page, Series("rocketmq_consumer_lag_latency_milliseconds", kOverflow))), 8000);
+  EXPECT_EQ(Value(page, Series("rocketmq_messages_in_total", kOverflow)), StrCat(1 + 2 + 3 + 4 + 5 + 6));
   EXPECT_NE(Value(page, Series("rocketmq_metrics_omitted_series")), "0");
+  EXPECT_EQ(Value(page, Series("rocketmq_limit_used", "limit=\"consumer_offsets\"")), "10");
+}
+
+TEST_F(BrokerMetricsTest, ThousandsOfLaggingQueues_NoAgeIsZero) {
+  Start(WithExporter());
+  ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  constexpr int kGroups = 1200;
+  for (int i = 0; i < kGroups; ++i) {
+    ASSERT_EQ(Pull({.group = StrCat("G", i)}).code, ResponseCode::kSuccess);
+    ASSERT_EQ(CommitOffset("T", 0, StrCat("G", i)).code, ResponseCode::kSuccess);
+  }
+  Run(seconds(60));
+  const std::string page = Get();
+  int aged = 0;
+  for (const std::string_view line : Split(page, '\n')) {
+    if (!line.starts_with("rocketmq_consumer_lag_latency_milliseconds{")) continue;
+    aged += ParseInt<int64_t>(line.substr(line.rfind(' ') + 1)) >= 60'000 ? 1 : 0;
+  }
+  EXPECT_EQ(aged, kGroups);
 }
 
 TEST_F(BrokerMetricsTest, FailedSync_ShowsInMetrics) {

@@ -12,6 +12,7 @@
 #include "broker/clients/queue_locks.h"
 #include "broker/metadata/group_table.h"
 #include "common/base/strings.h"
+#include "common/limits/limit_registry.h"
 #include "test/common/fake_clock.h"
 #include "test/sim/sim_env.h"
 
@@ -25,6 +26,7 @@ class FakePeer final : public net::Peer {
   explicit FakePeer(uint64_t id) : id_(id) {}
   uint64_t id() const override { return id_; }
   const Endpoint& remote() const override { return endpoint_; }
+  const std::string& address() const override { return address_; }
   const HostAddress& remote_host() const override { return host_; }
   const Endpoint& local() const override { return endpoint_; }
   bool closed() const override { return false; }
@@ -35,12 +37,13 @@ class FakePeer final : public net::Peer {
  private:
   const uint64_t id_;
   const Endpoint endpoint_{"10.0.0.9", 1};
+  const std::string address_ = StrCat("10.0.0.9:", id_);
   const HostAddress host_{};
 };
 
 class ClientTableTest : public testing::Test {
  protected:
-  static constexpr size_t kBytesMax = size_t{1} << 20;
+  ClientTableTest() { limits_[Limit::kClientMemory].set_capacity(1 << 20); }
 
   ClientEntry Client(uint64_t peer) {
     auto& fake = peers_[peer];
@@ -61,7 +64,8 @@ class ClientTableTest : public testing::Test {
 
   FakeClock clock_;
   std::map<uint64_t, std::shared_ptr<FakePeer>> peers_;
-  ClientTable table_{clock_, kBytesMax};
+  LimitRegistry limits_{LimitScope::kBroker};
+  ClientTable table_{clock_, limits_[Limit::kClientMemory]};
 };
 
 TEST_F(ClientTableTest, ClosedConnection_LeavesEveryGroup) {
@@ -91,24 +95,37 @@ TEST_F(ClientTableTest, OverTheLimit_EvictsTheLargestClients) {
   EXPECT_EQ(eviction.changed_groups, std::vector<std::string>{"G"});
   EXPECT_EQ(table_.ClientIds("G").size(), 20u);
   EXPECT_TRUE(table_.Producers("many7").empty());
+  EXPECT_EQ(limits_[Limit::kClientMemory].rejections(), 2);
   EXPECT_TRUE(table_.EvictLargestClients().peers.empty());
+}
+
+// Every member fetches the list after each change, so encoding it per request would cost members squared.
+TEST_F(ClientTableTest, MemberList_IsEncodedOncePerChange) {
+  for (uint64_t peer = 1; peer <= 20; ++peer) Consume(peer, "G");
+  const Bytes first = table_.EncodedClientIds("G");
+  Consume(7, "G");
+  EXPECT_EQ(table_.EncodedClientIds("G").view().data(), first.view().data());
+  EXPECT_NE(first.view().find("\"c7\""), std::string_view::npos);
+  table_.RemovePeer(7);
+  EXPECT_EQ(table_.EncodedClientIds("G").view().find("\"c7\""), std::string_view::npos);
 }
 
 TEST(QueueLocksTest, LongClientIds_MemoryIsBoundedAndLocksStillRenew) {
   FakeClock clock;
   clock.mono += seconds(100);
-  QueueLocks locks(clock);
+  const LimitRegistry limits(LimitScope::kBroker);
+  QueueLocks locks(clock, limits[Limit::kQueueLockMemory]);
   std::set<MessageQueue> queues;
   for (int32_t i = 0; i < 100; ++i) queues.insert({"T", "b0", i});
   const std::string client(1'000'000, 'c');
-  const auto locked = locks.Lock("G", client, queues);
+  const auto locked = locks.Lock("G", client, queues, "greedy");
   EXPECT_GT(locked.size(), 50u);
   EXPECT_LT(locked.size(), 70u);
-  EXPECT_TRUE(locks.Lock("H", client, queues).empty());
-  EXPECT_EQ(locks.Lock("G", client, locked), locked);
-  EXPECT_EQ(locks.Lock("H", "short", queues).size(), 100u);
+  EXPECT_TRUE(locks.Lock("H", client, queues, "greedy").empty());
+  EXPECT_EQ(locks.Lock("G", client, locked, "greedy"), locked);
+  EXPECT_EQ(locks.Lock("H", "short", queues, "newcomer").size(), 100u);
   locks.Unlock("G", client, locked);
-  EXPECT_GT(locks.Lock("H", client, {{"U", "b0", 0}}).size(), 0u);
+  EXPECT_GT(locks.Lock("H", client, {{"U", "b0", 0}}, "greedy").size(), 0u);
 }
 
 class GroupTableTest : public testing::Test {
@@ -122,7 +139,9 @@ class GroupTableTest : public testing::Test {
   sim::SimEnv env_{scheduler_, network_, host_, log_};
   std::unique_ptr<Executor> disk_ = env_.NewExecutor({"disk", ExecutorKind::kCpu});
   const SnapshotCell<BrokerOptions> options_{BrokerOptions{}};
-  GroupTable groups_{{env_, *disk_, options_, "/config/groups.json"}, "/config/modes.json"};
+  LimitRegistry limits_{LimitScope::kBroker};
+  GroupTable groups_{{env_, *disk_, options_, limits_[Limit::kConsumerGroups], "/config/groups.json"},
+                     "/config/modes.json"};
 };
 
 // A file over the size limit could not be loaded at the next startup.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/clients/parked_requests.h"
-#include "broker/config/limits.h"
 #include "common/base/java_hash.h"
+#include "common/filter/limits.h"
+#include "common/limits/limit_registry.h"
 #include "test/broker/broker_fixture.h"
 #include "test/common/property_filter.h"
 
@@ -21,8 +22,8 @@ class ParkedRequestsTest : public BrokerFixture {
   ParkedRequestsTest() {
     StartProcess();
     io_ = broker_env_->NewExecutor({"io", ExecutorKind::kIo});
-    parked_ = std::make_unique<ParkedRequests>(*broker_env_, *io_,
-                                               [this](uint64_t, Task task) { io_->Post(std::move(task)); });
+    parked_ = std::make_unique<ParkedRequests>(*broker_env_, *io_, std::vector{io_.get()},
+                                               limits_[Limit::kParkedRequests]);
   }
 
   Wait WaitOn(QueueId queue_id) const {
@@ -42,7 +43,7 @@ class ParkedRequestsTest : public BrokerFixture {
       EXPECT_FALSE(woken->has_value()) << "woken twice";
       *woken = reason;
     };
-    EXPECT_TRUE(parked_->Park(std::move(wait), wake, [] { return false; }));
+    EXPECT_TRUE(parked_->Park(std::move(wait), wake, [] { return false; }).ok());
     return woken;
   }
   void Arrive(const QueueKey& queue, std::string_view tag = {}, std::string_view properties = {}) {
@@ -55,6 +56,7 @@ class ParkedRequestsTest : public BrokerFixture {
   }
 
   int64_t next_offset_ = 0;
+  LimitRegistry limits_{LimitScope::kBroker};
   std::unique_ptr<Executor> io_;
   std::unique_ptr<ParkedRequests> parked_;
 };
@@ -102,7 +104,7 @@ TEST_F(ParkedRequestsTest, Arrival_OtherTopicQueueOrTag_DoesNotWake) {
 TEST_F(ParkedRequestsTest, Park_MessageArrivedSinceTheRead_WakesImmediately) {
   std::optional<Reason> woken;
   const auto wake = [&woken](Reason reason) { woken = reason; };
-  EXPECT_TRUE(parked_->Park(WaitOn(3), wake, [] { return true; }));
+  EXPECT_TRUE(parked_->Park(WaitOn(3), wake, [] { return true; }).ok());
   EXPECT_FALSE(woken.has_value()) << "the callback runs only on its executor";
   Run(milliseconds(1));
   EXPECT_EQ(woken, Reason::kArrived);
@@ -152,20 +154,61 @@ TEST_F(ParkedRequestsTest, RoleChangeAndShutdown_WakeAll_ShutdownRejectsNewReque
   EXPECT_EQ(*redirected, Reason::kMasterOnline);
   EXPECT_EQ(*last, Reason::kShutdown);
   const auto never = [](Reason) { ADD_FAILURE() << "a request that was not parked must not be woken"; };
-  EXPECT_FALSE(parked_->Park(WaitOn(0), never, [] { return true; }));
+  EXPECT_FALSE(parked_->Park(WaitOn(0), never, [] { return true; }).ok());
   Run(seconds(61));
 }
 
 TEST_F(ParkedRequestsTest, Park_TableIsFull_IsRejectedUntilASlotIsFree) {
-  const auto park = [this](QueueId queue_id) {
-    return parked_->Park(
-        WaitOn(queue_id), [](Reason) {}, [] { return false; });
+  limits_[Limit::kParkedRequests].set_capacity(1000);
+  const auto park = [this](QueueId queue_id, std::string_view holder) {
+    Wait wait = WaitOn(queue_id);
+    wait.holder = holder;
+    return parked_
+        ->Park(
+            std::move(wait), [](Reason) {}, [] { return false; })
+        .ok();
   };
-  ASSERT_TRUE(park(1));
-  for (size_t i = 1; i < limits::kParkedPullsMax; ++i) ASSERT_TRUE(park(0));
-  EXPECT_FALSE(park(0));
+  ASSERT_TRUE(park(1, "greedy"));
+  for (int i = 1; i < 900; ++i) ASSERT_TRUE(park(0, "greedy"));
+  EXPECT_FALSE(park(0, "greedy"));
   Arrive({"T", 1});
-  EXPECT_TRUE(park(0));
+  EXPECT_TRUE(park(0, "greedy"));
+  EXPECT_TRUE(park(0, "newcomer"));
+}
+
+// Never matches, and counts its evaluations.
+class ExpensiveFilter final : public MessageFilter {
+ public:
+  const std::vector<int32_t>* codes() const noexcept override { return nullptr; }
+  Cost cost() const noexcept override { return {.passes = 3000}; }
+  bool MatchesProperties(std::string_view) const override { return ++evaluations < 0; }
+  mutable int evaluations = 0;
+};
+
+TEST_F(ParkedRequestsTest, Arrival_ManyExpensiveFilters_EvaluatesABoundedNumberAndWakesTheRest) {
+  const auto filter = std::make_shared<const ExpensiveFilter>();
+  for (int i = 0; i < 1000; ++i) Park(WaitOn(0, filter));
+  Arrive({"T", 0});
+  EXPECT_GT(filter->evaluations, 0);
+  EXPECT_LE(static_cast<size_t>(filter->evaluations) * filter->MaxBytesExamined({}), limits::kFilterWorkMax);
+  EXPECT_EQ(parked_->size(), static_cast<size_t>(filter->evaluations));
+}
+
+TEST_F(ParkedRequestsTest, WakeMember_WakesOnlyThatConnectionAndGroup) {
+  const auto park = [this](uint64_t peer, std::string group) {
+    Wait wait = WaitOn(0);
+    wait.peer = peer;
+    wait.group = std::move(group);
+    return Park(std::move(wait));
+  };
+  const Woken member = park(1, "G");
+  const Woken other_member = park(2, "G");
+  const Woken other_group = park(1, "H");
+  parked_->WakeMember(1, "G");
+  Run(milliseconds(1));
+  EXPECT_EQ(*member, Reason::kArrived);
+  EXPECT_FALSE(other_member->has_value());
+  EXPECT_FALSE(other_group->has_value());
 }
 
 }  // namespace

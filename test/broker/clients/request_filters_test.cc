@@ -171,7 +171,9 @@ TEST(RequestFiltersTest, Expression_IsCachedUntilTheCacheIsFull) {
 }
 
 TEST_F(SqlPullTest, ParkedPops_LargeExpressions_AreLimitedByMemory) {
-  Start();
+  BrokerOptions options = Options();
+  options.limits[Limit::kParkedRequests] = 20'000;
+  Start(options);
   CreateTopic("T");
   proto::PopMessageRequestHeader pop{.consumer_group = "G",
                                      .topic = "T",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/config/limits.h"
 #include "broker/requests/queue_reads.h"
+#include "common/limits/limit_registry.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {
@@ -46,11 +46,14 @@ class QueueReadsTest : public BrokerFixture {
     StartProcess();
     reader_ = broker_env_->NewExecutor({"reader", ExecutorKind::kMayBlock});
     queues_ = std::make_unique<HalfInMemory>(*reader_);
-    reads_ = std::make_unique<QueueReads>(options_, *queues_, std::vector<Executor*>{reader_.get()});
+    reads_ =
+        std::make_unique<QueueReads>(broker_env_->clock(), options_, *queues_,
+                                     std::vector<Executor*>{reader_.get()}, limits_[Limit::kQueuedRequests]);
   }
   static QueueRead From(int64_t offset) { return {.queue = {"T", 0}, .offset = offset, .messages_max = 5}; }
 
   SnapshotCell<BrokerOptions> options_;
+  LimitRegistry limits_{LimitScope::kBroker};
   std::unique_ptr<Executor> reader_;
   std::unique_ptr<HalfInMemory> queues_;
   std::unique_ptr<QueueReads> reads_;
@@ -74,7 +77,7 @@ TEST_F(QueueReadsTest, InMemory_ReturnsCachedMessages_WithinTheCurrentLimits) {
 
 TEST_F(QueueReadsTest, FromDisk_RunsOnTheBlockingExecutor) {
   std::optional<QueueOffset> next;
-  reads_->ReadFromDisk(From(2), [&next](Result<store::QueueSlice> slice) {
+  reads_->ReadFromDisk(From(2), "client", [&next](Result<store::QueueSlice> slice) {
     ASSERT_TRUE(slice.ok()) << slice.status().ToString();
     next = slice->next_begin;
   });
@@ -86,16 +89,18 @@ TEST_F(QueueReadsTest, FromDisk_RunsOnTheBlockingExecutor) {
 TEST_F(QueueReadsTest, FromDisk_TooManyPending_IsBusyUntilTheyComplete) {
   int32_t read = 0;
   const auto count = [&read](const Result<store::QueueSlice>& slice) { read += slice.ok() ? 1 : 0; };
-  for (int32_t i = 0; i < limits::kPendingDiskReadsMax; ++i) reads_->ReadFromDisk(From(0), count);
+  limits_[Limit::kQueuedRequests].set_capacity(100);
+  for (int32_t i = 0; i < 90; ++i) reads_->ReadFromDisk(From(0), "greedy", count);
   Status rejected;
   const auto keep = [&rejected](const Result<store::QueueSlice>& slice) { rejected = slice.status(); };
-  reads_->ReadFromDisk(From(0), keep);
-  EXPECT_EQ(rejected.code(), StatusCode::kBusy);
+  reads_->ReadFromDisk(From(0), "greedy", keep);
+  EXPECT_EQ(rejected.code(), StatusCode::kResourceExhausted);
+  reads_->ReadFromDisk(From(0), "newcomer", count);
   Run(milliseconds(100));
-  EXPECT_EQ(read, limits::kPendingDiskReadsMax);
-  reads_->ReadFromDisk(From(0), count);
+  EXPECT_EQ(read, 91);
+  reads_->ReadFromDisk(From(0), "greedy", count);
   Run(milliseconds(1));
-  EXPECT_EQ(read, limits::kPendingDiskReadsMax + 1);
+  EXPECT_EQ(read, 92);
 }
 
 }  // namespace

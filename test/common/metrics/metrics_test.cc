@@ -81,17 +81,19 @@ TEST(Exposition, IsPrometheusText) {
       "rocketmq_d_micros_sum{q=\"x\"} 3\nrocketmq_d_micros_count{q=\"x\"} 1\n");
 }
 
-TEST(Exposition, MoreSeriesThanAllowed_AreCounted) {
-  Exposition out(1);
+TEST(Exposition, MoreSeriesThanAllowed_KeepsTheLargestAndTheTotal) {
+  Exposition out(2, {{"node", "n"}});
   out.Family("rocketmq_a", Exposition::Type::kGauge, "A.");
-  out.Sample({{"x", "1"}}, int64_t{1});
-  out.Sample({{"x", "2"}}, int64_t{2});
-  out.Family("rocketmq_b", Exposition::Type::kGauge, "B.");
-  out.Sample({{"x", "1"}}, int64_t{3});
-  EXPECT_EQ(out.omitted(), 1u);
-  const std::string text = out.Take();
-  EXPECT_EQ(text.find("rocketmq_a{x=\"2\"}"), std::string::npos) << text;
-  EXPECT_NE(text.find("rocketmq_b{x=\"1\"} 3"), std::string::npos) << text;
+  for (const int64_t value : {1, 90, 2, 3, 4, 5, 80, 6}) out.Sample({{"x", std::to_string(value)}}, value);
+  out.Family("rocketmq_b", Exposition::Type::kGauge, "B.", Exposition::Cardinality::kFixed);
+  for (const int64_t value : {1, 2, 3}) out.Sample({{"x", std::to_string(value)}}, value);
+  EXPECT_EQ(out.omitted(), 6u);
+  EXPECT_EQ(out.Take(),
+            "# HELP rocketmq_a A.\n# TYPE rocketmq_a gauge\n"
+            "rocketmq_a{x=\"90\"} 90\nrocketmq_a{x=\"80\"} 80\n"
+            "rocketmq_a{node=\"n\",otel_metric_overflow=\"true\"} 21\n"
+            "# HELP rocketmq_b B.\n# TYPE rocketmq_b gauge\n"
+            "rocketmq_b{x=\"1\"} 1\nrocketmq_b{x=\"2\"} 2\nrocketmq_b{x=\"3\"} 3\n");
 }
 
 }  // namespace

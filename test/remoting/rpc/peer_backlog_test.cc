@@ -41,7 +41,9 @@ class PeerBacklogTest : public testing::Test {
     io_ = env_.NewExecutor({"io", ExecutorKind::kIo});
     client_io_ = client_env_.NewExecutor({"io", ExecutorKind::kIo});
     RpcServerOptions options{.listen = {{kIp, kPort}}, .name = "test"};
-    options.total_bytes_max = options.backlog_bytes_max = kBacklogMax;
+    LimitOptions capacities;
+    capacities[Limit::kRequestMemory] = capacities[Limit::kPeerBacklog] = kBacklogMax;
+    options.limits = limits_ = std::make_shared<LimitRegistry>(LimitScope::kServer, capacities);
     server_ = RpcServer::New(env_, std::move(options), {io_.get()});
     server_->Handle({kDownload}, nullptr, [](ServerRequest request) {
       const auto bytes = ParseInt<size_t>(request.command().body);
@@ -88,6 +90,7 @@ class PeerBacklogTest : public testing::Test {
   std::unique_ptr<Executor> io_;
   std::unique_ptr<Executor> client_io_;
   std::vector<ServerRequest> waiting_;
+  std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<RpcServer> server_;
   std::vector<std::unique_ptr<sim::RawClient>> clients_;
 };
@@ -139,18 +142,47 @@ TEST_F(PeerBacklogTest, ReplyBurst_PeersReading_NoConnectionIsClosed) {
   EXPECT_EQ(Closed(), 0);
 }
 
-TEST_F(PeerBacklogTest, IncompleteRequests_BlockOthersOnlyBriefly) {
-  for (int i = 0; i < 40; ++i)
-    Connect().Send(Frame(kUpload, std::string(200'000, 'h')).substr(0, 100'000), Duration(0));
+// The connection count and the frame size of the stalled peers.
+class StalledUploadsTest : public PeerBacklogTest,
+                           public testing::WithParamInterface<std::pair<int, size_t>> {};
+
+TEST_P(StalledUploadsTest, OneByteShort_OthersAreServedAndMemoryIsBounded) {
+  const auto [peers, bytes] = GetParam();
+  const std::string frame = Frame(kUpload, std::string(bytes, 'h'));
+  for (int i = 0; i < peers; ++i) Connect().Send(frame.substr(0, frame.size() - 1), Duration(0));
   EXPECT_TRUE(Served(100, milliseconds(100)));
   EXPECT_TRUE(Served(10'000, milliseconds(100)));
-  const std::string large = Frame(kUpload, std::string(300'000, 'x'));
-  sim::RawClient& healthy = Connect();
-  healthy.Send(large.substr(0, 150'000), milliseconds(100));
-  EXPECT_TRUE(healthy.received().empty());
-  healthy.Send(large.substr(150'000), seconds(5));
-  EXPECT_FALSE(healthy.received().empty()) << "the stalled peers' budget must be reclaimed";
+  for (int i = 0; i < 10; ++i) {
+    // The simulated network delivers each Send in one piece, so the frame is split to make it partial.
+    const std::string large = Frame(kUpload, std::string(300'000, 'x'));
+    sim::RawClient& healthy = Connect();
+    healthy.Send(large.substr(0, 150'000), milliseconds(10));
+    healthy.Send(large.substr(150'000), Duration(0));
+    ASSERT_TRUE(
+        scheduler_.RunUntil(scheduler_.now() + seconds(2), [&] { return !healthy.received().empty(); }))
+        << "request " << i;
+    scheduler_.RunUntil(scheduler_.now() + milliseconds(500));
+  }
   EXPECT_TRUE(log_.Has("bytes of a request unfinished for"));
+  int64_t buffered = 0;
+  for (const auto& [peer, amount] : limits_->UsageByHolder(Limit::kPeerBacklog)) buffered += amount;
+  EXPECT_LE(buffered, static_cast<int64_t>(2 * kBacklogMax));
+}
+
+INSTANTIATE_TEST_SUITE_P(Sizes, StalledUploadsTest,
+                         testing::Values(std::pair{10, size_t{260'000}}, std::pair{40, size_t{200'000}},
+                                         std::pair{20, size_t{900'000}}, std::pair{1000, size_t{20'000}}));
+
+TEST_F(PeerBacklogTest, ManySlowUploads_AllComplete) {
+  const std::string frame = Frame(kUpload, std::string(400'000, 'x'));
+  for (int i = 0; i < 12; ++i) Connect();
+  for (size_t sent = 0; sent < frame.size(); sent += 50'000) {
+    for (const auto& client : clients_) client->Send(frame.substr(sent, 50'000), Duration(0));
+    scheduler_.RunUntil(scheduler_.now() + milliseconds(20));
+  }
+  scheduler_.RunUntil(scheduler_.now() + seconds(5));
+  for (const auto& client : clients_) EXPECT_FALSE(client->received().empty());
+  EXPECT_EQ(Closed(), 0);
 }
 
 TEST_F(PeerBacklogTest, ParkedRequests_DoNotConsumeSharedBudget) {

@@ -18,6 +18,12 @@
 namespace orbitmq::net {
 namespace {
 
+std::shared_ptr<LimitRegistry> LimitsWith(Limit limit, int64_t capacity) {
+  LimitOptions options;
+  options[limit] = capacity;
+  return std::make_shared<LimitRegistry>(LimitScope::kServer, options);
+}
+
 class RpcServerTest : public RpcTest {
  protected:
   // Receives and decodes a response. Returns code -1 at the end of the stream.
@@ -146,9 +152,10 @@ TEST_F(RpcServerTest, ReplyTooLarge_ReturnsSystemError) {
 }
 
 TEST_F(RpcServerTest, BusyExecutor_QueueFull_ReturnsSystemBusy) {
-  server_ = RpcServer::New(*env_, {.listen = {{"127.0.0.1", 0}}, .name = "test"}, {io_[0].get()});
-  server_->Handle(
-      {1}, worker_.get(), [](ServerRequest request) { request.Reply({}); }, 2);
+  server_ = RpcServer::New(
+      *env_, {.listen = {{"127.0.0.1", 0}}, .limits = LimitsWith(Limit::kQueuedRequests, 2), .name = "test"},
+      {io_[0].get()});
+  server_->Handle({1}, worker_.get(), [](ServerRequest request) { request.Reply({}); });
   ASSERT_TRUE(server_->Start().ok());
   Slot<Done> release;
   EventCount blocked;
@@ -162,7 +169,8 @@ TEST_F(RpcServerTest, BusyExecutor_QueueFull_ReturnsSystemBusy) {
   const auto rejected = calls[2].Wait();
   ASSERT_TRUE(rejected.ok());
   EXPECT_EQ(rejected->code, proto::ResponseCode::kSystemBusy);
-  EXPECT_EQ(rejected->remark, "[OVERLOAD]system busy, start flow control for a while");
+  EXPECT_TRUE(rejected->remark.starts_with("[OVERLOAD]system busy, start flow control for a while"));
+  EXPECT_NE(rejected->remark.find("maxQueuedRequests"), std::string::npos) << rejected->remark;
   release.Set(Done{});
   EXPECT_EQ(calls[0].Wait()->code, 0);
   EXPECT_EQ(calls[1].Wait()->code, 0);
@@ -315,7 +323,7 @@ TEST_F(RpcServerTest, ConnectionBudget_PausesReadingUntilResponsesAreSent) {
 }
 
 TEST_F(RpcServerTest, TotalBudget_PausesOthersUntilBytesAreReleased) {
-  StartServer({.total_bytes_max = size_t{64} << 10});
+  StartServer({.limits = LimitsWith(Limit::kRequestMemory, 64 << 10)});
   RawPeer first(server_endpoint());
   RawPeer second(server_endpoint());
   const std::string frame = RequestFrame(kHold, 1, std::string(50000, 'h'));
@@ -434,7 +442,7 @@ TEST_F(RpcServerTest, PeerClose_ClosesTheSocket) {
 }
 
 TEST_F(RpcServerTest, ExcessConnections_AreClosedImmediately) {
-  StartServer({.connections_max = 2});
+  StartServer({.limits = LimitsWith(Limit::kConnections, 2)});
   RawPeer first(server_endpoint());
   ASSERT_TRUE(first.Send(RequestFrame(kEcho, 1, "x")));
   EXPECT_EQ(ReceiveResponse(first).opaque, 1);
@@ -444,13 +452,6 @@ TEST_F(RpcServerTest, ExcessConnections_AreClosedImmediately) {
   RawPeer third(server_endpoint());
   EXPECT_TRUE(third.WaitClosed());
   EXPECT_EQ(server_->connection_count(), 2u);
-}
-
-TEST(RpcServerOptions, Defaults_MatchLimitConstants) {
-  const RpcServerOptions options;
-  EXPECT_EQ(options.connection_bytes_max, limits::kConnectionBytesInFlightMax);
-  EXPECT_EQ(options.total_bytes_max, limits::kServerBytesInFlightMax);
-  EXPECT_EQ(options.connections_max, limits::kConnectionsMax);
 }
 
 TEST_F(RpcServerTest, PortInUse_ErrorNamesPort) {

@@ -4,6 +4,7 @@
 
 #include "common/base/strings.h"
 #include "tools/mqadmin/diagnose/cluster_findings.h"
+#include "tools/mqadmin/diagnose/replica_findings.h"
 #include "tools/mqadmin/query/controller_search.h"
 #include "tools/mqadmin/query/properties_view.h"
 #include "tools/mqadmin/session/session.h"
@@ -112,6 +113,33 @@ std::vector<QuorumSnapshot> ProbeQuorums(Session& session, const std::vector<Bro
   return quorums;
 }
 
+// Queries the servers that have responded so far. Apache's do not support the request.
+void ProbeLimits(Session& session, ClusterSnapshot& snapshot) {
+  std::vector<Endpoint> servers;
+  std::vector<std::string> locations;
+  const auto add = [&](const std::string& address, std::string location) {
+    const auto server = ParseEndpoint(address);
+    if (!server.ok() || session.admin().unreachable(*server)) return;
+    servers.push_back(*server);
+    locations.push_back(std::move(location));
+  };
+  for (const NameServerSnapshot& server : snapshot.name_servers) {
+    if (server.probe_status.ok()) add(server.address, server.address);
+  }
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.probe_status.ok()) add(broker.address, LocationOf(broker));
+  }
+  for (const QuorumSnapshot& quorum : snapshot.quorums) {
+    for (const ControllerState& controller : quorum.controllers) {
+      if (controller.is_orbitmq()) add(controller.address.ToString(), controller.address.ToString());
+    }
+  }
+  auto lists = session.admin().CallAll(&net::AdminStub::GetLimits, servers);
+  for (size_t i = 0; i < lists.size(); ++i) {
+    if (lists[i].ok()) snapshot.limits[locations[i]] = *std::move(lists[i]);
+  }
+}
+
 Status FetchRoutes(Session& session, const Endpoint& server, std::vector<RouteSnapshot>& routes) {
   const auto topics = session.admin().Call(&net::NamesrvStub::GetAllTopics, server);
   if (!topics.ok()) return topics.status();
@@ -144,6 +172,7 @@ Result<ClusterSnapshot> CollectSnapshot(Session& session) {
   }
   ProbeBrokers(session, snapshot.brokers);
   snapshot.quorums = ProbeQuorums(session, snapshot.brokers);
+  ProbeLimits(session, snapshot);
   if (Status routes = FetchRoutes(session, *queried, snapshot.routes); !routes.ok()) return routes;
   return snapshot;
 }

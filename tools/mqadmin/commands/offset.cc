@@ -81,15 +81,15 @@ Status ResetByOffsets(Session& session, const Reset& reset, const Endpoint& brok
   for (const auto& [queue, offset] : stats->offset_table) {
     const auto found = OffsetAt(session, broker, queue, reset.timestamp);
     if (!found.ok()) return found.status();
-    const bool moves = reset.force || *found <= offset.consumer_offset;
-    const int64_t target = moves ? *found : offset.consumer_offset;
+    const bool moves = reset.force || *found <= offset.committed();
+    const int64_t target = moves ? *found : offset.committed();
     if (moves) {
       const auto written = session.admin().Call(&net::BrokerStub::UpdateConsumerOffset, broker,
                                                 Commit(reset.group, queue, target));
       if (!written.ok()) return written.status();
     }
     moved.rows.push_back({Cell::Truncated(queue.broker_name, 32), queue.queue_id, offset.broker_offset,
-                          offset.consumer_offset, *found, target});
+                          offset.committed(), *found, target});
   }
   return {};
 }
@@ -231,8 +231,8 @@ Status CloneAt(Session& session, const Endpoint& broker, const std::string& name
   for (const auto& [queue, offset] : stats.offset_table) {
     if (queue.broker_name != name || offset.consumer_offset < 0) continue;
     const auto written = session.Change(
-        StrCat("set the offset of group ", to, ", queue ", queue.queue_id, " to ", offset.consumer_offset),
-        &net::BrokerStub::UpdateConsumerOffset, broker, Commit(to, queue, offset.consumer_offset));
+        StrCat("set the offset of group ", to, ", queue ", queue.queue_id, " to ", offset.committed()),
+        &net::BrokerStub::UpdateConsumerOffset, broker, Commit(to, queue, offset.committed()));
     if (!written.ok()) return written.status();
   }
   return {};

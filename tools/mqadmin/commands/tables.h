@@ -20,6 +20,7 @@ std::span<const CommandSpec> ExportCommands();
 std::span<const CommandSpec> ExportMetricsCommands();
 std::span<const CommandSpec> GroupChangeCommands();
 std::span<const CommandSpec> GroupCommands();
+std::span<const CommandSpec> LimitCommands();
 std::span<const CommandSpec> MessageCommands();
 std::span<const CommandSpec> MonitorCommands();
 std::span<const CommandSpec> NamesrvCommands();

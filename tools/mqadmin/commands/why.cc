@@ -40,13 +40,12 @@ void PrintMetrics(Session& session, const GroupSnapshot& snapshot) {
     out.JsonField(name, value.json);
     out.Text(JavaFormat("%-18s %s%n", arguments));
   };
-  fact("members", "members:", snapshot.members);
+  const bool without_heartbeats = snapshot.members == 0 && snapshot.popping;
+  fact("members", "members:",
+       Cell(StrCat(snapshot.members, without_heartbeats ? " (consumers are popping without heartbeats)" : ""),
+            StrCat(snapshot.members)));
   fact("lag", "lag:", TotalLag(snapshot));
-  const bool pops = in_flight > 0 && std::ranges::any_of(snapshot.queues, &QueueProgress::popped);
-  fact("inFlight", "in flight:",
-       Cell(StrCat(in_flight,
-                   pops ? " (includes acknowledged messages that follow an unacknowledged one)" : ""),
-            StrCat(in_flight)));
+  fact("inFlight", "in flight:", in_flight);
   fact("retries", "retries:", retries);
   fact("scheduledRetries", "scheduled retries:", snapshot.scheduled_retries);
   fact("deadLetters", "dead letters:", snapshot.dead_letters);

@@ -7,6 +7,7 @@
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "tools/mqadmin/diagnose/controller_findings.h"
+#include "tools/mqadmin/diagnose/limit_findings.h"
 #include "tools/mqadmin/diagnose/master_switch.h"
 #include "tools/mqadmin/diagnose/replica_findings.h"
 #include "tools/mqadmin/diagnose/timer_findings.h"
@@ -331,6 +332,9 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineWiped(snapshot, findings);
   ExamineActingMasters(snapshot, findings);
   ExamineRoutes(snapshot, findings);
+  for (const auto& [where, limits] : snapshot.limits) {
+    for (Finding& finding : ExamineLimits(limits, where)) findings.push_back(std::move(finding));
+  }
   if (snapshot.brokers.empty()) {
     Error(findings, "brokers", "no broker is registered",
           "start a broker whose namesrvAddr lists these NameServers");

@@ -73,6 +73,8 @@ struct ClusterSnapshot {
   // Replica groups with no registered broker, mapped to the last known address; see ClusterInfo.
   std::map<std::string, std::string> lost{};
   std::vector<QuorumSnapshot> quorums{};  // Empty unless a broker is in controller mode.
+  // The shared limits of every OrbitMQ server that responded, by its location.
+  std::map<std::string, proto::LimitList> limits{};
 };
 
 // Runs all checks. Findings are sorted by descending severity, then by location.

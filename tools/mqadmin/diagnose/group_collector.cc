@@ -13,7 +13,7 @@
 namespace orbitmq::tools {
 namespace {
 
-std::vector<QueueProgress> QueuesOf(const proto::ConsumeStats& stats) {
+std::vector<QueueProgress> QueuesOf(const std::string& group, const proto::ConsumeStats& stats) {
   std::vector<QueueProgress> queues;
   for (const auto& [queue, offset] : stats.offset_table) {
     QueueProgress progress{.queue = queue,
@@ -23,6 +23,11 @@ std::vector<QueueProgress> QueuesOf(const proto::ConsumeStats& stats) {
     progress.lag = std::max<int64_t>(offset.broker_offset - offset.consumer_offset, 0);
     progress.in_flight = std::max<int64_t>(offset.pull_offset - offset.consumer_offset, 0);
     progress.last_commit_ms = offset.last_timestamp;
+    progress.acknowledged_later = offset.consumer_offset - offset.committed();
+    progress.popped =
+        stats.popped_topics && std::ranges::any_of(*stats.popped_topics, [&](const std::string& topic) {
+          return PopCovers({topic, progress.queue.broker_name, -1}, group, progress.queue);
+        });
     queues.push_back(std::move(progress));
   }
   return queues;
@@ -137,6 +142,11 @@ int64_t CountScheduledRetries(Session& session, const std::string& group, const 
       offset = messages->back().view.queue_offset.value + 1;
     }
   }
+  if (left <= 0) {
+    session.ReportIncomplete(StrCat("the scheduled retries on ", broker.ToString(),
+                                    " were counted among only ", kDelayedMax,
+                                    " delayed messages; there may be more"));
+  }
   return count;
 }
 
@@ -226,7 +236,8 @@ Result<GroupSnapshot> CollectGroupSnapshot(Session& session, const std::string& 
   const auto stats = ConsumeStatsToShow(session, query);
   if (!stats.ok() && (!members.ok() || stats.status().code() != StatusCode::kNotFound)) return stats.status();
   if (stats.ok()) {
-    snapshot.queues = QueuesOf(stats->stats);
+    snapshot.queues = QueuesOf(group, stats->stats);
+    snapshot.popping = stats->stats.popped_topics.has_value();
     snapshot.deleted_unread = stats->stats.deleted_unread.value_or(0);
     snapshot.unknown = stats->unknown;
   }

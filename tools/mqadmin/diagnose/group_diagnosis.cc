@@ -48,7 +48,7 @@ const QueueProgress* UnassignedQueue(const GroupSnapshot& snapshot) {
   // An unresponsive member may be the owner.
   if (snapshot.responding_members < snapshot.members) return nullptr;
   for (const QueueProgress& queue : snapshot.queues) {
-    if (queue.owner.empty() && queue.lag > 0) return &queue;
+    if (queue.owner.empty() && !queue.popped && queue.lag > 0) return &queue;
   }
   return nullptr;
 }
@@ -80,13 +80,14 @@ GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
   if (slowest->waited_ms <= kSlowMs) {
     return {GroupState::kHealthy, StrCat("healthy: ", LagPhrase(TotalLag(snapshot)), ", all recent")};
   }
-  // If most of the lag has not been delivered yet, the members are slow, regardless of acknowledgements.
-  if (slowest->popped && slowest->in_flight > slowest->lag / 2) {
+  // If most messages since the oldest one have not been delivered yet, the members are slow, regardless of
+  // acknowledgements.
+  if (slowest->popped &&
+      slowest->in_flight + slowest->acknowledged_later > slowest->lag - slowest->in_flight) {
     return {GroupState::kStuck,
             StrCat("not acknowledged: a delivered message in ", Name(slowest->queue), " is ",
                    Seconds(slowest->waited_ms),
-                   " s old; the lag includes all later messages, acknowledged or not; not yet delivered: ",
-                   std::max<int64_t>(slowest->lag - slowest->in_flight, 0)),
+                   " s old; not yet delivered: ", std::max<int64_t>(slowest->lag - slowest->in_flight, 0)),
             "the message is redelivered when its invisible time expires; check the members' logs for why it "
             "was not acknowledged"};
   }
@@ -140,7 +141,7 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
                    "; ", LagPhrase(TotalLag(snapshot))),
             "to enable consumption: mqadmin updateSubGroup -g GROUP -s true, with -b BROKER or -c CLUSTER"};
   }
-  if (snapshot.members == 0) {
+  if (snapshot.members == 0 && !snapshot.popping) {
     const int64_t lag = TotalLag(snapshot);
     return {GroupState::kOffline,
             lag > 0 ? StrCat("offline: no member is connected; ", LagPhrase(lag))

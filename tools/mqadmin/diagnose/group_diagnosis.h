@@ -31,14 +31,17 @@ struct QueueProgress {
   int64_t idle_ms = 0;         // Lower bound on the time since the owner last consumed a message.
   int64_t cached = 0;          // Pulled but not yet consumed.
   bool awaits_lock = false;    // The owner consumes in order and does not hold the broker's lock.
-  // If true, `lag` and `in_flight` include acknowledged messages that follow an unacknowledged one.
   bool popped = false;
+  // Messages after the oldest unacknowledged one that have been acknowledged. Not included in `lag`.
+  int64_t acknowledged_later = 0;
 };
 
 struct GroupSnapshot {
   std::vector<QueueProgress> queues{};  // Including the queues of the retry topic.
   size_t members = 0;
   size_t responding_members = 0;
+  // Whether the brokers have recently served pops to the group. Such consumers need not be members.
+  bool popping = false;
   std::vector<std::string> duplicate_ids{};  // Client ids that several members share.
   bool same_subscriptions = true;
   // The client id of one clustering-mode member of each kind; empty if there is none.

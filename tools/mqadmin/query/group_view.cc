@@ -37,6 +37,10 @@ proto::GetConsumeStatsRequestHeader HeaderOf(const ConsumeStatsQuery& query) {
 void AddStats(const proto::ConsumeStats& part, proto::ConsumeStats& all) {
   all.offset_table.insert(part.offset_table.begin(), part.offset_table.end());
   all.consume_tps += part.consume_tps;
+  if (part.popped_topics) {
+    if (!all.popped_topics) all.popped_topics.emplace();
+    all.popped_topics->insert(part.popped_topics->begin(), part.popped_topics->end());
+  }
   if (part.deleted_unread) all.deleted_unread = all.deleted_unread.value_or(0) + *part.deleted_unread;
 }
 

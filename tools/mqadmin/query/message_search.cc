@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqadmin/query/message_search.h"
 
+#include <algorithm>
+
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::tools {
 namespace {
+
+constexpr int32_t kBrokerResultsMax = 64;  // maxMsgsNumBatch, in Apache's broker and OrbitMQ's.
 
 // The index stores only hashes, so collisions must be filtered out.
 bool HasKey(const ShownMessage& message, const KeyQuery& query) {
@@ -52,6 +56,10 @@ Result<std::vector<ShownMessage>> FindByKey(Session& session, const KeyQuery& qu
     }
     auto messages = DecodeMessages(replies[i]->view(), names[i]);
     if (!messages.ok()) return messages.status().Annotate(brokers[i].ToString());
+    if (std::ssize(*messages) >= std::min(query.count, kBrokerResultsMax) && !query.unique) {
+      session.ReportIncomplete(StrCat("broker ", Printable(names[i]), " returned only the newest ",
+                                      messages->size(), " matches; narrow the time range to see older ones"));
+    }
     for (ShownMessage& message : *messages) {
       if (HasKey(message, query)) found.push_back(std::move(message));
     }

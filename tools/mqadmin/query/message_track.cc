@@ -21,7 +21,7 @@ Result<bool> Consumed(Session& session, const ShownMessage& message, const std::
     if (broker == view->broker_addr_table.end()) continue;
     const auto master = MasterAddress(broker->second);
     if (!master || master->ToString() != message.view.store_host.ToString()) continue;
-    if (offset.consumer_offset > message.view.queue_offset.value) return true;
+    if (offset.committed() > message.view.queue_offset.value) return true;
   }
   return false;
 }

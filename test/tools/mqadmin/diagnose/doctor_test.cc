@@ -53,6 +53,19 @@ std::string FindingsText(const ClusterSnapshot& snapshot) {
 
 TEST(Doctor, HealthyCluster_HasNoFindings) { EXPECT_EQ(FindingsText(HealthyCluster()), ""); }
 
+TEST(Doctor, LimitWithAWarning_NamesItsLargestConsumers) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  snapshot.limits["a 10.0.0.1:10911"].limits = {{.capacity = 100, .name = "topics", .used = 79},
+                                                {.capacity = 1000,
+                                                 .largest = {{"G", 700}, {"H", 90}},
+                                                 .name = "consumer_offsets",
+                                                 .used = 800,
+                                                 .warning = true}};
+  EXPECT_EQ(FindingsText(snapshot),
+            "W a 10.0.0.1:10911: the limit consumer_offsets is 80% used (800 of 1000); largest consumers: "
+            "G (700), H (90)\n");
+}
+
 TEST(Doctor, UnresponsiveServers_AreErrors) {
   ClusterSnapshot snapshot = HealthyCluster();
   snapshot.name_servers[1].probe_status = {StatusCode::kUnavailable, "refused"};

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/limit_probes.h"
+
+namespace orbitmq::broker {
+
+void SetLimitProbes(const LimitedComponents& broker, LimitRegistry& limits) {
+  const TopicTable& topics = *broker.tables.topics;
+  const auto topics_by_prefix = [&topics] {
+    LimitUsage usage;
+    for (const TopicRef& topic : topics.List()) CountByNamePrefix(topic->config.topic_name, usage);
+    return usage;
+  };
+  limits.SetProbe(Limit::kTopics,
+                  {[&topics] { return static_cast<int64_t>(topics.size()); }, topics_by_prefix});
+
+  const GroupTable& groups = *broker.tables.groups;
+  const auto groups_by_prefix = [&groups] {
+    LimitUsage usage;
+    for (const GroupRef& group : groups.List()) CountByNamePrefix(group->group_name, usage);
+    return usage;
+  };
+  limits.SetProbe(Limit::kConsumerGroups,
+                  {[&groups] { return static_cast<int64_t>(groups.size()); }, groups_by_prefix});
+
+  const OffsetTable& offsets = broker.tables.offsets->table();
+  limits.SetProbe(Limit::kConsumerOffsets,
+                  {[&offsets] { return offsets.size(); }, [&offsets] { return offsets.SizeByGroup(); }});
+
+  const ClientTable& clients = broker.clients;
+  limits.SetProbe(Limit::kClientMemory, {[&clients] { return clients.memory_bytes(); },
+                                         [&clients] { return clients.MemoryByPeer(); }});
+
+  store::MessageStore& store = broker.store;
+  const auto queues_by_prefix = [&store] {
+    LimitUsage usage;
+    for (const auto& name : store.Topics()) CountByNamePrefix(*name, usage);
+    return usage;
+  };
+  limits.SetProbe(Limit::kLightQueues,
+                  {[&store] { return store.stats().topics_and_light_queues; }, queues_by_prefix});
+  // A queued send is a request in progress, so the same connections are the largest holders of both limits.
+  limits.SetProbe(Limit::kAppendQueue, {[&store] { return store.stats().append_queue_bytes; },
+                                        [&limits] { return limits.UsageByHolder(Limit::kRequestMemory); },
+                                        [&store] { return store.stats().append_rejected_full; }});
+}
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "broker/broker_tables.h"
+#include "common/limits/limit_registry.h"
+
+namespace orbitmq::broker {
+
+struct LimitedComponents {
+  const BrokerTables& tables;
+  const ClientTable& clients;
+  store::MessageStore& store;
+};
+
+// Connects the limits that are accounted by the broker's tables and its store to the registry.
+void SetLimitProbes(const LimitedComponents& broker, LimitRegistry& limits);
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "remoting/rpc/limits_reply.h"
+
+#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/rpc/replies.h"
+
+namespace orbitmq::net {
+
+Response LimitsResponse(const LimitRegistry& limits) {
+  proto::LimitList body;
+  for (const LimitReport& report : limits.Report()) {
+    proto::LimitStatus status{.capacity = report.capacity,
+                              .name = std::string(report.spec->name),
+                              .option = std::string(report.spec->option),
+                              .rejections = report.rejections,
+                              .remedy = std::string(report.spec->remedy),
+                              .used = report.used,
+                              .warning = report.warning};
+    for (const auto& [holder, used] : report.largest) status.largest.push_back({holder, used});
+    body.limits.push_back(std::move(status));
+  }
+  return BodyResponse(proto::EncodeBody(body));
+}
+
+}  // namespace orbitmq::net
