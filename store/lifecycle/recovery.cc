@@ -9,6 +9,7 @@
 #include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
 #include "store/log/segment_file.h"
+#include "store/queue/light_queues.h"
 
 namespace orbitmq::store {
 namespace {
@@ -56,6 +57,13 @@ Status MissingSegmentsError(const CommitLog& log, std::string_view source, LogOf
           StrCat(what, ", but ", source, " to messages", up_to,
                  ". Is the disk of storePathCommitLog mounted? Mount it or restore the files; to start "
                  "without these messages, run mqbroker --accept-missing. Nothing was changed")};
+}
+
+// Retention may have removed the files of such a queue after the checkpoint was written.
+bool IsExpiredLightQueue(const QueueBounds& bounds, const CommitLog& log) {
+  const auto segments = log.segments();
+  return IsValidLmqName(bounds.queue.topic) && !segments->empty() && bounds.end_log_offset.value > 0 &&
+         bounds.end_log_offset <= segments->front()->begin();
 }
 
 bool IsQueued(const MessageView& record) {
@@ -236,7 +244,7 @@ bool Recovery::IsStale(const ExactCheckpoint& exact) {
   // enough to check for the file with the last unit. FinishDeletions completes OrbitMQ's own deletions.
   bool missing = false;
   for (const QueueBounds& bounds : exact.queues) {
-    if (bounds.max == bounds.min ||
+    if (bounds.max == bounds.min || IsExpiredLightQueue(bounds, deps_.commit_log) ||
         bounds.end_log_offset <= deps_.deleted.TombstoneOffset(bounds.queue.topic))
       continue;
     const QueueFiles& kind = deps_.queues.FilesOf(bounds.queue.topic, bounds.queue.queue_id);
@@ -275,7 +283,8 @@ Result<bool> Recovery::TryExactCheckpoint(const Result<ExactCheckpoint>& exact) 
     deps_.log.Warn("the index does not match orbitmq/checkpoint; recovering from the queue and index files");
     return false;
   }
-  for (const QueueBounds& bounds : exact->queues) {
+  for (QueueBounds bounds : exact->queues) {
+    if (IsExpiredLightQueue(bounds, deps_.commit_log)) bounds.min = bounds.max;
     if (Status s = deps_.queues.GetOrCreate(bounds.queue.topic, bounds.queue.queue_id)->Restore(bounds);
         !s.ok())
       return s;

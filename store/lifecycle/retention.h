@@ -40,6 +40,7 @@ class Retention final {
     Clock& clock;
     Logger& log;
     Executor& disk_executor;
+    Executor& dispatch_executor;
     CommitLog& commit_log;
     QueueTable& queues;
     KeyIndex& index;
@@ -69,6 +70,7 @@ class Retention final {
  private:
   enum class Pressure : uint8_t { kNone, kDeleteExpired, kDeleteOldest };
   void Tick();
+  void RemoveFilesOnDispatchExecutor(std::vector<std::shared_ptr<ConsumeQueue>> queues);
   void BeginRound();
   void ArmTimer();
   struct Disk {
@@ -112,6 +114,7 @@ class Retention final {
   Lifetime release_lifetime_;                     // Renewed for each segment.
   LogOffset trimmed_to_{0};                       // Queues and index are trimmed up to here.
   LogOffset trim_target_{0};
+  bool removing_files_ = false;
   std::vector<std::shared_ptr<ConsumeQueue>> queues_to_trim_;
   Timer timer_;
   CoalescedTask trim_task_;

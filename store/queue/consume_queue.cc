@@ -7,6 +7,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/env/exhausted_resource.h"
+#include "store/queue/light_queues.h"
 
 namespace orbitmq::store {
 namespace {
@@ -191,7 +192,9 @@ Status ConsumeQueue::WriteOut(UnsyncedFiles& unsynced) {
     if (removed_ || tail_ == nullptr) return {};
     units = *tail_;
     from = written_;
-    needs_leading_fillers = needs_leading_fillers_;
+    // The files of an empty light queue may have been removed, possibly by an earlier process.
+    needs_leading_fillers = needs_leading_fillers_ || (written_ <= min_ && IsValidLmqName(*topic_));
+    files_expired_ = false;
   }
   if (Status s = ClearStaleUnits(unsynced); !s.ok()) return s;
   if (needs_leading_fillers && from != directory().FileBegin(from)) {
@@ -245,6 +248,20 @@ void ConsumeQueue::MarkRemoved() {
 }
 
 Status ConsumeQueue::RemoveExpired() { return directory().RemoveBelow(unit_range().min.value); }
+
+bool ConsumeQueue::HasOnlyExpiredFiles(LogOffset log_min) const {
+  const MutexLock lock(mutex_);
+  return min_ == max_ && end_log_offset_ <= log_min.value && tail_ == nullptr && !files_expired_ &&
+         !removed_ && !batched() && IsValidLmqName(*topic_);
+}
+
+Status ConsumeQueue::RemoveFilesIfExpired(LogOffset log_min) {
+  if (!HasOnlyExpiredFiles(log_min)) return {};
+  if (Status s = directory().RemoveAllExpired(); !s.ok()) return s;
+  const MutexLock lock(mutex_);
+  files_expired_ = true;
+  return {};
+}
 
 Status ConsumeQueue::RemoveFiles() {
   MarkRemoved();

@@ -97,6 +97,10 @@ class ConsumeQueue final {
   // change since TakeDirtyBounds. RemoveExpired then deletes the files that contain only units below min.
   [[nodiscard]] bool AdvanceMin(LogOffset log_min);
   Status RemoveExpired();
+  // Whether this is a light queue that has files, although all its records are below `log_min`.
+  bool HasOnlyExpiredFiles(LogOffset log_min) const;
+  // If so, deletes the files and directories but keeps the offsets. Threads: the dispatch executor.
+  Status RemoveFilesIfExpired(LogOffset log_min);
   // Subsequent reads find nothing, and no further units are written to the files.
   void MarkRemoved();
   // Calls MarkRemoved, then durably deletes all files and the directory. Some may remain after an error.
@@ -154,7 +158,9 @@ class ConsumeQueue final {
   // The file containing unit `written_` still needs fillers.
   bool needs_leading_fillers_ ORBITMQ_GUARDED_BY(mutex_) = false;
   bool removed_ ORBITMQ_GUARDED_BY(mutex_) = false;
-  bool changed_ ORBITMQ_GUARDED_BY(mutex_) = false;         // Since TakeDirtyBounds.
+  bool files_expired_ ORBITMQ_GUARDED_BY(mutex_) =
+      false;                                         // Set by RemoveFilesIfExpired until the next write.
+  bool changed_ ORBITMQ_GUARDED_BY(mutex_) = false;  // Since TakeDirtyBounds.
   bool needs_clearing_ ORBITMQ_GUARDED_BY(mutex_) = false;  // See MarkHasStaleUnits.
 };
 

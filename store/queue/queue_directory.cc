@@ -117,6 +117,20 @@ Status QueueDirectory::RemoveBelow(int64_t min) const {
   return {};
 }
 
+Status QueueDirectory::RemoveAllExpired() const {
+  const auto listed = ListFiles();
+  if (!listed.ok()) return listed.status();
+  FileSystem& files = files_.cache.files();
+  for (const FileEntry& entry : *listed) {
+    files_.cache.Evict(CacheKey(entry.begin));
+    if (Status s = files.Remove(Path(entry.begin)); !s.ok() && s.code() != StatusCode::kNotFound) return s;
+  }
+  // These fail harmlessly if the directories are missing or contain unrelated files.
+  (void)files.Remove(Directory());
+  (void)files.Remove(StrCat(files_.root, "/", topic_));
+  return {};
+}
+
 Status QueueDirectory::RemoveFiles() const {
   FileSystem& files = files_.cache.files();
   const std::string directory = Directory();

@@ -67,6 +67,9 @@ class QueueDirectory final {
   Status RemoveBelow(int64_t min) const;
   // Removes every file and the directory; durable on return.
   Status RemoveFiles() const;
+  // Removes every file, the directory and its parent without syncing. For a queue that has only expired
+  // units, which may safely reappear after a power loss.
+  Status RemoveAllExpired() const;
   Status AddFilesToSync(UnsyncedFiles& unsynced) const;
 
  private:

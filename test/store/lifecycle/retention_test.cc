@@ -39,6 +39,53 @@ TEST_F(RetentionTest, NotExpired_NothingIsDeleted) {
   EXPECT_EQ(Bodies("T", 0).size(), 6u);  // The last file is never deleted.
 }
 
+// The parameter is the number of seconds between the expiry and a power loss, so that the last checkpoint is
+// from before or after the removal.
+class ExpiredLightQueueTest : public RetentionTest, public testing::WithParamInterface<int> {
+ protected:
+  static constexpr char kDirectory[] = "/store/consumequeue/%LMQ%idle";
+  void AppendTo(const std::string& light_queue, const std::string& body) {
+    TestMessage message{.body = body};
+    AppendProperty(message.extra_properties, "INNER_MULTI_DISPATCH", light_queue);
+    Append(message);
+    WaitForDispatch();
+  }
+  void ExpectRange(int64_t min, int64_t max) {
+    const OffsetRange range = store().Range({"%LMQ%idle", 0}).value_or(OffsetRange{});
+    EXPECT_EQ(std::pair(range.min.value, range.max.value), std::pair(min, max));
+  }
+};
+
+TEST_P(ExpiredLightQueueTest, FilesAreRemoved_OffsetsContinue) {
+  options.delete_when = "";
+  options.light_queues = options.remove_expired_light_queues = true;
+  Open();
+  for (int i = 0; i < 3; ++i) AppendTo("%LMQ%idle,%LMQ%busy", "old");
+  WriteSegments(3);
+  RunFor(std::chrono::hours(73));
+  AppendTo("%LMQ%busy", "recent");
+  ASSERT_TRUE(files().Exists(kDirectory));
+  store().DeleteExpired();
+  ASSERT_TRUE(
+      scheduler().RunUntil(scheduler().now() + seconds(60), [&] { return !files().Exists(kDirectory); }));
+  RunFor(seconds(GetParam()));
+  EXPECT_TRUE(files().Exists("/store/consumequeue/%LMQ%busy"));
+  Crash(Loss::kPower);
+  Open();
+  ExpectRange(3, 3);
+  AppendTo("%LMQ%idle", "new");
+  ExpectRange(3, 4);
+  // Without the checkpoint, recovery must find the queue's end in its new file, as Apache's broker does.
+  ASSERT_TRUE(Close().ok());
+  StartProcess();
+  RemoveTree("/store/orbitmq");
+  Open();
+  ExpectRange(3, 4);
+  EXPECT_EQ(store().Read({"%LMQ%idle", 0}, {3}, {}, nullptr).record_count, 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(Delays, ExpiredLightQueueTest, testing::Values(0, 20));
+
 TEST_F(RetentionTest, DeleteExpired_IgnoresDeleteHours) {
   options.delete_when = "";
   Open();
