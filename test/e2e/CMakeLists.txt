@@ -37,6 +37,11 @@ orbitmq_script_test(NAME e2e_switch_master LABEL e2e OWN_NETWORK TIMEOUT 300
     $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
 
+orbitmq_script_test(NAME e2e_noisy_neighbour LABEL e2e OWN_NETWORK TIMEOUT 300
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/noisy_neighbour.py" $<TARGET_FILE:mqnamesrv>
+    $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
+  TARGETS mqnamesrv mqbroker e2e_client mqadmin)
+
 # Tests the checker of `failover.py --features` on journals with injected losses.
 orbitmq_script_test(NAME e2e_feature_checker LABEL e2e PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/feature_checker_test.py")
