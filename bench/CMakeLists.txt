@@ -27,6 +27,11 @@ if(ORBITMQ_BUILD_TESTS)
   orbitmq_script_test(NAME replication_smoke LABEL bench-smoke TARGETS mqbroker mqcontroller mqadmin mqperf
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/replication.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)
+  foreach(script scale namesrv_load)
+    orbitmq_script_test(NAME ${script}_smoke LABEL bench-smoke TARGETS mqbroker mqnamesrv
+      COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/${script}.py"
+              --build "${PROJECT_BINARY_DIR}" --smoke)
+  endforeach()
   orbitmq_script_test(NAME timers_smoke LABEL bench-smoke TARGETS mqbroker mqperf
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/timers.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)
