@@ -54,6 +54,10 @@ Timer Scheduler::PostAt(const std::shared_ptr<RunQueue>& queue, MonoTime when, T
 
 void Scheduler::SimulateWork(Duration time) {
   if (current_mutable_ == nullptr) return;
+  // The clock stands still within a task, so a loop that would yield after its time slice runs to its end.
+  // Without this cap, a thousand pipelined pulls on a slow disk would block their executor for minutes.
+  if (time < std::chrono::milliseconds(500) && current_mutable_->busy_until > now_ + std::chrono::seconds(5))
+    return;
   current_mutable_->busy_until = std::max(current_mutable_->busy_until, now_) + time;
 }
 
