@@ -2,12 +2,22 @@
 #include "broker/limit_probes.h"
 
 namespace orbitmq::broker {
+namespace {
+
+// The name up to its first digit, such as "orders-*". Applications that leak topics or groups usually put an
+// id in the name, so the prefix identifies the application.
+std::string NamePrefix(std::string_view name) {
+  const size_t digit = name.find_first_of("0123456789");
+  return digit == name.npos ? std::string(name) : std::string(name.substr(0, digit)) + '*';
+}
+
+}  // namespace
 
 void SetLimitProbes(const LimitedComponents& broker, LimitRegistry& limits) {
   const TopicTable& topics = *broker.tables.topics;
   const auto topics_by_prefix = [&topics] {
     LimitUsage usage;
-    for (const TopicRef& topic : topics.List()) CountByNamePrefix(topic->config.topic_name, usage);
+    for (const TopicRef& topic : topics.List()) ++usage[NamePrefix(topic->config.topic_name)];
     return usage;
   };
   limits.SetProbe(Limit::kTopics,
@@ -16,15 +26,19 @@ void SetLimitProbes(const LimitedComponents& broker, LimitRegistry& limits) {
   const GroupTable& groups = *broker.tables.groups;
   const auto groups_by_prefix = [&groups] {
     LimitUsage usage;
-    for (const GroupRef& group : groups.List()) CountByNamePrefix(group->group_name, usage);
+    for (const GroupRef& group : groups.List()) ++usage[NamePrefix(group->group_name)];
     return usage;
   };
   limits.SetProbe(Limit::kConsumerGroups,
                   {[&groups] { return static_cast<int64_t>(groups.size()); }, groups_by_prefix});
 
   const OffsetTable& offsets = broker.tables.offsets->table();
-  limits.SetProbe(Limit::kConsumerOffsets,
-                  {[&offsets] { return offsets.size(); }, [&offsets] { return offsets.SizeByGroup(); }});
+  const auto offsets_by_group_prefix = [&offsets] {
+    LimitUsage usage;
+    for (const auto& [group, size] : offsets.SizeByGroup()) usage[NamePrefix(group)] += size;
+    return usage;
+  };
+  limits.SetProbe(Limit::kConsumerOffsets, {[&offsets] { return offsets.size(); }, offsets_by_group_prefix});
 
   const ClientTable& clients = broker.clients;
   limits.SetProbe(Limit::kClientMemory, {[&clients] { return clients.memory_bytes(); },
@@ -33,7 +47,7 @@ void SetLimitProbes(const LimitedComponents& broker, LimitRegistry& limits) {
   store::MessageStore& store = broker.store;
   const auto queues_by_prefix = [&store] {
     LimitUsage usage;
-    for (const auto& name : store.Topics()) CountByNamePrefix(*name, usage);
+    for (const auto& name : store.Topics()) ++usage[NamePrefix(*name)];
     return usage;
   };
   limits.SetProbe(Limit::kLightQueues,

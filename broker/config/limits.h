@@ -21,6 +21,7 @@ inline constexpr size_t kClientsPerGroupMax = 65536;
 inline constexpr size_t kRepliesPerRequesterBytesMax = kFrameBytesMax;
 // The longest producer group of a half message. Apache's clients allow 120 or 255 bytes, depending on
 // version.
+inline constexpr size_t kGroupsPerHeartbeatMax = 10'000;  // A heartbeat is processed on an I/O thread.
 inline constexpr size_t kTransactionGroupBytesMax = 255;
 inline constexpr size_t kPullMessagesMax = 1024;  // A higher maxMsgNums is reduced to this.
 // Epochs kept in a log's history, the most that an Apache master can send. Older epochs are dropped.

@@ -104,7 +104,22 @@ void OffsetTable::ForEach(const Visitor& visit) const {
       for (const auto& [name, group] : shard.groups) groups.push_back(name);
     }
     for (const std::string& group : groups) {
-      for (const auto& [topic, positions] : Find(group)) visit(group, topic, positions);
+      // Commits on I/O threads wait for the lock, so a large group is copied in pieces.
+      constexpr size_t kTopicsPerCopy = 64;
+      std::vector<std::pair<std::string, TopicPositions>> piece;
+      do {
+        const auto last = piece.empty() ? std::nullopt : std::optional(std::move(piece.back().first));
+        piece.clear();
+        {
+          const MutexLock lock(shard.mutex);
+          const auto found = shard.groups.find(group);
+          if (found == shard.groups.end()) break;
+          const GroupPositions& topics = found->second.topics;
+          auto next = last ? topics.upper_bound(*last) : topics.begin();
+          for (; next != topics.end() && piece.size() < kTopicsPerCopy; ++next) piece.emplace_back(*next);
+        }
+        for (const auto& [topic, positions] : piece) visit(group, topic, positions);
+      } while (piece.size() == kTopicsPerCopy);
     }
   }
 }

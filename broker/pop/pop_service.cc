@@ -139,7 +139,17 @@ void PopService::DrainInbox() {
     MutexLock lock(mutex_);
     received.swap(inbox_);
   }
-  for (Job& job : received) jobs_.push_back(std::move(job));
+  for (Job& job : received) jobs_[job.request.peer()->id()].push_back(std::move(job));
+}
+
+PopService::Job PopService::TakeNextJob() {
+  auto peer = jobs_.upper_bound(last_served_peer_);
+  if (peer == jobs_.end()) peer = jobs_.begin();
+  last_served_peer_ = peer->first;
+  Job job = std::move(peer->second.front());
+  peer->second.pop_front();
+  if (peer->second.empty()) jobs_.erase(peer);
+  return job;
 }
 
 Progress PopService::Step() {
@@ -235,9 +245,9 @@ MonoTime PopService::RunTermStep() {
   }
   for (Job& job : std::exchange(deferred_acks_, {})) RunJob(std::move(job));
   for (int i = 0; i < kPopJobsPerStep && !jobs_.empty() && !term.journal.congested(); ++i) {
-    const bool reads = std::holds_alternative<PopPoll>(jobs_.front().operation);
-    RunJob(std::move(jobs_.front()));
-    jobs_.pop_front();
+    Job job = TakeNextJob();
+    const bool reads = std::holds_alternative<PopPoll>(job.operation);
+    RunJob(std::move(job));
     if (reads && clock.Monotonic() - now > kPopJobTimeSlice) break;
   }
   term.retries.Expire();
@@ -270,8 +280,8 @@ MonoTime PopService::EndTerm() {
 }
 
 void PopService::RejectJobs(const Status& error) {
-  for (Job& job : std::exchange(deferred_acks_, {})) jobs_.push_back(std::move(job));
-  for (Job& job : std::exchange(jobs_, {})) ReplyPopUnavailable(job.request, error);
+  while (!jobs_.empty()) deferred_acks_.push_back(TakeNextJob());
+  for (Job& job : std::exchange(deferred_acks_, {})) ReplyPopUnavailable(job.request, error);
 }
 
 void PopService::RunJob(Job job) {

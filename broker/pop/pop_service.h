@@ -70,6 +70,7 @@ class PopService final : public MasterService {
   void Signal();
   Progress Step();
   void DrainInbox();
+  Job TakeNextJob();
   // Returns when it must be called again.
   MonoTime PublishUsage();
   // These three return the time of the next step.
@@ -95,7 +96,8 @@ class PopService final : public MasterService {
   PopArrivals arrivals_;
   Mutex mutex_;
   std::vector<Job> inbox_ ORBITMQ_GUARDED_BY(mutex_);
-  std::deque<Job> jobs_;
+  std::map<uint64_t, std::deque<Job>> jobs_;  // By connection id. Connections take turns.
+  uint64_t last_served_peer_ = 0;
   std::vector<Job> deferred_acks_;  // Acks for messages that are being copied.
   std::optional<LogOffset>
       recovery_log_end_;  // Recovery waits until the log is dispatched up to this offset.

@@ -36,6 +36,11 @@ void ClientHandler::Heartbeat(net::ServerRequest request) {
     return ReplyError(request, ResponseCode::kSystemError,
                       StrCat("clientID must have 1 to ", limits::kClientIdBytesMax, " bytes"));
   }
+  if (data->consumer_data_set.size() + data->producer_data_set.size() > limits::kGroupsPerHeartbeatMax) {
+    return ReplyError(request, ResponseCode::kSystemError,
+                      StrCat("a client can be in at most ", limits::kGroupsPerHeartbeatMax,
+                             " groups; distribute them over several clients"));
+  }
   const ClientEntry client = EntryOf(request, data->client_id, deps_.env.clock());
   bool needs_subscriptions = !data->without_sub;
   for (const proto::ConsumerData& consumer : data->consumer_data_set) {

@@ -76,25 +76,27 @@ void RetryRouter::Handle(net::ServerRequest request) {
         request, ResponseCode::kSystemError,
         StrCat("look message by offset failed, ", header->offset, ": ", message.status().text()));
   }
-  auto destination = Route(*header, request.command().version, *message, **group);
+  auto destination = Route(request, *header, *message, **group);
   if (!destination.ok()) return ReplyBadRequest(request, destination.status());
   Resend(std::move(request), *header, *message, *std::move(destination));
 }
 
-Result<RetryRouter::Destination> RetryRouter::Route(const Header& header, int32_t version,
+Result<RetryRouter::Destination> RetryRouter::Route(const net::ServerRequest& request, const Header& header,
                                                     const MessageView& message,
                                                     const proto::SubscriptionGroupConfig& group) {
   constexpr int32_t kVersionMaxReconsumeTimes = 121;  // 3.4.9.
+  const int32_t version = request.command().version;
   const int32_t max_times =
       RetryLimit(group, version >= kVersionMaxReconsumeTimes ? header.max_reconsume_times : std::nullopt);
   // Without a retry queue, Apache's broker acknowledges the message and drops it.
   if (message.reconsume_times >= max_times || header.delay_level < 0 || group.retry_queue_nums <= 0) {
-    return DeadLetterDestination(header.group);
+    return DeadLetterDestination(header.group, *request.peer());
   }
   Destination destination;
   const std::string name = RetryTopic(header.group);
   const int32_t sys_flag = header.unit_mode ? topic_flag::kUnitSubscribed : 0;
-  auto topic = deps_.topics.CreateWithoutTemplate(name, group.retry_queue_nums, perm::kReadWrite, sys_flag);
+  auto topic = deps_.topics.CreateWithoutTemplate(name, group.retry_queue_nums, perm::kReadWrite, sys_flag,
+                                                  request.peer()->address());
   if (!topic.ok()) return topic.status().Annotate(StrCat("topic[", name, "] not exist"));
   destination.topic = *std::move(topic);
   // The topic may have been created before the group's number of retry queues was changed.
@@ -106,9 +108,10 @@ Result<RetryRouter::Destination> RetryRouter::Route(const Header& header, int32_
   return destination;
 }
 
-Result<RetryRouter::Destination> RetryRouter::DeadLetterDestination(std::string_view group) {
+Result<RetryRouter::Destination> RetryRouter::DeadLetterDestination(std::string_view group,
+                                                                    const net::Peer& consumer) {
   const std::string name = DlqTopic(group);
-  auto topic = deps_.topics.CreateWithoutTemplate(name, 1, perm::kReadWrite, 0);
+  auto topic = deps_.topics.CreateWithoutTemplate(name, 1, perm::kReadWrite, 0, consumer.address());
   if (!topic.ok()) return topic.status().Annotate(StrCat("topic[", name, "] not exist"));
   return Destination{.topic = *std::move(topic), .queue_id = 0, .delay_level = 0};
 }
@@ -144,7 +147,7 @@ void RetryRouter::Resend(net::ServerRequest request, const Header& header, const
          {"topic", message.topic},
          {"log_offset", message.log_offset.value},
          {"properties_bytes", static_cast<uint64_t>(message.properties.size())}});
-    auto dead_letters = DeadLetterDestination(header.group);
+    auto dead_letters = DeadLetterDestination(header.group, *request.peer());
     if (!dead_letters.ok()) return ReplyBadRequest(request, dead_letters.status());
     rejection = BuildRetryMessage(message, *dead_letters, put);
   }

@@ -49,9 +49,9 @@ class RetryRouter final {
     QueueId queue_id = 0;
     int32_t delay_level = 0;  // 0 sends it directly to the dead-letter queue.
   };
-  Result<Destination> Route(const Header& header, int32_t version, const MessageView& message,
-                            const proto::SubscriptionGroupConfig& group);
-  Result<Destination> DeadLetterDestination(std::string_view group);
+  Result<Destination> Route(const net::ServerRequest& request, const Header& header,
+                            const MessageView& message, const proto::SubscriptionGroupConfig& group);
+  Result<Destination> DeadLetterDestination(std::string_view group, const net::Peer& consumer);
   // Builds the message to store for `destination`, applying its delay level if it has one.
   std::optional<PutRejection> BuildRetryMessage(const MessageView& message, const Destination& destination,
                                                 PutMessage& put) const;

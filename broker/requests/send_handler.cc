@@ -326,7 +326,8 @@ std::optional<PutRejection> SendHandler::RedirectRetry(const Header& header,
   const int32_t max_times =
       RetryLimit(**config, version >= kVersionMaxReconsumeTimes ? header.max_reconsume_times : std::nullopt);
   if (message.reconsume_times <= max_times && !deps_.locks.HasLockedQueue(group)) return std::nullopt;
-  auto dlq = deps_.topics.CreateWithoutTemplate(DlqTopic(group), 1, perm::kReadWrite, 0);
+  auto dlq =
+      deps_.topics.CreateWithoutTemplate(DlqTopic(group), 1, perm::kReadWrite, 0, request.peer()->address());
   if (!dlq.ok()) {
     return Rejection(ResponseCode::kSystemError,
                      WithLimitReason(StrCat("topic[", DlqTopic(group), "] not exist"), dlq.status()));

@@ -57,6 +57,7 @@ LimitReport LimitRegistry::Sample(const Entry& entry) {
 }
 
 void LimitRegistry::AddLargestHolders(const Entry& entry, LimitReport& report) {
+  if (report.used == 0) return;
   const LimitUsage usage = entry.probe.by_holder();
   report.largest.resize(std::min(usage.size(), kLargestHoldersShown));
   std::partial_sort_copy(usage.begin(), usage.end(), report.largest.begin(), report.largest.end(),

@@ -93,12 +93,11 @@ constexpr std::array<LimitSpec, kLimitCount> kSpecs = {{
      8'000'000,
      {100, 20'000'000},
      Reload::kYes,
-     "Maximum number of offsets, one for each group and queue. Every 64 bytes in the names of a group and "
-     "its "
-     "topic count as one more.",
+     "Maximum number of offsets, one for each queue that a group has read or committed. Every 64 bytes in "
+     "the names of a group and its topic count as one more.",
      "creating connection",
      "Commits and pops for new queues are rejected.",
-     "delete unused groups with mqadmin deleteSubGroup"},
+     "delete unused groups with mqadmin deleteSubGroup -r true"},
     {Limit::kClientMemory,
      "client_memory",
      "maxClientMemoryBytes",

@@ -113,9 +113,4 @@ LimitUsage SharedLimit::ReservedByHolder() const {
   return reserved_by_holder_;
 }
 
-void CountByNamePrefix(std::string_view name, LimitUsage& usage) {
-  const size_t digit = name.find_first_of("0123456789");
-  ++usage[digit == name.npos ? std::string(name) : StrCat(name.substr(0, digit), '*')];
-}
-
 }  // namespace orbitmq

@@ -98,8 +98,4 @@ class SharedLimit final : public std::enable_shared_from_this<SharedLimit> {
   LimitUsage created_by_holder_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
-// Counts `name` under its prefix up to the first digit, such as "orders-*". Applications that leak topics or
-// groups usually put an id in the name, so the prefix identifies the application.
-void CountByNamePrefix(std::string_view name, LimitUsage& usage);
-
 }  // namespace orbitmq

@@ -19,6 +19,9 @@ constexpr Duration kNewFramePeriod = std::chrono::seconds(1);
 constexpr Duration kTurnoverTimeout = std::chrono::milliseconds(500);
 constexpr Duration kStuckAfterStall = std::chrono::seconds(5);
 
+// A paused sender cannot show progress. It counts as stalled if no reservation completes for this long.
+constexpr Duration kPauseTimeout = std::chrono::seconds(10);
+
 }  // namespace
 
 bool PartialFrames::Update(Reader& reader, FrameId& id, std::string_view partial) {
@@ -109,7 +112,8 @@ void PartialFrames::Check() {
   for (auto& [id, frame] : frames_) {
     if (frame.paused_at) paused.push_back(id);
     if (frame.reader->paused()) frame.progress_at = now;
-    if (now - frame.progress_at >= stall_timeout_) stalled.push_back(id);
+    const bool starved = frame.paused_at && now - std::max(*frame.paused_at, last_turnover_) >= kPauseTimeout;
+    if (starved || now - frame.progress_at >= stall_timeout_) stalled.push_back(id);
   }
   for (const FrameId id : stalled) {
     last_stall_ = now;

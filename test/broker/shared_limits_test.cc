@@ -61,6 +61,19 @@ TEST_F(SharedLimitsTest, Topics) {
   EXPECT_EQ(CreateTopic("by-admin").code, ResponseCode::kSuccess);
 }
 
+TEST_F(SharedLimitsTest, Topics_CreatedBySendingMessagesBack) {
+  Start(With(Limit::kTopics, 100));
+  ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  const int64_t log_offset = Decode(Pull()).at(0).log_offset;
+  ExpectFairShare(Limit::kTopics, "%DLQ%leak-*", [log_offset](int n) {
+    proto::ConsumerSendMsgBackRequestHeader header;
+    header.offset = log_offset;
+    header.group = StrCat("leak-", n);
+    header.delay_level = -1;
+    return proto::MakeRequest(RequestCode::kConsumerSendMsgBack, header);
+  });
+}
+
 TEST_F(SharedLimitsTest, ConsumerGroups) {
   Start(With(Limit::kConsumerGroups, 100));
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);

@@ -226,6 +226,28 @@ def admin_requests_flood_the_broker(site):
 
 
 @case
+def pops_of_a_wide_topic_are_pipelined(site):
+    with site.neighbour():
+        noisy, quiet = site.connect(), site.connect()
+        succeeded(wire.create_topic(noisy, "wide", 1024))
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            flood = pool.submit(codes, noisy.pipeline([pop_request("wide", "eager")] * 8000, 8000))
+            responses = 0
+            while not flood.done():
+                quiet.call(*pop_request("noisy", "modest", 0))
+                responses += 1
+                time.sleep(0.002)
+        assert responses >= 40, f"another client got only {responses} responses during the flood"
+
+
+@case
+def heartbeat_lists_too_many_groups(site):
+    with site.neighbour():
+        reply = site.connect().call(*wire.heartbeat_request("c", map(str, range(60_000)), "noisy"))
+        assert "at most 10000 groups" in reply.remark, reply
+
+
+@case
 def queries_flood_the_controller(site):
     ports = []
     for _ in range(3):

@@ -173,6 +173,19 @@ INSTANTIATE_TEST_SUITE_P(Sizes, StalledUploadsTest,
                          testing::Values(std::pair{10, size_t{260'000}}, std::pair{40, size_t{200'000}},
                                          std::pair{20, size_t{900'000}}, std::pair{1000, size_t{20'000}}));
 
+TEST_F(PeerBacklogTest, PausedUpload_BehindATricklingOne_IsClosedEventually) {
+  const std::string huge = Frame(kUpload, std::string(5'000'000, 't'));
+  sim::RawClient& trickling = Connect();
+  trickling.Send(huge.substr(0, 150'000), milliseconds(10));
+  sim::RawClient& paused = Connect();
+  paused.Send(huge.substr(0, 700'000), milliseconds(1200));
+  paused.Send("t", Duration(0));
+  for (size_t i = 1; i < 15; ++i)
+    trickling.Send(huge.substr(i * 150'000, 150'000), milliseconds(i == 1 ? 10 : 1000));
+  EXPECT_EQ(server_->connection_count(), 1u);
+  EXPECT_FALSE(trickling.closed());
+}
+
 TEST_F(PeerBacklogTest, ManySlowUploads_AllComplete) {
   const std::string frame = Frame(kUpload, std::string(400'000, 'x'));
   for (int i = 0; i < 12; ++i) Connect();

@@ -475,6 +475,13 @@ TEST(Why, UnreachableBroker_StateIsUnknown) {
   EXPECT_TRUE(diagnosis.text.ends_with("is unknown")) << diagnosis.text;
 }
 
+TEST(Why, GroupPopsWithoutHeartbeats_IsNotOffline) {
+  GroupSnapshot snapshot;
+  snapshot.queues.push_back({.queue = {"T", "b", 0}, .lag = 3});
+  snapshot.popping = snapshot.queues[0].popped = true;
+  EXPECT_EQ(DiagnoseGroup(snapshot).text, "healthy: lag is 3 messages, all recent");
+}
+
 TEST(Why, EveryProblem_IsReportedWithRemedy) {
   const auto expect = [](const GroupSnapshot& snapshot, GroupState state, std::string_view text) {
     const GroupDiagnosis diagnosis = DiagnoseGroup(snapshot);

@@ -36,6 +36,13 @@ Result<std::vector<Endpoint>> ServersToShow(Session& session) {
   return servers;
 }
 
+Cell LargestHoldersCell(const proto::LimitStatus& limit) {
+  std::vector<std::string> objects;
+  for (const proto::LimitHolder& holder : limit.largest)
+    objects.push_back(StrCat(R"({"name":)", Cell(holder.name).json, R"(,"used":)", holder.used, "}"));
+  return {LargestHoldersText(limit), StrCat("[", Join(objects, ","), "]")};
+}
+
 Status RunLimits(Session& session) {
   const auto servers = ServersToShow(session);
   if (!servers.ok()) return servers.status();
@@ -57,7 +64,7 @@ Status RunLimits(Session& session) {
       const int64_t percent = PercentUsed(limit);
       session.out().Row(kLimitTable, {server, limit.name, limit.used, limit.capacity,
                                       Cell(StrCat(percent, "%"), StrCat(percent)), limit.rejections,
-                                      limit.option, LargestHoldersText(limit)});
+                                      limit.option, LargestHoldersCell(limit)});
     }
   }
   return failure;

@@ -129,7 +129,8 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, Findings& findings) {
     if (!broker.probe_status.ok()) {
       Error(findings, LocationOf(broker),
             StrCat("broker is not responding at its advertised address: ", broker.probe_status.text()),
-            "start the broker; if it is running, set brokerIP1 to an address that clients can reach");
+            "start the broker; if it is running, check its log for rejected connections (maxConnections), or "
+            "set brokerIP1 to an address that clients can reach");
       continue;
     }
     versions.emplace(ValueOf(broker.runtime, "brokerVersionDesc"), LocationOf(broker));

@@ -27,6 +27,8 @@ std::vector<Finding> ExamineLimits(const proto::LimitList& list, const std::stri
     if (!limit.warning) continue;
     std::string what = StrCat("the limit ", Printable(limit.name), " is ", PercentUsed(limit), "% used (",
                               limit.used, " of ", limit.capacity, ")");
+    // Below 80 %, only a recent rejection causes a warning.
+    if (PercentUsed(limit) < 80) StrAppend(what, ", but was reached in the last five minutes");
     if (limit.rejections > 0)
       StrAppend(what, "; ", Pluralize(limit.rejections, "rejection"), " since startup");
     if (!limit.largest.empty()) StrAppend(what, "; largest consumers: ", LargestHoldersText(limit));
