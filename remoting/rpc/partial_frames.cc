@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/rpc/partial_frames.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 

@@ -305,7 +305,7 @@ void ServerConnection::OnRequest(proto::CommandView view, size_t frame_bytes, Me
   // If the executor has stopped, the request is destroyed, which sends an error reply.
   Task run = [request = ServerRequest(std::move(rep)), slot = std::move(slot), &handler]() mutable {
     slot.Release();
-    // Nobody would read the response, and a client can leave thousands of expensive queries behind.
+    // A client can disconnect with thousands of expensive queries still queued.
     const bool read_only = handler.kind.action == Action::kGet || handler.kind.action == Action::kList;
     if (read_only && request.peer()->closed()) return;
     handler.handle(std::move(request));
