@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqadmin/query/message_search.h"
 
-#include <algorithm>
-
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 
@@ -56,7 +54,7 @@ Result<std::vector<ShownMessage>> FindByKey(Session& session, const KeyQuery& qu
     }
     auto messages = DecodeMessages(replies[i]->view(), names[i]);
     if (!messages.ok()) return messages.status().Annotate(brokers[i].ToString());
-    if (std::ssize(*messages) >= std::min(query.count, kBrokerResultsMax) && !query.unique) {
+    if (std::ssize(*messages) >= kBrokerResultsMax && !query.unique) {
       session.ReportIncomplete(StrCat("broker ", Printable(names[i]), " returned only the newest ",
                                       messages->size(), " matches; narrow the time range to see older ones"));
     }
