@@ -119,6 +119,7 @@ class BackgroundBuild:
         self._chosen, self._stages = chosen, []
         self._logs = logs
         self._process = self._results = None
+        self._received = []
 
     def before(self, stage):
         """Starts the background process at the first stage that is mostly idle."""
@@ -136,10 +137,15 @@ class BackgroundBuild:
         """Waits for a stage's commands; returns (problem or None, Spent), or None if they were not queued."""
         if stage not in self._stages:
             return None
+        # Also wait for the later stages of a sanitizer tree: ctest fails if it lists a tree during a build.
+        last = max(index for index, other in enumerate(self._stages)
+                   if other is stage or stage.tree not in (None, "release") and other.tree == stage.tree)
         try:
-            return self._results.recv()  # Results arrive in stage order.
+            while len(self._received) <= last:
+                self._received.append(self._results.recv())  # Results arrive in stage order.
         except EOFError:
             return "the background build exited unexpectedly", Spent(0, 0)
+        return self._received[self._stages.index(stage)]
 
     def _work(self, results):
         os.nice(19)
