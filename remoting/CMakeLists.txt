@@ -12,6 +12,7 @@ orbitmq_module(NAME remoting
     rpc/partial_frames.cc
     rpc/peer_backlog.cc
     rpc/request_kind.cc
+    rpc/request_signature.cc
     rpc/rpc_client.cc
     rpc/rpc_server.cc
     rpc/server_connection.cc

@@ -9,6 +9,7 @@ orbitmq_module(NAME protocol
     json_header_reader.cc
     json_plain_header.cc
     bodies/admin_bodies.cc
+    bodies/auth_bodies.cc
     bodies/batch_topics.cc
     bodies/client_bodies.cc
     bodies/controller.cc

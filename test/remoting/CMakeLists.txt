@@ -23,6 +23,7 @@ orbitmq_test(NAME remoting_test
   SRCS
     net_fixture.cc
     rpc/request_kind_test.cc
+    rpc/request_signature_test.cc
     rpc/rpc_client_test.cc
     rpc/rpc_server_test.cc
     transport/adaptive_spin_test.cc
