@@ -53,6 +53,7 @@ orbitmq_module(NAME client
     push/queue_leases.cc
     push/send_backs.cc
     runtime/callback_thread.cc
+    runtime/client_credentials.cc
     runtime/client_instance.cc
     runtime/client_log.cc
     runtime/client_observer.cc

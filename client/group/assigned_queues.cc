@@ -263,6 +263,8 @@ void AssignedQueues::CommitLocally(const MessageQueue& queue, int64_t offset, Co
       });
 }
 
+void AssignedQueues::OnRequestFailed(const Status& error) { member_.ReportIfDenied(error); }
+
 void AssignedQueues::OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) {
   const QueuePtr assigned = Find(queue.queue());
   if (!assigned) return;

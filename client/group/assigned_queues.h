@@ -76,6 +76,7 @@ class AssignedQueues final : public ConsumerQueueOwner {
   WallTime start_time() const override;
   StartPosition StartPositionOf(const MessageQueue& queue) const override;
   void OnStartOffsetResolved() override { CheckStartOffsetsResolved(); }
+  void OnRequestFailed(const Status& error) override;
   void OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) override;
   void CommitLocally(const MessageQueue& queue, int64_t offset, Completion<Done> done) override;
   void OnOffsetMoved(ConsumerQueue& queue, int64_t offset) override;

@@ -135,6 +135,7 @@ void ConsumerQueue::SearchOffset(const Endpoint& broker, WallTime since, Complet
 }
 
 void ConsumerQueue::OnStartOffsetResolved(const Result<int64_t>& offset) {
+  if (!offset.ok()) owner_.OnRequestFailed(offset.status());
   if (!offset.ok() || *offset < 0) {
     owner_.log().Warn("cannot determine the start offset of a queue; retrying",
                       {{"queue", StrCat(queue().topic, "/", queue().broker_name, "/", queue().queue_id)},
@@ -378,6 +379,7 @@ void ConsumerQueue::OnPullFailed(const Status& error) {
     next_pull_broker_id_ = kMasterId;
     return ScheduleRetry(kErrorDelay);
   }
+  owner_.OnRequestFailed(error);
   owner_.log().Warn("pull failed",
                     {{"queue", StrCat(queue().topic, "/", queue().broker_name, "/", queue().queue_id)},
                      {"reason", error.ToString()}});

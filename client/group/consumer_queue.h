@@ -58,6 +58,8 @@ class ConsumerQueueOwner {
   virtual StartPosition StartPositionOf(const MessageQueue& queue) const = 0;
   // Called when a queue has resolved its start offset.
   virtual void OnStartOffsetResolved() = 0;
+  // Called when a pull or the query for the start offset has failed. The queue retries it.
+  virtual void OnRequestFailed(const Status& error) = 0;
   // Called after new messages have been added to the queue's window.
   virtual void OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) = 0;
   // Commits the offset of a broadcasting member, which does not use the broker. `done` is optional.

@@ -9,7 +9,9 @@
 #include "client/group/consumer_statistics.h"
 #include "client/group/offset_file.h"
 #include "client/producer/trace_writer.h"
+#include "client/runtime/client_credentials.h"
 #include "client/runtime/memory_limits.h"
+#include "common/base/strings.h"
 #include "common/filter/suspicious_tag.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
@@ -184,6 +186,20 @@ void GroupMember::OnTopicMissing(const std::string& topic) {
 
 void GroupMember::OnRegisteredWithBroker() { RebalanceSoon(Duration::zero()); }
 
+void GroupMember::OnHeartbeatFailed(const Status& error) {
+  if (consumer_.joins_group()) ReportIfDenied(error);
+}
+
+void GroupMember::ReportIfDenied(const Status& error) {
+  if (!running() || !IsAccessDenial(error)) return;
+  const Status denial = error.Annotate(StrCat("group '", options_.group, "'")).WithRetriable(false);
+  consumer_.OnAccessDenied(denial);
+  if (!log().AdmitRepeated(StrCat("access denied: ", error.text()))) return;
+  log().Error("access denied; check the client's credentials and the user's rights on the group and topics",
+              {{"group", options_.group}, {"reason", error.ToString()}});
+  OnEvent({.type = EventType::kAccessDenied, .error = denial});
+}
+
 void GroupMember::PersistOffsets() {
   for (const auto& [queue, consumer] : queues_.all()) consumer->Persist({});
 }
@@ -260,6 +276,7 @@ void GroupMember::RebalanceTopic(const std::string& topic) {
   consumer_.ComputeAssignment(topic, [weak = Weak(), topic](Result<QueueAssignment> assignment) {
     const auto self = weak.lock();
     if (!self) return;
+    self->ReportIfDenied(assignment.status());
     const bool usable = assignment.ok() && self->running() && self->subscriptions_.contains(topic);
     if (usable) self->queues_.ApplyAssignment(topic, assignment->queues, assignment->no_previous_owner);
     self->OnTopicRebalanced(usable && assignment->is_final);

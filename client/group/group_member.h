@@ -48,6 +48,8 @@ class GroupConsumer {
   virtual void OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) = 0;
   virtual void OnConnectionClosed(const Endpoint& /*broker*/) {}
   virtual void OnMasterChanged() {}
+  // Access control has rejected a request. Called again for each retry that is rejected.
+  virtual void OnAccessDenied(const Status& /*error*/) {}
   // Adds the fields specific to this consumer type to the report for admin tools.
   virtual void Describe(proto::ConsumerRunningInfo& info) = 0;
   // Adds the sources that the consumer pops from.
@@ -113,6 +115,9 @@ class GroupMember final : public InstanceMember {
   // Adds a subscription that has already been validated.
   void AddSubscription(SubscriptionData subscription);
   void RebalanceSoon(Duration delay);
+  // Notifies the application if access control caused `error`. The caller still retries, so that the consumer
+  // resumes when the right is granted.
+  void ReportIfDenied(const Status& error);
   // A suspended member neither pulls nor rebalances.
   void Suspend() { suspended_ = true; }
   void Resume();
@@ -143,6 +148,7 @@ class GroupMember final : public InstanceMember {
   void OnRouteChanged(const std::string& topic) override;
   void OnTopicMissing(const std::string& topic) override;
   void OnRegisteredWithBroker() override;
+  void OnHeartbeatFailed(const Status& error) override;
   void OnConnectionClosed(const Endpoint& broker) override;
   void OnMasterChanged() override { consumer_.OnMasterChanged(); }
   void OnEvent(const ClientEvent& event) override { callbacks_->Emit(event); }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/group/filter_errors.h"
+#include "client/runtime/client_credentials.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
@@ -298,8 +299,10 @@ void PopReceiver::OnSourceFailed(const SourcePtr& source, const Status& error) {
     member_.log().Warn("pop failed",
                        {{"topic", name.topic}, {"broker", name.broker_name}, {"reason", error.ToString()}});
   }
+  member_.ReportIfDenied(error);
   source->failure =
       error.Annotate(StrCat("pop from topic '", name.topic, "' on broker '", name.broker_name, "'"));
+  if (IsAccessDenial(error)) source->failure = source->failure.WithRetriable(false);
   source->ready = false;
   ClientInstance& instance = member_.instance();
   instance.RefreshRoute({.topic = name.topic, .query_all = true, .failed_broker = source->last_master});

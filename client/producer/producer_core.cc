@@ -30,7 +30,7 @@ std::string_view DescribeRecallError(const Status& error) {
     case StatusCode::kFailedPrecondition:
       return "too late to recall the message: its delivery time has passed";
     case StatusCode::kPermissionDenied:
-      return "recall is disabled on the broker; see its recallMessageEnable option";
+      return "recall is not permitted; check the broker's recallMessageEnable option and the user's rights";
     case StatusCode::kNotSupported:
       return "the broker does not support recall, which requires Apache RocketMQ 5.3 or later";
     default:

@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include "client/runtime/client_credentials.h"
 #include "orbitmq/status.h"
 #include "remoting/protocol/codes.h"
 
@@ -12,6 +13,7 @@ namespace orbitmq::client {
 // Whether a retry can succeed. As in the Java client, an attempt that got no response can be retried.
 inline bool CanRetry(const Status& error) {
   if (error.code() == StatusCode::kCancelled || error.code() == StatusCode::kInvalidArgument) return false;
+  if (IsAccessDenial(error)) return false;
   return error.wire_code() < 0 ? error.code() != StatusCode::kCorrupt : error.retriable();
 }
 

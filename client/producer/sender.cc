@@ -552,7 +552,7 @@ void Sender::Fail(const OperationPtr& op, const Status& error) {
   RemoveOperation(op);
   if (op->stored_result) return op->done(*std::move(op->stored_result));
   if (op->in_flight) op->persisted = std::max(op->persisted, Persisted::kMaybe);
-  Status status = error;
+  Status status = IsAccessDenial(error) ? error.WithRetriable(false) : error;
   if (error.wire_code() < 0 && op->rejection.wire_code() >= 0) {
     // The deadline interrupted a retry. Include the previous error, which explains why it was retried.
     status = Status(error.code(), StrCat(error.text(), "; previous error: ", op->rejection.text()))

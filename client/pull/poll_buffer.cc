@@ -68,6 +68,13 @@ void PollBuffer::Remove(const MessageQueue& queue) {
   reported_revocations_.erase(queue);
 }
 
+void PollBuffer::PutError(Status error) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  unreported_error_ = std::move(error);
+  WakeIfReady();
+  changed_.notify_one();
+}
+
 PollBuffer::Progress PollBuffer::TakeProgress() {
   const std::lock_guard<std::mutex> lock(mutex_);
   loop_notified_ = false;
@@ -98,7 +105,8 @@ bool PollBuffer::paused(const MessageQueue& queue) const {
 }
 
 bool PollBuffer::HasResult() const {
-  return closed_ || !ready_.empty() || !unreported_assignments_.empty() || !unreported_revocations_.empty();
+  return closed_ || !ready_.empty() || !unreported_assignments_.empty() || !unreported_revocations_.empty() ||
+         !unreported_error_.ok();
 }
 
 void PollBuffer::WakeIfReady() {
@@ -145,11 +153,11 @@ Result<bool> PollBuffer::BeginPoll() {
   return !std::exchange(loop_notified_, true);
 }
 
-std::optional<PollResult> PollBuffer::Take(Duration timeout, size_t messages_max) {
+Result<PollResult> PollBuffer::Take(Duration timeout, size_t messages_max) {
   std::unique_lock<std::mutex> lock(mutex_);
   if (timeout > Duration::zero()) changed_.wait_for(lock, timeout, [this] { return HasResult(); });
   polling_ = false;
-  if (closed_) return std::nullopt;
+  if (closed_) return Status(StatusCode::kCancelled, "the buffer is closed");
   PollResult polled;
   // Report revocations first and separately, because the same queue may have been reassigned since.
   if (!unreported_revocations_.empty()) {
@@ -158,6 +166,8 @@ std::optional<PollResult> PollBuffer::Take(Duration timeout, size_t messages_max
   } else if (!unreported_assignments_.empty()) {
     polled.assigned.assign(unreported_assignments_.begin(), unreported_assignments_.end());
     unreported_assignments_.clear();
+  } else if (ready_.empty() && !unreported_error_.ok()) {
+    return std::exchange(unreported_error_, {});
   } else {
     polled.messages = TakeMessages(messages_max);
   }

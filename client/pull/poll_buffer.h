@@ -42,6 +42,8 @@ class PollBuffer final {
   // Stops returning messages from the queue. Returns true if the application will be notified.
   bool Revoke(const MessageQueue& queue);
   void Remove(const MessageQueue& queue);
+  // Makes Take return `error` once, when it has nothing else to return.
+  void PutError(Status error);
   Progress TakeProgress();
   // Returns the offset of the queue's first buffered message.
   std::optional<int64_t> NextOffset(const MessageQueue& queue) const;
@@ -60,8 +62,8 @@ class PollBuffer final {
   // Like Finish, and also releases the queues last reported as revoked. Returns true if the caller must ask
   // the loop to call TakeProgress. On success, the caller must call Take or CancelPoll next.
   Result<bool> BeginPoll();
-  // Returns nullopt after Close.
-  std::optional<PollResult> Take(Duration timeout, size_t messages_max);
+  // Returns kCancelled after Close.
+  Result<PollResult> Take(Duration timeout, size_t messages_max);
   void CancelPoll();
   bool paused(const MessageQueue& queue) const;
   // These return false if the queue is unknown.
@@ -104,6 +106,7 @@ class PollBuffer final {
   std::vector<ReturnedRange> returned_ranges_;  // The messages returned by the last Take.
   std::set<MessageQueue> reported_revocations_;
   Progress progress_;
+  Status unreported_error_;
   bool loop_notified_ = false;  // A call to TakeProgress is pending.
   bool polling_ = false;
   bool closed_ = false;

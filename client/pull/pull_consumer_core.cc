@@ -318,8 +318,9 @@ void PullConsumerCore::PollAsync(Millis timeout, size_t messages_max, PollCallba
 }
 
 Result<PollResult> PullConsumerCore::TakeResult(Duration timeout, size_t messages_max) {
-  std::optional<PollResult> polled = buffer_.Take(timeout, messages_max);
-  if (!polled) return member_.CheckOpen();
+  Result<PollResult> polled = buffer_.Take(timeout, messages_max);
+  if (!polled.ok())
+    return polled.status().code() == StatusCode::kCancelled ? member_.CheckOpen() : polled.status();
   if (std::ranges::any_of(polled->messages, IsCompressed)) Decompress(*polled);
   if (!name_space().empty()) {
     StripNamespace(name_space(), polled->messages);
@@ -328,7 +329,7 @@ Result<PollResult> PullConsumerCore::TakeResult(Duration timeout, size_t message
     polled->revoked = name_space().Strip(std::move(polled->revoked));
   }
   if (ClientObserver* observer = member_.observer()) observer->OnDelivered(polled->messages);
-  return *std::move(polled);
+  return polled;
 }
 
 void PullConsumerCore::Decompress(PollResult& polled) {

@@ -78,6 +78,7 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   void Acquire(const QueuePtr& queue) override;
   void Release(const QueuePtr& queue) override;
   bool SeekToMovedOffset(const QueuePtr& queue, int64_t offset) override;
+  void OnAccessDenied(const Status& error) override { buffer_.PutError(error); }
   void OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) override;
   void Describe(proto::ConsumerRunningInfo& info) override;
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/message/received_rep.h"
+#include "client/runtime/client_credentials.h"
 #include "client/runtime/client_observer.h"
 #include "client/runtime/client_tls.h"
 #include "client/runtime/light_queue.h"
@@ -85,12 +86,9 @@ Status InstanceSettings::Prepare() {
   if (options.instance_name.empty() || options.instance_name.find('@') != std::string::npos) {
     return {StatusCode::kInvalidArgument, "ClientOptions::instance_name must not be empty or contain '@'"};
   }
-  const auto& [access_key, secret_key, security_token] = options.credentials;
-  if (!access_key.empty() || !secret_key.empty() || !security_token.empty()) {
-    return {StatusCode::kNotSupported,
-            "ClientOptions::credentials are set, but this version cannot sign requests; leave them empty, "
-            "and use servers without access control"};
-  }
+  auto signer = ResolveCredentials(options);
+  if (!signer.ok()) return signer.status();
+  sign = *std::move(signer);
   if (!tls) {
     auto context = NewClientTls(options.tls);
     if (!context.ok()) return context.status().Annotate("ClientOptions::tls");
@@ -111,6 +109,8 @@ std::string InstanceSettings::FirstDifferingOption(const InstanceSettings& first
   if (a.route_poll_interval != b.route_poll_interval) return "route_poll_interval";
   if (a.heartbeat_interval != b.heartbeat_interval) return "heartbeat_interval";
   if (a.offset_persist_interval != b.offset_persist_interval) return "offset_persist_interval";
+  if (a.credentials_provider != b.credentials_provider) return "credentials_provider";
+  if (a.credentials != b.credentials) return "credentials";
   if (a.tls.enabled != b.tls.enabled) return "tls.enabled";
   if (!a.tls.enabled) return "";
   if (a.tls.trusted_ca_path != b.tls.trusted_ca_path) return "tls.trusted_ca_path";
@@ -151,6 +151,7 @@ void ClientInstance::Open() {
 void ClientInstance::Start() {
   net::RpcClientOptions rpc_options;
   rpc_options.tls = settings_.tls;
+  rpc_options.sign = settings_.sign;
   rpc_options.backoff_max = kReconnectBackoffMax;
   rpc_ = net::RpcClient::New(env(), std::move(rpc_options), loop());
   fetcher_ = std::make_unique<RouteFetcher>(RouteFetcher::Dependencies{
@@ -497,6 +498,7 @@ void ClientInstance::OnHeartbeat(const Endpoint& broker, const Status& status) {
     log_.Warn("heartbeat failed", {{"broker", broker.ToString()}, {"reason", status.ToString()}});
     registered_brokers_.erase(broker);
     ReportConnectionState(EventType::kBrokerDisconnected, broker.ToString(), status);
+    ForEachMember([&status](InstanceMember& member) { member.OnHeartbeatFailed(status); });
     return ArmHeartbeat(kHeartbeatRetry);
   }
   ReportConnectionState(EventType::kBrokerConnected, broker.ToString());

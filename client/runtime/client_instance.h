@@ -33,6 +33,7 @@ struct InstanceSettings {
   std::string client_id;
   std::vector<Endpoint> namesrvs;
   std::shared_ptr<net::TlsContext> tls;
+  net::RequestSigner sign;
 
   Status Prepare();
   // Clients with the same id must agree on certain options. Returns the name of the first such option that
@@ -81,6 +82,7 @@ class InstanceMember {
   virtual void OnTopicMissing(const std::string& /*topic*/) {}
   // Called when a broker accepts this client's first heartbeat, or its first after a reconnect.
   virtual void OnRegisteredWithBroker() = 0;
+  virtual void OnHeartbeatFailed(const Status& /*error*/) {}
   virtual void OnConnectionClosed(const Endpoint& broker) = 0;
   // Called when the instance's connection state changes.
   virtual void OnEvent(const ClientEvent&) {}

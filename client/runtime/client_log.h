@@ -7,6 +7,7 @@
 #include <optional>
 #include <shared_mutex>
 #include <string>
+#include <utility>
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
@@ -48,6 +49,10 @@ class ClientLog final : public Logger {
   void Write(LogLevel level, std::string_view message, std::initializer_list<LogField> fields) override;
   // The callback is never called after Close returns. Must not be called from the callback.
   void Close();
+  // Limits something other than a warning to the rate of a warning: true once per minute for each cause.
+  bool AdmitRepeated(std::string cause) {
+    return warnings_.Admit(std::move(cause), clock_.Monotonic()).has_value();
+  }
 
  private:
   void Emit(LogLevel level, std::string_view message, std::initializer_list<LogField> fields);

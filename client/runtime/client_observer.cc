@@ -158,6 +158,7 @@ std::shared_ptr<ClientObserver> ClientObserver::New(ClientInstance& instance, co
   if (!hooks && !options.metrics && !options.trace.enabled && !options.trace.w3c_context) return nullptr;
   ClientOptions resolved = options;
   resolved.namesrv_addr = instance.namesrv_addr();
+  resolved.credentials = instance.options().credentials;
   return std::shared_ptr<ClientObserver>(
       new ClientObserver(instance, std::move(resolved), key, log, new_trace_sink));
 }

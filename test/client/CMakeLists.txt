@@ -17,6 +17,7 @@ orbitmq_test(NAME client_test
     push/consumer_partial_failure_test.cc
     push/consumer_suspend_test.cc
     push/consumer_test.cc
+    runtime/credentials_test.cc
     runtime/master_watch_test.cc
     runtime/name_space_test.cc
     runtime/route_fetcher_test.cc

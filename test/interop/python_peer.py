@@ -130,8 +130,8 @@ def errors():
             sys.exit('no error with ' + text)
 
     producer = client.Producer(topic)
-    producer.set_session_credentials('access', 'secret', 'ALIYUN')
-    fails(lambda: started(producer), exceptions.ProducerStartFailed, 'cannot sign requests')
+    producer.set_session_credentials('access', '', 'ALIYUN')
+    fails(lambda: started(producer), exceptions.ProducerStartFailed, 'secret key is missing')
     fails(lambda: producer.send_sync(message('x')), exceptions.ProducerSendSyncFailed, 'not running')
     fails(lambda: producer.set_name_server_domain('http://example.org'), exceptions.RocketMQException, 'HTTP')
     consumer = client.PushConsumer(topic)

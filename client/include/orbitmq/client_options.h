@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -58,20 +59,36 @@ struct ClientTlsOptions {
   bool verify_peer = true;
 };
 
-// Credentials for servers that enforce access control.
-//
-// Request signing is not supported in this version. If any field is set, Start() fails with kNotSupported
-// rather than connecting unauthenticated.
+// Credentials for servers that enforce access control. The client signs every request with them, and never
+// sends or logs the secret key. Either both keys are set, or no field is.
 struct ClientCredentials {
-  std::string access_key{};      // Identifies the account.
-  std::string secret_key{};      // The account's signing key.
+  std::string access_key{};      // The user's name.
+  std::string secret_key{};      // The user's password.
   std::string security_token{};  // Session token, used only with temporary credentials.
+
+  // Compares all fields.
+  bool operator==(const ClientCredentials&) const = default;
+};
+
+// Supplies credentials that change while a client runs, such as a rotated secret.
+class CredentialsProvider {
+ public:
+  // May run on the SDK's I/O thread if the SDK holds the last reference, and must then not block.
+  virtual ~CredentialsProvider() = default;
+
+  // Returns the current credentials. Called once by Start(), and then for every request. If it throws or
+  // omits a key, Start() fails with kInvalidArgument, and a later request is sent unsigned.
+  //
+  // Threads: called from any thread, including the SDK's I/O thread, possibly concurrently. It must not block
+  // or call into the SDK: fetch new credentials elsewhere, and return a cached copy.
+  virtual ClientCredentials Get() = 0;
 };
 
 // Options common to all producers and consumers.
 //
 // Clients in one process that have the same client id share connections, routes and heartbeats. They must
-// have the same NameServers, request timeout, intervals and TLS settings. Their other options may differ.
+// have the same NameServers, request timeout, intervals, TLS settings and credentials. Their other options
+// may differ.
 //
 // Threads: all clients in a process share one I/O thread. Each client adds a callback thread, which starts
 // with its first asynchronous call, and each push consumer adds the threads that run its listener. Callback
@@ -117,8 +134,14 @@ struct ClientOptions {
   // TLS settings. TLS is disabled by default.
   ClientTlsOptions tls{};
 
-  // Access control credentials. Must be left empty in this version.
+  // Credentials for access control. If neither they nor `credentials_provider` are set, Start() reads the
+  // environment variables `ORBITMQ_ACCESS_KEY`, `ORBITMQ_SECRET_KEY` and `ORBITMQ_SECURITY_TOKEN`. If those
+  // are empty too, requests are not signed. Start() fails with kInvalidArgument if only one key is set.
   ClientCredentials credentials{};
+
+  // If set, supplies the credentials for each request, and `credentials` must be empty. Clients share
+  // connections only if they use the same provider object.
+  std::shared_ptr<CredentialsProvider> credentials_provider{};
 
   // Receives this client's log lines. If unset, nothing is logged: the SDK never writes its log to a stream
   // or file. Lines about a shared connection go to every client that shares it. A recurring warning is logged

@@ -23,6 +23,8 @@ enum class EventType : uint8_t {
   kBrokerDisconnected,   // The connection to that broker closed, or a heartbeat failed. The client retries.
   kNameServerReachable,  // A route query has succeeded, for the first time or after kNameServerUnreachable.
   kNameServerUnreachable,  // No NameServer responded to a route query. The client uses its cached routes.
+  kAccessDenied,  // A broker rejected a consumer's credentials or rights. Repeats every minute while it
+                  // lasts.
 };
 
 // A change of a client's queue assignment or connections. See ClientOptions::on_event.
@@ -34,7 +36,7 @@ struct ClientEvent {
   std::vector<MessageQueue> queues{};
   // For the broker events, the broker's `host:port`. For the NameServer events, the configured address list.
   std::string address{};
-  // For kBrokerDisconnected and kNameServerUnreachable, the cause.
+  // For kBrokerDisconnected, kNameServerUnreachable and kAccessDenied, the cause.
   Status error{};
 };
 

@@ -193,7 +193,8 @@ using ReplyCallback = Function<void(Result<ReceivedMessage> reply)>;
 //   have stored the message; check Status::persisted().
 // - kUnknown: no response arrived. The broker may have stored the message.
 // - kUnavailable: no connection or no master was available before the timeout.
-// - kPermissionDenied, kNotSupported, kResourceExhausted, kInternal: the broker rejected the message.
+// - kPermissionDenied: access control rejected the send, which is not retried, or the broker is read-only.
+// - kNotSupported, kResourceExhausted, kInternal: the broker rejected the message.
 // - kFailedPrecondition: the producer is shut down, or the call would deadlock.
 // - kCancelled: Shutdown() cancelled the send.
 //

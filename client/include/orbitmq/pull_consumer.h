@@ -178,7 +178,8 @@ class ORBITMQ_EXPORT PullConsumer final {
   //
   // An unreachable server is not an error: the consumer logs the failure and keeps retrying. Returns
   // kFailedPrecondition if another Poll() is in progress, or if the consumer has never subscribed or
-  // assigned.
+  // assigned. Returns kPermissionDenied if there is nothing else to return and access control has rejected a
+  // request since the last such error. The consumer remains usable, and resumes once it has access.
   Result<PollResult> Poll(Millis timeout, size_t messages_max = 32);
 
   // Asynchronous version of Poll(). The messages are taken just before `callback` starts, so a commit until

@@ -247,8 +247,8 @@ void FailingStarts(void) {
   CheckStartFails(CreateProducer("group"), "no NameServer address");
   CheckStartFails(NewProducer("no group"), "no group");
   CProducer* producer = NewProducer("group");
-  CHECK(SetProducerSessionCredentials(producer, "access", "secret", "ALIYUN") == OK);
-  CheckStartFails(producer, "cannot sign requests");
+  CHECK(SetProducerSessionCredentials(producer, "access", "", "ALIYUN") == OK);
+  CheckStartFails(producer, "secret key is missing");
   producer = CreateProducer("group");
   CHECK_FAILS(SetProducerNameServerDomain(producer, "http://example.org/nsaddr") == NOT_SUPPORT_NOW, "HTTP");
   CheckStartFails(producer, "HTTP");
@@ -269,13 +269,13 @@ void FailingStarts(void) {
   RegisterMessageCallback(push, Accept);
   CHECK_FAILS(StartPushConsumer(push) == PUSHCONSUMER_START_FAILED, "no subscription");
   Subscribe(push, topic, "*");
-  SetPushConsumerSessionCredentials(push, "access", "secret", NULL);
-  CHECK_FAILS(StartPushConsumer(push) == PUSHCONSUMER_START_FAILED, "cannot sign requests");
+  SetPushConsumerSessionCredentials(push, "access", "", NULL);
+  CHECK_FAILS(StartPushConsumer(push) == PUSHCONSUMER_START_FAILED, "secret key is missing");
   DestroyPushConsumer(push);
   CPullConsumer* pull = CreatePullConsumer("group");
   SetPullConsumerNameServerAddress(pull, namesrv);
-  SetPullConsumerSessionCredentials(pull, "access", "secret", NULL);
-  CHECK_FAILS(StartPullConsumer(pull) == PULLCONSUMER_START_FAILED, "cannot sign requests");
+  SetPullConsumerSessionCredentials(pull, "access", "", NULL);
+  CHECK_FAILS(StartPullConsumer(pull) == PULLCONSUMER_START_FAILED, "secret key is missing");
   DestroyPullConsumer(pull);
 }
 

@@ -216,13 +216,13 @@ TEST_F(PullConsumerTest, InvalidOptionsAndArguments_AreRejected) {
       PullConsumer::Start(options).status().text().starts_with("PullConsumerOptions::pull_batch_size"));
 }
 
-TEST_F(PullConsumerTest, Credentials_AreRejectedAndNotLeaked) {
+TEST_F(PullConsumerTest, Credentials_Incomplete_AreRejectedAndNotLeaked) {
   for (const ClientCredentials& credentials :
        {ClientCredentials{.access_key = "hush"}, {.secret_key = "hush"}, {.security_token = "hush"}}) {
     PullConsumerOptions options = Options();
     options.client.credentials = credentials;
     const Status rejected = PullConsumer::Start(options).status();
-    EXPECT_EQ(rejected.code(), StatusCode::kNotSupported);
+    EXPECT_EQ(rejected.code(), StatusCode::kInvalidArgument);
     EXPECT_EQ(rejected.text().find("hush"), std::string::npos);
   }
 }

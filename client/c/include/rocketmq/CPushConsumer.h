@@ -64,8 +64,8 @@ ROCKETMQCLIENT_API int SetPushConsumerNameServerAddress(CPushConsumer* consumer,
 // the client then starts only if its NameServers are also set by address.
 ROCKETMQCLIENT_API int SetPushConsumerNameServerDomain(CPushConsumer* consumer, const char* url);
 
-// Request signing is not supported. If either key is not empty, the client fails to start rather than
-// connecting unauthenticated. `channel` is ignored, and may be null.
+// Signs requests with these keys. If both are empty, the client uses ORBITMQ_ACCESS_KEY and
+// ORBITMQ_SECRET_KEY; if only one is, it fails to start. `channel` is ignored, and may be null.
 ROCKETMQCLIENT_API int SetPushConsumerSessionCredentials(CPushConsumer* consumer, const char* access_key,
                                                          const char* secret_key, const char* channel);
 
