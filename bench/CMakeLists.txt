@@ -6,7 +6,7 @@ orbitmq_program(NAME commit_log_bench SRCS commit_log_bench.cc disk_limits.cc
   DEPS store_load remoting LIBS gflags)
 orbitmq_server_allocator(commit_log_bench)
 orbitmq_module(NAME bench_load SRCS pull_load.cc send_load.cc DEPS load stubs)
-orbitmq_program(NAME mqperf SRCS mqperf.cc DEPS bench_load command_line LIBS gflags INSTALL)
+orbitmq_program(NAME mqperf SRCS mqperf.cc DEPS bench_load client command_line LIBS gflags INSTALL)
 target_compile_definitions(mqperf PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_program(NAME store_bench SRCS store_bench.cc DEPS store_load remoting LIBS gflags)
 orbitmq_program(NAME rebalance_bench SRCS rebalance_bench.cc LIBS OrbitMQ::testing gflags)

@@ -20,6 +20,7 @@
 
 #include "bench/pull_load.h"
 #include "bench/send_load.h"
+#include "client/runtime/client_credentials.h"
 #include "common/base/strings.h"
 #include "common/env/log.h"
 #include "common/message/names.h"
@@ -106,7 +107,7 @@ void RunOn(Executor& loop, UniqueFunction<void()> work) {
 }
 
 // Returns the topic's queues, or those it will have once it is created automatically.
-Result<std::vector<PerfQueue>> FindQueues(Env& env, Executor& loop) {
+Result<std::vector<PerfQueue>> FindQueues(Env& env, Executor& loop, const net::RequestSigner& sign) {
   std::vector<PerfQueue> queues;
   if (!FLAGS_broker.empty()) {
     const auto address = ParseEndpoint(FLAGS_broker);
@@ -116,7 +117,7 @@ Result<std::vector<PerfQueue>> FindQueues(Env& env, Executor& loop) {
   }
   const auto namesrv = ParseEndpoint(FLAGS_namesrv);
   if (!namesrv.ok()) return namesrv.status().Annotate("--namesrv");
-  const auto rpc = net::RpcClient::New(env, {}, loop);
+  const auto rpc = net::RpcClient::New(env, {.sign = sign}, loop);
   net::NamesrvStub stub(*rpc);
   const auto fetch_route = [&](const std::string& topic) {
     Await<proto::TopicRouteData> response;
@@ -234,7 +235,11 @@ class Run final {
   }
 
   Status Prepare() {
-    auto queues = FindQueues(env_, *loops_.front());
+    const ClientCredentials credentials = client::CredentialsFromEnvironment();
+    const Status valid = client::CheckCredentials(credentials);
+    if (!valid.ok()) return valid.Annotate(client::kCredentialsVariables);
+    plan_.sign = client::NewSigner(credentials);
+    auto queues = FindQueues(env_, *loops_.front(), plan_.sign);
     if (!queues.ok()) return queues.status();
     plan_.topic = FLAGS_topic;
     plan_.group = FLAGS_group;
@@ -423,6 +428,7 @@ int main(int argc, char** argv) {
            "  mqperf --mode=consume --broker=127.0.0.1:10911 --topic=perf --queues=8\n"
            "  mqperf --mode=e2e --namesrv=127.0.0.1:9876 --topic=perf --rate=10000 --json\n\n"
            "MB/s counts message bodies only. Latency is measured from the time a message was due.\n"
+           "Requests are signed if ORBITMQ_ACCESS_KEY and ORBITMQ_SECRET_KEY are set.\n"
            "Exit codes: 0 success, 1 failed sends, missing messages or no traffic, 2 usage error.",
        .version = "OrbitMQ " ORBITMQ_VERSION},
       argc, argv);

@@ -10,6 +10,7 @@
 #include "common/base/endpoint.h"
 #include "common/metrics/metrics.h"
 #include "orbitmq/result.h"
+#include "remoting/rpc/rpc_client.h"
 
 namespace orbitmq::bench {
 
@@ -52,7 +53,8 @@ struct PerfPlan {
   int32_t pull_batch = 32;
   int32_t topic_queue_count = 8;  // For a topic that the broker creates automatically.
   uint64_t run_id = 0;            // Identifies this run's messages.
-  int64_t backlog = 0;  // Start this many messages before the end of each queue; 0 = at its beginning.
+  int64_t backlog = 0;      // Start this many messages before the end of each queue; 0 = at its beginning.
+  net::RequestSigner sign;  // Null if requests are not signed.
 };
 
 // The results of one connection, merged for the report.

@@ -129,6 +129,19 @@ void CommitFrame::AppendTo(std::string& out, const Variable& variable) const {
   PutOffset(at + log_offset_at_, variable.log_offset.value);
 }
 
+void SignLastFrame(std::string& frames, size_t begin, const net::RequestSigner& sign) {
+  const auto frame = proto::NextFrame(std::string_view(frames).substr(begin));
+  ORBITMQ_CHECK(frame.ok() && frame->has_value(), "a prebuilt frame is complete");
+  proto::CommandDecoder decoder;
+  const auto view = decoder.Decode(**frame);
+  ORBITMQ_CHECK(view.ok(), "a prebuilt frame is valid");
+  proto::Command request = proto::ToOwned(*view);
+  sign(request);
+  const auto head = proto::EncodeFrameHead(request, proto::SerializeType::kJson);
+  ORBITMQ_CHECK(head.ok(), "the credentials must fit in a header");
+  frames.replace(begin, (*frame)->frame_bytes - view->body.size(), *head);
+}
+
 std::optional<ScannedReply> ScanReplyHeader(std::string_view json_header) {
   constexpr std::string_view kCode = "{\"code\":";
   constexpr std::string_view kOpaque = ",\"opaque\":";
@@ -272,7 +285,9 @@ bool SendLoad::Commit(int32_t opaque, std::string_view message_id, std::string_v
   const auto offset = ParseInt<int64_t>(queue_offset);
   if (!offset || std::from_chars(id_end - kLogOffsetHexDigits, id_end, at.value, 16).ptr != id_end)
     return false;
+  const size_t begin = commits_.size();
   commit_.AppendTo(commits_, {opaque, *offset, at});
+  if (plan_.sign) SignLastFrame(commits_, begin, plan_.sign);
   slot->committing = true;
   return true;
 }
@@ -310,11 +325,13 @@ void SendLoad::Send(MonoTime due, MonoTime now) {
   Slot& slot = slots_[index];
   slot = {SendFrame::kFirstOpaque + round_ * kSlotsMax + static_cast<int32_t>(index), due,
           now + plan_.send_timeout};
+  const size_t begin = sends_.size();
   frame.AppendTo(sends_, {.opaque = slot.opaque,
                           .wall_ms = wall_ms_,
                           .due_nanos = due.time_since_epoch().count(),
                           .run_id = plan_.run_id,
                           .deliver_ms = NextDeliverMs(now_ms_)});
+  if (plan_.sign) SignLastFrame(sends_, begin, plan_.sign);
 }
 
 void SendLoad::Flush() {

@@ -60,6 +60,10 @@ class CommitFrame final {
   size_t log_offset_at_ = 0;
 };
 
+// Signs the frame that begins at `begin` and ends `frames`. A signature covers the variable fields, so it
+// cannot be prebuilt, and the frame is decoded and encoded again.
+void SignLastFrame(std::string& frames, size_t begin, const net::RequestSigner& sign);
+
 // The only fields of a reply that the load generator needs.
 struct ScannedReply {
   int32_t opaque = 0;
