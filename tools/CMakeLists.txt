@@ -26,7 +26,9 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/cli/arguments.cc
     mqadmin/cli/command_table.cc
     mqadmin/cli/contexts.cc
+    mqadmin/cli/credentials_file.cc
     mqadmin/cli/tls_choice.cc
+    mqadmin/commands/acl.cc
     mqadmin/commands/bench.cc
     mqadmin/commands/broker.cc
     mqadmin/commands/cluster.cc
@@ -60,6 +62,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/topic_change.cc
     mqadmin/commands/trace.cc
     mqadmin/commands/transaction.cc
+    mqadmin/commands/user.cc
     mqadmin/commands/why.cc
     mqadmin/diagnose/cluster_findings.cc
     mqadmin/diagnose/controller_findings.cc
@@ -69,6 +72,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/diagnose/master_switch.cc
     mqadmin/diagnose/replica_findings.cc
     mqadmin/diagnose/timer_findings.cc
+    mqadmin/query/access_tables.cc
     mqadmin/query/controller_state.cc
     mqadmin/query/controller_search.cc
     mqadmin/query/controller_view.cc

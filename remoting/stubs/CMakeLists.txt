@@ -1,3 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-orbitmq_module(NAME stubs SRCS admin_stub.cc broker_stub.cc namesrv_stub.cc table_pages.cc pop_stub.cc
+orbitmq_module(NAME stubs
+  SRCS admin_stub.cc auth_stub.cc broker_stub.cc namesrv_stub.cc table_pages.cc pop_stub.cc
   DEPS remoting)

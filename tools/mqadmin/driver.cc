@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <sstream>
 
+#include "client/runtime/client_credentials.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "tools/mqadmin/cli/contexts.h"
+#include "tools/mqadmin/cli/credentials_file.h"
 #include "tools/mqadmin/commands/help.h"
 #include "tools/mqadmin/commands/registry.h"
 #include "tools/mqadmin/query/group_view.h"
@@ -45,6 +47,23 @@ std::string Remedy(const Status& status, bool tls) {
     return "; the server does not support this request";
   }
   return "";
+}
+
+std::string DenialRemedy(bool signed_requests) {
+  if (signed_requests)
+    return "; check the credentials, and the user's rights (mqadmin getAcl, mqadmin grant)";
+  return StrCat(
+      "; the server may require credentials: use --credentials FILE, a context with credentials, or ",
+      client::kCredentialsVariables);
+}
+
+// Reads the file at `path` or, if `path` is empty, uses the environment.
+Result<ClientCredentials> ChooseCredentials(FileSystem& files, const std::string& path,
+                                            const ClientCredentials& environment) {
+  if (!path.empty()) return ReadCredentialsFile(files, path);
+  const Status valid = client::CheckCredentials(environment);
+  if (!valid.ok()) return valid.Annotate(client::kCredentialsVariables);
+  return environment;
 }
 
 // A NameServer returns the same error for a topic whose brokers are all down as for a topic that never
@@ -184,6 +203,9 @@ Result<AdminClient::Options> Driver::ResolveConnection(const CommandSpec& comman
                  .context = {},
                  .environment = process.tls,
                  .key_password = process.tls_key_password};
+  std::string credentials_path = arguments.Text("credentials");
+  if (arguments.Has("credentials") && credentials_path.empty())
+    return UsageError("--credentials requires a file name");
   std::string name = arguments.Text("context");
   std::string addresses = arguments.Text("namesrvAddr");
   const bool from_env = addresses.empty() && name.empty() && !process.namesrv_addr.empty();
@@ -199,6 +221,7 @@ Result<AdminClient::Options> Driver::ResolveConnection(const CommandSpec& comman
       if (!servers.ok()) return servers.status();
       if (addresses.empty()) addresses = *std::move(servers);
       tls.context = contexts->TlsOf(name);
+      if (credentials_path.empty()) credentials_path = contexts->CredentialsOf(name);
     }
   }
   AdminClient::Options options;
@@ -210,6 +233,9 @@ Result<AdminClient::Options> Driver::ResolveConnection(const CommandSpec& comman
       if (std::find(all.begin(), all.end(), server) == all.end()) all.push_back(std::move(server));
     }
   }
+  auto credentials = ChooseCredentials(deps_.env.files(), credentials_path, process.credentials);
+  if (!credentials.ok()) return credentials.status();
+  options.credentials = *std::move(credentials);
   auto chosen = ChooseTls(tls);
   if (!chosen.ok()) return chosen.status();
   auto context = client::NewClientTls(*chosen);
@@ -232,6 +258,7 @@ int Driver::RunCommand(const CommandSpec& command, const Arguments& arguments) {
   options->timeout = Millis(timeout);
   options->on_notice = [this, &command](std::string_view text) { Error(StrCat(command.name, ": ", text)); };
   tls_ = options->tls.enabled;
+  signed_ = !options->credentials.access_key.empty();
   AdminClient admin(deps_.env, *std::move(options));
   while (true) {
     const int code = RunOnce(command, arguments, admin);
@@ -278,7 +305,9 @@ int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, Admi
   return status.ok() ? kExitSuccess : Fail(command, status);
 }
 
-std::string Driver::WithRemedy(const Status& why) const { return StrCat(why.text(), Remedy(why, tls_)); }
+std::string Driver::WithRemedy(const Status& why) const {
+  return StrCat(why.text(), client::IsAccessDenial(why) ? DenialRemedy(signed_) : Remedy(why, tls_));
+}
 
 int Driver::Reject(const CommandSpec& command, const Status& why) {
   ErrorObject(WithRemedy(why));

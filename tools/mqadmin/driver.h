@@ -42,7 +42,7 @@ class Driver final {
   int ReportUsageError(const CommandSpec* command, std::string_view text);
   int RunCommand(const CommandSpec& command, const Arguments& arguments);
   int RunOnce(const CommandSpec& command, const Arguments& arguments, AdminClient& admin);
-  // Resolves the NameServer addresses and the TLS settings.
+  // Resolves the NameServer addresses, the credentials and the TLS settings.
   Result<AdminClient::Options> ResolveConnection(const CommandSpec& command, const Arguments& arguments);
   int Fail(const CommandSpec& command, const Status& why);
   // Like Fail, for errors that occur before the command has printed anything.
@@ -56,6 +56,7 @@ class Driver final {
   bool json_ = false;       // True if --json occurs anywhere in the command line.
   bool java_exit_ = false;  // True if --java-exit occurs anywhere in the command line.
   bool tls_ = false;        // Whether this run's connections use TLS.
+  bool signed_ = false;     // Whether this run's requests are signed.
 };
 
 // Maps the final status of a command to the exit code.

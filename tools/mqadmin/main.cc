@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "client/runtime/client_credentials.h"
 #include "common/base/clock.h"
 #include "common/env/log.h"
 #include "remoting/transport/real_env.h"
@@ -111,6 +112,7 @@ ProcessEnvironment ReadProcessEnvironment() {
     if (std::string value = FromEnvironment(variable); !value.empty()) process.tls.emplace(setting, value);
   }
   process.tls_key_password = FromEnvironment("MQADMIN_TLS_KEY_PASSWORD");
+  process.credentials = client::CredentialsFromEnvironment();
   std::string config = FromEnvironment("XDG_CONFIG_HOME");
   const std::string home = FromEnvironment("HOME");
   if (config.empty() && !home.empty()) config = home + "/.config";

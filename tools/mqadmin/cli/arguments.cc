@@ -272,7 +272,8 @@ PartialCommandLine ParsePartial(std::span<const std::string> words, CommandLooku
   PartialCommandLine line;
   const auto on_option = [&line](const OptionSpec& option, std::string_view value) -> Status {
     line.option = &option;
-    if (option.name == "namesrvAddr" || option.name == "context" || option.name.starts_with("tls")) {
+    if (option.name == "namesrvAddr" || option.name == "context" || option.name == "credentials" ||
+        option.name.starts_with("tls")) {
       line.connection_options.push_back(FormatOption(option, value));
     }
     return {};

@@ -17,6 +17,9 @@ constexpr OptionSpec kGlobal[] = {
     {"", "yes", ValueKind::kFlag, Need::kOptional,
      "skip the confirmation prompt for destructive changes (shown only on a terminal)"},
     {"", "dry-run", ValueKind::kFlag, Need::kOptional, "print the planned changes without applying them"},
+    {"", "credentials", ValueKind::kPath, Need::kOptional,
+     "file with the lines access_key=USER and secret_key=PASSWORD (default: the context's file, then "
+     "$ORBITMQ_ACCESS_KEY and $ORBITMQ_SECRET_KEY)"},
     {"", "tls", ValueKind::kFlag, Need::kOptional, "connect over TLS"},
     {"", "tls-ca", ValueKind::kPath, Need::kOptional,
      "PEM file with the trusted CA certificates (default: the system trust store); implies --tls"},

@@ -37,6 +37,11 @@ Status ParseLine(std::string_view line, Contexts& contexts) {
     return {};
   }
   const std::string_view setting = Trim(left.substr(space));
+  if (setting == "credentials") {
+    if (value.empty()) return {StatusCode::kInvalidArgument, "credentials requires a file name"};
+    contexts.credentials[name] = value;
+    return {};
+  }
   if (Status valid = CheckTlsSetting(setting, value); !valid.ok()) return valid;
   contexts.tls[name][std::string(setting)] = value;
   return {};
@@ -74,6 +79,7 @@ Status Contexts::Save(FileSystem& files, const std::string& path) const {
   if (!current.empty()) StrAppend(text, kCurrent, " = ", current, "\n");
   for (const auto& [name, servers] : name_servers) {
     StrAppend(text, name, " = ", servers, "\n");
+    if (credentials.contains(name)) StrAppend(text, name, " credentials = ", CredentialsOf(name), "\n");
     for (const auto& [setting, value] : TlsOf(name)) {
       StrAppend(text, name, " ", setting, " = ", value, "\n");
     }
@@ -90,6 +96,11 @@ Result<std::string> Contexts::Find(const std::string& name) const {
                 StrCat("unknown context '", Printable(name), "'; ",
                        known.empty() ? std::string("create one with: mqadmin context set NAME host:port")
                                      : StrCat("available contexts: ", Join(known, ", "))));
+}
+
+std::string Contexts::CredentialsOf(const std::string& name) const {
+  const auto at = credentials.find(name);
+  return at == credentials.end() ? std::string() : at->second;
 }
 
 TlsSettings Contexts::TlsOf(const std::string& name) const {

@@ -2,6 +2,7 @@
 // Commands for mqadmin itself: contexts, shell completion and man pages.
 #include "common/base/strings.h"
 #include "tools/mqadmin/cli/contexts.h"
+#include "tools/mqadmin/cli/credentials_file.h"
 #include "tools/mqadmin/commands/help.h"
 #include "tools/mqadmin/commands/registry.h"
 #include "tools/mqadmin/session/session.h"
@@ -9,16 +10,18 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr char kContextFormat[] = "%-9s %-24s %-40s %s%n";
+constexpr char kContextFormat[] = "%-9s %-24s %-40s %-32s %s%n";
 constexpr TableFormat kContexts = {"contexts", kContextFormat, kContextFormat,
-                                   "#Current|#Name|#NameServers=nameServers|#TLS"};
+                                   "#Current|#Name|#NameServers=nameServers|#Credentials|#TLS"};
 
 Status ListContexts(Session& session, const Contexts& contexts) {
   session.out().TableHeader(kContexts);
   for (const auto& [name, servers] : contexts.name_servers) {
     const bool current = name == contexts.current;
     const std::string tls = TlsSettingsText(contexts.TlsOf(name));
+    const std::string credentials = contexts.CredentialsOf(name);
     session.out().Row(kContexts, {Cell(current ? "*" : "", current ? "true" : "false"), name, servers,
+                                  credentials.empty() ? Cell("-", "null") : Cell(credentials),
                                   tls.empty() ? Cell("-", "null") : Cell(tls)});
   }
   return {};
@@ -30,13 +33,27 @@ Status CheckTls(const TlsSettings& settings) {
   return chosen.ok() ? client::NewClientTls(*chosen).status() : chosen.status();
 }
 
+// A context must work from any directory, and its line must not be cut short by a comment.
+Status CheckContextCredentials(FileSystem& files, const std::string& path) {
+  if (!path.starts_with('/') || path.find_first_of("#\n") != std::string::npos)
+    return UsageError("--credentials of a context must be an absolute path without '#'");
+  return ReadCredentialsFile(files, path).status();
+}
+
 // Applies the set, use or delete subcommand. Returns a message that describes the change.
-Result<std::string> ChangeContexts(std::span<const std::string> words, const TlsSettings& tls,
-                                   Contexts& contexts) {
+Result<std::string> ChangeContexts(Session& session, Contexts& contexts) {
+  const std::vector<std::string>& words = session.args().words();
   if (words[0] == "set" && words.size() == 3) {
+    const TlsSettings tls = TlsSettingsOf(session.args());
     if (Status valid = CheckContextName(words[1]); !valid.ok()) return valid;
     if (const auto servers = ParseEndpoints(words[2]); !servers.ok()) return servers.status();
     if (Status usable = CheckTls(tls); !usable.ok()) return usable;
+    contexts.credentials.erase(words[1]);
+    if (session.args().Has("credentials")) {
+      const std::string path = session.args().Text("credentials");
+      if (Status usable = CheckContextCredentials(session.env().files(), path); !usable.ok()) return usable;
+      contexts.credentials[words[1]] = path;
+    }
     contexts.name_servers[words[1]] = words[2];
     contexts.tls.erase(words[1]);
     if (!tls.empty()) contexts.tls[words[1]] = tls;
@@ -65,7 +82,7 @@ Status RunContext(Session& session) {
   if (!contexts.ok()) return contexts.status();
   const std::vector<std::string>& words = session.args().words();
   if (words.empty() || words[0] == "list") return ListContexts(session, *contexts);
-  const auto changed = ChangeContexts(words, TlsSettingsOf(session.args()), *contexts);
+  const auto changed = ChangeContexts(session, *contexts);
   if (!changed.ok()) return changed.status();
   if (!session.dry_run()) {
     if (Status saved = contexts->Save(session.env().files(), path); !saved.ok()) return saved;
@@ -103,12 +120,12 @@ constexpr WordSpec kManWords[] = {{ValueKind::kCommand}};
 constexpr CommandSpec kMetaCommands[] = {
     {"context",
      "Utilities",
-     "Manage contexts: named NameServer addresses and TLS settings",
+     "Manage contexts: named NameServer addresses, credentials and TLS settings",
      {},
      "mqadmin context set prod 'ns1:9876;ns2:9876' --tls-ca /etc/ssl/mq-ca.pem",
      ServerRequirement::kNoServer,
      RunContext,
-     "[list | use NAME | set NAME ADDRESSES [TLS options] | delete NAME]",
+     "[list | use NAME | set NAME ADDRESSES [--credentials FILE] [TLS options] | delete NAME]",
      kContextWords},
     {"completion",
      "Utilities",

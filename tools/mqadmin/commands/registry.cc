@@ -19,7 +19,8 @@ const std::vector<const CommandSpec*>& AllCommands() {
           PrintCommands(),         CompactionCommands(),   TransactionCommands(), TimerCommands(),
           TraceCommands(),         SendCommands(),         ProduceCommands(),     ConsumeCommands(),
           BenchCommands(),         StatsCommands(),        TopCommands(),         ExportCommands(),
-          ExportMetricsCommands(), NamesrvCommands(),      MetaCommands()}) {
+          ExportMetricsCommands(), NamesrvCommands(),      UserCommands(),        AclCommands(),
+          MetaCommands()}) {
       for (const CommandSpec& command : table) joined.push_back(&command);
     }
     // A category can span several tables, but its heading must appear only once.

@@ -8,6 +8,7 @@
 namespace orbitmq::tools {
 
 // The command tables that AllCommands combines, one per source file in this directory.
+std::span<const CommandSpec> AclCommands();
 std::span<const CommandSpec> BenchCommands();
 std::span<const CommandSpec> BrokerCommands();
 std::span<const CommandSpec> ClusterCommands();
@@ -38,6 +39,7 @@ std::span<const CommandSpec> TopicChangeCommands();
 std::span<const CommandSpec> TopicCommands();
 std::span<const CommandSpec> TraceCommands();
 std::span<const CommandSpec> TransactionCommands();
+std::span<const CommandSpec> UserCommands();
 std::span<const CommandSpec> WhyCommands();
 
 }  // namespace orbitmq::tools

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqadmin/session/admin_client.h"
 
+#include "client/runtime/client_credentials.h"
 #include "common/base/strings.h"
 #include "tools/mqadmin/session/busy_retry_client.h"
 
@@ -23,8 +24,11 @@ AdminClient::~AdminClient() {
 net::RpcClient& AdminClient::rpc() {
   if (rpc_ == nullptr) {
     loop_ = env_.NewExecutor({.name = "mqadmin", .kind = ExecutorKind::kIo});
-    rpc_ = NewBusyRetryClient(env_, *loop_, net::RpcClient::New(env_, {.tls = options_.tls_context}, *loop_));
+    const net::RpcClientOptions rpc_options{.tls = options_.tls_context,
+                                            .sign = client::NewSigner(options_.credentials)};
+    rpc_ = NewBusyRetryClient(env_, *loop_, net::RpcClient::New(env_, rpc_options, *loop_));
     admin_ = std::make_unique<net::AdminStub>(*rpc_);
+    auth_ = std::make_unique<net::AuthStub>(*rpc_);
     broker_ = std::make_unique<net::BrokerStub>(*rpc_);
     namesrv_ = std::make_unique<net::NamesrvStub>(*rpc_);
   }

@@ -18,6 +18,7 @@
 #include "common/env/env.h"
 #include "remoting/rpc/rpc_client.h"
 #include "remoting/stubs/admin_stub.h"
+#include "remoting/stubs/auth_stub.h"
 #include "remoting/stubs/broker_stub.h"
 #include "remoting/stubs/namesrv_stub.h"
 #include "tools/mqadmin/session/hedged_calls.h"
@@ -54,6 +55,7 @@ class AdminClient final {
     ClientTlsOptions tls{};  // For the SDK clients that a command starts.
     // The same settings for this client's calls; null for plaintext.
     std::shared_ptr<net::TlsContext> tls_context{};
+    ClientCredentials credentials{};  // Empty if requests are not signed.
     // Prints a notice to the user.
     std::function<void(std::string_view text)> on_notice{};
   };
@@ -69,7 +71,7 @@ class AdminClient final {
   void set_timeout(Duration timeout) { options_.timeout = timeout; }
   Duration timeout() const { return options_.timeout; }
   const std::vector<Endpoint>& name_servers() const { return options_.name_servers; }
-  const ClientTlsOptions& tls() const { return options_.tls; }
+  const Options& options() const { return options_; }
 
   // Calls stub.method(to, args..., timeout, completion) and waits for the result. An error includes the
   // server's address.
@@ -199,6 +201,8 @@ class AdminClient final {
     rpc();
     if constexpr (std::is_same_v<Stub, net::AdminStub>) {
       return *admin_;
+    } else if constexpr (std::is_same_v<Stub, net::AuthStub>) {
+      return *auth_;
     } else if constexpr (std::is_same_v<Stub, net::BrokerStub>) {
       return *broker_;
     } else {
@@ -241,6 +245,7 @@ class AdminClient final {
   std::unique_ptr<Executor> loop_;
   std::unique_ptr<net::RpcClient> rpc_;
   std::unique_ptr<net::AdminStub> admin_;
+  std::unique_ptr<net::AuthStub> auth_;
   std::unique_ptr<net::BrokerStub> broker_;
   std::unique_ptr<net::NamesrvStub> namesrv_;
 };

@@ -181,7 +181,8 @@ ClientOptions Session::SdkOptions() const {
   }
   ClientOptions options;
   options.namesrv_addr = Join(names, ";");
-  options.tls = admin_.tls();
+  options.tls = admin_.options().tls;
+  options.credentials = admin_.options().credentials;
   return options;
 }
 

@@ -24,6 +24,7 @@ struct ProcessEnvironment {
   std::string contexts_path;  // The path of the contexts file.
   TlsSettings tls;            // $MQADMIN_TLS, $MQADMIN_TLS_CA, ...
   std::string tls_key_password{};
+  ClientCredentials credentials{};  // $ORBITMQ_ACCESS_KEY, ...
   bool output_is_terminal = false;
   bool input_is_terminal = false;
   bool errors_are_terminal = false;

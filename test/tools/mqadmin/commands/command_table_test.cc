@@ -14,8 +14,9 @@
 namespace orbitmq::tools {
 namespace {
 
-// The commands of Apache's mqadmin 5.5.0, except those for features that OrbitMQ lacks: access control,
-// static topics, containers, cold data, RocksDB and pop records.
+// The commands of Apache's mqadmin 5.5.0, except those for features that OrbitMQ lacks: static topics,
+// containers, cold data, RocksDB and pop records. The interop suite access-control checks those for users and
+// ACLs.
 constexpr const char* kApacheCommands[] = {"addWritePerm",
                                            "allocateMQ",
                                            "brokerConsumeStats",

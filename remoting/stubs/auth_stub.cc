@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "remoting/stubs/auth_stub.h"
+
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "remoting/stubs/stub_call.h"
+
+namespace orbitmq::net {
+namespace {
+
+using proto::RequestCode;
+
+// Only Apache's remarks distinguish these errors from a denial. The interop suite access-control verifies
+// them.
+Status ClassifyAuthError(const Status& error) {
+  constexpr std::pair<std::string_view, StatusCode> kRemarks[] = {
+      {" is existed", StatusCode::kAlreadyExists},
+      {" is not exist", StatusCode::kNotFound},
+      {"The resource is null", StatusCode::kInvalidArgument},
+      {"The source ip is invalid", StatusCode::kInvalidArgument}};
+  if (error.wire_code() != proto::ResponseCode::kNoPermission) return error;
+  for (const auto& [remark, code] : kRemarks) {
+    if (error.text().find(remark) != std::string_view::npos)
+      return Status(code, proto::RemarkOf(error)).WithWireCode(error.wire_code());
+  }
+  return error;
+}
+
+template <class T>
+Completion<T> WithAuthErrors(Completion<T> done) {
+  return [done = std::move(done)](Result<T> result) mutable {
+    done(result.ok() ? std::move(result) : Result<T>(ClassifyAuthError(result.status())));
+  };
+}
+
+// `Body` is an Item or a list of them. A reply without a body means that nothing was found.
+template <class Body, class Item>
+Completion<proto::Command> ExpectItems(Completion<std::vector<Item>> done) {
+  using Items = std::vector<Item>;
+  return ExpectReply<Items>(WithAuthErrors(std::move(done)),
+                            [](const proto::Command& reply) -> Result<Items> {
+                              const Bytes bytes = reply.JoinedBody();
+                              if (bytes.view().empty()) return Items();
+                              auto body = proto::DecodeBody<Body>(bytes.view());
+                              if (!body.ok()) return body.status();
+                              return Items{*std::move(body)};
+                            });
+}
+
+proto::Command UserRequest(int32_t code, const proto::UserInfo& user) {
+  proto::Command request = NameRequest(code, &proto::UserRequestHeader::username, user.username);
+  request.body = {Bytes(proto::EncodeBody(user))};
+  return request;
+}
+
+proto::Command AclRequest(int32_t code, const proto::AclInfo& acl) {
+  proto::Command request = NameRequest(code, &proto::AclRequestHeader::subject, acl.subject);
+  request.body = {Bytes(proto::EncodeBody(acl))};
+  return request;
+}
+
+}  // namespace
+
+void AuthStub::CreateUser(const Endpoint& to, const proto::UserInfo& user, Duration timeout,
+                          Completion<Done> done) {
+  Invoke(rpc_, to, UserRequest(RequestCode::kAuthCreateUser, user), timeout, WithAuthErrors(std::move(done)));
+}
+
+void AuthStub::UpdateUser(const Endpoint& to, const proto::UserInfo& user, Duration timeout,
+                          Completion<Done> done) {
+  Invoke(rpc_, to, UserRequest(RequestCode::kAuthUpdateUser, user), timeout, WithAuthErrors(std::move(done)));
+}
+
+void AuthStub::DeleteUser(const Endpoint& to, const std::string& name, Duration timeout,
+                          Completion<Done> done) {
+  Invoke(rpc_, to, NameRequest(RequestCode::kAuthDeleteUser, &proto::UserRequestHeader::username, name),
+         timeout, WithAuthErrors(std::move(done)));
+}
+
+void AuthStub::GetUser(const Endpoint& to, const std::string& name, Duration timeout,
+                       Completion<proto::UserInfoList> done) {
+  rpc_.Call(to, NameRequest(RequestCode::kAuthGetUser, &proto::UserRequestHeader::username, name), timeout,
+            ExpectItems<proto::UserInfo>(std::move(done)));
+}
+
+void AuthStub::ListUsers(const Endpoint& to, const std::string& filter, Duration timeout,
+                         Completion<proto::UserInfoList> done) {
+  rpc_.Call(to,
+            AllowMultiFrameResponse(
+                NameRequest(RequestCode::kAuthListUser, &proto::ListUsersRequestHeader::filter, filter)),
+            timeout, ExpectItems<proto::UserInfoList>(std::move(done)));
+}
+
+void AuthStub::CreateAcl(const Endpoint& to, const proto::AclInfo& acl, Duration timeout,
+                         Completion<Done> done) {
+  Invoke(rpc_, to, AclRequest(RequestCode::kAuthCreateAcl, acl), timeout, WithAuthErrors(std::move(done)));
+}
+
+void AuthStub::UpdateAcl(const Endpoint& to, const proto::AclInfo& acl, Duration timeout,
+                         Completion<Done> done) {
+  Invoke(rpc_, to, AclRequest(RequestCode::kAuthUpdateAcl, acl), timeout, WithAuthErrors(std::move(done)));
+}
+
+void AuthStub::DeleteAcl(const Endpoint& to, const proto::AclRequestHeader& header, Duration timeout,
+                         Completion<Done> done) {
+  Invoke(rpc_, to, proto::MakeRequest(RequestCode::kAuthDeleteAcl, header), timeout,
+         WithAuthErrors(std::move(done)));
+}
+
+void AuthStub::GetAcl(const Endpoint& to, const std::string& subject, Duration timeout,
+                      Completion<proto::AclInfoList> done) {
+  rpc_.Call(to, NameRequest(RequestCode::kAuthGetAcl, &proto::AclRequestHeader::subject, subject), timeout,
+            ExpectItems<proto::AclInfo>(std::move(done)));
+}
+
+void AuthStub::ListAcls(const Endpoint& to, const proto::ListAclsRequestHeader& header, Duration timeout,
+                        Completion<proto::AclInfoList> done) {
+  rpc_.Call(to, AllowMultiFrameResponse(proto::MakeRequest(RequestCode::kAuthListAcl, header)), timeout,
+            ExpectItems<proto::AclInfoList>(std::move(done)));
+}
+
+}  // namespace orbitmq::net
