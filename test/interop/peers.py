@@ -142,9 +142,12 @@ class Peer:
         self._reader.join(5)
 
 
-def java(version, peers, work, flags=()):
+def java(version, peers, work, flags=(), jars=None):
+    """`jars` names another directory in `peers` for the end of the class path."""
     home = os.path.join(work, 'java-' + version)
     classpath = '%s/java-peer:%s/java-%s/*' % (peers, peers, version)
+    if jars:
+        classpath += ':%s/%s/*' % (peers, jars)
     # Without the last option, a new retry topic waits up to 20 s for the next rebalance.
     options = [
         '-Duser.home=' + home,

@@ -92,6 +92,7 @@ ClientOptions Command::Client(const std::string& role) const {
   options.name_space = Text("namespace");
   options.route_poll_interval = Millis(1000);
   options.offset_persist_interval = Millis(1000);
+  options.credentials = {.access_key = Text("user"), .secret_key = Text("password")};
   options.tls.enabled = Text("tls") == "on";
   options.tls.trusted_ca_path = Text("ca");
   options.trace.enabled = !Text("trace").empty();

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The suites that run.py runs, in order."""
 
+from suite_access_control import access_control
 from suite_admin import admin
 from suite_batches import batches
 from suite_c_api import c_api
@@ -39,6 +40,7 @@ SUITES = {
     'metrics': metrics,
     'mixed': mixed,
     'tls': tls,
+    'access-control': access_control,
     'sdk': sdk,
     'c-api': c_api,
     'batches': batches,

@@ -17,6 +17,7 @@ func (c *command) consumerOptions() []consumer.Option {
 	options := []consumer.Option{consumer.WithNameServer([]string{c.text("namesrv", "")}),
 		consumer.WithGroupName(c.text("group", "")), consumer.WithInstance(c.instance("receiver")),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
+		consumer.WithCredentials(c.credentials()),
 		consumer.WithConsumerOrder(c.text("ordered", "off") == "on")}
 	if times := c.number("max_reconsume", -1); times >= 0 {
 		options = append(options, consumer.WithMaxReconsumeTimes(int32(times)))

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 )
 
@@ -50,6 +51,11 @@ func (c *command) text(key, otherwise string) string {
 // instance returns a name that is unique on this host. Equal client ids would count as one group member.
 func (c *command) instance(role string) string {
 	return fmt.Sprintf("%s-%s-%d", role, c.id, os.Getpid())
+}
+
+// credentials returns user= and password=. The client does not sign requests if they are empty.
+func (c *command) credentials() primitive.Credentials {
+	return primitive.Credentials{AccessKey: c.text("user", ""), SecretKey: c.text("password", "")}
 }
 
 func (c *command) number(key string, otherwise int) int {

@@ -50,7 +50,8 @@ func (c *command) report(key string, result *primitive.SendResult) {
 func send(c *command) error {
 	options := []producer.Option{producer.WithNameServer([]string{c.text("namesrv", "")}),
 		producer.WithGroupName(c.text("group", "")), producer.WithInstanceName(c.instance("sender")),
-		producer.WithSendMsgTimeout(10 * time.Second), producer.WithRetry(2)}
+		producer.WithSendMsgTimeout(10 * time.Second), producer.WithRetry(2),
+		producer.WithCredentials(c.credentials())}
 	topic, traced := c.values["trace"]
 	if traced {
 		options = append(options, producer.WithTrace(&primitive.TraceConfig{TraceTopic: topic,

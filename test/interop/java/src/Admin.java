@@ -12,8 +12,8 @@ import java.util.concurrent.TimeUnit;
 import org.apache.rocketmq.tools.command.MQAdminStartup;
 
 /**
- * admin [until=TEXT] COMMAND ARGUMENT ...: runs one mqadmin command in this JVM and prints an "output" event
- * with text (both streams, interleaved), out, err and the exit status.
+ * admin [until=TEXT] COMMAND ARGUMENT ... [user= password=]: runs one mqadmin command in this JVM and prints
+ * an "output" event with text (both streams, interleaved), out, err and the exit status.
  *
  * <p>until=TEXT interrupts a command that runs forever once it has printed TEXT. Commands run one at a time,
  * because concurrent ones would mix their output.
@@ -33,6 +33,9 @@ final class Admin {
 
     static synchronized void run(Command asked) {
         String[] words = asked.words;
+        if (asked.has("user")) {
+            words = Arrays.copyOf(words, words.length - 2);
+        }
         Thread watcher = null;
         Thread command = Thread.currentThread();
         running = command;
@@ -48,7 +51,7 @@ final class Admin {
         try (PrintStream out = tee(OUT); PrintStream err = tee(ERR)) {
             System.setOut(out);
             System.setErr(err);
-            MQAdminStartup.main0(words, null);
+            MQAdminStartup.main0(words, asked.signer());
         } catch (Exit left) {
             exit = left.status;
         } finally {

@@ -4,6 +4,9 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
+import org.apache.rocketmq.remoting.RPCHook;
 
 /** One input line: its id, its name, and its KEY=VALUE words. */
 final class Command {
@@ -50,6 +53,14 @@ final class Command {
     /** Returns the trace topic, or null for the client's default. */
     String traceTopic() {
         return text("trace", "default").equals("default") ? null : text("trace");
+    }
+
+    /** Returns the hook that signs requests with user= and password=, or null if there is no user. */
+    RPCHook signer() {
+        if (!has("user")) {
+            return null;
+        }
+        return new AclClientRPCHook(new SessionCredentials(text("user"), text("password")));
     }
 
     int number(String key, int otherwise) {

@@ -16,6 +16,7 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
+import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.consumer.store.LocalFileOffsetStore;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
@@ -24,7 +25,7 @@ import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /**
  * consume namesrv= group= topic= [expression=|sql=] [expect=] [timeout_ms=] [fail=on] [max_reconsume=]
- * [ordered=on] [offset_file=] [tls=on] [trace=TOPIC|default] [parent=TOPIC]
+ * [ordered=on] [offset_file=] [tls=on] [trace=TOPIC|default] [parent=TOPIC] [user= password=]
  *
  * <p>Returns after `expect` deliveries, on timeout, or on "stop". Prints "assigned" when its set of queues
  * changes, and "received" for each delivery. With fail=on, the listener always returns RECONSUME_LATER.
@@ -45,8 +46,8 @@ final class Receiver {
 
     @SuppressWarnings("deprecation") // setNamespace
     void run() throws Exception {
-        DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(command.text("group"),
-            command.has("trace"), command.traceTopic());
+        DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(command.text("group"), command.signer(),
+            new AllocateMessageQueueAveragely(), command.has("trace"), command.traceTopic());
         consumer.setNamesrvAddr(command.text("namesrv"));
         if (command.has("namespace")) {
             consumer.setNamespace(command.text("namespace"));

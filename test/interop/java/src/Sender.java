@@ -15,6 +15,7 @@ import org.apache.rocketmq.common.message.Message;
 /**
  * send namesrv= group= topic= prefix= [mode=sync|async|oneway|batch|compressed] [compression=ZLIB|LZ4|ZSTD]
  * [count=] [tag=] [tls=on] [after_s=|after_ms=|at_ms=] [trace=TOPIC|default] [light=QUEUE,...]
+ * [user= password=]
  *
  * <p>mode=steady sends until "stop", and prints "sent" or "failed" with each completion time (at_ms).
  *
@@ -62,7 +63,8 @@ final class Sender {
     private DefaultMQProducer makeProducer() {
         synchronized (COMPRESSION_PROPERTY) {
             System.setProperty(COMPRESSION_PROPERTY, command.text("compression", "ZLIB"));
-            return new DefaultMQProducer(command.text("group"), command.has("trace"), command.traceTopic());
+            return new DefaultMQProducer(command.text("group"), command.signer(), command.has("trace"),
+                command.traceTopic());
         }
     }
 
