@@ -7,6 +7,12 @@ orbitmq_module(NAME broker
     handler_table.cc
     limit_probes.cc
     request_dispatcher.cc
+    access/access_control.cc
+    access/audit_log.cc
+    access/change_description.cc
+    access/failure_limiter.cc
+    access/required_rights.cc
+    access/user_connections.cc
     admin/broker_admin.cc
     admin/broker_metrics.cc
     admin/client_relay.cc
@@ -15,6 +21,7 @@ orbitmq_module(NAME broker
     admin/ha_admin.cc
     admin/offset_admin.cc
     admin/topic_admin.cc
+    admin/user_admin.cc
     clients/client_table.cc
     clients/draining_queues.cc
     clients/member_notifier.cc
@@ -23,6 +30,7 @@ orbitmq_module(NAME broker
     clients/run_ids.cc
     clients/request_filters.cc
     clients/requesters.cc
+    config/access_options.cc
     config/advertised_address.cc
     config/broker_options.cc
     config/broker_ports.cc
@@ -55,6 +63,7 @@ orbitmq_module(NAME broker
     metadata/saves.cc
     metadata/table_journal.cc
     metadata/topic_table.cc
+    metadata/user_table.cc
     pop/apache_revive_log.cc
     pop/pop_consumers.cc
     pop/pop_journal.cc
@@ -97,6 +106,7 @@ orbitmq_module(NAME broker
     standby/standby_rules.cc
     standby/standby_sync.cc
     standby/table_fetch.cc
+    standby/user_fetch.cc
     stats/broker_stats.cc
     stats/deleted_unread_counter.cc
     timer/timer_checkpoint.cc

@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <atomic>
+#include <functional>
 #include <future>
 #include <utility>
 #include <vector>
 
+#include "broker/access/access_control.h"
 #include "broker/admin/broker_metrics.h"
 #include "broker/broker_tables.h"
 #include "broker/clients/draining_queues.h"
@@ -88,6 +90,7 @@ class BrokerProcess final : public Broker {
   void ChooseRolePolicy(Handlers::Dependencies& handlers);
   void CreateHandlers();
   void Register(const HandlerRow& row, size_t& reader);
+  Status StartAccessControl();
   Status Listen();
   Status StartReplication();
   void SyncTablesIfTopicUnknown(const store::Arrival& arrival);
@@ -111,6 +114,8 @@ class BrokerProcess final : public Broker {
   RoleView
       role_view_;  // Not in replica_, because the store's listener reads it until the store is destroyed.
   BrokerExecutors executors_;
+  // Null if there is nothing to check or audit. Outlives every member that can hold a request.
+  std::unique_ptr<AccessControl> access_;
   std::unique_ptr<ParkedRequests> parked_requests_;
   // Set once all arrival listeners exist. Master services find earlier messages by scanning their queues.
   std::atomic<bool> listeners_ready_{false};
@@ -241,7 +246,7 @@ void BrokerProcess::ChooseRolePolicy(Handlers::Dependencies& handlers) {
   }
   durable_state_ = std::make_unique<DurableState>(
       DurableState::Dependencies{env_, loop(), *executors_.admin, options_, identity_, *store_,
-                                 *tables_.topics, *tables_.groups, *tables_.offsets});
+                                 *tables_.topics, *tables_.groups, *tables_.users, *tables_.offsets});
   auto policy = std::make_unique<ElectedRole>(*replica_, *election_files_, *durable_state_);
   handlers.durable_state = durable_state_.get();
   handlers.elected_role = policy.get();
@@ -256,6 +261,7 @@ void BrokerProcess::CreateHandlers() {
                               .identity = identity_,
                               .topics = *tables_.topics,
                               .groups = *tables_.groups,
+                              .users = *tables_.users,
                               .offsets = *tables_.offsets,
                               .clients = *clients_,
                               .locks = *locks_,
@@ -288,6 +294,19 @@ void BrokerProcess::Register(const HandlerRow& row, size_t& reader) {
   });
 }
 
+Status BrokerProcess::StartAccessControl() {
+  const auto options = options_.Get();
+  std::string path = options->access.audit_log_file;
+  if (path.empty() && !tables_.users->enabled()) return {};
+  if (path.empty()) path = StrCat(options->store_path_root_dir, "/audit/audit.jsonl");
+  auto audit = AuditLog::Open(env_, *executors_.disk, std::move(path));
+  if (!audit.ok()) return audit.status().Annotate("auditLogFile");
+  access_ = std::make_unique<AccessControl>(
+      AccessControl::Dependencies{env_, *options, *tables_.users, *tables_.groups, KindOfRequest},
+      *std::move(audit));
+  return {};
+}
+
 Status BrokerProcess::Listen() {
   const auto options = options_.Get();
   auto tls = net::NewServerTlsContext(options->tls);
@@ -301,12 +320,15 @@ Status BrokerProcess::Listen() {
   server.tls = *std::move(tls);
   server.idle_timeout = std::chrono::seconds(options->server_channel_max_idle_seconds);
   server.limits = limits_;
+  if (access_ != nullptr) server.check = std::bind_front(&AccessControl::Check, access_.get());
   server_ = net::RpcServer::New(env_, std::move(server), PointersTo(executors_.io));
   SetLimitProbes({tables_, *clients_, *store_}, *limits_);
   size_t reader = 0;
   for (const HandlerRow& row : HandlerTable()) Register(row, reader);
-  server_->OnPeerClosed(
-      [this](const std::shared_ptr<net::Peer>& peer) { handlers_->clients.PeerClosed(*peer); });
+  server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
+    handlers_->clients.PeerClosed(*peer);
+    if (access_ != nullptr) access_->PeerClosed(*peer);
+  });
   if (Status started = server_->Start(); !started.ok()) return started;
   local_ = server_->local_endpoints().front();
   // The port differs only if listenPort is 0. Updating identity_ cannot race with requests, because no client
@@ -321,10 +343,12 @@ Status BrokerProcess::StartMetrics() {
       env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_, *tables_.offsets,
       *parked_requests_, *stats_, *store_, *deleted_unread_, *tables_.services, *ha_, *limits_,
       [this] { return server_->connection_count(); }});
-  auto server = net::StartMetricsServer(
-      env_, options->metrics,
-      {.host = options->bind_address, .io = &loop(), .worker = executors_.admin.get()},
-      [this] { return metrics_->Scrape(); });
+  auto server = net::StartMetricsServer(env_, options->metrics,
+                                        {.host = options->bind_address,
+                                         .io = &loop(),
+                                         .worker = executors_.admin.get(),
+                                         .clients = options->access.metrics_clients},
+                                        [this] { return metrics_->Scrape(); });
   if (!server.ok()) return server.status();
   metrics_server_ = *std::move(server);
   return {};
@@ -367,6 +391,7 @@ void BrokerProcess::SyncTablesIfTopicUnknown(const store::Arrival& arrival) {
 }
 
 Status BrokerProcess::Serve() {
+  if (Status s = StartAccessControl(); !s.ok()) return s;
   if (Status s = StartReplication(); !s.ok()) return s;
   const auto options = options_.Get();
   std::vector<Endpoint> nameservers;
@@ -387,6 +412,7 @@ Status BrokerProcess::Serve() {
                                                                   .tls = *std::move(tls),
                                                                   .topics = *tables_.topics,
                                                                   .groups = *tables_.groups,
+                                                                  .users = *tables_.users,
                                                                   .offsets = *tables_.offsets,
                                                                   .services = *tables_.services,
                                                                   .store = *store_,
@@ -501,6 +527,12 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
 
 Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options) {
   if (Status resolved = ResolveDefaults(env.identity(), options); !resolved.ok()) return resolved;
+  const bool replicates = MayHaveSlaves(options) || options.broker_role == BrokerRole::kSlave;
+  if (Status resolved = ResolveAccessOptions(
+          env.files(), replicates ? Replication::kRequired : Replication::kOptional, options.access);
+      !resolved.ok()) {
+    return resolved;
+  }
   if (const auto warning = AdvertisedAddressWarning(options, env.identity())) env.log().Warn(*warning);
   auto broker = std::make_unique<BrokerProcess>(env, std::move(options));
   if (Status opened = broker->Open(); !opened.ok()) return opened;

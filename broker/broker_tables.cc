@@ -100,6 +100,10 @@ Status BrokerTables::Load(const Dependencies& deps) {
                        StrCat(config, "/messageRequestMode.json"));
   if (!loaded_groups.ok()) return loaded_groups.status();
   groups = *std::move(loaded_groups);
+  auto loaded_users =
+      UserTable::Load({deps.env, deps.disk, deps.options, StrCat(config, "/orbitmqUsers.json")});
+  if (!loaded_users.ok()) return loaded_users.status();
+  users = *std::move(loaded_users);
   ConsumerOffsets::Dependencies offsets_deps{deps.env, deps.disk, deps.limits[Limit::kConsumerOffsets],
                                              StrCat(config, "/consumerOffset.json"),
                                              StrCat(config, "/lmqConsumerOffset.json")};
@@ -118,6 +122,7 @@ void BrokerTables::Save(Completion<Done> done) {
   // Save the services first, because some of them commit offsets.
   SaveSequentially({[this](Completion<Done> saved) { services->Save(std::move(saved)); },
                     [this](Completion<Done> saved) { offsets->Save(std::move(saved)); },
+                    [this](Completion<Done> saved) { users->Save(std::move(saved)); },
                     [this](Completion<Done> saved) { topics->Flush(std::move(saved)); },
                     [this](Completion<Done> saved) { groups->Flush(std::move(saved)); }},
                    std::move(done));

@@ -9,6 +9,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/metadata/user_table.h"
 #include "broker/service/master_services.h"
 #include "common/base/completion.h"
 #include "common/env/env.h"
@@ -42,6 +43,7 @@ struct BrokerTables final {
 
   std::unique_ptr<TopicTable> topics{};
   std::unique_ptr<GroupTable> groups{};
+  std::unique_ptr<UserTable> users{};
   std::unique_ptr<ConsumerOffsets> offsets{};
   std::unique_ptr<MasterServices> services{};
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/body_subjects.h"
+#include "common/base/check.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::broker {
@@ -31,24 +32,46 @@ constexpr net::SubjectLocation kConsumerGroup = InFields(GroupIn("consumerGroup"
 constexpr net::SubjectLocation kTopicAndGroup = InFields(TopicIn("topic"), GroupIn("group"));
 constexpr net::SubjectLocation kTopicAndConsumerGroup = InFields(TopicIn("topic"), GroupIn("consumerGroup"));
 
-// Describes one request code. `action`: what the request does. `subjects`: where it carries its topic and
-// group. `runs_on`: the kind of executor it runs on. `rule`: whether a broker other than the active master
-// serves it. `ack`: what a success response must wait for in controller mode. `part` and `method`: the member
-// of Handlers that serves it, and the method to call.
-#define ROW(code, action, subjects, runs_on, rule, ack, part, method)          \
+// The right that a request needs. Most rows give only an action, which converts to a rule.
+struct AccessRule {
+  constexpr AccessRule(net::Action what, net::Scope where = net::Scope::kDefault,
+                       net::ActionSet also = 0)  // NOLINT
+      : action(what), scope(where), alternatives(also) {}
+  net::Action action;
+  net::Scope scope;
+  net::ActionSet alternatives;
+};
+constexpr AccessRule kGetOrSub{kGet, net::Scope::kDefault, net::SetOf(kSub)};
+constexpr AccessRule kSubOrGet{kSub, net::Scope::kDefault, net::SetOf(kGet)};
+constexpr AccessRule kSubOrUpdate{kSub, net::Scope::kDefault, net::SetOf(kUpdate)};
+constexpr AccessRule kFromServer{kUpdate, net::Scope::kServer};
+constexpr AccessRule NamedOnly(AccessRule rule) {
+  return {rule.action, net::Scope::kNamedSubjectsOnly, rule.alternatives};
+}
+constexpr AccessRule SuperUser(net::Action action) { return {action, net::Scope::kSuperUser}; }
+
+constexpr net::RequestKind KindOf(int32_t code, AccessRule access, net::SubjectLocation subjects) {
+  return {code, access.action, subjects, access.scope, access.alternatives};
+}
+
+// Describes one request code. `access`: the right that it needs on its topics and groups. `subjects`: where
+// it carries them. `runs_on`: the kind of executor it runs on. `rule`: whether a broker other than the active
+// master serves it. `ack`: what a success response must wait for in controller mode. `part` and `method`: the
+// member of Handlers that serves it, and the method to call.
+#define ROW(code, access, subjects, runs_on, rule, ack, part, method)          \
   HandlerRow {                                                                 \
-    {Code::code, action, subjects}, runs_on, rule, ack,                        \
+    KindOf(Code::code, access, subjects), runs_on, rule, ack,                  \
         [](Handlers& h, net::ServerRequest r) { h.part.method(std::move(r)); } \
   }
 
 constexpr std::array kRows = {
     ROW(kSendMessage, kPub, kTopic, kInline, kSend, kOwnRecord, send, Handle),
     ROW(kPullMessage, kSub, kTopicAndConsumerGroup, kInline, kPull, kExempt, pull, Handle),
-    ROW(kQueryMessage, kGet, kTopic, kRead, kAnyRole, kReadOnly, query, QueryByKey),
-    ROW(kQueryConsumerOffset, kGet, kTopicAndConsumerGroup, kInline, kMasterPreferred, kReadOnly, offsets,
-        Query),
-    ROW(kUpdateConsumerOffset, kSub, kTopicAndConsumerGroup, kInline, kMasterPreferred, kOwnRecord, offsets,
-        Update),
+    ROW(kQueryMessage, kGetOrSub, kTopic, kRead, kAnyRole, kReadOnly, query, QueryByKey),
+    ROW(kQueryConsumerOffset, kGetOrSub, kTopicAndConsumerGroup, kInline, kMasterPreferred, kReadOnly,
+        offsets, Query),
+    ROW(kUpdateConsumerOffset, kSubOrUpdate, kTopicAndConsumerGroup, kInline, kMasterPreferred, kOwnRecord,
+        offsets, Update),
     ROW(kUpdateAndCreateTopic, kCreate, kTopic, kAdmin, kTableChange, kFenced, topic_admin, Update),
     ROW(kUpdateAndCreateTopicList, kCreate, InBody(SubjectsOfTopicList), kAdmin, kTableChange, kFenced,
         topic_admin, UpdateList),
@@ -56,17 +79,19 @@ constexpr std::array kRows = {
     ROW(kUpdateBrokerConfig, kUpdate, kNoSubjects, kAdmin, kAnyRole, kExempt, broker_admin, UpdateConfig),
     ROW(kGetBrokerConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetConfig),
     ROW(kGetBrokerRuntimeInfo, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, RuntimeInfo),
-    ROW(kSearchOffsetByTimestamp, kGet, kTopic, kRead, kAnyRole, kReadOnly, offsets, SearchByTime),
-    ROW(kGetMaxOffset, kGet, kTopic, kInline, kAnyRole, kReadOnly, offsets, GetMaxOffset),
-    ROW(kGetMinOffset, kGet, kTopic, kInline, kAnyRole, kReadOnly, offsets, GetMinOffset),
-    ROW(kGetEarliestMsgStoretime, kGet, kTopic, kRead, kAnyRole, kReadOnly, offsets, EarliestStoreTime),
-    ROW(kViewMessageById, kGet, kTopic, kRead, kAnyRole, kReadOnly, query, ViewById),
-    ROW(kHeartBeat, kSub, InBody(SubjectsOfHeartbeat), kInline, kAnyRole, kExempt, clients, Heartbeat),
-    ROW(kUnregisterClient, kSub, kConsumerGroup, kInline, kAnyRole, kExempt, clients, Unregister),
-    ROW(kConsumerSendMsgBack, kSub, InFields(GroupIn("group"), TopicIn("originTopic")), kRead, kSendBack,
-        kOwnRecord, retry, Handle),
-    ROW(kEndTransaction, kPub, kTopic, kInline, kMasterPreferred, kBarrier, services, Serve),
-    ROW(kGetConsumerListByGroup, kSub, kConsumerGroup, kInline, kAnyRole, kReadOnly, clients, ListMembers),
+    ROW(kSearchOffsetByTimestamp, kGetOrSub, kTopic, kRead, kAnyRole, kReadOnly, offsets, SearchByTime),
+    ROW(kGetMaxOffset, kGetOrSub, kTopic, kInline, kAnyRole, kReadOnly, offsets, GetMaxOffset),
+    ROW(kGetMinOffset, kGetOrSub, kTopic, kInline, kAnyRole, kReadOnly, offsets, GetMinOffset),
+    ROW(kGetEarliestMsgStoretime, kGetOrSub, kTopic, kRead, kAnyRole, kReadOnly, offsets, EarliestStoreTime),
+    ROW(kViewMessageById, NamedOnly(kGetOrSub), kTopic, kRead, kAnyRole, kReadOnly, query, ViewById),
+    ROW(kHeartBeat, NamedOnly(kSub), InBody(SubjectsOfHeartbeat), kInline, kAnyRole, kExempt, clients,
+        Heartbeat),
+    ROW(kUnregisterClient, NamedOnly(kSub), kConsumerGroup, kInline, kAnyRole, kExempt, clients, Unregister),
+    ROW(kConsumerSendMsgBack, NamedOnly(kSub), InFields(GroupIn("group"), TopicIn("originTopic")), kRead,
+        kSendBack, kOwnRecord, retry, Handle),
+    ROW(kEndTransaction, NamedOnly(kPub), kTopic, kInline, kMasterPreferred, kBarrier, services, Serve),
+    ROW(kGetConsumerListByGroup, kSubOrGet, kConsumerGroup, kInline, kAnyRole, kReadOnly, clients,
+        ListMembers),
     ROW(kLockBatchMq, kSub, InBody(SubjectsOfLock), kInline, kAnyRole, kExempt, clients, LockQueues),
     ROW(kUnlockBatchMq, kSub, InBody(SubjectsOfLock), kInline, kAnyRole, kExempt, clients, UnlockQueues),
     ROW(kGetAllConsumerOffset, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, offset_admin,
@@ -120,7 +145,7 @@ constexpr std::array kRows = {
     ROW(kSendBatchMessage, kPub, kV2Topic, kInline, kSend, kOwnRecord, send, Handle),
     ROW(kQueryConsumeQueue, kGet, kTopicAndConsumerGroup, kAdmin, kAnyRole, kReadOnly, broker_admin,
         QueryConsumeQueue),
-    ROW(kResumeCheckHalfMessage, kUpdate, kTopic, kInline, kAnyRole, kOwnRecord, services, Serve),
+    ROW(kResumeCheckHalfMessage, NamedOnly(kUpdate), kTopic, kInline, kAnyRole, kOwnRecord, services, Serve),
     ROW(kSendReplyMessage, kPub, kTopic, kInline, kSend, kExempt, reply, Handle),
     ROW(kSendReplyMessageV2, kPub, kV2Topic, kInline, kSend, kExempt, reply, Handle),
     ROW(kGetAllProducerInfo, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, group_admin, AllProducers),
@@ -141,10 +166,22 @@ constexpr std::array kRows = {
         group_admin, SetRequestMode),
     ROW(kGetAllMessageRequestMode, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, group_admin,
         AllRequestModes),
-    ROW(kExchangeBrokerHaInfo, kUpdate, kNoSubjects, kInline, kAnyRole, kExempt, ha_admin, ExchangeHaInfo),
+    ROW(kExchangeBrokerHaInfo, kFromServer, kNoSubjects, kInline, kAnyRole, kExempt, ha_admin,
+        ExchangeHaInfo),
     ROW(kGetBrokerHaStatus, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, ha_admin, RuntimeInfo),
     ROW(kGetBrokerEpochCache, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, ha_admin, GetEpochs),
-    ROW(kNotifyBrokerRoleChanged, kUpdate, kNoSubjects, kInline, kAnyRole, kExempt, ha_admin, OnRoleChanged),
+    ROW(kNotifyBrokerRoleChanged, kFromServer, kNoSubjects, kInline, kAnyRole, kExempt, ha_admin,
+        OnRoleChanged),
+    ROW(kAuthCreateUser, SuperUser(kCreate), kNoSubjects, kAdmin, kUserChange, kFenced, user_admin, Serve),
+    ROW(kAuthUpdateUser, SuperUser(kUpdate), kNoSubjects, kAdmin, kUserChange, kFenced, user_admin, Serve),
+    ROW(kAuthDeleteUser, SuperUser(kDelete), kNoSubjects, kAdmin, kUserChange, kFenced, user_admin, Serve),
+    ROW(kAuthGetUser, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
+    ROW(kAuthListUser, SuperUser(kList), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
+    ROW(kAuthCreateAcl, SuperUser(kCreate), kNoSubjects, kAdmin, kUserChange, kFenced, user_admin, Serve),
+    ROW(kAuthUpdateAcl, SuperUser(kUpdate), kNoSubjects, kAdmin, kUserChange, kFenced, user_admin, Serve),
+    ROW(kAuthDeleteAcl, SuperUser(kDelete), kNoSubjects, kAdmin, kUserChange, kFenced, user_admin, Serve),
+    ROW(kAuthGetAcl, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
+    ROW(kAuthListAcl, SuperUser(kList), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
     ROW(kPopMessage, kSub, kTopicAndConsumerGroup, kInline, kAnyRole, kOwnRecord, services, Serve),
     ROW(kAckMessage, kSub, kTopicAndConsumerGroup, kInline, kAnyRole, kOwnRecord, services, Serve),
     ROW(kPeekMessage, kSub, kTopicAndConsumerGroup, kInline, kAnyRole, kReadOnly, services, Serve),
@@ -158,6 +195,7 @@ constexpr std::array kRows = {
     ROW(kGetOpenTransactions, kGet, kNoSubjects, kInline, kAnyRole, kReadOnly, services, Serve),
     ROW(kGetExpiredQueues, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, topic_admin, ExpiredQueues),
     ROW(kGetLimits, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetLimits),
+    ROW(kGetUserTable, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
 };
 #undef ROW
 
@@ -242,9 +280,18 @@ Handlers::Handlers(const Dependencies& p)
       relay({p.env, p.identity, p.topics, p.groups, p.clients, p.store}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
                 p.split_brain, p.elected_role}),
+      user_admin({p.env.clock(), p.options, p.users}),
       services(p.services) {}
 
 std::span<const HandlerRow> HandlerTable() { return kRows; }
+
+const net::RequestKind& KindOfRequest(int32_t code) {
+  const auto row =
+      std::ranges::lower_bound(kRows, code, {}, [](const HandlerRow& r) { return r.request.code; });
+  ORBITMQ_CHECK(row != kRows.end() && row->request.code == code, "the code must be in the handler table");
+  return row->request;
+}
+
 std::span<const int32_t> RejectedCodes() { return kRejectedCodes; }
 
 }  // namespace orbitmq::broker

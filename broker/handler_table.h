@@ -12,6 +12,7 @@
 #include "broker/admin/ha_admin.h"
 #include "broker/admin/offset_admin.h"
 #include "broker/admin/topic_admin.h"
+#include "broker/admin/user_admin.h"
 #include "broker/durability/ack_gate.h"
 #include "broker/message/put_hooks.h"
 #include "broker/requests/assignment_handler.h"
@@ -40,6 +41,7 @@ struct Handlers final {
     const BrokerIdentity& identity;
     TopicTable& topics;
     GroupTable& groups;
+    UserTable& users;
     ConsumerOffsets& offsets;
     ClientTable& clients;
     QueueLocks& locks;
@@ -78,6 +80,7 @@ struct Handlers final {
   BrokerAdmin broker_admin;
   ClientRelay relay;
   HaAdmin ha_admin;
+  UserAdmin user_admin;
   MasterServices& services;  // Each master service handles its own requests.
 };
 
@@ -86,7 +89,7 @@ struct Handlers final {
 enum class ExecutionClass : uint8_t { kInline, kRead, kAdmin };
 
 struct HandlerRow {
-  net::RequestKind request;  // The request code, its action, and where it carries the topic and group.
+  net::RequestKind request;  // The request code and the rights that it needs.
   ExecutionClass runs_on = ExecutionClass::kAdmin;
   RoleRule rule = RoleRule::kAnyRole;
   AckRule ack = AckRule::kFenced;
@@ -95,6 +98,8 @@ struct HandlerRow {
 
 // All requests that this broker serves, sorted by code.
 std::span<const HandlerRow> HandlerTable();
+// `code` must be in HandlerTable().
+const net::RequestKind& KindOfRequest(int32_t code);
 // All other codes in codes.def. The broker responds to them with REQUEST_CODE_NOT_SUPPORTED.
 std::span<const int32_t> RejectedCodes();
 

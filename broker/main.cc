@@ -172,6 +172,16 @@ Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& 
   return started;
 }
 
+void WarnIfOpenToNetwork(Logger& log, const BrokerOptions& options) {
+  const std::string& host = options.bind_address;
+  if (host.starts_with("127.") || host == "::1" || host == "localhost") return;
+  if (options.access.authentication_enabled && !options.access.dry_run) return;
+  log.Warn(
+      "access control is off, so anyone who can reach this broker can read and delete all messages; see "
+      "authenticationEnabled",
+      {{"bindAddress", host}});
+}
+
 // Serves until a termination signal arrives. A second signal (process::kDuplicateSignalWindow) terminates the
 // process immediately.
 int Serve(process::FileLogger& log, BrokerOptions options) {
@@ -182,6 +192,7 @@ int Serve(process::FileLogger& log, BrokerOptions options) {
     if (!started.ok()) return Fail(log, started.status());
     nameserver = *std::move(started);
   }
+  WarnIfOpenToNetwork(log, options);
   auto broker = Broker::Start(*env, std::move(options));
   if (!broker.ok()) return Fail(log, broker.status());
   // Scripts wait for "boot success" and then start sending. Print both lines only after both servers are

@@ -27,7 +27,8 @@ void RequestDispatcher::Run(const HandlerRow& row, net::ServerRequest request) {
 void RequestDispatcher::ServeAsNonMaster(const HandlerRow& row, Executor* executor,
                                          net::ServerRequest request) {
   const auto run = [this, &row](net::ServerRequest r) { Run(row, std::move(r)); };
-  if (ack_gate_ != nullptr && ForwardedUnderController(row.rule)) {
+  if (row.rule == RoleRule::kUserChange ? replica_.deps.users.enabled()
+                                        : ack_gate_ != nullptr && ForwardedUnderController(row.rule)) {
     return replica_.relay.Handle(std::move(request), [run, executor](net::ServerRequest r) {
       if (executor == nullptr) return run(std::move(r));
       executor->Post([run, r = std::move(r)]() mutable { run(std::move(r)); });

@@ -4,6 +4,8 @@ add_subdirectory(protocol)
 
 orbitmq_module(NAME remoting
   SRCS
+    access/acl.cc
+    access/cluster_key.cc
     http/http_server.cc
     http/metrics_server.cc
     rpc/client_link.cc
@@ -20,6 +22,7 @@ orbitmq_module(NAME remoting
     rpc/server_options.cc
     rpc/server_request.cc
     transport/adaptive_spin.cc
+    transport/address_list.cc
     transport/connection_router.cc
     transport/deadline_wheel.cc
     transport/event_loop.cc

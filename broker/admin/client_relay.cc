@@ -9,6 +9,7 @@
 #include "common/message/message_id.h"
 #include "remoting/protocol/bodies/offset_bodies.h"
 #include "remoting/rpc/replies.h"
+#include "remoting/rpc/request_signature.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -18,11 +19,13 @@ using proto::ResponseCode;
 constexpr Duration kRelayTimeout = std::chrono::seconds(10);
 constexpr Duration kStatusTimeout = std::chrono::seconds(5);
 
-// Copies the fields of the administrator's request unchanged.
+// Copies the fields of the administrator's request, except for the signature.
 proto::Command CopyFields(const proto::CommandView& from) {
   proto::Command command;
   command.code = from.code;
-  for (const auto& [key, value] : from.ext) command.ext.Set(key, std::string(value));
+  for (const auto& [key, value] : from.ext) {
+    if (!net::IsSignatureField(key)) command.ext.Set(key, std::string(value));
+  }
   return command;
 }
 
@@ -68,6 +71,7 @@ void ClientRelay::ConsumeDirectly(net::ServerRequest request) {
   const auto id = DecodeOffsetMessageId(header->msg_id);
   if (!id.ok()) return ReplyBadRequest(request, id.status());
   auto record = RecordResolver(deps_.store).Read(id->log_offset);
+  if (record.ok() && RejectIfDenied(request, record->view, header->consumer_group)) return;
   if (record.ok() &&
       !(MatchesId(record->view, header->msg_id) && MatchesTopic(record->view, header->topic))) {
     record = Status(StatusCode::kNotFound, kPositionReusedText);

@@ -30,6 +30,7 @@ struct ClientEntry {
   int32_t version = 0;
   MonoTime last_heartbeat;
   WallTime last_heartbeat_wall;
+  net::PrincipalRef principal{};  // Null without authentication.
 };
 
 // A subscription with its filter; immutable.

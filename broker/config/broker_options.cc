@@ -508,7 +508,7 @@ const OptionTable<BrokerOptions>& BrokerOptionTable() {
 
 std::vector<OptionBinding> BindBrokerOptions(BrokerOptions& options) {
   return {BrokerOptionTable().Bind(options), net::TlsServerOptionTable().Bind(options.tls),
-          net::MetricsOptionTable().Bind(options.metrics),
+          AccessOptionTable().Bind(options.access), net::MetricsOptionTable().Bind(options.metrics),
           LimitOptionTable(LimitScope::kBroker).Bind(options.limits)};
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/config/access_options.h"
 #include "common/base/snapshot_cell.h"
 #include "common/config/config.h"
 #include "common/limits/limit_table.h"
@@ -55,6 +56,7 @@ struct BrokerOptions {
   net::TlsServerSettings tls;    // Has its own option table, TlsServerOptionTable.
   net::MetricsSettings metrics;  // Likewise, MetricsOptionTable.
   LimitOptions limits;           // Likewise, LimitOptionTable.
+  AccessOptions access;          // Likewise, AccessOptionTable.
 
   // Replication. A slave's log is written only by the replication stream from its master.
   std::string ha_master_address;

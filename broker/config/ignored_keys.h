@@ -242,20 +242,15 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
 
 // Startup fails if one of these keys has a non-default value. An operator who sets one relies on its effect
 // and might never notice that it is missing: a message that is in no queue, or a broker that clients cannot
-// find. Source: as above, plus AuthConfig.
-inline constexpr std::string_view kNoAccessControl =
-    "OrbitMQ has no access control: restrict access to the port with TLS client certificates or a firewall";
+// find. Source: as above. access_options.cc has the keys of AuthConfig.
 inline constexpr std::string_view kNoNamesrvDiscovery =
     "NameServer discovery is not supported: list all NameServers in namesrvAddr";
 inline constexpr std::string_view kNoPopInRocksDb =
     "OrbitMQ cannot read pop state from RocksDB: let consumers acknowledge all messages on Apache's broker "
     "first";
 inline constexpr RejectedKey kRejectedBrokerKeys[] = {
-    {"aclEnable", "false", kNoAccessControl},
     {"allowRecallWhenBrokerNotWriteable", "true",
      "brokerPermission does not block recalls in OrbitMQ: set recallMessageEnable=false to reject them"},
-    {"authenticationEnabled", "false", kNoAccessControl},
-    {"authorizationEnabled", "false", kNoAccessControl},
     {"clearRetryTopicWhenDeleteTopic", "true",
      "pop retries are always deleted with their topic: consume them before deleting the topic"},
     {"configManagerVersion", "v1",

@@ -9,6 +9,7 @@ namespace {
 // Queues of names::kMetadataTopic, in addition to store::kTopicCommandQueue.
 constexpr QueueId kTopicChangesQueue = 1;
 constexpr QueueId kGroupChangesQueue = 2;
+constexpr QueueId kUserChangesQueue = 3;
 
 }  // namespace
 
@@ -20,7 +21,9 @@ DurableState::DurableState(const Dependencies& deps)
                 deps.options,
                 deps.identity,
                 deps.store,
-                {{deps.topics, kTopicChangesQueue}, {deps.groups, kGroupChangesQueue}}}),
+                {{deps.topics, kTopicChangesQueue},
+                 {deps.groups, kGroupChangesQueue},
+                 {deps.users, kUserChangesQueue}}}),
       topic_commands({deps.env, deps.loop, deps.options, deps.identity, deps.store}),
       ack_gate(deps.store, metadata, journal) {}
 

@@ -7,6 +7,7 @@
 #include "broker/durability/topic_commands.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/metadata/user_table.h"
 
 namespace orbitmq::broker {
 
@@ -24,6 +25,7 @@ struct DurableState final {
     store::MessageStore& store;
     TopicTable& topics;
     GroupTable& groups;
+    UserTable& users;
     ConsumerOffsets& offsets;
   };
   explicit DurableState(const Dependencies& deps);

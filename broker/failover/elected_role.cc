@@ -247,6 +247,7 @@ void ElectedRole::ReplayMetadata(int32_t epoch) {
   const int64_t state_version = std::max<int64_t>(epoch, durable_.metadata.Replay());
   deps_.topics.BeginEpoch(state_version);
   deps_.groups.BeginEpoch(state_version);
+  deps_.users.BeginEpoch(state_version);
 }
 
 // Runs on the worker, after the tables have switched to the leader role.

@@ -15,11 +15,15 @@ constexpr Duration kNameserverBackOffMax = std::chrono::seconds(1);
 ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
     : deps(std::move(dependencies)),
       role(deps),
-      rpc(net::RpcClient::New(deps.env, {.backoff_max = kNameserverBackOffMax, .tls = deps.tls}, deps.loop)),
+      rpc(net::RpcClient::New(deps.env,
+                              {.backoff_max = kNameserverBackOffMax,
+                               .tls = deps.tls,
+                               .sign = ServerSignerOf(deps.options.Get()->access)},
+                              deps.loop)),
       replicas({deps.env, deps.loop, deps.options, deps.identity, *rpc, deps.nameservers}),
       routes({deps.env, deps.loop, *rpc, deps.nameservers}),
-      tables({deps.env, deps.loop, deps.worker, *rpc, deps.topics, deps.groups, deps.offsets, deps.services,
-              deps.store, deps.ha}),
+      tables({deps.env, deps.loop, deps.worker, *rpc, deps.topics, deps.groups, deps.users, deps.offsets,
+              deps.services, deps.store, deps.ha}),
       publisher({deps.env, deps.loop, deps.options, deps.identity, deps.topics, *rpc, deps.nameservers,
                  [this](const MasterAddresses& master) {
                    deps.ha.SetMaster(master.ha);

@@ -7,6 +7,7 @@
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
+#include "broker/metadata/user_table.h"
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
 #include "broker/standby/role_view.h"
@@ -26,6 +27,7 @@ struct ReplicaDependencies {
   std::shared_ptr<net::TlsContext> tls;  // For outgoing connections; may be null.
   TopicTable& topics;
   GroupTable& groups;
+  UserTable& users;
   ConsumerOffsets& offsets;
   MasterServices& services;
   store::MessageStore& store;

@@ -163,6 +163,7 @@ void RoleMachine::ApplyRole(BrokerRole role, BrokerId id) {
   const bool slave = role == BrokerRole::kSlave;
   deps_.topics.SetFollower(slave);
   deps_.groups.SetFollower(slave);
+  deps_.users.SetFollower(slave);
   deps_.offsets.SetFollower(slave);
 }
 

@@ -10,6 +10,7 @@
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
+#include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -73,6 +74,14 @@ bool MatchesId(const MessageView& record, std::string_view id) {
   // The host identifies the master that stored the record. Ids built from only an offset have no host.
   return decoded.ok() && decoded->log_offset == record.log_offset &&
          (decoded->store_host.port == 0 || decoded->store_host == record.store_host);
+}
+
+bool RejectIfDenied(net::ServerRequest& request, const MessageView& record, std::string_view group) {
+  if (request.principal() == nullptr) return false;
+  const Status allowed = request.principal()->CheckRecord(request.command().code, record, group);
+  if (!allowed.ok())
+    net::ReplyError(request, proto::ResponseCode::kNoPermission, std::string(allowed.text()));
+  return !allowed.ok();
 }
 
 bool MatchesTopic(const MessageView& record, std::string_view topic) {

@@ -8,6 +8,7 @@
 #include "broker/message/put_message.h"
 #include "common/base/ids.h"
 #include "common/message/message_codec.h"
+#include "remoting/rpc/rpc_server.h"
 #include "store/api/message_store.h"
 
 // Validates log offsets supplied by clients (decision 0119). Such an offset cannot be trusted: it may point
@@ -48,6 +49,11 @@ bool MatchesId(const MessageView& record, std::string_view id);
 // awaiting delivery to it, or is a retry or dead letter from it. An empty topic or a light queue matches any
 // record.
 bool MatchesTopic(const MessageView& record, std::string_view topic);
+
+// Replies with NO_PERMISSION and returns true if the sender of `request` has no right to the record's own
+// topic. Every handler that reads a record by log offset must call it, because the offset can point into any
+// topic. `group` is the consumer group that the request names, if any.
+bool RejectIfDenied(net::ServerRequest& request, const MessageView& record, std::string_view group = {});
 
 // The error text for a client when MatchesId or MatchesTopic fails.
 inline constexpr std::string_view kPositionReusedText =

@@ -81,6 +81,7 @@ class HaMaster final {
  private:
   struct Session;
   bool ShouldLog(const Session& session);
+  bool Admits(const Endpoint& peer);
   void Accept(std::unique_ptr<Connection> connection);
   size_t OnInput(Session& session, std::string_view input);
   // Returns false if the slave is rejected.
@@ -133,6 +134,7 @@ class HaMaster final {
   Dependencies deps_;
   const bool controller_mode_;      // enableControllerMode.
   std::optional<LeaderTerm> term_;  // Set while an elected master serves slaves.
+  LogThrottle untrusted_log_throttle_;
   LogThrottle unidentified_log_period_;
   int64_t unidentified_line_count_ = 0;
   std::unique_ptr<Listener> listener_;

@@ -25,7 +25,16 @@ ClientEntry EntryOf(const net::ServerRequest& request, std::string client_id, co
                      .language = command.language,
                      .version = command.version,
                      .last_heartbeat = clock.Monotonic(),
-                     .last_heartbeat_wall = clock.Wall()};
+                     .last_heartbeat_wall = clock.Wall(),
+                     .principal = request.principal()};
+}
+
+// Replies and returns true if the client id belongs to another user.
+bool RejectForeignClientId(net::ServerRequest& request, std::string_view client_id) {
+  if (request.principal() == nullptr) return false;
+  const Status allowed = request.principal()->CheckClientId(request.command().code, client_id);
+  if (!allowed.ok()) ReplyError(request, ResponseCode::kNoPermission, std::string(allowed.text()));
+  return !allowed.ok();
 }
 
 }  // namespace
@@ -42,6 +51,7 @@ void ClientHandler::Heartbeat(net::ServerRequest request) {
                       StrCat("a client can be in at most ", limits::kGroupsPerHeartbeatMax,
                              " groups; distribute them over several clients"));
   }
+  if (RejectForeignClientId(request, data->client_id)) return;
   const ClientEntry client = EntryOf(request, data->client_id, deps_.env.clock());
   bool needs_subscriptions = !data->without_sub;
   for (const proto::ConsumerData& consumer : data->consumer_data_set) {
@@ -171,7 +181,7 @@ void ClientHandler::ListMembers(net::ServerRequest request) {
 
 void ClientHandler::LockQueues(net::ServerRequest request) {
   const auto body = BodyOrReply<proto::LockBatchRequestBody>(request);
-  if (!body) return;
+  if (!body || RejectForeignClientId(request, body->client_id)) return;
   proto::LockBatchResponseBody reply;
   reply.lock_ok_mq_set =
       deps_.locks.Lock(body->consumer_group, body->client_id, body->mq_set, request.peer()->address());
@@ -199,7 +209,7 @@ proto::ExtFields ClientHandler::LockEpochs(std::string_view group,
 
 void ClientHandler::UnlockQueues(net::ServerRequest request) {
   const auto body = BodyOrReply<proto::UnlockBatchRequestBody>(request);
-  if (!body) return;
+  if (!body || RejectForeignClientId(request, body->client_id)) return;
   deps_.locks.Unlock(body->consumer_group, body->client_id, body->mq_set);
   ReplyOk(request);
 }

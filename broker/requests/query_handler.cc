@@ -17,6 +17,7 @@ void QueryHandler::ViewById(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::ViewMessageRequestHeader>(request);
   if (!header) return;
   auto record = RecordResolver(store_).Read(LogOffset{header->offset});
+  if (record.ok() && RejectIfDenied(request, record->view)) return;
   if (record.ok() && !MatchesTopic(record->view, header->topic)) {
     record = Status(StatusCode::kNotFound,
                     StrCat("the message at that offset does not belong to topic ", Printable(header->topic)));

@@ -70,6 +70,7 @@ void RetryRouter::Handle(net::ServerRequest request) {
         request, ResponseCode::kSystemError,
         StrCat("look message by offset failed, ", header->offset, ": ", record.status().text()));
   }
+  if (RejectIfDenied(request, record->view, header->group)) return;
   auto message = FindMessageInRecord(record->view, header->origin_msg_id);
   if (!message.ok()) {
     return ReplyError(

@@ -5,6 +5,7 @@
 
 #include "broker/standby/standby_rules.h"
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/stored_users.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/replies.h"
 
@@ -16,6 +17,15 @@ namespace {
 
 bool IsForwarded(const net::ServerRequest& request) {
   return (request.command().flag & proto::kFlagForwarded) != 0;
+}
+
+// The RpcClient signs the request as this broker, which is a super user. The master must apply the rights and
+// the address of the original sender instead, and must not believe a sender who was never authenticated.
+void SetOriginalSender(const net::ServerRequest& request, proto::ExtFields& fields) {
+  const net::PrincipalRef& principal = request.principal();
+  fields.Set(proto::kOnBehalfOfUserKey, principal != nullptr ? principal->user() : std::string());
+  fields.Set(proto::kOnBehalfOfAddressKey,
+             (principal != nullptr ? principal->host() : request.peer()->remote_host()).IpText());
 }
 
 }  // namespace
@@ -55,6 +65,7 @@ void SendForwarder::Forward(const JobRef& job) {
   const Duration left = job->deadline - deps_.env.clock().Monotonic();
   proto::Command command = proto::ToOwned(job->request.command());
   command.flag = (command.flag & proto::kFlagOneway) | (job->serve ? proto::kFlagForwarded : 0);
+  if (deps_.rpc.signer()) SetOriginalSender(job->request, command.ext);
   if (command.oneway()) {
     (void)deps_.rpc.Oneway(*at, std::move(command));
     return job->request.Abandon();

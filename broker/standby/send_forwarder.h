@@ -38,7 +38,7 @@ class SendForwarder final {
 
   // Handles a send or a send-back.
   void Handle(net::ServerRequest request) { Enqueue(std::move(request), {}); }
-  // Used under a controller. `serve` is called on the loop.
+  // Used under a controller, and for changes of users. `serve` is called on the loop.
   void Handle(net::ServerRequest request, net::RequestHandler serve);
 
  private:

@@ -44,6 +44,7 @@ std::optional<RequestRejection> RejectionOfSlave(RoleRule rule, const BrokerOpti
     case RoleRule::kOffsetReset:
       return RequestRejection{ResponseCode::kSystemError, "Can not reset offset in slave broker"};
     case RoleRule::kAnyRole:
+    case RoleRule::kUserChange:
     case RoleRule::kMasterPreferred:
       break;
   }

@@ -31,6 +31,7 @@ enum class RoleRule : uint8_t {
   kTableChange,      // Changes topics or groups.
   kTopicDeletion,    // Deletes a topic.
   kOffsetReset,      // Resets the offsets of a group.
+  kUserChange,       // Changes users or ACLs. Other brokers forward it to the master, with static roles too.
   kMasterPreferred,  // Like kAnyRole, but under a controller only the master can respond correctly.
 };
 constexpr bool StoresMessages(RoleRule rule) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/standby/user_fetch.h"
 #include "common/base/injected_bug.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/offset_bodies.h"
@@ -80,6 +81,8 @@ void StandbySync::StartRound() {
   log_snapshot.end = deps_.store.watermarks().appended;
   log_snapshot.following = slave.state == HaSlaveState::kFollowing;
   std::vector<TableFetch::Table> tables;
+  // First, so that a failure of another table cannot delay a revocation.
+  if (deps_.users.enabled()) tables.push_back(FetchUsers(deps_.env.log(), deps_.users));
   using Self = StandbySync;
   tables.push_back(
       PagedTable<TopicPages>({&Self::ApplyTopics, &Self::applied_topics_version_, "topics"}, log_snapshot));

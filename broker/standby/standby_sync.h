@@ -11,6 +11,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/metadata/user_table.h"
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
 #include "broker/standby/table_fetch.h"
@@ -22,12 +23,12 @@
 
 namespace orbitmq::broker {
 
-// Copies a master's tables to its slave: topics (21), consumer offsets (43), consumer groups (201), their
-// consume modes (402), and the tables of the master services (MasterServices::tables). A round runs as soon
-// as a master is known and every kSyncInterval after that. Offsets that consumers committed to this slave
-// while the master was down are committed to the master (15) before its smaller offsets are accepted, unless
-// the master has reached them by then (14). The request codes are those of Apache's SlaveSynchronize, so
-// either side may be an Apache broker.
+// Copies a master's tables to its slave: users (900222, OrbitMQ only), topics (21), consumer offsets (43),
+// consumer groups (201), their consume modes (402), and the tables of the master services
+// (MasterServices::tables). A round runs as soon as a master is known and every kSyncInterval after that.
+// Offsets that consumers committed to this slave while the master was down are committed to the master (15)
+// before its smaller offsets are accepted, unless the master has reached them by then (14). The request codes
+// are those of Apache's SlaveSynchronize, so either side may be an Apache broker.
 //
 // After startup and after a truncation, a slave whose log does not begin at 0 also requests the end offsets
 // of the queues that have no message left in the log (900220). Apache masters do not support that request.
@@ -58,6 +59,7 @@ class StandbySync final {
     net::RpcClient& rpc;
     TopicTable& topics;
     GroupTable& groups;
+    UserTable& users;
     ConsumerOffsets& offsets;
     MasterServices& services;
     store::MessageStore& store;

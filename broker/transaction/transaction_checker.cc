@@ -61,6 +61,10 @@ void TransactionChecker::Process(OpenTransaction& half, MonoTime now) {
   std::vector<ClientEntry> producers;
   if (!half.committed && !discard) {
     producers = ProducersOf(half.context->group);
+    // A check contains the message, and any user can join a producer group.
+    std::erase_if(producers, [&half](const ClientEntry& producer) {
+      return producer.principal != nullptr && !producer.principal->MayPublishTo(half.context->topic);
+    });
     // Even without a producer, continue below to find out whether an earlier process committed it.
     if (producers.empty() && !half.maybe_committed) {
       tracker_.SetCheckOutcome(half, CheckOutcome::kNoProducer);

@@ -83,7 +83,9 @@ void TransactionRequests::ApplyDecision(const Decision& decision, net::ServerReq
   }
   if (decision.type != TransactionType::kCommit && decision.type != TransactionType::kRollback) {
     OpenTransaction* half = open_.Find(decision.offset);
-    if (half != nullptr && half->log_offset == decision.log_offset)
+    const net::PrincipalRef& sender = request.principal();
+    if (half != nullptr && half->log_offset == decision.log_offset &&
+        (sender == nullptr || sender->MayPublishTo(half->context->topic)))
       tracker_.SetCheckOutcome(*half, CheckOutcome::kUnknown);
     return request.Abandon();  // As Apache's broker does.
   }
@@ -92,6 +94,7 @@ void TransactionRequests::ApplyDecision(const Decision& decision, net::ServerReq
     return net::ReplyError(request, ResponseCode::kSystemError, "Find prepared transaction message failed");
   }
   const MessageView& view = message->view;
+  if (RejectIfDenied(request, view)) return;
   if (auto rejection = CheckEndRequest(decision, view)) {
     return net::ReplyError(request, rejection->code, std::move(rejection->remark));
   }
@@ -208,6 +211,7 @@ void TransactionRequests::ResumeAt(LogOffset at, std::string_view id, net::Serve
       !DestinationOf(message->view).ok() || !resolver_->IsAtRecordBoundary(message->view)) {
     return net::ReplyError(request, ResponseCode::kSystemError, "not a transactional message");
   }
+  if (RejectIfDenied(request, message->view)) return;
   if (!MatchesId(message->view, id)) {
     return net::ReplyError(request, ResponseCode::kSystemError, std::string(kPositionReusedText));
   }

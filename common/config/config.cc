@@ -377,7 +377,10 @@ ConfigReport ApplyConfig(std::span<const OptionBinding> bindings, std::span<cons
   for (const OptionBinding& binding : bindings) {
     for (const OptionSpec& spec : binding.rows->options) {
       const auto it = pending.find(&spec);
-      if (it == pending.end() || spec.get(it->second.target.object) == it->second.value) continue;
+      if (it == pending.end()) continue;
+      // Accepting an unchanged secret in a reload would confirm a guess.
+      const bool guess = spec.secret && mode == ApplyMode::kReload;
+      if (!guess && spec.get(it->second.target.object) == it->second.value) continue;
       if (mode == ApplyMode::kReload && spec.reload == Reload::kNo) {
         report.errors.push_back(StrCat(seen.at(spec.name)->origin, ": ", spec.name,
                                        ": cannot change while running; restart with the new value"));

@@ -219,7 +219,8 @@ Result<std::unique_ptr<HttpServer>> HttpServer::Start(Env& env, HttpServerOption
                                                       PathHandler handler) {
   auto core = std::make_shared<Core>(env, options, std::move(handler));
   auto on_accept = std::make_shared<UniqueFunction<void(std::unique_ptr<Connection>)>>(
-      [weak = std::weak_ptr<Core>(core)](std::unique_ptr<Connection> connection) {
+      [weak = std::weak_ptr<Core>(core), clients = options.clients](std::unique_ptr<Connection> connection) {
+        if (clients && !clients->Contains(connection->remote())) return;
         const auto alive = weak.lock();
         if (alive == nullptr || alive->closed) return;
         if (!EvictIfFull(*alive)) return;  // Destroying `connection` closes it.

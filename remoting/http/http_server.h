@@ -2,10 +2,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "common/env/env.h"
+#include "remoting/transport/address_list.h"
 
 namespace orbitmq::net {
 
@@ -19,6 +21,8 @@ struct HttpServerOptions {
   Endpoint listen;
   Executor* io = nullptr;      // Of kind kIo; owns the connections.
   Executor* worker = nullptr;  // Runs the PathHandler, which may block.
+  // If set, connections from other addresses are closed immediately.
+  std::optional<AddressList> clients{};
 };
 
 // A minimal HTTP server for Prometheus and curl. It serves GET and HEAD over HTTP/1.0 and 1.1, one request at

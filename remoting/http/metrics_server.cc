@@ -41,7 +41,10 @@ Result<std::unique_ptr<HttpServer>> StartMetricsServer(Env& env, const MetricsSe
   const std::string& host = settings.host.empty() ? runtime.host : settings.host;
   auto server = HttpServer::Start(
       env,
-      {.listen = {host, static_cast<uint16_t>(settings.port)}, .io = runtime.io, .worker = runtime.worker},
+      {.listen = {host, static_cast<uint16_t>(settings.port)},
+       .io = runtime.io,
+       .worker = runtime.worker,
+       .clients = runtime.clients},
       [render = std::move(render)](std::string_view path) mutable -> HttpResponse {
         if (path != "/metrics") return {.status = 404, .body = "Metrics are at /metrics.\n"};
         return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = render()};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "common/config/config.h"
@@ -37,6 +38,7 @@ struct MetricsRuntime {
   std::string host;  // The server's listen address.
   Executor* io = nullptr;
   Executor* worker = nullptr;
+  std::optional<AddressList> clients{};  // nullopt admits every address.
 };
 Result<std::unique_ptr<HttpServer>> StartMetricsServer(Env& env, const MetricsSettings& settings,
                                                        const MetricsRuntime& runtime,

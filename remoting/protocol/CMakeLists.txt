@@ -21,6 +21,7 @@ orbitmq_module(NAME protocol
     bodies/route.cc
     bodies/running_info.cc
     bodies/stats_bodies.cc
+    bodies/stored_users.cc
     bodies/subscription_group.cc
     bodies/topic_config.cc
     bodies/transaction_bodies.cc

@@ -16,6 +16,19 @@ namespace orbitmq::net {
 // What a request does with its topics and groups. The same actions as in Apache's access control lists.
 enum class Action : uint8_t { kPub, kSub, kGet, kList, kCreate, kUpdate, kDelete };
 
+using ActionSet = uint8_t;  // One bit per Action.
+constexpr ActionSet SetOf(Action action) { return static_cast<ActionSet>(1U << static_cast<int>(action)); }
+
+// Which rights a request needs, besides those on the topics and groups that it names.
+enum class Scope : uint8_t {
+  // A right on the cluster if it names nothing, or if it omits a name although it does more than read.
+  kDefault,
+  // None. The names are optional; the handler checks any record that it reads (Principal::CheckRecord).
+  kNamedSubjectsOnly,
+  kServer,     // A right on the cluster. Servers send it to each other, so it is not audited as a change.
+  kSuperUser,  // No right is enough.
+};
+
 // The topics and consumer groups that a request targets. If both are empty, it targets the cluster.
 struct Subjects {
   using Names = std::set<std::string, std::less<>>;
@@ -54,6 +67,10 @@ struct RequestKind {
   int32_t code = 0;
   Action action = Action::kGet;
   SubjectLocation subjects{};
+  Scope scope = Scope::kDefault;
+  ActionSet alternatives = 0;  // A right for one of these actions is as good as one for `action`.
+
+  constexpr ActionSet accepted_actions() const { return SetOf(action) | alternatives; }
 };
 
 // The topics and groups of `request`, whose code must be kind.code. Absent and empty fields are skipped.

@@ -14,6 +14,11 @@ inline constexpr std::string_view kAccessKeyField = "AccessKey";
 inline constexpr std::string_view kSecurityTokenField = "SecurityToken";
 inline constexpr std::string_view kSignatureField = "Signature";
 
+// A server must not pass these fields on to a client, which could replay the signature.
+inline bool IsSignatureField(std::string_view key) {
+  return key == kAccessKeyField || key == kSecurityTokenField || key == kSignatureField;
+}
+
 // Adds the access key, the security token unless it is empty, and the signature. Changing a header field or
 // the body afterwards invalidates the signature.
 void SignRequest(proto::Command& request, std::string_view access_key, std::string_view secret_key,

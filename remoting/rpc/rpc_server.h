@@ -15,6 +15,7 @@
 #include "remoting/protocol/command.h"
 #include "remoting/rpc/limits.h"
 #include "remoting/rpc/local_client.h"
+#include "remoting/rpc/principal.h"
 #include "remoting/rpc/request_kind.h"
 #include "remoting/transport/tls.h"
 #include "remoting/transport/tls_mode.h"
@@ -79,6 +80,10 @@ class ServerRequest final {
   // valid until the handler returns; call Retain() to keep it longer.
   const proto::CommandView& command() const;
   const std::shared_ptr<Peer>& peer() const;
+  // The sender, as established by the server's RequestCheck. May be null.
+  const PrincipalRef& principal() const;
+  // `observer` is called with the response code when the request is answered, on the thread that answers it.
+  void OnReply(UniqueFunction<void(int32_t code)> observer);
   // Copies the frame if needed so that command() lasts as long as this object.
   void Retain();
   // Frees the frame before replying. Intended for long-polling requests whose number is limited elsewhere.
@@ -105,9 +110,10 @@ class ServerRequest final {
 
 using RequestHandler = UniqueFunction<void(ServerRequest)>;
 
-// Authorises a request. Returns nullopt to allow it, or the response to reject it with.
-using RequestCheck = std::function<std::optional<Response>(
-    const RequestKind& kind, const proto::CommandView& request, const Peer& peer)>;
+// Authorises a request. Returns nullopt to allow it, or the response to reject it with. On entry, `principal`
+// is that of the connection's previous request, or null; on return it becomes this request's.
+using RequestCheck = std::function<std::optional<Response>(const RequestKind& kind, ServerRequest& request,
+                                                           PrincipalRef& principal)>;
 
 struct RpcServerOptions {
   std::vector<Endpoint> listen = {};  // At least one; port 0 = any free port.

@@ -287,23 +287,23 @@ void ServerConnection::OnRequest(proto::CommandView view, size_t frame_bytes, Me
     return;
   }
   ServerCore::Handler& handler = *found->second;
+  ServerRequest::Rep& state = *rep;
+  ServerRequest admitted(std::move(rep));
   if (core_->options.check) {
-    auto rejection = core_->options.check(handler.kind, rep->view, *this);
-    if (rejection) return ServerRequest::Rep::Respond(std::move(rep), *std::move(rejection));
+    auto rejection = core_->options.check(handler.kind, admitted, principal_);
+    if (rejection) return admitted.Reply(*std::move(rejection));
+    state.principal = principal_;
   }
-  if (handler.executor == nullptr) {
-    handler.handle(ServerRequest(std::move(rep)));
-    return;
-  }
+  if (handler.executor == nullptr) return handler.handle(std::move(admitted));
   SharedLimit::Reservation slot;
   if (handler.queue != nullptr) {
     auto reserved = (*core_->limits)[Limit::kQueuedRequests].Reserve(address_);
-    if (!reserved.ok()) return ServerRequest::Rep::Respond(std::move(rep), BusyResponse(reserved.status()));
+    if (!reserved.ok()) return admitted.Reply(BusyResponse(reserved.status()));
     slot = *std::move(reserved);
   }
-  rep->Retain();
+  admitted.Retain();
   // If the executor has stopped, the request is destroyed, which sends an error reply.
-  Task run = [request = ServerRequest(std::move(rep)), slot = std::move(slot), &handler]() mutable {
+  Task run = [request = std::move(admitted), slot = std::move(slot), &handler]() mutable {
     slot.Release();
     // A client can disconnect with thousands of expensive queries still queued.
     const bool read_only = handler.kind.action == Action::kGet || handler.kind.action == Action::kList;

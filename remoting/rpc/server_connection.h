@@ -100,6 +100,7 @@ class ServerConnection final : public Peer,
   const Endpoint local_;
   const HostAddress remote_host_;
   const std::string address_;
+  PrincipalRef principal_;  // Of the last request.
   SharedLimit::Reservation connection_slot_;
   std::atomic<bool> closed_{false};
   Mutex outbox_mutex_;
@@ -138,6 +139,8 @@ class ServerRequest::Rep final {
   static void SendReply(std::unique_ptr<Rep> rep, std::string head, BytesChain body);
 
   const std::shared_ptr<Peer> peer;  // A ServerConnection.
+  PrincipalRef principal;
+  UniqueFunction<void(int32_t code)> on_reply;
   proto::CommandView view;
   size_t frame_bytes;
   MemoryBudget::Units units;

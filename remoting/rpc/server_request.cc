@@ -62,6 +62,8 @@ ServerRequest::~ServerRequest() {
 
 const proto::CommandView& ServerRequest::command() const { return rep_->view; }
 const std::shared_ptr<Peer>& ServerRequest::peer() const { return rep_->peer; }
+const PrincipalRef& ServerRequest::principal() const { return rep_->principal; }
+void ServerRequest::OnReply(UniqueFunction<void(int32_t)> observer) { rep_->on_reply = std::move(observer); }
 void ServerRequest::Retain() { rep_->Retain(); }
 void ServerRequest::ReleaseFrame() { rep_->ReleaseFrame(); }
 
@@ -79,6 +81,7 @@ ReplyGate* ServerRequest::TakeGateIfReplyMustWait(int32_t code) {
 
 void ServerRequest::Reply(Response response) {
   ReplyGate* gate = TakeGateIfReplyMustWait(response.code);
+  if (gate == nullptr && rep_->on_reply) rep_->on_reply(response.code);
   if (gate == nullptr) return Rep::Respond(std::move(rep_), std::move(response));
   gate->HoldReply(
       [held = std::move(*this), response = std::move(response)](std::optional<Response> instead) mutable {
@@ -88,6 +91,7 @@ void ServerRequest::Reply(Response response) {
 
 void ServerRequest::ReplyFrame(int32_t code, std::string head, BytesChain body) {
   ReplyGate* gate = TakeGateIfReplyMustWait(code);
+  if (gate == nullptr && rep_->on_reply) rep_->on_reply(code);
   if (gate == nullptr) return Rep::SendReply(std::move(rep_), std::move(head), std::move(body));
   gate->HoldReply([held = std::move(*this), code, head = std::move(head),
                    body = std::move(body)](std::optional<Response> instead) mutable {

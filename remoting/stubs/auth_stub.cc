@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "remoting/protocol/bodies/stored_users.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::net {
@@ -71,6 +72,25 @@ void AuthStub::CreateUser(const Endpoint& to, const proto::UserInfo& user, Durat
 void AuthStub::UpdateUser(const Endpoint& to, const proto::UserInfo& user, Duration timeout,
                           Completion<Done> done) {
   Invoke(rpc_, to, UserRequest(RequestCode::kAuthUpdateUser, user), timeout, WithAuthErrors(std::move(done)));
+}
+
+void AuthStub::RotatePassword(const Endpoint& to, const Rotation& rotation, Duration timeout,
+                              Completion<Done> done) {
+  proto::Command update = UserRequest(RequestCode::kAuthUpdateUser, rotation.user);
+  update.ext.Set(proto::kKeepPreviousPasswordKey, std::to_string(rotation.keep_previous_seconds));
+  // Apache's broker would ignore the field and lock out the running clients, so first send a request that
+  // only OrbitMQ serves. No table is newer than this version, so the response is empty.
+  const proto::DataVersion newest{.state_version = INT64_MAX};
+  rpc_.Call(
+      to, proto::MakeRequest(RequestCode::kGetUserTable, newest), timeout,
+      [&rpc = rpc_, to, timeout, update = std::move(update),
+       done = std::move(done)](const Result<proto::Command>& reply) mutable {
+        const Status probed = reply.ok() ? proto::StatusFromResponse(*reply) : reply.status();
+        if (probed.ok()) return Invoke(rpc, to, std::move(update), timeout, WithAuthErrors(std::move(done)));
+        done(probed.code() == StatusCode::kNotSupported
+                 ? Status(probed.code(), "this broker cannot keep a previous password; nothing was changed")
+                 : probed);
+      });
 }
 
 void AuthStub::DeleteUser(const Endpoint& to, const std::string& name, Duration timeout,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "common/base/completion.h"
@@ -19,6 +20,13 @@ class AuthStub final {
 
   void CreateUser(const Endpoint& to, const proto::UserInfo& user, Duration timeout, Completion<Done> done);
   void UpdateUser(const Endpoint& to, const proto::UserInfo& user, Duration timeout, Completion<Done> done);
+  struct Rotation {
+    proto::UserInfo user;
+    int64_t keep_previous_seconds = 0;
+  };
+  // Like UpdateUser, but the previous password remains valid for a time. On Apache's broker, it fails with
+  // kNotSupported and changes nothing. `timeout` applies to each of two requests.
+  void RotatePassword(const Endpoint& to, const Rotation& rotation, Duration timeout, Completion<Done> done);
   // Also deletes the user's ACL. Succeeds if the user does not exist.
   void DeleteUser(const Endpoint& to, const std::string& name, Duration timeout, Completion<Done> done);
   // Returns one user, or none if it does not exist.

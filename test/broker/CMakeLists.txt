@@ -68,6 +68,14 @@ orbitmq_test(NAME broker_features_test
     timer/timer_rate_limiter_test.cc
     timer/timers_test.cc
   DEPS broker namesrv sim remoting protocol store common)
+orbitmq_test(NAME access_test
+  SRCS
+    broker_fixture.cc
+    access/access_control_test.cc
+    access/bypass_test.cc
+    access/user_admin_test.cc
+    access/user_replication_test.cc
+  DEPS sim_nodes broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME client_limits_test
   SRCS clients/client_limits_test.cc
   DEPS broker sim remoting protocol store common)

@@ -13,10 +13,11 @@ using proto::Command;
 using proto::RequestCode;
 using std::chrono::seconds;
 
-Caller::Caller(sim::Scheduler& scheduler, sim::SimNetwork& network, sim::SimHost& host, sim::SimLog& log)
+Caller::Caller(sim::Scheduler& scheduler, sim::SimNetwork& network, sim::SimHost& host, sim::SimLog& log,
+               net::RpcClientOptions options)
     : scheduler_(scheduler), env_(scheduler, network, host, log) {
   loop_ = env_.NewExecutor({"io", ExecutorKind::kIo});
-  client_ = net::RpcClient::New(env_, {}, *loop_);
+  client_ = net::RpcClient::New(env_, std::move(options), *loop_);
 }
 
 Caller::~Caller() { Disconnect(); }
@@ -113,9 +114,10 @@ BrokerFixture::~BrokerFixture() {
   Stop();
 }
 
-std::unique_ptr<Caller> BrokerFixture::NewCaller(const std::string& name, const std::string& ip) {
+std::unique_ptr<Caller> BrokerFixture::NewCaller(const std::string& name, const std::string& ip,
+                                                 net::RpcClientOptions options) {
   hosts_.push_back(std::make_unique<sim::SimHost>(name, ip, hosts_.size() + 2, Duration{}));
-  return std::make_unique<Caller>(scheduler_, network_, *hosts_.back(), log_);
+  return std::make_unique<Caller>(scheduler_, network_, *hosts_.back(), log_, std::move(options));
 }
 
 BrokerOptions BrokerFixture::Options() {

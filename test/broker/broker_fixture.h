@@ -25,7 +25,8 @@ inline constexpr uint16_t kBrokerPort = 10911;
 // A client or admin tool that runs on its own host and sends real frames over the simulated network.
 class Caller final {
  public:
-  Caller(sim::Scheduler& scheduler, sim::SimNetwork& network, sim::SimHost& host, sim::SimLog& log);
+  Caller(sim::Scheduler& scheduler, sim::SimNetwork& network, sim::SimHost& host, sim::SimLog& log,
+         net::RpcClientOptions options = {});
   ~Caller();
 
   // Waits in virtual time. Fails the test if no response arrives within `timeout`.
@@ -139,7 +140,8 @@ class BrokerFixture : public testing::Test {
     EXPECT_TRUE(body.ok()) << body.status().ToString();
     return body.ok() ? *std::move(body) : Body{};
   }
-  std::unique_ptr<Caller> NewCaller(const std::string& name, const std::string& ip);
+  std::unique_ptr<Caller> NewCaller(const std::string& name, const std::string& ip,
+                                    net::RpcClientOptions options = {});
 
   sim::Scheduler scheduler_;
   sim::SimNetwork network_;

@@ -101,8 +101,9 @@ def configuration_pages(option_dump):
     intro = ("A *dynamic* option can be changed while the server runs; the others need a restart. "
              "[Configuring servers](../operating/configuration.md) explains files and flags, and "
              "[Unsupported Apache options](unsupported-options.md) lists the keys that have no effect.\n\n")
+    sections["Access control"] = keys["access", "option"]
     text = f"# Broker configuration\n\nOptions of `mqbroker`. {intro}{contents(sections)}"
-    for heading, page, _ in BROKER_SUBJECTS:
+    for heading, page, _ in [*BROKER_SUBJECTS, ("Access control", "operating/access-control.md", None)]:
         text += f"\n## {heading}\n\n[Related guide](../{page})\n\n{option_table(sections[heading])}"
     text += ("\nBrokers also accept the [TLS and metrics options](server-configuration.md#tls) and those of "
              "the [shared limits](shared-limits.md).\n")
@@ -120,7 +121,8 @@ def configuration_pages(option_dump):
     text += "\nAll servers also accept the options of the [shared limits](shared-limits.md#all-servers).\n"
     yield "server-configuration.md", text
     yield "shared-limits.md", shared_limits_page(keys)
-    yield "unsupported-options.md", unsupported_page(keys, [("Broker", "broker", ""), *others])
+    broker_tables = [("Broker", "broker", ""), ("Access control", "access", "")]
+    yield "unsupported-options.md", unsupported_page(keys, [*broker_tables, *others])
 
 
 def shared_limits_page(keys):

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Fuzzes both header formats. A decoded command must encode and decode again to the same command.
+// Fuzzes both header formats and the signature check. A decoded command must encode and decode again to the
+// same command.
 #include "common/base/check.h"
 #include "remoting/protocol/command_codec.h"
 #include "remoting/protocol/headers/headers.h"
+#include "remoting/rpc/request_signature.h"
 #include "test/fuzz/fuzz_driver.h"
 #include "test/fuzz/golden_corpus.h"
 
@@ -39,6 +41,7 @@ fuzz::Outcome ReadCommand(std::string_view input) {
     return fuzz::Outcome::kRejected;
   }
   ReadTyped(*view);
+  ORBITMQ_CHECK(!net::HasValidSignature(*view, "a secret that no input knows"), "a signature was forged");
   for (SerializeType serialize : {SerializeType::kJson, SerializeType::kBinary}) {
     const Command command = ToOwned(*view);
     Result<std::string> frame = EncodeFrameHead(command, serialize);

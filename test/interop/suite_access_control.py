@@ -15,7 +15,7 @@ from suite_c_api import run_concurrently
 from suite_clients import SERVERS
 from suite_mqadmin import HELP_OPTION
 
-KINDS = ('apache',)
+KINDS = ('apache', 'ours')
 JAVA = 'java-5.5.0'
 # Every password starts with this, so that one search finds any of them in an output.
 SECRET = 'hush-'
@@ -68,6 +68,11 @@ class Secured:
             innerClientAuthenticationCredentials=json.dumps(
                 {'accessKey': 'inner', 'secretKey': SECRET + 'inner'}),
         )
+        if kind == 'ours':
+            os.makedirs(self.work, exist_ok=True)
+            conf['clusterKeyFile'] = os.path.join(self.work, 'cluster.key')
+            with open(conf['clusterKeyFile'], 'w', encoding='ascii') as file:
+                file.write(os.urandom(32).hex())
         self.pair = servers.Servers(kind, context.build, context.peer_directory, self.work, conf=conf)
         self.credentials = servers.write_properties(
             os.path.join(self.work, 'root.credentials'),
@@ -208,6 +213,11 @@ class Secured:
         change('createUser', '-p', SECRET + 'other', code=EXIT_FAILED)
         works('1', 0)
         change('updateUser', '-p', SECRET + '2')
+        works('2', 0)
+        rotates = self.pair.kind == 'ours'
+        change('updateUser', '-p', SECRET + '3', '--keep-previous-seconds', '600',
+               code=0 if rotates else EXIT_FAILED)
+        works('3', 0 if rotates else EXIT_DENIED)
         works('2', 0)
         change('updateUser', '-s', 'disable')
         works('2', EXIT_DENIED)

@@ -13,6 +13,8 @@ orbitmq_test(NAME protocol_test
   DEPS protocol golden)
 orbitmq_test(NAME pop_codec_test SRCS protocol/pop_codec_test.cc DEPS protocol)
 
+orbitmq_test(NAME acl_test SRCS access/acl_test.cc access/cluster_key_test.cc DEPS remoting)
+
 # These tests run in virtual time.
 orbitmq_test(NAME reconnect_test SRCS rpc/reconnect_test.cc DEPS remoting sim)
 orbitmq_test(NAME http_server_test SRCS http/http_server_test.cc DEPS remoting sim)

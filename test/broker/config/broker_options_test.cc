@@ -38,9 +38,9 @@ TEST(BrokerOptionsTest, Apply_UnsupportedFeatures_FailStartup) {
   ASSERT_EQ(acl.errors.size(), 1u);
   EXPECT_NE(acl.errors[0].find("broker.conf:2: aclEnable: true is not supported"), std::string::npos)
       << acl.errors[0];
-  EXPECT_NE(acl.errors[0].find("no access control"), std::string::npos) << acl.errors[0];
-  for (const char* line : {"authenticationEnabled=TRUE",
-                           "authorizationEnabled=true",
+  EXPECT_NE(acl.errors[0].find("does not read plain_acl.yml"), std::string::npos) << acl.errors[0];
+  for (const char* line : {"migrateAuthFromV1Enabled=TRUE",
+                           "authorizationProvider=x.Y",
                            "storeType=defaultRocksDB",
                            "fetchControllerAddrByDnsLookup=true",
                            "enableDLegerCommitLog=true",

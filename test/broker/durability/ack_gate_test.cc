@@ -13,6 +13,7 @@
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/pop_codec.h"
 #include "remoting/protocol/headers/pop.h"
+#include "test/broker/access/access_requests.h"
 #include "test/broker/failover/elected_group_fixture.h"
 
 namespace orbitmq::broker {
@@ -23,6 +24,7 @@ using proto::ResponseCode;
 
 class AckGateTest : public ControllerModeTest {
  protected:
+  AckGateTest() : ControllerModeTest(store::FlushMode::kSync, access::WithUserTable()) {}
   void SetUp() override {
     master_ = &Master();
     caller_ = std::make_unique<sim::Probe>(world_, "10.0.9.7", std::chrono::seconds(10));
@@ -134,6 +136,14 @@ class AckGateTest : public ControllerModeTest {
         return std::nullopt;
     }
   }
+  std::optional<proto::Command> UserRequest(int32_t code) {
+    if (KindOfRequest(code).scope != net::Scope::kSuperUser) return std::nullopt;
+    CallOk(access::As("admin", access::PutUser("alice")));
+    proto::Command request = access::PutUser("alice");
+    if (code >= Code::kAuthCreateAcl) request = access::PutAcl("alice", {access::Allow("Topic:T", "Pub")});
+    request.code = code;
+    return access::As("admin", std::move(request));
+  }
   static std::optional<proto::Command> AdminRequest(int32_t code) {
     proto::TopicConfig topic;
     topic.topic_name = "New";
@@ -209,6 +219,7 @@ class GatedRequestTest : public AckGateTest, public testing::WithParamInterface<
   proto::Command Request() {
     auto request = AdminRequest(GetParam());
     if (!request) request = MessageRequest(GetParam());
+    if (!request) request = UserRequest(GetParam());
     EXPECT_TRUE(request) << "a new gated request needs a sample in this file";
     return request.value_or(proto::Command());
   }

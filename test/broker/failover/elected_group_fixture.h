@@ -26,7 +26,8 @@ class ControllerModeTest : public testing::Test {
   using Code = proto::RequestCode;
   using Node = sim::Node;
 
-  explicit ControllerModeTest(store::FlushMode flush = store::FlushMode::kSync) : flush_(flush) {
+  explicit ControllerModeTest(store::FlushMode flush = store::FlushMode::kSync, AccessOptions access = {})
+      : flush_(flush), access_(std::move(access)) {
     controller_.EnableController({"g", "n0-10.0.0.1:9878", "n0", "/controller"});
     controller_.Start();
     for (int i = 1; i <= 3; ++i) AddBroker(i, "10.0.0.1:9878").Start();
@@ -44,6 +45,7 @@ class ControllerModeTest : public testing::Test {
     options.controller_addr = controllers;
     options.flush_disk_type = flush_;
     options.sync_from_last_file = from_last_file;
+    options.access = access_;
     return *brokers_.emplace_back(
         std::make_unique<sim::BrokerNode>(world_, spec, options, [](sim::BrokerNode&, bool) {}));
   }
@@ -173,6 +175,7 @@ class ControllerModeTest : public testing::Test {
   }
 
   const store::FlushMode flush_;
+  const AccessOptions access_;
   sim::World world_{1};
   sim::Probe probe_{world_};
   const Endpoint at_controller_{"10.0.0.1", 9878};

@@ -26,9 +26,9 @@ class LocalClientTest : public testing::Test {
   LocalClientTest() {
     RpcServerOptions options{.listen = {{"10.0.0.1", 10911}}, .name = "test"};
     options.connection_bytes_max = 4096;
-    options.check = [this](const RequestKind& kind, const proto::CommandView&,
-                           const Peer& peer) -> std::optional<Response> {
-      checked_peer_ = peer.remote();
+    options.check = [this](const RequestKind& kind, ServerRequest& request,
+                           PrincipalRef&) -> std::optional<Response> {
+      checked_peer_ = request.peer()->remote();
       if (kind.code != kForbidden) return std::nullopt;
       return Response{proto::ResponseCode::kNoPermission, "denied", {}, {}};
     };

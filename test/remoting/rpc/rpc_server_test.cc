@@ -110,11 +110,11 @@ TEST_F(RpcServerTest, StoppedHandlerExecutor_ReturnsSystemError) {
 // A read-only server, as during maintenance.
 TEST_F(RpcServerTest, Check_RejectsBeforeTheHandlerRuns) {
   RpcServerOptions options{.listen = {{"127.0.0.1", 0}}, .name = "test"};
-  options.check = [](const RequestKind& kind, const proto::CommandView& request,
-                     const Peer& peer) -> std::optional<Response> {
+  options.check = [](const RequestKind& kind, ServerRequest& request,
+                     PrincipalRef&) -> std::optional<Response> {
     if (kind.action == Action::kGet) return std::nullopt;
     return Response{proto::ResponseCode::kNoPermission,
-                    StrCat(request.code, " of ", peer.remote().host, ": read only"),
+                    StrCat(kind.code, " of ", request.peer()->remote().host, ": read only"),
                     {},
                     {}};
   };

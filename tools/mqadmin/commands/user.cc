@@ -63,7 +63,11 @@ Status RunUpdateUser(Session& session) {
   if (!user.ok()) return user.status();
   if (!user->password && !user->user_type && !user->user_status)
     return UsageError("specify what to change: --password-file, --password, --userType or --userStatus");
-  return ChangeAccess(session, "update user", user->username, &net::AuthStub::UpdateUser, *user);
+  if (!session.args().Has("keep-previous-seconds"))
+    return ChangeAccess(session, "update user", user->username, &net::AuthStub::UpdateUser, *user);
+  if (!user->password) return UsageError("option --keep-previous-seconds needs a new password");
+  const net::AuthStub::Rotation rotation{*user, session.args().Number("keep-previous-seconds", 0)};
+  return ChangeAccess(session, "update user", user->username, &net::AuthStub::RotatePassword, rotation);
 }
 
 Status RunDeleteUser(Session& session) {
@@ -171,6 +175,8 @@ constexpr OptionSpec kUpdateUser[] = {
     kUsername,
     kPassword,
     kPasswordFile,
+    {"", "keep-previous-seconds", ValueKind::kInt, Need::kOptional,
+     "how long the previous password remains valid, at most 90 days (OrbitMQ's brokers only)"},
     kUserType,
     {"s", "userStatus", ValueKind::kText, Need::kOptional, "enable or disable"}};
 constexpr OptionSpec kDeleteUser[] = {kAccessBroker, kChangeAccessCluster, kUsername};

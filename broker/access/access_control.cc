@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/access/access_control.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "broker/access/change_description.h"
+#include "broker/config/limits.h"
+#include "common/base/strings.h"
+#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/rpc/replies.h"
+#include "remoting/rpc/request_signature.h"
+
+namespace orbitmq::broker {
+namespace {
+
+// The texts start with Apache's, which users search for. One text covers an unknown user and a wrong
+// password, so that it does not reveal which users exist.
+constexpr std::string_view kNoCredentialsText =
+    "username cannot be null. This broker requires an access key and a secret key.";
+constexpr std::string_view kBadSignatureText = "check signature failed. The user or the password is wrong.";
+constexpr std::string_view kTooManyFailuresText =
+    "check signature failed too often for this user from this address. Correct the credentials and retry.";
+
+Status NotAuthenticated(std::string_view text) { return {StatusCode::kPermissionDenied, text}; }
+
+// Servers send these two to each other all the time, and neither is an administrator's change.
+bool IsAdministrativeChange(const net::RequestKind& kind) {
+  if (kind.scope == net::Scope::kServer) return false;
+  return kind.action == net::Action::kCreate || kind.action == net::Action::kUpdate ||
+         kind.action == net::Action::kDelete;
+}
+
+}  // namespace
+
+// A user as they were when a request was authenticated. Later grants apply from the next request on, and a
+// revocation closes the connection.
+class AccessControl::Sender final : public net::Principal {
+ public:
+  Sender(AccessControl& owner, UserRef user, const HostAddress& host, uint64_t peer_id)
+      : owner_(owner), user_(std::move(user)), host_(host), peer_id_(peer_id) {}
+
+  const std::string& user() const override { return user_->name; }
+  const HostAddress& host() const override { return host_; }
+  const UserRef& entry() const { return user_; }
+
+  bool MayPublishTo(std::string_view topic) const override {
+    return IsUnrestricted(proto::RequestCode::kCheckTransactionState) || owner_.options_.dry_run ||
+           FirstMissing(owner_.required_.OfTopic(net::SetOf(net::Action::kPub), topic)) == nullptr;
+  }
+
+  Status CheckRecord(int32_t code, const MessageView& record, std::string_view group) const override {
+    if (IsUnrestricted(code)) return {};
+    const std::vector<Rights> ways =
+        owner_.required_.OfRecord(owner_.kind_of_(code).accepted_actions(), record, group);
+    if (std::ranges::any_of(ways, [this](const Rights& rights) { return FirstMissing(rights) == nullptr; }))
+      return {};
+    return Deny(code, *FirstMissing(ways.front()));
+  }
+
+  Status CheckClientId(int32_t code, std::string_view client_id) const override {
+    if (!owner_.options_.authentication_enabled) return {};
+    using Binding = UserConnections::Binding;
+    UserConnections& connections = owner_.connections_;
+    Binding binding = Binding::kBound;
+    if (code == proto::RequestCode::kHeartBeat) {
+      binding = connections.Bind(client_id, peer_id_, user());
+    } else if (connections.BelongsToOther(client_id, peer_id_, user())) {
+      binding = Binding::kBelongsToOther;
+    }
+    // A proxy is a super user that acts for many clients.
+    if (binding == Binding::kBound || user_->super_user) return {};
+    return owner_.Deny(
+        {code, user(), host_}, nullptr,
+        binding == Binding::kTooMany
+            ? StrCat("A connection may have at most ", limits::kClientIdsPerConnectionMax, " client ids.")
+            : StrCat("The client id ", Printable(client_id),
+                     " belongs to another user. Give each client a unique instance name."));
+  }
+
+  bool IsUnrestricted(int32_t code) const {
+    const AccessOptions& options = owner_.options_;
+    return user_->super_user || !options.authorization_enabled || options.unauthorized_codes.contains(code);
+  }
+
+  // Returns null if the user, who is not a super user, has all of the rights.
+  const Right* FirstMissing(const Rights& rights) const {
+    for (const Right& right : rights) {
+      if (right.super_user_only) return &right;
+      const net::AclEntry* entry = user_->acl.Decide(right.resource(), right.actions, host_);
+      if (entry == nullptr || !entry->allow) return &right;
+    }
+    return nullptr;
+  }
+
+  Status Deny(int32_t code, const Right& missing) const {
+    const net::AclEntry* entry = user_->acl.Decide(missing.resource(), missing.actions, host_);
+    const std::string actions = net::ActionsText(missing.actions);
+    std::string why = StrCat("no matched policies. The request needs ", actions, ".");
+    if (entry != nullptr)
+      why = StrCat("the decision is deny. The entry for ", entry->resource.ToString(), " denies ", actions,
+                   ".");
+    if (missing.super_user_only) why = "no matched policies. The request needs a super user.";
+    return owner_.Deny({code, user(), host_}, &missing,
+                       StrCat("User:", user(), " has no permission to access ", missing.resource().ToString(),
+                              " from ", host_.IpText(), ", ", why));
+  }
+
+ private:
+  AccessControl& owner_;
+  const UserRef user_;
+  const HostAddress host_;
+  const uint64_t peer_id_;
+};
+
+AccessControl::AccessControl(const Dependencies& deps, std::unique_ptr<AuditLog> audit)
+    : env_(deps.env),
+      options_(deps.options.access),
+      users_(deps.users),
+      kind_of_(deps.kind_of),
+      required_(deps.options, deps.groups),
+      server_user_(
+          std::make_shared<const User>(User{.name = std::string(net::kServerAccessKey), .super_user = true})),
+      audit_(std::move(audit)),
+      failures_(env_.clock()) {
+  if (!options_.authentication_enabled || options_.dry_run) return;
+  users_.OnRevoked([this](const std::string& user) {
+    const auto peers = connections_.ConnectionsToClose(user);
+    if (peers.empty()) return;
+    env_.log().Info("closing the connections of a user who has lost a right or a password",
+                    {{"user", user}, {"connections", static_cast<uint64_t>(peers.size())}});
+    for (const auto& peer : peers) peer->Close();
+  });
+}
+
+std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, net::ServerRequest& request,
+                                                  net::PrincipalRef& principal) {
+  const proto::CommandView& command = request.command();
+  const net::Peer& peer = *request.peer();
+  Status status;
+  if (NeedsSignature(kind, peer)) {
+    status = Authenticate(request, principal);
+    if (status.ok()) {
+      status = Authorize(kind, command, static_cast<const Sender&>(*principal));
+    } else {
+      status = Deny({kind.code, command.Ext(net::kAccessKeyField).value_or(""), peer.remote_host()}, nullptr,
+                    std::string(status.text()));
+    }
+  } else {
+    principal = nullptr;
+  }
+  if (!status.ok()) return net::ErrorResponse(proto::ResponseCode::kNoPermission, std::string(status.text()));
+  if (IsAdministrativeChange(kind)) {
+    // A super user who changes their own password must still receive the response.
+    if (kind.scope == net::Scope::kSuperUser) connections_.KeepOpen(peer.id());
+    AuditWhenAnswered(kind, request,
+                      principal == nullptr ? Origin{kind.code, {}, peer.remote_host()}
+                                           : Origin{kind.code, principal->user(), principal->host()});
+  }
+  return std::nullopt;
+}
+
+bool AccessControl::NeedsSignature(const net::RequestKind& kind, const net::Peer& peer) const {
+  // Without a user table, the handlers explain how to enable it.
+  if (kind.scope == net::Scope::kSuperUser) return users_.enabled();
+  if (!options_.authentication_enabled) return false;
+  // Controllers do not sign.
+  if (kind.code == proto::RequestCode::kNotifyBrokerRoleChanged &&
+      options_.trusted_servers.Contains(peer.remote_host()))
+    return false;
+  // An ACL can be applied only to a user whose identity has been verified.
+  return !options_.unauthenticated_codes.contains(kind.code) ||
+         (options_.authorization_enabled && !options_.unauthorized_codes.contains(kind.code));
+}
+
+Status AccessControl::Authenticate(const net::ServerRequest& request, net::PrincipalRef& principal) {
+  net::PrincipalRef previous = std::exchange(principal, nullptr);
+  Result<UserRef> signer = VerifySignature(request, previous.get());
+  if (!signer.ok()) return signer.status();
+  const net::Peer& peer = *request.peer();
+  UserRef user = *std::move(signer);
+  HostAddress host = peer.remote_host();
+  const bool from_server = user == server_user_ || (options_.inner_credentials &&
+                                                    user->name == options_.inner_credentials->access_key &&
+                                                    user->super_user && user->enabled);
+  const auto forwarded_for = from_server ? request.command().Ext(proto::kOnBehalfOfUserKey) : std::nullopt;
+  if (forwarded_for) {
+    const auto address =
+        ParseHostAddress(request.command().Ext(proto::kOnBehalfOfAddressKey).value_or(""), 0);
+    user = *forwarded_for == net::kServerAccessKey ? server_user_ : users_.Find(*forwarded_for);
+    if (user == nullptr || !address.ok()) return NotAuthenticated(kBadSignatureText);
+    host = *address;
+  }
+  if (!user->enabled) return NotAuthenticated(StrCat("User:", user->name, " is disabled."));
+  if (previous != nullptr && static_cast<const Sender&>(*previous).entry() == user &&
+      previous->host() == host) {
+    principal = std::move(previous);
+    return {};
+  }
+  // The forwarding broker closes the client's own connection after a revocation.
+  if (!forwarded_for && user != server_user_) {
+    connections_.Add(request.peer(), user->name);
+    // A revocation since VerifySignature has missed this connection.
+    if (const UserRef now = users_.Find(user->name); now != user && IsRevocation(*user, now.get()))
+      return NotAuthenticated(StrCat("User:", user->name, " has just been changed. Retry the request."));
+  }
+  principal = std::make_shared<const Sender>(*this, std::move(user), host, peer.id());
+  return {};
+}
+
+Result<UserRef> AccessControl::VerifySignature(const net::ServerRequest& request,
+                                               const net::Principal* previous) {
+  const proto::CommandView& command = request.command();
+  const HostAddress& host = request.peer()->remote_host();
+  // The C++ client sends an empty access key if it has no credentials.
+  const std::string_view name = command.Ext(net::kAccessKeyField).value_or("");
+  if (name.empty()) return NotAuthenticated(kNoCredentialsText);
+  // The cluster key cannot be guessed, and a limit would let a local client interrupt replication.
+  if (name == net::kServerAccessKey) {
+    if (options_.cluster_key->HasSigned(command)) return server_user_;
+    return NotAuthenticated("check signature failed. All brokers must have the same clusterKeyFile.");
+  }
+  // A connection that has proven the password is not affected by others' failures.
+  const bool proven = previous != nullptr && previous->user() == name;
+  if (!proven && !failures_.AllowsAttempt(host, name)) return NotAuthenticated(kTooManyFailuresText);
+  UserRef user = users_.Find(name);
+  // Every failure costs two verifications, so that the response time does not reveal whether the user exists.
+  const bool rotating = user != nullptr && !user->previous_password.empty() &&
+                        env_.clock().WallMillis() < user->previous_until_ms;
+  if (net::HasValidSignature(command, user != nullptr ? user->password : std::string_view()) &&
+      user != nullptr)
+    return user;
+  if (net::HasValidSignature(command, rotating ? user->previous_password : std::string_view()) && rotating)
+    return user;
+  failures_.RecordFailure(host, name);
+  return NotAuthenticated(kBadSignatureText);
+}
+
+Status AccessControl::Authorize(const net::RequestKind& kind, const proto::CommandView& request,
+                                const Sender& sender) const {
+  if (kind.scope == net::Scope::kSuperUser ? sender.entry()->super_user : sender.IsUnrestricted(kind.code))
+    return {};
+  const Result<Rights> rights = required_.OfRequest(kind, request);
+  if (!rights.ok()) {
+    return Deny({kind.code, sender.user(), sender.host()}, nullptr,
+                StrCat("parse authorization context error. ", rights.status().text()));
+  }
+  const Right* missing = sender.FirstMissing(*rights);
+  return missing == nullptr ? Status() : sender.Deny(kind.code, *missing);
+}
+
+Status AccessControl::Deny(const Origin& origin, const Right* missing, std::string text) const {
+  const net::RequestKind& kind = kind_of_(origin.code);
+  const bool enforced = !options_.dry_run || kind.scope == net::Scope::kSuperUser;
+  audit_->RecordDenial(
+      {.user = Printable(origin.user),
+       .address = origin.host.IpText(),
+       .code = origin.code,
+       .action = net::ActionsText(missing != nullptr ? missing->actions : kind.accepted_actions()),
+       .resource = missing != nullptr ? missing->resource().ToString() : std::string(),
+       .result = enforced ? "denied" : "would deny",
+       .detail = text});
+  return enforced ? Status(StatusCode::kPermissionDenied, text) : Status();
+}
+
+void AccessControl::AuditWhenAnswered(const net::RequestKind& kind, net::ServerRequest& request,
+                                      const Origin& origin) const {
+  ChangeDescription change = DescribeChange(kind, request.command());
+  request.OnReply(
+      [&audit = *audit_, event = AuditEvent{.user = std::string(origin.user),
+                                            .address = origin.host.IpText(),
+                                            .code = kind.code,
+                                            .action = net::ActionsText(net::SetOf(kind.action)),
+                                            .resource = std::move(change.resource),
+                                            .detail = std::move(change.detail)}](int32_t code) mutable {
+        event.result = code == proto::ResponseCode::kSuccess ? "ok" : StrCat("error ", code);
+        audit.RecordChange(event);
+      });
+}
+
+}  // namespace orbitmq::broker

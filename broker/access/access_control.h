@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/access/audit_log.h"
+#include "broker/access/failure_limiter.h"
+#include "broker/access/required_rights.h"
+#include "broker/access/user_connections.h"
+#include "broker/config/broker_options.h"
+#include "broker/metadata/user_table.h"
+#include "remoting/rpc/rpc_server.h"
+
+namespace orbitmq::broker {
+
+// Authenticates and authorizes each request before it is dispatched, and audits denials and administrative
+// changes (decision 0130). A broker has one if it has a cluster key or an audit log.
+//
+// Threads: any. It must outlive all requests.
+// Invariants:
+//   1. A request is denied unless a rule allows it. Only dry-run mode and the whitelists make exceptions.
+//   2. Managing users needs a super user's signature in every mode.
+//   3. When a user loses a right or a password, every connection on which they have authenticated is closed,
+//      which ends their parked requests and group memberships. The exception is a connection on which a super
+//      user has changed users; only its later requests are affected.
+class AccessControl final {
+ public:
+  struct Dependencies {
+    Env& env;
+    const BrokerOptions& options;  // Read only during construction.
+    UserTable& users;
+    const GroupTable& groups;
+    const net::RequestKind& (*kind_of)(int32_t code);  // The handler table's row for a served code.
+  };
+  AccessControl(const Dependencies& deps, std::unique_ptr<AuditLog> audit);
+
+  // The server's net::RequestCheck.
+  std::optional<net::Response> Check(const net::RequestKind& kind, net::ServerRequest& request,
+                                     net::PrincipalRef& principal);
+  void PeerClosed(const net::Peer& peer) { connections_.Remove(peer.id()); }
+
+ private:
+  class Sender;
+  // What an audit event and a rejection say about a request's origin.
+  struct Origin {
+    int32_t code = 0;
+    std::string_view user;
+    const HostAddress& host;
+  };
+  bool NeedsSignature(const net::RequestKind& kind, const net::Peer& peer) const;
+  // Sets `principal` to the sender, or to null on failure. `principal` is that of the connection's previous
+  // request on entry.
+  Status Authenticate(const net::ServerRequest& request, net::PrincipalRef& principal);
+  Result<UserRef> VerifySignature(const net::ServerRequest& request, const net::Principal* previous);
+  Status Authorize(const net::RequestKind& kind, const proto::CommandView& request,
+                   const Sender& sender) const;
+  // Audits a denial. Returns kPermissionDenied with `text`, or OK in dry-run mode.
+  Status Deny(const Origin& origin, const Right* missing, std::string text) const;
+  void AuditWhenAnswered(const net::RequestKind& kind, net::ServerRequest& request,
+                         const Origin& origin) const;
+
+  Env& env_;
+  const AccessOptions options_;
+  UserTable& users_;
+  const net::RequestKind& (*const kind_of_)(int32_t code);
+  const RequiredRights required_;
+  const UserRef server_user_;  // The holder of the cluster key.
+  const std::unique_ptr<AuditLog> audit_;
+  FailureLimiter failures_;
+  UserConnections connections_;
+};
+
+}  // namespace orbitmq::broker

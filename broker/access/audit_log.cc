@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/access/audit_log.h"
+
+#include <algorithm>
+#include <chrono>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "broker/config/limits.h"
+#include "common/base/strings.h"
+#include "remoting/protocol/codes.h"
+#include "remoting/protocol/json/json.h"
+
+namespace orbitmq::broker {
+
+AuditLog::AuditLog(Env& env, Executor& disk, std::string path)
+    : env_(env), path_(std::move(path)), write_task_(disk, [this] { return WritePending(); }) {}
+
+Result<std::unique_ptr<AuditLog>> AuditLog::Open(Env& env, Executor& disk, std::string path) {
+  if (const size_t slash = path.rfind('/'); slash != std::string::npos && slash > 0) {
+    if (Status created = env.files().CreateDirectories(path.substr(0, slash)); !created.ok()) return created;
+  }
+  if (const auto file = env.files().Open(path, OpenMode::kCreate); !file.ok()) return file.status();
+  return std::make_unique<AuditLog>(env, disk, std::move(path));
+}
+
+void AuditLog::RecordDenial(const AuditEvent& event) {
+  const MonoTime now = env_.clock().Monotonic();
+  {
+    const MutexLock lock(mutex_);
+    if (now >= denial_second_ends_) {
+      denial_second_ends_ = now + std::chrono::seconds(1);
+      denials_this_second_ = 0;
+    }
+    // Denials leave half of the buffer to changes.
+    if (denials_this_second_ == limits::kAuditedDenialsPerSecondMax ||
+        pending_.size() > limits::kAuditPendingBytesMax / 2) {
+      ++dropped_count_;
+      return;
+    }
+    ++denials_this_second_;
+  }
+  Record(event);
+}
+
+void AuditLog::Record(const AuditEvent& event) {
+  proto::JsonWriter json;
+  json.BeginObject();
+  json.Key("time");
+  json.Int(env_.clock().WallMillis());
+  const std::string request(proto::RequestCodeName(event.code));
+  const std::pair<std::string_view, const std::string*> fields[] = {
+      {"user", &event.user},     {"address", &event.address},   {"request", &request},
+      {"action", &event.action}, {"resource", &event.resource}, {"result", &event.result},
+      {"detail", &event.detail}};
+  for (const auto& [key, value] : fields) {
+    json.Key(key);
+    json.String(Printable(*value, limits::kAuditFieldBytesMax));
+  }
+  {
+    const MutexLock lock(mutex_);
+    if (pending_.size() > limits::kAuditPendingBytesMax) {
+      ++dropped_count_;
+      return;
+    }
+    if (dropped_count_ > 0) {
+      json.Key("droppedBefore");
+      json.Int(std::exchange(dropped_count_, 0));
+    }
+    json.EndObject();
+    StrAppend(pending_, json.Take(), '\n');
+  }
+  write_task_.Signal();
+}
+
+Progress AuditLog::WritePending() {
+  std::string lines;
+  {
+    const MutexLock lock(mutex_);
+    lines.swap(pending_);
+  }
+  const Status appended = lines.empty() ? Status() : Append(lines);
+  if (appended.ok()) return Progress::kIdle;
+  if (error_log_throttle_.Allows(env_.clock()))
+    env_.log().Error("cannot write the audit log; events are being dropped",
+                     {{"error", appended.ToString()}});
+  const MutexLock lock(mutex_);
+  dropped_count_ += std::ranges::count(lines, '\n');
+  return Progress::kIdle;
+}
+
+// Opens the file for each batch, so that an external tool may move or truncate it at any time.
+Status AuditLog::Append(std::string_view lines) {
+  const auto file = env_.files().Open(path_, OpenMode::kCreate);
+  if (!file.ok()) return file.status();
+  const Result<uint64_t> size = (*file)->Size();
+  if (!size.ok()) return size.status();
+  if (Status written = (*file)->WriteAt(*size, std::span(&lines, 1)); !written.ok()) {
+    (void)(*file)->Truncate(*size);  // A partial line would also corrupt the next one.
+    return written;
+  }
+  if (*size + lines.size() >= limits::kAuditFileBytesMax) (void)env_.files().Rename(path_, path_ + ".1");
+  return {};
+}
+
+}  // namespace orbitmq::broker

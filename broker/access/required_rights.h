@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/config/broker_options.h"
+#include "broker/metadata/group_table.h"
+#include "remoting/access/acl.h"
+
+namespace orbitmq::broker {
+
+// The right to perform one of `actions` on a resource.
+struct Right {
+  net::ResourceType type = net::ResourceType::kCluster;
+  std::string name;
+  net::ActionSet actions = 0;
+  // The resource holds other users' data or the broker's own state, so no ACL entry grants this right.
+  bool super_user_only = false;
+
+  net::Resource resource() const { return {type, name}; }
+};
+using Rights = std::vector<Right>;
+
+// Derives the rights that a request needs from the data that it will touch. A user needs all of them.
+//
+// Threads: any.
+class RequiredRights final {
+ public:
+  RequiredRights(const BrokerOptions& options, const GroupTable& groups)
+      : cluster_(options.broker_cluster_name), light_queues_enabled_(options.enable_lmq), groups_(groups) {}
+
+  // Fails if the request's body cannot be decoded.
+  Result<Rights> OfRequest(const net::RequestKind& kind, const proto::CommandView& request) const;
+  // The ways in which a user can be entitled to a record: through its topic, which comes first, or through
+  // one of its light queues. `group` is the consumer group that asks, if any.
+  std::vector<Rights> OfRecord(net::ActionSet actions, const MessageView& record,
+                               std::string_view group) const;
+  Rights OfTopic(net::ActionSet actions, std::string_view topic) const;
+
+ private:
+  void AddTopic(net::ActionSet actions, std::string_view topic, const net::Subjects::Names& groups,
+                Rights& rights) const;
+  void AddPopRetryCollisions(net::ActionSet actions, const net::Subjects& subjects, Rights& rights) const;
+  void AddLightQueues(const proto::CommandView& send, Rights& rights) const;
+
+  const std::string cluster_;
+  const bool light_queues_enabled_;
+  const GroupTable& groups_;
+};
+
+}  // namespace orbitmq::broker

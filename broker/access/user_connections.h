@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/mutex.h"
+#include "remoting/rpc/rpc_server.h"
+
+namespace orbitmq::broker {
+
+// Tracks which users have authenticated on which connections, and which user owns each client id.
+//
+// Threads: any; one leaf lock. Remove must be the last call for a connection.
+class UserConnections final {
+ public:
+  void Add(const std::shared_ptr<net::Peer>& peer, const std::string& user);
+  // Called when the connection closes. Releases its client ids.
+  void Remove(uint64_t peer_id);
+  // Leaves the connection out of ConnectionsToClose from now on.
+  void KeepOpen(uint64_t peer_id);
+  std::vector<std::shared_ptr<net::Peer>> ConnectionsToClose(const std::string& user) const;
+
+  // Whether another connection has bound the client id to another user.
+  bool BelongsToOther(std::string_view client_id, uint64_t peer_id, std::string_view user) const;
+  enum class Binding : uint8_t { kBound, kBelongsToOther, kTooMany };
+  Binding Bind(std::string_view client_id, uint64_t peer_id, const std::string& user);
+
+ private:
+  struct Connection {
+    std::weak_ptr<net::Peer> peer;
+    bool keep_open = false;
+    std::set<std::string> users;
+    std::set<std::string, std::less<>> client_ids;
+  };
+  bool HasOtherOwner(std::string_view client_id, uint64_t peer_id, std::string_view user) const
+      ORBITMQ_REQUIRES(mutex_);
+
+  mutable Mutex mutex_;
+  std::map<uint64_t, Connection> connections_ ORBITMQ_GUARDED_BY(mutex_);
+  // By client id, then by connection. A client has several connections while it reconnects.
+  std::map<std::string, std::map<uint64_t, std::string>, std::less<>> owners_ ORBITMQ_GUARDED_BY(mutex_);
+};
+
+}  // namespace orbitmq::broker

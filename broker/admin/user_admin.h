@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string_view>
+
+#include "broker/metadata/user_table.h"
+#include "remoting/rpc/rpc_server.h"
+
+namespace orbitmq::broker {
+
+// Handles the requests that manage users and ACLs (3001 to 3010), with Apache's response codes and remarks.
+// AccessControl admits only super users to them.
+//
+// Apache's tools send each change to the master and to every slave, and a slave forwards it. Therefore
+// creating an identical user again and deleting something that is gone both succeed, unlike on Apache's
+// broker.
+//
+// Threads: the admin executor, on which all changes of the user table run.
+class UserAdmin final {
+ public:
+  struct Dependencies {
+    const Clock& clock;
+    const SnapshotCell<BrokerOptions>& options;
+    UserTable& users;
+  };
+  explicit UserAdmin(Dependencies deps) : deps_(deps) {}
+
+  void Serve(net::ServerRequest request);
+
+ private:
+  // An error's wire code is the response code; without one it is NO_PERMISSION, as on Apache's broker.
+  Status ApplyChange(const proto::CommandView& request);
+  Status PutUser(const proto::CommandView& request);
+  Status ChangePassword(const proto::CommandView& request, const std::string& password, User& user) const;
+  Status DeleteUser(std::string_view name);
+  Status MergeAcl(const proto::CommandView& request);
+  Status DeleteAcl(const proto::CommandView& request);
+  // Returns the response body, which is empty if nothing was found.
+  Result<std::string> Query(const proto::CommandView& request) const;
+  Result<UserRef> FindSubject(std::string_view subject) const;
+  proto::UserInfo InfoOf(const User& user) const;
+
+  Dependencies deps_;
+};
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/config/broker_options.h"
+#include "broker/metadata/persisted_file.h"
+#include "broker/metadata/replicated_table.h"
+#include "common/base/mutex.h"
+#include "remoting/access/acl.h"
+
+namespace orbitmq::broker {
+
+struct User {
+  std::string name{};
+  std::string password{};
+  // During a rotation, this password is valid too, until `previous_until_ms` (epoch milliseconds).
+  std::string previous_password{};
+  int64_t previous_until_ms = 0;
+  bool super_user = false;
+  bool enabled = true;
+  net::Acl acl{};
+};
+using UserRef = std::shared_ptr<const User>;
+
+// The users and their ACLs (decision 0130). Everything that this class writes or returns for another broker
+// is encrypted with the cluster key. Without a key the table is disabled: it is empty and touches no file.
+//
+// The super users from the configuration are not stored. Find falls back to them, so they exist on a slave
+// and on a new disk without a change that would make this table look newer than the real one.
+//
+// Threads: any; one leaf lock and immutable entries. Only one thread at a time may change the table.
+// Format: docs/internals/wire-format/access-control.md "User table".
+class UserTable final : public ReplicatedTable {
+ public:
+  struct Dependencies {
+    Env& env;
+    Executor& disk;
+    const SnapshotCell<BrokerOptions>& options;
+    std::string path;
+  };
+  // Fails if the file is corrupt or was encrypted with another key. Blocks.
+  static Result<std::unique_ptr<UserTable>> Load(Dependencies deps);
+  explicit UserTable(Dependencies deps);
+
+  bool enabled() const { return key_.has_value(); }
+  // Returns null if there is no such user.
+  UserRef Find(std::string_view name) const;
+  std::vector<UserRef> List() const;  // Sorted by name.
+  bool IsConfigured(std::string_view name) const { return configured_.contains(name); }
+
+  // Creates or replaces a user. kResourceExhausted: the user's ACL or the whole table would be too large.
+  Status Put(User user);
+  void Delete(std::string_view name);
+  // `listener` is called after a user has lost a right or a password, on the thread that made the change. Set
+  // it before the first change.
+  void OnRevoked(UniqueFunction<void(const std::string& name)> listener) {
+    on_revoked_ = std::move(listener);
+  }
+
+  // The encrypted table, or an empty string unless it is newer than `known`.
+  std::string SnapshotIfNewerThan(const proto::DataVersion& known) const;
+  // Replaces the table if `snapshot` is newer, and returns whether it was. Errors: kCorrupt, or
+  // kPermissionDenied for another cluster key.
+  Result<bool> InstallSnapshot(std::string_view snapshot);
+
+  // See the TopicTable methods of the same names.
+  void SetFollower(bool follower);
+  void BeginEpoch(int64_t epoch);
+  proto::DataVersion version() const override;
+  std::vector<TableChange> TakeChanges() override;
+  Status Apply(std::string_view operation, std::string_view body) override;
+  // `done` may be empty.
+  void Save(Completion<Done> done);
+
+ private:
+  struct Entry {
+    UserRef user;
+    size_t encoded_bytes = 0;
+  };
+  using Entries = std::map<std::string, Entry, std::less<>>;
+  std::string Snapshot() const;
+  Result<bool> Install(std::string_view snapshot);
+  // Sets the entry, or removes it if entry.user is null. `change` is logged if this is an elected master.
+  void Change(const std::string& name, Entry entry, TableChange change);
+  UserRef FindIn(const Entries& entries, std::string_view name) const;
+  void BumpVersion() ORBITMQ_REQUIRES(mutex_);
+
+  Dependencies deps_;
+  const std::optional<net::ClusterKey> key_ = deps_.options.Get()->access.cluster_key;
+  const bool controller_mode_ = deps_.options.Get()->enable_controller_mode;
+  Entries configured_;  // Constant after construction.
+  UniqueFunction<void(const std::string& name)> on_revoked_ = [](const std::string&) {};
+  mutable Mutex mutex_;
+  Entries stored_ ORBITMQ_GUARDED_BY(mutex_);
+  proto::DataVersion version_ ORBITMQ_GUARDED_BY(mutex_);
+  bool follower_ ORBITMQ_GUARDED_BY(mutex_) = deps_.options.Get()->broker_role == BrokerRole::kSlave;
+  std::vector<TableChange> changes_ ORBITMQ_GUARDED_BY(mutex_);
+  PersistedFile file_;
+};
+
+// Whether a connection that authenticated as `before` must be closed now that the user is `after`, which is
+// null for a deleted user.
+bool IsRevocation(const User& before, const User* after);
+
+}  // namespace orbitmq::broker

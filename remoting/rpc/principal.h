@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "common/message/message_codec.h"
+#include "orbitmq/result.h"
+#include "remoting/rpc/request_kind.h"
+
+namespace orbitmq::net {
+
+// The authenticated sender of a request. The server's RequestCheck has already authorized the topics and
+// groups that the request names; a handler asks the principal about anything else that it is going to touch.
+// The Check methods audit a denial and return kPermissionDenied with a text for the client.
+//
+// Threads: any.
+class Principal {
+ public:
+  virtual ~Principal() = default;
+  virtual const std::string& user() const = 0;
+  // The client's address. It differs from the peer's if another server forwarded the request.
+  virtual const HostAddress& host() const = 0;
+
+  // Does not audit, because the server asks on its own initiative.
+  virtual bool MayPublishTo(std::string_view topic) const = 0;
+  // Checks a record that the request addresses by log offset. `group` is the request's consumer group, if
+  // any.
+  virtual Status CheckRecord(int32_t code, const MessageView& record, std::string_view group) const = 0;
+  // Fails if the client id is bound to another user. A heartbeat also binds it until the connection closes.
+  virtual Status CheckClientId(int32_t code, std::string_view client_id) const = 0;
+};
+
+// Null if the server does not authenticate requests.
+using PrincipalRef = std::shared_ptr<const Principal>;
+
+}  // namespace orbitmq::net

@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "broker/access/failure_limiter.h"
+#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/headers/pop.h"
+#include "remoting/stubs/stub_call.h"
+#include "test/broker/access/access_fixture.h"
+#include "test/broker/transaction/half_message.h"
+
+namespace orbitmq::broker::access {
+namespace {
+
+using proto::MakeRequest;
+
+std::string Property(std::string_view name, std::string_view value) {
+  std::string properties;
+  AppendProperty(properties, name, value);
+  return properties;
+}
+
+// Alice has every right on topic A and group G. She must not reach anything of topic B.
+class AccessControlTest : public AccessFixture {
+ protected:
+  void SetUp() override {
+    BrokerOptions options = Secured();
+    options.enable_lmq = options.enable_multi_dispatch = true;
+    Start(options);
+    ASSERT_EQ(CreateTopic("A").code, 0);
+    ASSERT_EQ(CreateTopic("B").code, 0);
+    alice_ = NewUser("alice", {Allow("Topic:A", "All"), Allow("Group:G", "All")});
+  }
+  // Stores a message as the super user and returns its offset message id.
+  std::string Store(const std::string& topic, const std::string& properties = {}) {
+    const proto::Command reply = Send({.topic = topic, .properties = properties});
+    EXPECT_EQ(reply.code, 0) << reply.remark;
+    Run(milliseconds(100));
+    return proto::DecodeHeader<proto::SendMessageResponseHeader>(reply).value().msg_id;
+  }
+  static int64_t OffsetOf(const std::string& id) { return DecodeOffsetMessageId(id)->log_offset.value; }
+  // The requests that address a record by its position, claiming that it belongs to `topic`.
+  static std::vector<proto::Command> RequestsByPosition(const std::string& id, const std::string& topic) {
+    std::vector<proto::Command> requests = {
+        MakeRequest(RequestCode::kViewMessageById,
+                    proto::ViewMessageRequestHeader{.topic = topic, .offset = OffsetOf(id)}),
+        MakeRequest(RequestCode::kConsumerSendMsgBack,
+                    proto::ConsumerSendMsgBackRequestHeader{OffsetOf(id), "G"})};
+    requests.back().ext.Set("originTopic", topic);
+    return requests;
+  }
+  static proto::Command Pop(const std::string& topic, int64_t poll_ms = 0) {
+    return MakeRequest(RequestCode::kPopMessage, proto::PopMessageRequestHeader{.consumer_group = "G",
+                                                                                .topic = topic,
+                                                                                .max_msg_nums = 1,
+                                                                                .invisible_time = 60'000,
+                                                                                .poll_time = poll_ms});
+  }
+  bool HasMembers() {
+    return caller_
+               ->Call(RequestCode::kGetConsumerListByGroup, proto::GetConsumerListByGroupRequestHeader{"G"})
+               .code == 0;
+  }
+
+  std::unique_ptr<Caller> alice_;
+};
+
+TEST_F(AccessControlTest, RecordOfAnotherTopic_IsNotReachableByPosition) {
+  const std::string forged = Property(property::kRealTopic, "A") + Property(property::kRetryTopic, "A");
+  const std::string delayed = Property(property::kDelayTimeLevel, "18");
+  const std::string timer = Property(property::kTimerDelaySec, "600");
+  for (const std::string& properties : {std::string(), forged, forged + delayed, forged + timer}) {
+    const std::string id = Store("B", properties);
+    for (const char* claimed : {"", "A"}) {
+      for (const proto::Command& request : RequestsByPosition(id, claimed))
+        EXPECT_EQ(alice_->Call(request).code, kDenied) << request.code << " " << Printable(properties);
+    }
+    proto::ConsumeMessageDirectlyResultRequestHeader direct;
+    direct.consumer_group = "G";
+    direct.topic = "A";
+    direct.msg_id = id;
+    EXPECT_EQ(alice_->Call(RequestCode::kConsumeMessageDirectly, direct).code, kDenied);
+  }
+  for (const std::string& properties : {std::string(), delayed, timer}) {
+    for (const proto::Command& request : RequestsByPosition(Store("A", properties), ""))
+      EXPECT_EQ(alice_->Call(request).code, 0) << request.code << " " << Printable(properties);
+  }
+}
+
+TEST_F(AccessControlTest, TransactionOfAnotherTopic_CannotBeEndedResumedOrChecked) {
+  const auto checks_of_alice = alice_->RecordRequests(RequestCode::kCheckTransactionState, std::nullopt);
+  ASSERT_EQ(alice_->Call(ProducerHeartbeat()).code, 0);
+  SendArguments send = HalfArguments("secret");
+  send.topic = "B";
+  const proto::Command stored = Send(send);
+  const HalfMessage half = HalfMessageOf("secret", stored);
+  for (const int32_t outcome : {kCommit, kRollback})
+    EXPECT_EQ(alice_->Call(RequestCode::kEndTransaction, EndHeader(half, outcome)).code, kDenied);
+  const proto::ResumeCheckHalfMessageRequestHeader resume{"A", *stored.ext.Find("msgId")};
+  EXPECT_EQ(alice_->Call(RequestCode::kResumeCheckHalfMessage, resume).code, kDenied);
+  Run(seconds(40));
+  EXPECT_TRUE(checks_of_alice->empty());
+
+  Admin(PutAcl("alice", {Allow("Topic:B", "Pub")}));
+  ASSERT_EQ(alice_->Call(ProducerHeartbeat()).code, 0);
+  Run(seconds(5));
+  EXPECT_FALSE(checks_of_alice->empty());
+  EXPECT_EQ(alice_->Call(RequestCode::kEndTransaction, EndHeader(half, kCommit)).code, 0);
+}
+
+TEST_F(AccessControlTest, RetryTopics_NeedTheirGroupAndTheirTopic) {
+  const auto denied = [this](const std::string& topic) {
+    return alice_->Call(PullRequest({.topic = topic})).code == kDenied;
+  };
+  for (const char* topic : {"%RETRY%G", "%RETRY%G_A", "%RETRY%G+A"}) EXPECT_FALSE(denied(topic)) << topic;
+  for (const char* topic :
+       {"%RETRY%H", "%RETRY%G_B", "%RETRY%G+B", "%RETRY%H+A", "%DLQ%G", "%RETRY%G+%RETRY%H"})
+    EXPECT_TRUE(denied(topic)) << topic;
+  EXPECT_EQ(alice_->Call(SendRequest({.topic = "%RETRY%G"})).code, 0);
+  EXPECT_EQ(alice_->Call(SendRequest({.topic = "%RETRY%H"})).code, kDenied);
+
+  EXPECT_NE(alice_->Call(Pop("A")).code, kDenied);
+  Pull({.group = "G_A", .topic = "B"});  // Creates a group whose retry topic has the same name.
+  EXPECT_TRUE(denied("%RETRY%G_A"));
+  EXPECT_EQ(alice_->Call(Pop("A")).code, kDenied);
+}
+
+TEST_F(AccessControlTest, LightQueues_NeedTheirOwnRights) {
+  const std::string dispatch = Property(property::kInnerMultiDispatch, "%LMQ%own,%LMQ%other");
+  std::string batch;
+  AppendBatchEntry({.flag = 0, .body = "body", .properties = dispatch}, batch);
+  const std::vector<SendArguments> sends = {
+      {.topic = "A", .properties = dispatch},
+      {.topic = "A", .properties = dispatch, .code = RequestCode::kSendMessage},
+      {.topic = "A", .body = batch, .code = RequestCode::kSendBatchMessage, .batch = true}};
+  Admin(PutAcl("alice", {Allow("Topic:%LMQ%own", "All")}));
+  for (const SendArguments& send : sends) EXPECT_EQ(alice_->Call(SendRequest(send)).code, kDenied);
+  Admin(PutAcl("alice", {Allow("Topic:%LMQ%other", "Pub")}));
+  for (const SendArguments& send : sends) EXPECT_EQ(alice_->Call(SendRequest(send)).code, 0);
+  // A message of B that was dispatched to her light queue is hers to retry.
+  for (const proto::Command& request : RequestsByPosition(Store("B", dispatch), ""))
+    EXPECT_EQ(alice_->Call(request).code, 0);
+}
+
+TEST_F(AccessControlTest, SystemTopicsAndOmittedNames_AreNotCoveredByTopicRights) {
+  Admin(PutAcl("alice", {Allow("Topic:*", "All"), Allow("Group:*", "All")}));
+  for (const auto topic :
+       {names::kScheduleTopic, names::kTransHalfTopic, names::kWheelTimerTopic, names::kMetadataTopic})
+    EXPECT_EQ(alice_->Call(PullRequest({.topic = std::string(topic)})).code, kDenied) << topic;
+  EXPECT_EQ(alice_->Call(PullRequest({.group = "CID_RMQ_SYS_TRANS", .topic = "A"})).code, kDenied);
+  EXPECT_EQ(
+      alice_->Call(RequestCode::kCloneGroupOffset, proto::CloneGroupOffsetRequestHeader{"G", "H", ""}).code,
+      kDenied);
+}
+
+TEST_F(AccessControlTest, Revocation_EndsParkedRequestsAndMembership_ButAGrantDoesNot) {
+  const std::vector<proto::Command> revocations = {
+      DeleteAcl("alice", "Topic:A"), PutAcl("alice", {{{"Sub"}, "Deny", "Topic:A"}}), DeleteUser("alice"),
+      UpdateUser({.user_status = "disable", .username = "alice"}),
+      UpdateUser({.password = "new", .username = "alice"})};
+  for (const proto::Command& revocation : revocations) {
+    Admin(DeleteUser("alice"));
+    alice_ = NewUser("alice", {Allow("Topic:A", "Sub"), Allow("Group:G", "Sub")});
+    ASSERT_EQ(Heartbeat(*alice_, "client", "G", "A").code, 0);
+    const auto pull = alice_->CallAsync(PullRequest({.topic = "A", .wait = seconds(20)}), seconds(30));
+    const auto pop = alice_->CallAsync(Pop("A", 20'000), seconds(30));
+    Admin(PutAcl("alice", {Allow("Topic:A", "All"), Allow("Topic:C", "Pub")}));
+    Run(seconds(1));
+    ASSERT_TRUE(!*pull && !*pop && HasMembers());
+    Admin(revocation);
+    Run(seconds(1));
+    EXPECT_TRUE(*pull && (*pull)->code == -1 && *pop && (*pop)->code == -1) << revocation.code;
+    EXPECT_FALSE(HasMembers());
+    EXPECT_EQ(alice_->Call(PullRequest({.topic = "A"})).code, kDenied);
+  }
+}
+
+TEST_F(AccessControlTest, ClientId_IsBoundToItsUserUntilItDisconnects) {
+  const auto bob = NewUser("bob", {Allow("*", "Sub")});
+  ASSERT_EQ(Heartbeat(*alice_, "client", "G", "A").code, 0);
+  EXPECT_EQ(Heartbeat(*NewSigningCaller("alice"), "client", "G", "A").code, 0);
+  EXPECT_EQ(Heartbeat(*bob, "client", "H", "A").code, kDenied);
+  proto::LockBatchRequestBody lock;
+  lock.client_id = "client";
+  lock.consumer_group = "G";
+  for (const int32_t code : {RequestCode::kLockBatchMq, RequestCode::kUnlockBatchMq}) {
+    EXPECT_EQ(bob->CallWithoutHeader(code, proto::EncodeBody(lock)).code, kDenied);
+    EXPECT_EQ(alice_->CallWithoutHeader(code, proto::EncodeBody(lock)).code, 0);
+  }
+  alice_->Disconnect();
+  EXPECT_EQ(Heartbeat(*bob, "client", "H", "A").code, 0);
+}
+
+TEST_F(AccessControlTest, RelayedRequest_DoesNotCarryTheAdministratorsSignature) {
+  const auto relayed = alice_->RecordRequests(RequestCode::kGetConsumerRunningInfo, proto::Command());
+  ASSERT_EQ(Heartbeat(*alice_, "client", "G", "A").code, 0);
+  Admin(MakeRequest(RequestCode::kGetConsumerRunningInfo,
+                    proto::GetConsumerRunningInfoRequestHeader{"G", "client"}));
+  ASSERT_EQ(relayed->size(), 1u);
+  EXPECT_EQ(relayed->front().ext.Find("Signature"), nullptr);
+}
+
+TEST_F(AccessControlTest, ClaimToActForAnotherUser_IsIgnored) {
+  proto::Command request = SendRequest({.topic = "B"});
+  request.ext.Set(proto::kOnBehalfOfUserKey, "admin");
+  request.ext.Set(proto::kOnBehalfOfAddressKey, "10.0.0.2");
+  EXPECT_EQ(alice_->Call(request).code, kDenied);
+}
+
+TEST_F(AccessControlTest, WrongPasswords_LookLikeUnknownUsers_AndAreRateLimitedPerAddress) {
+  const auto attacker = NewCaller("attacker", "10.0.5.1");  // Alice's host.
+  ASSERT_EQ(alice_->Call(SendRequest({.topic = "A"})).code, 0);
+  const auto guess = [&](const std::string& user, const std::string& password) {
+    proto::Command request = SendRequest({.topic = "A"});
+    net::SignRequest(request, user, password);
+    return attacker->Call(request);
+  };
+  EXPECT_EQ(guess("alice", "wrong").remark, guess("unknown", "").remark);
+  int guess_count = 0;
+  while (guess_count < 1000 && guess("alice", "wrong").remark.find("too often") == std::string::npos)
+    ++guess_count;
+  EXPECT_LT(guess_count, 2 * FailureLimiter::kBurst);
+  EXPECT_EQ(guess("alice", PasswordOf("alice")).code, kDenied);
+  EXPECT_EQ(alice_->Call(SendRequest({.topic = "A"})).code, 0);
+  EXPECT_EQ(NewSigningCaller("alice", "10.0.7.7")->Call(SendRequest({.topic = "A"})).code, 0);
+  Run(seconds(1));
+  EXPECT_EQ(guess("alice", PasswordOf("alice")).code, 0);
+}
+
+TEST_F(AccessControlTest, AuditLog_RecordsChangesAndLimitsDenials_WithoutSecrets) {
+  ASSERT_EQ(alice_->Call(RequestCode::kDeleteTopicInBroker, proto::DeleteTopicRequestHeader{"A"}).code, 0);
+  EXPECT_EQ(AuditLines(
+                R"("user":"alice","address":"10.0.5.1","request":"DELETE_TOPIC_IN_BROKER","action":"Delete",)"
+                R"("resource":"Topic:A","result":"ok")")
+                .size(),
+            1u);
+  // The right password must be rejected like a wrong one.
+  EXPECT_NE(caller_
+                ->CallWithoutHeader(RequestCode::kUpdateBrokerConfig,
+                                    "initAuthenticationUser=" + WithUserTable().initial_user_json)
+                .code,
+            0);
+  EXPECT_EQ(AuditLines(R"("result":"error 1","detail":"initAuthenticationUser")").size(), 1u);
+  for (int i = 0; i < 300; ++i) alice_->Oneway(SendRequest({.topic = "B"}));
+  Run(seconds(2));
+  EXPECT_EQ(AuditLines(R"("action":"Pub","resource":"Topic:B","result":"denied")").size(), 100u);
+  Admin(DeleteUser("alice"));
+  EXPECT_EQ(AuditLines(R"("droppedBefore":200)").size(), 1u);
+  EXPECT_EQ(AuditLines(R"("resource":"User:alice")").size(), 3u);
+  EXPECT_TRUE(AuditLines("s3cret").empty());
+  EXPECT_FALSE(Logged("s3cret"));
+  EXPECT_EQ(caller_->CallWithoutHeader(RequestCode::kGetBrokerConfig).JoinedBody().view().find("s3cret"),
+            std::string::npos);
+}
+
+using AccessModesTest = AccessFixture;
+
+TEST_F(AccessModesTest, DryRun_ServesAndAudits_ButProtectsUsers) {
+  BrokerOptions options = Secured();
+  options.access.dry_run = true;
+  Start(options);
+  const auto anonymous = NewCaller("anonymous", "10.0.6.6");
+  const auto alice = NewUser("alice");
+  EXPECT_EQ(anonymous->Call(SendRequest({})).code, 0);
+  EXPECT_EQ(alice->Call(SendRequest({})).code, 0);
+  EXPECT_EQ(AuditLines("would deny").size(), 2u);
+  EXPECT_EQ(anonymous->Call(PutUser("intruder")).code, kDenied);
+  EXPECT_EQ(alice->Call(PutUser("intruder")).code, kDenied);
+}
+
+TEST_F(AccessModesTest, AuthenticationAlone_AllowsEveryUserAllButUserManagement) {
+  BrokerOptions options = Secured();
+  options.access.authorization_enabled = false;
+  Start(options);
+  const auto alice = NewUser("alice");
+  EXPECT_EQ(alice->Call(SendRequest({})).code, 0);
+  EXPECT_EQ(alice->Call(PutUser("intruder")).code, kDenied);
+  EXPECT_EQ(NewCaller("anonymous", "10.0.6.6")->Call(SendRequest({})).code, kDenied);
+}
+
+TEST_F(AccessModesTest, Whitelists_NeverTrustAnUnverifiedName) {
+  BrokerOptions options = Secured();
+  options.access.authentication_whitelist = "28, 310";
+  options.access.authorization_whitelist = "28,26";
+  Start(options);
+  const auto anonymous = NewCaller("anonymous", "10.0.6.6");
+  EXPECT_EQ(anonymous->CallWithoutHeader(RequestCode::kGetBrokerRuntimeInfo).code, 0);
+  EXPECT_EQ(anonymous->CallWithoutHeader(RequestCode::kGetBrokerConfig).code, kDenied);
+  EXPECT_EQ(NewUser("alice")->CallWithoutHeader(RequestCode::kGetBrokerConfig).code, 0);
+  proto::Command claim = SendRequest({});
+  claim.ext.Set("AccessKey", "admin");
+  EXPECT_EQ(anonymous->Call(claim).code, kDenied);
+}
+
+TEST_F(AccessModesTest, Start_OpenOrUnusableConfiguration_Fails) {
+  StartProcess();
+  ASSERT_TRUE(broker_env_->files().CreateDirectories("/etc").ok());
+  ASSERT_TRUE(WriteFileAtomically(broker_env_->files(), "/etc/short.key", "s3cret\n").ok());
+  const std::pair<const char*, void (*)(AccessOptions&)> cases[] = {
+      {"authorizationEnabled", [](AccessOptions& o) { o.authentication_enabled = false; }},
+      {"needs clusterKeyFile", [](AccessOptions& o) { o.cluster_key.reset(); }},
+      {"/missing.key", [](AccessOptions& o) { o.cluster_key_file = "/missing.key"; }},
+      {"32 random characters", [](AccessOptions& o) { o.cluster_key_file = "/etc/short.key"; }},
+      {"initAuthenticationUser", [](AccessOptions& o) { o.initial_user_json = R"({"password":"s3cret")"; }},
+      {"innerClient", [](AccessOptions& o) { o.inner_credentials_json = R"({"secretKey":"s3cret"})"; }},
+      {"authenticationWhitelist", [](AccessOptions& o) { o.authentication_whitelist = "10.0.0.1"; }},
+      {"only for super users", [](AccessOptions& o) { o.authorization_whitelist = "3001"; }},
+      {"no replica could connect", [](AccessOptions& o) { o.trusted_server_addresses = ""; }},
+      {"metricsAllowedAddresses", [](AccessOptions& o) { o.metrics_allowed_addresses = "monitor"; }}};
+  for (const auto& [expected, change] : cases) {
+    BrokerOptions options = Secured(Slave());
+    change(options.access);
+    const std::string error = TryStart(options).ToString();
+    EXPECT_NE(error.find(expected), std::string::npos) << error;
+    EXPECT_EQ(error.find("s3cret"), std::string::npos) << error;
+  }
+}
+
+}  // namespace
+}  // namespace orbitmq::broker::access
