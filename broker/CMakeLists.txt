@@ -8,9 +8,7 @@ orbitmq_module(NAME broker
     limit_probes.cc
     request_dispatcher.cc
     access/access_control.cc
-    access/audit_log.cc
     access/change_description.cc
-    access/failure_limiter.cc
     access/required_rights.cc
     access/user_connections.cc
     admin/broker_admin.cc
@@ -30,7 +28,6 @@ orbitmq_module(NAME broker
     clients/run_ids.cc
     clients/request_filters.cc
     clients/requesters.cc
-    config/access_options.cc
     config/advertised_address.cc
     config/broker_options.cc
     config/broker_ports.cc

@@ -25,6 +25,7 @@
 #include "broker/stats/deleted_unread_counter.h"
 #include "common/base/strings.h"
 #include "common/env/async.h"
+#include "remoting/transport/certificate_reloader.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -114,6 +115,7 @@ class BrokerProcess final : public Broker {
   RoleView
       role_view_;  // Not in replica_, because the store's listener reads it until the store is destroyed.
   BrokerExecutors executors_;
+  net::CertificateReloader certificates_{env_, *executors_.disk};
   // Null if there is nothing to check or audit. Outlives every member that can hold a request.
   std::unique_ptr<AccessControl> access_;
   std::unique_ptr<ParkedRequests> parked_requests_;
@@ -299,7 +301,7 @@ Status BrokerProcess::StartAccessControl() {
   std::string path = options->access.audit_log_file;
   if (path.empty() && !tables_.users->enabled()) return {};
   if (path.empty()) path = StrCat(options->store_path_root_dir, "/audit/audit.jsonl");
-  auto audit = AuditLog::Open(env_, *executors_.disk, std::move(path));
+  auto audit = net::AuditLog::Open(env_, *executors_.disk, std::move(path));
   if (!audit.ok()) return audit.status().Annotate("auditLogFile");
   access_ = std::make_unique<AccessControl>(
       AccessControl::Dependencies{env_, *options, *tables_.users, *tables_.groups, KindOfRequest},
@@ -311,6 +313,7 @@ Status BrokerProcess::Listen() {
   const auto options = options_.Get();
   auto tls = net::NewServerTlsContext(options->tls);
   if (!tls.ok()) return tls.status();
+  certificates_.Watch(*tls);
   net::RpcServerOptions server;
   server.name = "broker";
   const auto port = static_cast<uint16_t>(options->listen_port);
@@ -358,6 +361,8 @@ Status BrokerProcess::StartReplication() {
   const auto options = options_.Get();
   auto tls = ReplicationTls(*options);
   if (!tls.ok()) return tls.status();
+  certificates_.Watch(tls->server);
+  certificates_.Watch(tls->client);
   ha_ = std::make_unique<HaService>(HaService::Dependencies{
       env_, options_, *store_, [this] { executors_.disk->Post([this] { OnLogTruncated(); }); },
       *std::move(tls), election_files_.get()});
@@ -402,6 +407,7 @@ Status BrokerProcess::Serve() {
   }
   auto tls = net::NewOutgoingTlsContext(options->tls);
   if (!tls.ok()) return tls.status();
+  certificates_.Watch(*tls);
   replica_ = std::make_unique<ReplicaContext>(ReplicaDependencies{.env = env_,
                                                                   .loop = loop(),
                                                                   .worker = *executors_.admin,
@@ -527,12 +533,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
 
 Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options) {
   if (Status resolved = ResolveDefaults(env.identity(), options); !resolved.ok()) return resolved;
-  const bool replicates = MayHaveSlaves(options) || options.broker_role == BrokerRole::kSlave;
-  if (Status resolved = ResolveAccessOptions(
-          env.files(), replicates ? Replication::kRequired : Replication::kOptional, options.access);
-      !resolved.ok()) {
-    return resolved;
-  }
+  if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
   if (const auto warning = AdvertisedAddressWarning(options, env.identity())) env.log().Warn(*warning);
   auto broker = std::make_unique<BrokerProcess>(env, std::move(options));
   if (Status opened = broker->Open(); !opened.ok()) return opened;

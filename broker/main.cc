@@ -106,10 +106,11 @@ struct LoadedConfig {
 
 // Precedence: command line, then configuration file, then defaults.
 Result<LoadedConfig> ReadOptions(FileSystem& files) {
-  auto entries = process::ReadConfigEntries(files, FLAGS_c, FLAGS_set);
-  if (!entries.ok()) return entries.status();
   LoadedConfig config;
   BrokerOptions& options = config.options;
+  const auto bindings = BindBrokerOptions(options);
+  auto entries = process::ReadConfigEntries(files, FLAGS_c, FLAGS_set, bindings);
+  if (!entries.ok()) return entries.status();
   if (const char* from_environment = std::getenv("NAMESRV_ADDR")) options.namesrv_addr = from_environment;
   if (FLAGS_standalone) {
     options.bind_address = kLoopback;
@@ -120,7 +121,6 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
     return Status(StatusCode::kInvalidArgument,
                   StrCat("--namesrv-port: ", FLAGS_namesrv_port, " not in range 0..65535"));
   }
-  const auto bindings = BindBrokerOptions(options);
   config.report = ApplyConfig(bindings, *entries, FLAGS_strict ? ApplyMode::kStrictStart : ApplyMode::kStart);
   if (Status applied = config.report.status(); !applied.ok()) return applied;
   if (!FLAGS_n.empty()) {
@@ -165,21 +165,13 @@ Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& 
   settings.io_threads = 1;
   settings.kv_config_path = StrCat(options.store_path_root_dir, "/namesrv/kvConfig.json");
   settings.tls = options.tls;
+  settings.access = options.access;
+  settings.access.audit_log_file.clear();  // The broker writes that file.
   auto started = namesrv::Namesrv::Start(env, std::move(settings));
   if (!started.ok()) return started.status();
   const std::string address = (*started)->local().ToString();
   options.namesrv_addr = options.namesrv_addr.empty() ? address : StrCat(address, ";", options.namesrv_addr);
   return started;
-}
-
-void WarnIfOpenToNetwork(Logger& log, const BrokerOptions& options) {
-  const std::string& host = options.bind_address;
-  if (host.starts_with("127.") || host == "::1" || host == "localhost") return;
-  if (options.access.authentication_enabled && !options.access.dry_run) return;
-  log.Warn(
-      "access control is off, so anyone who can reach this broker can read and delete all messages; see "
-      "authenticationEnabled",
-      {{"bindAddress", host}});
 }
 
 // Serves until a termination signal arrives. A second signal (process::kDuplicateSignalWindow) terminates the
@@ -192,7 +184,7 @@ int Serve(process::FileLogger& log, BrokerOptions options) {
     if (!started.ok()) return Fail(log, started.status());
     nameserver = *std::move(started);
   }
-  WarnIfOpenToNetwork(log, options);
+  net::WarnIfOpenToNetwork(log, options.access, options.bind_address);
   auto broker = Broker::Start(*env, std::move(options));
   if (!broker.ok()) return Fail(log, broker.status());
   // Scripts wait for "boot success" and then start sending. Print both lines only after both servers are

@@ -115,10 +115,11 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
 
 net::Response ConfigHandlers::GetOptions(const net::ServerRequest&) const {
   NamesrvOptions options = *options_.Get();
-  // The TLS options are omitted, because they reveal the location of private keys.
+  // The TLS options and most access options are omitted, because they reveal the location of keys.
   return net::BodyResponse(
       RenderProperties({NamesrvOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
-                        LimitOptionTable(LimitScope::kServer).Bind(options.limits)}));
+                        LimitOptionTable(LimitScope::kServer).Bind(options.limits)}) +
+      net::RenderAccessMode(options.access));
 }
 
 }  // namespace orbitmq::namesrv

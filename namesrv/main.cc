@@ -58,6 +58,7 @@ int Run() {
     std::fputs(RenderProperties(BindNamesrvOptions(*options)).c_str(), stdout);
     return 0;
   }
+  net::WarnIfOpenToNetwork(**log, options->access, options->bind_address);
   auto namesrv = Namesrv::Start(*env, *std::move(options));
   if (!namesrv.ok()) return Fail(**log, namesrv.status());
   if (Status agreed = (*namesrv)->AwaitControllers(); !agreed.ok()) return Fail(**log, agreed);

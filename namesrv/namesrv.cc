@@ -9,13 +9,20 @@
 #include "namesrv/controller/controller.h"
 #include "namesrv/kv_config.h"
 #include "namesrv/route_handlers.h"
+#include "remoting/access/cluster_access.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/rpc_server.h"
+#include "remoting/transport/certificate_reloader.h"
 #include "remoting/transport/port_check.h"
 
 namespace orbitmq::namesrv {
 namespace {
+
+std::string ParentDirectory(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  return slash == std::string::npos ? "." : path.substr(0, slash);
+}
 
 // Wires the components together. Members are declared in construction order and destroyed in reverse: first
 // the server (no more requests), then the executors (their remaining tasks are run or destroyed), then the
@@ -46,7 +53,13 @@ class NamesrvProcess final : public Namesrv {
     const std::shared_ptr<const NamesrvOptions> options = options_.Get();
     auto tls = net::NewServerTlsContext(options->tls);
     if (!tls.ok()) return tls.status();
+    certificates_.Watch(*tls);
+    auto access = net::ClusterAccess::Open(env_, *disk_executor_, options->access,
+                                           ParentDirectory(options->KvConfigPath()));
+    if (!access.ok()) return access.status();
+    access_ = *std::move(access);
     net::RpcServerOptions server;
+    if (access_ != nullptr) server.check = access_->AsRequestCheck();
     server.name = "namesrv";
     server.limits = limits_;
     server.listen = {{options->bind_address, static_cast<uint16_t>(options->listen_port)}};
@@ -70,10 +83,12 @@ class NamesrvProcess final : public Namesrv {
                     [this](net::ServerRequest request) { request.Reply(net::LimitsResponse(*limits_)); });
     if (Status s = server_->Start(); !s.ok()) return s;
     local_ = server_->local_endpoints().front();
-    auto metrics = net::StartMetricsServer(
-        env_, options->metrics,
-        {.host = options->bind_address, .io = io_.front().get(), .worker = disk_executor_.get()},
-        [this] { return Metrics(); });
+    auto metrics = net::StartMetricsServer(env_, options->metrics,
+                                           {.host = options->bind_address,
+                                            .io = io_.front().get(),
+                                            .worker = disk_executor_.get(),
+                                            .clients = options->access.metrics_clients},
+                                           [this] { return Metrics(); });
     if (!metrics.ok()) return metrics.status();
     metrics_server_ = *std::move(metrics);
     routes_.StartScan();
@@ -96,9 +111,15 @@ class NamesrvProcess final : public Namesrv {
   Status StartController(const NamesrvOptions& options) {
     if (!options.enable_controller) return {};
     // The controller's metrics are served on the NameServer's metrics endpoint.
-    auto started = controller::Controller::Start(
-        env_, options.controller,
-        {options.bind_address, options.home, options.config_file, options.tls, {}, options.limits});
+    auto started = controller::Controller::Start(env_, options.controller,
+                                                 {options.bind_address,
+                                                  options.home,
+                                                  options.config_file,
+                                                  options.tls,
+                                                  {},
+                                                  options.limits,
+                                                  options.access,
+                                                  access_.get()});
     if (!started.ok()) return started.status();
     controller_ = *std::move(started);
     return {};
@@ -134,6 +155,8 @@ class NamesrvProcess final : public Namesrv {
   const std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<Executor> route_executor_;
   std::unique_ptr<Executor> disk_executor_;
+  net::CertificateReloader certificates_{env_, *disk_executor_};
+  std::unique_ptr<net::ClusterAccess> access_;  // Null if there is nothing to check or audit.
   RouteHandlers routes_;
   ConfigHandlers configs_;
   std::unique_ptr<controller::Controller> controller_;  // Null unless enabled.
@@ -146,6 +169,7 @@ class NamesrvProcess final : public Namesrv {
 }  // namespace
 
 Result<std::unique_ptr<Namesrv>> Namesrv::Start(Env& env, NamesrvOptions options) {
+  if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
   auto kv = KvConfig::Load(env.files(), env.log(), options.KvConfigPath());
   if (!kv.ok()) return kv.status().Annotate("name server");
   auto process = std::make_unique<NamesrvProcess>(env, std::move(options), *std::move(kv));

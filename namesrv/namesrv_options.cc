@@ -106,7 +106,9 @@ const OptionTable<NamesrvOptions>& NamesrvOptionTable() {
 }
 
 std::vector<OptionBinding> BindNamesrvOptions(NamesrvOptions& options) {
-  return {NamesrvOptionTable().Bind(options), net::TlsServerOptionTable().Bind(options.tls),
+  return {NamesrvOptionTable().Bind(options),
+          net::TlsServerOptionTable().Bind(options.tls),
+          net::AccessOptionTable().Bind(options.access),
           net::MetricsOptionTable().Bind(options.metrics),
           LimitOptionTable(LimitScope::kServer).Bind(options.limits),
           controller::ControllerOptionTable().Bind(options.controller)};

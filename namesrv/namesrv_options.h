@@ -8,6 +8,7 @@
 #include "common/config/config.h"
 #include "common/limits/limit_table.h"
 #include "namesrv/controller/controller_options.h"
+#include "remoting/access/access_options.h"
 #include "remoting/http/metrics_server.h"
 #include "remoting/rpc/server_options.h"
 
@@ -40,6 +41,7 @@ struct NamesrvOptions {
   bool enable_controller = false;
   controller::ControllerOptions controller;
   net::TlsServerSettings tls;
+  net::AccessOptions access;
   LimitOptions limits;
   // Not 5557, the broker's default, because both often run on the same machine.
   net::MetricsSettings metrics = net::MetricsSettings::OnPort(5558);

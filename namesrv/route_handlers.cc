@@ -91,11 +91,12 @@ void RouteHandlers::AddTo(net::RpcServer& server) {
 }
 
 void RouteHandlers::AddReadHandlers(net::RpcServer& server) {
-  server.Handle({RequestCode::kGetRouteinfoByTopic, kGet, kTopic}, nullptr,
+  server.Handle({RequestCode::kGetRouteinfoByTopic, kGet, kTopic, net::Scope::kPublic}, nullptr,
                 [this](net::ServerRequest request) { request.Reply(Route(request)); });
-  server.Handle({RequestCode::kGetBrokerClusterInfo, kGet}, nullptr, [this](net::ServerRequest request) {
-    request.Reply(net::BodyResponse(proto::EncodeBody(snapshot_.Get()->Clusters())));
-  });
+  server.Handle({RequestCode::kGetBrokerClusterInfo, kGet, {}, net::Scope::kPublic}, nullptr,
+                [this](net::ServerRequest request) {
+                  request.Reply(net::BodyResponse(proto::EncodeBody(snapshot_.Get()->Clusters())));
+                });
   server.Handle({RequestCode::kGetBrokerMemberGroup, kGet}, nullptr, [this](net::ServerRequest request) {
     const auto header = proto::DecodeHeader<proto::GetBrokerMemberGroupRequestHeader>(request.command());
     if (!header.ok()) return request.Reply(net::BadRequestResponse(header.status()));
@@ -192,14 +193,17 @@ void RouteHandlers::AddWriteHandler(net::RpcServer& server, const net::RequestKi
 }
 
 void RouteHandlers::AddWriteHandlers(net::RpcServer& server) {
-  AddWriteHandler(server, {RequestCode::kRegisterBroker, kUpdate}, &RouteHandlers::RegisterBroker);
-  AddWriteHandler(server, {RequestCode::kUnregisterBroker, kUpdate}, &RouteHandlers::UnregisterBroker);
-  AddWriteHandler(server, {RequestCode::kBrokerHeartbeat, kUpdate}, &RouteHandlers::Heartbeat);
+  constexpr net::Scope kServer = net::Scope::kServer;
+  AddWriteHandler(server, {RequestCode::kRegisterBroker, kUpdate, {}, kServer},
+                  &RouteHandlers::RegisterBroker);
+  AddWriteHandler(server, {RequestCode::kUnregisterBroker, kUpdate, {}, kServer},
+                  &RouteHandlers::UnregisterBroker);
+  AddWriteHandler(server, {RequestCode::kBrokerHeartbeat, kUpdate, {}, kServer}, &RouteHandlers::Heartbeat);
   AddWriteHandler(server, {RequestCode::kQueryDataVersion, kGet}, &RouteHandlers::QueryVersion);
   AddWriteHandler(server, {RequestCode::kWipeWritePermOfBroker, kUpdate}, &RouteHandlers::WipeWritePerm);
   AddWriteHandler(server, {RequestCode::kAddWritePermOfBroker, kUpdate}, &RouteHandlers::AddWritePerm);
   AddWriteHandler(server, {RequestCode::kDeleteTopicInNamesrv, kDelete, kTopic}, &RouteHandlers::DeleteTopic);
-  AddWriteHandler(server, {RequestCode::kRegisterTopicInNamesrv, kCreate, kTopic},
+  AddWriteHandler(server, {RequestCode::kRegisterTopicInNamesrv, kCreate, kTopic, kServer},
                   &RouteHandlers::RegisterTopic);
 }
 

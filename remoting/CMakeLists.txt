@@ -4,8 +4,15 @@ add_subdirectory(protocol)
 
 orbitmq_module(NAME remoting
   SRCS
+    access/access_options.cc
     access/acl.cc
+    access/audit_log.cc
+    access/authenticator.cc
+    access/change_description.cc
+    access/cluster_access.cc
     access/cluster_key.cc
+    access/failure_limiter.cc
+    access/member_network.cc
     http/http_server.cc
     http/metrics_server.cc
     rpc/client_link.cc
@@ -23,6 +30,7 @@ orbitmq_module(NAME remoting
     rpc/server_request.cc
     transport/adaptive_spin.cc
     transport/address_list.cc
+    transport/certificate_reloader.cc
     transport/connection_router.cc
     transport/deadline_wheel.cc
     transport/event_loop.cc

@@ -10,27 +10,11 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/stored_users.h"
 #include "remoting/rpc/replies.h"
-#include "remoting/rpc/request_signature.h"
 
 namespace orbitmq::broker {
 namespace {
 
-// The texts start with Apache's, which users search for. One text covers an unknown user and a wrong
-// password, so that it does not reveal which users exist.
-constexpr std::string_view kNoCredentialsText =
-    "username cannot be null. This broker requires an access key and a secret key.";
-constexpr std::string_view kBadSignatureText = "check signature failed. The user or the password is wrong.";
-constexpr std::string_view kTooManyFailuresText =
-    "check signature failed too often for this user from this address. Correct the credentials and retry.";
-
 Status NotAuthenticated(std::string_view text) { return {StatusCode::kPermissionDenied, text}; }
-
-// Servers send these two to each other all the time, and neither is an administrator's change.
-bool IsAdministrativeChange(const net::RequestKind& kind) {
-  if (kind.scope == net::Scope::kServer) return false;
-  return kind.action == net::Action::kCreate || kind.action == net::Action::kUpdate ||
-         kind.action == net::Action::kDelete;
-}
 
 }  // namespace
 
@@ -80,7 +64,7 @@ class AccessControl::Sender final : public net::Principal {
   }
 
   bool IsUnrestricted(int32_t code) const {
-    const AccessOptions& options = owner_.options_;
+    const net::AccessOptions& options = owner_.options_;
     return user_->super_user || !options.authorization_enabled || options.unauthorized_codes.contains(code);
   }
 
@@ -114,7 +98,7 @@ class AccessControl::Sender final : public net::Principal {
   const uint64_t peer_id_;
 };
 
-AccessControl::AccessControl(const Dependencies& deps, std::unique_ptr<AuditLog> audit)
+AccessControl::AccessControl(const Dependencies& deps, std::unique_ptr<net::AuditLog> audit)
     : env_(deps.env),
       options_(deps.options.access),
       users_(deps.users),
@@ -123,8 +107,8 @@ AccessControl::AccessControl(const Dependencies& deps, std::unique_ptr<AuditLog>
       server_user_(
           std::make_shared<const User>(User{.name = std::string(net::kServerAccessKey), .super_user = true})),
       audit_(std::move(audit)),
-      failures_(env_.clock()) {
-  if (!options_.authentication_enabled || options_.dry_run) return;
+      authenticator_(env_.clock(), options_) {
+  if (!options_.enforced()) return;
   users_.OnRevoked([this](const std::string& user) {
     const auto peers = connections_.ConnectionsToClose(user);
     if (peers.empty()) return;
@@ -144,19 +128,19 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
     if (status.ok()) {
       status = Authorize(kind, command, static_cast<const Sender&>(*principal));
     } else {
-      status = Deny({kind.code, command.Ext(net::kAccessKeyField).value_or(""), peer.remote_host()}, nullptr,
+      status = Deny({kind.code, authenticator_.ClaimedUser(request), peer.remote_host()}, nullptr,
                     std::string(status.text()));
     }
   } else {
     principal = nullptr;
   }
   if (!status.ok()) return net::ErrorResponse(proto::ResponseCode::kNoPermission, std::string(status.text()));
-  if (IsAdministrativeChange(kind)) {
+  if (net::IsAdministrativeChange(kind)) {
     // A super user who changes their own password must still receive the response.
     if (kind.scope == net::Scope::kSuperUser) connections_.KeepOpen(peer.id());
-    AuditWhenAnswered(kind, request,
-                      principal == nullptr ? Origin{kind.code, {}, peer.remote_host()}
-                                           : Origin{kind.code, principal->user(), principal->host()});
+    audit_->RecordWhenAnswered(kind, request, principal == nullptr ? "" : principal->user(),
+                               principal == nullptr ? peer.remote_host() : principal->host(),
+                               DescribeChange(kind, command));
   }
   return std::nullopt;
 }
@@ -164,19 +148,16 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
 bool AccessControl::NeedsSignature(const net::RequestKind& kind, const net::Peer& peer) const {
   // Without a user table, the handlers explain how to enable it.
   if (kind.scope == net::Scope::kSuperUser) return users_.enabled();
-  if (!options_.authentication_enabled) return false;
-  // Controllers do not sign.
+  // Apache's controllers do not sign.
   if (kind.code == proto::RequestCode::kNotifyBrokerRoleChanged &&
-      options_.trusted_servers.Contains(peer.remote_host()))
+      options_.IsTrustedServer(peer.remote(), peer.certificate_name()))
     return false;
-  // An ACL can be applied only to a user whose identity has been verified.
-  return !options_.unauthenticated_codes.contains(kind.code) ||
-         (options_.authorization_enabled && !options_.unauthorized_codes.contains(kind.code));
+  return options_.RequiresSignature(kind.code);
 }
 
 Status AccessControl::Authenticate(const net::ServerRequest& request, net::PrincipalRef& principal) {
   net::PrincipalRef previous = std::exchange(principal, nullptr);
-  Result<UserRef> signer = VerifySignature(request, previous.get());
+  Result<UserRef> signer = VerifySender(request, previous.get());
   if (!signer.ok()) return signer.status();
   const net::Peer& peer = *request.peer();
   UserRef user = *std::move(signer);
@@ -189,7 +170,7 @@ Status AccessControl::Authenticate(const net::ServerRequest& request, net::Princ
     const auto address =
         ParseHostAddress(request.command().Ext(proto::kOnBehalfOfAddressKey).value_or(""), 0);
     user = *forwarded_for == net::kServerAccessKey ? server_user_ : users_.Find(*forwarded_for);
-    if (user == nullptr || !address.ok()) return NotAuthenticated(kBadSignatureText);
+    if (user == nullptr || !address.ok()) return net::Authenticator::WrongCredentials();
     host = *address;
   }
   if (!user->enabled) return NotAuthenticated(StrCat("User:", user->name, " is disabled."));
@@ -201,7 +182,7 @@ Status AccessControl::Authenticate(const net::ServerRequest& request, net::Princ
   // The forwarding broker closes the client's own connection after a revocation.
   if (!forwarded_for && user != server_user_) {
     connections_.Add(request.peer(), user->name);
-    // A revocation since VerifySignature has missed this connection.
+    // A revocation since VerifySender has missed this connection.
     if (const UserRef now = users_.Find(user->name); now != user && IsRevocation(*user, now.get()))
       return NotAuthenticated(StrCat("User:", user->name, " has just been changed. Retry the request."));
   }
@@ -209,32 +190,19 @@ Status AccessControl::Authenticate(const net::ServerRequest& request, net::Princ
   return {};
 }
 
-Result<UserRef> AccessControl::VerifySignature(const net::ServerRequest& request,
-                                               const net::Principal* previous) {
-  const proto::CommandView& command = request.command();
-  const HostAddress& host = request.peer()->remote_host();
-  // The C++ client sends an empty access key if it has no credentials.
-  const std::string_view name = command.Ext(net::kAccessKeyField).value_or("");
-  if (name.empty()) return NotAuthenticated(kNoCredentialsText);
-  // The cluster key cannot be guessed, and a limit would let a local client interrupt replication.
-  if (name == net::kServerAccessKey) {
-    if (options_.cluster_key->HasSigned(command)) return server_user_;
-    return NotAuthenticated("check signature failed. All brokers must have the same clusterKeyFile.");
+Result<UserRef> AccessControl::VerifySender(const net::ServerRequest& request,
+                                            const net::Principal* previous) {
+  const std::string_view name = authenticator_.ClaimedUser(request);
+  UserRef user = name == net::kServerAccessKey ? server_user_ : users_.Find(name);
+  net::Authenticator::Passwords passwords;
+  if (user != nullptr) {
+    passwords.current = user->password;
+    if (!user->previous_password.empty() && env_.clock().WallMillis() < user->previous_until_ms)
+      passwords.previous = user->previous_password;
   }
-  // A connection that has proven the password is not affected by others' failures.
   const bool proven = previous != nullptr && previous->user() == name;
-  if (!proven && !failures_.AllowsAttempt(host, name)) return NotAuthenticated(kTooManyFailuresText);
-  UserRef user = users_.Find(name);
-  // Every failure costs two verifications, so that the response time does not reveal whether the user exists.
-  const bool rotating = user != nullptr && !user->previous_password.empty() &&
-                        env_.clock().WallMillis() < user->previous_until_ms;
-  if (net::HasValidSignature(command, user != nullptr ? user->password : std::string_view()) &&
-      user != nullptr)
-    return user;
-  if (net::HasValidSignature(command, rotating ? user->previous_password : std::string_view()) && rotating)
-    return user;
-  failures_.RecordFailure(host, name);
-  return NotAuthenticated(kBadSignatureText);
+  if (Status verified = authenticator_.Verify(request, passwords, proven); !verified.ok()) return verified;
+  return user;
 }
 
 Status AccessControl::Authorize(const net::RequestKind& kind, const proto::CommandView& request,
@@ -262,21 +230,6 @@ Status AccessControl::Deny(const Origin& origin, const Right* missing, std::stri
        .result = enforced ? "denied" : "would deny",
        .detail = text});
   return enforced ? Status(StatusCode::kPermissionDenied, text) : Status();
-}
-
-void AccessControl::AuditWhenAnswered(const net::RequestKind& kind, net::ServerRequest& request,
-                                      const Origin& origin) const {
-  ChangeDescription change = DescribeChange(kind, request.command());
-  request.OnReply(
-      [&audit = *audit_, event = AuditEvent{.user = std::string(origin.user),
-                                            .address = origin.host.IpText(),
-                                            .code = kind.code,
-                                            .action = net::ActionsText(net::SetOf(kind.action)),
-                                            .resource = std::move(change.resource),
-                                            .detail = std::move(change.detail)}](int32_t code) mutable {
-        event.result = code == proto::ResponseCode::kSuccess ? "ok" : StrCat("error ", code);
-        audit.RecordChange(event);
-      });
 }
 
 }  // namespace orbitmq::broker

@@ -7,12 +7,12 @@
 #include <string>
 #include <string_view>
 
-#include "broker/access/audit_log.h"
-#include "broker/access/failure_limiter.h"
 #include "broker/access/required_rights.h"
 #include "broker/access/user_connections.h"
 #include "broker/config/broker_options.h"
 #include "broker/metadata/user_table.h"
+#include "remoting/access/audit_log.h"
+#include "remoting/access/authenticator.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {
@@ -36,7 +36,7 @@ class AccessControl final {
     const GroupTable& groups;
     const net::RequestKind& (*kind_of)(int32_t code);  // The handler table's row for a served code.
   };
-  AccessControl(const Dependencies& deps, std::unique_ptr<AuditLog> audit);
+  AccessControl(const Dependencies& deps, std::unique_ptr<net::AuditLog> audit);
 
   // The server's net::RequestCheck.
   std::optional<net::Response> Check(const net::RequestKind& kind, net::ServerRequest& request,
@@ -55,22 +55,20 @@ class AccessControl final {
   // Sets `principal` to the sender, or to null on failure. `principal` is that of the connection's previous
   // request on entry.
   Status Authenticate(const net::ServerRequest& request, net::PrincipalRef& principal);
-  Result<UserRef> VerifySignature(const net::ServerRequest& request, const net::Principal* previous);
+  Result<UserRef> VerifySender(const net::ServerRequest& request, const net::Principal* previous);
   Status Authorize(const net::RequestKind& kind, const proto::CommandView& request,
                    const Sender& sender) const;
   // Audits a denial. Returns kPermissionDenied with `text`, or OK in dry-run mode.
   Status Deny(const Origin& origin, const Right* missing, std::string text) const;
-  void AuditWhenAnswered(const net::RequestKind& kind, net::ServerRequest& request,
-                         const Origin& origin) const;
 
   Env& env_;
-  const AccessOptions options_;
+  const net::AccessOptions options_;
   UserTable& users_;
   const net::RequestKind& (*const kind_of_)(int32_t code);
   const RequiredRights required_;
   const UserRef server_user_;  // The holder of the cluster key.
-  const std::unique_ptr<AuditLog> audit_;
-  FailureLimiter failures_;
+  const std::unique_ptr<net::AuditLog> audit_;
+  net::Authenticator authenticator_;
   UserConnections connections_;
 };
 

@@ -1,19 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <string>
-
-#include "remoting/rpc/request_kind.h"
+#include "remoting/access/change_description.h"
 
 namespace orbitmq::broker {
 
-// What an administrative request changes, for the audit log. Neither member contains a secret.
-struct ChangeDescription {
-  std::string resource;  // "Topic:orders Group:billing", "User:alice" or "Cluster".
-  std::string detail;
-};
-
-// A pure function that accepts any request, however malformed.
-ChangeDescription DescribeChange(const net::RequestKind& kind, const proto::CommandView& request);
+// Describes an administrative request for the audit log. A pure function that accepts any request, however
+// malformed.
+net::ChangeDescription DescribeChange(const net::RequestKind& kind, const proto::CommandView& request);
 
 }  // namespace orbitmq::broker

@@ -508,7 +508,7 @@ const OptionTable<BrokerOptions>& BrokerOptionTable() {
 
 std::vector<OptionBinding> BindBrokerOptions(BrokerOptions& options) {
   return {BrokerOptionTable().Bind(options), net::TlsServerOptionTable().Bind(options.tls),
-          AccessOptionTable().Bind(options.access), net::MetricsOptionTable().Bind(options.metrics),
+          net::AccessOptionTable().Bind(options.access), net::MetricsOptionTable().Bind(options.metrics),
           LimitOptionTable(LimitScope::kBroker).Bind(options.limits)};
 }
 

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/config/access_options.h"
 #include "common/base/snapshot_cell.h"
 #include "common/config/config.h"
 #include "common/limits/limit_table.h"
@@ -16,6 +15,7 @@
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "orbitmq/result.h"
+#include "remoting/access/access_options.h"
 #include "remoting/http/metrics_server.h"
 #include "remoting/rpc/server_options.h"
 #include "store/api/replicated_log.h"
@@ -56,7 +56,7 @@ struct BrokerOptions {
   net::TlsServerSettings tls;    // Has its own option table, TlsServerOptionTable.
   net::MetricsSettings metrics;  // Likewise, MetricsOptionTable.
   LimitOptions limits;           // Likewise, LimitOptionTable.
-  AccessOptions access;          // Likewise, AccessOptionTable.
+  net::AccessOptions access;     // Likewise, net::AccessOptionTable.
 
   // Replication. A slave's log is written only by the replication stream from its master.
   std::string ha_master_address;

@@ -33,13 +33,5 @@ inline constexpr size_t kUserBytesMax = 30'000;  // A user and their ACL, as JSO
 inline constexpr size_t kUserTableBytesMax = size_t{4} << 20;  // All users. They fit into one frame.
 // Client ids that one connection can bind to a user. A heartbeat with another id is rejected.
 inline constexpr size_t kClientIdsPerConnectionMax = 16;
-// Addresses whose failed authentications are remembered. A new address replaces another one.
-inline constexpr size_t kFailingAddressesMax = 4096;
-// The audit log drops and counts the events beyond these two limits, and truncates longer fields.
-inline constexpr int32_t kAuditedDenialsPerSecondMax = 100;
-inline constexpr size_t kAuditPendingBytesMax = size_t{8} << 20;
-inline constexpr size_t kAuditFieldBytesMax = 32 * 1024;
-// The audit log is rotated at this size. One previous file is kept.
-inline constexpr uint64_t kAuditFileBytesMax = uint64_t{256} << 20;
 
 }  // namespace orbitmq::limits

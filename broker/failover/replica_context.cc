@@ -18,7 +18,7 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
       rpc(net::RpcClient::New(deps.env,
                               {.backoff_max = kNameserverBackOffMax,
                                .tls = deps.tls,
-                               .sign = ServerSignerOf(deps.options.Get()->access)},
+                               .sign = net::ServerSignerOf(deps.options.Get()->access)},
                               deps.loop)),
       replicas({deps.env, deps.loop, deps.options, deps.identity, *rpc, deps.nameservers}),
       routes({deps.env, deps.loop, *rpc, deps.nameservers}),

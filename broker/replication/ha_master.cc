@@ -134,23 +134,8 @@ bool HaMaster::ShouldLog(const Session& session) {
   return session.has_requested || ++unidentified_line_count_ <= kLinesPerPeriod;
 }
 
-// A connected peer receives the whole log, and Apache's replication protocol has no place for a key.
-bool HaMaster::Admits(const Endpoint& peer) {
-  const auto options = deps_.options.Get();
-  const AccessOptions& access = options->access;
-  if (!access.authentication_enabled || access.trusted_servers.Contains(peer)) return true;
-  if (untrusted_log_throttle_.Allows(deps_.env.clock())) {
-    deps_.env.log().Warn(access.dry_run
-                             ? "would reject a replication connection: not in trustedServerAddresses"
-                             : "rejected a replication connection: not in trustedServerAddresses",
-                         {{"peer", peer.ToString()}});
-  }
-  return access.dry_run;
-}
-
 void HaMaster::Accept(std::unique_ptr<Connection> connection) {
   CHECK_ON(deps_.loop);
-  if (!Admits(connection->remote())) return;
   auto session = std::make_unique<Session>(*this, next_session_++, std::move(connection));
   session->last_heard = session->last_sent = session->rate_since = session->catch_up_target_time =
       deps_.env.clock().Monotonic();

@@ -47,7 +47,7 @@ class HaMaster final {
  public:
   struct Dependencies {
     Env& env;
-    Network& network;  // With TLS, where it is enforced.
+    Network& network;  // With TLS and access control, where they are enforced.
     Executor& loop;    // kIo.
     Executor& reader;  // May block: reads log data that is not in memory.
     store::MessageStore& store;
@@ -81,7 +81,6 @@ class HaMaster final {
  private:
   struct Session;
   bool ShouldLog(const Session& session);
-  bool Admits(const Endpoint& peer);
   void Accept(std::unique_ptr<Connection> connection);
   size_t OnInput(Session& session, std::string_view input);
   // Returns false if the slave is rejected.
@@ -134,7 +133,6 @@ class HaMaster final {
   Dependencies deps_;
   const bool controller_mode_;      // enableControllerMode.
   std::optional<LeaderTerm> term_;  // Set while an elected master serves slaves.
-  LogThrottle untrusted_log_throttle_;
   LogThrottle unidentified_log_period_;
   int64_t unidentified_line_count_ = 0;
   std::unique_ptr<Listener> listener_;

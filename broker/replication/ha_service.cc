@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/access/member_network.h"
 
 namespace orbitmq::broker {
 
@@ -28,7 +29,8 @@ Result<net::TlsPolicy> ReplicationTls(const BrokerOptions& options) {
 
 HaService::HaService(Dependencies deps)
     : deps_(std::move(deps)),
-      network_(net::NewTlsNetwork(deps_.env.network(), std::move(deps_.tls))),
+      tls_network_(net::NewTlsNetwork(deps_.env.network(), std::move(deps_.tls))),
+      network_(net::NewMemberNetwork(deps_.env, *tls_network_, deps_.options.Get()->access)),
       loop_(deps_.env.NewExecutor({"bk-ha", ExecutorKind::kIo})),
       reader_(deps_.env.NewExecutor({"bk-ha-read", ExecutorKind::kMayBlock})),
       master_(std::make_unique<HaMaster>(

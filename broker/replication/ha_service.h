@@ -103,6 +103,7 @@ class HaService final {
   void StartReplication();
 
   Dependencies deps_;
+  std::unique_ptr<Network> tls_network_;
   std::unique_ptr<Network> network_;
   std::unique_ptr<Executor> loop_;
   std::unique_ptr<Executor> reader_;

@@ -48,6 +48,8 @@ class Connection {
   virtual void CloseAfterFlush() = 0;
   virtual const Endpoint& local() const = 0;
   virtual const Endpoint& remote() const = 0;
+  // The common name in the peer's verified TLS certificate. Empty if there is none, or before the handshake.
+  virtual std::string certificate_name() const { return {}; }
   virtual Executor& executor() const = 0;
 };
 

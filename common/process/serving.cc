@@ -20,10 +20,20 @@ constexpr rlim_t kDescriptorsMin = 256;
 constexpr std::string_view kHowToRaise =
     "raise the hard limit (ulimit -Hn, systemd LimitNOFILE, or --ulimit nofile for containers)";
 
+bool IsSecretOption(std::span<const OptionBinding> tables, std::string_view key) {
+  for (const OptionBinding& table : tables) {
+    for (const OptionSpec& spec : table.rows->options) {
+      if (spec.secret && spec.name == key) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std::string& path,
-                                                   std::string_view settings) {
+                                                   std::string_view settings,
+                                                   std::span<const OptionBinding> tables) {
   std::vector<ConfigEntry> entries;
   if (!path.empty()) {
     auto text = ReadWholeFile(files, path, limits::kConfigFileBytesMax);
@@ -38,6 +48,11 @@ Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std:
     if (setting.empty()) continue;
     auto entry = ParseSetting(setting, "--set");
     if (!entry.ok()) return entry.status();
+    if (IsSecretOption(tables, entry->key)) {
+      return Status(StatusCode::kInvalidArgument,
+                    StrCat("--set ", entry->key,
+                           ": the process list would show this secret; put it into the configuration file"));
+    }
     entries.push_back(*std::move(entry));
   }
   return entries;
@@ -45,7 +60,7 @@ Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std:
 
 Status ReadOptions(FileSystem& files, const OptionSources& sources, std::span<const OptionBinding> tables,
                    Logger& log) {
-  const auto entries = ReadConfigEntries(files, sources.path, sources.settings);
+  const auto entries = ReadConfigEntries(files, sources.path, sources.settings, tables);
   if (!entries.ok()) return entries.status();
   const ConfigReport report =
       ApplyConfig(tables, *entries, sources.strict ? ApplyMode::kStrictStart : ApplyMode::kStart);

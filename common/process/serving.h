@@ -23,8 +23,10 @@ namespace orbitmq::process {
 
 // Reads the entries of a configuration file (empty path = none), followed by comma-separated "key=value"
 // settings, which override the file. Errors are kInvalidArgument and name the file and line, or the setting.
+// A setting must not be one of the secrets in `tables`, because the process list shows the command line.
 Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std::string& path,
-                                                   std::string_view settings);
+                                                   std::string_view settings,
+                                                   std::span<const OptionBinding> tables);
 
 // The inputs of ReadOptions, which applies the configuration entries to the option `tables` and logs any
 // warnings and notes.

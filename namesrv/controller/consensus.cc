@@ -181,6 +181,11 @@ void Consensus::OnProbeResponse(const std::string& name, const Result<Hello>& he
     peer.conflict = StrCat("the server at ", peer.endpoint.ToString(),
                            " is not an OrbitMQ controller; check the port of ", name);
   }
+  if (hello.status().wire_code() == proto::ResponseCode::kNoPermission) {
+    peer.conflict = StrCat("the controller at ", peer.endpoint.ToString(),
+                           " denies this controller access; both need the same clusterKeyFile and "
+                           "innerClientAuthenticationCredentials");
+  }
   if (hello.ok() && peer.conflict.empty()) peer.last_hello = *hello;
   FinishFirstProbeRound();
   BootstrapIfFirst();

@@ -9,6 +9,7 @@
 #include "namesrv/controller/supervisor.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
+#include "remoting/transport/certificate_reloader.h"
 #include "remoting/transport/port_check.h"
 
 namespace orbitmq::controller {
@@ -42,12 +43,15 @@ class ControllerProcess final : public Controller {
         rpc_(net::RpcClient::New(env,
                                  {.connect_timeout = kPeerConnectTimeout,
                                   .backoff_max = kReconnectPauseMax,
-                                  .tls = std::move(outgoing)},
+                                  .tls = outgoing,
+                                  .sign = net::ServerSignerOf(host_.access)},
                                  *io_)),
         records_(env.log()),
         supervisor_({env, *rpc_, options_, records_, consensus_}),
         consensus_({env, *executor_, *rpc_, options.group, options.self_id, peers,
-                    DirectoryOf(options, host_), records_, [this] { Work(); }}) {}
+                    DirectoryOf(options, host_), records_, [this] { Work(); }}) {
+    certificates_.Watch(std::move(outgoing));
+  }
 
   ~ControllerProcess() override {
     metrics_server_.reset();
@@ -61,22 +65,34 @@ class ControllerProcess final : public Controller {
     auto tls = net::NewServerTlsContext(host_.tls);
     if (!tls.ok()) return tls.status();
     if (Status s = consensus_.Open(); !s.ok()) return s;
+    certificates_.Watch(*tls);
+    if (host_.shared_access == nullptr) {
+      auto opened =
+          net::ClusterAccess::Open(env_, *executor_, host_.access, DirectoryOf(*options_.Get(), host_));
+      if (!opened.ok()) return opened.status();
+      own_access_ = *std::move(opened);
+    }
+    net::ClusterAccess* access = own_access_ != nullptr ? own_access_.get() : host_.shared_access;
     server_ = net::RpcServer::New(env_,
                                   {.listen = {local_},
                                    .tls_mode = host_.tls.mode,
                                    .tls = *std::move(tls),
                                    .limits = limits_,
-                                   .name = "controller"},
+                                   .name = "controller",
+                                   .check = access != nullptr ? access->AsRequestCheck() : nullptr},
                                   {io_.get()});
     AddHandlers();
-    auto metrics = net::StartMetricsServer(
-        env_, host_.metrics, {.host = host_.bind_address, .io = io_.get(), .worker = executor_.get()},
-        [this] {
-          Exposition scrape;
-          supervisor_.AddMetrics(scrape);
-          limits_->AddMetrics(scrape, {});
-          return scrape.Take();
-        });
+    auto metrics = net::StartMetricsServer(env_, host_.metrics,
+                                           {.host = host_.bind_address,
+                                            .io = io_.get(),
+                                            .worker = executor_.get(),
+                                            .clients = host_.access.metrics_clients},
+                                           [this] {
+                                             Exposition scrape;
+                                             supervisor_.AddMetrics(scrape);
+                                             limits_->AddMetrics(scrape, {});
+                                             return scrape.Take();
+                                           });
     if (!metrics.ok()) return metrics.status();
     metrics_server_ = *std::move(metrics);
     executor_->Post([this] {
@@ -104,27 +120,33 @@ class ControllerProcess final : public Controller {
     // Raft messages and heartbeats are urgent: if they waited behind queries, the controller would lose its
     // leadership or declare brokers dead.
     constexpr auto kUrgent = net::Scheduling::kUrgent;
-    const auto add = [this](int32_t code, net::Action action, auto& part, auto method,
+    const auto from_server = [](int32_t code, net::Action action) {
+      return net::RequestKind{code, action, {}, net::Scope::kServer};
+    };
+    const auto add = [this](const net::RequestKind& kind, auto& part, auto method,
                             net::Scheduling scheduling = net::Scheduling::kFair) {
       server_->Handle(
-          {code, action}, executor_.get(),
+          kind, executor_.get(),
           [&part, method](net::ServerRequest request) { (part.*method)(std::move(request)); }, scheduling);
     };
-    add(RequestCode::kBrokerHeartbeat, kUpdate, supervisor_, &Supervisor::Heartbeat, kUrgent);
-    add(RequestCode::kControllerAlterSyncStateSet, kUpdate, supervisor_, &Supervisor::AlterSet);
-    add(RequestCode::kControllerElectMaster, kUpdate, supervisor_, &Supervisor::ElectMaster);
-    add(RequestCode::kControllerRegisterBroker, kUpdate, supervisor_, &Supervisor::RegisterBroker);
-    add(RequestCode::kControllerGetReplicaInfo, kGet, supervisor_, &Supervisor::ReplicaInfo);
-    add(RequestCode::kControllerGetMetadataInfo, kGet, *this, &ControllerProcess::Describe);
-    add(RequestCode::kControllerGetSyncStateData, kGet, supervisor_, &Supervisor::SyncStateData);
-    add(RequestCode::kUpdateControllerConfig, kUpdate, *this, &ControllerProcess::UpdateOptions);
-    add(RequestCode::kGetControllerConfig, kGet, *this, &ControllerProcess::GetOptions);
-    add(RequestCode::kCleanBrokerData, kDelete, supervisor_, &Supervisor::CleanBrokers);
-    add(RequestCode::kControllerGetNextBrokerId, kGet, supervisor_, &Supervisor::NextId);
-    add(RequestCode::kControllerApplyBrokerId, kUpdate, supervisor_, &Supervisor::ApplyId);
-    add(RequestCode::kControllerHello, kGet, *this, &ControllerProcess::HandleHello, kUrgent);
-    add(RequestCode::kControllerRaft, kUpdate, *this, &ControllerProcess::HandleRaftMessage, kUrgent);
-    add(RequestCode::kGetLimits, kGet, *this, &ControllerProcess::GetLimits);
+    add(from_server(RequestCode::kBrokerHeartbeat, kUpdate), supervisor_, &Supervisor::Heartbeat, kUrgent);
+    add(from_server(RequestCode::kControllerAlterSyncStateSet, kUpdate), supervisor_, &Supervisor::AlterSet);
+    add({RequestCode::kControllerElectMaster, kUpdate}, supervisor_, &Supervisor::ElectMaster);
+    add(from_server(RequestCode::kControllerRegisterBroker, kUpdate), supervisor_,
+        &Supervisor::RegisterBroker);
+    add({RequestCode::kControllerGetReplicaInfo, kGet}, supervisor_, &Supervisor::ReplicaInfo);
+    add({RequestCode::kControllerGetMetadataInfo, kGet, {}, net::Scope::kPublic}, *this,
+        &ControllerProcess::Describe);
+    add({RequestCode::kControllerGetSyncStateData, kGet}, supervisor_, &Supervisor::SyncStateData);
+    add({RequestCode::kUpdateControllerConfig, kUpdate}, *this, &ControllerProcess::UpdateOptions);
+    add({RequestCode::kGetControllerConfig, kGet}, *this, &ControllerProcess::GetOptions);
+    add({RequestCode::kCleanBrokerData, kDelete}, supervisor_, &Supervisor::CleanBrokers);
+    add({RequestCode::kControllerGetNextBrokerId, kGet}, supervisor_, &Supervisor::NextId);
+    add(from_server(RequestCode::kControllerApplyBrokerId, kUpdate), supervisor_, &Supervisor::ApplyId);
+    add({RequestCode::kControllerHello, kGet}, *this, &ControllerProcess::HandleHello, kUrgent);
+    add(from_server(RequestCode::kControllerRaft, kUpdate), *this, &ControllerProcess::HandleRaftMessage,
+        kUrgent);
+    add({RequestCode::kGetLimits, kGet}, *this, &ControllerProcess::GetLimits);
     server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
       executor_->Post([this, connection = peer->id()] { supervisor_.PeerClosed(connection); });
     });
@@ -153,7 +175,9 @@ class ControllerProcess final : public Controller {
 
   void GetOptions(net::ServerRequest request) {
     ControllerOptions options = *options_.Get();
-    ReplyBody(request, RenderProperties({ControllerOptionTable().Bind(options)}));
+    ReplyBody(request, RenderProperties({ControllerOptionTable().Bind(options)}) +
+                           net::RenderAccessMode(host_.access) +
+                           StrCat("bindAddress=", host_.bind_address, "\n"));
   }
 
   void UpdateOptions(net::ServerRequest request) {
@@ -192,6 +216,9 @@ class ControllerProcess final : public Controller {
   const std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<Executor> io_;
   std::unique_ptr<Executor> executor_;
+  net::CertificateReloader certificates_{env_, *executor_};
+  std::unique_ptr<net::ClusterAccess>
+      own_access_;  // Null in a NameServer, or if nothing is checked or audited.
   std::unique_ptr<net::RpcClient> rpc_;
   GroupRecords records_;
   Supervisor supervisor_;  // Outlives the consensus, which holds its completions.
@@ -220,6 +247,7 @@ Result<std::unique_ptr<Controller>> Controller::Start(Env& env, ControllerOption
                                                       ControllerHost host) {
   const auto peers = PeersOf(options);
   if (!peers.ok()) return peers.status();
+  if (Status s = net::ResolveAccessOptions(env.files(), host.tls, host.access); !s.ok()) return s;
   auto outgoing = net::NewOutgoingTlsContext(host.tls);
   if (!outgoing.ok()) return outgoing.status();
   auto process =

@@ -7,6 +7,7 @@
 #include "common/env/env.h"
 #include "common/limits/limit_table.h"
 #include "namesrv/controller/controller_options.h"
+#include "remoting/access/cluster_access.h"
 #include "remoting/http/metrics_server.h"
 #include "remoting/rpc/server_options.h"
 
@@ -20,6 +21,9 @@ struct ControllerHost {
   net::TlsServerSettings tls;
   net::MetricsSettings metrics = net::MetricsSettings::OnPort(5559);
   LimitOptions limits{};
+  net::AccessOptions access{};
+  // A NameServer's, so that the process has one audit log. It must outlive the controller.
+  net::ClusterAccess* shared_access = nullptr;
 };
 // The mqcontroller options for bind_address and home.
 const OptionTable<ControllerHost>& ControllerHostTable();

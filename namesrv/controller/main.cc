@@ -32,10 +32,10 @@ Status Serve(process::FileLogger& log) {
   ControllerHost host;
   if (const char* home = std::getenv("ROCKETMQ_HOME")) host.home = home;
   host.config_file = FLAGS_c;
-  const OptionBinding tables[] = {ControllerOptionTable().Bind(options), ControllerHostTable().Bind(host),
-                                  net::TlsServerOptionTable().Bind(host.tls),
-                                  net::MetricsOptionTable().Bind(host.metrics),
-                                  LimitOptionTable(LimitScope::kServer).Bind(host.limits)};
+  const OptionBinding tables[] = {
+      ControllerOptionTable().Bind(options),        ControllerHostTable().Bind(host),
+      net::TlsServerOptionTable().Bind(host.tls),   net::AccessOptionTable().Bind(host.access),
+      net::MetricsOptionTable().Bind(host.metrics), LimitOptionTable(LimitScope::kServer).Bind(host.limits)};
   const Status read = process::ReadOptions(env->files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, tables, log);
   if (!read.ok()) return read;
   if (FLAGS_p) {
@@ -43,6 +43,7 @@ Status Serve(process::FileLogger& log) {
     return {};
   }
   if (Status raised = process::RaiseDescriptorLimit(log); !raised.ok()) return raised;
+  net::WarnIfOpenToNetwork(log, host.access, host.bind_address);
   const auto controller = Controller::Start(*env, std::move(options), std::move(host));
   if (!controller.ok()) return controller.status();
   if (Status agreed = (*controller)->AwaitPeers(); !agreed.ok()) return agreed;

@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <memory>
 
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <openssl/sha.h>
 
 #include "common/base/check.h"
@@ -67,6 +69,7 @@ Result<ClusterKey> ClusterKey::Load(FileSystem& files, const std::string& path) 
 
 ClusterKey::ClusterKey(std::string_view text)
     : signing_key_(DeriveKey("signing", text).substr(0, 32)),
+      proof_key_(DeriveKey("replication", text)),
       encryption_key_(DeriveKey("encryption", text)) {}
 
 void ClusterKey::Sign(proto::Command& request) const {
@@ -75,6 +78,18 @@ void ClusterKey::Sign(proto::Command& request) const {
 
 bool ClusterKey::HasSigned(const proto::CommandView& request) const {
   return HasValidSignature(request, StrCat(signing_key_, request.code));
+}
+
+std::string ClusterKey::Prove(std::string_view nonce) const {
+  std::string proof(kProofBytes, '\0');
+  ORBITMQ_CHECK(HMAC(EVP_sha256(), proof_key_.data(), static_cast<int>(proof_key_.size()), InputBytes(nonce),
+                     nonce.size(), OutputBytes(proof), nullptr) != nullptr,
+                "HMAC-SHA256 failed");
+  return proof;
+}
+
+bool ClusterKey::HasProven(std::string_view nonce, std::string_view proof) const {
+  return proof.size() == kProofBytes && CRYPTO_memcmp(Prove(nonce).data(), proof.data(), kProofBytes) == 0;
 }
 
 std::string ClusterKey::Encrypt(std::string_view plaintext) const {

@@ -28,6 +28,11 @@ class ClusterKey final {
   void Sign(proto::Command& request) const;
   bool HasSigned(const proto::CommandView& request) const;
 
+  // The response to a challenge, and its verification in constant time.
+  static constexpr size_t kProofBytes = 32;
+  std::string Prove(std::string_view nonce) const;
+  bool HasProven(std::string_view nonce, std::string_view proof) const;
+
   // Encrypts and authenticates. Equal inputs give equal outputs.
   std::string Encrypt(std::string_view plaintext) const;
   // kPermissionDenied if `ciphertext` was encrypted with another key or has been modified.
@@ -35,6 +40,7 @@ class ClusterKey final {
 
  private:
   std::string signing_key_;
+  std::string proof_key_;
   std::string encryption_key_;
 };
 

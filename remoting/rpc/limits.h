@@ -13,6 +13,8 @@ namespace orbitmq::limits {
 inline constexpr int32_t kPeerTimeoutMs = 2000;
 // Above this, the server pauses reading from the connection.
 inline constexpr size_t kConnectionBytesInFlightMax = size_t{32} << 20;
+// The same before the connection has authenticated. A larger request is admitted if it is the only one.
+inline constexpr size_t kUnauthenticatedBytesInFlightMax = size_t{64} << 10;
 // Small requests are charged so that a connection has at most this many in progress. One connection can then
 // fill only a fraction of the queues that are limited by count.
 inline constexpr size_t kConnectionRequestsInFlightMax = 8192;

@@ -27,6 +27,7 @@ enum class Scope : uint8_t {
   kNamedSubjectsOnly,
   kServer,     // A right on the cluster. Servers send it to each other, so it is not audited as a change.
   kSuperUser,  // No right is enough.
+  kPublic,     // Needs no credentials. Only for route queries and health probes.
 };
 
 // The topics and consumer groups that a request targets. If both are empty, it targets the cluster.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/memory_budget.h"
@@ -34,6 +35,8 @@ class Peer {
   // The address of remote() in record format; all zeros if remote() has no IP address.
   virtual const HostAddress& remote_host() const = 0;
   virtual const Endpoint& local() const = 0;
+  // The common name in the peer's verified TLS certificate, or empty.
+  virtual std::string_view certificate_name() const { return {}; }
   virtual bool closed() const = 0;
   // Sends a request to the peer. `done` runs on the connection's io executor with the peer's response,
   // kTimeout, or kUnavailable when the connection is closed.
@@ -131,7 +134,9 @@ struct RpcServerOptions {
   Duration peer_timeout = std::chrono::milliseconds(limits::kPeerTimeoutMs);
   std::string name = {};  // For logs: "broker", "namesrv".
   // Called on the connection's I/O executor before each request's handler, so it must not block. Calls may be
-  // concurrent. If null, every request is allowed.
+  // concurrent. If null, every request is allowed. Until it has allowed a request that is not Scope::kPublic,
+  // a connection is unauthenticated: it has a small in-flight limit, and its incomplete requests count
+  // against a separate budget.
   RequestCheck check = {};
 };
 

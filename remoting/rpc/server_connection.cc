@@ -49,6 +49,7 @@ ServerConnection::ServerConnection(std::shared_ptr<ServerCore> core, ServerShard
       local_(connection_->local()),
       remote_host_(HostOf(remote_)),
       address_(remote_.ToString()),
+      authenticated_(!core_->options.check),
       first_byte_received_(origin == Origin::kInProcess),
       backlog_(core_->env.clock(), shard.unsent_output_budget) {
   const MutexLock lock(core_->mutex);
@@ -96,6 +97,7 @@ size_t ServerConnection::OnInput(std::string_view input) {
     if (first == SniffResult::kRedirected) return 0;
     if (first == SniffResult::kRejected) return input.size();
   }
+  if (std::exchange(certificate_pending_, false)) certificate_name_ = connection_->certificate_name();
   const WakeBatch wakes;  // Batch the wake-ups for requests that arrived together.
   const size_t consumed = ReadFrames(input);
   return closed() ? input.size() : consumed;
@@ -110,6 +112,7 @@ ServerConnection::SniffResult ServerConnection::SniffFirstByte(char first) {
       return SniffResult::kRejected;
     }
     connection_ = WrapServerTls(options.tls, std::move(connection_));
+    certificate_pending_ = true;
     connection_->Start(this);
     return SniffResult::kRedirected;
   }
@@ -171,7 +174,7 @@ bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& units) {
   const size_t used = in_flight_bytes_.load(std::memory_order_relaxed) + pending;
   const bool exceeds_share = ExceedsFairShare(frame_bytes);
   if (exceeds_share) (*core_->limits)[Limit::kRequestMemory].CountRejection();
-  if ((used > 0 && used + frame_bytes > core_->options.connection_bytes_max) || exceeds_share ||
+  if ((used > 0 && used + frame_bytes > bytes_in_flight_max()) || exceeds_share ||
       backlog_.MustWaitForOutputToDrain(pending)) {
     next_frame_bytes_ = frame_bytes;
     PauseForConnectionLimit();
@@ -190,16 +193,16 @@ bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& units) {
 
 void ServerConnection::OnPartialFrame(std::string_view partial) {
   partial_bytes_.store(partial.size(), std::memory_order_relaxed);
-  if (!shard_.partial_frames.Update(*this, partial_frame_, partial)) {
+  if (!partial_frames().Update(*this, partial_frame_, partial)) {
     paused_ = true;
     connection_->PauseReading();
   }
-  if (shard_.partial_frames.contended()) shard_.ScheduleBacklogCheck(core_);
+  if (partial_frames().contended()) shard_.ScheduleBacklogCheck(core_);
 }
 
 void ServerConnection::ReleasePartialFrame(PartialFrames::Outcome outcome) {
   partial_bytes_.store(0, std::memory_order_relaxed);
-  shard_.partial_frames.Remove(partial_frame_, outcome);
+  partial_frames().Remove(partial_frame_, outcome);
 }
 
 void ServerConnection::TrackUnsentOutput() {
@@ -240,7 +243,7 @@ void ServerConnection::MaybeResume() {
   if (closed() || !over_connection_limit_.load()) return;
   const size_t pending = connection_->PendingBytes();
   const size_t used = in_flight_bytes_.load() + pending;
-  if ((used > 0 && used > core_->options.connection_bytes_max / 2) || ExceedsFairShare(next_frame_bytes_) ||
+  if ((used > 0 && used > bytes_in_flight_max() / 2) || ExceedsFairShare(next_frame_bytes_) ||
       backlog_.MustWaitForOutputToDrain(pending))
     return;
   over_connection_limit_.store(false);
@@ -293,6 +296,7 @@ void ServerConnection::OnRequest(proto::CommandView view, size_t frame_bytes, Me
     auto rejection = core_->options.check(handler.kind, admitted, principal_);
     if (rejection) return admitted.Reply(*std::move(rejection));
     state.principal = principal_;
+    if (handler.kind.scope != Scope::kPublic) authenticated_ = true;
   }
   if (handler.executor == nullptr) return handler.handle(std::move(admitted));
   SharedLimit::Reservation slot;

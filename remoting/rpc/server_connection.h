@@ -38,6 +38,7 @@ class ServerConnection final : public Peer,
   const std::string& address() const override { return address_; }
   const HostAddress& remote_host() const override { return remote_host_; }
   const Endpoint& local() const override { return local_; }
+  std::string_view certificate_name() const override { return certificate_name_; }
   bool closed() const override { return closed_.load(std::memory_order_acquire); }
   void Call(proto::Command request, Duration timeout, Completion<proto::Command> done) override;
   void Oneway(proto::Command request) override;
@@ -79,6 +80,12 @@ class ServerConnection final : public Peer,
   size_t ReadFrames(std::string_view input);
   bool Admit(size_t frame_bytes, MemoryBudget::Units& units);
   bool ExceedsFairShare(size_t frame_bytes) const;
+  size_t bytes_in_flight_max() const {
+    return authenticated_ ? core_->options.connection_bytes_max : limits::kUnauthenticatedBytesInFlightMax;
+  }
+  PartialFrames& partial_frames() const {
+    return authenticated_ ? shard_.partial_frames : shard_.unauthenticated_frames;
+  }
   void OnPartialFrame(std::string_view partial);
   void ReleasePartialFrame(PartialFrames::Outcome outcome);
   void TrackUnsentOutput();
@@ -100,6 +107,9 @@ class ServerConnection final : public Peer,
   const Endpoint local_;
   const HostAddress remote_host_;
   const std::string address_;
+  std::string certificate_name_;  // Set before the first request.
+  bool certificate_pending_ = false;
+  bool authenticated_;      // Changes only between frames.
   PrincipalRef principal_;  // Of the last request.
   SharedLimit::Reservation connection_slot_;
   std::atomic<bool> closed_{false};

@@ -64,7 +64,8 @@ ServerShard::ServerShard(ServerCore& core, Executor& executor)
     : io(executor),
       deadlines(core.env, executor, &ServerConnection::OnCallExpired),
       unsent_output_budget(core.CapacityOf(Limit::kPeerBacklog)),
-      partial_frames(core.env.clock(), core.CapacityOf(Limit::kPeerBacklog), core.options.peer_timeout) {}
+      partial_frames(core.env.clock(), core.CapacityOf(Limit::kPeerBacklog), core.options.peer_timeout),
+      unauthenticated_frames(core.env.clock(), limits::kFrameBytesMax, core.options.peer_timeout) {}
 
 void ServerShard::ResumeAfterMemoryAvailable() {
   for (const auto& weak : std::exchange(waiting_for_memory, {})) {
@@ -80,7 +81,7 @@ void ServerShard::ScheduleBacklogCheck(const std::shared_ptr<ServerCore>& core) 
         if (alive == nullptr || closing) return;
         backlog_check_scheduled = false;
         CheckBacklogs(*alive);
-        if (partial_frames.contended() ||
+        if (partial_frames.contended() || unauthenticated_frames.contended() ||
             unsent_output_budget.bytes_in_use() > unsent_output_budget.bytes_max())
           ScheduleBacklogCheck(alive);
       });
@@ -95,6 +96,7 @@ void ServerShard::CheckBacklogs(ServerCore& core) {
     for (const auto& [id, connection] : connections) connection->MaybeResume();
   }
   partial_frames.Check();
+  unauthenticated_frames.Check();
 }
 
 void ServerShard::DropSlowReaders(ServerCore& core) {

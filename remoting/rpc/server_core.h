@@ -37,6 +37,8 @@ struct ServerShard final {
   std::map<uint64_t, std::shared_ptr<ServerConnection>> connections;
   MemoryBudget unsent_output_budget;  // Replies that peers have not read.
   PartialFrames partial_frames;
+  // Separate, so that unauthenticated peers cannot delay the others. It has room for one maximum-size frame.
+  PartialFrames unauthenticated_frames;
   // Connections that are waiting for the server-wide budget.
   std::vector<std::weak_ptr<ServerConnection>> waiting_for_memory;
   bool backlog_check_scheduled = false;

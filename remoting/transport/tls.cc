@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/transport/tls.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <deque>
 #include <optional>
@@ -13,7 +15,9 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include "common/base/mutex.h"
 #include "common/base/reason.h"
+#include "common/base/strings.h"
 #include "common/env/lifetime.h"
 
 namespace orbitmq::net {
@@ -49,18 +53,6 @@ Status BadFile(const std::string& what, const std::string& path) {
           "TLS: cannot use the " + what + " in " + path + ": " + OpenSslReason()};
 }
 
-class OpenSslContext final : public TlsContext {
- public:
-  OpenSslContext(SslContextPtr context, bool verify_host)
-      : context_(std::move(context)), verify_host_(verify_host) {}
-  SslPtr NewSession() const { return SslPtr(SSL_new(context_.get())); }
-  bool verify_host() const { return verify_host_; }
-
- private:
-  const SslContextPtr context_;
-  const bool verify_host_;
-};
-
 int Password(char* buffer, int size, int, void* password) {
   // Without this callback, OpenSSL would prompt for the password on the terminal.
   const auto& text = *static_cast<const std::string*>(password);
@@ -79,7 +71,8 @@ Status LoadIdentity(SSL_CTX* context, const TlsOptions& options) {
   Status status;
   if (SSL_CTX_use_certificate_chain_file(context, options.certificate_path.c_str()) != 1) {
     status = BadFile("certificate", options.certificate_path);
-  } else if (SSL_CTX_use_PrivateKey_file(context, options.private_key_path.c_str(), SSL_FILETYPE_PEM) != 1) {
+  } else if (SSL_CTX_use_PrivateKey_file(context, options.private_key_path.c_str(), SSL_FILETYPE_PEM) != 1 ||
+             SSL_CTX_check_private_key(context) != 1) {
     status = BadFile("private key", options.private_key_path);
   }
   // The options may be destroyed after this call, so the context must not keep a pointer to them.
@@ -133,42 +126,105 @@ Result<SslContextPtr> NewContext(const SSL_METHOD* method) {
   return context;
 }
 
-}  // namespace
-
-Result<std::shared_ptr<TlsContext>> TlsContext::NewServer(const TlsOptions& options) {
+Result<SslContextPtr> LoadServerContext(const TlsOptions& options) {
   ERR_clear_error();
-  auto created = NewContext(TLS_server_method());
-  if (!created.ok()) return created.status();
-  SslContextPtr context = *std::move(created);
-  Status status = LoadIdentity(context.get(), options);
+  auto context = NewContext(TLS_server_method());
+  if (!context.ok()) return context;
+  Status status = LoadIdentity(context->get(), options);
   if (status.ok() && options.certificate_path.empty()) {
     if (!options.test_mode_self_signed)
       return Status(StatusCode::kInvalidArgument,
                     "TLS: a server needs a certificate and a private key file (or the test mode)");
-    status = MakeSelfSigned(context.get());
+    status = MakeSelfSigned(context->get());
   }
   if (status.ok() && options.verify_peer && !options.trusted_ca_path.empty()) {
-    status = LoadTrust(context.get(), options);
-    SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+    status = LoadTrust(context->get(), options);
+    SSL_CTX_set_verify(context->get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
     const std::string session = "orbitmq";
-    SSL_CTX_set_session_id_context(context.get(), reinterpret_cast<const unsigned char*>(session.data()),
+    SSL_CTX_set_session_id_context(context->get(), reinterpret_cast<const unsigned char*>(session.data()),
                                    static_cast<unsigned>(session.size()));
   }
   if (!status.ok()) return status;
-  return std::shared_ptr<TlsContext>(std::make_shared<OpenSslContext>(std::move(context), false));
+  return context;
+}
+
+Result<SslContextPtr> LoadClientContext(const TlsOptions& options) {
+  ERR_clear_error();
+  auto context = NewContext(TLS_client_method());
+  if (!context.ok()) return context;
+  Status status = LoadIdentity(context->get(), options);
+  if (status.ok() && options.verify_peer) status = LoadTrust(context->get(), options);
+  if (!status.ok()) return status;
+  SSL_CTX_set_verify(context->get(), options.verify_peer ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
+  return context;
+}
+
+// A text that changes whenever one of the files is written or replaced. Empty if there are no files.
+std::string FileVersions(const TlsOptions& options) {
+  std::string versions;
+  for (const std::string* path :
+       {&options.certificate_path, &options.private_key_path, &options.trusted_ca_path}) {
+    if (path->empty()) continue;
+    struct stat file {};
+    (void)stat(path->c_str(), &file);  // A missing file has version zero.
+    StrAppend(versions, file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, ".", file.st_ctim.tv_nsec,
+              ";");
+  }
+  return versions;
+}
+
+class OpenSslContext final : public TlsContext {
+ public:
+  using Loader = Result<SslContextPtr> (*)(const TlsOptions&);
+  static Result<std::shared_ptr<TlsContext>> New(Loader load, const TlsOptions& options) {
+    auto context = std::make_shared<OpenSslContext>(load, options);
+    if (Status loaded = context->Load(); !loaded.ok()) return loaded;
+    return std::shared_ptr<TlsContext>(std::move(context));
+  }
+  OpenSslContext(Loader load, const TlsOptions& options)
+      : load_(load), options_(options), versions_(FileVersions(options)) {}
+
+  bool has_files() const override {
+    return !options_.certificate_path.empty() || !options_.trusted_ca_path.empty();
+  }
+  Result<bool> ReloadIfChanged() override {
+    std::string versions = FileVersions(options_);
+    if (versions == versions_) return false;
+    versions_ = std::move(versions);
+    if (Status loaded = Load(); !loaded.ok()) return loaded;
+    return true;
+  }
+  // A session holds a reference to its SSL_CTX, so it outlives a reload.
+  SslPtr NewSession() const {
+    const MutexLock lock(mutex_);
+    return SslPtr(SSL_new(context_.get()));
+  }
+  bool verify_host() const { return options_.verify_peer; }
+
+ private:
+  Status Load() {
+    auto loaded = load_(options_);
+    if (!loaded.ok()) return loaded.status();
+    const MutexLock lock(mutex_);
+    context_.swap(*loaded);
+    return {};
+  }
+
+  const Loader load_;
+  const TlsOptions options_;
+  std::string versions_;
+  mutable Mutex mutex_;
+  SslContextPtr context_ ORBITMQ_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+Result<std::shared_ptr<TlsContext>> TlsContext::NewServer(const TlsOptions& options) {
+  return OpenSslContext::New(&LoadServerContext, options);
 }
 
 Result<std::shared_ptr<TlsContext>> TlsContext::NewClient(const TlsOptions& options) {
-  ERR_clear_error();
-  auto created = NewContext(TLS_client_method());
-  if (!created.ok()) return created.status();
-  SslContextPtr context = *std::move(created);
-  Status status = LoadIdentity(context.get(), options);
-  if (status.ok() && options.verify_peer) status = LoadTrust(context.get(), options);
-  if (!status.ok()) return status;
-  SSL_CTX_set_verify(context.get(), options.verify_peer ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
-  return std::shared_ptr<TlsContext>(
-      std::make_shared<OpenSslContext>(std::move(context), options.verify_peer));
+  return OpenSslContext::New(&LoadClientContext, options);
 }
 
 namespace {
@@ -250,6 +306,7 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   }
   const Endpoint& local() const override { return raw_->local(); }
   const Endpoint& remote() const override { return raw_->remote(); }
+  std::string certificate_name() const override;
   Executor& executor() const override { return raw_->executor(); }
 
   size_t OnInput(std::string_view input) override;
@@ -304,6 +361,21 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   mutable uint64_t plaintext_sent_ = 0;  // Plaintext bytes whose ciphertext was at least partly sent.
   Lifetime lifetime_;
 };
+
+std::string TlsConnection::certificate_name() const {
+  const X509* certificate = established_ ? SSL_get0_peer_certificate(ssl_.get()) : nullptr;
+  if (certificate == nullptr || SSL_get_verify_result(ssl_.get()) != X509_V_OK) return {};
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  // With several common names, the issuer may have checked another one.
+  if (index < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, index) >= 0) return {};
+  unsigned char* utf8 = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
+  if (size < 0) return {};
+  std::string name(reinterpret_cast<const char*>(utf8), static_cast<size_t>(size));
+  OPENSSL_free(utf8);
+  return name;
+}
 
 // Never overestimates, so callers must assume that all other bytes may have been sent.
 size_t TlsConnection::PendingBytes() const {

@@ -21,13 +21,18 @@ struct TlsOptions {
   bool test_mode_self_signed = false;
 };
 
-// An immutable OpenSSL context, shared by connections. Threads: any.
+// An OpenSSL context, shared by connections. Threads: any.
 class TlsContext {
  public:
   // Both fail with kInvalidArgument or kIoError, naming the file and OpenSSL's reason.
   static Result<std::shared_ptr<TlsContext>> NewServer(const TlsOptions& options);
   static Result<std::shared_ptr<TlsContext>> NewClient(const TlsOptions& options);
   virtual ~TlsContext() = default;
+
+  virtual bool has_files() const = 0;
+  // Reads the files again if one has changed since the previous attempt, and returns whether it did. New
+  // connections use the result; after an error they use the previous files. Blocks. Calls must not overlap.
+  virtual Result<bool> ReloadIfChanged() = 0;
 };
 
 // The first byte of a TLS ClientHello. A plain frame starts with 0x00.

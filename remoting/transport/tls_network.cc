@@ -33,6 +33,7 @@ class TlsSniffingConnection final : public Connection, public ConnectionEvents {
   void CloseAfterFlush() override { connection_->CloseAfterFlush(); }
   const Endpoint& local() const override { return connection_->local(); }
   const Endpoint& remote() const override { return connection_->remote(); }
+  std::string certificate_name() const override { return connection_->certificate_name(); }
   Executor& executor() const override { return connection_->executor(); }
 
   size_t OnInput(std::string_view input) override {

@@ -73,6 +73,7 @@ orbitmq_test(NAME access_test
     broker_fixture.cc
     access/access_control_test.cc
     access/bypass_test.cc
+    access/cluster_access_test.cc
     access/user_admin_test.cc
     access/user_replication_test.cc
   DEPS sim_nodes broker namesrv sim remoting protocol store common)

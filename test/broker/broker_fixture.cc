@@ -66,8 +66,8 @@ Command Caller::CallWithoutHeader(int32_t code, std::string body) {
   return Call(std::move(request));
 }
 
-void Caller::Oneway(Command request) {
-  EXPECT_TRUE(client_->Oneway({kBrokerIp, kBrokerPort}, std::move(request)).ok());
+void Caller::Oneway(Command request, const Endpoint& to) {
+  EXPECT_TRUE(client_->Oneway(to, std::move(request)).ok());
 }
 
 std::shared_ptr<int> Caller::CountRequests(int32_t code, std::optional<Command> reply) {

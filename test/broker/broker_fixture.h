@@ -43,7 +43,7 @@ class Caller final {
   // Asynchronous call. The returned optional is set when the response arrives.
   std::shared_ptr<std::optional<proto::Command>> CallAsync(proto::Command request, Duration timeout,
                                                            const Endpoint& to = {kBrokerIp, kBrokerPort});
-  void Oneway(proto::Command request);
+  void Oneway(proto::Command request, const Endpoint& to = {kBrokerIp, kBrokerPort});
   // Counts the broker's requests with this code and responds to each with `reply`.
   std::shared_ptr<int> CountRequests(int32_t code, std::optional<proto::Command> reply);
   // Like CountRequests, but records the requests.

@@ -119,6 +119,7 @@ def configuration_pages(option_dump):
     for heading, name, summary in others:
         text += f"\n## {heading}\n\n{summary}\n\n{option_table(keys[name, 'option'])}"
     text += "\nAll servers also accept the options of the [shared limits](shared-limits.md#all-servers).\n"
+    text += "They accept the [access control options](broker-configuration.md#access-control) too.\n"
     yield "server-configuration.md", text
     yield "shared-limits.md", shared_limits_page(keys)
     broker_tables = [("Broker", "broker", ""), ("Access control", "access", "")]

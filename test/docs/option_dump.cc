@@ -70,7 +70,7 @@ int main() {
   orbitmq::Print("controller", orbitmq::controller::ControllerOptionTable().Bind(namesrv.controller));
   orbitmq::Print("mqcontroller", orbitmq::controller::ControllerHostTable().Bind(host));
   orbitmq::Print("tls", orbitmq::net::TlsServerOptionTable().Bind(namesrv.tls));
-  orbitmq::Print("access", orbitmq::broker::AccessOptionTable().Bind(broker.access));
+  orbitmq::Print("access", orbitmq::net::AccessOptionTable().Bind(broker.access));
   orbitmq::Print("metrics", orbitmq::net::MetricsOptionTable().Bind(broker.metrics));
   using orbitmq::LimitScope;
   orbitmq::Print("server_limits", orbitmq::LimitOptionTable(LimitScope::kServer).Bind(broker.limits));

@@ -115,10 +115,14 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_failover LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --failover --seeds ${failover_seeds})
-set(feature_seeds 1..18)
+set(feature_seeds 1..14)
+set(secured_seeds 15..18)
 if(ORBITMQ_SANITIZE)
-  set(feature_seeds 1..2)
+  set(feature_seeds 1..1)
+  set(secured_seeds 2..2)
 endif()
+orbitmq_script_test(NAME sim_secured LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --secured --seeds ${secured_seeds})
 orbitmq_script_test(NAME sim_features LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --features --seeds ${feature_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run

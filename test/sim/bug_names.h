@@ -17,7 +17,8 @@ enum class Scenario : uint8_t {
   kPop,
   kQuorum,
   kFailover,
-  kFeatures
+  kFeatures,
+  kSecured
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.

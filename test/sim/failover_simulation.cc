@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/auth_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"
@@ -27,13 +28,21 @@ constexpr Duration kFaultPhase = seconds(25);
 constexpr Duration kRecoveryTimeout = seconds(60);
 constexpr uint64_t kAnyQuota = uint64_t{1} << 40;
 
+net::AccessOptions AccessOf(FailoverScope scope) {
+  if (scope != FailoverScope::kSecured) return {};
+  return {.authentication_enabled = true,
+          .authorization_enabled = true,
+          .cluster_key = net::ClusterKey("the cluster key"),
+          .initial_user = proto::SessionCredentials{"admin", "admin-password"}};
+}
+
 class FailoverRun final {
  public:
   FailoverRun(const SimulationOptions& options, FailoverScope scope)
-      : all_features_(scope == FailoverScope::kAllFeatures),
+      : all_features_(scope != FailoverScope::kLog),
         two_copies_(options.seed % 3 != 0),
         sync_flush_(options.seed % 3 != 2),
-        world_(options.seed),
+        world_(options.seed, AccessOf(scope)),
         random_(options.seed * 15'485'863 + 11),
         time_(world_.scheduler, random_),
         probe_(world_),
@@ -99,6 +108,7 @@ class FailoverRun final {
       options.controller_addr = addresses;
       options.min_in_sync_explicit = !two_copies_;  // Pins the minimum at 1; the default rises to 2.
       options.slave_read_enable = true;
+      options.access = world_.access;
       if (all_features_) {
         options.broker_ip2 = spec.name;
         options.transaction_timeout = options.transaction_check_interval = seconds(2);
@@ -119,9 +129,26 @@ class FailoverRun final {
                   [](const Result<proto::Command>&) {});
     }
     time_.RunFor(seconds(1));
-    features_.emplace(FeatureLoad::Dependencies{world_, time_, random_, namesrvs_}).Start();
+    const ClientCredentials user = world_.access.enforced() ? CreateApplicationUser() : ClientCredentials();
+    features_.emplace(FeatureLoad::Dependencies{world_, time_, random_, namesrvs_, user}).Start();
     admin_.emplace(AdminLoad::Dependencies{world_, time_, random_, [this] { return Master().address(); }})
         .Start();
+  }
+
+  ClientCredentials CreateApplicationUser() {
+    const auto call = [this](int32_t code, const auto& header, const auto& body) {
+      proto::Command request = proto::MakeRequest(code, header);
+      request.body.emplace_back(proto::EncodeBody(body));
+      probe_.Call(Master().address(), std::move(request), [](const Result<proto::Command>&) {});
+      time_.RunFor(seconds(1));
+    };
+    call(proto::RequestCode::kAuthCreateUser, proto::UserRequestHeader{"app"},
+         proto::UserInfo{.password = "app-password"});
+    const std::vector<proto::PolicyEntryInfo> rights = {{{"Pub", "Sub"}, "Allow", "Topic:*"},
+                                                        {{"Sub"}, "Allow", "Group:*"}};
+    call(proto::RequestCode::kAuthCreateAcl, proto::AclRequestHeader{"User:app"},
+         proto::AclInfo{.policies = {{rights}}});
+    return {"app", "app-password"};
   }
 
   size_t MasterIndex() {

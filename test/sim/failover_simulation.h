@@ -12,6 +12,8 @@ enum class FailoverScope : uint8_t {
   // Adds FeatureLoad and AdminLoad, and replaces clock jumps with blackholed connections, slow links and
   // address changes.
   kAllFeatures,
+  // Adds access control on every server. No address is trusted, and the applications are a normal user.
+  kSecured,
 };
 
 // Runs three brokers whose master is elected by three or five controllers embedded in NameServers, under load

@@ -66,6 +66,7 @@ void FeatureLoad::Start() {
   producing_ = true;
   ProducerOptions options;
   options.client = SmallClientOptions(deps_.namesrvs);
+  options.client.credentials = deps_.credentials;
   options.group = "producers";
   // Longer than slaveTimeout, so that the applications see a deposed master's eventual response.
   options.send_timeout = options.client.request_timeout = Millis(5000);
@@ -88,6 +89,7 @@ void FeatureLoad::Start() {
 void FeatureLoad::StartConsumers() {
   PushConsumerOptions options;
   options.client = SmallClientOptions(deps_.namesrvs);
+  options.client.credentials = deps_.credentials;
   options.client.request_timeout = Millis(5000);
   options.consume_from = ConsumeFrom::kFirstOffset;
   options.consume_threads = 1;

@@ -32,6 +32,7 @@ class FeatureLoad final {
     VirtualTime& time;
     Random& random;
     std::string namesrvs;
+    ClientCredentials credentials;
   };
   explicit FeatureLoad(Dependencies deps) : deps_(std::move(deps)) {}
   ~FeatureLoad();

@@ -125,6 +125,7 @@ Status NamesrvNode::StartProcess(SimEnv& env) {
   namesrv::NamesrvOptions options;
   options.listen_port = kPort;
   options.kv_config_path = "/namesrv/kvConfig.json";
+  options.access = world_.access;
   options.enable_controller = controller_.has_value();
   if (controller_) options.controller = *controller_;
   auto server = namesrv::Namesrv::Start(env, std::move(options));
@@ -191,7 +192,8 @@ Probe::Probe(World& world, const std::string& ip, Duration timeout)
       host_("probe", ip, 0, {}),
       env_(world.scheduler, world.network, host_, world.log),
       loop_(env_.NewExecutor({"loop", ExecutorKind::kIo})),
-      client_(net::RpcClient::New(env_, {}, *loop_)) {}
+      client_(net::RpcClient::New(
+          env_, {.sign = net::ServerSignerOf({.inner_credentials = world.access.initial_user})}, *loop_)) {}
 
 Probe::~Probe() {
   env_.MarkKilled();

@@ -20,7 +20,9 @@ namespace orbitmq::sim {
 
 // State shared by all simulated machines.
 struct World {
-  explicit World(uint64_t seed) : scheduler(seed), network(scheduler, {}) {}
+  explicit World(uint64_t seed, net::AccessOptions access_options = {})
+      : access(std::move(access_options)), scheduler(seed), network(scheduler, {}) {}
+  const net::AccessOptions access;  // For NameServers and controllers. Probes sign with its initial user.
   RunHistory history;
   SimLog log;
   Scheduler scheduler;

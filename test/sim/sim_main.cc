@@ -45,6 +45,7 @@ constexpr char kUsage[] =
     "  --quorum        simulate a master and two slaves\n"
     "  --failover      simulate three brokers with an elected master\n"
     "  --features      like --failover, with all messaging features and admin changes\n"
+    "  --secured       like --features, with access control on every server\n"
     "  --seeds A..B    run each seed in a child process and print one line per seed (default 1..50)\n"
     "  --more-seeds L  also run the seeds in the comma-separated list L\n"
     "  --seed N        run one seed in this process; --trace prints every log line to stderr\n"
@@ -120,6 +121,8 @@ SimulationReport RunScenario(Scenario scenario, const SimulationOptions& options
       return RunFailoverSimulation(options, FailoverScope::kLog);
     case Scenario::kFeatures:
       return RunFailoverSimulation(options, FailoverScope::kAllFeatures);
+    case Scenario::kSecured:
+      return RunFailoverSimulation(options, FailoverScope::kSecured);
     case Scenario::kCluster:
       break;
   }
@@ -327,6 +330,8 @@ bool Parse(int argc, char** argv, Arguments& arguments) {
       arguments.scenario = Scenario::kFailover;
     } else if (name == "--features") {
       arguments.scenario = Scenario::kFeatures;
+    } else if (name == "--secured") {
+      arguments.scenario = Scenario::kSecured;
     } else if (name == "--quorum") {
       arguments.scenario = Scenario::kQuorum;
     } else if (i + 1 >= argc || !ParseOption(name, argv[i + 1], arguments)) {

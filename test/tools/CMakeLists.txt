@@ -48,6 +48,10 @@ orbitmq_script_test(NAME mqadmin_tls LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_tls_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_certificate LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_certificate_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker mqcontroller)
 orbitmq_script_test(NAME mqadmin_terminal LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_terminal_test.py"
           "${PROJECT_BINARY_DIR}/bin"

@@ -77,17 +77,17 @@ class Fixture:
         self.start_namesrv()
         self.start_broker()
 
-    def start_namesrv(self, more=""):
+    def start_namesrv(self, more="", flags=()):
         settings = f"listenPort=0,bindAddress=127.0.0.1,kvConfigPath={self.workdir}/kvConfig.json{more}"
-        server = Server([self.binaries / "mqnamesrv", "--set=" + settings])
+        server = Server([self.binaries / "mqnamesrv", "--set=" + settings, *flags])
         self.servers.append(server)
         self.namesrv = "127.0.0.1:" + server.wait_for(r"Name Server boot success.*:(\d+)$")
         self.environment["NAMESRV_ADDR"] = self.namesrv
 
-    def start_broker(self, more=""):
+    def start_broker(self, more="", flags=()):
         settings = f"listenPort=0,brokerIP1=127.0.0.1,bindAddress=127.0.0.1,brokerName=broker-a{more}"
         server = Server([self.binaries / "mqbroker", f"--data-dir={self.workdir}/data", "-n=" + self.namesrv,
-                         "--set=" + settings])
+                         "--set=" + settings, *flags])
         self.servers.append(server)
         self.broker = "127.0.0.1:" + server.wait_for(r"127\.0\.0\.1:(\d+)\] boot success")
         self.until(lambda: "broker-a" in self.call("clusterList").stdout)

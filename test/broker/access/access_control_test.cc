@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/access/failure_limiter.h"
+#include "remoting/access/failure_limiter.h"
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/stored_users.h"
 #include "remoting/protocol/headers/pop.h"
@@ -225,7 +225,7 @@ TEST_F(AccessControlTest, WrongPasswords_LookLikeUnknownUsers_AndAreRateLimitedP
   int guess_count = 0;
   while (guess_count < 1000 && guess("alice", "wrong").remark.find("too often") == std::string::npos)
     ++guess_count;
-  EXPECT_LT(guess_count, 2 * FailureLimiter::kBurst);
+  EXPECT_LT(guess_count, 2 * net::FailureLimiter::kBurst);
   EXPECT_EQ(guess("alice", PasswordOf("alice")).code, kDenied);
   EXPECT_EQ(alice_->Call(SendRequest({.topic = "A"})).code, 0);
   EXPECT_EQ(NewSigningCaller("alice", "10.0.7.7")->Call(SendRequest({.topic = "A"})).code, 0);
@@ -302,17 +302,19 @@ TEST_F(AccessModesTest, Start_OpenOrUnusableConfiguration_Fails) {
   StartProcess();
   ASSERT_TRUE(broker_env_->files().CreateDirectories("/etc").ok());
   ASSERT_TRUE(WriteFileAtomically(broker_env_->files(), "/etc/short.key", "s3cret\n").ok());
-  const std::pair<const char*, void (*)(AccessOptions&)> cases[] = {
-      {"authorizationEnabled", [](AccessOptions& o) { o.authentication_enabled = false; }},
-      {"needs clusterKeyFile", [](AccessOptions& o) { o.cluster_key.reset(); }},
-      {"/missing.key", [](AccessOptions& o) { o.cluster_key_file = "/missing.key"; }},
-      {"32 random characters", [](AccessOptions& o) { o.cluster_key_file = "/etc/short.key"; }},
-      {"initAuthenticationUser", [](AccessOptions& o) { o.initial_user_json = R"({"password":"s3cret")"; }},
-      {"innerClient", [](AccessOptions& o) { o.inner_credentials_json = R"({"secretKey":"s3cret"})"; }},
-      {"authenticationWhitelist", [](AccessOptions& o) { o.authentication_whitelist = "10.0.0.1"; }},
-      {"only for super users", [](AccessOptions& o) { o.authorization_whitelist = "3001"; }},
-      {"no replica could connect", [](AccessOptions& o) { o.trusted_server_addresses = ""; }},
-      {"metricsAllowedAddresses", [](AccessOptions& o) { o.metrics_allowed_addresses = "monitor"; }}};
+  const std::pair<const char*, void (*)(net::AccessOptions&)> cases[] = {
+      {"authorizationEnabled", [](net::AccessOptions& o) { o.authentication_enabled = false; }},
+      {"needs clusterKeyFile", [](net::AccessOptions& o) { o.cluster_key.reset(); }},
+      {"/missing.key", [](net::AccessOptions& o) { o.cluster_key_file = "/missing.key"; }},
+      {"32 random characters", [](net::AccessOptions& o) { o.cluster_key_file = "/etc/short.key"; }},
+      {"initAuthenticationUser",
+       [](net::AccessOptions& o) { o.initial_user_json = R"({"password":"s3cret")"; }},
+      {"innerClient", [](net::AccessOptions& o) { o.inner_credentials_json = R"({"secretKey":"s3cret"})"; }},
+      {"authenticationWhitelist", [](net::AccessOptions& o) { o.authentication_whitelist = "10.0.0.1"; }},
+      {"only for super users", [](net::AccessOptions& o) { o.authorization_whitelist = "3001"; }},
+      {"tls.server.authClient", [](net::AccessOptions& o) { o.certificate_authentication = true; }},
+      {"tls.server.authClient", [](net::AccessOptions& o) { o.trusted_server_names = "broker"; }},
+      {"metricsAllowedAddresses", [](net::AccessOptions& o) { o.metrics_allowed_addresses = "monitor"; }}};
   for (const auto& [expected, change] : cases) {
     BrokerOptions options = Secured(Slave());
     change(options.access);

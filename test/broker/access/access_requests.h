@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/config/access_options.h"
+#include "remoting/access/access_options.h"
 #include "remoting/protocol/bodies/auth_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
@@ -18,17 +18,16 @@ namespace orbitmq::broker::access {
 inline std::string PasswordOf(const std::string& user) { return user + "-s3cret"; }
 
 // Users can be managed, but other requests need no signature.
-inline AccessOptions WithUserTable() {
-  AccessOptions options;
+inline net::AccessOptions WithUserTable() {
+  net::AccessOptions options;
   options.cluster_key.emplace("the cluster key");
   options.initial_user_json = R"({"username":"admin","password":"admin-s3cret"})";
   return options;
 }
 
-inline AccessOptions Enforced(std::string trusted_servers = "10.0.0.1,10.0.0.3") {
-  AccessOptions options = WithUserTable();
+inline net::AccessOptions Enforced() {
+  net::AccessOptions options = WithUserTable();
   options.authentication_enabled = options.authorization_enabled = true;
-  options.trusted_server_addresses = std::move(trusted_servers);
   return options;
 }
 

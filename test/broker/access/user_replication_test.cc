@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -7,6 +8,7 @@
 
 #include "test/broker/access/access_fixture.h"
 #include "test/broker/failover/elected_group_fixture.h"
+#include "test/sim/raw_client.h"
 
 namespace orbitmq::broker::access {
 namespace {
@@ -66,21 +68,95 @@ TEST_F(StaticUserReplicationTest, MasterThatLostItsUsers_RecoversThemFromTheSlav
   EXPECT_TRUE(Knows(kSlave, "alice"));
 }
 
-TEST_F(StaticUserReplicationTest, SlaveAtAnUntrustedAddress_GetsNoRecords) {
-  BrokerOptions master = Secured();
-  master.access.trusted_server_addresses = "10.0.0.4/31";
-  Start(master);
+TEST_F(StaticUserReplicationTest, SlaveWithoutTheClusterKey_GetsNoRecords) {
+  Start(Secured());
   ASSERT_TRUE(Eventually([&] { return Send().code == 0; }));
-  StartSlave(Secured(Slave()));
+  BrokerOptions slave = Slave();
+  slave.ha_master_address = StrCat(kMaster.host, ":", kMaster.port + 1);
+  StartSlave(slave);
   Run(seconds(20));
   EXPECT_EQ(MaxOffsetAt(kSlave, 0), 0);
-  EXPECT_TRUE(Logged("not in trustedServerAddresses"));
+  EXPECT_TRUE(Logged("set clusterKeyFile on this broker"));
+}
+
+TEST_F(StaticUserReplicationTest, SlaveWithAnotherClusterKey_GetsNoRecords) {
+  Start(Secured());
+  ASSERT_TRUE(Eventually([&] { return Send().code == 0; }));
+  BrokerOptions slave = Secured(Slave());
+  slave.access.cluster_key.emplace("another key");
+  slave.ha_master_address = StrCat(kMaster.host, ":", kMaster.port + 1);
+  StartSlave(slave);
+  Run(seconds(20));
+  EXPECT_EQ(MaxOffsetAt(kSlave, 0), 0);
+  EXPECT_TRUE(Logged("the peer has another cluster key"));
+}
+
+// A client that speaks the replication protocol like an Apache slave.
+class ReplicationPortTest : public AccessFixture {
+ protected:
+  static constexpr size_t kChallengeBytes = 28;
+  void StartWithOneRecord(const std::string& trusted = {}) {
+    BrokerOptions options = Secured();
+    options.access.trusted_server_addresses = trusted;
+    Start(options);
+    ASSERT_TRUE(Eventually([&] { return Send().code == 0; }));
+  }
+  // Connects and requests the log from its start.
+  std::unique_ptr<sim::RawClient> RequestLog() {
+    auto client = std::make_unique<sim::RawClient>(
+        scheduler_, env_, *loop_, Endpoint{kMaster.host, static_cast<uint16_t>(kMaster.port + 1)});
+    client->Send(std::string(8, '\0'));
+    return client;
+  }
+  static std::string ProofFor(const std::string& challenge) {
+    return "\xFFOMQPROOF" + Enforced().cluster_key->Prove(challenge.substr(12));
+  }
+  static bool HasRecord(const sim::RawClient& client) {
+    return client.received().find("hello") != std::string::npos;
+  }
+
+  sim::SimHost host_{"replica", "10.0.7.7", 1, {}};
+  sim::SimEnv env_{scheduler_, network_, host_, log_};
+  std::unique_ptr<Executor> loop_ = env_.NewExecutor({"loop", ExecutorKind::kIo});
+};
+
+TEST_F(ReplicationPortTest, TrustedAddress_IsNotChallenged) {
+  StartWithOneRecord("10.0.7.0/24");
+  const auto client = RequestLog();
+  ASSERT_TRUE(HasRecord(*client));
+  EXPECT_EQ(client->received().find("OMQAUTH"), std::string::npos);
+}
+
+TEST_F(ReplicationPortTest, Proof_IsValidOnlyForItsConnection) {
+  StartWithOneRecord("10.0.7.8");
+  const auto member = RequestLog();
+  ASSERT_EQ(member->received().size(), kChallengeBytes);
+  const std::string proof = ProofFor(member->received());
+  member->Send(proof.substr(0, 20));
+  EXPECT_FALSE(HasRecord(*member));
+  member->Send(proof.substr(20));
+  EXPECT_TRUE(HasRecord(*member));
+
+  const auto replaying = RequestLog();
+  replaying->Send(proof);
+  EXPECT_TRUE(replaying->closed());
+  EXPECT_EQ(replaying->received().size(), kChallengeBytes);
+}
+
+TEST_F(ReplicationPortTest, PeerWithoutAProof_IsDisconnected) {
+  StartWithOneRecord();
+  const auto flooding = RequestLog();
+  flooding->Send(std::string(5000, '\0'));
+  EXPECT_TRUE(flooding->closed());
+  const auto waiting = RequestLog();
+  Run(seconds(5));
+  EXPECT_TRUE(waiting->closed());
+  EXPECT_EQ(flooding->received().size() + waiting->received().size(), 2 * kChallengeBytes);
 }
 
 class ElectedUserReplicationTest : public ControllerModeTest {
  protected:
-  ElectedUserReplicationTest()
-      : ControllerModeTest(store::FlushMode::kSync, Enforced("10.0.0.1,10.0.1.0/24")) {}
+  ElectedUserReplicationTest() : ControllerModeTest(store::FlushMode::kSync, Enforced()) {}
   int Admin(sim::BrokerNode& at, proto::Command request) {
     return Call(at.address(), As("admin", std::move(request))).code;
   }

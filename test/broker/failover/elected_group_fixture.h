@@ -26,7 +26,8 @@ class ControllerModeTest : public testing::Test {
   using Code = proto::RequestCode;
   using Node = sim::Node;
 
-  explicit ControllerModeTest(store::FlushMode flush = store::FlushMode::kSync, AccessOptions access = {})
+  explicit ControllerModeTest(store::FlushMode flush = store::FlushMode::kSync,
+                              net::AccessOptions access = {})
       : flush_(flush), access_(std::move(access)) {
     controller_.EnableController({"g", "n0-10.0.0.1:9878", "n0", "/controller"});
     controller_.Start();
@@ -175,7 +176,7 @@ class ControllerModeTest : public testing::Test {
   }
 
   const store::FlushMode flush_;
-  const AccessOptions access_;
+  const net::AccessOptions access_;
   sim::World world_{1};
   sim::Probe probe_{world_};
   const Endpoint at_controller_{"10.0.0.1", 9878};

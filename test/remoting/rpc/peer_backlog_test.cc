@@ -37,10 +37,10 @@ std::string Frame(int32_t code, std::string body) {
 
 class PeerBacklogTest : public testing::Test {
  protected:
-  PeerBacklogTest() {
+  explicit PeerBacklogTest(RequestCheck check = {}) {
     io_ = env_.NewExecutor({"io", ExecutorKind::kIo});
     client_io_ = client_env_.NewExecutor({"io", ExecutorKind::kIo});
-    RpcServerOptions options{.listen = {{kIp, kPort}}, .name = "test"};
+    RpcServerOptions options{.listen = {{kIp, kPort}}, .name = "test", .check = std::move(check)};
     LimitOptions capacities;
     capacities[Limit::kRequestMemory] = capacities[Limit::kPeerBacklog] = kBacklogMax;
     options.limits = limits_ = std::make_shared<LimitRegistry>(LimitScope::kServer, capacities);
@@ -196,6 +196,52 @@ TEST_F(PeerBacklogTest, ManySlowUploads_AllComplete) {
   scheduler_.RunUntil(scheduler_.now() + seconds(5));
   for (const auto& client : clients_) EXPECT_FALSE(client->received().empty());
   EXPECT_EQ(Closed(), 0);
+}
+
+// A request with an empty body is denied. Any other request authenticates its connection.
+class UnauthenticatedBacklogTest : public PeerBacklogTest {
+ protected:
+  UnauthenticatedBacklogTest()
+      : PeerBacklogTest([](const RequestKind&, ServerRequest& request, PrincipalRef&) {
+          return request.command().body.empty() ? std::optional(Response{16, std::string(1000, 'd'), {}, {}})
+                                                : std::nullopt;
+        }) {}
+  bool ServedInTwoParts(sim::RawClient& client, size_t body_bytes, Duration time) {
+    const std::string frame = Frame(kUpload, std::string(body_bytes, 'x'));
+    client.TakeReceived();
+    client.Send(frame.substr(0, body_bytes / 2), milliseconds(10));
+    client.Send(frame.substr(body_bytes / 2), Duration(0));
+    return scheduler_.RunUntil(scheduler_.now() + time, [&] { return !client.received().empty(); });
+  }
+};
+
+TEST_F(UnauthenticatedBacklogTest, StalledUploads_AreBounded_AndDoNotDelayAuthenticatedPeers) {
+  sim::RawClient& member = Connect();
+  member.Send(Frame(kUpload, "credentials"));
+  const std::string frame = Frame(kUpload, std::string(4'000'000, 'h'));
+  for (int i = 0; i < 20; ++i) Connect().Send(frame.substr(0, frame.size() - 1), Duration(0));
+  scheduler_.RunUntil(scheduler_.now() + milliseconds(100));
+  EXPECT_TRUE(ServedInTwoParts(member, 900'000, milliseconds(50)));
+  scheduler_.RunUntil(scheduler_.now() + seconds(15));
+  int64_t buffered = 0;
+  for (const auto& [peer, amount] : limits_->UsageByHolder(Limit::kPeerBacklog)) buffered += amount;
+  EXPECT_LE(buffered, static_cast<int64_t>(limits::kFrameBytesMax));
+  EXPECT_TRUE(ServedInTwoParts(Connect(), limits::kFrameBytesMax - 1000, seconds(10)));
+}
+
+TEST_F(UnauthenticatedBacklogTest, UnreadDenials_PauseTheConnectionEarly) {
+  std::string requests;
+  for (int i = 0; i < 5000; ++i) requests += Frame(kUpload, "");
+  sim::RawClient& client = Connect();
+  client.StopReading();
+  client.Send(requests);
+  int64_t buffered = 0;
+  for (const auto& [peer, amount] : limits_->UsageByHolder(Limit::kPeerBacklog)) buffered += amount;
+  EXPECT_GT(buffered, 0);
+  EXPECT_LE(buffered, static_cast<int64_t>(2 * limits::kUnauthenticatedBytesInFlightMax));
+  client.ResumeReading();
+  scheduler_.RunUntil(scheduler_.now() + seconds(5));
+  EXPECT_GT(client.received().size(), 5000u * 1000);
 }
 
 TEST_F(PeerBacklogTest, ParkedRequests_DoNotConsumeSharedBudget) {

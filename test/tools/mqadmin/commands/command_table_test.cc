@@ -149,7 +149,8 @@ TEST(CommandTable, Texts_NameEveryCommandAndOption) {
     EXPECT_NE(ManPage(*command, "1").find(".SH EXAMPLE"), std::string::npos);
     EXPECT_EQ(command->words.empty(), command->word_values.empty()) << name;
     if (!command->words.empty()) {
-      EXPECT_NE(man.find(StrCat(".B mqadmin ", name, "\n", command->words, "\n")), std::string::npos) << name;
+      const std::string words = Join(Split(command->words, '-'), "\\-");  // As roff spells a hyphen.
+      EXPECT_NE(man.find(StrCat(".B mqadmin ", name, "\n", words, "\n")), std::string::npos) << name;
     }
     for (const OptionSpec& option : command->options) {
       const std::string spelled = StrCat("--", option.name);

@@ -9,8 +9,10 @@
 #include "common/env/coalesced_task.h"
 #include "common/env/env.h"
 #include "common/env/log_throttle.h"
+#include "remoting/access/change_description.h"
+#include "remoting/rpc/rpc_server.h"
 
-namespace orbitmq::broker {
+namespace orbitmq::net {
 
 // One line of the audit log. docs/operating/access-control.md describes the fields.
 struct AuditEvent {
@@ -33,7 +35,9 @@ class AuditLog final {
   static Result<std::unique_ptr<AuditLog>> Open(Env& env, Executor& disk, std::string path);
   AuditLog(Env& env, Executor& disk, std::string path);
 
-  void RecordChange(const AuditEvent& event) { Record(event); }
+  // Records an administrative change with its result once `request` is answered.
+  void RecordWhenAnswered(const RequestKind& kind, ServerRequest& request, std::string user,
+                          const HostAddress& host, ChangeDescription change);
   // Rate limited, because anyone who reaches the port can cause a denial.
   void RecordDenial(const AuditEvent& event);
 
@@ -53,4 +57,4 @@ class AuditLog final {
   CoalescedTask write_task_;
 };
 
-}  // namespace orbitmq::broker
+}  // namespace orbitmq::net

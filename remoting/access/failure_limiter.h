@@ -10,7 +10,7 @@
 #include "common/base/mutex.h"
 #include "common/message/message_codec.h"
 
-namespace orbitmq::broker {
+namespace orbitmq::net {
 
 // Limits how fast one address can guess the password of one user. Other addresses are never affected, and
 // other users at the same address only if their names share a hash bucket.
@@ -36,4 +36,4 @@ class FailureLimiter final {
   std::map<Address, Buckets> by_address_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
-}  // namespace orbitmq::broker
+}  // namespace orbitmq::net

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/config/access_options.h"
+#include "remoting/access/access_options.h"
 
 #include <string_view>
 #include <utility>
@@ -8,7 +8,7 @@
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/request_signature.h"
 
-namespace orbitmq::broker {
+namespace orbitmq::net {
 namespace {
 
 // OrbitMQ keeps all users in memory and checks every request, so it has none of Apache's caches.
@@ -29,8 +29,8 @@ constexpr std::string_view kIgnoredAccessKeys[] = {
 constexpr std::string_view kNoJavaClasses =
     "OrbitMQ cannot load Java classes and always uses its own user table: remove this key";
 constexpr std::string_view kNoAclFile =
-    "OrbitMQ does not read plain_acl.yml: set authenticationEnabled and authorizationEnabled, and create the "
-    "accounts with mqadmin createUser and createAcl";
+    "the broker does not read plain_acl.yml: set authenticationEnabled and authorizationEnabled instead, and "
+    "import the accounts with mqadmin importAcl";
 constexpr RejectedKey kRejectedAccessKeys[] = {
     {"aclEnable", "false", kNoAclFile},
     {"migrateAuthFromV1Enabled", "false", kNoAclFile},
@@ -55,7 +55,7 @@ Status InvalidAccessOption(std::string_view key, std::string_view problem) {
 // The errors omit the parser's text, which could quote the password.
 Status ParseConfiguredUsers(AccessOptions& options) {
   const auto usable = [](const proto::SessionCredentials& user) {
-    return !IsBlank(user.access_key) && !IsBlank(user.secret_key) && user.access_key != net::kServerAccessKey;
+    return !IsBlank(user.access_key) && !IsBlank(user.secret_key) && user.access_key != kServerAccessKey;
   };
   if (!options.initial_user_json.empty()) {
     const auto user = proto::DecodeBody<proto::UserInfo>(options.initial_user_json);
@@ -98,21 +98,32 @@ Status ParseCodes(std::string_view key, std::string_view list, std::set<int32_t>
 }
 
 Status ParseAddressLists(AccessOptions& options) {
-  auto servers = net::AddressList::Parse(options.trusted_server_addresses);
+  auto servers = AddressList::Parse(options.trusted_server_addresses);
   if (!servers.ok()) return servers.status().Annotate("trustedServerAddresses");
   options.trusted_servers = *std::move(servers);
+  for (const std::string_view name : Split(options.trusted_server_names, ',')) {
+    if (!IsBlank(name)) options.trusted_certificates.emplace(Trim(name));
+  }
   std::string_view metrics = options.metrics_allowed_addresses;
   if (IsBlank(metrics)) {
-    if (!options.authentication_enabled || options.dry_run) return {};
+    if (!options.enforced()) return {};
     metrics = "127.0.0.0/8,::1";
   }
-  auto clients = net::AddressList::Parse(metrics);
+  auto clients = AddressList::Parse(metrics);
   if (!clients.ok()) return clients.status().Annotate("metricsAllowedAddresses");
   options.metrics_clients = *std::move(clients);
   return {};
 }
 
-Status CheckAccessCombination(const AccessOptions& options, Replication replication) {
+Status CheckAccessCombination(const AccessOptions& options, const TlsServerSettings& tls) {
+  if ((options.certificate_authentication || !options.trusted_certificates.empty()) &&
+      (tls.mode == TlsMode::kDisabled || !tls.need_client_certificate)) {
+    return InvalidAccessOption(
+        options.certificate_authentication ? "certificateAuthenticationEnabled" : "trustedServerNames",
+        "needs TLS with tls.server.authClient=true, or the server does not ask clients for a certificate");
+  }
+  if (options.certificate_authentication && !options.authentication_enabled)
+    return InvalidAccessOption("certificateAuthenticationEnabled", "needs authenticationEnabled=true");
   if (options.authorization_enabled && !options.authentication_enabled) {
     return InvalidAccessOption("authorizationEnabled",
                                "needs authenticationEnabled=true, or anyone could claim to be any user");
@@ -122,14 +133,10 @@ Status CheckAccessCombination(const AccessOptions& options, Replication replicat
     return InvalidAccessOption("accessControlDryRun", "has no effect without authenticationEnabled=true");
   }
   if (!options.cluster_key) {
-    return InvalidAccessOption("authenticationEnabled",
-                               "needs clusterKeyFile, whose key encrypts the passwords; create the file with "
-                               "`openssl rand -hex 32` and copy it to every broker");
-  }
-  if (replication == Replication::kRequired && options.trusted_servers.empty()) {
-    return InvalidAccessOption("trustedServerAddresses",
-                               "is empty, so no replica could connect; list the IP addresses of this replica "
-                               "group's brokers and of the controllers");
+    return InvalidAccessOption(
+        "authenticationEnabled",
+        "needs clusterKeyFile; create the file with `mqadmin initSecurity` or `openssl "
+        "rand -hex 32`, and copy it to every server");
   }
   return {};
 }
@@ -148,16 +155,20 @@ const OptionTable<AccessOptions>& AccessOptionTable() {
        BoolOption<&A::dry_run>("accessControlDryRun", Reload::kNo,
                                "Whether to serve the requests that access control would deny, and only write "
                                "them to the audit log. Managing users still needs a super user."),
+       BoolOption<&A::certificate_authentication>(
+           "certificateAuthenticationEnabled", Reload::kNo,
+           "Whether an unsigned request is attributed to the user whose name is the common name of the "
+           "connection's client certificate. Needs tls.server.authClient."),
        TextOption<&A::cluster_key_file>(
            "clusterKeyFile", Reload::kNo,
-           "File with at least 32 random characters, the same on all brokers. The key encrypts the users' "
-           "passwords and authenticates requests between brokers."),
+           "File with at least 32 random characters, the same on all servers. The key encrypts the users' "
+           "passwords and authenticates the servers to each other."),
        SecretOption<&A::initial_user_json>(
            "initAuthenticationUser",
            R"(A super user, as {"username":"...","password":"..."}. A stored user overrides it.)"),
        SecretOption<&A::inner_credentials_json>(
            "innerClientAuthenticationCredentials",
-           R"(A super user, as {"accessKey":"...","secretKey":"..."}, that signs this broker's own requests )"
+           R"(A super user, as {"accessKey":"...","secretKey":"..."}, that signs this server's own requests )"
            "instead of the cluster key. Needed only in a cluster with Apache's brokers."),
        TextOption<&A::authentication_whitelist>(
            "authenticationWhitelist", Reload::kNo,
@@ -168,26 +179,33 @@ const OptionTable<AccessOptions>& AccessOptionTable() {
            "Request codes, separated by commas, that every user may send without an ACL entry."),
        TextOption<&A::trusted_server_addresses>(
            "trustedServerAddresses", Reload::kNo,
-           "IP addresses and CIDR ranges of the other brokers and the controllers, separated by commas. With "
-           "authenticationEnabled, only they may use the replication port and announce a role change."),
+           "IP addresses and CIDR ranges, separated by commas, of servers that cannot use the cluster key, "
+           "such as Apache's. They may replicate, announce a role change, and send any request to a "
+           "NameServer or controller."),
+       TextOption<&A::trusted_server_names>(
+           "trustedServerNames", Reload::kNo,
+           "Common names of client certificates, separated by commas, that are trusted like "
+           "trustedServerAddresses. Needs tls.server.authClient."),
        TextOption<&A::metrics_allowed_addresses>(
            "metricsAllowedAddresses", Reload::kNo,
            "IP addresses and CIDR ranges that may read the metrics, separated by commas. If empty: loopback "
            "with authenticationEnabled, otherwise every address."),
-       BoolOption<&A::expose_passwords>("exposePasswordsToSuperUsers", Reload::kNo,
-                                        "Whether getUser and listUser responses include passwords, which "
-                                        "Apache's proxy and dashboard need."),
+       BoolOption<&A::expose_passwords>(
+           "exposePasswordsToSuperUsers", Reload::kNo,
+           "Whether a broker's getUser and listUser responses include passwords, which "
+           "Apache's proxy and dashboard need."),
        TextOption<&A::audit_log_file>(
            "auditLogFile", Reload::kNo,
-           "File for the audit log. If empty, a broker with clusterKeyFile writes audit/audit.jsonl under "
-           "storePathRootDir.")},
+           "File for the audit log. If empty, a server with clusterKeyFile writes audit.jsonl: a broker in "
+           "storePathRootDir/audit, a NameServer next to kvConfigPath, and mqcontroller in its data "
+           "directory.")},
       kIgnoredAccessKeys, kRejectedAccessKeys);
   return table;
 }
 
-Status ResolveAccessOptions(FileSystem& files, Replication replication, AccessOptions& options) {
+Status ResolveAccessOptions(FileSystem& files, const TlsServerSettings& tls, AccessOptions& options) {
   if (!options.cluster_key_file.empty()) {
-    auto key = net::ClusterKey::Load(files, options.cluster_key_file);
+    auto key = ClusterKey::Load(files, options.cluster_key_file);
     if (!key.ok()) return key.status().Annotate("clusterKeyFile");
     options.cluster_key = *std::move(key);
   }
@@ -198,17 +216,32 @@ Status ResolveAccessOptions(FileSystem& files, Replication replication, AccessOp
         ParseCodes("authorizationWhitelist", options.authorization_whitelist, options.unauthorized_codes)}) {
     if (!status.ok()) return status;
   }
-  return CheckAccessCombination(options, replication);
+  return CheckAccessCombination(options, tls);
 }
 
-net::RequestSigner ServerSignerOf(const AccessOptions& options) {
+void WarnIfOpenToNetwork(Logger& log, const AccessOptions& options, std::string_view bind_address) {
+  if (options.enforced() || bind_address.starts_with("127.") || bind_address == "::1" ||
+      bind_address == "localhost")
+    return;
+  log.Warn(
+      "access control is off, so anyone who can reach this server can read and delete all messages; see "
+      "authenticationEnabled",
+      {{"bindAddress", bind_address}});
+}
+
+std::string RenderAccessMode(const AccessOptions& options) {
+  return StrCat("authenticationEnabled=", options.authentication_enabled ? "true" : "false",
+                "\naccessControlDryRun=", options.dry_run ? "true" : "false", "\n");
+}
+
+RequestSigner ServerSignerOf(const AccessOptions& options) {
   if (options.inner_credentials) {
     return [user = *options.inner_credentials](proto::Command& request) {
-      net::SignRequest(request, user.access_key, user.secret_key);
+      SignRequest(request, user.access_key, user.secret_key);
     };
   }
   if (!options.cluster_key) return {};
   return [key = *options.cluster_key](proto::Command& request) { key.Sign(request); };
 }
 
-}  // namespace orbitmq::broker
+}  // namespace orbitmq::net

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/access/audit_log.h"
+#include "remoting/access/audit_log.h"
 
 #include <algorithm>
 #include <chrono>
@@ -7,12 +7,13 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/config/limits.h"
 #include "common/base/strings.h"
+#include "remoting/access/acl.h"
+#include "remoting/access/limits.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/json/json.h"
 
-namespace orbitmq::broker {
+namespace orbitmq::net {
 
 AuditLog::AuditLog(Env& env, Executor& disk, std::string path)
     : env_(env), path_(std::move(path)), write_task_(disk, [this] { return WritePending(); }) {}
@@ -23,6 +24,19 @@ Result<std::unique_ptr<AuditLog>> AuditLog::Open(Env& env, Executor& disk, std::
   }
   if (const auto file = env.files().Open(path, OpenMode::kCreate); !file.ok()) return file.status();
   return std::make_unique<AuditLog>(env, disk, std::move(path));
+}
+
+void AuditLog::RecordWhenAnswered(const RequestKind& kind, ServerRequest& request, std::string user,
+                                  const HostAddress& host, ChangeDescription change) {
+  request.OnReply([this, event = AuditEvent{.user = std::move(user),
+                                            .address = host.IpText(),
+                                            .code = kind.code,
+                                            .action = ActionsText(SetOf(kind.action)),
+                                            .resource = std::move(change.resource),
+                                            .detail = std::move(change.detail)}](int32_t code) mutable {
+    event.result = code == proto::ResponseCode::kSuccess ? "ok" : StrCat("error ", code);
+    Record(event);
+  });
 }
 
 void AuditLog::RecordDenial(const AuditEvent& event) {
@@ -104,4 +118,4 @@ Status AuditLog::Append(std::string_view lines) {
   return {};
 }
 
-}  // namespace orbitmq::broker
+}  // namespace orbitmq::net

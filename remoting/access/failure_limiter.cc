@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/access/failure_limiter.h"
+#include "remoting/access/failure_limiter.h"
 
 #include <algorithm>
 #include <functional>
 
-#include "broker/config/limits.h"
+#include "remoting/access/limits.h"
 
-namespace orbitmq::broker {
+namespace orbitmq::net {
 
 bool FailureLimiter::AllowsAttempt(const HostAddress& from, std::string_view user) const {
   const MutexLock lock(mutex_);
@@ -28,4 +28,4 @@ void FailureLimiter::RecordFailure(const HostAddress& from, std::string_view use
   forgotten_at = std::max(forgotten_at, clock_.Monotonic()) + kInterval;
 }
 
-}  // namespace orbitmq::broker
+}  // namespace orbitmq::net

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "remoting/access/change_description.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "common/base/strings.h"
+#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/rpc/request_signature.h"
+
+namespace orbitmq::net {
+
+bool IsAdministrativeChange(const RequestKind& kind) {
+  if (kind.scope == Scope::kServer) return false;
+  return kind.action == Action::kCreate || kind.action == Action::kUpdate || kind.action == Action::kDelete;
+}
+
+ChangeDescription DescribeRequest(const RequestKind& kind, const proto::CommandView& request) {
+  std::vector<std::string> resources;
+  if (const auto subjects = SubjectsOf(kind, request); subjects.ok()) {
+    for (const std::string& topic : subjects->topics) resources.push_back("Topic:" + topic);
+    for (const std::string& group : subjects->groups) resources.push_back("Group:" + group);
+  }
+  std::vector<std::string> fields;
+  for (const auto& [key, value] : request.ext) {
+    if (IsSignatureField(key) || key == proto::kOnBehalfOfUserKey || key == proto::kOnBehalfOfAddressKey)
+      continue;
+    fields.push_back(StrCat(Printable(key), "=", Printable(value, 256)));
+  }
+  return {resources.empty() ? "Cluster" : Join(resources, " "), Join(fields, " ")};
+}
+
+ChangeDescription DescribeOptionChange(std::string_view properties, std::span<const OptionSpec> known) {
+  const auto entries = ParseProperties(properties, "request");
+  if (!entries.ok()) return {"Cluster", {}};
+  std::vector<std::string> settings;
+  for (const ConfigEntry& entry : *entries) {
+    const auto spec = std::ranges::find(known, entry.key, &OptionSpec::name);
+    settings.push_back(spec != known.end() && !spec->secret ? StrCat(entry.key, "=", entry.value)
+                                                            : entry.key);
+  }
+  return {"Cluster", Join(settings, " ")};
+}
+
+}  // namespace orbitmq::net

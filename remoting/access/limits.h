@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace orbitmq::limits {
+
+// Addresses whose failed authentications are remembered. A new address replaces another one.
+inline constexpr size_t kFailingAddressesMax = 4096;
+// The audit log drops and counts the events beyond these two limits, and truncates longer fields.
+inline constexpr int32_t kAuditedDenialsPerSecondMax = 100;
+inline constexpr size_t kAuditPendingBytesMax = size_t{8} << 20;
+inline constexpr size_t kAuditFieldBytesMax = 32 * 1024;
+// The audit log is rotated at this size. One previous file is kept.
+inline constexpr uint64_t kAuditFileBytesMax = uint64_t{256} << 20;
+
+}  // namespace orbitmq::limits

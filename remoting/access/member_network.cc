@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "remoting/access/member_network.h"
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/mutex.h"
+#include "common/base/strings.h"
+#include "common/env/lifetime.h"
+#include "common/env/log_throttle.h"
+
+namespace orbitmq::net {
+namespace {
+
+// A slave that does not know the challenge reads this as the header of a 1 MiB transfer, which never arrives.
+constexpr std::string_view kChallengePrefix("\xFFOMQAUTH\x00\x10\x00\x00", 12);
+constexpr size_t kNonceBytes = 16;
+constexpr std::string_view kProofPrefix = "\xFFOMQPROOF";
+constexpr Duration kProofTimeout = std::chrono::seconds(5);
+constexpr size_t kUnprovenBytesMax = 4096;
+
+struct MemberContext {
+  MemberContext(Env& environment, AccessOptions access) : env(environment), options(std::move(access)) {}
+
+  std::string NewNonce() {
+    Random random = env.NewRandom("replication challenge");
+    std::string nonce(kNonceBytes, '\0');
+    for (char& byte : nonce) byte = static_cast<char>(random.Below(256));
+    return nonce;
+  }
+  void LogRejection(const Endpoint& peer, std::string_view reason) {
+    const MutexLock lock(mutex);
+    if (!log_throttle.Allows(env.clock())) return;
+    env.log().Warn(
+        "rejected a replication connection; OrbitMQ's brokers need the same clusterKeyFile, and Apache's "
+        "must "
+        "be in trustedServerAddresses",
+        {{"peer", peer.ToString()}, {"reason", reason}});
+  }
+
+  Env& env;
+  const AccessOptions options;
+  Mutex mutex;
+  LogThrottle log_throttle ORBITMQ_GUARDED_BY(mutex);
+};
+
+// Forwards everything but the input.
+class FilteredConnection : public Connection, public ConnectionEvents {
+ public:
+  FilteredConnection(std::shared_ptr<MemberContext> context, std::unique_ptr<Connection> raw)
+      : context_(std::move(context)), raw_(std::move(raw)) {}
+
+  void Start(ConnectionEvents* events) override {
+    events_ = events;
+    raw_->Start(this);
+  }
+  void Write(BytesChain pieces) override { raw_->Write(std::move(pieces)); }
+  size_t PendingBytes() const override { return raw_->PendingBytes(); }
+  void PauseReading() override { raw_->PauseReading(); }
+  void ResumeReading() override { raw_->ResumeReading(); }
+  void CloseAfterFlush() override { raw_->CloseAfterFlush(); }
+  const Endpoint& local() const override { return raw_->local(); }
+  const Endpoint& remote() const override { return raw_->remote(); }
+  std::string certificate_name() const override { return raw_->certificate_name(); }
+  Executor& executor() const override { return raw_->executor(); }
+
+  void OnDrained() override { events_->OnDrained(); }
+  void OnClosed(const Status& why) override { events_->OnClosed(why); }
+
+ protected:
+  const std::shared_ptr<MemberContext> context_;
+  const std::unique_ptr<Connection> raw_;
+  ConnectionEvents* events_ = nullptr;
+};
+
+class AnsweringConnection final : public FilteredConnection {
+ public:
+  using FilteredConnection::FilteredConnection;
+
+  size_t OnInput(std::string_view input) override {
+    if (first_byte_seen_ || input.empty()) return events_->OnInput(input);
+    if (input.front() != kChallengePrefix.front()) {
+      first_byte_seen_ = true;
+      return events_->OnInput(input);
+    }
+    constexpr size_t kChallengeBytes = kChallengePrefix.size() + kNonceBytes;
+    if (input.size() < kChallengeBytes) return 0;
+    first_byte_seen_ = true;
+    if (!input.starts_with(kChallengePrefix)) return events_->OnInput(input);
+    if (!context_->options.cluster_key) {
+      events_->OnClosed({StatusCode::kPermissionDenied,
+                         "the master requires access control; set clusterKeyFile on this broker"});
+      return input.size();
+    }
+    const std::string_view nonce = input.substr(kChallengePrefix.size(), kNonceBytes);
+    raw_->Write({Bytes(StrCat(kProofPrefix, context_->options.cluster_key->Prove(nonce)))});
+    // The master sends nothing else until it has the proof.
+    return kChallengeBytes;
+  }
+
+ private:
+  bool first_byte_seen_ = false;
+};
+
+// The peer has sent its first message before it sees the challenge, so the proof follows that message. This
+// class holds the input back until it contains the proof, and then delivers it without the proof.
+class ChallengingConnection final : public FilteredConnection {
+ public:
+  using FilteredConnection::FilteredConnection;
+
+  void Start(ConnectionEvents* events) override {
+    FilteredConnection::Start(events);
+    deadline_ = executor().PostAt(context_->env.clock().Monotonic() + kProofTimeout, [this] {
+      // The protocol's own timeout applies to a trusted server.
+      if (!IsTrusted()) Reject("no proof of the cluster key within 5 s");
+    });
+  }
+  void OnClosed(const Status& why) override {
+    deadline_.Cancel();
+    if (std::exchange(state_, State::kClosed) != State::kClosed) events_->OnClosed(why);
+  }
+
+  size_t OnInput(std::string_view input) override {
+    if (state_ == State::kClosed || input.empty()) return input.size();
+    if (state_ == State::kNew) Challenge();
+    if (state_ == State::kAdmitted && held_.empty()) return events_->OnInput(input);
+    held_.append(input);
+    if (state_ == State::kChallenged && !ConsumeProof()) return input.size();
+    // The consumer may destroy this connection.
+    const Lifetime::Watch lifetime = lifetime_.watch();
+    const std::string text = std::exchange(held_, {});
+    const size_t consumed = events_->OnInput(text);
+    if (!lifetime.expired()) held_ = text.substr(consumed);
+    return input.size();
+  }
+
+ private:
+  enum class State : uint8_t { kNew, kChallenged, kAdmitted, kClosed };
+
+  bool IsTrusted() const { return context_->options.IsTrustedServer(remote(), certificate_name()); }
+
+  void Challenge() {
+    if (IsTrusted()) return Admit();
+    state_ = State::kChallenged;
+    nonce_ = context_->NewNonce();
+    raw_->Write({Bytes(StrCat(kChallengePrefix, nonce_))});
+  }
+
+  // Returns whether the peer is admitted. Otherwise this connection may have been destroyed.
+  bool ConsumeProof() {
+    const size_t at = held_.find(kProofPrefix);
+    const size_t proof_bytes = kProofPrefix.size() + ClusterKey::kProofBytes;
+    if (at == std::string::npos || held_.size() < at + proof_bytes) {
+      if (held_.size() > kUnprovenBytesMax) Reject("no proof of the cluster key");
+      return false;
+    }
+    const std::string proof = held_.substr(at + kProofPrefix.size(), ClusterKey::kProofBytes);
+    if (!context_->options.cluster_key->HasProven(nonce_, proof)) {
+      Reject("the peer has another cluster key");
+      return false;
+    }
+    held_.erase(at, proof_bytes);
+    Admit();
+    return true;
+  }
+
+  void Admit() {
+    state_ = State::kAdmitted;
+    deadline_.Cancel();
+  }
+
+  void Reject(std::string_view reason) {
+    context_->LogRejection(remote(), reason);
+    raw_->PauseReading();
+    OnClosed({StatusCode::kPermissionDenied, reason});
+  }
+
+  State state_ = State::kNew;
+  std::string nonce_;
+  std::string held_;
+  Timer deadline_;
+  Lifetime lifetime_;
+};
+
+class MemberNetwork final : public Network {
+ public:
+  MemberNetwork(Env& env, Network& underlying, AccessOptions options)
+      : underlying_(underlying), context_(std::make_shared<MemberContext>(env, std::move(options))) {}
+
+  Result<std::unique_ptr<Listener>> Listen(const ListenOptions& options, AcceptHandler on_accept) override {
+    if (!context_->options.enforced()) return underlying_.Listen(options, std::move(on_accept));
+    auto wrap = std::make_shared<UniqueFunction<void(std::unique_ptr<Connection>)>>(
+        [context = context_, on_accept = std::move(on_accept)](std::unique_ptr<Connection> raw) {
+          (*on_accept)(std::make_unique<ChallengingConnection>(context, std::move(raw)));
+        });
+    return underlying_.Listen(options, std::move(wrap));
+  }
+
+  void Connect(const Endpoint& to, Executor& on, Duration timeout,
+               Completion<std::unique_ptr<Connection>> done) override {
+    underlying_.Connect(
+        to, on, timeout,
+        [context = context_, done = std::move(done)](Result<std::unique_ptr<Connection>> raw) mutable {
+          if (!raw.ok()) return done(raw.status());
+          done(std::unique_ptr<Connection>(std::make_unique<AnsweringConnection>(context, *std::move(raw))));
+        });
+  }
+
+  bool IsResolving(const std::string& host) const override { return underlying_.IsResolving(host); }
+
+ private:
+  Network& underlying_;
+  const std::shared_ptr<MemberContext> context_;
+};
+
+}  // namespace
+
+std::unique_ptr<Network> NewMemberNetwork(Env& env, Network& underlying, AccessOptions options) {
+  return std::make_unique<MemberNetwork>(env, underlying, std::move(options));
+}
+
+}  // namespace orbitmq::net

@@ -1,0 +1,160 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Tests client certificates as identities, certificate reloading, and secrets on the command line.
+
+usage: mqadmin_certificate_test.py BIN_DIR
+"""
+
+import http.client
+import pathlib
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import sys
+import tempfile
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+
+from certificates import make_certificates  # noqa: E402
+from mqadmin_program_test import Fixture, run_cases  # noqa: E402
+
+CASES = []
+DENIED = 4
+
+
+def case(function):
+    CASES.append(function)
+    return function
+
+
+def holder_of(name):
+    """The mqadmin options that present the certificate whose common name is `name`."""
+    return ("--tls-ca", "tls/ca.pem", "--tls-cert", f"tls/{name}.pem", "--tls-key", f"tls/{name}.key")
+
+
+def served_names(fixture):
+    """The common names in the certificates that the NameServer and the broker present."""
+    context = ssl.create_default_context(cafile=fixture.workdir / "tls/ca.pem")
+    context.check_hostname = False
+    context.load_cert_chain(fixture.workdir / "tls/client.pem", fixture.workdir / "tls/client.key")
+    names = set()
+    for address in (fixture.namesrv, fixture.broker):
+        with socket.create_connection(address.split(":")) as raw, context.wrap_socket(raw) as connection:
+            names.add(connection.getpeercert()["subject"][0][0][1])
+    return names
+
+
+@case
+def certificate_is_the_user(fixture):
+    create = ("updateTopic", "-b", fixture.broker, "-t", "Orders", "-r", "1", "-w", "1")
+    assert "username cannot be null" in fixture.run(*create, code=DENIED).stderr
+    assert "User:other of the client" in fixture.run(*create, *holder_of("other"), code=DENIED).stderr
+    fixture.run(*create, *holder_of("client"))
+    fixture.until(lambda: fixture.call("topicRoute", "-t", "Orders").returncode == 0)
+
+    user = ("-b", fixture.broker, "-u", "other", *holder_of("client"))
+    fixture.run("createUser", *user, "-p", "unused-password")
+    produce = ("produce", "-t", "Orders", *holder_of("other"))
+    assert "needs Pub" in fixture.call(*produce, input="hello\n").stderr
+    fixture.run("grant", *user, "--producer", "-t", "Orders")
+    fixture.run(*produce, input="hello\n")
+    fixture.run("updateUser", *user, "-s", "disable")
+    assert "User:other is disabled" in fixture.call(*produce, input="hello\n").stderr
+
+
+@case
+def signature_takes_precedence_over_the_certificate(fixture):
+    credentials = fixture.workdir / "wrong.credentials"
+    credentials.write_text("access_key=client\nsecret_key=wrong\n")
+    credentials.chmod(0o600)
+    fixture.run("getBrokerConfig", "-b", fixture.broker, "--credentials", credentials, *holder_of("client"),
+                code=DENIED)
+
+
+@case
+def namesrv_admits_its_super_user_and_trusted_names(fixture):
+    fixture.run("topicList", code=DENIED)
+    fixture.run("topicList", *holder_of("other"), code=DENIED)
+    fixture.run("topicList", *holder_of("client"))
+    fixture.run("topicList", *holder_of("server"))
+
+
+@case
+def metrics_admit_only_listed_addresses(fixture):
+    def scrape(source):
+        connection = http.client.HTTPConnection("127.0.0.1", fixture.metrics_port, source_address=(source, 0))
+        try:
+            connection.request("GET", "/metrics")
+            return connection.getresponse().status
+        except ConnectionError:
+            return None
+        finally:
+            connection.close()
+
+    assert (scrape("127.0.0.2"), scrape("127.0.0.3")) == (200, None)
+
+
+@case
+def secret_on_the_command_line_is_rejected(fixture):
+    setting = '--set=initAuthenticationUser={"username":"a","password":"s3cret"}'
+    for program in ("mqbroker", "mqnamesrv", "mqcontroller"):
+        result = subprocess.run([fixture.binaries / program, "-p", setting], capture_output=True, text=True,
+                                check=False)
+        assert result.returncode == 2 and "process list" in result.stderr, result
+        assert "s3cret" not in result.stdout + result.stderr, result
+
+
+@case
+def certificates_reload_once_they_are_consistent(fixture):
+    tls = fixture.workdir / "tls"
+    shutil.copy(tls / "other.pem", tls / "live.pem")
+    fixture.until(lambda: "cannot reload the TLS" in (fixture.workdir / "namesrv.log").read_text())
+    fixture.servers[1].wait_for("(cannot reload) the TLS")
+    assert served_names(fixture) == {"server"}
+    shutil.copy(tls / "other.key", tls / "live.key")
+    fixture.until(lambda: served_names(fixture) == {"other"})
+
+
+def write_configuration(workdir):
+    tls = workdir / "tls"
+    make_certificates(tls)
+    shutil.copy(tls / "server.pem", tls / "live.pem")
+    shutil.copy(tls / "server.key", tls / "live.key")
+    (workdir / "cluster.key").write_text("k" * 32)
+    (workdir / "server.conf").write_text(f"""
+        tls.server.certPath={tls}/live.pem
+        tls.server.keyPath={tls}/live.key
+        tls.server.trustCertPath={tls}/ca.pem
+        tls.server.authClient=true
+        authenticationEnabled=true
+        authorizationEnabled=true
+        certificateAuthenticationEnabled=true
+        clusterKeyFile={workdir}/cluster.key
+        initAuthenticationUser={{"username":"client","password":"client-password"}}
+        trustedServerNames=server
+        metricsAllowedAddresses=127.0.0.2
+    """)
+    return f"-c={workdir}/server.conf"
+
+
+def main():
+    with tempfile.TemporaryDirectory() as workdir:
+        configuration = write_configuration(pathlib.Path(workdir))
+        fixture = Fixture(sys.argv[1], workdir)
+        try:
+            log = fixture.workdir / "namesrv.log"
+            fixture.start_namesrv(",metricsExporterType=PROM,metricsPromExporterPort=0",
+                                  [configuration, f"--log={log}"])
+            fixture.until(lambda: "/metrics" in log.read_text())
+            fixture.metrics_port = int(re.search(r":(\d+)/metrics", log.read_text()).group(1))
+            fixture.start_broker("", [configuration])
+            return run_cases(CASES, fixture)
+        finally:
+            fixture.stop()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
