@@ -181,11 +181,19 @@ void BrokerAdmin::ClearDiscardedLogEnd() {
 void BrokerAdmin::GetConfig(net::ServerRequest request) {
   BrokerOptions options = *deps_.options.Get();
   const proto::GetBrokerConfigResponseHeader header{.version = proto::EncodeBody(version_)};
-  // Omit the TLS options, which reveal the location of private keys.
+  // Omit the TLS options and most access options, which reveal the location of keys. mqadmin doctor and
+  // explainAccess need the rest.
+  const auto& access = options.access;
+  const std::string access_mode = StrCat("authenticationEnabled=", access.authentication_enabled,
+                                         "\naccessControlDryRun=", access.dry_run,
+                                         "\nauthorizationEnabled=", access.authorization_enabled,
+                                         "\nauthenticationWhitelist=", access.authentication_whitelist,
+                                         "\nauthorizationWhitelist=", access.authorization_whitelist, "\n");
   ReplyHeader(
       request, header,
       RenderProperties({BrokerOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
-                        LimitOptionTable(LimitScope::kBroker).Bind(options.limits)}));
+                        LimitOptionTable(LimitScope::kBroker).Bind(options.limits)}) +
+          access_mode);
 }
 
 void BrokerAdmin::AddIdentity(Table& table) const {
