@@ -19,6 +19,7 @@ if(ORBITMQ_SDK_ONLY)
 endif()
 find_package(gflags REQUIRED)
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft)
+pkg_check_modules(YAML_CPP REQUIRED IMPORTED_TARGET yaml-cpp)
 # Do not pass a version: mimalloc's package config would accept only that major version.
 find_package(mimalloc REQUIRED)
 if(mimalloc_VERSION VERSION_LESS 2)

@@ -23,7 +23,7 @@ ORBITMQ_EXTENDED_TOOLS=(
 # Libraries are checked by package name.
 ORBITMQ_BUILD_LIBRARIES=(
   libevent-dev rapidjson-dev libssl-dev zlib1g-dev liblz4-dev libzstd-dev libdeflate-dev libgflags-dev
-  libspdlog-dev libmimalloc-dev libraft-dev
+  libspdlog-dev libmimalloc-dev libraft-dev libyaml-cpp-dev
 )
 ORBITMQ_TEST_LIBRARIES=(libgtest-dev)
 # ca-certificates: Maven Central, the Go module proxy and PyPI use TLS.

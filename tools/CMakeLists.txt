@@ -64,6 +64,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/transaction.cc
     mqadmin/commands/user.cc
     mqadmin/commands/why.cc
+    mqadmin/diagnose/access_findings.cc
     mqadmin/diagnose/cluster_findings.cc
     mqadmin/diagnose/controller_findings.cc
     mqadmin/diagnose/group_collector.cc
@@ -86,6 +87,13 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/query/queue_reading.cc
     mqadmin/query/sending.cc
     mqadmin/query/traffic.cc
+    mqadmin/query/user_access.cc
+    mqadmin/security/access_explanation.cc
+    mqadmin/security/certificates.cc
+    mqadmin/security/explain_access.cc
+    mqadmin/security/import_acl.cc
+    mqadmin/security/init_security.cc
+    mqadmin/security/plain_acl.cc
     mqadmin/session/admin_client.cc
     mqadmin/session/export_file.cc
     mqadmin/session/busy_retry_client.cc
@@ -96,7 +104,8 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/text/output.cc
     mqadmin/text/running_info_text.cc
     mqadmin/text/trace_record.cc
-  DEPS load client stubs remoting protocol common)
+  DEPS load client stubs remoting protocol common
+  LIBS OpenSSL::Crypto PkgConfig::YAML_CPP)
 target_compile_definitions(orbitmq_mqadmin_parts PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_program(NAME mqadmin SRCS mqadmin/main.cc DEPS mqadmin_parts INSTALL)
 

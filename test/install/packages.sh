@@ -40,7 +40,8 @@ dependencies_are_installed() {
   done
   dpkg-deb -f "$scratch"/debs/orbitmq-server_*.deb Depends | grep -q libevent || return 1
   dpkg-deb -f "$scratch"/debs/orbitmq-server_*.deb Depends | grep -q libraft || return 1
-  ! dpkg-deb -f "$scratch"/debs/liborbitmq_*.deb Depends | grep libraft
+  dpkg-deb -f "$scratch"/debs/orbitmq-tools_*.deb Depends | grep -q libyaml-cpp || return 1
+  ! dpkg-deb -f "$scratch"/debs/liborbitmq_*.deb Depends | grep -e libraft -e libyaml-cpp
 }
 
 has_files() {

@@ -24,6 +24,10 @@ orbitmq_script_test(NAME mqadmin_program LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_program_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker group_member)
+orbitmq_script_test(NAME mqadmin_access LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_access_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_controller LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_controller_test.py"
           "${PROJECT_BINARY_DIR}/bin"

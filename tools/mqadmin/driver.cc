@@ -51,7 +51,7 @@ std::string Remedy(const Status& status, bool tls) {
 
 std::string DenialRemedy(bool signed_requests) {
   if (signed_requests)
-    return "; check the credentials, and the user's rights (mqadmin getAcl, mqadmin grant)";
+    return "; check the credentials, and the user's rights (mqadmin explainAccess, mqadmin grant)";
   return StrCat(
       "; the server may require credentials: use --credentials FILE, a context with credentials, or ",
       client::kCredentialsVariables);
@@ -302,7 +302,8 @@ int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, Admi
     out.JsonField("error", JsonText(WithRemedy(status)));
   }
   out.Finish();
-  return status.ok() ? kExitSuccess : Fail(command, status);
+  if (!status.ok()) return Fail(command, status);
+  return session.negative_result() ? kExitNegativeResult : kExitSuccess;
 }
 
 std::string Driver::WithRemedy(const Status& why) const {

@@ -15,6 +15,7 @@ inline constexpr int kExitFailed = 1;
 inline constexpr int kExitUsage = 2;
 inline constexpr int kExitUnreachable = 3;
 inline constexpr int kExitDenied = 4;
+inline constexpr int kExitNegativeResult = 5;
 
 // Runs one mqadmin invocation. Each error is written as one line to `errors`, never to `out`.
 class Driver final {

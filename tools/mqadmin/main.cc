@@ -7,6 +7,7 @@
 
 #include <array>
 #include <atomic>
+#include <climits>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -117,6 +118,7 @@ ProcessEnvironment ReadProcessEnvironment() {
   const std::string home = FromEnvironment("HOME");
   if (config.empty() && !home.empty()) config = home + "/.config";
   if (!config.empty()) process.contexts_path = config + "/orbitmq/contexts";
+  if (char path[PATH_MAX]; getcwd(path, sizeof(path)) != nullptr) process.working_directory = path;
   process.output_is_terminal = isatty(STDOUT_FILENO) == 1;
   process.input_is_terminal = isatty(STDIN_FILENO) == 1;
   process.errors_are_terminal = isatty(STDERR_FILENO) == 1;

@@ -101,12 +101,6 @@ Status RunDeleteAcl(Session& session) {
   return {};
 }
 
-Cell ListCell(const std::vector<std::string>& items) {
-  std::vector<std::string> json;
-  for (const std::string& item : items) json.push_back(JsonText(item));
-  return {items.empty() ? "-" : Join(items, ","), StrCat("[", Join(json, ","), "]")};
-}
-
 std::vector<std::vector<Cell>> AclRows(const proto::AclInfoList& acls) {
   std::vector<std::vector<Cell>> rows;
   for (const proto::AclInfo& acl : acls) {

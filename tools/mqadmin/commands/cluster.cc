@@ -144,6 +144,30 @@ Status ListOnce(Session& session) {
 
 Status RunClusterList(Session& session) { return session.Repeat(ListOnce); }
 
+template <class Body>
+Status PrintResponse(Session& session, const Result<Body>& body) {
+  if (!body.ok()) return body.status();
+  const std::string json = proto::EncodeBody(*body, proto::JsonStyle::kStandard);
+  session.out().Field("response", Cell(json, json), json);
+  return {};
+}
+
+// cluster.sh uses this for a secured cluster, because a shell script can neither sign nor use TLS.
+Status RunQueryServer(Session& session) {
+  const auto server = session.Address("address");
+  if (!server.ok()) return server.status();
+  AdminClient& admin = session.admin();
+  if (session.args().Has("sync-state"))
+    return PrintResponse(session,
+                         admin.Call(&net::AdminStub::GetSyncStateData, *server, proto::BrokerNames()));
+  return PrintResponse(session, admin.Call(&net::NamesrvStub::GetClusterInfo, *server));
+}
+
+constexpr OptionSpec kQueryServer[] = {
+    {"a", "address", ValueKind::kAddress, Need::kRequired, "address of the NameServer or controller"},
+    {"", "sync-state", ValueKind::kFlag, Need::kOptional,
+     "print a controller leader's replica groups instead of a NameServer's brokers"}};
+
 constexpr OptionSpec kClusterList[] = {
     {"m", "moreStats", ValueKind::kFlag, Need::kOptional,
      "show the incoming and outgoing message totals for yesterday and today"},
@@ -153,6 +177,9 @@ constexpr OptionSpec kClusterList[] = {
 constexpr CommandSpec kClusterCommands[] = {
     {"clusterList", "Clusters", "List the brokers of all clusters and their load", kClusterList,
      "mqadmin clusterList -m", ServerRequirement::kNameServer, RunClusterList},
+    {"queryServer", "Clusters",
+     "Print one server's view of the cluster as JSON, without contacting any other", kQueryServer,
+     "mqadmin queryServer -a 127.0.0.1:9876", ServerRequirement::kNameServerOptional, RunQueryServer},
 };
 
 }  // namespace

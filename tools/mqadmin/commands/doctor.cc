@@ -5,6 +5,7 @@
 #include "common/base/strings.h"
 #include "tools/mqadmin/diagnose/cluster_findings.h"
 #include "tools/mqadmin/diagnose/replica_findings.h"
+#include "tools/mqadmin/query/access_tables.h"
 #include "tools/mqadmin/query/controller_search.h"
 #include "tools/mqadmin/query/properties_view.h"
 #include "tools/mqadmin/session/session.h"
@@ -86,6 +87,9 @@ QuorumSnapshot ProbeQuorum(Session& session, std::vector<ControllerState> contro
   const auto groups = session.admin().Call(&net::AdminStub::GetSyncStateData, leader->address,
                                            leader->is_orbitmq() ? proto::BrokerNames() : listed);
   quorum.groups_status = groups.status();
+  if (groups.status().code() == StatusCode::kPermissionDenied)
+    session.ReportIncomplete(
+        "the elections are not checked, because only a super user can query the controllers");
   if (groups.ok()) quorum.groups = groups->replicas_info_table;
   return quorum;
 }
@@ -140,6 +144,28 @@ void ProbeLimits(Session& session, ClusterSnapshot& snapshot) {
   }
 }
 
+// Failures are ignored, because only super users can list users, and only on brokers that have any.
+void ProbeAccess(Session& session, ClusterSnapshot& snapshot) {
+  std::map<std::string, std::vector<BrokerSnapshot*>> masters_of_cluster;
+  for (BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.id == 0 && broker.probe_status.ok()) masters_of_cluster[broker.cluster].push_back(&broker);
+  }
+  for (const auto& [cluster, masters] : masters_of_cluster) {
+    if (masters.size() < 2) continue;
+    for (BrokerSnapshot* master : masters) {
+      auto users = FetchAccessTable(session.admin(), *ParseEndpoint(master->address));
+      if (users.ok()) master->users = *std::move(users);
+    }
+  }
+  for (const QuorumSnapshot& quorum : snapshot.quorums) {
+    for (const ControllerState& controller : quorum.controllers) {
+      if (!controller.is_orbitmq()) continue;
+      const auto config = session.admin().Call(&net::AdminStub::GetControllerConfig, controller.address);
+      if (config.ok()) snapshot.controller_configs[controller.address.ToString()] = ParseProperties(*config);
+    }
+  }
+}
+
 Status FetchRoutes(Session& session, const Endpoint& server, std::vector<RouteSnapshot>& routes) {
   const auto topics = session.admin().Call(&net::NamesrvStub::GetAllTopics, server);
   if (!topics.ok()) return topics.status();
@@ -173,7 +199,13 @@ Result<ClusterSnapshot> CollectSnapshot(Session& session) {
   ProbeBrokers(session, snapshot.brokers);
   snapshot.quorums = ProbeQuorums(session, snapshot.brokers);
   ProbeLimits(session, snapshot);
-  if (Status routes = FetchRoutes(session, *queried, snapshot.routes); !routes.ok()) return routes;
+  ProbeAccess(session, snapshot);
+  const Status routes = FetchRoutes(session, *queried, snapshot.routes);
+  if (routes.code() == StatusCode::kPermissionDenied) {
+    session.ReportIncomplete("the routes are not checked, because only a super user can list the topics");
+  } else if (!routes.ok()) {
+    return routes;
+  }
   return snapshot;
 }
 

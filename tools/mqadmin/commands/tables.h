@@ -7,7 +7,8 @@
 
 namespace orbitmq::tools {
 
-// The command tables that AllCommands combines, one per source file in this directory.
+// The command tables that AllCommands combines, one per source file in this directory and in
+// tools/mqadmin/security.
 std::span<const CommandSpec> AclCommands();
 std::span<const CommandSpec> BenchCommands();
 std::span<const CommandSpec> BrokerCommands();
@@ -17,10 +18,13 @@ std::span<const CommandSpec> ConsumeCommands();
 std::span<const CommandSpec> CompactionCommands();
 std::span<const CommandSpec> ControllerCommands();
 std::span<const CommandSpec> DoctorCommands();
+std::span<const CommandSpec> ExplainAccessCommands();
 std::span<const CommandSpec> ExportCommands();
 std::span<const CommandSpec> ExportMetricsCommands();
 std::span<const CommandSpec> GroupChangeCommands();
 std::span<const CommandSpec> GroupCommands();
+std::span<const CommandSpec> ImportAclCommands();
+std::span<const CommandSpec> InitSecurityCommands();
 std::span<const CommandSpec> LimitCommands();
 std::span<const CommandSpec> MessageCommands();
 std::span<const CommandSpec> MonitorCommands();

@@ -6,6 +6,7 @@
 
 #include "common/base/reason.h"
 #include "common/base/strings.h"
+#include "tools/mqadmin/diagnose/access_findings.h"
 #include "tools/mqadmin/diagnose/controller_findings.h"
 #include "tools/mqadmin/diagnose/limit_findings.h"
 #include "tools/mqadmin/diagnose/master_switch.h"
@@ -333,6 +334,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineWiped(snapshot, findings);
   ExamineActingMasters(snapshot, findings);
   ExamineRoutes(snapshot, findings);
+  ExamineAccess(snapshot, findings);
   for (const auto& [where, limits] : snapshot.limits) {
     for (Finding& finding : ExamineLimits(limits, where)) findings.push_back(std::move(finding));
   }

@@ -13,6 +13,7 @@
 #include "remoting/protocol/bodies/admin_bodies.h"
 #include "remoting/protocol/bodies/topic_config.h"
 #include "tools/mqadmin/query/controller_state.h"
+#include "tools/mqadmin/query/user_access.h"
 
 namespace orbitmq::tools {
 
@@ -52,6 +53,7 @@ struct BrokerSnapshot {
   std::map<std::string, proto::TopicConfig> topics{};
   std::optional<proto::HARuntimeInfo> replication{};  // nullopt if the broker does not report it.
   std::optional<int64_t> clock_ahead_ms{};  // Minimum skew from the local clock; see MinClockSkewMs.
+  std::optional<AccessTable> users{};       // Only for masters that let the caller list them.
 };
 
 struct RouteSnapshot {
@@ -73,6 +75,8 @@ struct ClusterSnapshot {
   // Replica groups with no registered broker, mapped to the last known address; see ClusterInfo.
   std::map<std::string, std::string> lost{};
   std::vector<QuorumSnapshot> quorums{};  // Empty unless a broker is in controller mode.
+  // The configuration of each OrbitMQ controller that reports it, by address.
+  std::map<std::string, std::map<std::string, std::string>> controller_configs{};
   // The shared limits of every OrbitMQ server that responded, by its location.
   std::map<std::string, proto::LimitList> limits{};
 };

@@ -59,7 +59,7 @@ void ExamineQuorum(const QuorumSnapshot& quorum, Findings& findings) {
                         RemedyForNoLeader(quorum)});
     return;
   }
-  if (!quorum.groups_status.ok()) {
+  if (!quorum.groups_status.ok() && quorum.groups_status.code() != StatusCode::kPermissionDenied) {
     findings.push_back(
         {Severity::kWarning, location,
          StrCat("cannot fetch the replica groups from the leader: ", quorum.groups_status.text()),

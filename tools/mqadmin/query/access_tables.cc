@@ -56,6 +56,25 @@ Status CopyReport::Finish() const {
       .WithWireCode(first_failure_.wire_code());
 }
 
+Cell ListCell(const std::vector<std::string>& items) {
+  std::vector<std::string> json;
+  for (const std::string& item : items) json.push_back(JsonText(item));
+  return {items.empty() ? "-" : Join(items, ","), StrCat("[", Join(json, ","), "]")};
+}
+
+Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker) {
+  const auto users = admin.Call(&net::AuthStub::ListUsers, broker, std::string());
+  if (!users.ok()) return users.status();
+  const auto acls = admin.Call(&net::AuthStub::ListAcls, broker, proto::ListAclsRequestHeader());
+  if (!acls.ok()) return acls.status();
+  AccessTable table;
+  for (const proto::UserInfo& user : *users) {
+    const auto acl = std::ranges::find(*acls, StrCat("User:", user.username), &proto::AclInfo::subject);
+    table[user.username] = AccessOf(user, acl == acls->end() ? proto::AclInfo() : *acl);
+  }
+  return table;
+}
+
 std::vector<std::string> ListOption(const Arguments& args, std::string_view option) {
   const std::string text = args.Text(option);
   std::vector<std::string> items;

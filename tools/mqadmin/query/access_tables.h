@@ -10,6 +10,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/stubs/auth_stub.h"
+#include "tools/mqadmin/query/user_access.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -91,6 +92,12 @@ class CopyReport final {
   std::vector<std::string> failed_;
   Status first_failure_;
 };
+
+// Shown as "a,b" or "-", and as an array in JSON.
+Cell ListCell(const std::vector<std::string>& items);
+
+// Returns all users of a broker with their ACLs. Only a super user can.
+Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker);
 
 // Splits a comma-separated option. Trims the items and omits empty ones.
 std::vector<std::string> ListOption(const Arguments& args, std::string_view option);

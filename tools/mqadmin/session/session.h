@@ -20,9 +20,10 @@ namespace orbitmq::tools {
 
 // Environment variables, terminal properties and signal hooks of the process. Read once in main.
 struct ProcessEnvironment {
-  std::string namesrv_addr;   // $NAMESRV_ADDR.
-  std::string contexts_path;  // The path of the contexts file.
-  TlsSettings tls;            // $MQADMIN_TLS, $MQADMIN_TLS_CA, ...
+  std::string namesrv_addr;         // $NAMESRV_ADDR.
+  std::string contexts_path;        // The path of the contexts file.
+  std::string working_directory{};  // Empty if it cannot be determined.
+  TlsSettings tls;                  // $MQADMIN_TLS, $MQADMIN_TLS_CA, ...
   std::string tls_key_password{};
   ClientCredentials credentials{};  // $ORBITMQ_ACCESS_KEY, ...
   bool output_is_terminal = false;
@@ -83,6 +84,9 @@ class Session final {
   // printed. If the command otherwise succeeds, it exits with the first such failure.
   void ReportServerFailure(const Status& status);
   const Status& server_failure() const { return server_failure_; }
+  // Reports that the command has worked and that its result is "no", which has its own exit code.
+  void ReportNegativeResult() { negative_result_ = true; }
+  bool negative_result() const { return negative_result_; }
   // Starts the next round of a repeated command by clearing the failures of the previous one.
   void BeginRound();
 
@@ -178,6 +182,7 @@ class Session final {
   AdminClient& admin_;
   std::set<std::string> incomplete_{};  // Messages that have already been reported.
   Status server_failure_{};
+  bool negative_result_ = false;
   // Replica groups without a master in the most recently looked-up cluster or route.
   std::vector<std::string> groups_without_master_{};
 };

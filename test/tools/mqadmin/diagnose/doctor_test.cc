@@ -53,6 +53,31 @@ std::string FindingsText(const ClusterSnapshot& snapshot) {
 
 TEST(Doctor, HealthyCluster_HasNoFindings) { EXPECT_EQ(FindingsText(HealthyCluster()), ""); }
 
+TEST(Doctor, OpenServerBeyondLoopback_IsAWarning) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  Configure(snapshot, "bindAddress", "0.0.0.0", "10.0.0.2");
+  EXPECT_EQ(FindingsText(snapshot), "") << "Apache's servers do not report authenticationEnabled";
+  Configure(snapshot, "authenticationEnabled", "true", "true");
+  EXPECT_EQ(FindingsText(snapshot), "");
+  Configure(snapshot, "authenticationEnabled", "false", "true");
+  Configure(snapshot, "accessControlDryRun", "false", "true");
+  snapshot.controller_configs["10.0.0.7:9878"] = {{"authenticationEnabled", "false"}, {"bindAddress", "::"}};
+  snapshot.name_servers[0].config.insert({{"authenticationEnabled", "false"}, {"bindAddress", "0.0.0.0"}});
+  constexpr std::string_view kOpen = " without access control, so anyone who can connect has full access\n";
+  EXPECT_EQ(FindingsText(snapshot),
+            StrCat("W 10.0.0.7:9878: listens on ::", kOpen, "W 10.0.0.9:9876: listens on 0.0.0.0", kOpen,
+                   "W a 10.0.0.1:10911: listens on 0.0.0.0", kOpen,
+                   "W a 10.0.0.2:10911: listens on 10.0.0.2 with access control in dry-run mode, so it only ",
+                   "logs what it would deny\n"));
+}
+
+TEST(Doctor, OpenServerOnLoopback_HasNoFindings) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  Configure(snapshot, "bindAddress", "127.0.0.2", "::1");
+  Configure(snapshot, "authenticationEnabled", "false", "false");
+  EXPECT_EQ(FindingsText(snapshot), "");
+}
+
 TEST(Doctor, LimitWithAWarning_NamesItsLargestConsumers) {
   ClusterSnapshot snapshot = HealthyCluster();
   snapshot.limits["a 10.0.0.1:10911"].limits = {{.capacity = 100, .name = "topics", .used = 79},

@@ -1,0 +1,313 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Tests explainAccess, importAcl, initSecurity and doctor's security checks against secured servers.
+
+usage: mqadmin_access_test.py BIN_DIR
+"""
+
+import json
+import stat
+import subprocess
+import sys
+import tempfile
+
+sys.dont_write_bytecode = True
+
+from mqadmin_program_test import CLUSTER, Fixture, Server, run_cases  # noqa: E402
+
+CASES = []
+SECRET = "s3cr3t-value"
+FILES = ["admin.credentials", "admin.key", "admin.pem", "ca.key", "ca.pem", "cluster.key", "server.conf",
+         "server.key", "server.pem"]
+
+
+def case(function):
+    CASES.append(function)
+    return function
+
+
+class SecuredFixture(Fixture):
+    """A NameServer and two replica groups, configured by initSecurity."""
+
+    def start(self):
+        self.run("initSecurity", "--dir", "security", "--no-context")
+        self.security = self.workdir / "security"
+        self.options = ("-c", self.security / "server.conf", "--strict")
+        server = self.launch("mqnamesrv", f"kvConfigPath={self.workdir}/kvConfig.json")
+        self.namesrv = "127.0.0.1:" + server.wait_for(r"Name Server boot success.*:(\d+)$")
+        lines = (self.security / "admin.credentials").read_text().split()
+        user, password = (line.split("=")[1] for line in lines)
+        self.environment.update(NAMESRV_ADDR=self.namesrv, MQADMIN_TLS_CA=str(self.security / "ca.pem"),
+                                ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password)
+        self.broker, self.other = self.add_broker("broker-a"), self.add_broker("broker-b")
+
+    def launch(self, program, settings, *args):
+        self.servers.append(Server([self.binaries / program, *self.options, *args,
+                                    "--set=listenPort=0,bindAddress=127.0.0.1," + settings]))
+        return self.servers[-1]
+
+    def add_broker(self, name, settings=""):
+        server = self.launch("mqbroker", f"brokerIP1=127.0.0.1,brokerName={name}{settings}",
+                             f"--data-dir={self.workdir}/{name}", "-n=" + self.namesrv)
+        address = "127.0.0.1:" + server.wait_for(r"127\.0\.0\.1:(\d+)\] boot success")
+        self.until(lambda: address in self.run("queryServer", "-a", self.namesrv).stdout)
+        return address
+
+    def credentials(self, name, secret=SECRET):
+        """Returns the options that sign as this user."""
+        (self.workdir / f"{name}.credentials").write_text(f"access_key={name}\nsecret_key={secret}\n")
+        return "--credentials", f"{name}.credentials"
+
+    def user(self, name, *entries, broker=None):
+        """Creates a user. Each entry is a string of a resource, actions, a decision and further options."""
+        target = ("-b", broker or self.broker)
+        self.run("createUser", *target, "-u", name, "--password-file", "-", input=SECRET)
+        for resource, actions, decision, *more in map(str.split, entries):
+            self.run("createAcl", *target, "-s", name, "-r", resource, "-a", actions, "-d", decision, *more)
+        return self.credentials(name)
+
+    def explain(self, user, resource, action, *more, broker=None):
+        """Returns the decisions on the needed rights, after checking that the exit code agrees with them."""
+        proc = self.call("explainAccess", "-b", broker or self.broker, "-u", user, "-r", resource, "-a",
+                         action,
+                         "--json", *more)
+        report = json.loads(proc.stdout)
+        assert "allowed" in report and proc.returncode == (0 if report["allowed"] else 5), proc
+        rights = report["brokers"][0]["rights"]
+        assert report["allowed"] == all(right["allowed"] for right in rights), report
+        return rights
+
+    def allows(self, *args, **kwargs):
+        return all(right["allowed"] for right in self.explain(*args, **kwargs))
+
+    def import_acl(self, text, *more, code):
+        """Returns all output of importAcl, which must not contain the secret."""
+        (self.workdir / "plain_acl.yml").write_text(text)
+        proc = self.run("importAcl", "-b", self.broker, "-f", "plain_acl.yml", *more, code=code)
+        assert SECRET not in proc.stdout + proc.stderr, proc
+        return proc.stdout + proc.stderr
+
+    def access_findings(self, *args):
+        report = json.loads(self.call("doctor", "--json", *args).stdout)
+        assert "findings" in report, report
+        return [row["finding"] for row in report["findings"] if "disk usage" not in row["finding"]]
+
+
+@case
+def doctor_compares_the_users_of_replica_groups(fixture):
+    assert fixture.access_findings() == []
+    auditor = fixture.user("auditor", f"Cluster:{CLUSTER} Get,List Allow", "Topic:a Pub,Sub Allow")
+    differs = "users or ACLs differ from those of broker-a: auditor "
+    assert fixture.access_findings() == [differs + "is missing"]
+    fixture.user("auditor", "Topic:a Sub,Pub Allow", f"Cluster:{CLUSTER} Get,List Allow",
+                 broker=fixture.other)
+    assert fixture.access_findings() == []
+    fixture.run("deleteAcl", "-b", fixture.other, "-s", "auditor", "-r", "Topic:a")
+    assert fixture.access_findings() == [differs + "has another ACL"]
+    assert fixture.access_findings(*auditor) == []
+
+
+@case
+def copies_report_what_they_omit(fixture):
+    fixture.user("copied", "Topic:a Pub Allow")
+    route = ("-f", fixture.broker, "-t", fixture.other)
+    (omitted,) = fixture.json("copyUser", *route, "-u", "copied", code=1)["incomplete"]
+    assert "copied" in omitted and "does not reveal its password" in omitted, omitted
+    (omitted,) = fixture.json("copyAcl", *route, "-s", "copied", code=1)["incomplete"]
+    assert "User:copied is not exist" in omitted, omitted
+
+
+@case
+def explanation_names_the_deciding_entry(fixture):
+    fixture.user("shop", "Topic:orders Pub Allow", "Topic:ord* Pub,Sub Deny",
+                 "* All Allow --policyType Default",
+                 "Topic:office Pub Deny -i 10.0.0.0/8")
+    (right,) = fixture.explain("shop", "Topic:orders", "pub")
+    assert right["rule"] == "entry" and right["entry"] == {
+        "policyType": "Custom", "resource": "Topic:orders", "actions": ["Pub"], "sourceIps": [],
+        "decision": "Allow"}, right
+    assert [entry["resource"] for entry in right["overridden"]] == ["Topic:ord*", "*"], right
+    explain = ("explainAccess", "-b", fixture.broker, "-u", "shop")
+    assert fixture.run(*explain, "-r", "Topic:orders", "-a", "Sub", code=5).stdout == (
+        f"{fixture.broker}: DENY\n"
+        "  Sub on Topic:orders is denied: decided by the Custom entry for Topic:ord* (Deny Pub,Sub)\n"
+        "    overrides the Default entry for * (Allow All)\n")
+    assert "--sourceIp" in fixture.run(*explain, "-r", "Topic:office", "-a", "Pub", code=2).stderr
+    assert not fixture.allows("shop", "Topic:office", "Pub", "-i", "10.1.2.3")
+    (right,) = fixture.explain("shop", "Topic:office", "Pub", "-i", "192.168.0.1")
+    assert right["allowed"] and right["forOtherAddresses"][0]["resource"] == "Topic:office", right
+    # The user exists only on one of the two masters.
+    report = fixture.json("explainAccess", "-u", "shop", "-r", "Topic:orders", "-a", "Pub", code=5)
+    assert sorted(row["rights"][0]["rule"] for row in report["brokers"]) == ["entry", "unknownUser"], report
+    for bad in (("-r", "Topic:a*", "-a", "Pub"), ("-r", "orders", "-a", "Pub"),
+                ("-r", "Topic:a", "-a", "All"),
+                ("-r", "Topic:a", "-a", "Pub", "-i", "10.0.0.0/8")):
+        fixture.run(*explain, *bad, code=2)
+    fixture.run(*explain, "-r", "Topic:a", "-a", "Pub", *fixture.credentials("shop"), code=4)
+    assert fixture.explain("admin", "Topic:rmq_sys_wheel_timer", "Get")[0]["rule"] == "superUser"
+    fixture.run("updateUser", "-b", fixture.broker, "-u", "shop", "-s", "disable")
+    assert fixture.explain("shop", "Topic:orders", "Pub")[0]["rule"] == "disabledUser"
+
+
+@case
+def explanations_agree_with_the_broker(fixture):
+    reader = fixture.user("reader", "Topic:* All Allow", "Topic:hidden All Deny",
+                          "Group:mine Sub,Get,Create Allow",
+                          "Group:CID* All Allow")
+    expected = {"plain": True, "hidden": False, "%RETRY%mine": True, "%RETRY%theirs": False,
+                "%RETRY%mine_plain": False, "%DLQ%theirs": True, "RMQ_SYS_TRACE_TOPIC": True,
+                "%RETRY%mine+plain": True, "%RETRY%mine+hidden": False, "%RETRY%CID_RMQ_SYS_TRANS": False,
+                "SCHEDULE_TOPIC_XXXX": False, "rmq_sys_ORBITMQ_METADATA": False}
+    for topic, allowed in expected.items():
+        proc = fixture.call("updateTopic", "-b", fixture.broker, "-t", topic, "--java-defaults", *reader)
+        assert ("has no permission" not in proc.stderr) == allowed, (topic, proc)
+        assert fixture.allows("reader", f"Topic:{topic}", "Create") == allowed, topic
+    (right,) = fixture.explain("reader", "Topic:%RETRY%mine", "Pub")
+    assert (right["resource"], right["action"], right["allowed"]) == ("Group:mine", "Sub", True), right
+    assert fixture.explain("reader", "Group:CID_RMQ_SYS_TRANS", "Sub")[0]["rule"] == "superUserOnly"
+    assert fixture.explain("reader", "Group:theirs", "Sub")[0]["rule"] == "noMatchingEntry"
+
+
+@case
+def explanation_follows_the_broker_settings(fixture):
+    lax = fixture.add_broker("lax", ",brokerClusterName=lax,authorizationEnabled=false")
+    fixture.run("updateTopic", "-b", lax, "-t", "any", *fixture.user("guest", "* All Deny", broker=lax))
+    assert fixture.explain("guest", "Topic:any", "Create", broker=lax)[0]["rule"] == "authorizationOff"
+    assert not fixture.allows("stranger", "Topic:any", "Create", broker=lax)
+    off = fixture.add_broker("off", ",brokerClusterName=off,authorizationEnabled=false"
+                                    ",authenticationEnabled=false")
+    assert fixture.explain("stranger", "Topic:any", "Pub", broker=off)[0]["rule"] == "authenticationOff"
+
+
+@case
+def import_creates_users_and_can_be_rerun(fixture):
+    text = f"""
+globalWhiteRemoteAddresses:
+accounts:
+- accessKey: legacy
+  secretKey: {SECRET}
+  whiteRemoteAddress:
+  admin: false
+  defaultTopicPerm: SUB
+  topicPerms: [out=PUB, both=PUB|SUB, closed=DENY]
+  groupPerms: [billing=SUB]
+- {{accessKey: operator, secretKey: 12345678, admin: true}}
+"""
+    assert "would create super user operator" in fixture.import_acl(text, "--dry-run", code=0)
+    fixture.run("getUser", "-b", fixture.broker, "-u", "legacy", code=1)
+    assert "user legacy imported" in fixture.import_acl(text, code=0)
+    fixture.run("listUser", "-b", fixture.broker, *fixture.credentials("operator", "12345678"))
+    for resource, actions in {"Topic:out": ["Pub"], "Topic:both": ["Pub", "Sub"], "Topic:closed": [],
+                              "Topic:unlisted": ["Sub"], "Group:billing": ["Sub"], "Group:unlisted": [],
+                              "Topic:RMQ_SYS_TRACE_TOPIC": ["Pub", "Sub"]}.items():
+        allowed = [action for action in ("Pub", "Sub") if fixture.allows("legacy", resource, action)]
+        assert allowed == actions, resource
+    assert fixture.import_acl(text, code=0).count("is up to date") == 2
+    # A run that was interrupted after creating the user.
+    fixture.run("deleteAcl", "-b", fixture.broker, "-s", "legacy")
+    assert "a password that may differ" in fixture.import_acl(text.replace(SECRET, "different"), code=1)
+    assert not fixture.allows("legacy", "Topic:out", "Pub")
+    assert "user legacy imported" in fixture.import_acl(text, code=0)
+    fixture.run("deleteAcl", "-b", fixture.broker, "-s", "legacy", "-r", "Topic:out")
+    assert "already exists with another ACL" in fixture.import_acl(text, code=1)
+    assert not fixture.allows("legacy", "Topic:out", "Pub")
+
+
+@case
+def import_reports_what_it_omits(fixture):
+    output = fixture.import_acl(f"""globalWhiteRemoteAddresses: [10.1.*.*]
+accounts:
+- accessKey: bounded
+  secretKey: {SECRET}
+  whiteRemoteAddress: 10.0.0.*
+  admin: true
+  defaultTopicPerm: PUB
+  defaultGroupPerm: ALL
+  topicPerms: [typo=PBU, bare, "pre*=SUB"]
+  groupPerm: [g=SUB]
+- {{accessKey: nosecret, secretKey:{SECRET}}}
+- {{accessKey: mapped, secretKey: {SECRET}, defaultTopicPerm: PUB, topicPerms: {{closed: DENY}}}}
+- {{accessKey: octal, secretKey: 01234567}}
+- {{accessKey: bounded, secretKey: {SECRET}, admin: true}}
+- {{accessKey: merged, secretKey: {SECRET}, admin: true, <<: {{topicPerms: [closed=DENY]}}}}
+""", "--json", code=1)
+    reported = json.loads(output.splitlines()[0])["incomplete"]
+    expected = [(1, "globalWhiteRemoteAddresses"), (5, "whiteRemoteAddress of bounded"),
+                (6, "as a normal user"),
+                (8, "defaultGroupPerm is not PUB"), (9, "Topic:typo is not PUB"),
+                (9, "Topic:bare is not PUB"),
+                (9, "valid topic or group name"), (10, "did you mean groupPerms?"), (11, "unknown key"),
+                (11, "has no secretKey"), (12, "not a list"), (13, "looks like a number"),
+                (14, "same accessKey"),
+                (15, "merge keys")]
+    for line, text in expected:
+        assert any(f"line {line}: " in problem and text in problem for problem in reported), (text, reported)
+    assert len(reported) == len(expected), reported
+    assert fixture.allows("bounded", "Topic:other", "Pub")
+    for denied in (("Topic:typo", "Pub"), ("Topic:bare", "Pub"), ("Topic:prefix", "Sub"), ("Group:g", "Sub")):
+        assert not fixture.allows("bounded", *denied), denied
+    users = fixture.run("listUser", "-b", fixture.broker).stdout.split()
+    assert not {"nosecret", "mapped", "octal", "merged"} & set(users), users
+    for broken in (f'accounts:\n- secretKey: "\\{SECRET}"\n', f"accounts:\n- secretKey: *{SECRET}\n"):
+        assert "invalid YAML at line 2" in fixture.import_acl(broken, code=1)
+    for broken in ("", SECRET, f"accounts: {SECRET}", "accounts: []\n---\naccounts: []\n"):
+        assert "expected " in fixture.import_acl(broken, code=1)
+
+
+@case
+def init_creates_private_files_and_a_context(fixture):
+    directory = fixture.workdir / "new/keys"
+    init = ("initSecurity", "--dir", "./new/keys/", "--host", "mq1.example.com,10.0.0.1,::1", "-u", "root")
+    assert "would create" in fixture.run(*init, "--dry-run").stdout and not directory.parent.exists()
+    output = fixture.run(*init).stdout
+    contents = {path.name: path.read_text() for path in directory.iterdir()}
+    assert sorted(contents) == FILES and stat.S_IMODE(directory.stat().st_mode) == 0o700, sorted(contents)
+    assert {stat.S_IMODE(path.stat().st_mode) for path in directory.iterdir()} == {0o600}
+    assert contents["admin.credentials"].split("=")[-1].strip() not in output and "--context secure" in output
+    assert contents["cluster.key"] != (fixture.security / "cluster.key").read_text()
+    (context,) = fixture.json("context", "list")["contexts"]
+    assert context["nameServers"] == "mq1.example.com:9876", context
+    assert context["credentials"] == f"{directory}/admin.credentials", context
+
+    def openssl(*args):
+        return subprocess.run(["openssl", *args], cwd=directory, check=True, capture_output=True,
+                              text=True).stdout
+
+    verify = ("verify", "-x509_strict", "-CAfile", "ca.pem", "-purpose")
+    openssl(*verify, "sslserver", "-verify_hostname", "mq1.example.com", "-verify_ip", "10.0.0.1",
+            "server.pem")
+    openssl(*verify, "sslclient", "admin.pem", "server.pem")
+    assert openssl("x509", "-in", "admin.pem", "-noout", "-subject").replace(" ", "") == "subject=CN=root\n"
+    assert fixture.json(*init)["created"] == []
+    assert contents == {path.name: path.read_text() for path in directory.iterdir()}
+    more = ("initSecurity", "--dir", directory, "--host", "mq2.example.com")
+    assert "not valid for mq2.example.com" in fixture.run(*more, code=1).stderr
+    (directory / "server.pem").unlink()
+    assert fixture.json(*more)["created"] == ["server.pem"]
+    openssl(*verify, "sslserver", "-verify_hostname", "mq2.example.com", "server.pem")
+    (directory / "cluster.key").unlink()
+    assert "cluster.key is missing" in fixture.run(*more, code=1).stderr
+    assert "the context secure exists" in fixture.run("initSecurity", "--dir", "unused", code=2).stderr
+    for bad in (("--host", "a b"), ("--host", "10.0.0.256"), ("-u", 'a"b')):
+        fixture.run("initSecurity", "--dir", "unused", "--no-context", *bad, code=2)
+    assert not (fixture.workdir / "unused").exists()
+
+
+@case
+def init_context_reaches_the_cluster(fixture):
+    fixture.run("initSecurity", "--dir", "security", "--context", "test", "-n", fixture.namesrv)
+    assert "admin" in fixture.run("listUser", "-b", fixture.broker, "--context", "test").stdout
+
+
+def main():
+    with tempfile.TemporaryDirectory() as workdir:
+        fixture = SecuredFixture(sys.argv[1], workdir)
+        try:
+            fixture.start()
+            return run_cases(CASES, fixture)
+        finally:
+            fixture.stop()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+// The initSecurity command (an OrbitMQ extension): creates the files that a secured cluster needs.
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "common/base/limits.h"
+#include "remoting/access/cluster_key.h"
+#include "tools/mqadmin/cli/contexts.h"
+#include "tools/mqadmin/cli/credentials_file.h"
+#include "tools/mqadmin/query/access_tables.h"
+#include "tools/mqadmin/query/properties_view.h"
+#include "tools/mqadmin/security/certificates.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr size_t kClusterKeyBytes = 32;
+constexpr size_t kPasswordBytes = 16;
+constexpr size_t kCommonNameBytesMax = 64;  // X.509's limit.
+constexpr uint16_t kDefaultNameServerPort = 9876;
+
+// The files of the directory: those that exist, and those that this run adds. Nothing is written until Save,
+// so that an error leaves the directory as it was.
+class SecurityDirectory final {
+ public:
+  SecurityDirectory(FileSystem& files, std::string path) : files_(files), path_(std::move(path)) {}
+
+  std::string PathOf(std::string_view name) const { return StrCat(path_, "/", name); }
+  bool Exists(std::string_view name) const { return files_.Exists(PathOf(name)); }
+
+  Result<std::string> Read(std::string_view name) const {
+    const auto added = std::ranges::find(added_, name, &NewFile::name);
+    if (added != added_.end()) return added->content;
+    return ReadWholeFile(files_, PathOf(name), limits::kConfigFileBytesMax);
+  }
+
+  Status Add(std::string name, Result<std::string> content) {
+    if (!content.ok()) return content.status().Annotate(StrCat("cannot create ", PathOf(name)));
+    added_.push_back({std::move(name), *std::move(content)});
+    return {};
+  }
+
+  // Fails if `name` is missing although `dependent`, which a new `name` would not match, exists.
+  Status CheckNotLost(std::string_view name, std::string_view dependent) const {
+    if (Exists(name) || !Exists(dependent)) return {};
+    return {StatusCode::kFailedPrecondition,
+            StrCat(PathOf(name), " is missing, but ", dependent, " depends on it; restore it, or delete ",
+                   dependent, " too")};
+  }
+
+  // Writes the files in the order in which they were added, so that the next run can complete an interrupted
+  // one.
+  Status Save(Session& session) const {
+    session.out().JsonField("dir", JsonText(path_));
+    std::vector<std::string> created;
+    for (const NewFile& file : added_) {
+      if (!session.dry_run()) {
+        if (Status written = Write(file); !written.ok()) return written;
+        created.push_back(file.name);
+      }
+      session.out().Message(StrCat(session.dry_run() ? "would create " : "created ", PathOf(file.name)));
+    }
+    session.out().JsonField("created", ListCell(created).json);
+    if (added_.empty()) session.out().Message(StrCat(path_, " already has all files"));
+    return {};
+  }
+
+ private:
+  struct NewFile {
+    std::string name;
+    std::string content;
+  };
+
+  // Existing files are never replaced, so a file must not appear under its name until it is complete.
+  Status Write(const NewFile& file) const {
+    const size_t slash = path_.rfind('/');
+    const std::string parent = path_.substr(0, std::max<size_t>(slash, 1));
+    const std::string temporary = StrCat(file.name, ".tmp");
+    Status status = CreateDirectoriesDurably(files_, parent);
+    if (status.ok())
+      status = files_.WritePrivateFile(parent, StrCat(path_.substr(slash + 1), "/", temporary), file.content);
+    if (!status.ok()) return status;
+    const auto written = files_.Open(PathOf(temporary), OpenMode::kReadWrite);
+    status = written.ok() ? (*written)->Sync() : written.status();
+    if (status.ok()) status = files_.Rename(PathOf(temporary), PathOf(file.name));
+    return status.ok() ? files_.SyncDirectory(path_) : status;
+  }
+
+  FileSystem& files_;
+  const std::string path_;
+  std::vector<NewFile> added_;
+};
+
+// The configuration and the context must work from any directory.
+Result<std::string> AbsoluteDirectory(Session& session) {
+  std::string path = session.args().Text("dir");
+  if (!path.empty() && !path.starts_with('/')) {
+    if (session.process().working_directory.empty())
+      return UsageError("cannot determine the working directory; give --dir an absolute path");
+    path = StrCat(session.process().working_directory, "/", path);
+  }
+  std::string normalized;
+  for (const std::string_view part : Split(path, '/')) {
+    if (!part.empty() && part != ".") StrAppend(normalized, "/", part);
+  }
+  if (normalized.empty() || normalized.find_first_of("#\n") != std::string::npos)
+    return UsageError(
+        "option --dir must name a directory other than /, without '#' or a newline in its path");
+  return normalized;
+}
+
+Result<std::vector<std::string>> CertificateHosts(const Arguments& args) {
+  std::vector<std::string> hosts = ListOption(args, "host");
+  for (const std::string& host : hosts) {
+    if (!IsCertificateHost(host))
+      return UsageError(StrCat("option --host: '", Printable(host), "' is not a host name or an IP address"));
+  }
+  for (const char* local : {"127.0.0.1", "localhost"}) {
+    if (std::ranges::find(hosts, local) == hosts.end()) hosts.emplace_back(local);
+  }
+  return hosts;
+}
+
+Result<ClientCredentials> ProvideSuperUser(Session& session, SecurityDirectory& directory) {
+  const std::string name = session.args().Text("username", "admin");
+  if (directory.Exists("admin.credentials")) {
+    auto existing = ReadCredentialsFile(session.env().files(), directory.PathOf("admin.credentials"));
+    if (!existing.ok() || !session.args().Has("username") || existing->access_key == name) return existing;
+    return UsageError(StrCat(directory.PathOf("admin.credentials"),
+                             " belongs to another user; omit --username, or choose another --dir"));
+  }
+  if (!CheckContextName(name).ok() || name.size() > kCommonNameBytesMax || name == net::kServerAccessKey) {
+    return UsageError(StrCat("option -u/--username: use at most ", kCommonNameBytesMax,
+                             " letters, digits, '-', '_' and '.', and no reserved name"));
+  }
+  const auto password = NewSecret(kPasswordBytes);
+  if (!password.ok()) return password.status();
+  const Status added =
+      directory.Add("admin.credentials", StrCat("access_key=", name, "\nsecret_key=", *password, "\n"));
+  if (!added.ok()) return added;
+  return ClientCredentials{.access_key = name, .secret_key = *password};
+}
+
+// Adds STEM.key and STEM.pem unless they exist. A certificate is renewed by deleting it, which keeps its key.
+Status ProvideCertificate(SecurityDirectory& directory, std::string_view stem, CertificateRequest request) {
+  const std::string certificate = StrCat(stem, ".pem");
+  const std::string key = StrCat(stem, ".key");
+  if (directory.Exists(certificate)) return {};
+  if (!directory.Exists(key)) {
+    if (Status added = directory.Add(key, NewPrivateKey()); !added.ok()) return added;
+  }
+  std::map<std::string, std::string*> inputs = {{key, &request.key}};
+  if (request.use != CertificateUse::kAuthority)
+    inputs.insert({{"ca.pem", &request.issuer_certificate}, {"ca.key", &request.issuer_key}});
+  for (const auto& [name, field] : inputs) {
+    auto content = directory.Read(name);
+    if (!content.ok()) return content.status().Annotate(StrCat("cannot create ", certificate));
+    *field = *std::move(content);
+  }
+  return directory.Add(certificate, IssueCertificate(request));
+}
+
+std::string ServerConfiguration(const SecurityDirectory& directory, const ClientCredentials& user) {
+  const std::pair<std::string_view, std::string> settings[] = {
+      {"authenticationEnabled", "true"},
+      {"authorizationEnabled", "true"},
+      {"clusterKeyFile", directory.PathOf("cluster.key")},
+      {"initAuthenticationUser",
+       StrCat("{\"username\":", JsonText(user.access_key), ",\"password\":", JsonText(user.secret_key), "}")},
+      {"tls.server.mode", "enforcing"},
+      {"tls.test.mode.enable", "false"},
+      {"tls.server.certPath", directory.PathOf("server.pem")},
+      {"tls.server.keyPath", directory.PathOf("server.key")},
+      {"tls.server.trustCertPath", directory.PathOf("ca.pem")},
+      {"tls.client.authServer", "true"},
+      {"tls.client.trustCertPath", directory.PathOf("ca.pem")}};
+  // The empty line keeps this text apart from a last line without a newline when it is appended to a file.
+  std::string text =
+      "\n# Access control and TLS for mqbroker, mqnamesrv and mqcontroller. Contains a password.\n";
+  for (const auto& [key, value] : settings) text += PropertyLine(key, value);
+  return text;
+}
+
+Status CheckExistingFiles(const SecurityDirectory& directory, const std::vector<std::string>& hosts) {
+  // The CA's key is not listed, because it may be kept elsewhere until a certificate is due for renewal.
+  constexpr std::pair<std::string_view, std::string_view> kDependents[] = {
+      {"cluster.key", "server.conf"}, {"admin.credentials", "server.conf"}, {"ca.pem", "server.pem"},
+      {"ca.pem", "admin.pem"},        {"server.key", "server.pem"},         {"admin.key", "admin.pem"}};
+  for (const auto& [name, dependent] : kDependents) {
+    if (Status present = directory.CheckNotLost(name, dependent); !present.ok()) return present;
+  }
+  if (!directory.Exists("server.pem")) return {};
+  const auto certificate = directory.Read("server.pem");
+  if (!certificate.ok()) return certificate.status();
+  const std::vector<std::string> missing = HostsMissingFrom(*certificate, hosts);
+  if (missing.empty()) return {};
+  return {StatusCode::kFailedPrecondition,
+          StrCat(directory.PathOf("server.pem"), " is not valid for ", Join(missing, ", "),
+                 "; delete it and run this command again with all hosts")};
+}
+
+Status ProvideFiles(Session& session, SecurityDirectory& directory, const std::vector<std::string>& hosts) {
+  if (Status usable = CheckExistingFiles(directory, hosts); !usable.ok()) return usable;
+  const auto user = ProvideSuperUser(session, directory);
+  if (!user.ok()) return user.status();
+  const int64_t now_ms = session.env().clock().WallMillis();
+  const std::pair<std::string_view, CertificateRequest> certificates[] = {
+      {"ca", {.use = CertificateUse::kAuthority, .common_name = "OrbitMQ CA", .now_ms = now_ms}},
+      {"server",
+       {.use = CertificateUse::kServer, .common_name = "OrbitMQ server", .hosts = hosts, .now_ms = now_ms}},
+      {"admin", {.use = CertificateUse::kClient, .common_name = user->access_key, .now_ms = now_ms}}};
+  for (const auto& [stem, request] : certificates) {
+    if (Status provided = ProvideCertificate(directory, stem, request); !provided.ok()) return provided;
+  }
+  if (!directory.Exists("cluster.key")) {
+    if (Status added = directory.Add("cluster.key", NewSecret(kClusterKeyBytes)); !added.ok()) return added;
+  }
+  if (directory.Exists("server.conf")) return {};
+  return directory.Add("server.conf", ServerConfiguration(directory, *user));
+}
+
+struct NewContext {
+  std::string name;
+  std::string name_servers;
+  Contexts contexts;  // Those that exist.
+};
+
+Result<NewContext> ContextOfOptions(Session& session, const SecurityDirectory& directory,
+                                    const std::string& host) {
+  const std::string& path = session.process().contexts_path;
+  if (path.empty()) return UsageError("cannot locate the contexts file: set HOME, or use --no-context");
+  const std::string name = session.args().Text("context", "secure");
+  if (Status valid = CheckContextName(name); !valid.ok()) return valid;
+  auto contexts = Contexts::Load(session.env().files(), path);
+  if (!contexts.ok()) return contexts.status();
+  if (contexts->name_servers.contains(name) &&
+      contexts->CredentialsOf(name) != directory.PathOf("admin.credentials")) {
+    return UsageError(StrCat("the context ", name, " exists and uses other credentials; choose another name ",
+                             "with --context, or use --no-context"));
+  }
+  return NewContext{name,
+                    session.args().Text("namesrvAddr", Endpoint{host, kDefaultNameServerPort}.ToString()),
+                    *std::move(contexts)};
+}
+
+// Does not make the context current, which would redirect the user's commands before the cluster is secured.
+Status SaveContext(Session& session, const SecurityDirectory& directory, NewContext context) {
+  session.out().JsonField("context", JsonText(context.name));
+  Contexts& contexts = context.contexts;
+  if (!contexts.name_servers.emplace(context.name, context.name_servers).second) return {};
+  contexts.credentials[context.name] = directory.PathOf("admin.credentials");
+  contexts.tls[context.name] = {{"tls-ca", directory.PathOf("ca.pem")},
+                                {"tls-cert", directory.PathOf("admin.pem")},
+                                {"tls-key", directory.PathOf("admin.key")}};
+  if (!session.dry_run()) {
+    const Status saved = contexts.Save(session.env().files(), session.process().contexts_path);
+    if (!saved.ok()) return saved;
+  }
+  session.out().Message(StrCat(session.dry_run() ? "would create" : "created", " context ", context.name,
+                               " for ", context.name_servers));
+  return {};
+}
+
+void PrintNextSteps(Output& out, const SecurityDirectory& directory, std::string_view connection_options) {
+  out.Text(StrCat(
+      "\nNext:\n"
+      "  1. Copy cluster.key, ca.pem, server.pem and server.key to ",
+      directory.PathOf(""),
+      " on every server,\n"
+      "     readable only by the server's account. Back up cluster.key, and keep ca.key off the servers.\n"
+      "  2. Append server.conf to the configuration file of every broker, NameServer and controller, keep\n"
+      "     those files in a private directory, and restart the servers.\n"
+      "  3. Check the cluster: mqadmin doctor ",
+      connection_options,
+      "\n"
+      "  4. Create a user for each application with mqadmin createUser and mqadmin grant. Clients need "
+      "their\n"
+      "     credentials, and TLS with ca.pem.\n"));
+}
+
+Status InitSecurity(Session& session) {
+  const auto path = AbsoluteDirectory(session);
+  if (!path.ok()) return path.status();
+  const auto hosts = CertificateHosts(session.args());
+  if (!hosts.ok()) return hosts.status();
+  SecurityDirectory directory(session.env().files(), *path);
+  if (Status provided = ProvideFiles(session, directory, *hosts); !provided.ok()) return provided;
+  std::string connection_options = StrCat("--credentials ", directory.PathOf("admin.credentials"),
+                                          " --tls-ca ", directory.PathOf("ca.pem"));
+  if (session.args().Has("no-context")) {
+    if (Status saved = directory.Save(session); !saved.ok()) return saved;
+  } else {
+    auto context = ContextOfOptions(session, directory, hosts->front());
+    if (!context.ok()) return context.status();
+    connection_options = StrCat("--context ", context->name);
+    if (Status saved = directory.Save(session); !saved.ok()) return saved;
+    if (Status saved = SaveContext(session, directory, *std::move(context)); !saved.ok()) return saved;
+  }
+  if (!session.dry_run()) PrintNextSteps(session.out(), directory, connection_options);
+  return {};
+}
+
+Status RunInitSecurity(Session& session) {
+  const Status status = InitSecurity(session);
+  // The exit code for a denial is reserved for servers.
+  if (status.code() == StatusCode::kPermissionDenied) return {StatusCode::kFailedPrecondition, status.text()};
+  return status;
+}
+
+constexpr OptionSpec kInitSecurity[] = {
+    {"d", "dir", ValueKind::kPath, Need::kRequired, "directory for the files; existing files are kept"},
+    {"", "host", ValueKind::kText, Need::kOptional,
+     "comma-separated names and IP addresses of all servers, for their certificate; localhost and 127.0.0.1 "
+     "are always included"},
+    {"u", "username", ValueKind::kText, Need::kOptional, "name of the first super user (default: admin)"},
+    {"", "no-context", ValueKind::kFlag, Need::kOptional,
+     "do not create the context, which is otherwise named by --context (default: secure) and uses the "
+     "NameServers of -n (default: port 9876 of the first host)"}};
+
+constexpr CommandSpec kInitSecurityCommands[] = {
+    {"initSecurity", kAccessCategory, "Create a cluster key, a super user, certificates and a context",
+     kInitSecurity, "mqadmin initSecurity --dir /etc/orbitmq/security --host 10.0.0.1,10.0.0.2,10.0.0.3",
+     ServerRequirement::kNoServer, RunInitSecurity},
+};
+
+}  // namespace
+
+std::span<const CommandSpec> InitSecurityCommands() { return kInitSecurityCommands; }
+
+}  // namespace orbitmq::tools
