@@ -5,8 +5,8 @@ set(home "${CMAKE_INSTALL_DATADIR}/orbitmq")
 install(PROGRAMS bin/cluster.sh bin/mqbroker bin/mqcontroller bin/mqnamesrv bin/mqshutdown
   DESTINATION "${home}/bin" COMPONENT server)
 install(PROGRAMS bin/mqadmin DESTINATION "${home}/bin" COMPONENT tools)
-install(FILES bin/cluster_controllers.sh bin/cluster_members.sh bin/cluster_report.sh bin/programs.sh
-  DESTINATION "${home}/bin" COMPONENT server)
+install(FILES bin/cluster_controllers.sh bin/cluster_members.sh bin/cluster_report.sh bin/cluster_security.sh
+  bin/programs.sh DESTINATION "${home}/bin" COMPONENT server)
 install(DIRECTORY conf DESTINATION "${home}" COMPONENT server)
 install(FILES systemd/orbitmq-broker@.service systemd/orbitmq-controller.service
   systemd/orbitmq-namesrv.service DESTINATION lib/systemd/system COMPONENT server)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Runs a complete cluster on this machine, on loopback addresses and free ports:
-#   cluster.sh start|status|stop|restart|kill CLUSTER [MEMBER...] [--dir DIR] [--timeout SECONDS] [--json]
+#   cluster.sh start|status|stop|restart|kill CLUSTER [MEMBER...] [OPTION...]
 #
 # CLUSTER is a sample (standalone, 2m-noslave, 2m-2s-async, 2m-2s-sync, 3-replicas, mutual-backup,
 # single-namesrv) or a directory with one Apache-style *.properties or *.conf file per broker. Files named
@@ -22,6 +22,10 @@
 #   --dir DIR          Working directory (default: ./data/clusters/CLUSTER). One per cluster instance.
 #   --timeout SECONDS  Time to wait for members to start (default 60), exit (15) or respond (at most 5).
 #   --json             Print the status as JSON.
+#   --secure           With start or restart: turn on access control and TLS, with the keys and the super user
+#                      that mqadmin initSecurity creates in DIR/security. The cluster then stays secured.
+#   --credentials FILE Query the members as this super user (default: DIR/security/admin.credentials, then
+#                      ORBITMQ_ACCESS_KEY and ORBITMQ_SECRET_KEY).
 #
 # States other than running and stopped:
 #   no route    The broker is running, but a NameServer does not list it.
@@ -44,11 +48,13 @@ orbitmq_home=$(dirname "$(dirname "$script")")
 . "$orbitmq_home/bin/cluster_controllers.sh"
 # shellcheck source=distribution/bin/cluster_report.sh
 . "$orbitmq_home/bin/cluster_report.sh"
+# shellcheck source=distribution/bin/cluster_security.sh
+. "$orbitmq_home/bin/cluster_security.sh"
 
 start_timeout=60  # Seconds to wait for a member to become ready.
 query_timeout=5  # Seconds to wait for a response; capped at `start_timeout`.
 stop_timeout=15  # Seconds to wait for a member to exit; its own shutdown deadline is 10.
-json=0
+json=0 secure=0 credentials=''
 verb='' cluster='' dir='' source=''
 chosen=()   # The members named on the command line.
 members=()  # All members, NameServers first.
@@ -150,6 +156,11 @@ read_dir() {
   dir=$1
 }
 
+read_credentials() {
+  { [ -f "$1" ] && [ -r "$1" ]; } || usage_error "--credentials: '$1' is not a readable file"
+  credentials=$1
+}
+
 # parse_args ARGUMENT...
 parse_args() {
   local word
@@ -162,13 +173,16 @@ parse_args() {
         exit 0
         ;;
       --json) json=1 ;;
-      --dir | --timeout)
+      --secure) secure=1 ;;
+      --dir | --timeout | --credentials)
         [ "$#" -gt 0 ] || usage_error "$word needs a value"
         [ "$word" = --dir ] && read_dir "$1"
+        [ "$word" = --credentials ] && read_credentials "$1"
         [ "$word" = --timeout ] && start_timeout=$1 stop_timeout=$1
         shift
         ;;
       --dir=*) read_dir "${word#*=}" ;;
+      --credentials=*) read_credentials "${word#*=}" ;;
       --timeout=*) start_timeout=${word#*=} stop_timeout=${word#*=} ;;
       -*) usage_error "unknown option '$word'" ;;
       *)
@@ -183,7 +197,8 @@ parse_args() {
     esac
   done
   case "$verb" in
-    start | status | stop | restart | kill) ;;
+    start | restart) ;;
+    status | stop | kill) [ "$secure" = 0 ] || usage_error "--secure applies only to start and restart" ;;
     '') usage_error "missing command" ;;
     *) usage_error "unknown command '$verb'" ;;
   esac
@@ -234,12 +249,17 @@ claim_dir() {
   write_atomically "$dir/cluster" < <(printf '%s\n' "$source") || fail "cannot write to $dir"
 }
 
+# options_file MEMBER: prints the path of its configuration file, which a NameServer may lack.
+options_file() {
+  if is_broker "$1"; then printf '%s\n' "$dir/$1/broker.conf"; else printf '%s\n' "$dir/$1/namesrv.conf"; fi
+}
+
 # copy_options FILE MEMBER: creates the member's broker.conf or namesrv.conf. It is a copy because a server
 # writes runtime configuration changes to the file, so its role may differ after mqadmin switchMaster. A copy
 # that lacks the identity keys was truncated, and would start the broker as a master named after this host.
 copy_options() {
-  local to=$dir/$2/broker.conf key filter=''
-  is_broker "$2" || to=$dir/$2/namesrv.conf
+  local to key filter=''
+  to=$(options_file "$2")
   if [ ! -s "$to" ]; then
     # The ports in a sample are meant for machines of their own.
     [ "$source" != "$orbitmq_home/conf/$cluster" ] || filter='/^listenPort=/d'
@@ -406,6 +426,8 @@ start() {
     fail "${chosen[*]} of cluster $cluster in $dir: already running. To check it: $(quoted "$0") status" \
       "$(cluster_args); to run a second instance: --dir DIR"
   fi
+  secure_members
+  choose_credentials
   trap 'clear_progress; kill_launched' EXIT
   trap 'exit 130' INT
   trap 'exit 143' TERM HUP
@@ -489,10 +511,12 @@ main() {
   esac
   find_members
   if [ "$verb" = status ]; then
+    choose_credentials
     report || code=1
     exit "$code"
   fi
   take_lock
+  check_can_secure
   case "$verb" in
     stop) stop || code=1 ;;
     kill) kill_members ;;
@@ -510,7 +534,7 @@ main() {
       [ "$json" = 1 ] || print_next
       ;;
     *)
-      [ "$json" = 0 ] || report || true
+      [ "$json" = 0 ] || { choose_credentials && report; } || true
       ;;
   esac
   exit "$code"

@@ -66,6 +66,7 @@ query_controllers() {
   request_code=1006 query_servers "${ports[@]}"
   for member in "${controllers[@]}"; do
     port=$(member_file "$member" controller-port)
+    warn_if_denied "$port"
     if [[ " ${ports[*]} " == *" $port "* ]] && [[ "${response[${port:-0}]:-}" == *replicasInfoTable* ]]; then
       leader=$member groups=${response[$port]}
     fi
@@ -190,7 +191,7 @@ await_in_sync() {
           "start the other brokers in its replica group"
       elif ! has_time_left; then
         log "warning: $member did not get in sync with a master within $start_timeout s (--timeout)." \
-          "To see why: $(command_for mqadmin) getSyncStateSet -a '$(controller_addresses)'"
+          "To see why: $(admin_command) getSyncStateSet -a '$(controller_addresses)'"
       else
         progress "waiting for $member to be in sync"
         sleep 0.05

@@ -298,6 +298,10 @@ number_bytes() {
 # A NameServer lists its brokers; a broker responds that the request is unsupported. Prints `closed` if the
 # server closes the connection, as it does when it requires TLS, and nothing if it does not respond.
 query_server() {
+  if [ -n "$mqadmin" ]; then
+    query_with_mqadmin "$1"
+    return
+  fi
   local header="{\"code\":$request_code,\"language\":\"CPP\",\"version\":513,\"opaque\":1,\"flag\":0}"
   header=$(number_bytes $((${#header} + 4)))$(number_bytes ${#header})$header
   # shellcheck disable=SC2016 # Expanded by the inner bash.
@@ -385,7 +389,7 @@ log_since_start() {
 
 print_decision_hint() {
   local line end name at tool rejoin
-  tool="$(command_for mqadmin)"
+  tool=$(admin_command)
   at="-n '$(namesrv_addresses)'"
   name=$(broker_name "$1")
   rejoin="$tool switchMaster $at -b $name --rejoin $(address_of "$1")"

@@ -119,11 +119,17 @@ print_next() {
   local tools=''
   orbitmq_program mqadmin >/dev/null 2>&1 || tools='   # requires the tools, which are not installed yet'
   printf '\nNext:\n'
-  printf "  %s clusterList -n '%s'%s\n" "$(command_for mqadmin)" "$(namesrv_addresses)" "$tools"
+  printf "  %s clusterList -n '%s'%s\n" "$(admin_command)" "$(namesrv_addresses)" "$tools"
   [ "${#controllers[@]}" -eq 0 ] ||
-    printf "  %s getSyncStateSet -a '%s'%s\n" "$(command_for mqadmin)" "$(controller_addresses)" "$tools"
-  printf "  %s --mode e2e --rate 5000 --seconds 5 --namesrv '%s'%s\n" "$(command_for mqperf)" \
-    "$(namesrv_addresses)" "$tools"
+    printf "  %s getSyncStateSet -a '%s'%s\n" "$(admin_command)" "$(controller_addresses)" "$tools"
+  if is_secured; then
+    # mqperf does not support TLS.
+    printf "  %s initSecurity --dir %s -n '%s'   # saves these options as the context 'secure'\n" \
+      "$(command_for mqadmin)" "$(quoted "$dir/security")" "$(namesrv_addresses)"
+  else
+    printf "  %s --mode e2e --rate 5000 --seconds 5 --namesrv '%s'%s\n" "$(command_for mqperf)" \
+      "$(namesrv_addresses)" "$tools"
+  fi
   printf '  %s stop %s\n' "$(quoted "$0")" "$(cluster_args)"
 }
 

@@ -10,3 +10,8 @@ orbitmq_script_test(NAME distribution_samples LABEL e2e OWN_NETWORK TIMEOUT 500
     "${PROJECT_SOURCE_DIR}/distribution" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
     $<TARGET_FILE:mqcontroller> $<TARGET_FILE:e2e_client>
   TARGETS mqnamesrv mqbroker mqcontroller e2e_client)
+orbitmq_script_test(NAME distribution_secure LABEL e2e OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/secure_test.py"
+    "${PROJECT_SOURCE_DIR}/distribution" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
+    $<TARGET_FILE:mqadmin>
+  TARGETS mqnamesrv mqbroker mqadmin)
