@@ -62,6 +62,8 @@ Status WriteFileAtomically(FileSystem& files, const std::string& path, std::stri
   {
     auto file = files.Open(temp, OpenMode::kCreate);
     if (!file) return file.status();
+    // A configuration file can hold passwords.
+    if (Status status = files.CopyPermissions(path, temp); !status.ok()) return status;
     // A crash may have left a longer temporary file behind.
     if (Status status = (*file)->Truncate(0); !status.ok()) return status;
     if (Status status = (*file)->WriteAt(0, std::span(&content, 1)); !status.ok()) return status;

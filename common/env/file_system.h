@@ -112,6 +112,8 @@ class FileSystem {
   virtual Status CreateDirectories(const std::string& directory) = 0;
   virtual Status Remove(const std::string& path) = 0;  // A file or an empty directory; kNotFound if absent.
   virtual Status Rename(const std::string& from, const std::string& to) = 0;  // Replaces `to` atomically.
+  // Gives `to` the permission bits of `from`. Does nothing if `from` does not exist.
+  virtual Status CopyPermissions(const std::string& /*from*/, const std::string& /*to*/) { return {}; }
   virtual Status SyncDirectory(const std::string& directory) = 0;
   // Syncs all data and metadata of the file system that contains `path`, which is faster than thousands of
   // individual syncs. May return kNotSupported. Treat other errors as described for File::Sync.

@@ -433,6 +433,16 @@ class PosixFileSystem final : public FileSystem {
     return ErrnoStatus(StrCat("rename ", from, " to"), to, errno);
   }
 
+  Status CopyPermissions(const std::string& from, const std::string& to) override {
+    struct stat source = {};
+    struct stat target = {};
+    if (::stat(from.c_str(), &source) != 0 || ::stat(to.c_str(), &target) != 0) return Status::Ok();
+    // Some file systems have fixed permissions and reject every chmod.
+    if (source.st_mode == target.st_mode) return Status::Ok();
+    if (::chmod(to.c_str(), source.st_mode & 0777) == 0) return Status::Ok();
+    return ErrnoStatus("chmod", to, errno);
+  }
+
   Status SyncDirectory(const std::string& directory) override {
     const Descriptor fd(
         RetryOnEintr([&] { return ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); }));

@@ -201,10 +201,12 @@ def bad_flags(program, directory):
 
 
 def repeated_set(program, directory):
+    path = directory + '/secret.conf'
+    with open(path, 'w', encoding='ascii') as file:
+        file.write('tls.server.keyPassword=hunter2\ntls.client.keyPassword=hunter2\n')
     result = subprocess.run(
         [program, '-p', '--set=listenPort=1', '--set', 'brokerName=b7,fileReservedTime=5',
-         '--set=listenPort=2', '--set=tls.server.keyPassword=hunter2,tls.client.keyPassword=hunter2',
-         '--data-dir', directory],
+         '--set=listenPort=2', '-c', path, '--data-dir', directory],
         capture_output=True, text=True, timeout=WAIT, check=False,
     )
     assert result.returncode == 0, result

@@ -108,6 +108,15 @@ def secret_on_the_command_line_is_rejected(fixture):
 
 
 @case
+def rewritten_configuration_stays_private(fixture):
+    path = fixture.workdir / "server.conf"
+    path.chmod(0o600)
+    fixture.run("updateBrokerConfig", "-b", fixture.broker, "-k", "fileReservedTime", "-v", "99",
+                *holder_of("client"))
+    assert "fileReservedTime=99" in path.read_text() and path.stat().st_mode & 0o777 == 0o600
+
+
+@case
 def certificates_reload_once_they_are_consistent(fixture):
     tls = fixture.workdir / "tls"
     shutil.copy(tls / "other.pem", tls / "live.pem")
