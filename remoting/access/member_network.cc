@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/access/member_network.h"
 
+#include <atomic>
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -25,7 +26,8 @@ struct MemberContext {
   MemberContext(Env& environment, AccessOptions access) : env(environment), options(std::move(access)) {}
 
   std::string NewNonce() {
-    Random random = env.NewRandom("replication challenge");
+    // The simulator derives the seed from the name.
+    Random random = env.NewRandom(StrCat("replication challenge ", ++challenge_count));
     std::string nonce(kNonceBytes, '\0');
     for (char& byte : nonce) byte = static_cast<char>(random.Below(256));
     return nonce;
@@ -42,6 +44,7 @@ struct MemberContext {
 
   Env& env;
   const AccessOptions options;
+  std::atomic<uint64_t> challenge_count{0};
   Mutex mutex;
   LogThrottle log_throttle ORBITMQ_GUARDED_BY(mutex);
 };
