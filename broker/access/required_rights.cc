@@ -39,7 +39,12 @@ Result<Rights> RequiredRights::OfRequest(const net::RequestKind& kind,
   Rights rights;
   for (const std::string& group : subjects->groups)
     rights.push_back({net::ResourceType::kGroup, group, actions, IsSystemGroup(group)});
-  for (const std::string& topic : subjects->topics) AddTopic(actions, topic, subjects->groups, rights);
+  for (const std::string& topic : subjects->topics) {
+    // Producers answer a transaction check with the check's topic, which is the internal half topic. The
+    // handler checks the message's real topic.
+    if (kind.code == proto::RequestCode::kEndTransaction && HoldsPendingMessages(topic)) continue;
+    AddTopic(actions, topic, subjects->groups, rights);
+  }
   if (kind.scope != net::Scope::kNamedSubjectsOnly &&
       (rights.empty() || (kind.action != net::Action::kGet && OmitsSubject(kind, request)))) {
     rights.push_back({net::ResourceType::kCluster, cluster_, actions});
