@@ -182,7 +182,7 @@ def bad_flags(program, directory):
         (['-x'], "unknown flag '-x'"),
         (['--enable-proxy'], "'--enable-proxy': this broker has no proxy"),
         (['--set=aclEnable=true', data],
-         '--set: aclEnable: true is not supported: OrbitMQ does not read plain_acl.yml'),
+         '--set: aclEnable: true is not supported: the broker does not read plain_acl.yml'),
         (['--set=authenticationEnabled=true', data], 'authenticationEnabled: needs clusterKeyFile'),
         (['-c'], "'-c' needs a value"),
         (['--namesrv-port=many'], "--namesrv-port: 'many' is not a valid int32"),

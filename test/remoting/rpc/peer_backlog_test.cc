@@ -240,7 +240,8 @@ TEST_F(UnauthenticatedBacklogTest, UnreadDenials_PauseTheConnectionEarly) {
   EXPECT_GT(buffered, 0);
   EXPECT_LE(buffered, static_cast<int64_t>(2 * limits::kUnauthenticatedBytesInFlightMax));
   client.ResumeReading();
-  scheduler_.RunUntil(scheduler_.now() + seconds(5));
+  // Unlike TCP, the simulated network passes unconsumed input on only when more arrives.
+  for (int i = 0; i < 200; ++i) client.Send(Frame(kUpload, ""), milliseconds(50));
   EXPECT_GT(client.received().size(), 5000u * 1000);
 }
 
