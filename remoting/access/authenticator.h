@@ -16,7 +16,7 @@ namespace orbitmq::net {
 class Authenticator final {
  public:
   struct Passwords {
-    std::string_view current{};   // Empty if there is no such user.
+    std::string_view current{};   // Empty if the user does not exist.
     std::string_view previous{};  // Empty unless a rotation is in progress.
   };
 

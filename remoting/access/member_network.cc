@@ -37,8 +37,7 @@ struct MemberContext {
     if (!log_throttle.Allows(env.clock())) return;
     env.log().Warn(
         "rejected a replication connection; OrbitMQ's brokers need the same clusterKeyFile, and Apache's "
-        "must "
-        "be in trustedServerAddresses",
+        "must be in trustedServerAddresses",
         {{"peer", peer.ToString()}, {"reason", reason}});
   }
 
