@@ -21,6 +21,7 @@
 #include "bench/pull_load.h"
 #include "bench/send_load.h"
 #include "client/runtime/client_credentials.h"
+#include "client/runtime/client_tls.h"
 #include "common/base/strings.h"
 #include "common/env/log.h"
 #include "common/message/names.h"
@@ -64,6 +65,13 @@ DEFINE_uint64(
     backlog, 0,
     "with --from=first or loop: start this many messages before the end, summed over all queues; 0 = all");
 DEFINE_double(missing_seconds, 10, "e2e: seconds to wait for missing messages after the last send");
+DEFINE_bool(tls, false, "connect over TLS");
+DEFINE_string(tls_ca, "",
+              "PEM file with the trusted CA certificates (default: the system trust store); implies --tls");
+DEFINE_string(tls_cert, "", "PEM file with the client certificate; implies --tls");
+DEFINE_string(tls_key, "", "PEM file with the client's unencrypted private key; implies --tls");
+DEFINE_bool(tls_insecure, false,
+            "skip verification of the server's certificate and host name; implies --tls");
 DEFINE_bool(json, false, "print one line of JSON instead of text");
 
 namespace orbitmq::bench {
@@ -106,8 +114,16 @@ void RunOn(Executor& loop, UniqueFunction<void()> work) {
   (void)done.Wait();
 }
 
+ClientTlsOptions TlsOfFlags() {
+  return {.enabled = FLAGS_tls || FLAGS_tls_insecure || !FLAGS_tls_ca.empty() || !FLAGS_tls_cert.empty(),
+          .trusted_ca_path = FLAGS_tls_ca,
+          .certificate_path = FLAGS_tls_cert,
+          .private_key_path = FLAGS_tls_key,
+          .verify_peer = !FLAGS_tls_insecure};
+}
+
 // Returns the topic's queues, or those it will have once it is created automatically.
-Result<std::vector<PerfQueue>> FindQueues(Env& env, Executor& loop, const net::RequestSigner& sign) {
+Result<std::vector<PerfQueue>> FindQueues(Env& env, Executor& loop, const PerfPlan& plan) {
   std::vector<PerfQueue> queues;
   if (!FLAGS_broker.empty()) {
     const auto address = ParseEndpoint(FLAGS_broker);
@@ -117,7 +133,7 @@ Result<std::vector<PerfQueue>> FindQueues(Env& env, Executor& loop, const net::R
   }
   const auto namesrv = ParseEndpoint(FLAGS_namesrv);
   if (!namesrv.ok()) return namesrv.status().Annotate("--namesrv");
-  const auto rpc = net::RpcClient::New(env, {.sign = sign}, loop);
+  const auto rpc = net::RpcClient::New(env, {.tls = plan.tls, .sign = plan.sign}, loop);
   net::NamesrvStub stub(*rpc);
   const auto fetch_route = [&](const std::string& topic) {
     Await<proto::TopicRouteData> response;
@@ -239,7 +255,10 @@ class Run final {
     const Status valid = client::CheckCredentials(credentials);
     if (!valid.ok()) return valid.Annotate(client::kCredentialsVariables);
     plan_.sign = client::NewSigner(credentials);
-    auto queues = FindQueues(env_, *loops_.front(), plan_.sign);
+    auto tls = client::NewClientTls(TlsOfFlags());
+    if (!tls.ok()) return tls.status();
+    plan_.tls = *std::move(tls);
+    auto queues = FindQueues(env_, *loops_.front(), plan_);
     if (!queues.ok()) return queues.status();
     plan_.topic = FLAGS_topic;
     plan_.group = FLAGS_group;
@@ -392,6 +411,8 @@ int Main() {
     if (!FLAGS_broker.empty() && FLAGS_broker_name.empty())
       return Usage("--pop with --broker requires --broker-name");
   }
+  if (FLAGS_tls_cert.empty() != FLAGS_tls_key.empty())
+    return Usage("--tls-cert and --tls-key must be specified together");
   const auto env = net::NewRealEnv(NullLogger());
   Run run(*env);
   const Status ready = run.Prepare();

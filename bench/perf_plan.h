@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "common/metrics/metrics.h"
 #include "orbitmq/result.h"
 #include "remoting/rpc/rpc_client.h"
+#include "remoting/transport/tls.h"
 
 namespace orbitmq::bench {
 
@@ -55,6 +57,7 @@ struct PerfPlan {
   uint64_t run_id = 0;            // Identifies this run's messages.
   int64_t backlog = 0;      // Start this many messages before the end of each queue; 0 = at its beginning.
   net::RequestSigner sign;  // Null if requests are not signed.
+  std::shared_ptr<net::TlsContext> tls;  // Null for plaintext.
 };
 
 // The results of one connection, merged for the report.

@@ -49,7 +49,7 @@ PullLoad::PullLoad(Env& env, Executor& loop, const PerfPlan& plan, std::vector<P
       loop_(loop),
       plan_(plan),
       from_(from),
-      rpc_(net::RpcClient::New(env, {.sign = plan.sign}, loop)),
+      rpc_(net::RpcClient::New(env, {.tls = plan.tls, .sign = plan.sign}, loop)),
       unlocated_(queues.size()),
       retry_timers_(queues.size()) {
   for (PerfQueue& queue : queues) queues_.push_back({std::move(queue), 0, 0});

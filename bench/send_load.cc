@@ -226,6 +226,8 @@ void SendLoad::Connect() {
           return;
         }
         connection_ = *std::move(connected);
+        if (plan_.tls != nullptr)
+          connection_ = net::WrapClientTls(plan_.tls, std::move(connection_), address_.host);
         connection_->Start(this);
         generator_.Pump();
       });

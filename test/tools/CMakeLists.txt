@@ -27,7 +27,7 @@ orbitmq_script_test(NAME mqadmin_program LABEL e2e
 orbitmq_script_test(NAME mqadmin_access LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_access_test.py"
           "${PROJECT_BINARY_DIR}/bin"
-  TARGETS mqadmin mqnamesrv mqbroker)
+  TARGETS mqadmin mqnamesrv mqbroker mqperf)
 orbitmq_script_test(NAME mqadmin_controller LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_controller_test.py"
           "${PROJECT_BINARY_DIR}/bin"

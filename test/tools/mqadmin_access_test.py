@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Tests explainAccess, importAcl, initSecurity and doctor's security checks against secured servers.
+"""Tests mqadmin's security commands and checks, and mqperf, against secured servers.
 
 usage: mqadmin_access_test.py BIN_DIR
 """
@@ -13,7 +13,7 @@ import tempfile
 
 sys.dont_write_bytecode = True
 
-from mqadmin_program_test import CLUSTER, Fixture, Server, run_cases  # noqa: E402
+from mqadmin_program_test import CLUSTER, TIMEOUT, Fixture, Server, run_cases  # noqa: E402
 
 CASES = []
 SECRET = "s3cr3t-value"
@@ -105,6 +105,22 @@ def doctor_compares_the_users_of_replica_groups(fixture):
     fixture.run("deleteAcl", "-b", fixture.other, "-s", "auditor", "-r", "Topic:a")
     assert fixture.access_findings() == [differs + "has another ACL"]
     assert fixture.access_findings(*auditor) == []
+
+
+@case
+def mqperf_uses_tls(fixture):
+    def mqperf(*flags):
+        return subprocess.run([fixture.binaries / "mqperf", "--mode=e2e", f"--namesrv={fixture.namesrv}",
+                               "--topic=perf", "--count=100", "--connections=2", "--json", *flags],
+                              env=fixture.environment, cwd=fixture.security, capture_output=True, text=True,
+                              timeout=TIMEOUT, check=False)
+
+    fixture.topic("perf")
+    for flags in (["--tls-ca=ca.pem"], ["--tls-insecure", "--tls-cert=admin.pem", "--tls-key=admin.key"]):
+        proc = mqperf(*flags)
+        assert proc.returncode == 0 and json.loads(proc.stdout)["sent"] == 100, proc
+    assert "certificate verify failed" in mqperf("--tls").stderr
+    assert mqperf().returncode == 1 and mqperf("--tls-key=admin.key").returncode == 2
 
 
 @case
