@@ -108,6 +108,17 @@ def doctor_compares_the_users_of_replica_groups(fixture):
 
 
 @case
+def doctor_reports_a_denial_as_a_denial(fixture):
+    output = fixture.run("doctor", *fixture.user("visitor"), code=1).stdout
+    assert output.count("access is denied") == 2 and f"-r Cluster:{CLUSTER} -a Get" in output, output
+    assert "not responding" not in output and "start the broker" not in output, output
+    fixture.user("visitor", broker=fixture.other)
+    fixture.run("createAcl", "-c", CLUSTER, "-s", "User:visitor", "-r", f"Cluster:{CLUSTER}", "-a", "Get",
+                "-d", "Allow")
+    assert fixture.access_findings(*fixture.credentials("visitor")) == []
+
+
+@case
 def mqperf_uses_tls(fixture):
     def mqperf(*flags):
         return subprocess.run([fixture.binaries / "mqperf", "--mode=e2e", f"--namesrv={fixture.namesrv}",

@@ -49,6 +49,12 @@ bool IsPerServerSetting(std::string_view key) {
 void ExamineNameServers(const ClusterSnapshot& snapshot, Findings& findings) {
   const NameServerSnapshot* first = nullptr;
   for (const NameServerSnapshot& server : snapshot.name_servers) {
+    if (server.probe_status.code() == StatusCode::kPermissionDenied) {
+      Error(findings, server.address,
+            StrCat("not checked, because access is denied: ", server.probe_status.text()),
+            "use the credentials of a super user from the NameServer's configuration");
+      continue;
+    }
     if (!server.probe_status.ok()) {
       Error(findings, server.address, StrCat("NameServer is not responding: ", server.probe_status.text()),
             "start the NameServer, or remove its address from the client and broker configurations");
@@ -127,6 +133,13 @@ void ExamineDisk(const BrokerSnapshot& broker, Findings& findings) {
 void ExamineBrokers(const ClusterSnapshot& snapshot, Findings& findings) {
   std::map<std::string, std::string> versions;  // Maps each version to one broker that runs it.
   for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.probe_status.code() == StatusCode::kPermissionDenied) {
+      Error(findings, LocationOf(broker),
+            StrCat("not checked, because access is denied: ", broker.probe_status.text()),
+            StrCat("check the credentials; a normal user needs Get on the cluster: mqadmin createAcl -c ",
+                   broker.cluster, " -s User:NAME -r Cluster:", broker.cluster, " -a Get -d Allow"));
+      continue;
+    }
     if (!broker.probe_status.ok()) {
       Error(findings, LocationOf(broker),
             StrCat("broker is not responding at its advertised address: ", broker.probe_status.text()),
@@ -284,7 +297,8 @@ void ExamineActingMasters(const ClusterSnapshot& snapshot, Findings& findings) {
 void ExamineRoutes(const ClusterSnapshot& snapshot, Findings& findings) {
   std::set<std::string> alive;
   for (const BrokerSnapshot& broker : snapshot.brokers) {
-    if (broker.probe_status.ok()) alive.insert(broker.name);
+    const bool denied = broker.probe_status.code() == StatusCode::kPermissionDenied;
+    if (broker.probe_status.ok() || denied) alive.insert(broker.name);
   }
   std::map<std::string, std::vector<std::string>> dead;  // Broker name to topics.
   for (const RouteSnapshot& route : snapshot.routes) {

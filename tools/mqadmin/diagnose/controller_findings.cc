@@ -39,10 +39,16 @@ std::string RemedyForNoMaster(const std::string& name, const proto::ReplicasInfo
 
 void ExamineQuorum(const QuorumSnapshot& quorum, Findings& findings) {
   std::vector<std::string> addresses;
+  bool denied = false;
   for (const ControllerState& controller : quorum.controllers) {
     addresses.push_back(controller.address.ToString());
     const std::string location = StrCat("controller ", addresses.back());
-    if (!controller.probe_status.ok()) {
+    if (controller.probe_status.code() == StatusCode::kPermissionDenied) {
+      denied = true;
+      findings.push_back({Severity::kError, location,
+                          StrCat("not checked, because access is denied: ", controller.probe_status.text()),
+                          "use the credentials of a super user from the controller's configuration"});
+    } else if (!controller.probe_status.ok()) {
       findings.push_back({Severity::kWarning, location,
                           StrCat("not responding: ", controller.probe_status.text()),
                           "start the controller; electing a master requires a majority of the controllers"});
@@ -55,6 +61,7 @@ void ExamineQuorum(const QuorumSnapshot& quorum, Findings& findings) {
   const std::string location = StrCat("controllers ", Join(addresses, ";"));
   const ControllerState* leader = LeaderOf(quorum.controllers);
   if (leader == nullptr) {
+    if (denied) return;  // The controller that denied the query may be the leader.
     findings.push_back({Severity::kError, location, "no leader: a failed master will not be replaced",
                         RemedyForNoLeader(quorum)});
     return;

@@ -103,6 +103,18 @@ TEST(Doctor, UnresponsiveServers_AreErrors) {
   EXPECT_EQ(FindingsText({}), "E brokers: no broker is registered\n");
 }
 
+TEST(Doctor, ServersThatDenyAccess_AreNotReportedAsDown) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  const Status denied(StatusCode::kPermissionDenied, "no");
+  snapshot.name_servers[1].probe_status = denied;
+  for (BrokerSnapshot& broker : snapshot.brokers) broker.probe_status = denied;
+  snapshot.quorums.push_back({.controllers = ParsePeers("n0:k:1")});
+  snapshot.quorums[0].controllers[0].probe_status = denied;
+  constexpr std::string_view kDenied = ": not checked, because access is denied: no\n";
+  EXPECT_EQ(FindingsText(snapshot), StrCat("E 10.0.0.8:9876", kDenied, "E a 10.0.0.1:10911", kDenied,
+                                           "E a 10.0.0.2:10911", kDenied, "E controller k:1", kDenied));
+}
+
 TEST(Doctor, NameServersThatDisagree_AreReported) {
   ClusterSnapshot snapshot = HealthyCluster();
   snapshot.name_servers[1].brokers.erase({"a", 1});
