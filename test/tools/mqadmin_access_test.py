@@ -119,6 +119,31 @@ def doctor_reports_a_denial_as_a_denial(fixture):
 
 
 @case
+def mistyped_rights_are_rejected(fixture):
+    fixture.user("typist", "Topic:orders Pub Allow", "Group:* Sub Allow --policyType Default")
+    on = ("-b", fixture.broker)
+    for names in (("-t", "Topic:orders", "-g", "g"), ("-t", "orders", "-g", "Group:g"),
+                  ("-t", "*-eu", "-g", "g")):
+        fixture.run("grant", *on, "-u", "typist", "--consumer", *names, code=2)
+    for resource in ("Topic:*-eu", "Topic:Topic:orders"):
+        fixture.run("createAcl", *on, "-s", "typist", "-r", resource, "-a", "Pub", "-d", "Allow", code=2)
+    (line,) = fixture.run("grant", "-u", "typsit", "--producer", "-t", "orders", code=1).stderr.splitlines()
+    assert "user 'typsit' does not exist; see mqadmin listUser" in line, line
+    delete = ("deleteAcl", *on, "-s", "typist", "-r")
+    for resources in ("Topic:orders,Topic:nosuch", "Group:*"):
+        error = fixture.run(*delete, resources, code=1).stderr
+        assert "its entries: Group:* (--policyType Default), Topic:orders\n" in error, error
+    assert fixture.allows("typist", "Topic:orders", "Pub")
+    fixture.run(*delete, "topic:orders")
+    assert not fixture.allows("typist", "Topic:orders", "Pub")
+    fixture.run("grant", *on, "-u", "typist", "--consumer", "-t", "orders-*", "-g", "*")
+    # A deletion that reached only one replica group can be repeated for the cluster.
+    fixture.user("typist", broker=fixture.other)
+    fixture.run("deleteAcl", "-c", CLUSTER, "-s", "typist", "-r", "Topic:orders-*")
+    assert not fixture.allows("typist", "Topic:orders-eu", "Sub")
+
+
+@case
 def mqperf_uses_tls(fixture):
     def mqperf(*flags):
         return subprocess.run([fixture.binaries / "mqperf", "--mode=e2e", f"--namesrv={fixture.namesrv}",

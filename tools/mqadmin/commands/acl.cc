@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Commands that manage the ACLs of access control.
+#include "remoting/access/acl.h"
+
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "common/message/names.h"
@@ -21,6 +24,36 @@ std::string SubjectOf(const std::string& name) {
 
 Result<std::string> PolicyTypeOption(const Arguments& args) {
   return CanonicalChoice("policyType", args.Text("policyType", kCustomPolicy), {kCustomPolicy, "Default"});
+}
+
+// Brokers accept any name, so a mistyped one would become an entry that never matches.
+Status CheckGrantable(const std::string& resource) {
+  const auto pattern = net::ResourcePattern::Parse(resource);
+  if (!pattern.ok()) return UsageError(pattern.status().text());
+  // The names of light message queues are not restricted like those of topics.
+  if (pattern->name.empty() || IsLightQueue(pattern->name)) return {};
+  Status valid;
+  if (pattern->type == net::ResourceType::kTopic) valid = CheckTopicName(pattern->name);
+  if (pattern->type == net::ResourceType::kGroup) valid = CheckGroupName(pattern->name);
+  return valid.ok() ? valid : UsageError(valid.text());
+}
+
+// Returns the subject's ACLs on all `brokers`, or nullopt if one of them does not provide it. The change that
+// follows reports that broker's error. Fails if no broker knows the user.
+Result<std::optional<proto::AclInfoList>> CurrentAcls(Session& session, const std::vector<Endpoint>& brokers,
+                                                      const std::string& subject) {
+  const auto replies = session.admin().CallAll(&net::AuthStub::GetAcl, brokers, subject);
+  const auto unknown = [](const auto& reply) { return reply.status().code() == StatusCode::kNotFound; };
+  if (!replies.empty() && std::ranges::all_of(replies, unknown)) {
+    return Status(StatusCode::kNotFound, StrCat("user '", Printable(subject.substr(kUserSubject.size())),
+                                                "' does not exist; see mqadmin listUser and createUser"));
+  }
+  proto::AclInfoList acls;
+  for (const auto& reply : replies) {
+    if (!reply.ok()) return std::optional<proto::AclInfoList>();
+    acls.insert(acls.end(), reply->begin(), reply->end());
+  }
+  return std::optional(std::move(acls));
 }
 
 Result<std::vector<std::string>> ResourcesOption(const Arguments& args) {
@@ -59,6 +92,7 @@ Result<proto::AclInfo> AclOfOptions(const Arguments& args) {
   if (!type.ok()) return type.status();
   proto::PolicyInfo policy{.policy_type = *type};
   for (const std::string& resource : *resources) {
+    if (Status valid = CheckGrantable(resource); !valid.ok()) return valid.Annotate("option -r/--resources");
     entry.resource = resource;
     policy.entries.push_back(entry);
   }
@@ -77,6 +111,40 @@ Status RunUpdateAcl(Session& session) {
   return ChangeAccess(session, "update acl", acl->subject, &net::AuthStub::UpdateAcl, *acl);
 }
 
+// Brokers report success for an entry that does not exist, so a mistyped revocation would go unnoticed. An
+// entry on any broker is enough, so that a deletion that failed on some brokers can be repeated.
+Status CheckEntriesExist(Session& session, const proto::AclRequestHeader& header,
+                         const std::vector<std::string>& resources) {
+  const auto targets = AccessTargets(session);
+  if (!targets.ok()) return targets.status();
+  const auto acls = CurrentAcls(session, *targets, header.subject);
+  if (!acls.ok() || !acls->has_value() || targets->empty()) return acls.status();
+  std::set<std::string> deletable;
+  std::set<std::string> listed;
+  for (const proto::AclInfo& acl : **acls) {
+    for (const proto::PolicyInfo& policy : acl.policies) {
+      const std::string type = policy.policy_type.value_or(kCustomPolicy);
+      const bool same_type = EqualsIgnoreCase(type, header.policy_type);
+      for (const proto::PolicyEntryInfo& entry : policy.entries) {
+        if (same_type) deletable.insert(entry.resource);
+        listed.insert(
+            Printable(same_type ? entry.resource : StrCat(entry.resource, " (--policyType ", type, ")")));
+      }
+    }
+  }
+  for (const std::string& resource : resources) {
+    const auto pattern = net::ResourcePattern::Parse(resource);
+    if (!pattern.ok()) return UsageError(StrCat("option -r/--resources: ", pattern.status().text()));
+    if (deletable.contains(pattern->ToString())) continue;
+    return {
+        StatusCode::kNotFound,
+        StrCat(Printable(header.subject), " has no ", header.policy_type, " entry for ", Printable(resource),
+               ", so nothing was deleted; its entries: ",
+               listed.empty() ? "none" : Join(std::vector<std::string>(listed.begin(), listed.end()), ", "))};
+  }
+  return {};
+}
+
 Status RunDeleteAcl(Session& session) {
   const Arguments& args = session.args();
   proto::AclRequestHeader header{.subject = SubjectOf(args.Text("subject"))};
@@ -92,6 +160,7 @@ Status RunDeleteAcl(Session& session) {
   const auto type = PolicyTypeOption(args);
   if (!type.ok()) return type.status();
   header.policy_type = *type;
+  if (Status exist = CheckEntriesExist(session, header, *resources); !exist.ok()) return exist;
   for (const std::string& resource : *resources) {
     header.resource = resource;
     const std::string name = StrCat(header.subject, " for ", resource);
@@ -188,6 +257,10 @@ Result<std::vector<proto::PolicyEntryInfo>> NeededEntries(const Arguments& args)
     allow(StrCat("Topic:", names::kDlqPrefix, args.Text("group")), {"Sub", "Get"});
   }
   if (args.Has("trace")) allow(StrCat("Topic:", names::kTraceTopic), {"Pub"});
+  for (const proto::PolicyEntryInfo& entry : entries) {
+    if (Status valid = CheckGrantable(entry.resource); !valid.ok())
+      return valid.Annotate("-t and -g take a name, or a prefix followed by *");
+  }
   return entries;
 }
 
@@ -244,6 +317,9 @@ Status RunGrant(Session& session) {
   if (!needed.ok()) return needed.status();
   const auto targets = AccessTargets(session);
   if (!targets.ok()) return targets.status();
+  // Reports an unknown user once instead of for each broker.
+  const auto acls = CurrentAcls(session, *targets, StrCat(kUserSubject, session.args().Text("username")));
+  if (!acls.ok()) return acls.status();
   return session.ApplyToEach(*targets,
                              [&](const Endpoint& broker) { return GrantAt(session, broker, *needed); });
 }
