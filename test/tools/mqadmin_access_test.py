@@ -144,6 +144,16 @@ def mistyped_rights_are_rejected(fixture):
 
 
 @case
+def consume_without_a_group_suggests_one(fixture):
+    consume = ("consume", "-t", fixture.topic("invoices"), "-e", *fixture.user("billing"))
+    fixture.run("grant", "-b", fixture.broker, "-u", "billing", "--consumer", "-g", "billing",
+                "-t", "invoices")
+    fixture.run("produce", "-t", "invoices", input="one\n")
+    assert "groups with -g" in fixture.run(*consume, code=4).stderr
+    assert fixture.run(*consume, "-g", "billing", "--dry-run").stdout == "one\n"
+
+
+@case
 def mqperf_uses_tls(fixture):
     def mqperf(*flags):
         return subprocess.run([fixture.binaries / "mqperf", "--mode=e2e", f"--namesrv={fixture.namesrv}",
@@ -165,6 +175,7 @@ def copies_report_what_they_omit(fixture):
     route = ("-f", fixture.broker, "-t", fixture.other)
     (omitted,) = fixture.json("copyUser", *route, "-u", "copied", code=1)["incomplete"]
     assert "copied" in omitted and "does not reveal its password" in omitted, omitted
+    assert "restart the source with exposePasswordsToSuperUsers=true" in omitted, omitted
     (omitted,) = fixture.json("copyAcl", *route, "-s", "copied", code=1)["incomplete"]
     assert "User:copied is not exist" in omitted, omitted
 

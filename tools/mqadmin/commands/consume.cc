@@ -254,7 +254,18 @@ Status RunConsume(Session& session) {
   if (!options->group.empty()) {
     if (Status offline = CheckGroupOffline(session, options->group); !offline.ok()) return offline;
   }
-  return TopicReader(session, *std::move(options)).Run(session.args().Text("topic"));
+  const Status read = TopicReader(session, *std::move(options)).Run(session.args().Text("topic"));
+  // Only the broker's remark, which has Apache's wording, tells which resource was denied.
+  if (session.args().Has("consumerGroup") || read.code() != StatusCode::kPermissionDenied ||
+      read.text().find(kToolsGroup) == std::string_view::npos) {
+    return read;
+  }
+  return Status(
+             read.code(),
+             StrCat(
+                 read.text(),
+                 "; name one of the user's groups with -g, and add --dry-run to leave its offsets unchanged"))
+      .WithWireCode(read.wire_code());
 }
 
 constexpr OptionSpec kConsume[] = {

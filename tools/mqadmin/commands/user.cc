@@ -114,15 +114,17 @@ Status RunListUser(Session& session) {
 
 Status CopyUser(Session& session, const proto::UserInfo& user, const Endpoint& to, bool exists) {
   const std::string what = StrCat("copy user ", user.username);
+  constexpr std::string_view kRemedy = "; restart the source with exposePasswordsToSuperUsers=true, or ";
   if (!exists && !user.password) {
     return {StatusCode::kFailedPrecondition,
-            "the source does not reveal its password; create the user with createUser"};
+            StrCat("the source does not reveal its password", kRemedy, "create the user with createUser")};
   }
   const auto method = exists ? &net::AuthStub::UpdateUser : &net::AuthStub::CreateUser;
   const Status changed = session.Change(what, method, to, user).status();
   if (!changed.ok() || user.password) return changed;
   return {StatusCode::kFailedPrecondition,
-          "the source does not reveal its password, so only its type and status are copied"};
+          StrCat("the source does not reveal its password, so only its type and status are copied", kRemedy,
+                 "set the password with updateUser")};
 }
 
 Status RunCopyUser(Session& session) {
