@@ -362,6 +362,26 @@ def init_context_reaches_the_cluster(fixture):
     assert "admin" in fixture.run("listUser", "-b", fixture.broker, "--context", "test").stdout
 
 
+@case
+def context_reports_what_it_overrides_and_removes(fixture):
+    set_context = ("context", "set", "app", fixture.namesrv)
+    fixture.run(*set_context, "--tls-ca", "security/ca.pem", *fixture.user("app"))
+    (context,) = (row for row in fixture.json("context", "list")["contexts"] if row["name"] == "app")
+    assert context["credentials"] == f"{fixture.workdir}/app.credentials", context
+    assert f"tls-ca={fixture.security}/ca.pem" in context.values(), context
+    route = ("topicRoute", "-t", fixture.topic("routed"))
+    assert "ignoring ORBITMQ_ACCESS_KEY" in fixture.run(*route, "--context", "app").stderr
+    assert fixture.run(*route, "--context", "app", *fixture.credentials("app")).stderr == ""
+    fixture.run("context", "use", "app")
+    ca = fixture.environment.pop("MQADMIN_TLS_CA")
+    try:
+        assert "only if you add --context app" in fixture.run(*route, code=3).stderr
+    finally:
+        fixture.environment["MQADMIN_TLS_CA"] = ca
+    removed = fixture.run(*set_context).stdout.partition("removed")[2]
+    assert "app.credentials" in removed and "ca.pem" in removed, removed
+
+
 def main():
     with tempfile.TemporaryDirectory() as workdir:
         fixture = SecuredFixture(sys.argv[1], workdir)

@@ -57,6 +57,15 @@ std::string DenialRemedy(bool signed_requests) {
       client::kCredentialsVariables);
 }
 
+// Users expect the current context to apply, but an explicit address or another context replaces all of it.
+std::string UnusedContextRemedy(FileSystem& files, const std::string& contexts_path) {
+  const auto contexts = Contexts::Load(files, contexts_path);
+  if (!contexts.ok() || contexts->TlsOf(contexts->current).empty()) return "";
+  return StrCat(
+      "; with -n or NAMESRV_ADDR, the current context's TLS settings apply only if you add --context ",
+      contexts->current);
+}
+
 // Reads the file at `path` or, if `path` is empty, uses the environment.
 Result<ClientCredentials> ChooseCredentials(FileSystem& files, const std::string& path,
                                             const ClientCredentials& environment) {
@@ -235,6 +244,14 @@ Result<AdminClient::Options> Driver::ResolveConnection(const CommandSpec& comman
   }
   auto credentials = ChooseCredentials(deps_.env.files(), credentials_path, process.credentials);
   if (!credentials.ok()) return credentials.status();
+  const std::string& exported_user = process.credentials.access_key;
+  if (!arguments.Has("credentials") && !exported_user.empty() &&
+      (exported_user != credentials->access_key ||
+       process.credentials.secret_key != credentials->secret_key)) {
+    Error(StrCat(command.name, ": ignoring ", client::kCredentialsVariables, ", because the context ", name,
+                 " has credentials (user ", Printable(credentials->access_key),
+                 "); override them with --credentials FILE"));
+  }
   options.credentials = *std::move(credentials);
   auto chosen = ChooseTls(tls);
   if (!chosen.ok()) return chosen.status();
@@ -307,7 +324,10 @@ int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, Admi
 }
 
 std::string Driver::WithRemedy(const Status& why) const {
-  return StrCat(why.text(), client::IsAccessDenial(why) ? DenialRemedy(signed_) : Remedy(why, tls_));
+  if (client::IsAccessDenial(why)) return StrCat(why.text(), DenialRemedy(signed_));
+  const bool may_need_tls = !tls_ && why.reason() == Reason::kClosedByPeer;
+  return StrCat(why.text(), Remedy(why, tls_),
+                may_need_tls ? UnusedContextRemedy(deps_.env.files(), deps_.process.contexts_path) : "");
 }
 
 int Driver::Reject(const CommandSpec& command, const Status& why) {

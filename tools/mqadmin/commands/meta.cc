@@ -34,32 +34,55 @@ Status CheckTls(const TlsSettings& settings) {
 }
 
 // A context must work from any directory, and its line must not be cut short by a comment.
-Status CheckContextCredentials(FileSystem& files, const std::string& path) {
+Result<std::string> ContextPath(Session& session, std::string_view option) {
+  std::string path = session.args().Text(option);
+  if (path.empty()) return UsageError(StrCat("--", option, " requires a file name"));
+  const std::string& directory = session.process().working_directory;
+  if (!path.starts_with('/') && !directory.empty()) path = StrCat(directory, "/", path);
   if (!path.starts_with('/') || path.find_first_of("#\n") != std::string::npos)
-    return UsageError("--credentials of a context must be an absolute path without '#'");
-  return ReadCredentialsFile(files, path).status();
+    return UsageError(StrCat("--", option, " of a context must be an absolute path without '#'"));
+  return path;
+}
+
+// Replaces the whole context, so that old credentials are never sent to a new address by accident.
+Result<std::string> SetContext(Session& session, Contexts& contexts) {
+  const std::string& name = session.args().words()[1];
+  const std::string& addresses = session.args().words()[2];
+  if (Status valid = CheckContextName(name); !valid.ok()) return valid;
+  if (const auto servers = ParseEndpoints(addresses); !servers.ok()) return servers.status();
+  TlsSettings tls = TlsSettingsOf(session.args());
+  for (const char* option : {"tls-ca", "tls-cert", "tls-key"}) {
+    if (!tls.contains(option)) continue;
+    auto path = ContextPath(session, option);
+    if (!path.ok()) return path.status();
+    tls[option] = *std::move(path);
+  }
+  if (Status usable = CheckTls(tls); !usable.ok()) return usable;
+  std::vector<std::string> removed;
+  if (session.args().Has("credentials")) {
+    const auto path = ContextPath(session, "credentials");
+    if (!path.ok()) return path.status();
+    if (const auto read = ReadCredentialsFile(session.env().files(), *path); !read.ok()) return read.status();
+    contexts.credentials[name] = *path;
+  } else if (contexts.credentials.contains(name)) {
+    removed.push_back(StrCat("credentials=", contexts.CredentialsOf(name)));
+    contexts.credentials.erase(name);
+  }
+  TlsSettings removed_tls = contexts.TlsOf(name);
+  std::erase_if(removed_tls, [&tls](const auto& setting) { return tls.contains(setting.first); });
+  if (!removed_tls.empty()) removed.push_back(TlsSettingsText(removed_tls));
+  contexts.name_servers[name] = addresses;
+  contexts.tls.erase(name);
+  if (!tls.empty()) contexts.tls[name] = tls;
+  if (contexts.current.empty()) contexts.current = name;
+  return StrCat("context ", name, " set to ", addresses, tls.empty() ? "" : " ", TlsSettingsText(tls),
+                removed.empty() ? "" : "; removed the settings that were not repeated: ", Join(removed, " "));
 }
 
 // Applies the set, use or delete subcommand. Returns a message that describes the change.
 Result<std::string> ChangeContexts(Session& session, Contexts& contexts) {
   const std::vector<std::string>& words = session.args().words();
-  if (words[0] == "set" && words.size() == 3) {
-    const TlsSettings tls = TlsSettingsOf(session.args());
-    if (Status valid = CheckContextName(words[1]); !valid.ok()) return valid;
-    if (const auto servers = ParseEndpoints(words[2]); !servers.ok()) return servers.status();
-    if (Status usable = CheckTls(tls); !usable.ok()) return usable;
-    contexts.credentials.erase(words[1]);
-    if (session.args().Has("credentials")) {
-      const std::string path = session.args().Text("credentials");
-      if (Status usable = CheckContextCredentials(session.env().files(), path); !usable.ok()) return usable;
-      contexts.credentials[words[1]] = path;
-    }
-    contexts.name_servers[words[1]] = words[2];
-    contexts.tls.erase(words[1]);
-    if (!tls.empty()) contexts.tls[words[1]] = tls;
-    if (contexts.current.empty()) contexts.current = words[1];
-    return StrCat("context ", words[1], " set to ", words[2], tls.empty() ? "" : " ", TlsSettingsText(tls));
-  }
+  if (words[0] == "set" && words.size() == 3) return SetContext(session, contexts);
   if ((words[0] != "use" && words[0] != "delete") || words.size() != 2) {
     return UsageError("expected one of: list, use NAME, set NAME ADDRESSES, delete NAME");
   }
