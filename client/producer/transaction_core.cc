@@ -166,7 +166,7 @@ void TransactionCore::EndOnLoop(const SendResult& half, TransactionState state, 
     if (const auto self = weak.lock()) self->DecrementOpenCount();
     done(std::move(result));
   };
-  if (phase_ == Phase::kClosing || phase_ == Phase::kClosed) return ended(TransactionsClosedError());
+  if (phase_ != Phase::kRunning && phase_ != Phase::kDraining) return ended(TransactionsClosedError());
   const auto id = DecodeOffsetMessageId(half.offset_message_id);
   if (!id.ok()) return ended(id.status().Annotate("invalid broker response to the half message"));
   proto::EndTransactionRequestHeader header;

@@ -167,6 +167,22 @@ TEST_F(TransactionThreadsTest, Destructor_AfterAShutdownThatTimedOut_DoesNotWait
   EXPECT_TRUE(returned->WaitFor(1));
 }
 
+TEST_F(TransactionThreadsTest, Commit_AfterShutdownWhileTheCheckerRuns_IsRejected) {
+  const auto entered = std::make_shared<EventCount>();
+  const auto released = std::make_shared<EventCount>();
+  TransactionProducer producer = StartTransactions([=](const ReceivedMessage&) {
+    entered->Add();
+    EXPECT_TRUE(released->WaitFor(1));
+    return TransactionState::kUnknown;
+  });
+  Transaction open = producer.Begin(NewMessage("x")).value();
+  fake_->SendTransactionCheck(open.half().queue, open.half().queue_offset);
+  ASSERT_TRUE(entered->WaitFor(1));
+  EXPECT_EQ(producer.Shutdown(Millis(0)).code(), StatusCode::kTimeout);
+  EXPECT_EQ(open.Commit().code(), StatusCode::kFailedPrecondition);
+  released->Add();
+}
+
 TEST_F(TransactionThreadsTest, Shutdown_InsideTheChecker_DoesNotWaitForItself) {
   EventCount done;
   std::optional<TransactionProducer> producer;
