@@ -227,12 +227,17 @@ KeyIndex IndexKeys(std::span<const OptionBinding> bindings) {
   return index;
 }
 
-std::string UnknownKeyText(const KeyIndex& index, const ConfigEntry& entry, ApplyMode mode) {
-  std::string text = StrCat(entry.origin, ": ", Printable(entry.key), ": unknown key",
-                            mode == ApplyMode::kStrictStart ? "" : ", ignored");
+// Ignoring a misspelling of one of these would leave a server open that was meant to be protected.
+constexpr std::string_view kProtectiveKeys[] = {"authenticationEnabled", "authorizationEnabled"};
+
+void ReportUnknownKey(const KeyIndex& index, const ConfigEntry& entry, ApplyMode mode, ConfigReport& report) {
   const std::string_view nearest = NearestName(entry.key, index.names);
+  const bool fatal = mode == ApplyMode::kStrictStart || std::ranges::count(kProtectiveKeys, nearest) > 0;
+  std::string text =
+      StrCat(entry.origin, ": ", Printable(entry.key), ": unknown key", fatal ? "" : ", ignored");
   if (!nearest.empty()) StrAppend(text, "; did you mean ", nearest, "?");
-  return text;
+  (fatal ? report.errors : report.warnings).push_back(std::move(text));
+  report.warning_reason = Reason::kUnknownConfigKey;
 }
 
 // Rejects binary files, which could otherwise parse as a list of garbage keys.
@@ -349,9 +354,7 @@ ConfigReport ApplyConfig(std::span<const OptionBinding> bindings, std::span<cons
         report.notes.push_back(
             StrCat(entry.origin, ": ", entry.key, ": accepted, but has no effect in OrbitMQ"));
       } else {
-        auto& list = mode == ApplyMode::kStrictStart ? report.errors : report.warnings;
-        list.push_back(UnknownKeyText(index, entry, mode));
-        report.warning_reason = Reason::kUnknownConfigKey;
+        ReportUnknownKey(index, entry, mode, report);
       }
       continue;
     }

@@ -176,6 +176,9 @@ def binary_config(program, directory):
 
 
 def bad_flags(program, directory):
+    misspelt = directory + '/misspelt.conf'
+    with open(misspelt, 'w', encoding='utf-8') as file:
+        file.write('authenticationEnable=true\n')
     data = '--data-dir=' + directory + '/a'
     for arguments, text in (
         (['--no_such_flag=1'], "unknown flag '--no_such_flag'"),
@@ -185,6 +188,7 @@ def bad_flags(program, directory):
          '--set: aclEnable: true is not supported: the broker does not read plain_acl.yml'),
         (['--set=authenticationEnabled=true', data], 'authenticationEnabled: needs clusterKeyFile'),
         (['-c'], "'-c' needs a value"),
+        (['-c', misspelt, data], 'unknown key; did you mean authenticationEnabled?'),
         (['--namesrv-port=many'], "--namesrv-port: 'many' is not a valid int32"),
         (['--namesrv-port=70000'], '0..65535'),
         (['--standalone=perhaps'], "'perhaps' is not a valid bool"),
