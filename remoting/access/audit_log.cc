@@ -35,7 +35,8 @@ void AuditLog::RecordWhenAnswered(const RequestKind& kind, ServerRequest& reques
                                             .resource = std::move(change.resource),
                                             .detail = std::move(change.detail)}](int32_t code) mutable {
     event.result = code == proto::ResponseCode::kSuccess ? "ok" : StrCat("error ", code);
-    Record(event);
+    // Invalid requests cost the sender nothing, and must not rotate the history out of the file.
+    code == proto::ResponseCode::kSuccess ? Record(event) : RecordDenial(event);
   });
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
+#include "remoting/access/limits.h"
 #include "remoting/protocol/bodies/stored_users.h"
 #include "remoting/rpc/request_signature.h"
 
@@ -27,7 +28,8 @@ ChangeDescription DescribeRequest(const RequestKind& kind, const proto::CommandV
       continue;
     fields.push_back(StrCat(Printable(key), "=", Printable(value, 256)));
   }
-  return {resources.empty() ? "Cluster" : Join(resources, " "), Join(fields, " ")};
+  return {resources.empty() ? "Cluster" : Join(resources, " "),
+          Printable(Join(fields, " "), limits::kAuditHeaderBytesMax)};
 }
 
 ChangeDescription DescribeOptionChange(std::string_view properties, std::span<const OptionSpec> known) {

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "common/base/strings.h"
 #include "common/env/lifetime.h"
 #include "common/env/log_throttle.h"
+#include "remoting/access/limits.h"
 
 namespace orbitmq::net {
 namespace {
@@ -40,12 +42,27 @@ struct MemberContext {
         "must be in trustedServerAddresses",
         {{"peer", peer.ToString()}, {"reason", reason}});
   }
+  // Connections share the process's file descriptors with the client port, so unproven ones are limited.
+  bool AddUnproven(const std::string& host) {
+    const MutexLock lock(mutex);
+    if (unproven_hosts.size() == limits::kUnprovenReplicasMax ||
+        unproven_hosts.count(host) == limits::kUnprovenReplicasPerHostMax) {
+      return false;
+    }
+    unproven_hosts.insert(host);
+    return true;
+  }
+  void RemoveUnproven(const std::string& host) {
+    const MutexLock lock(mutex);
+    unproven_hosts.erase(unproven_hosts.find(host));
+  }
 
   Env& env;
   const AccessOptions options;
   std::atomic<uint64_t> challenge_count{0};
   Mutex mutex;
   LogThrottle log_throttle ORBITMQ_GUARDED_BY(mutex);
+  std::multiset<std::string> unproven_hosts ORBITMQ_GUARDED_BY(mutex);
 };
 
 // Forwards everything but the input.
@@ -110,7 +127,10 @@ class AnsweringConnection final : public FilteredConnection {
 // class holds the input back until it contains the proof, and then delivers it without the proof.
 class ChallengingConnection final : public FilteredConnection {
  public:
-  using FilteredConnection::FilteredConnection;
+  // `counted` says that the caller has passed the peer's host to AddUnproven.
+  ChallengingConnection(std::shared_ptr<MemberContext> context, std::unique_ptr<Connection> raw, bool counted)
+      : FilteredConnection(std::move(context), std::move(raw)), counted_(counted) {}
+  ~ChallengingConnection() override { StopCounting(); }
 
   void Start(ConnectionEvents* events) override {
     FilteredConnection::Start(events);
@@ -171,6 +191,11 @@ class ChallengingConnection final : public FilteredConnection {
   void Admit() {
     state_ = State::kAdmitted;
     deadline_.Cancel();
+    StopCounting();
+  }
+
+  void StopCounting() {
+    if (std::exchange(counted_, false)) context_->RemoveUnproven(remote().host);
   }
 
   void Reject(std::string_view reason) {
@@ -179,6 +204,7 @@ class ChallengingConnection final : public FilteredConnection {
     OnClosed({StatusCode::kPermissionDenied, reason});
   }
 
+  bool counted_;
   State state_ = State::kNew;
   std::string nonce_;
   std::string held_;
@@ -195,7 +221,10 @@ class MemberNetwork final : public Network {
     if (!context_->options.enforced()) return underlying_.Listen(options, std::move(on_accept));
     auto wrap = std::make_shared<UniqueFunction<void(std::unique_ptr<Connection>)>>(
         [context = context_, on_accept = std::move(on_accept)](std::unique_ptr<Connection> raw) {
-          (*on_accept)(std::make_unique<ChallengingConnection>(context, std::move(raw)));
+          const bool counted = !context->options.trusted_servers.Contains(raw->remote());
+          if (counted && !context->AddUnproven(raw->remote().host))
+            return context->LogRejection(raw->remote(), "too many connections without a proof");
+          (*on_accept)(std::make_unique<ChallengingConnection>(context, std::move(raw), counted));
         });
     return underlying_.Listen(options, std::move(wrap));
   }

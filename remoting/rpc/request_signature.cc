@@ -109,7 +109,11 @@ bool HasValidSignature(const proto::CommandView& request, std::string_view secre
   if (matches(0)) return true;
   uint32_t present = 0;
   for (const proto::ExtEntry& field : fields) present |= UnsignedFieldBit(field.first);
-  // Every non-empty subset of the bits that are present.
+  // Each attempt hashes the body again, on behalf of a peer that has not authenticated. So skip the
+  // combinations that no client sends: only Java has zones, and a query has no body.
+  if ((present & kZoneFields) != 0) present &= ~kTokenField;
+  if (!request.body.empty()) present &= ~kUniqueKeyField;
+  // Every non-empty subset of the remaining bits.
   for (uint32_t omitted = present; omitted != 0; omitted = (omitted - 1) & present) {
     if (matches(omitted)) return true;
   }

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "remoting/access/limits.h"
 #include "test/broker/access/access_fixture.h"
 #include "test/broker/failover/elected_group_fixture.h"
 #include "test/sim/raw_client.h"
@@ -141,6 +142,20 @@ TEST_F(ReplicationPortTest, Proof_IsValidOnlyForItsConnection) {
   replaying->Send(proof);
   EXPECT_TRUE(replaying->closed());
   EXPECT_EQ(replaying->received().size(), kChallengeBytes);
+}
+
+TEST_F(ReplicationPortTest, SilentConnections_AreLimitedPerHost) {
+  StartWithOneRecord();
+  std::vector<std::unique_ptr<sim::RawClient>> silent;
+  for (size_t i = 0; i <= limits::kUnprovenReplicasPerHostMax; ++i) {
+    silent.push_back(std::make_unique<sim::RawClient>(
+        scheduler_, env_, *loop_, Endpoint{kMaster.host, static_cast<uint16_t>(kMaster.port + 1)}));
+  }
+  Run(seconds(1));
+  EXPECT_FALSE(silent.front()->closed());
+  EXPECT_TRUE(silent.back()->closed());
+  Run(seconds(5));
+  EXPECT_EQ(RequestLog()->received().size(), kChallengeBytes);
 }
 
 TEST_F(ReplicationPortTest, PeerWithoutAProof_IsDisconnected) {

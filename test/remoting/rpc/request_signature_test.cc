@@ -64,6 +64,16 @@ TEST(RequestSignatureTest, AcceptsFieldsThatApacheClientsDoNotSign) {
   EXPECT_TRUE(Verifies(SignedRequest("secret", "token"), "secret", {{"__ZONE_NAME", "east"}}));
 }
 
+TEST(RequestSignatureTest, SkipsCombinationsThatNoClientSends) {
+  proto::Command request;
+  EXPECT_FALSE(
+      Verifies(SignedRequest("secret"), "secret", {{"SecurityToken", "t"}, {"__ZONE_NAME", "east"}}));
+  request.body = {Bytes(std::string("body"))};
+  SignRequest(request, "alice", "secret");
+  EXPECT_TRUE(Verifies(request, "secret", {{"__ZONE_NAME", "east"}}));
+  EXPECT_FALSE(Verifies(request, "secret", {{"_UNIQUE_KEY_QUERY", "true"}}));
+}
+
 TEST(RequestSignatureTest, RejectsMissingSignatureAndDuplicateKeys) {
   EXPECT_FALSE(Verifies({}, ""));
   // An empty value leaves the signed content unchanged.
