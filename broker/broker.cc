@@ -304,7 +304,8 @@ Status BrokerProcess::StartAccessControl() {
   auto audit = net::AuditLog::Open(env_, *executors_.disk, std::move(path));
   if (!audit.ok()) return audit.status().Annotate("auditLogFile");
   access_ = std::make_unique<AccessControl>(
-      AccessControl::Dependencies{env_, *options, *tables_.users, *tables_.groups, KindOfRequest},
+      AccessControl::Dependencies{env_, options_, *tables_.users, *tables_.groups, *tables_.offsets,
+                                  KindOfRequest},
       *std::move(audit));
   return {};
 }
@@ -463,6 +464,7 @@ void BrokerProcess::StartTimers() {
     if (role_view_.state() == RoleView::State::kMaster) draining_queues_->RemoveDrained();
     executors_.admin->Post([this] { handlers_->broker_admin.ClearDiscardedLogEnd(); });
   });
+  if (access_) RunPeriodically(std::chrono::seconds(1), [this] { access_->CloseOverdueConnections(); });
   RunPeriodically(options->flush_consumer_offset_interval, [this] { tables_.offsets->Save({}); });
   RunPeriodically(options->flush_delay_offset_interval, [this] { tables_.services->Save({}); });
 }

@@ -2,6 +2,7 @@
 #include "broker/access/access_control.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,8 @@
 
 namespace orbitmq::broker {
 namespace {
+
+constexpr Duration kDeferredCloseDelay = std::chrono::seconds(5);
 
 Status NotAuthenticated(std::string_view text) { return {StatusCode::kPermissionDenied, text}; }
 
@@ -100,22 +103,26 @@ class AccessControl::Sender final : public net::Principal {
 
 AccessControl::AccessControl(const Dependencies& deps, std::unique_ptr<net::AuditLog> audit)
     : env_(deps.env),
-      options_(deps.options.access),
+      options_(deps.options.Get()->access),
       users_(deps.users),
       kind_of_(deps.kind_of),
-      required_(deps.options, deps.groups),
+      required_(deps.options, deps.groups, deps.offsets),
       server_user_(
           std::make_shared<const User>(User{.name = std::string(net::kServerAccessKey), .super_user = true})),
       audit_(std::move(audit)),
       authenticator_(env_.clock(), options_) {
   if (!options_.enforced()) return;
   users_.OnRevoked([this](const std::string& user) {
-    const auto peers = connections_.ConnectionsToClose(user);
+    const auto peers = connections_.ConnectionsToClose(user, env_.clock().Monotonic() + kDeferredCloseDelay);
     if (peers.empty()) return;
     env_.log().Info("closing the connections of a user who has lost a right or a password",
                     {{"user", user}, {"connections", static_cast<uint64_t>(peers.size())}});
     for (const auto& peer : peers) peer->Close();
   });
+}
+
+void AccessControl::CloseOverdueConnections() {
+  for (const auto& peer : connections_.TakeOverdue(env_.clock().Monotonic())) peer->Close();
 }
 
 std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, net::ServerRequest& request,
@@ -137,7 +144,7 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
   if (!status.ok()) return net::ErrorResponse(proto::ResponseCode::kNoPermission, std::string(status.text()));
   if (net::IsAdministrativeChange(kind)) {
     // A super user who changes their own password must still receive the response.
-    if (kind.scope == net::Scope::kSuperUser) connections_.KeepOpen(peer.id());
+    if (kind.scope == net::Scope::kSuperUser) connections_.DeferClose(peer.id());
     audit_->RecordWhenAnswered(kind, request, principal == nullptr ? "" : principal->user(),
                                principal == nullptr ? peer.remote_host() : principal->host(),
                                DescribeChange(kind, command));

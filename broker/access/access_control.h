@@ -25,15 +25,16 @@ namespace orbitmq::broker {
 //   1. A request is denied unless a rule allows it. Only dry-run mode and the whitelists make exceptions.
 //   2. Managing users needs a super user's signature in every mode.
 //   3. When a user loses a right or a password, every connection on which they have authenticated is closed,
-//      which ends their parked requests and group memberships. The exception is a connection on which a super
-//      user has changed users; only its later requests are affected.
+//      which ends their parked requests and group memberships. A connection on which a super user has changed
+//      users is closed a few seconds later, so that it still receives the response.
 class AccessControl final {
  public:
   struct Dependencies {
     Env& env;
-    const BrokerOptions& options;  // Read only during construction.
+    const SnapshotCell<BrokerOptions>& options;
     UserTable& users;
     const GroupTable& groups;
+    const ConsumerOffsets& offsets;
     const net::RequestKind& (*kind_of)(int32_t code);  // The handler table's row for a served code.
   };
   AccessControl(const Dependencies& deps, std::unique_ptr<net::AuditLog> audit);
@@ -41,6 +42,8 @@ class AccessControl final {
   // The server's net::RequestCheck.
   std::optional<net::Response> Check(const net::RequestKind& kind, net::ServerRequest& request,
                                      net::PrincipalRef& principal);
+  // Call once per second.
+  void CloseOverdueConnections();
   void PeerClosed(const net::Peer& peer) { connections_.Remove(peer.id()); }
 
  private:

@@ -95,17 +95,39 @@ void RequiredRights::AddTopic(net::ActionSet actions, std::string_view topic,
   // No groups are passed on, and `popped` has one '+' fewer, but a hostile name could still nest deeply.
   if (topic.size() > limits::kRetryTopicBytesMax) {
     rights.back().super_user_only = true;
-  } else if (!popped.empty()) {
-    AddTopic(actions, popped, {}, rights);
+    return;
+  }
+  if (!popped.empty()) AddTopic(actions, popped, {}, rights);
+  if (topic.find('+') == std::string_view::npos)
+    AddPopRetryOwners(actions, GroupOfRetryOrDlqTopic(topic), rights);
+}
+
+bool RequiredRights::UsesAmbiguousRetryTopics() const {
+  const auto options = options_.Get();
+  return !options->enable_retry_topic_v2 || options->retrieve_message_from_pop_retry_topic_v1;
+}
+
+// Group a with topic b_c and group a_b with topic c share the pop retry topic %RETRY%a_b_c. Adds the rights
+// of every such pair in which the group consumes the topic. `name` is the part after %RETRY%.
+void RequiredRights::AddPopRetryOwners(net::ActionSet actions, std::string_view name, Rights& rights) const {
+  for (size_t at = name.find('_'); at != std::string_view::npos; at = name.find('_', at + 1)) {
+    const std::string_view group = name.substr(0, at);
+    const std::string_view topic = name.substr(at + 1);
+    if (!offsets_.table().Find(group, topic) || !UsesAmbiguousRetryTopics()) continue;
+    rights.push_back({net::ResourceType::kGroup, std::string(group), actions, IsSystemGroup(group)});
+    rights.push_back({net::ResourceType::kTopic, std::string(topic), actions, IsSendForbiddenTopic(topic)});
   }
 }
 
-// Popping topic b as group a also reads %RETRY%a_b, which may be the retry topic of the group a_b.
+// Popping topic b as group a also reads %RETRY%a_b, which may hold the retries of other groups.
 void RequiredRights::AddPopRetryCollisions(net::ActionSet actions, const net::Subjects& subjects,
                                            Rights& rights) const {
-  if (subjects.groups.empty() || subjects.topics.empty()) return;
+  if (subjects.groups.empty() || subjects.topics.empty() || !UsesAmbiguousRetryTopics()) return;
   const std::string retry_topic = PopRetryTopic(*subjects.topics.begin(), *subjects.groups.begin());
+  // Pop reads no retry topic in these cases.
+  if (IsRetryTopic(*subjects.topics.begin()) || retry_topic.size() > limits::kRetryTopicBytesMax) return;
   const std::string_view other_group = GroupOfRetryOrDlqTopic(retry_topic);
+  AddPopRetryOwners(actions, other_group, rights);
   if (!IsLightQueue(other_group) && groups_.Find(other_group) != nullptr)
     rights.push_back({net::ResourceType::kGroup, std::string(other_group), actions});
 }

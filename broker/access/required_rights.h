@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "broker/config/broker_options.h"
+#include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
+#include "common/base/snapshot_cell.h"
 #include "remoting/access/acl.h"
 
 namespace orbitmq::broker {
@@ -28,8 +30,13 @@ using Rights = std::vector<Right>;
 // Threads: any.
 class RequiredRights final {
  public:
-  RequiredRights(const BrokerOptions& options, const GroupTable& groups)
-      : cluster_(options.broker_cluster_name), light_queues_enabled_(options.enable_lmq), groups_(groups) {}
+  RequiredRights(const SnapshotCell<BrokerOptions>& options, const GroupTable& groups,
+                 const ConsumerOffsets& offsets)
+      : options_(options),
+        cluster_(options.Get()->broker_cluster_name),
+        light_queues_enabled_(options.Get()->enable_lmq),
+        groups_(groups),
+        offsets_(offsets) {}
 
   // Fails if the request's body cannot be decoded.
   Result<Rights> OfRequest(const net::RequestKind& kind, const proto::CommandView& request) const;
@@ -43,11 +50,15 @@ class RequiredRights final {
   void AddTopic(net::ActionSet actions, std::string_view topic, const net::Subjects::Names& groups,
                 Rights& rights) const;
   void AddPopRetryCollisions(net::ActionSet actions, const net::Subjects& subjects, Rights& rights) const;
+  void AddPopRetryOwners(net::ActionSet actions, std::string_view name, Rights& rights) const;
+  bool UsesAmbiguousRetryTopics() const;
   void AddLightQueues(const proto::CommandView& send, Rights& rights) const;
 
+  const SnapshotCell<BrokerOptions>& options_;
   const std::string cluster_;
   const bool light_queues_enabled_;
   const GroupTable& groups_;
+  const ConsumerOffsets& offsets_;
 };
 
 }  // namespace orbitmq::broker

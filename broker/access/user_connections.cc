@@ -16,6 +16,7 @@ void UserConnections::Add(const std::shared_ptr<net::Peer>& peer, const std::str
 
 void UserConnections::Remove(uint64_t peer_id) {
   const MutexLock lock(mutex_);
+  close_deadlines_.erase(peer_id);
   const auto removed = connections_.extract(peer_id);
   if (removed.empty()) return;
   for (const std::string& client_id : removed.mapped().client_ids) {
@@ -25,17 +26,36 @@ void UserConnections::Remove(uint64_t peer_id) {
   }
 }
 
-void UserConnections::KeepOpen(uint64_t peer_id) {
+void UserConnections::DeferClose(uint64_t peer_id) {
   const MutexLock lock(mutex_);
-  connections_[peer_id].keep_open = true;
+  connections_[peer_id].defer_close = true;
 }
 
-std::vector<std::shared_ptr<net::Peer>> UserConnections::ConnectionsToClose(const std::string& user) const {
+std::vector<std::shared_ptr<net::Peer>> UserConnections::ConnectionsToClose(const std::string& user,
+                                                                            MonoTime deferred_until) {
   std::vector<std::shared_ptr<net::Peer>> peers;
   const MutexLock lock(mutex_);
   for (const auto& [id, connection] : connections_) {
-    if (connection.keep_open || !connection.users.contains(user)) continue;
-    if (auto peer = connection.peer.lock()) peers.push_back(std::move(peer));
+    if (!connection.users.contains(user)) continue;
+    if (connection.defer_close) {
+      close_deadlines_.try_emplace(id, deferred_until);
+    } else if (auto peer = connection.peer.lock()) {
+      peers.push_back(std::move(peer));
+    }
+  }
+  return peers;
+}
+
+std::vector<std::shared_ptr<net::Peer>> UserConnections::TakeOverdue(MonoTime now) {
+  std::vector<std::shared_ptr<net::Peer>> peers;
+  const MutexLock lock(mutex_);
+  for (auto it = close_deadlines_.begin(); it != close_deadlines_.end();) {
+    if (it->second > now) {
+      ++it;
+      continue;
+    }
+    if (auto peer = connections_.at(it->first).peer.lock()) peers.push_back(std::move(peer));
+    it = close_deadlines_.erase(it);
   }
   return peers;
 }

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "remoting/rpc/rpc_server.h"
 
@@ -22,9 +23,12 @@ class UserConnections final {
   void Add(const std::shared_ptr<net::Peer>& peer, const std::string& user);
   // Called when the connection closes. Releases its client ids.
   void Remove(uint64_t peer_id);
-  // Leaves the connection out of ConnectionsToClose from now on.
-  void KeepOpen(uint64_t peer_id);
-  std::vector<std::shared_ptr<net::Peer>> ConnectionsToClose(const std::string& user) const;
+  // From now on, ConnectionsToClose does not return the connection, and TakeOverdue returns it instead once
+  // `deferred_until` has passed.
+  void DeferClose(uint64_t peer_id);
+  std::vector<std::shared_ptr<net::Peer>> ConnectionsToClose(const std::string& user,
+                                                             MonoTime deferred_until);
+  std::vector<std::shared_ptr<net::Peer>> TakeOverdue(MonoTime now);
 
   // Whether another connection has bound the client id to another user.
   bool BelongsToOther(std::string_view client_id, uint64_t peer_id, std::string_view user) const;
@@ -34,7 +38,7 @@ class UserConnections final {
  private:
   struct Connection {
     std::weak_ptr<net::Peer> peer;
-    bool keep_open = false;
+    bool defer_close = false;
     std::set<std::string> users;
     std::set<std::string, std::less<>> client_ids;
   };
@@ -43,6 +47,7 @@ class UserConnections final {
 
   mutable Mutex mutex_;
   std::map<uint64_t, Connection> connections_ ORBITMQ_GUARDED_BY(mutex_);
+  std::map<uint64_t, MonoTime> close_deadlines_ ORBITMQ_GUARDED_BY(mutex_);
   // By client id, then by connection. A client has several connections while it reconnects.
   std::map<std::string, std::map<uint64_t, std::string>, std::less<>> owners_ ORBITMQ_GUARDED_BY(mutex_);
 };

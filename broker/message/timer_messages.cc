@@ -158,13 +158,13 @@ Result<TimerEntry> TimerEntryOf(const MessageView& record, const TimerWheel& whe
   return entry;
 }
 
-uint64_t RecallKeyOf(const MessageView& record) {
+RecallKey RecallKeyOf(const MessageView& record) {
   const std::string topic = StrCat(FindProperty(record.properties, property::kRealTopic).value_or(""), "+");
   const std::string_view name = IsRecall(record) ? property::kTimerDelUniqueKey : property::kUniqueKey;
   std::string_view key = FindProperty(record.properties, name).value_or("");
   // A recall may be prefixed with the topic, depending on appendTopicForTimerDeleteKey when it was written.
   while (key.starts_with(topic)) key.remove_prefix(topic.size());
-  return std::hash<std::string>()(StrCat(topic, key));
+  return {topic, std::hash<std::string_view>()(key)};
 }
 
 TimerRecordStatus LookUpTimerRecord(const MessageView& record, store::MessageStore& store) {

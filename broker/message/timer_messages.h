@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "broker/config/broker_options.h"
 #include "broker/message/put_message.h"
@@ -87,8 +88,11 @@ PutMessage BuildRecallMessage(const RecallTarget& target, RecallEffect effect, c
 // Depends only on the record and the wheel, so all replicas agree. kCorrupt if the record has no delivery
 // time.
 Result<TimerEntry> TimerEntryOf(const MessageView& record, const TimerWheel& wheel);
+// The topic and a hash of the unique key. The topic is not hashed, because a producer could then construct a
+// collision to recall another topic's message.
+using RecallKey = std::pair<std::string, uint64_t>;
 // Equal for a message and its recall.
-uint64_t RecallKeyOf(const MessageView& record);
+RecallKey RecallKeyOf(const MessageView& record);
 
 // The status of a timer record according to the key index.
 struct TimerRecordStatus {

@@ -62,6 +62,15 @@ int32_t CodeOf(store::DurabilityFailure failure) {
   return ResponseCode::kSystemError;
 }
 
+// Replies are routed by client id, so another user who has claimed the sender's id would receive them. A
+// consumer that sends a request message to its retry topic keeps the requester's id.
+Status CheckRequester(const net::ServerRequest& request, std::string_view topic,
+                      std::string_view properties) {
+  if (request.principal() == nullptr || IsRetryTopic(topic)) return {};
+  const auto client_id = FindProperty(properties, property::kReplyToClient);
+  return client_id ? request.principal()->CheckClientId(request.command().code, *client_id) : Status();
+}
+
 }  // namespace
 
 struct SendHandler::PendingResponse {
@@ -243,6 +252,8 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
                           " has ", config->write_queue_nums, " write and ", config->read_queue_nums,
                           " read queues. Producer: ", request.peer()->remote().ToString())});
   }
+  if (const Status allowed = CheckRequester(request, header.topic, header.properties); !allowed.ok())
+    return Reject(request, {ResponseCode::kNoPermission, std::string(allowed.text())});
   PutMessage message = MessageOf(header, request);
   message.topic = config->topic_name;
   message.queue_id = header.queue_id < 0 ? RandomQueue(ReadWriteQueueCount(*config)) : header.queue_id;

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <unordered_set>
+#include <set>
 #include <vector>
 
 #include "broker/message/timer_messages.h"
@@ -79,7 +79,7 @@ class TimerIndex final {
     std::vector<TimerEntry> heap{};  // Entries added since LoadSlot.
     // Entries from this key on did not fit in memory. They are loaded after the others are processed.
     TimerKey limit = kLastTimerKey;
-    std::unordered_set<uint64_t> recalls{};
+    std::set<RecallKey> recalls{};
 
     const TimerEntry* earliest() const;  // Null if there is none.
   };

@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/message/timer_messages.h"
 #include "remoting/access/failure_limiter.h"
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/stored_users.h"
@@ -131,6 +132,72 @@ TEST_F(AccessControlTest, RetryTopics_NeedTheirGroupAndTheirTopic) {
   EXPECT_EQ(alice_->Call(Pop("A")).code, kDenied);
 }
 
+TEST_F(AccessControlTest, PopRetryTopic_SharedByTwoGroups_NeedsTheRightsOfBoth) {
+  const auto bob = NewUser("bob", {Allow("Topic:A", "Sub"), Allow("Group:*", "Sub")});
+  const auto pop_as_bob = [&bob] {
+    proto::Command pop = Pop("A");
+    pop.ext.Set("consumerGroup", "G_eu");
+    return bob->Call(std::move(pop)).code;
+  };
+  Store("eu_A");
+  ASSERT_EQ(caller_->Call(Pop("eu_A")).code, 0);  // Group G's retries go to %RETRY%G_eu_A.
+  EXPECT_EQ(pop_as_bob(), kDenied);
+  EXPECT_EQ(bob->Call(PullRequest({.group = "other", .topic = "%RETRY%G_eu_A"})).code, kDenied);
+  EXPECT_EQ(bob->Call(SendRequest({.topic = "%RETRY%G_eu_A"})).code, kDenied);
+
+  ASSERT_EQ(caller_
+                ->CallWithoutHeader(RequestCode::kUpdateBrokerConfig,
+                                    "enableRetryTopicV2=true\nretrieveMessageFromPopRetryTopicV1=false\n")
+                .code,
+            0);
+  EXPECT_NE(pop_as_bob(), kDenied);
+}
+
+TEST_F(AccessControlTest, Revocation_OfASuperUserWhoHasChangedUsers_ClosesTheConnectionLater) {
+  Admin(UpdateUser({.user_type = "Super", .username = "alice"}));
+  ASSERT_EQ(alice_->Call(DeleteUser("nobody")).code, 0);
+  ASSERT_EQ(Heartbeat(*alice_, "client", "G", "A").code, 0);
+  Admin(DeleteUser("alice"));
+  EXPECT_TRUE(HasMembers());
+  Run(seconds(7));
+  EXPECT_FALSE(HasMembers());
+}
+
+TEST_F(AccessControlTest, Request_WhoseReplyWouldReachAnotherUser_IsDenied) {
+  const auto bob = NewUser("bob", {Allow("*", "Sub")});
+  ASSERT_EQ(Heartbeat(*bob, "claimed", "H", "A").code, 0);
+  const auto request_as = [this](std::string_view client_id) {
+    return alice_->Call(
+        SendRequest({.topic = "A", .properties = Property(property::kReplyToClient, client_id)}));
+  };
+  EXPECT_EQ(request_as("claimed").code, kDenied);
+  EXPECT_EQ(request_as("own").code, 0);
+}
+
+TEST(RecallKey, DiffersBetweenTopics_WhateverTheUniqueKeys) {
+  const auto key_of = [](std::string_view topic, std::string_view unique_key) {
+    const std::string properties =
+        Property(property::kRealTopic, topic) + Property(property::kUniqueKey, unique_key);
+    MessageView record;
+    record.properties = properties;
+    return RecallKeyOf(record);
+  };
+  EXPECT_EQ(key_of("A", "key"), key_of("A", "A+key"));
+  EXPECT_NE(key_of("A", "B+key"), key_of("A+B", "key"));
+}
+
+TEST_F(AccessControlTest, AuditLog_FloodOfInvalidChanges_StaysSmall) {
+  proto::Command invalid;
+  invalid.code = RequestCode::kUpdateAndCreateTopic;
+  invalid.ext.Set("topic", "A");
+  for (int i = 0; i < 100; ++i) invalid.ext.Set(StrCat("padding", i), std::string(200, 'x'));
+  for (int i = 0; i < 150; ++i) alice_->Oneway(invalid);
+  Run(seconds(2));
+  const std::vector<std::string> lines = AuditLines("padding");
+  ASSERT_EQ(lines.size(), 100u);
+  EXPECT_LT(lines.front().size(), 2000u);
+}
+
 TEST_F(AccessControlTest, LightQueues_NeedTheirOwnRights) {
   const std::string dispatch = Property(property::kInnerMultiDispatch, "%LMQ%own,%LMQ%other");
   std::string batch;
@@ -247,6 +314,7 @@ TEST_F(AccessControlTest, AuditLog_RecordsChangesAndLimitsDenials_WithoutSecrets
                 .code,
             0);
   EXPECT_EQ(AuditLines(R"("result":"error 1","detail":"initAuthenticationUser")").size(), 1u);
+  Run(seconds(1));  // The failed change counts against the limit too.
   for (int i = 0; i < 300; ++i) alice_->Oneway(SendRequest({.topic = "B"}));
   Run(seconds(2));
   EXPECT_EQ(AuditLines(R"("action":"Pub","resource":"Topic:B","result":"denied")").size(), 100u);

@@ -150,6 +150,13 @@ TEST_F(RetryDelayTest, SendBack_NegativeLevelOrRetriesExhausted_GoesToTheDlq) {
   EXPECT_EQ(dead[1].reconsume_times, 1);
 }
 
+TEST_F(RetryDelayTest, SendBack_ProducerSetTheRetryTopic_RecordsTheRealTopic) {
+  Start();
+  ASSERT_EQ(Send({.properties = "RETRY_TOPIC\x01other\x02"}).code, ResponseCode::kSuccess);
+  ASSERT_EQ(SendBack(PullAll("T").at(0).log_offset, -1).code, ResponseCode::kSuccess);
+  EXPECT_EQ(FindProperty(PullAll("%DLQ%G").at(0).properties, "RETRY_TOPIC"), "T");
+}
+
 // Properties that are `omitted` bytes below the size limit. The broker adds some properties of its own.
 std::string LongestProperties(size_t omitted) {
   const std::string name = "k\x01";
