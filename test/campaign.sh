@@ -7,6 +7,7 @@
 #   test/campaign.sh bit-rot [COUNT]        corruption of every kind of store file (100000)
 #   test/campaign.sh kill [CYCLES]          kill -9 of a broker under load (1000)
 #   test/campaign.sh failover [COUNT]       all features under all kinds of fault; needs root (200)
+#   test/campaign.sh secured [COUNT]        the failover campaign with access control (200)
 #   test/campaign.sh election [COUNT]       time to replace a failed master; needs root (500)
 #   test/campaign.sh fuzz [SECONDS]         run each libFuzzer target under ASan and UBSan (300)
 #   test/campaign.sh services [OPERATIONS]  transactions, delays and timers against a model (1000000)
@@ -18,7 +19,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 usage() {
-  sed -n '3,16s/^# \{0,1\}//p' "$0"
+  sed -n '3,17s/^# \{0,1\}//p' "$0"
   exit 2
 }
 
@@ -51,10 +52,12 @@ case $command in
     exec python3 test/e2e/kill_loop.py "$tree/bin/mqnamesrv" "$tree/bin/mqbroker" \
       "$tree/test-bin/e2e_client" --cycles "${number:-1000}" --seed "$seed"
     ;;
-  failover)
+  failover | secured)
+    options=(--features)
+    [ "$command" = failover ] || options+=(--secured)
     build mqnamesrv mqbroker e2e_client mqadmin
     exec python3 test/e2e/failover.py "$tree/bin/mqnamesrv" "$tree/bin/mqbroker" \
-      "$tree/test-bin/e2e_client" "$tree/bin/mqadmin" --features --failovers "${number:-200}"
+      "$tree/test-bin/e2e_client" "$tree/bin/mqadmin" "${options[@]}" --failovers "${number:-200}"
     ;;
   election)
     build mqnamesrv mqbroker e2e_client mqadmin

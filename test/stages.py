@@ -55,7 +55,7 @@ SUITES = {
     "extended": ("shells", "install", "bare", "golden", "interop", "dropin", "bench-smoke", "clang", "asan",
                  "fuzz", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
-                "election", "services", "pop", "long-fuzz"),
+                "secured", "election", "services", "pop", "long-fuzz"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
 KIND_OF_CASES = {"lint": "lint checks", "asan": "sanitizer reruns", "tsan": "sanitizer reruns"}

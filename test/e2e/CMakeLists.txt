@@ -52,8 +52,8 @@ orbitmq_script_test(NAME e2e_failover LABEL e2e OWN_NETWORK TIMEOUT 500
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
 
-# All features together, under one fault of each kind (requires root).
+# All features together with access control, under one fault of each kind (requires root).
 orbitmq_script_test(NAME e2e_failover_features LABEL e2e OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/failover.py" $<TARGET_FILE:mqnamesrv>
-    $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> --features
+    $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> --features --secured
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)

@@ -10,6 +10,7 @@ The names are in a file mounted over /etc/hosts, so the caller needs a private m
 
 import itertools
 import json
+import os
 import pathlib
 import re
 import socket
@@ -49,6 +50,18 @@ def query(address, code, body=b""):
     return reply
 
 
+def enable_access_control(directory):
+    """Returns the servers' arguments. From now on, this process and its children act as the super user."""
+    key, conf = pathlib.Path(directory, "cluster.key"), pathlib.Path(directory, "access.conf")
+    key.write_text(os.urandom(32).hex(), encoding="ascii")
+    wire.credentials = user, password = "root", os.urandom(8).hex()
+    os.environ.update(ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password)
+    conf.write_text(f"authenticationEnabled=true\nauthorizationEnabled=true\nclusterKeyFile={key}\n"
+                    f"initAuthenticationUser={json.dumps({'username': user, 'password': password})}\n",
+                    encoding="ascii")
+    return ["-c", conf]
+
+
 class Machine:
     """A NameServer with an embedded controller, and a broker. Attributes named after them hold addresses."""
 
@@ -79,8 +92,10 @@ class Machine:
 class Group:
     """The running machines. `master` and `epoch` are the values last seen by await_healthy()."""
 
-    def __init__(self, sandbox, named=False, broker_settings=()):
+    def __init__(self, sandbox, named=False, broker_settings=(), secured=False):
         self.sandbox, self.named, self.broker_settings = sandbox, named, broker_settings
+        self.secured = secured
+        self._access_arguments = enable_access_control(sandbox.workdir) if secured else []
         make_hub()
         self.machines = [Machine(sandbox, index, named) for index in range(3)]
         self._spare_addresses = itertools.cycle(f"{NETWORK}.{number}" for number in range(100, 250))
@@ -130,7 +145,7 @@ class Group:
     def start_namesrv(self, machine):
         machine.namesrv_process = self.sandbox.start(
             *machine.namesrv_host.inside(self.sandbox.namesrv_program),
-            f"--log={machine.controller_store}.log",
+            f"--log={machine.controller_store}.log", *self._access_arguments,
             self.namesrv_settings(machine.name, self.peers, machine.controller_store))
         machine.namesrv_process.wait_for("Name Server boot success")
 
@@ -138,7 +153,7 @@ class Group:
         settings = [*self.broker_settings, *([f"brokerIP1={machine.broker_name}"] if self.named else [])]
         machine.broker_process = self.sandbox.start(
             *machine.broker_host.inside(self.sandbox.broker_program), f"--log={machine.broker_store}.log",
-            f"--data-dir={machine.broker_store}", "-n", self.namesrv,
+            f"--data-dir={machine.broker_store}", "-n", self.namesrv, *self._access_arguments,
             f"--set=listenPort={BROKER_PORT},brokerName={NAME},enableControllerMode=true,"
             f"controllerAddr={self.controllers},{','.join(['minInSyncReplicas=2', *settings])}")
         machine.broker_process.wait_for(rf"{machine.broker}\] boot success")

@@ -146,9 +146,9 @@ class Trial:
 class FeatureTrial:
     """The group under the load of all features."""
 
-    def __init__(self, sandbox, mqadmin):
+    def __init__(self, sandbox, mqadmin, secured):
         self.mqadmin = mqadmin
-        self.group = Group(sandbox, named=True, broker_settings=BROKER_SETTINGS)
+        self.group = Group(sandbox, named=True, broker_settings=BROKER_SETTINGS, secured=secured)
         self.load = FeatureLoad(self.group, mqadmin)
 
     def run_fault(self, kind):
@@ -313,7 +313,7 @@ def run(sandbox, arguments):
     """Runs all steps on one group, stopping at the first failure; returns the exit code."""
     passed, failed, name, trial = 0, 0, "startup", None
     try:
-        trial = (FeatureTrial(sandbox, arguments.mqadmin) if arguments.features
+        trial = (FeatureTrial(sandbox, arguments.mqadmin, arguments.secured) if arguments.features
                  else Trial(sandbox, arguments.mqadmin, arguments.rate))
         for name, step in steps_of(arguments):
             began = time.monotonic()
@@ -343,6 +343,7 @@ def parse_arguments():
     for program in ("mqnamesrv", "mqbroker", "e2e_client", "mqadmin"):
         parser.add_argument(program)
     parser.add_argument("--features", action="store_true", help="run all features under all kinds of fault")
+    parser.add_argument("--secured", action="store_true", help="with --features: enforce access control")
     parser.add_argument("--failovers", type=int, metavar="N", help="total number of faults")
     parser.add_argument("--kinds", type=kind_list, help="comma-separated kinds of fault")
     parser.add_argument("--rate", type=int, default=DEFAULT_RATE, metavar="N",
@@ -352,6 +353,8 @@ def parse_arguments():
     arguments = parser.parse_args()
     if not arguments.features and not set(arguments.kinds or ()) <= set(SEND_KINDS):
         parser.error(f"kinds other than {','.join(SEND_KINDS)} need --features")
+    if arguments.secured and not arguments.features:
+        parser.error("--secured needs --features")
     return arguments
 
 

@@ -40,11 +40,18 @@ class FeatureLoad:
         self.admin = AdminLoad(mqadmin, group)
         commands = [f"updateTopic -c {CLUSTER} -t {topic} -r {QUEUE_COUNT} -w {QUEUE_COUNT}"
                     for topic in PRODUCERS]
-        for command in [*commands, f"setConsumeMode -c {CLUSTER} -g push-pop -t plain -m POP"]:
+        commands.append(f"setConsumeMode -c {CLUSTER} -g push-pop -t plain -m POP")
+        environment = []
+        if group.secured:
+            # The applications are a normal user, who exists only in the replicated user table.
+            commands += [f"createUser -c {CLUSTER} -u app -p app-password",
+                         f"createAcl -c {CLUSTER} -s User:app -r Topic:*,Group:* -a Pub,Sub,Get -d Allow"]
+            environment = ["ORBITMQ_ACCESS_KEY=app", "ORBITMQ_SECRET_KEY=app-password"]
+        for command in commands:
             eventually(lambda command=command: self._require(command))
         self._journal = pathlib.Path(group.sandbox.workdir, "features.journal")
         self._read_to = 0
-        self.clients = group.sandbox.client("features", namesrv=group.namesrv, file=self._journal,
+        self.clients = group.sandbox.client("features", environment, namesrv=group.namesrv, file=self._journal,
                                             log=f"{group.sandbox.workdir}/clients.log")
         self.clients.wait_for("^started")
         self.await_clients()

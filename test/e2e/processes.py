@@ -124,8 +124,10 @@ class Sandbox:
         process = self.broker_process(namesrv, **options)
         return process, int(process.wait_for(r"127\.0\.0\.1:(\d+)\] boot success").group(1))
 
-    def client(self, command, **options):
-        return self.start(self.client_program, command, *(f"{key}={value}" for key, value in options.items()))
+    def client(self, command, environment=(), **options):
+        """Starts e2e_client. `environment` has additional variables as NAME=VALUE."""
+        return self.start(*(("env", *environment) if environment else ()), self.client_program, command,
+                          *(f"{key}={value}" for key, value in options.items()))
 
     def await_route(self, namesrv, topic, timeout=TIMEOUT, **options):
         """Waits until the NameServer has a route for the topic; returns the elapsed seconds."""

@@ -112,7 +112,7 @@ class Servers:
 
     def __init__(self, kind, build, peers, work, conf=None, namesrv_conf=None, jvm=None, registrar=None):
         self.kind, self.build, self.peers, self.work = kind, build, peers, work
-        self.registrar = registrar
+        self.registrar, self.namesrv_kind = registrar, None  # None: the same kind as the broker.
         self.namesrv_jvm, self.broker_jvm = list(jvm or []), list(jvm or [])
         self.namesrv_port = free_ports(1)
         # listenPort - 2 is the broker's VIP port, and listenPort + 1 is its replication port.
@@ -179,7 +179,7 @@ class Servers:
         self.name_server = self._launch('controller', main, ['-c', 'controller.conf'], EXPORTS)
 
     def _launch(self, name, main, arguments, exports=()):
-        if self.kind == 'ours':
+        if (name == 'namesrv' and self.namesrv_kind or self.kind) == 'ours':
             return Program(name, [os.path.join(self.build, 'bin', 'mq' + name)] + arguments, self.work)
         home = ['-Drocketmq.home.dir=.', '-Duser.home=.', '-Drocketmq.log.root.level=WARN']
         flags = self.broker_jvm if name == 'broker' else self.namesrv_jvm

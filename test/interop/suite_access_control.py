@@ -2,6 +2,7 @@
 """Access control: the SDK, the tools and Apache's clients against a broker that enforces it."""
 
 import concurrent.futures
+import contextlib
 import json
 import os
 import subprocess
@@ -14,12 +15,16 @@ from report import check, wait_until
 from suite_c_api import run_concurrently
 from suite_clients import SERVERS
 from suite_mqadmin import HELP_OPTION
+from suite_proxy import await_events, start_proxy
 
 KINDS = ('apache', 'ours')
 JAVA = 'java-5.5.0'
 # Every password starts with this, so that one search finds any of them in an output.
 SECRET = 'hush-'
 PROVIDER = 'org.apache.rocketmq.auth.{0}.provider.Local{1}MetadataProvider'
+PROXY_PROVIDER = 'org.apache.rocketmq.proxy.auth.Proxy{0}MetadataProvider'
+INNER = json.dumps({'accessKey': 'inner', 'secretKey': SECRET + 'inner'})
+NAMESRV_KEYS = ('authenticationEnabled', 'initAuthenticationUser', 'innerClientAuthenticationCredentials')
 COMMANDS = [verb + noun for noun in ('User', 'Acl')
             for verb in ('create', 'update', 'delete', 'get', 'list', 'copy')]
 EXIT_FAILED, EXIT_USAGE, EXIT_DENIED = 1, 2, 4
@@ -31,8 +36,9 @@ def access_control(context, report):
     old_java = peers.java('4.9.7', context.peer_directory, os.path.join(context.work, 'signing-4.9.7'),
                           jars='server-4.9.7')
     # Users and ACLs are copied from a second broker, which is always Apache's, as in a migration.
-    source = Secured(context, 'apache', 'source')
-    targets = [Secured(context, kind, kind) for kind in KINDS]
+    # It registers with a secured OrbitMQ NameServer.
+    source = Secured(context, 'apache', 'source', namesrv_kind='ours')
+    targets = [Secured(context, kind, kind, namesrv_kind=kind) for kind in KINDS]
     try:
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(lambda secured: secured.pair.start(), [source] + targets))
@@ -52,7 +58,7 @@ def access_control(context, report):
 class Secured:
     """Servers of one kind with access control, and the cases that run against them."""
 
-    def __init__(self, context, kind, name):
+    def __init__(self, context, kind, name, namesrv_kind):
         self.context, self.work = context, os.path.join(context.work, 'access-' + name)
         self.root = {'user': 'root', 'password': SECRET + name}
         conf = dict(
@@ -65,15 +71,18 @@ class Secured:
             authenticationMetadataProvider=PROVIDER.format('authentication', 'Authentication'),
             authorizationMetadataProvider=PROVIDER.format('authorization', 'Authorization'),
             initAuthenticationUser=json.dumps({'username': 'root', 'password': self.root['password']}),
-            innerClientAuthenticationCredentials=json.dumps(
-                {'accessKey': 'inner', 'secretKey': SECRET + 'inner'}),
+            innerClientAuthenticationCredentials=INNER,
         )
+        os.makedirs(self.work, exist_ok=True)
+        key_file = os.path.join(self.work, 'cluster.key')
+        with open(key_file, 'w', encoding='ascii') as file:
+            file.write(os.urandom(32).hex())
+        namesrv_conf = dict({key: conf[key] for key in NAMESRV_KEYS}, clusterKeyFile=key_file)
         if kind == 'ours':
-            os.makedirs(self.work, exist_ok=True)
-            conf['clusterKeyFile'] = os.path.join(self.work, 'cluster.key')
-            with open(conf['clusterKeyFile'], 'w', encoding='ascii') as file:
-                file.write(os.urandom(32).hex())
-        self.pair = servers.Servers(kind, context.build, context.peer_directory, self.work, conf=conf)
+            conf.update(clusterKeyFile=key_file, exposePasswordsToSuperUsers='true')  # For Apache's proxy.
+        self.pair = servers.Servers(kind, context.build, context.peer_directory, self.work, conf=conf,
+                                    namesrv_conf=namesrv_conf if namesrv_kind == 'ours' else {})
+        self.pair.namesrv_kind = namesrv_kind
         self.credentials = servers.write_properties(
             os.path.join(self.work, 'root.credentials'),
             {'access_key': 'root', 'secret_key': self.root['password']})
@@ -93,6 +102,8 @@ class Secured:
             ('mqadmin copies users and ACLs', self.copies, source),
             ('mqperf signs its requests', self.mqperf),
         ]
+        if self.pair.kind == 'ours':
+            cases.insert(0, ("Apache's proxy applies the broker's users and ACLs", self.proxy))
         title = 'access control, %s: ' % SERVERS[self.pair.kind]
         run_concurrently(report, [(title + case[0], *case[1:]) for case in cases])
 
@@ -153,6 +164,38 @@ class Secured:
         check(job.of('error'), command + ' was not denied', job.events)
         check(SECRET not in job.of('error')[0]['text'], 'a password was printed', job.events)
         return job.of('error')[0]['text']
+
+    def proxy(self):
+        where, user = self.topic('Proxied'), self.user('proxied')
+        self.admin('updateTopic', *self.on, '-t', 'Proxied', '-a', '+message.type=NORMAL')
+        self.admin('grant', '-u', 'proxied', '--producer', '--consumer', '-g', 'Proxied', '-t', 'Proxied')
+        port, work = servers.free_ports(2), os.path.join(self.work, 'proxy')
+        where['proxy'] = '127.0.0.1:%d' % port
+        with contextlib.ExitStack() as running:
+            program = start_proxy(
+                self.context.peer_directory, work, self.pair.namesrv, port,
+                rocketMQClusterName='DefaultCluster', authenticationEnabled=True, authorizationEnabled=True,
+                authenticationMetadataProvider=PROXY_PROVIDER.format('Authentication'),
+                authorizationMetadataProvider=PROXY_PROVIDER.format('Authorization'),
+                enableAclRpcHookForClusterMode=True, innerClientAuthenticationCredentials=INNER)
+            running.callback(program.kill)
+            client = peers.grpc(self.context.peer_directory, work)
+            running.callback(client.kill)
+            program.wait_for('startup successfully')
+            client.ready()
+
+            def sends():
+                job = client.begin('grpc-send', **where, **user, prefix='proxied', count=1)
+                job.until(lambda job: job.of('error') or job.of('done'), 90, 'completion')
+                return not job.of('error')
+
+            # The proxy's internal calls time out after 3 s, which a cold JVM on a busy machine can exceed.
+            wait_until(sends, 120, 'a send through the proxy succeeds')
+            consumer = client.begin('grpc-push', **where, **user)
+            await_events(consumer, 'received', 1)
+            consumer.stop(60)
+            for who in (dict(user, password=SECRET + 'wrong'), self.user('unproxied')):
+                self.denied(client, 'grpc-send', **where, **who, prefix='denied', count=1)
 
     def other_sdk_clients(self):
         sdk, where, user = self.context.peer('sdk'), self.topic('Others'), self.user('others')

@@ -44,7 +44,7 @@ def proxy(context, report):
             list(pool.map(lambda row: case(*row), GRPC_CASES))
 
 
-def start_proxy(peer_directory, work, namesrv, port):
+def start_proxy(peer_directory, work, namesrv, port, **more_settings):
     os.makedirs(work, exist_ok=True)
     settings = {
         'namesrvAddr': namesrv,
@@ -57,6 +57,7 @@ def start_proxy(peer_directory, work, namesrv, port):
         'grpcClientConsumerMinLongPollingTimeoutMillis': 1000,
         'grpcClientConsumerMaxLongPollingTimeoutMillis': 2000,
         'transactionHeartbeatPeriodSecond': 1,
+        **more_settings,
     }
     with open(os.path.join(work, 'proxy.json'), 'w') as file:
         json.dump(settings, file)

@@ -5,7 +5,9 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.zip.CRC32;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
+import org.apache.rocketmq.client.apis.ClientConfigurationBuilder;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.FilterExpressionType;
@@ -37,8 +39,13 @@ final class Grpc {
     Grpc(Command command) {
         this.command = command;
         topic = command.text("topic");
-        configuration = ClientConfiguration.newBuilder().setEndpoints(command.text("proxy")).enableSsl(false)
-            .setRequestTimeout(Duration.ofSeconds(30)).build();
+        ClientConfigurationBuilder builder = ClientConfiguration.newBuilder()
+            .setEndpoints(command.text("proxy")).enableSsl(false).setRequestTimeout(Duration.ofSeconds(30));
+        if (!command.text("user", "").isEmpty()) {
+            builder.setCredentialProvider(
+                new StaticSessionCredentialsProvider(command.text("user"), command.text("password")));
+        }
+        configuration = builder.build();
     }
 
     void run() throws Exception {
