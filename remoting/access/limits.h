@@ -8,7 +8,7 @@ namespace orbitmq::limits {
 
 // Addresses whose failed authentications are remembered. A new address replaces another one.
 inline constexpr size_t kFailingAddressesMax = 4096;
-// Replication connections that have not yet proven the cluster key. Further ones are closed at once.
+// Replication connections that have not yet proven the cluster key. Further ones are closed.
 inline constexpr size_t kUnprovenReplicasMax = 64;
 inline constexpr size_t kUnprovenReplicasPerHostMax = 8;
 // The audit log drops and counts the events beyond these two limits, and truncates longer fields. Failed

@@ -51,8 +51,8 @@ class FeatureLoad:
             eventually(lambda command=command: self._require(command))
         self._journal = pathlib.Path(group.sandbox.workdir, "features.journal")
         self._read_to = 0
-        self.clients = group.sandbox.client("features", environment, namesrv=group.namesrv, file=self._journal,
-                                            log=f"{group.sandbox.workdir}/clients.log")
+        self.clients = group.sandbox.client("features", environment, namesrv=group.namesrv,
+                                            file=self._journal, log=f"{group.sandbox.workdir}/clients.log")
         self.clients.wait_for("^started")
         self.await_clients()
         self.admin.start()

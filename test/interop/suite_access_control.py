@@ -101,6 +101,7 @@ class Secured:
             ('grant merges with existing entries', self.grant_merges),
             ('mqadmin copies users and ACLs', self.copies, source),
             ('mqperf signs its requests', self.mqperf),
+            ('doctor finds no fault with access control', self.doctor),
         ]
         if self.pair.kind == 'ours':
             cases.insert(0, ("Apache's proxy applies the broker's users and ACLs", self.proxy))
@@ -320,6 +321,17 @@ class Secured:
         source.admin('updateUser', *source.on, '-u', name, '-s', 'disable')
         self.admin('copyUser', *ends, '-u', name)
         check(self.described(name) == source.described(name), 'the status was not copied')
+
+    def doctor(self):
+        # Other checks may fail, depending on the cases that run concurrently and on the machine's disk.
+        result = subprocess.run(
+            [os.path.join(self.context.build, 'bin', 'mqadmin'), 'doctor', '-n', self.pair.namesrv,
+             '--credentials', self.credentials, '--rpc-timeout', '30000'],
+            env={'XDG_CONFIG_HOME': self.work}, capture_output=True, text=True, timeout=120, check=False)
+        output = result.stdout + result.stderr
+        check('warning' in output, 'no summary', output)
+        for text in (SECRET, 'denied', 'access control', 'not responding'):
+            check(text not in output, 'doctor reported "%s"' % text, output)
 
     def mqperf(self):
         self.topic('Perf')

@@ -155,7 +155,7 @@ TEST_F(AccessControlTest, PopRetryTopic_SharedByTwoGroups_NeedsTheRightsOfBoth) 
 
 TEST_F(AccessControlTest, Revocation_OfASuperUserWhoHasChangedUsers_ClosesTheConnectionLater) {
   Admin(UpdateUser({.user_type = "Super", .username = "alice"}));
-  ASSERT_EQ(alice_->Call(DeleteUser("nobody")).code, 0);
+  ASSERT_EQ(alice_->Call(DeleteUser("unknown")).code, 0);
   ASSERT_EQ(Heartbeat(*alice_, "client", "G", "A").code, 0);
   Admin(DeleteUser("alice"));
   EXPECT_TRUE(HasMembers());

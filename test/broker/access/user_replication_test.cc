@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -206,6 +207,30 @@ TEST_F(ElectedUserReplicationTest, AcknowledgedChanges_SurviveAFailover_AndReach
     EXPECT_EQ(SendAs("bob", *broker), kDenied);
     EXPECT_EQ(SendAs("carol", *broker), 0);
   }
+}
+
+TEST_F(ElectedUserReplicationTest, NewReplica_JoinsAfterRetentionDeletedTheChanges_HasTheUsers) {
+  sim::BrokerNode& master = Master();
+  ASSERT_EQ(Admin(master, PutUser("alice")), 0);
+  ASSERT_EQ(Admin(master, PutAcl("alice", {Allow("Topic:T", "Pub")})), 0);
+  sim::SentMessage filler;
+  filler.body_bytes = 20'000;
+  for (int i = 0; i < 20; ++i) ASSERT_EQ(Admin(master, sim::NumberedSend(1, "T", filler)), 0);
+  const auto has_first_segment = [&master] {
+    return std::ranges::any_of(master.host().disk.Files(), [](const std::string& path) {
+      return path.ends_with("commitlog/00000000000000000000");
+    });
+  };
+  ASSERT_TRUE(has_first_segment());
+  ASSERT_EQ(Admin(master, net::BareRequest(RequestCode::kUpdateBrokerConfig, "fileReservedTime=0")), 0);
+  RunSeconds(1);
+  ASSERT_EQ(Admin(master, net::BareRequest(RequestCode::kDeleteExpiredCommitlog)), 0);
+  RunSeconds(12);
+  ASSERT_FALSE(has_first_segment());
+  sim::BrokerNode& added = AddBroker(4, "10.0.0.1:9878");
+  added.Start();
+  RunSeconds(8);
+  EXPECT_EQ(SendAs("alice", added), 0);
 }
 
 TEST_F(ElectedUserReplicationTest, ForwardedSend_IsAuthorizedWithTheClientsAddress) {
