@@ -13,6 +13,7 @@ namespace {
 
 // An entry's size fields, magic, CRC, flag and properties length.
 constexpr size_t kEntryOverhead = 22;
+constexpr size_t kEntryBodyOffset = 20;  // Only the properties length follows the body.
 
 size_t EntryBytes(const OutgoingMessage& message) {
   return kEntryOverhead + message.body.size() + message.properties.size();
@@ -36,14 +37,16 @@ BatchCollector::BatchCollector(ClientRuntime& runtime, BatchSettings settings, R
       request_route_(std::move(request_route)),
       sink_(std::move(sink)) {}
 
-void BatchCollector::Add(BatchKey key, OutgoingMessage message, Completion<SendResult> done) {
+void BatchCollector::Add(BatchKey key, OutgoingMessage message, std::string* original_body,
+                         Completion<SendResult> done) {
+  BatchedSend send{std::move(done), original_body};
   const MonoTime now = runtime_.env().clock().Monotonic();
   MutexLock lock(mutex_);
-  if (key.sharding_key.empty()) return AddToBatch(std::move(key), std::move(message), std::move(done), now);
+  if (key.sharding_key.empty()) return AddToBatch(std::move(key), std::move(message), std::move(send), now);
   KeyedTopic& topic = keyed_topics_[key.topic];
   if (topic.route) {
     SelectQueue(*topic.route, key);
-    return AddToBatch(std::move(key), std::move(message), std::move(done), now);
+    return AddToBatch(std::move(key), std::move(message), std::move(send), now);
   }
   if (topic.unrouted.empty()) {
     request_route_(key.topic);
@@ -52,7 +55,7 @@ void BatchCollector::Add(BatchKey key, OutgoingMessage message, Completion<SendR
           if (const auto self = weak.lock()) self->Flush(name);
         });
   }
-  topic.unrouted.push_back({std::move(key), std::move(message), std::move(done), now});
+  topic.unrouted.push_back({std::move(key), std::move(message), std::move(send), now});
 }
 
 void BatchCollector::SetRoute(const std::string& topic, RoutePtr route) {
@@ -68,14 +71,13 @@ void BatchCollector::SetRoute(const std::string& topic, RoutePtr route) {
 
 void BatchCollector::BatchUnrouted(KeyedTopic& topic) {
   topic.linger.Cancel();
-  for (UnroutedSend& send : std::exchange(topic.unrouted, {})) {
-    if (topic.route) SelectQueue(*topic.route, send.key);
-    AddToBatch(std::move(send.key), std::move(send.message), std::move(send.done), send.added_at);
+  for (UnroutedSend& waiting : std::exchange(topic.unrouted, {})) {
+    if (topic.route) SelectQueue(*topic.route, waiting.key);
+    AddToBatch(std::move(waiting.key), std::move(waiting.message), std::move(waiting.send), waiting.added_at);
   }
 }
 
-void BatchCollector::AddToBatch(BatchKey key, OutgoingMessage message, Completion<SendResult> done,
-                                MonoTime added_at) {
+void BatchCollector::AddToBatch(BatchKey key, OutgoingMessage message, BatchedSend send, MonoTime added_at) {
   const size_t bytes = EntryBytes(message);
   auto found = batches_.find(key);
   if (found != batches_.end() && found->second.bytes + bytes > settings_.bytes_max) {
@@ -88,12 +90,21 @@ void BatchCollector::AddToBatch(BatchKey key, OutgoingMessage message, Completio
   }
   Batch& batch = found->second;
   batch.bytes += bytes;
-  batch.sends.push_back({message.message_id, std::move(done)});
+  send.message_id = message.message_id;
+  batch.sends.push_back(std::move(send));
   if (batch.sends.size() == 1) {
     batch.first = std::move(message);
   } else {
     if (batch.sends.size() == 2) AppendEntry(batch.first, batch.entries);
+    BatchedSend& added = batch.sends.back();
+    added.body_at = batch.entries.size() + kEntryBodyOffset;
     AppendEntry(message, batch.entries);
+    // Freeing the body on the thread that allocated it lets the next message reuse the memory while it is
+    // still cached.
+    if (added.original_body != nullptr) {
+      added.body_bytes = added.original_body->size();
+      std::string().swap(*added.original_body);
+    }
   }
   if (batch.bytes >= settings_.bytes_max) Send(found);
 }
@@ -150,23 +161,29 @@ void BatchCollector::Send(Batches::iterator batch) {
                    node.key().wait_store_ok ? "true" : "false");
     outgoing.message.body = Bytes(std::move(full.entries));
   }
-  outgoing.done = FanOut(std::move(full.sends));
+  outgoing.done = FanOut(std::move(full.sends), outgoing.message.body);
   sink_(std::move(outgoing));
 }
 
 // Completes each message with the batch result, adjusted to that message's ids and offset.
-Completion<SendResult> BatchCollector::FanOut(std::vector<BatchedSend> sends) {
+Completion<SendResult> BatchCollector::FanOut(std::vector<BatchedSend> sends, Bytes entries) {
   if (sends.size() == 1) return std::move(sends.front().done);
-  return [sends = std::move(sends)](Result<SendResult> result) mutable {
+  return [sends = std::move(sends), entries = std::move(entries)](Result<SendResult> result) mutable {
     if (!result.ok()) {
-      for (BatchedSend& send : sends) send.done(result.status());
+      for (BatchedSend& send : sends) {
+        if (send.body_bytes > 0) *send.original_body = entries.view().substr(send.body_at, send.body_bytes);
+        send.done(result.status());
+      }
       return;
     }
-    const std::vector<std::string_view> ids = Split(result->offset_message_id, ',');
+    // The list has an id per message, so it must not be copied with each result.
+    const std::string id_list = std::exchange(result->offset_message_id, {});
+    const std::vector<std::string_view> ids = Split(id_list, ',');
+    result->message_id.clear();
     for (size_t i = 0; i < sends.size(); ++i) {
       SendResult own = *result;
       own.message_id = std::move(sends[i].message_id);
-      if (ids.size() == sends.size()) own.offset_message_id = std::string(ids[i]);
+      own.offset_message_id = ids.size() == sends.size() ? ids[i] : id_list;
       own.queue_offset += static_cast<int64_t>(i);
       sends[i].done(std::move(own));
     }

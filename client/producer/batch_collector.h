@@ -58,7 +58,9 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
     friend auto operator<=>(const BatchKey&, const BatchKey&) = default;
   };
   // `message` must not be compressed or delayed.
-  void Add(BatchKey key, OutgoingMessage message, Completion<SendResult> done);
+  // `original_body`, if not null, is the string to which `message.body` refers, and lives until `done` is
+  // called. It is freed once the batch has a copy, and restored before `done` receives an error.
+  void Add(BatchKey key, OutgoingMessage message, std::string* original_body, Completion<SendResult> done);
   // Sets the route by which the topic's sharding keys select queues. `route` is null if the lookup failed.
   // Does nothing for a topic whose route was not requested.
   void SetRoute(const std::string& topic, RoutePtr route);
@@ -68,8 +70,11 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
 
  private:
   struct BatchedSend {
-    std::string message_id;
     Completion<SendResult> done;
+    std::string* original_body = nullptr;
+    std::string message_id{};
+    size_t body_at = 0;  // The body's range in the batch's entries, if the original has been freed.
+    size_t body_bytes = 0;
   };
   struct Batch {
     uint64_t serial = 0;
@@ -86,7 +91,7 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
   struct UnroutedSend {
     BatchKey key;
     OutgoingMessage message;
-    Completion<SendResult> done;
+    BatchedSend send;
     MonoTime added_at;
   };
   // A topic to which messages with sharding keys are sent.
@@ -96,14 +101,14 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
     Timer linger;  // Limits the wait of `unrouted`.
   };
 
-  void AddToBatch(BatchKey key, OutgoingMessage message, Completion<SendResult> done, MonoTime added_at)
+  void AddToBatch(BatchKey key, OutgoingMessage message, BatchedSend send, MonoTime added_at)
       ORBITMQ_REQUIRES(mutex_);
   // Moves the waiting messages into batches. Without a route, each sharding key gets its own batch.
   void BatchUnrouted(KeyedTopic& topic) ORBITMQ_REQUIRES(mutex_);
   void SendBatchesOf(const std::string& topic) ORBITMQ_REQUIRES(mutex_);
   void StartBatch(const BatchKey& key, Batch& batch, MonoTime began) ORBITMQ_REQUIRES(mutex_);
   void Send(Batches::iterator batch) ORBITMQ_REQUIRES(mutex_);
-  static Completion<SendResult> FanOut(std::vector<BatchedSend> sends);
+  static Completion<SendResult> FanOut(std::vector<BatchedSend> sends, Bytes entries);
 
   ClientRuntime& runtime_;
   const BatchSettings settings_;

@@ -188,7 +188,9 @@ Status ProducerCore::Submit(const std::shared_ptr<Message>& message, SendMode mo
   if (lingers && outgoing->sys_flag == 0) {  // Compressed messages cannot be batched.
     BatchCollector::BatchKey key{outgoing->topic, std::move(target->queue), std::move(target->sharding_key),
                                  message->wait_store_ok, TimeoutOf(options)};
-    collector_->Add(std::move(key), *std::move(outgoing), std::move(done));
+    // An observer still needs the body after the send.
+    collector_->Add(std::move(key), *std::move(outgoing), observer_ ? nullptr : &message->body,
+                    std::move(done));
     return {};
   }
   FlushBatches(outgoing->topic);

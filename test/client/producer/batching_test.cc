@@ -157,6 +157,23 @@ TEST_F(BatchingTest, SendAsync_BatchFails_FailsEveryMessage) {
   }
 }
 
+TEST_F(BatchingTest, SendAsync_BatchFails_ReturnsEveryBody) {
+  StartBatching();
+  a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView&) {
+    return FakeReply(ResponseCode::kMessageIllegal, "no batches here");
+  });
+  const std::vector<std::string> bodies = {"first", std::string(2000, 'x'), "third"};
+  std::vector<std::string> returned;
+  for (const std::string& body : bodies) {
+    producer_->SendAsync(NewMessage(body), {}, [&returned](SendOutcome outcome) {
+      returned.push_back(outcome.messages.at(0).body);
+    });
+  }
+  Run(milliseconds(30));
+  EXPECT_EQ(Batches(), 1u);
+  EXPECT_EQ(returned, bodies);
+}
+
 TEST_F(BatchingTest, Shutdown_PendingBatch_IsSent) {
   ProducerOptions options = Batching();
   options.batch_linger = milliseconds(2000);
