@@ -5,8 +5,8 @@
     bench/security.py --build build/release            five interleaved runs, medians and ranges as Markdown
     bench/security.py --build build/release --smoke    one short run, as a smoke test
 
-The sender is a normal user, so the broker verifies each signature and evaluates an ACL. The rate is fixed,
-because signing slows mqperf down, and the broker's cost per message depends on the rate.
+The sender is a normal user, so the broker verifies each signature and evaluates an ACL. It sends as fast as it
+can, because at a low rate the broker's wake-ups cost far more than the checks.
 """
 
 import argparse
@@ -20,7 +20,7 @@ import tempfile
 
 import measure
 
-RATE = 50_000  # Messages per second.
+MESSAGES_PER_RUN = 500_000
 # Title, signed, TLS.
 VARIANTS = (("open", False, False), ("signed", True, False), ("TLS", False, True),
             ("signed and TLS", True, True))
@@ -54,8 +54,8 @@ def cpu_per_send(build, secrets, signed, tls, count):
                 run(build, "mqadmin", "grant", "-u", "bench", "--producer", "-t", "mqperf", *admin)
 
             def send(messages):
-                result = run(build, "mqperf", "--namesrv", namesrv, "--json", "--rate", str(RATE), "--count",
-                             str(messages), *trust, variables=USER if signed else None)
+                result = run(build, "mqperf", "--namesrv", namesrv, "--json", "--count", str(messages),
+                             *trust, variables=USER if signed else None)
                 return json.loads(result)["sent"]
 
             send(count // 10)
@@ -72,7 +72,7 @@ def main():
     parser.add_argument("--smoke", action="store_true", help="one short run; prints `N passed, N failed`")
     options = parser.parse_args()
     build, metrics = options.build.resolve(), measure.Metrics()
-    runs, count = (1, 1000) if options.smoke else (options.runs, 4 * RATE)
+    runs, count = (1, 1000) if options.smoke else (options.runs, MESSAGES_PER_RUN)
     with tempfile.TemporaryDirectory() as secrets:
         run(build, "mqadmin", "initSecurity", "--dir", secrets, "--no-context")
         for number in range(runs):
