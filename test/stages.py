@@ -55,11 +55,14 @@ SUITES = {
     "extended": ("shells", "install", "bare", "golden", "interop", "dropin", "bench-smoke", "clang", "asan",
                  "fuzz", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
-                "secured", "election", "services", "pop", "long-fuzz"),
+                "secured", "election", "services", "pop", "long-fuzz", "clang-tests"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
 KIND_OF_CASES = {"lint": "lint checks", "asan": "sanitizer reruns", "tsan": "sanitizer reruns"}
 CAMPAIGNS = {"disk-errors": "errors", "long-fuzz": "fuzz"}  # Their names in campaign.sh.
+
+PRODUCT_DIRECTORIES = ("bench/", "broker/", "client/", "common/", "example/", "namesrv/", "remoting/", "store/",
+                       "tools/")
 
 # Stages that leave the CPUs mostly idle, because they wait for servers, JVMs and timers.
 IDLE_STAGES = ("e2e", "golden", "interop", "dropin")
@@ -89,10 +92,11 @@ def stages():
     for label, jobs, minutes in in_release:
         result.append(Stage(label, labels=[label], jobs=jobs, limit=minutes * MINUTE))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
-    result.append(Stage("clang", [Command(["cmake", "--preset", "dev"], 5 * MINUTE),
+    configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
+    check_syntax = [sys.executable, "cmake/clang_syntax.py", "build/dev"]
+    result.append(Stage("clang", [configure_dev,
                                   Command([sys.executable, "test/lint/counts_test.py", "--clang"], MINUTE),
-                                  Command([sys.executable, "cmake/clang_syntax.py", "build/dev"],
-                                          20 * MINUTE)]))
+                                  Command([*check_syntax, *PRODUCT_DIRECTORIES], 20 * MINUTE)]))
     # The injected bugs are compiled into the "asan" tree.
     for name, labels, tree in [("asan", ["unit", "sim"], "asan"), ("fuzz", ["fuzz"], "asan"),
                                ("injected", ["injected"], "asan"), ("tsan", ["tsan"], "tsan")]:
@@ -101,9 +105,12 @@ def stages():
     result.append(Stage("workflow", [Command(["actionlint"], MINUTE)], tree=None))
     result.append(Stage("site", [Command([sys.executable, "docs/build_site.py"], 15 * MINUTE)], tree=None))
     result.append(Stage("coverage", [Command([sys.executable, "test/coverage.py"], 60 * MINUTE)], tree=None))
-    for name in SUITES["release"][3:]:
+    for name in SUITES["release"][3:-1]:
         campaign = Command(["test/campaign.sh", CAMPAIGNS.get(name, name)], 240 * MINUTE)
         result.append(Stage(name, [campaign], tree=None))
+    # The "asan" stage already compiles most tests with Clang. This check adds only their missing includes.
+    result.append(Stage("clang-tests", [configure_dev, Command([*check_syntax, "test/"], 20 * MINUTE)],
+                        tree=None))
     return result
 
 
@@ -436,8 +443,10 @@ def main():
     if arguments.junit:
         arguments.junit.mkdir(parents=True, exist_ok=True)
     expected = read_expected_counts(ROOT / "test/expected_counts", [stage.name for stage in stages()])
-    # Recording 30 stack frames per allocation takes a fifth of the run time. Manual runs keep the default.
-    os.environ.setdefault("ASAN_OPTIONS", "malloc_context_size=8")
+    # Recording 30 stack frames per allocation and faulting in fresh memory take much of the run time. Manual
+    # runs keep the defaults.
+    os.environ.setdefault("ASAN_OPTIONS",
+                          "malloc_context_size=4:quarantine_size_mb=64:allocator_release_to_os_interval_ms=-1")
     adopt_orphans()
     logs = ROOT / "build/logs"
     logs.mkdir(parents=True, exist_ok=True)

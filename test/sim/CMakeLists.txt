@@ -130,8 +130,12 @@ orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGET
 
 # These seeds must catch every injected bug.
 if(ORBITMQ_INJECTED_BUGS)
+  # These runs need only the checkers' verdict, and take half as long without AddressSanitizer's heap checks.
+  string(JOIN ":" unchecked_heap malloc_context_size=0 quarantine_size_mb=0 thread_local_quarantine_size_kb=0
+    poison_heap=0 detect_leaks=0 replace_intrin=0 intercept_memcmp=0 allocator_release_to_os_interval_ms=-1)
   foreach(shard RANGE 1)
     orbitmq_script_test(NAME sim_injected_${shard} LABEL injected PARALLEL TIMEOUT 2000
       TARGETS orbitmq_sim_run COMMAND orbitmq_sim_run --seeds 1..200 --check-injected-bugs --shard ${shard}/2)
+    set_tests_properties(sim_injected_${shard} PROPERTIES ENVIRONMENT "ASAN_OPTIONS=${unchecked_heap}")
   endforeach()
 endif()
