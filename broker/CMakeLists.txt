@@ -43,6 +43,7 @@ orbitmq_module(NAME broker
     failover/master_health.cc
     failover/promotion_time.cc
     failover/startup_log_check.cc
+    failover/readiness.cc
     failover/replica_context.cc
     failover/role_machine.cc
     failover/split_brain_detector.cc

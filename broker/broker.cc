@@ -5,6 +5,7 @@
 #include <atomic>
 #include <functional>
 #include <future>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "broker/config/advertised_address.h"
 #include "broker/config/broker_ports.h"
 #include "broker/failover/elected_role.h"
+#include "broker/failover/readiness.h"
 #include "broker/failover/static_role.h"
 #include "broker/handler_table.h"
 #include "broker/limit_probes.h"
@@ -65,6 +67,21 @@ struct BrokerExecutors {
   std::unique_ptr<Executor> admin;
 };
 
+// The metrics endpoint and what it serves. The pointers are null unless the endpoint is configured.
+struct Monitoring {
+  std::string_view WhyNotReady() {
+    return started.load() ? readiness->WhyNotReady() : "recovering the store";
+  }
+  std::optional<std::string> Scrape() {
+    return started.load() ? std::optional(metrics->Scrape()) : std::nullopt;
+  }
+
+  std::unique_ptr<BrokerMetrics> metrics;
+  std::unique_ptr<Readiness> readiness;
+  std::atomic<bool> started{false};  // The server starts before the two members above exist.
+  std::unique_ptr<net::HttpServer> server;
+};
+
 // The composition root: creates the broker's components, wires them together, and shuts them down in
 // dependency order.
 class BrokerProcess final : public Broker {
@@ -97,7 +114,8 @@ class BrokerProcess final : public Broker {
   void SyncTablesIfTopicUnknown(const store::Arrival& arrival);
   void OnLogTruncated();
   void FillIdentity(uint16_t port);
-  Status StartMetrics();
+  Status StartMetricsServer();
+  void StartMonitoring();
   void StartTimers();
   void RunPeriodically(Duration period, UniqueFunction<void()> work);
 
@@ -138,8 +156,7 @@ class BrokerProcess final : public Broker {
       first_registration_done_;  // Set once registration has been attempted on every NameServer.
   std::unique_ptr<RequestDispatcher> dispatcher_;
   std::unique_ptr<net::RpcServer> server_;
-  std::unique_ptr<BrokerMetrics> metrics_;
-  std::unique_ptr<net::HttpServer> metrics_server_;  // Null unless configured.
+  Monitoring monitoring_;
   struct PeriodicTask {
     Duration period{};
     UniqueFunction<void()> work;
@@ -153,7 +170,7 @@ class BrokerProcess final : public Broker {
 BrokerProcess::~BrokerProcess() {
   // Stop accepting requests, then stop the executors, then destroy the components. The store is destroyed
   // before the objects that its listener and completions call.
-  metrics_server_.reset();
+  monitoring_.server.reset();
   server_.reset();
   if (replica_ != nullptr) replica_->policy->StopExecutors();
   for (auto& executor : executors_.io) executor->Stop();
@@ -183,6 +200,7 @@ void BrokerProcess::FillIdentity(uint16_t port) {
 Status BrokerProcess::Open() {
   if (Status ports_free = CheckBrokerPorts(env_.network(), loop(), *options_.Get()); !ports_free.ok())
     return ports_free;
+  if (Status exporting = StartMetricsServer(); !exporting.ok()) return exporting;
   const auto options = options_.Get();
   FillIdentity(static_cast<uint16_t>(options->listen_port));
   stats_ = std::make_unique<BrokerStats>(env_.clock(), options->broker_cluster_name);
@@ -341,21 +359,33 @@ Status BrokerProcess::Listen() {
   return {};
 }
 
-Status BrokerProcess::StartMetrics() {
+// Runs before recovery, so that liveness probes succeed however long that takes.
+Status BrokerProcess::StartMetricsServer() {
   const auto options = options_.Get();
-  metrics_ = std::make_unique<BrokerMetrics>(BrokerMetrics::Dependencies{
-      env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_, *tables_.offsets,
-      *parked_requests_, *stats_, *store_, *deleted_unread_, *tables_.services, *ha_, *limits_,
-      [this] { return server_->connection_count(); }});
   auto server = net::StartMetricsServer(env_, options->metrics,
                                         {.host = options->bind_address,
                                          .io = &loop(),
                                          .worker = executors_.admin.get(),
-                                         .clients = options->access.metrics_clients},
-                                        [this] { return metrics_->Scrape(); });
+                                         .clients = options->access.metrics_clients,
+                                         .why_not_ready = [this] { return monitoring_.WhyNotReady(); }},
+                                        [this] { return monitoring_.Scrape(); });
   if (!server.ok()) return server.status();
-  metrics_server_ = *std::move(server);
+  monitoring_.server = *std::move(server);
   return {};
+}
+
+void BrokerProcess::StartMonitoring() {
+  if (monitoring_.server == nullptr) return;
+  monitoring_.metrics = std::make_unique<BrokerMetrics>(BrokerMetrics::Dependencies{
+      env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_, *tables_.offsets,
+      *parked_requests_, *stats_, *store_, *deleted_unread_, *tables_.services, *ha_, *limits_,
+      [this] { return server_->connection_count(); }});
+  monitoring_.readiness =
+      std::make_unique<Readiness>(*replica_, dynamic_cast<const ElectedRole*>(replica_->policy.get()));
+  loop().Post([this] {
+    monitoring_.started.store(true);
+    monitoring_.readiness->Poll();
+  });
 }
 
 Status BrokerProcess::StartReplication() {
@@ -435,8 +465,8 @@ Status BrokerProcess::Serve() {
   });
   // Requests can arrive from here on, so everything they use must already exist.
   if (Status listening = Listen(); !listening.ok()) return listening;
-  if (Status exporting = StartMetrics(); !exporting.ok()) return exporting;
   loop().Post([this] { replica_->policy->Start([this] { first_registration_done_.set_value(); }); });
+  StartMonitoring();
   StartTimers();
   return {};
 }

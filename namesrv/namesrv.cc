@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "namesrv/namesrv.h"
 
+#include <atomic>
 #include <utility>
 
 #include "common/base/snapshot_cell.h"
@@ -83,12 +84,15 @@ class NamesrvProcess final : public Namesrv {
                     [this](net::ServerRequest request) { request.Reply(net::LimitsResponse(*limits_)); });
     if (Status s = server_->Start(); !s.ok()) return s;
     local_ = server_->local_endpoints().front();
-    auto metrics = net::StartMetricsServer(env_, options->metrics,
-                                           {.host = options->bind_address,
-                                            .io = io_.front().get(),
-                                            .worker = disk_executor_.get(),
-                                            .clients = options->access.metrics_clients},
-                                           [this] { return Metrics(); });
+    // Readiness does not wait for routes, because brokers must reach the NameServer to register them.
+    auto metrics =
+        net::StartMetricsServer(env_, options->metrics,
+                                {.host = options->bind_address,
+                                 .io = io_.front().get(),
+                                 .worker = disk_executor_.get(),
+                                 .clients = options->access.metrics_clients,
+                                 .why_not_ready = [this] { return stopping_.load() ? "shutting down" : ""; }},
+                                [this] { return Metrics(); });
     if (!metrics.ok()) return metrics.status();
     metrics_server_ = *std::move(metrics);
     routes_.StartScan();
@@ -101,6 +105,7 @@ class NamesrvProcess final : public Namesrv {
   Status AwaitControllers() override { return controller_ == nullptr ? Status() : controller_->AwaitPeers(); }
 
   void Shutdown(Completion<Done> done) override {
+    stopping_.store(true);
     route_executor_->Post([this, done = std::move(done)]() mutable {
       routes_.StopScan();
       server_->Shutdown(std::move(done));
@@ -164,6 +169,7 @@ class NamesrvProcess final : public Namesrv {
   std::unique_ptr<net::RpcServer> server_;
   std::unique_ptr<net::HttpServer> metrics_server_;  // Null unless metrics are enabled.
   Endpoint local_;
+  std::atomic<bool> stopping_{false};
 };
 
 }  // namespace

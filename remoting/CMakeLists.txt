@@ -15,6 +15,7 @@ orbitmq_module(NAME remoting
     access/member_network.cc
     http/http_server.cc
     http/metrics_server.cc
+    http/process_metrics.cc
     rpc/client_link.cc
     rpc/limits_reply.cc
     rpc/local_client.cc

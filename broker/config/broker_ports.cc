@@ -16,6 +16,12 @@ Status CheckBrokerPorts(Network& network, Executor& io, const BrokerOptions& opt
                                                 : 0;
   const net::MetricsSettings& metrics = options.metrics;
   const bool exports_metrics = metrics.exporter == net::MetricsExporter::kProm;
+  // The metrics port is bound first, so this conflict would otherwise be blamed on listenPort, after
+  // recovery.
+  if (exports_metrics && metrics.port != 0 && metrics.port == options.listen_port &&
+      (metrics.host.empty() || metrics.host == options.bind_address)) {
+    return {StatusCode::kAlreadyExists, "metricsPromExporterPort must differ from listenPort"};
+  }
   for (const RequiredPort& required :
        {RequiredPort{"--set listenPort=N", options.bind_address, options.listen_port},
         RequiredPort{"--set haListenPort=N", options.bind_address, ha},

@@ -41,6 +41,7 @@ class ElectedRole final : public RolePolicy {
   // Polls the controllers immediately, for example after a role change notification. Threads: any.
   void PollNow() { link_.PollNow(); }
   std::shared_ptr<const EpochHistory> history() const { return files_.history(); }
+  const ControllerView& view() const { return view_; }
 
  private:
   HeartbeatState BuildHeartbeatState();

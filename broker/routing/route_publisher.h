@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -70,6 +71,8 @@ class RoutePublisher final {
   // Stops registering and unregisters the broker. Calls `done` once every NameServer has responded or
   // `timeout` has elapsed.
   void Unregister(Duration timeout, Completion<Done> done);
+  // Whether a NameServer has accepted a registration, or none is configured. Threads: the loop.
+  bool registered() const { return targets_.empty() || std::ranges::any_of(targets_, &Target::registered); }
 
  private:
   // One round of registrations with all NameServers. Completes with the last response.

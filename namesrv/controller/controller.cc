@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "namesrv/controller/controller.h"
 
+#include <atomic>
 #include <future>
 #include <utility>
 
@@ -82,23 +83,27 @@ class ControllerProcess final : public Controller {
                                    .check = access != nullptr ? access->AsRequestCheck() : nullptr},
                                   {io_.get()});
     AddHandlers();
-    auto metrics = net::StartMetricsServer(env_, host_.metrics,
-                                           {.host = host_.bind_address,
-                                            .io = io_.get(),
-                                            .worker = executor_.get(),
-                                            .clients = host_.access.metrics_clients},
-                                           [this] {
-                                             Exposition scrape;
-                                             supervisor_.AddMetrics(scrape);
-                                             limits_->AddMetrics(scrape, {});
-                                             return scrape.Take();
-                                           });
+    // Readiness does not wait for a leader, because the peers must reach this controller to elect one.
+    auto metrics =
+        net::StartMetricsServer(env_, host_.metrics,
+                                {.host = host_.bind_address,
+                                 .io = io_.get(),
+                                 .worker = executor_.get(),
+                                 .clients = host_.access.metrics_clients,
+                                 .why_not_ready = [this] { return listening_.load() ? "" : "starting"; }},
+                                [this] {
+                                  Exposition scrape;
+                                  supervisor_.AddMetrics(scrape);
+                                  limits_->AddMetrics(scrape, {});
+                                  return scrape.Take();
+                                });
     if (!metrics.ok()) return metrics.status();
     metrics_server_ = *std::move(metrics);
     executor_->Post([this] {
       consensus_.Start([this](const Result<Done>& probed) { probed_.set_value(probed.status()); });
     });
     if (Status s = server_->Start(); !s.ok()) return s;
+    listening_.store(true);
     limits_->StartMonitor(env_, *executor_);
     env_.log().Info("controller is listening",
                     {{"address", local_.ToString()}, {"name", options_.Get()->self_id}});
@@ -213,6 +218,7 @@ class ControllerProcess final : public Controller {
   std::promise<Status> probed_;
   SnapshotCell<std::string> metrics_;
   MonoTime next_metrics_;
+  std::atomic<bool> listening_{false};
   const std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<Executor> io_;
   std::unique_ptr<Executor> executor_;

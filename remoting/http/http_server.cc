@@ -18,6 +18,8 @@ std::string_view ReasonOf(int status) {
   switch (status) {
     case 200:
       return "OK";
+    case 403:
+      return "Forbidden";
     case 404:
       return "Not Found";
     case 405:
@@ -87,11 +89,19 @@ HttpRequest ParseHead(std::string_view head) {
 // constants.
 struct HttpServer::Core {
   Core(Env& environment, const HttpServerOptions& options, PathHandler path_handler)
-      : env(environment), io(*options.io), worker(*options.worker), handler(std::move(path_handler)) {}
+      : env(environment),
+        io(*options.io),
+        worker(*options.worker),
+        handler(std::move(path_handler)),
+        clients(options.clients),
+        probe(options.probe) {}
   Env& env;
   Executor& io;
   Executor& worker;
   PathHandler handler;  // Called only on `worker`.
+  const std::optional<AddressList> clients;
+  const decltype(HttpServerOptions::probe) probe;
+  bool IsListed(const Endpoint& peer) const { return !clients || clients->Contains(peer); }
   std::map<uint64_t, std::unique_ptr<Session>> sessions;
   uint64_t next_id = 1;
   bool closed = false;
@@ -101,7 +111,10 @@ struct HttpServer::Core {
 class HttpServer::Session final : public ConnectionEvents {
  public:
   Session(const std::shared_ptr<Core>& core, uint64_t id, std::unique_ptr<Connection> connection)
-      : core_(core), id_(id), connection_(std::move(connection)) {}
+      : core_(core),
+        id_(id),
+        listed_(core->IsListed(connection->remote())),
+        connection_(std::move(connection)) {}
   void Start() {
     ResetIdleTimer();
     connection_->Start(this);
@@ -126,6 +139,7 @@ class HttpServer::Session final : public ConnectionEvents {
 
   // When the server began waiting for this client; kNever while the handler is running.
   MonoTime idle_since() const { return handler_running_ ? kNever : idle_since_; }
+  bool listed() const { return listed_; }
 
  private:
   // Reading is paused until the client has read the response, so responses cannot pile up.
@@ -138,13 +152,17 @@ class HttpServer::Session final : public ConnectionEvents {
     HttpRequest request = ParseHead(std::string_view(input_).substr(0, end));
     input_.erase(0, end + 4);
     if (request.error_status != 0) return Respond(request, {});
-    handler_running_ = true;
     connection_->PauseReading();
     RunHandler(std::move(request));
   }
   void RunHandler(HttpRequest request) {
     const auto core = core_.lock();
     if (core == nullptr) return;
+    if (core->probe) {
+      if (auto response = core->probe(request.path)) return Respond(request, *std::move(response));
+    }
+    if (!listed_) return Respond({.error_status = 403, .head_only = request.head_only, .path = {}}, {});
+    handler_running_ = true;
     (void)core->worker.Post([weak = core_, id = id_, request = std::move(request)]() mutable {
       const auto alive = weak.lock();
       if (alive == nullptr) return;
@@ -194,6 +212,7 @@ class HttpServer::Session final : public ConnectionEvents {
 
   const std::weak_ptr<Core> core_;
   const uint64_t id_;
+  const bool listed_;  // The client may request more than probes.
   std::unique_ptr<Connection> connection_;
   std::string input_;             // Unprocessed input.
   bool handler_running_ = false;  // The handler is producing a response.
@@ -203,14 +222,16 @@ class HttpServer::Session final : public ConnectionEvents {
   Timer idle_timer_;
 };
 
-// At the connection limit, closes the longest-idle connection. Returns false if that is not possible because
-// every connection is waiting for the handler.
-bool HttpServer::EvictIfFull(Core& core) {
+// At the connection limit, closes the longest-idle connection, preferring those of unlisted addresses.
+// Returns false if there is none that the new client may evict.
+bool HttpServer::EvictIfFull(Core& core, bool for_listed) {
   if (core.sessions.size() < limits::kHttpConnectionsMax) return true;
-  const auto idlest = std::min_element(
-      core.sessions.begin(), core.sessions.end(),
-      [](const auto& a, const auto& b) { return a.second->idle_since() < b.second->idle_since(); });
-  if (idlest->second->idle_since() == kNever) return false;
+  const auto idlest =
+      std::min_element(core.sessions.begin(), core.sessions.end(), [](const auto& a, const auto& b) {
+        return std::pair(a.second->listed(), a.second->idle_since()) <
+               std::pair(b.second->listed(), b.second->idle_since());
+      });
+  if (idlest->second->idle_since() == kNever || (idlest->second->listed() && !for_listed)) return false;
   core.sessions.erase(idlest);
   return true;
 }
@@ -219,11 +240,11 @@ Result<std::unique_ptr<HttpServer>> HttpServer::Start(Env& env, HttpServerOption
                                                       PathHandler handler) {
   auto core = std::make_shared<Core>(env, options, std::move(handler));
   auto on_accept = std::make_shared<UniqueFunction<void(std::unique_ptr<Connection>)>>(
-      [weak = std::weak_ptr<Core>(core), clients = options.clients](std::unique_ptr<Connection> connection) {
-        if (clients && !clients->Contains(connection->remote())) return;
+      [weak = std::weak_ptr<Core>(core)](std::unique_ptr<Connection> connection) {
         const auto alive = weak.lock();
         if (alive == nullptr || alive->closed) return;
-        if (!EvictIfFull(*alive)) return;  // Destroying `connection` closes it.
+        // Destroying `connection` closes it.
+        if (!EvictIfFull(*alive, alive->IsListed(connection->remote()))) return;
         const uint64_t id = alive->next_id++;
         auto& session = alive->sessions[id];
         session = std::make_unique<Session>(alive, id, std::move(connection));

@@ -3,10 +3,23 @@
 
 #include <utility>
 
+#include "common/base/strings.h"
+#include "remoting/http/process_metrics.h"
+
 namespace orbitmq::net {
 namespace {
 
 constexpr std::string_view kExporters[] = {"DISABLE", "OTLP_GRPC", "PROM", "LOG"};
+
+// Liveness checks only that the I/O thread responds. A restart cures a hang, but not a full disk or a missing
+// peer.
+std::optional<HttpResponse> AnswerProbe(std::string_view path,
+                                        const std::function<std::string_view()>& why_not_ready) {
+  if (path != "/healthz" && path != "/readyz") return std::nullopt;
+  const std::string_view reason = path == "/readyz" && why_not_ready ? why_not_ready() : std::string_view();
+  if (reason.empty()) return HttpResponse{.body = "ok\n"};
+  return HttpResponse{.status = 503, .body = StrCat(reason, "\n")};
+}
 
 }  // namespace
 
@@ -31,7 +44,7 @@ const OptionTable<MetricsSettings>& MetricsOptionTable() {
 
 Result<std::unique_ptr<HttpServer>> StartMetricsServer(Env& env, const MetricsSettings& settings,
                                                        const MetricsRuntime& runtime,
-                                                       UniqueFunction<std::string()> render) {
+                                                       UniqueFunction<std::optional<std::string>()> render) {
   if (settings.exporter == MetricsExporter::kDisable) return std::unique_ptr<HttpServer>();
   if (settings.exporter != MetricsExporter::kProm) {
     env.log().Warn("unsupported metricsExporterType; no metrics are exported, use PROM",
@@ -44,10 +57,14 @@ Result<std::unique_ptr<HttpServer>> StartMetricsServer(Env& env, const MetricsSe
       {.listen = {host, static_cast<uint16_t>(settings.port)},
        .io = runtime.io,
        .worker = runtime.worker,
-       .clients = runtime.clients},
-      [render = std::move(render)](std::string_view path) mutable -> HttpResponse {
+       .clients = runtime.clients,
+       .probe = [why = runtime.why_not_ready](std::string_view path) { return AnswerProbe(path, why); }},
+      [&env, render = std::move(render)](std::string_view path) mutable -> HttpResponse {
         if (path != "/metrics") return {.status = 404, .body = "Metrics are at /metrics.\n"};
-        return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = render()};
+        std::optional<std::string> page = render();
+        if (!page) return {.status = 503, .body = "The server is starting.\n"};
+        *page += ProcessMetrics(env.files());
+        return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = *std::move(page)};
       });
   if (!server.ok()) return server.status().Annotate("metricsPromExporterPort");
   env.log().Info("serving metrics", {{"url", "http://" + (*server)->local().ToString() + "/metrics"}});

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/config/config.h"
 #include "remoting/http/http_server.h"
@@ -31,17 +33,21 @@ struct MetricsSettings {
 
 const OptionTable<MetricsSettings>& MetricsOptionTable();
 
-// Serves the output of `render` (Prometheus text format, common/metrics/exposition.h) at /metrics. Returns
-// null if the exporter is disabled or unsupported; the latter is logged. Fails with kAlreadyExists, naming
-// the option and the port, if the port is in use. Threads: same as HttpServer.
+// Serves the output of `render` (Prometheus text format, common/metrics/exposition.h) and the process metrics
+// at /metrics, and the health probes at /healthz and /readyz. `render` returns nullopt while the server is
+// starting. Returns null if the exporter is disabled or unsupported; the latter is logged. Fails with
+// kAlreadyExists, naming the option and the port, if the port is in use. Threads: same as HttpServer.
 struct MetricsRuntime {
   std::string host;  // The server's listen address.
   Executor* io = nullptr;
   Executor* worker = nullptr;
-  std::optional<AddressList> clients{};  // nullopt admits every address.
+  std::optional<AddressList> clients{};  // Who may read /metrics; nullopt admits every address.
+  // Returns why the server is not ready, or an empty string if it is. Called on `io`. Anyone can read the
+  // reason, so it must be a string literal. If null, the server is always ready.
+  std::function<std::string_view()> why_not_ready{};
 };
 Result<std::unique_ptr<HttpServer>> StartMetricsServer(Env& env, const MetricsSettings& settings,
                                                        const MetricsRuntime& runtime,
-                                                       UniqueFunction<std::string()> render);
+                                                       UniqueFunction<std::optional<std::string>()> render);
 
 }  // namespace orbitmq::net

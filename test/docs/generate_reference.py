@@ -45,11 +45,12 @@ METRIC_SUBJECTS = [
     ("NameServer", "namesrv_"), ("Controller", "controller_"), ("Replication", "ha_"),
     ("Storage", "stor(e|age)_"), ("Pop", "pop_"), ("Delayed and timer messages", "tim(er|ing)_|delay_"),
     ("Transactions", "half_|commit_|rollback_|finish_|discarded_"),
-    ("Consumers", "consumer_(?!group)|send_to_dlq"), ("Shared limits", "limit_"), ("Broker", ""),
+    ("Consumers", "consumer_(?!group)|send_to_dlq"), ("Shared limits", "limit_"),
+    ("Process", "process_"), ("Broker", ""),
 ]
 STRING = r'"(?:\\.|[^"\\])*"'
 # A call that registers a metric: its name, perhaps its type or value, and then the help text.
-METRIC = re.compile(rf'\(\s*"(rocketmq_\w+)",([^";]*)((?:\s*{STRING})+)')
+METRIC = re.compile(rf'\(\s*"((?:rocketmq|process)_\w+)",([^";]*)((?:\s*{STRING})+)')
 
 
 def run(*words):
@@ -198,7 +199,7 @@ def mqadmin_page(mqadmin):
 def metrics_page():
     """Reads the sources, because no single running server exposes all metrics."""
     sections = {heading: [] for heading, _ in reversed(METRIC_SUBJECTS)}
-    for path in sorted(path for module in ("broker", "namesrv", "common/limits")
+    for path in sorted(path for module in ("broker", "namesrv", "common/limits", "remoting/http")
                        for path in ROOT.glob(f"{module}/**/*.cc")):
         source = path.read_text()
         found = METRIC.findall(source)
@@ -209,7 +210,7 @@ def metrics_page():
             kind = explicit[1].lower() if explicit else "counter" if name.endswith("_total") else "gauge"
             help_text = "".join(json.loads(literal) for literal in re.findall(STRING, literals))
             heading = next(title for title, prefix in METRIC_SUBJECTS
-                           if re.match(f"rocketmq_({prefix})", name))
+                           if re.match(f"(rocketmq_)?({prefix})", name))
             sections[heading].append([code(name), kind, escape(help_text)])
     text = ("# Metrics reference\n\n[Monitoring](../operating/monitoring.md) explains how to enable the "
             "Prometheus endpoint, which labels the metrics have and what to alert on.\n\n")

@@ -83,18 +83,21 @@ def namesrv_admits_its_super_user_and_trusted_names(fixture):
 
 
 @case
-def metrics_admit_only_listed_addresses(fixture):
-    def scrape(source):
+def metrics_admit_only_listed_addresses_but_probes_are_open(fixture):
+    def get(path, source):
         connection = http.client.HTTPConnection("127.0.0.1", fixture.metrics_port, source_address=(source, 0))
         try:
-            connection.request("GET", "/metrics")
-            return connection.getresponse().status
-        except ConnectionError:
-            return None
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read()
         finally:
             connection.close()
 
-    assert (scrape("127.0.0.2"), scrape("127.0.0.3")) == (200, None)
+    assert get("/metrics", "127.0.0.2")[0] == 200
+    for path in ("/metrics", "/healthz/../metrics", "/"):
+        assert get(path, "127.0.0.3") == (403, b"Forbidden\n"), path
+    for path in ("/healthz", "/readyz"):
+        assert get(path, "127.0.0.3") == (200, b"ok\n"), path
 
 
 @case

@@ -24,6 +24,12 @@ class BrokerMetricsTest : public BrokerFixture {
     client.Send(StrCat("GET ", path, " HTTP/1.0\r\n\r\n"));
     return client.TakeReceived();
   }
+  // Returns the status code and the body, as in "200 ok\n".
+  std::string Probe(const std::string& path, const char* ip = kBrokerIp) {
+    const std::string response = Get(path, 5557, ip);
+    if (response.empty()) return "no response";
+    return response.substr(response.find(' ') + 1, 4) + response.substr(response.find("\r\n\r\n") + 4);
+  }
   // Returns the value of one series as text.
   static std::string Value(const std::string& page, std::string_view series) {
     const std::string line = StrCat("\n", series, " ");
@@ -146,6 +152,17 @@ TEST_F(BrokerMetricsTest, Replication_MasterReportsEachSlave_SlaveReportsItself)
   env.FinishKill(sim::SimEnv::Loss::kProcess);
 }
 
+TEST_F(BrokerMetricsTest, Readiness_WithoutNameServer_GivesUnlistedAddressesOnlyTheReason) {
+  BrokerOptions options = WithExporter();
+  options.namesrv_addr = "10.0.0.77:9876";
+  options.access.metrics_allowed_addresses = "127.0.0.1";
+  Start(options);
+  Run(seconds(30));
+  EXPECT_EQ(Probe("/healthz"), "200 ok\n");
+  EXPECT_EQ(Probe("/readyz"), "503 not registered with a NameServer\n");
+  EXPECT_EQ(Probe("/metrics"), "403 Forbidden\n");
+}
+
 TEST_F(BrokerMetricsTest, DeletedTopic_SeriesAreRemoved) {
   Start(WithExporter());
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
@@ -214,6 +231,8 @@ TEST_F(BrokerMetricsTest, FailedSync_ShowsInMetrics) {
   EXPECT_EQ(Value(page, Series("rocketmq_store_writable")), "0");
   EXPECT_EQ(Value(page, Series("rocketmq_store_failed")), "1");
   EXPECT_EQ(Value(page, Series("rocketmq_broker_put_failed_total")), "1");
+  EXPECT_EQ(Probe("/healthz"), "200 ok\n");
+  EXPECT_EQ(Probe("/readyz"), "200 ok\n") << "the broker still serves consumers";
   Crash();
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tests the HTTP server against well-behaved clients (scrapers, curl) and hostile ones.
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -152,6 +153,32 @@ TEST_F(HttpServerTest, ClientNotReading_PagesAreRenderedOneAtATime) {
   scheduler_.RunUntil(scheduler_.now() + seconds(5));
   EXPECT_EQ(pages_, 100);
   EXPECT_FALSE(stalled.closed());
+}
+
+TEST_F(HttpServerTest, UnlistedAddress_GetsOnlyProbesAndEvictsNoListedClient) {
+  server_.reset();
+  scheduler_.RunUntil(scheduler_.now() + seconds(1));
+  const auto probe = [](std::string_view path) {
+    return path == "/probe" ? std::optional(HttpResponse{.body = "ok\n"}) : std::nullopt;
+  };
+  auto server = HttpServer::Start(env_,
+                                  {.listen = {kIp, kPort},
+                                   .io = io_.get(),
+                                   .worker = worker_.get(),
+                                   .clients = *AddressList::Parse(std::string_view(kIp)),
+                                   .probe = probe},
+                                  [](std::string_view) { return HttpResponse{.body = "private\n"}; });
+  ASSERT_TRUE(server.ok()) << server.status().ToString();
+  server_ = *std::move(server);
+  sim::RawClient listed(scheduler_, env_, *io_, {kIp, kPort});
+  for (int i = 0; i < 70; ++i) Connect();
+  listed.Send("GET /metrics HTTP/1.0\r\n\r\n");
+  EXPECT_TRUE(listed.received().ends_with("private\n"));
+
+  worker_->Stop();  // Probes do not depend on it.
+  const std::string responses = Fetch("GET /probe HTTP/1.1\r\n\r\nGET /metrics HTTP/1.1\r\n\r\n");
+  EXPECT_NE(responses.find("\r\n\r\nok\nHTTP/1.1 403 Forbidden\r\n"), std::string::npos) << responses;
+  EXPECT_TRUE(clients_.back()->closed());
 }
 
 TEST_F(HttpServerTest, PortInUse_ErrorNamesPort) {

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/failover/readiness.h"
+
+#include <chrono>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/codes.h"
+#include "remoting/stubs/stub_call.h"
+
+namespace orbitmq::broker {
+namespace {
+
+constexpr Duration kReadinessPollInterval = std::chrono::milliseconds(250);
+constexpr Duration kLogEndQueryTimeout = std::chrono::seconds(3);
+
+}  // namespace
+
+void Readiness::Poll() {
+  const ReplicaDependencies& deps = context_.deps;
+  CHECK_ON(deps.loop);
+  if (WhyNotReady().empty() || context_.role.stopping()) return;
+  if (elected_ == nullptr) QueryMasterLogEnd();
+  poll_ = deps.loop.PostAt(deps.env.clock().Monotonic() + kReadinessPollInterval, [this] { Poll(); });
+}
+
+std::string_view Readiness::WhyNotReady() {
+  CHECK_ON(context_.deps.loop);
+  if (context_.role.stopping()) return "shutting down";
+  // These masters reject both sends and pulls.
+  const RoleState state = context_.role.state();
+  if (state == RoleState::kStarting) return "checking whether it may be the master";
+  if (state == RoleState::kUndecided) return "its log conflicts with a slave's; an operator must choose one";
+  if (state == RoleState::kSteppedDown) return "another broker is the master";
+  if (joined_) return {};
+  const std::string_view reason = WhyNotJoined();
+  joined_ = reason.empty();
+  return reason;
+}
+
+std::string_view Readiness::WhyNotJoined() const {
+  if (elected_ != nullptr && elected_->view().master == 0) return "no role from the controller";
+  const RoleState state = context_.role.state();
+  if (state != RoleState::kMaster && state != RoleState::kSlave) return "changing its role";
+  if (!context_.publisher.registered()) return "not registered with a NameServer";
+  return state == RoleState::kSlave ? WhyNotInSync() : std::string_view();
+}
+
+std::string_view Readiness::WhyNotInSync() const {
+  const ReplicaDependencies& deps = context_.deps;
+  const HaSlaveStatus slave = deps.ha.status().slave;
+  if (slave.state != HaSlaveState::kFollowing) return "not replicating from a master";
+  constexpr std::string_view kBehind = "catching up with the master";
+  if (elected_ == nullptr) {
+    // With haMasterAddress and no NameServer, the slave does not know where to send the query.
+    if (deps.nameservers.empty()) return {};
+    return master_log_end_ && deps.store.watermarks().appended >= *master_log_end_ ? std::string_view()
+                                                                                   : kBehind;
+  }
+  // After a quick restart, the in-sync set can still list a replica that is behind.
+  if (!slave.reached_master_end) return kBehind;
+  const ControllerView& view = elected_->view();
+  if (deps.options.Get()->async_learner || view.in_sync.sync_state_set.contains(view.own_id)) return {};
+  return "not in the in-sync set";
+}
+
+void Readiness::QueryMasterLogEnd() {
+  if (context_.deps.ha.status().slave.state != HaSlaveState::kFollowing) {
+    master_log_end_.reset();  // The next master may have a shorter log.
+    return;
+  }
+  const auto master = ParseEndpoint(context_.replicas.Get()->master);
+  if (master_log_end_ || query_in_flight_ || !master.ok()) return;
+  query_in_flight_ = true;
+  auto on_response = [this](const Result<proto::KVTable>& runtime_info) {
+    query_in_flight_ = false;
+    if (!runtime_info.ok()) return;
+    const auto found = runtime_info->table.find("commitLogMaxOffset");
+    if (found == runtime_info->table.end()) return;
+    if (const auto end = ParseInt<int64_t>(Trim(found->second))) master_log_end_ = LogOffset{*end};
+  };
+  context_.rpc->Call(*master, net::BareRequest(proto::RequestCode::kGetBrokerRuntimeInfo),
+                     kLogEndQueryTimeout,
+                     net::ExpectBody<proto::KVTable>(lifetime_.Guard(std::move(on_response))));
+}
+
+}  // namespace orbitmq::broker
