@@ -43,6 +43,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/group.cc
     mqadmin/commands/group_change.cc
     mqadmin/commands/ha.cc
+    mqadmin/commands/health.cc
     mqadmin/commands/help.cc
     mqadmin/commands/limits.cc
     mqadmin/commands/message.cc

@@ -7,8 +7,11 @@ usage: mqadmin_controller_test.py BIN_DIR
 
 import json
 import pathlib
+import socket
 import sys
 import tempfile
+import time
+import urllib.request
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
@@ -35,6 +38,7 @@ class ControllerFixture(Fixture):
         self.controller = ""
         self.addresses = {}
         self.processes = {}
+        self.metrics = {}
 
     def start(self):
         self.start_controller()
@@ -61,9 +65,17 @@ class ControllerFixture(Fixture):
         self.await_group(master=1, in_sync=list(self.addresses))
 
     def launch(self, key, program, *args):
-        self.processes[key] = Server([self.binaries / program, *args])
+        self.metrics[key] = f"127.0.0.1:{free_ports(1)}"
+        exporter = "--set=metricsExporterType=PROM,metricsPromExporterPort=" + self.metrics[key].split(":")[1]
+        self.processes[key] = Server([self.binaries / program, *args, exporter])
         self.servers.append(self.processes[key])
         return self.processes[key]
+
+    def await_ready(self, key):
+        self.until(lambda: self.call("health", "--ready", self.metrics[key]).returncode == 0)
+
+    def await_unready(self, key, reason):
+        self.until(lambda: reason in self.call("health", "--ready", self.metrics[key]).stderr)
 
     def stop_server(self, key):
         self.servers.remove(self.processes[key])
@@ -142,6 +154,31 @@ def config_is_updated_and_shown(fixture):
 
 
 @case
+def servers_are_healthy_and_export_process_metrics(fixture):
+    for key in ("controller", 1):
+        fixture.await_ready(key)
+        assert fixture.json("health", fixture.metrics[key]) == {"healthy": True}
+        with urllib.request.urlopen(f"http://{fixture.metrics[key]}/metrics") as page:
+            samples = [line.split() for line in page.read().decode().splitlines()
+                       if line.startswith("process_")]
+        values = {name.removeprefix("process_"): float(value) for name, value in samples}
+        assert len(samples) == len(values) == 7, samples
+        assert 3 < values["open_fds"] < values["max_fds"] and values["threads"] > 1, values
+        assert 2 ** 20 < values["resident_memory_bytes"] < values["virtual_memory_bytes"], values
+        assert values["cpu_seconds_total"] >= 0, values
+        assert abs(values["start_time_seconds"] - time.time()) < 86400, values
+
+
+@case
+def failed_health_check_exits_with_1(fixture):
+    assert fixture.json("health", DOWN, code=1)["healthy"] is False
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        assert "no response" in fixture.run("health", address, "--rpc-timeout", 50, code=1).stderr
+    fixture.run("health", code=2)
+
+
+@case
 def single_controller_is_only_a_hint(fixture):
     findings = fixture.findings()
     assert [severity for severity, text in findings if "1 voting controller" in text] == ["hint"], findings
@@ -172,6 +209,8 @@ def stopped_broker_is_reported_and_removed(fixture):
     for ids in ("", ";", "1;x"):
         fixture.run(*clean, ids, code=2)
     assert "alive" in fixture.run(*clean, 1, code=1).stderr
+    fixture.await_ready(1)
+    fixture.await_ready(2)
     fixture.stop_server(1)
     fixture.await_group(master=2, in_sync=[2])
     fixture.until(lambda: not fixture.group()["replicas"][0]["alive"])
@@ -191,6 +230,7 @@ def stopped_controller_is_reported(fixture):
     fixture.stop_server("controller")
     assert "no controller is reachable" in fixture.run("getSyncStateSet", code=3).stderr
     assert "no leader: " in fixture.run("doctor", code=1).stdout
+    fixture.run("health", "--ready", fixture.metrics[2])
 
 
 @case
@@ -198,6 +238,32 @@ def controller_address_is_required_without_brokers(fixture):
     fixture.stop_server(2)
     fixture.until(lambda: "lists no broker" in fixture.call("getSyncStateSet").stderr)
     assert "specify them with -a" in fixture.run("getControllerMetaData", code=1).stderr
+
+
+@case
+def broker_without_a_controller_is_live_but_not_ready(fixture):
+    fixture.launch(3, "mqbroker", f"--data-dir={fixture.workdir}/data3", "-n=" + fixture.namesrv,
+                   "--set=listenPort=0,brokerIP1=127.0.0.1,bindAddress=127.0.0.1,enableControllerMode=true,"
+                   f"controllerAddr={DOWN}")
+    fixture.await_unready(3, "no role from the controller")
+    assert fixture.run("health", fixture.metrics[3]).stdout == "ok\n"
+
+
+@case
+def static_slave_becomes_ready_with_its_master_and_stays_ready(fixture):
+    def start(key, more):
+        fixture.launch(key, "mqbroker", f"--data-dir={fixture.workdir}/{key}", "-n=" + fixture.namesrv,
+                       "--set=listenPort=0,brokerIP1=127.0.0.1,brokerIP2=127.0.0.1,bindAddress=127.0.0.1,"
+                       f"brokerName=static,{more}").wait_for("(boot success)")
+
+    start("slave", "brokerId=1,brokerRole=SLAVE")
+    fixture.await_unready("slave", "not replicating from a master")
+    start("master", f"haListenPort={free_ports(1)}")
+    for key in ("master", "slave"):
+        fixture.await_ready(key)
+    fixture.stop_server("master")
+    fixture.run("health", "--ready", fixture.metrics["slave"])
+    fixture.stop_server("slave")
 
 
 def main():

@@ -23,6 +23,7 @@ std::span<const CommandSpec> ExportCommands();
 std::span<const CommandSpec> ExportMetricsCommands();
 std::span<const CommandSpec> GroupChangeCommands();
 std::span<const CommandSpec> GroupCommands();
+std::span<const CommandSpec> HealthCommands();
 std::span<const CommandSpec> ImportAclCommands();
 std::span<const CommandSpec> InitSecurityCommands();
 std::span<const CommandSpec> LimitCommands();
