@@ -104,7 +104,7 @@ struct LoadedConfig {
   ConfigReport report;
 };
 
-// Precedence: command line, then configuration file, then defaults.
+// Precedence: command line, then environment, then configuration file, then defaults.
 Result<LoadedConfig> ReadOptions(FileSystem& files) {
   LoadedConfig config;
   BrokerOptions& options = config.options;

@@ -33,7 +33,7 @@ constexpr Duration kShutdownTimeout = std::chrono::seconds(5);
 int Fail(const Status& why) { return process::Fail("mqnamesrv", why); }
 int Fail(process::FileLogger& log, const Status& why) { return process::Fail("mqnamesrv", why, &log); }
 
-// Options on the command line override the file, which overrides the defaults.
+// Precedence: command line, then environment, then configuration file, then defaults.
 Result<NamesrvOptions> ReadOptions(Env& env, Logger& log) {
   NamesrvOptions options;
   if (const char* home = std::getenv("ROCKETMQ_HOME")) options.home = home;

@@ -2,8 +2,11 @@
 #include "common/process/serving.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
+#include <cctype>
 #include <cstdio>
+#include <map>
 
 #include "common/base/limits.h"
 #include "common/base/strings.h"
@@ -19,6 +22,9 @@ constexpr rlim_t kDescriptorsRecommended = 8192;
 constexpr rlim_t kDescriptorsMin = 256;
 constexpr std::string_view kHowToRaise =
     "raise the hard limit (ulimit -Hn, systemd LimitNOFILE, or --ulimit nofile for containers)";
+// ORBITMQ_ alone would not do: the SDK and the scripts use it, and Kubernetes defines variables such as
+// ORBITMQ_PORT for a Service named orbitmq.
+constexpr std::string_view kVariablePrefix = "ORBITMQ_SET_";
 
 bool IsSecretOption(std::span<const OptionBinding> tables, std::string_view key) {
   for (const OptionBinding& table : tables) {
@@ -27,6 +33,66 @@ bool IsSecretOption(std::span<const OptionBinding> tables, std::string_view key)
     }
   }
   return false;
+}
+
+// Drops case and separators, because the word boundaries of keys such as brokerIP1 and controllerDLegerPeers
+// are hard to guess.
+std::string Folded(std::string_view name) {
+  std::string folded = AsciiLower(name);
+  std::erase_if(folded, [](char c) { return c == '_' || c == '.' || c == '-'; });
+  return folded;
+}
+
+// Returns ORBITMQ_SET_TLS_SERVER_CERT_PATH for tls.server.certPath.
+std::string VariableFor(std::string_view key) {
+  std::string name(kVariablePrefix);
+  unsigned char previous = 0;
+  for (const unsigned char c : key) {
+    if (std::isupper(c) && std::islower(previous)) name += '_';
+    name += std::isalnum(c) ? static_cast<char>(std::toupper(c)) : '_';
+    previous = c;
+  }
+  return name;
+}
+
+// Appends an entry for each variable with the prefix. An unknown name is an error, unlike in a file, which
+// may have been written for Apache's servers. Errors never include a value, which may be a secret.
+Status ReadEnvironment(std::span<const OptionBinding> tables, std::vector<ConfigEntry>& entries) {
+  std::map<std::string, std::string_view> keys;  // By folded name.
+  std::vector<std::string_view> suggestions;
+  for (const OptionBinding& table : tables) {
+    for (const OptionSpec& spec : table.rows->options) {
+      suggestions.push_back(keys.emplace(Folded(spec.name), spec.name).first->first);
+    }
+  }
+  for (const OptionBinding& table : tables) {
+    for (const std::string_view key : table.rows->ignored) keys.emplace(Folded(key), key);
+    for (const RejectedKey& rejected : table.rows->rejected) keys.emplace(Folded(rejected.key), rejected.key);
+  }
+  std::map<std::string_view, std::string_view> variables;  // By key.
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    const std::string_view text = *variable;
+    const size_t equals = text.find('=');
+    if (!text.starts_with(kVariablePrefix) || equals == std::string_view::npos) continue;
+    const std::string_view name = text.substr(0, equals);
+    const std::string folded = Folded(name.substr(kVariablePrefix.size()));
+    const auto key = keys.find(folded);
+    if (key == keys.end()) {
+      const std::string nearest(NearestName(folded, suggestions));
+      return Status(StatusCode::kInvalidArgument,
+                    StrCat(Printable(name), ": this server has no such option; ",
+                           nearest.empty() ? "unset the variable (-p then lists the options)"
+                                           : StrCat("did you mean ", VariableFor(keys.at(nearest)), "?")));
+    }
+    // The order of the environment is unspecified, so neither spelling could be said to win.
+    if (const auto [other, fresh] = variables.emplace(key->second, name); !fresh) {
+      return Status(StatusCode::kInvalidArgument,
+                    StrCat(other->second, " and ", name, " both set ", key->second, "; unset one of them"));
+    }
+    entries.push_back(
+        {std::string(key->second), std::string(Trim(text.substr(equals + 1))), std::string(name)});
+  }
+  return {};
 }
 
 }  // namespace
@@ -44,14 +110,17 @@ Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std:
     if (!parsed.ok()) return parsed.status();
     entries = *std::move(parsed);
   }
+  if (Status read = ReadEnvironment(tables, entries); !read.ok()) return read;
   for (const std::string_view setting : Split(settings, ',')) {
     if (setting.empty()) continue;
     auto entry = ParseSetting(setting, "--set");
     if (!entry.ok()) return entry.status();
     if (IsSecretOption(tables, entry->key)) {
-      return Status(StatusCode::kInvalidArgument,
-                    StrCat("--set ", entry->key,
-                           ": the process list would show this secret; put it into the configuration file"));
+      return Status(
+          StatusCode::kInvalidArgument,
+          StrCat("--set ", entry->key,
+                 ": the process list would show this secret; put it into the configuration file or ",
+                 VariableFor(entry->key)));
     }
     entries.push_back(*std::move(entry));
   }

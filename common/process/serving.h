@@ -21,8 +21,9 @@ namespace orbitmq::process {
 
 // Building blocks for a server's main function, from reading the configuration to shutdown. Main thread only.
 
-// Reads the entries of a configuration file (empty path = none), followed by comma-separated "key=value"
-// settings, which override the file. Errors are kInvalidArgument and name the file and line, or the setting.
+// Reads the entries of a configuration file (empty path = none), then the ORBITMQ_SET_* environment
+// variables, then comma-separated "key=value" settings. Later entries override earlier ones. Errors are
+// kInvalidArgument and name the file and line, the variable, or the setting.
 // A setting must not be one of the secrets in `tables`, because the process list shows the command line.
 Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std::string& path,
                                                    std::string_view settings,

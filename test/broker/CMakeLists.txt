@@ -87,5 +87,5 @@ orbitmq_test(NAME flush_timeout_test
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME mqbroker LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqbroker_test.py" $<TARGET_FILE:mqbroker>
-    $<TARGET_FILE:mqnamesrv>
-  TARGETS mqbroker mqnamesrv)
+    $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqcontroller> $<TARGET_FILE:mqadmin>
+  TARGETS mqbroker mqnamesrv mqcontroller mqadmin)

@@ -3,7 +3,7 @@
 """Command-line tests of mqbroker and mqnamesrv: each user error produces one clear message and an exit code.
 
 Exit codes: 1 = runtime failure, 2 = invalid flags, options or configuration file.
-usage: mqbroker_test.py PATH_OF_MQBROKER PATH_OF_MQNAMESRV
+usage: mqbroker_test.py PATH_OF_MQBROKER PATH_OF_MQNAMESRV PATH_OF_MQCONTROLLER PATH_OF_MQADMIN
 """
 
 import os
@@ -25,12 +25,13 @@ class Broker:
 
     running = []
 
-    def __init__(self, program, directory, *arguments):
+    def __init__(self, program, directory, *arguments, env=None):
         self.process = subprocess.Popen(
             [program, '--data-dir=' + directory, '--set=listenPort=0,brokerIP1=127.0.0.1', *arguments],
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
+            env=env,
         )
         Broker.running.append(self.process)
         self.lines = []
@@ -52,6 +53,21 @@ def run_failing(program, *arguments, **options):
     result = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=WAIT, check=False,
                           **options)
     return result.returncode, result.stderr.strip()
+
+
+def output_of(*command, **options):
+    """Runs a command that must succeed. Returns stdout and stderr."""
+    result = subprocess.run(command, capture_output=True, text=True, timeout=WAIT, check=False, **options)
+    assert result.returncode == 0, result
+    return result.stdout + result.stderr
+
+
+def mqadmin(*arguments):
+    return output_of(sys.argv[4], *arguments)
+
+
+def option_variables(**values):
+    return {**os.environ, **{'ORBITMQ_SET_' + name: value for name, value in values.items()}}
 
 
 def low_open_file_limit(program, directory, *arguments):
@@ -332,6 +348,60 @@ def bad_value(program, directory):
     assert code == 2 and path + ':2: listenPort' in output and '0..65535' in output, output
 
 
+def environment_precedence(program, directory):
+    """A variable overrides the file, and --set overrides the variable."""
+    path = directory + '/broker.conf'
+    with open(path, 'w', encoding='ascii') as file:
+        file.write('brokerName=file\nregionId=file\nbrokerClusterName=file\n')
+    env = option_variables(REGION_ID='a,b=c\n', BROKER_CLUSTER_NAME='variable', brokerIP_1='127.0.0.9')
+    env['ORBITMQ_PORT'] = 'tcp://127.0.0.1:9876'  # As Kubernetes defines it.
+    output = output_of(program, '-p', '-c', path, '--set=brokerClusterName=flag', env=env)
+    for line in ('brokerName=file', 'regionId=a,b=c', 'brokerClusterName=flag', 'brokerIP1=127.0.0.9'):
+        assert line in output.replace('\\', '').splitlines(), (line, output)
+    assert 'warning' not in output, output
+
+
+def environment_reaches_every_option(*_):
+    """Every server accepts the variables of all its options together, so no two options share a name."""
+    for server in sys.argv[1:4]:
+        keys = re.findall(r'^([\w.]+)=', output_of(server, '-p'), re.MULTILINE)
+        names = {key: re.sub(r'(?<=[a-z])(?=[A-Z])|\.', '_', key).upper() for key in keys}
+        env = option_variables(**{name: '?' for name in names.values()})
+        code, output = run_failing(server, '-p', env=env)
+        assert code == 2 and 'ORBITMQ_SET_TLS_SERVER_MODE: tls.server.mode: "?"' in output, output
+        assert all(names[key] == name for name, key in re.findall(r'_SET_(\w+): ([\w.]+): ', output)), output
+
+
+def environment_errors(program, _):
+    for values, text in (
+        ({'LISTEN_PORT': '70000'}, 'ORBITMQ_SET_LISTEN_PORT: listenPort: "70000" not in range'),
+        ({'LISTEN_PORT': ''}, 'ORBITMQ_SET_LISTEN_PORT: listenPort: "" is not an integer'),
+        ({'TLS_SERVER_KEY_PASWORD': 'hunter2'}, 'did you mean ORBITMQ_SET_TLS_SERVER_KEY_PASSWORD?'),
+        ({'': 'hunter2'}, 'ORBITMQ_SET_: this server has no such option; unset the variable'),
+        ({'LISTEN_PORT': '1', 'LISTENPORT': '2'}, 'both set listenPort'),
+        ({'ACL_ENABLE': 'true'}, 'ORBITMQ_SET_ACL_ENABLE: aclEnable: true is not supported'),
+    ):
+        code, output = run_failing(program, '-p', env=option_variables(**values))
+        assert code == 2 and text in output and 'hunter2' not in output, (values, code, output)
+
+
+def environment_secret(program, directory):
+    """A secret from the environment is neither printed nor saved with a run-time change."""
+    path = directory + '/broker.conf'
+    with open(path, 'w', encoding='ascii') as file:
+        file.write('brokerName=a\n')
+    env = option_variables(TLS_SERVER_KEY_PASSWORD='hunter2', BIND_ADDRESS='127.0.0.1')
+    output = output_of(program, '-p', env=env)
+    assert '# tls.server.keyPassword is set' in output, output
+    broker = Broker(program, directory + '/a', '-c', path, env=env)
+    target = ('-n', '127.0.0.1:1', '-b', '127.0.0.1:%d' % broker.port)
+    mqadmin('updateBrokerConfig', *target, '-k', 'fileReservedTime', '-v', '5')
+    assert 'hunter2' not in output + mqadmin('getBrokerConfig', *target) + ''.join(broker.lines)
+    with open(path, encoding='ascii') as file:
+        assert file.read() == 'brokerName=a\nfileReservedTime=5\n'
+    assert broker.stop() == 0
+
+
 def missing_file(program, directory):
     code, output = run_failing(program, '-c', directory + '/none.conf')
     assert code == 2 and 'none.conf' in output, output
@@ -415,6 +485,10 @@ def main():
         standalone_with_external_nameserver,
         namesrv_errors,
         bad_value,
+        environment_precedence,
+        environment_reaches_every_option,
+        environment_errors,
+        environment_secret,
         missing_file,
         unknown_argument,
         standalone,
