@@ -32,7 +32,8 @@ DEFINE_bool(h, false, "print this help, then exit");
 DEFINE_string(set, "",
               "override options of the configuration file: key=value[,key=value...]; may be repeated");
 DEFINE_bool(strict, false, "treat unknown options as errors instead of warnings");
-DEFINE_bool(standalone, false, "also run a NameServer in this process; both servers listen on loopback");
+DEFINE_bool(standalone, false,
+            "also run a NameServer in this process; both listen on loopback unless bindAddress is set");
 DEFINE_int32(namesrv_port, 9876, "NameServer port for --standalone; 0 picks any free port");
 DEFINE_string(data_dir, "", "data directory (overrides storePathRootDir); ./data if neither is set");
 DEFINE_bool(
@@ -104,6 +105,22 @@ struct LoadedConfig {
   ConfigReport report;
 };
 
+bool IsWildcard(std::string_view host) { return host.empty() || host == "0.0.0.0" || host == "::"; }
+
+// A standalone broker advertises the address that it listens on, unless that is every address.
+void DefaultStandaloneHost(LoadedConfig& config) {
+  BrokerOptions& options = config.options;
+  if (!options.broker_ip1.empty()) return;
+  if (IsWildcard(options.bind_address)) {
+    config.report.notes.push_back(
+        "--standalone: advertising this machine's first non-loopback address; in a container or behind NAT, "
+        "set brokerIP1 to an address that clients can reach");
+  } else {
+    // Message ids cannot hold a host name.
+    options.broker_ip1 = options.bind_address == "localhost" ? kLoopback : options.bind_address;
+  }
+}
+
 // Precedence: command line, then environment, then configuration file, then defaults.
 Result<LoadedConfig> ReadOptions(FileSystem& files) {
   LoadedConfig config;
@@ -114,7 +131,6 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (const char* from_environment = std::getenv("NAMESRV_ADDR")) options.namesrv_addr = from_environment;
   if (FLAGS_standalone) {
     options.bind_address = kLoopback;
-    options.broker_ip1 = kLoopback;
     options.namesrv_addr.clear();
   }
   if (FLAGS_namesrv_port < 0 || FLAGS_namesrv_port > 65535) {
@@ -127,6 +143,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
     if (auto parsed = ParseEndpoints(FLAGS_n); !parsed.ok()) return parsed.status().Annotate("-n");
     options.namesrv_addr = FLAGS_n;
   }
+  if (FLAGS_standalone) DefaultStandaloneHost(config);
   options.config_file = FLAGS_c;
   options.accept_missing = FLAGS_accept_missing;
   if (FLAGS_standalone && !options.namesrv_addr.empty()) {
@@ -159,7 +176,7 @@ Status CheckDataDirectory(FileSystem& files, const std::string& root) {
 
 Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& options) {
   namesrv::NamesrvOptions settings;
-  settings.bind_address = kLoopback;
+  settings.bind_address = options.bind_address;
   settings.listen_port = FLAGS_namesrv_port;
   settings.port_option = "--namesrv-port N";
   settings.io_threads = 1;
@@ -169,7 +186,9 @@ Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& 
   settings.access.audit_log_file.clear();  // The broker writes that file.
   auto started = namesrv::Namesrv::Start(env, std::move(settings));
   if (!started.ok()) return started.status();
-  const std::string address = (*started)->local().ToString();
+  Endpoint own = (*started)->local();
+  if (IsWildcard(own.host)) own.host = kLoopback;
+  const std::string address = own.ToString();
   options.namesrv_addr = options.namesrv_addr.empty() ? address : StrCat(address, ";", options.namesrv_addr);
   return started;
 }

@@ -39,7 +39,7 @@ class Broker:
             self.lines.append(line.rstrip())
             if 'The broker[' in line:
                 break
-        self.port = int(re.search(r'127\.0\.0\.1:(\d+)\] boot success', self.lines[-1]).group(1))
+        self.port = int(re.search(r'127\.0\.0\.\d:(\d+)\] boot success', self.lines[-1]).group(1))
 
     def stop(self):
         self.process.send_signal(signal.SIGTERM)
@@ -421,6 +421,20 @@ def standalone(program, directory):
     assert os.path.exists(directory + '/a/config/topics.json')
 
 
+def standalone_bind_address(program, directory):
+    """bindAddress also moves the NameServer, and is the default of brokerIP1."""
+    broker = Broker(program, directory + '/a', '--standalone', '--namesrv-port=0',
+                    '--set=bindAddress=127.0.0.2,brokerIP1=')
+    namesrv = re.search(r'name server is (127\.0\.0\.2:\d+)', broker.lines[-1])
+    assert namesrv, broker.lines
+    assert '127.0.0.2:%d' % broker.port in mqadmin('clusterList', '-n', namesrv.group(1))
+    assert broker.stop() == 0
+    output = output_of(program, '--standalone', '-m').splitlines()
+    assert 'bindAddress=127.0.0.1' in output and 'brokerIP1=127.0.0.1' in output, output
+    wildcard = ('-m', '--set=bindAddress=0.0.0.0')
+    assert output_of(program, '--standalone', *wildcard) == output_of(program, *wildcard)
+
+
 def standalone_enforces_tls_everywhere(program, directory):
     """The embedded NameServer also enforces TLS, and the broker registers with it over TLS."""
     broker = Broker(
@@ -492,6 +506,7 @@ def main():
         missing_file,
         unknown_argument,
         standalone,
+        standalone_bind_address,
         standalone_enforces_tls_everywhere,
         tables_not_saved,
         killed,
