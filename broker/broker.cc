@@ -189,9 +189,10 @@ void BrokerProcess::FillIdentity(uint16_t port) {
   identity_.name = options->broker_name;
   identity_.cluster = options->broker_cluster_name;
   identity_.ip = options->broker_ip1;
-  identity_.address = Endpoint{options->broker_ip1, port}.ToString();
+  identity_.address = AdvertisedEndpoint(*options, port).ToString();
   int32_t ha = options->ha_listen_port > 0 ? options->ha_listen_port : port + 1;
   if (ha_ != nullptr && ha_->port() != 0) ha = ha_->port();
+  if (options->ha_advertised_port > 0) ha = options->ha_advertised_port;
   identity_.ha_address = Endpoint{options->broker_ip2, static_cast<uint16_t>(ha)}.ToString();
   identity_.store_host = StoreHostOf(*options, env_.identity(), port);
 }

@@ -45,8 +45,14 @@ Status CheckAdvertisedHost(std::string_view host) {
           StrCat("'", Printable(host), "' is neither an IP address nor a host name")};
 }
 
+Endpoint AdvertisedEndpoint(const BrokerOptions& options, uint16_t port) {
+  return {options.broker_ip1,
+          options.advertised_port > 0 ? static_cast<uint16_t>(options.advertised_port) : port};
+}
+
 HostAddress StoreHostOf(const BrokerOptions& options, const ProcessIdentity& identity, uint16_t port) {
-  if (auto host = ParseHostAddress(options.broker_ip1, port); host.ok()) return *host;
+  const Endpoint advertised = AdvertisedEndpoint(options, port);
+  if (auto host = ParseHostAddress(advertised.host, advertised.port); host.ok()) return *host;
   if (auto host = ParseHostAddress(identity.ip, port); host.ok()) return *host;
   HostAddress none;
   none.port = port;

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "broker/config/broker_options.h"
+#include "common/base/endpoint.h"
 #include "common/env/env.h"
 #include "common/message/message_codec.h"
 
@@ -17,8 +18,12 @@ namespace orbitmq::broker {
 // returns kInvalidArgument.
 Status CheckAdvertisedHost(std::string_view host);
 
-// The address stored in records and message ids. These formats cannot hold a host name, so if brokerIP1 is a
-// host name, the machine's IP address is used instead.
+// The address at which clients and other servers reach a broker that listens on `port`.
+Endpoint AdvertisedEndpoint(const BrokerOptions& options, uint16_t port);
+
+// The address stored in records and message ids by a broker that listens on `port`. These formats cannot hold
+// a host name, so if brokerIP1 is a host name, the machine's IP address is used instead. It is paired with
+// `port`, because advertisedPort is mapped only at brokerIP1.
 HostAddress StoreHostOf(const BrokerOptions& options, const ProcessIdentity& identity, uint16_t port);
 
 // Returns a warning with a remedy if clients probably cannot reach brokerIP1: a NameServer is remote, but

@@ -41,6 +41,12 @@ void AddNetwork(Rows& rows) {
        IntOption<&B::ha_listen_port>(
            "haListenPort", {0, 65535}, Reload::kNo,
            "TCP port for replication connections from slaves; 0 means listenPort+1."),
+       IntOption<&B::advertised_port>("advertisedPort", {0, 65535}, Reload::kNo,
+                                      "Port advertised with brokerIP1, for a port mapping or NAT; 0 means "
+                                      "the port that the broker listens on."),
+       IntOption<&B::ha_advertised_port>("haAdvertisedPort", {0, 65535}, Reload::kNo,
+                                         "Port advertised with brokerIP2, for a port mapping or NAT; 0 means "
+                                         "the port that the broker listens on for replication."),
        BoolOption<&B::ha_plain_text_enable>(
            "haPlainTextEnable", Reload::kNo,
            "Whether to allow plain-text replication when tls.server.mode=enforcing. Required to replicate "

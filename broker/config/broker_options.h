@@ -42,6 +42,8 @@ struct BrokerOptions {
   std::string bind_address = "0.0.0.0";
   int32_t listen_port = 10911;
   int32_t ha_listen_port = 0;
+  int32_t advertised_port = 0;
+  int32_t ha_advertised_port = 0;
   bool ha_plain_text_enable = false;
   int32_t broker_permission = perm::kReadWrite;
   BrokerRole broker_role = BrokerRole::kAsyncMaster;

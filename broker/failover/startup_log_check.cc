@@ -2,6 +2,7 @@
 #include "broker/failover/startup_log_check.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -39,11 +40,15 @@ Result<std::string> HaAddressIn(const Endpoint& broker, const std::string& prope
   const auto entries = ParseProperties(properties, "GET_BROKER_CONFIG");
   if (!entries.ok()) return entries.status();
   Endpoint at{broker.host, static_cast<uint16_t>(broker.port + 1)};
+  std::map<std::string_view, uint16_t> ports;  // 0 = not set.
   for (const ConfigEntry& entry : *entries) {
     if (entry.key == "brokerIP2" && !entry.value.empty()) at.host = entry.value;
-    const auto port = entry.key == "haListenPort" ? ParseInt<uint16_t>(entry.value) : std::nullopt;
-    if (port.value_or(0) > 0) at.port = *port;
+    if (entry.key.ends_with("Port")) ports[entry.key] = ParseInt<uint16_t>(entry.value).value_or(0);
   }
+  // With advertisedPort, `broker` does not hold the port that the default is derived from.
+  if (ports["advertisedPort"] > 0) at.port = static_cast<uint16_t>(ports["listenPort"] + 1);
+  if (ports["haListenPort"] > 0) at.port = ports["haListenPort"];
+  if (ports["haAdvertisedPort"] > 0) at.port = ports["haAdvertisedPort"];
   return at.ToString();
 }
 

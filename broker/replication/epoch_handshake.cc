@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/config/advertised_address.h"
 #include "broker/replication/ha_frames.h"
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
@@ -197,8 +198,9 @@ void EpochHandshake::HandleDivergedLog(std::string_view why) {
   const LogOffset end = deps_.store.watermarks().appended;
   const auto options = deps_.options.Get();
   if (session_.MayDiscardLog()) return session_.DiscardLog();
-  const std::string advice = StrCat("mqadmin updateBrokerConfig -b ", options->broker_ip1, ":",
-                                    options->listen_port, " -k discardedLogEnd -v ", end.value);
+  const Endpoint own = AdvertisedEndpoint(*options, static_cast<uint16_t>(options->listen_port));
+  const std::string advice =
+      StrCat("mqadmin updateBrokerConfig -b ", own.ToString(), " -k discardedLogEnd -v ", end.value);
   if (!std::exchange(diverged_, true)) {
     deps_.env.log().Error(
         "this broker's log has diverged from the master's; keeping it and pausing replication until an "

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/config/advertised_address.h"
 #include "broker/replication/ha_frames.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
@@ -415,7 +416,7 @@ void OffsetHandshake::HandleDivergedLog(std::string_view why) {
   const auto options = deps_.options.Get();
   if (session_.MayDiscardLog() || BugInjected(Bug::kDropUnrelatedLog)) return session_.DiscardLog();
   if (!std::exchange(diverged_, true)) {
-    const Endpoint own{options->broker_ip1, static_cast<uint16_t>(options->listen_port)};
+    const Endpoint own = AdvertisedEndpoint(*options, static_cast<uint16_t>(options->listen_port));
     deps_.env.log().Error(
         "this slave's log and its master's have no record in common; keeping the log and pausing replication "
         "until an operator chooses which log to keep",

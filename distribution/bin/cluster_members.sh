@@ -194,6 +194,7 @@ command_of() {
   at="listenPort=$(member_file "$1" port),bindAddress=$HOST"
   # Override settings that files written for separate machines may share: log directory, HA port and master.
   broker="$at,brokerIP1=$HOST,brokerIP2=$HOST,storePathCommitLog=,haListenPort=0,haMasterAddress="
+  broker+=",advertisedPort=0,haAdvertisedPort=0"
   ! exports_metrics "$1" ||
     broker+=",metricsPromExporterHost=$HOST,metricsPromExporterPort=$(member_file "$1" metrics-port)"
   if runs_controller "$1"; then

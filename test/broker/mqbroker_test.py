@@ -6,6 +6,7 @@ Exit codes: 1 = runtime failure, 2 = invalid flags, options or configuration fil
 usage: mqbroker_test.py PATH_OF_MQBROKER PATH_OF_MQNAMESRV PATH_OF_MQCONTROLLER PATH_OF_MQADMIN
 """
 
+import contextlib
 import os
 import re
 import resource
@@ -16,6 +17,8 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
+import time
 
 WAIT = 60
 
@@ -46,6 +49,35 @@ class Broker:
         code = self.process.wait(WAIT)
         self.process.stdout.close()
         return code
+
+
+class PortMapping:
+    """Forwards 127.0.0.1:`outer` to 127.0.0.2:`inner`, as a container engine does."""
+
+    def __init__(self):
+        # A socket that is bound but not listening reserves the port, yet lets the broker bind it.
+        self.reserved = socket.socket()
+        self.reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        self.reserved.bind(('127.0.0.2', 0))
+        self.listener = socket.create_server(('127.0.0.1', 0))
+        self.inner, self.outer = self.reserved.getsockname()[1], self.listener.getsockname()[1]
+        self.used = threading.Event()
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        while True:
+            client, _ = self.listener.accept()
+            with contextlib.suppress(OSError):
+                server = socket.create_connection(('127.0.0.2', self.inner))
+                for ends in ((client, server), (server, client)):
+                    threading.Thread(target=self.copy, args=ends, daemon=True).start()
+
+    def copy(self, source, sink):
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                sink.sendall(data)
+                self.used.set()
+            sink.shutdown(socket.SHUT_WR)
 
 
 def run_failing(program, *arguments, **options):
@@ -302,6 +334,33 @@ def advertises_host_name(program, directory):
     process.stdout.close()
 
 
+def advertises_mapped_ports(program, directory):
+    """Routes, message ids and replication all use the outer ports."""
+    clients, slaves = PortMapping(), PortMapping()
+    master = Broker(
+        program, directory + '/a', '--standalone', '--namesrv-port=0',
+        '--set=brokerName=a,brokerRole=SYNC_MASTER,bindAddress=127.0.0.2',
+        '--set=listenPort=%d,advertisedPort=%d' % (clients.inner, clients.outer),
+        '--set=haListenPort=%d,haAdvertisedPort=%d' % (slaves.inner, slaves.outer),
+    )
+    assert master.port == clients.outer, master.lines
+    namesrv = ('-n', master.lines[-1].split()[-1])
+    slave = Broker(program, directory + '/b', *namesrv,
+                   '--set=brokerName=a,brokerId=1,brokerRole=SLAVE,bindAddress=127.0.0.1')
+    assert slaves.used.wait(WAIT), 'the slave did not connect to haAdvertisedPort'
+    # A send succeeds once the slave has caught up.
+    deadline = time.monotonic() + WAIT
+    while 'SEND_OK' not in (output := mqadmin('sendMessage', *namesrv, '-t', 'a', '-p', 'mapped')):
+        assert time.monotonic() < deadline, output
+    assert clients.used.is_set()
+    output = mqadmin('queryMsgByOffset', *namesrv, '-t', 'a', '-b', 'a', '-i', '0', '-o', '0')
+    offset_id = re.search(r'7F000001%08X\w{16}' % clients.outer, output)
+    assert offset_id, output
+    output = mqadmin('queryMsgById', *namesrv, '-t', 'a', '-i', offset_id.group())
+    assert re.search(r'Store Host: +127\.0\.0\.1:%d' % clients.outer, output), output
+    assert slave.stop() == 0 and master.stop() == 0
+
+
 def help_and_version(program, _):
     for flag in ('help', '-h', '--help', '--version'):
         result = subprocess.run([program, flag], capture_output=True, text=True, timeout=WAIT, check=False)
@@ -495,6 +554,7 @@ def main():
         notifies_systemd,
         unreachable_address,
         advertises_host_name,
+        advertises_mapped_ports,
         help_and_version,
         standalone_with_external_nameserver,
         namesrv_errors,

@@ -44,6 +44,16 @@ TEST(StoreHost, HostName_IsReplacedByTheLocalAddress) {
   EXPECT_EQ(StoreHostOf(OptionsAdvertising("mq.example.com", ""), identity, 7).ToString(), "10.1.2.3:7");
 }
 
+TEST(StoreHost, AdvertisedPort_AppliesOnlyToTheAdvertisedHost) {
+  const ProcessIdentity identity{.host_name = "here", .ip = "10.1.2.3", .pid = 1};
+  BrokerOptions options = OptionsAdvertising("10.0.0.9", "");
+  options.advertised_port = 8;
+  EXPECT_EQ(StoreHostOf(options, identity, 7).ToString(), "10.0.0.9:8");
+  options.broker_ip1 = "mq.example.com";
+  EXPECT_EQ(AdvertisedEndpoint(options, 7).ToString(), "mq.example.com:8");
+  EXPECT_EQ(StoreHostOf(options, identity, 7).ToString(), "10.1.2.3:7");
+}
+
 TEST(AdvertisedAddressWarning, LoopbackWithRemoteNameServer_Warns) {
   const auto warning = Warning(OptionsAdvertising("127.0.0.1", "localhost:1;10.0.0.5:9876"));
   ASSERT_TRUE(warning.has_value());
