@@ -5,8 +5,8 @@
     bench/security.py --build build/release            five interleaved runs, medians and ranges as Markdown
     bench/security.py --build build/release --smoke    one short run, as a smoke test
 
-The sender is a normal user, so the broker verifies each signature and evaluates an ACL. It sends as fast as it
-can, because at a low rate the broker's wake-ups cost far more than the checks.
+The sender is a normal user, so the broker verifies each signature and evaluates an ACL. It sends as fast as
+it can, because at a low rate the broker's wake-ups cost far more than the checks.
 """
 
 import argparse

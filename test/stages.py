@@ -61,8 +61,8 @@ SUITES = {
 KIND_OF_CASES = {"lint": "lint checks", "asan": "sanitizer reruns", "tsan": "sanitizer reruns"}
 CAMPAIGNS = {"disk-errors": "errors", "long-fuzz": "fuzz"}  # Their names in campaign.sh.
 
-PRODUCT_DIRECTORIES = ("bench/", "broker/", "client/", "common/", "example/", "namesrv/", "remoting/", "store/",
-                       "tools/")
+PRODUCT_DIRECTORIES = ("bench/", "broker/", "client/", "common/", "example/", "namesrv/", "remoting/",
+                       "store/", "tools/")
 
 # Stages that leave the CPUs mostly idle, because they wait for servers, JVMs and timers.
 IDLE_STAGES = ("e2e", "golden", "interop", "dropin")
@@ -445,8 +445,8 @@ def main():
     expected = read_expected_counts(ROOT / "test/expected_counts", [stage.name for stage in stages()])
     # Recording 30 stack frames per allocation and faulting in fresh memory take much of the run time. Manual
     # runs keep the defaults.
-    os.environ.setdefault("ASAN_OPTIONS",
-                          "malloc_context_size=4:quarantine_size_mb=64:allocator_release_to_os_interval_ms=-1")
+    os.environ.setdefault(
+        "ASAN_OPTIONS", "malloc_context_size=4:quarantine_size_mb=64:allocator_release_to_os_interval_ms=-1")
     adopt_orphans()
     logs = ROOT / "build/logs"
     logs.mkdir(parents=True, exist_ok=True)
