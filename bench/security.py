@@ -13,7 +13,6 @@ import argparse
 import json
 import os
 import pathlib
-import re
 import subprocess
 import sys
 import tempfile
@@ -41,11 +40,7 @@ def cpu_per_send(build, secrets, signed, tls, count):
         conf = pathlib.Path(directory, "broker.conf")
         lines = (secrets / "server.conf").read_text().splitlines(keepends=True)
         conf.write_text("".join(line for line in lines if (tls if line.startswith("tls.") else signed)))
-        args = [str(build / "bin" / "mqbroker"), "--standalone", "-c", conf, "--data-dir",
-                directory + "/data", "--namesrv-port", "0",
-                "--set", "listenPort=0,flushDiskType=ASYNC_FLUSH"]
-        with measure.server(args) as (process, _, output):
-            namesrv = re.search(r"Name Server boot success.* address (\S+)", output).group(1)
+        with measure.standalone(build, directory + "/data", arguments=("-c", conf)) as (process, _, namesrv):
             trust = ["--tls-ca", secrets / "ca.pem"] if tls else []
             if signed:
                 admin = ["-n", namesrv, "--credentials", secrets / "admin.credentials", *trust]
