@@ -20,6 +20,15 @@ orbitmq_program(NAME mqstore
   DEPS mqstore_parts remoting command_line
   LIBS gflags INSTALL)
 target_compile_definitions(mqstore PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
+
+# The queries, diagnoses and actions behind mqadmin. This library prints nothing.
+orbitmq_module(NAME admin COLD
+  SRCS
+    admin/client/admin_client.cc
+    admin/client/busy_retry_client.cc
+    admin/client/cluster.cc
+  DEPS client stubs remoting protocol common)
+
 orbitmq_module(NAME mqadmin_parts COLD
   SRCS
     mqadmin/driver.cc
@@ -95,9 +104,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/import_acl.cc
     mqadmin/security/init_security.cc
     mqadmin/security/plain_acl.cc
-    mqadmin/session/admin_client.cc
     mqadmin/session/export_file.cc
-    mqadmin/session/busy_retry_client.cc
     mqadmin/session/session.cc
     mqadmin/text/java_format.cc
     mqadmin/text/java_text.cc
@@ -105,7 +112,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/text/output.cc
     mqadmin/text/running_info_text.cc
     mqadmin/text/trace_record.cc
-  DEPS load client stubs remoting protocol common
+  DEPS admin load client stubs remoting protocol common
   LIBS OpenSSL::Crypto PkgConfig::YAML_CPP)
 target_compile_definitions(orbitmq_mqadmin_parts PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_program(NAME mqadmin SRCS mqadmin/main.cc DEPS mqadmin_parts INSTALL)

@@ -44,6 +44,7 @@ struct BrokerOptions {
   int32_t ha_listen_port = 0;
   int32_t advertised_port = 0;
   int32_t ha_advertised_port = 0;
+  std::string external_address;
   bool ha_plain_text_enable = false;
   int32_t broker_permission = perm::kReadWrite;
   BrokerRole broker_role = BrokerRole::kAsyncMaster;

@@ -12,6 +12,7 @@ constexpr std::pair<Reason, std::string_view> kReasonNames[] = {
     {Reason::kNoMemory, "NO_MEMORY"},
     {Reason::kFlowControl, "FLOW_CONTROL"},
     {Reason::kLightQueueQuota, "LIGHT_QUEUE_QUOTA"},
+    {Reason::kQuotaExceeded, "QUOTA_EXCEEDED"},
     {Reason::kTopicDeleted, "TOPIC_DELETED"},
     {Reason::kRoleBusy, "ROLE_BUSY"},
     {Reason::kMasterAlive, "MASTER_ALIVE"},

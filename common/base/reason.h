@@ -27,6 +27,7 @@ enum class Reason : uint8_t {
   kClosedByPeer,       // The peer closed the connection.
   kClosedInHandshake,  // The peer closed the connection during the TLS handshake.
   kNoController,       // No controller could be reached.
+  kQuotaExceeded,      // A quota of a topic, consumer group, user or address is exhausted.
 };
 
 // For example "DISK_FULL"; empty for kNone.

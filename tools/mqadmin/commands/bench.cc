@@ -290,7 +290,7 @@ Status RunBench(Session& session) {
   if (!queues.ok()) return queues.status();
   if (plan->consume) {
     // A topic that the first send would auto-create cannot be consumed yet.
-    if (const auto route = session.Route(plan->topic); !route.ok()) return route.status();
+    if (const auto route = session.cluster().Route(plan->topic); !route.ok()) return route.status();
   }
   plan->queue_count = queues->size();
   if (session.dry_run()) {

@@ -26,7 +26,7 @@ void RecordFailure(Session& session, const Status& failure, Status& first) {
 Status RunBrokerStatus(Session& session) {
   const bool single = session.args().Has("brokerAddr");
   const auto brokers = single ? session.Targets("brokerAddr", "clusterName")
-                              : session.MastersAndSlavesOf(session.args().Text("clusterName"));
+                              : session.cluster().MastersAndSlavesOf(session.args().Text("clusterName"));
   if (!brokers.ok()) return brokers.status();
   const auto all = session.admin().CallAll(&net::AdminStub::GetRuntimeStats, *brokers);
   Status failure;
@@ -82,8 +82,8 @@ struct TitledBroker {
 };
 
 Result<std::vector<TitledBroker>> MastersWithSlaves(Session& session, const std::string& cluster) {
-  if (auto masters = session.MastersOf(cluster); !masters.ok()) return masters.status();
-  const auto view = session.ClusterView();
+  if (auto masters = session.cluster().MastersOf(cluster); !masters.ok()) return masters.status();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   std::vector<TitledBroker> titled;
   for (const std::string& name : view->cluster_addr_table.at(cluster)) {
@@ -133,7 +133,7 @@ Status RunUpdateBrokerConfig(Session& session) {
   const std::string key = session.args().Text("key");
   const std::string value = session.args().Text("value");
   const bool slaves = session.args().Has("updateAllBroker") && !session.args().Has("brokerAddr");
-  const auto brokers = slaves ? session.MastersAndSlavesOf(session.args().Text("clusterName"))
+  const auto brokers = slaves ? session.cluster().MastersAndSlavesOf(session.args().Text("clusterName"))
                               : session.Targets("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
   std::vector<Endpoint> servers_without_key;
@@ -154,7 +154,7 @@ Result<std::vector<Endpoint>> CleanedBrokers(Session& session) {
   if (session.args().Has("brokerAddr") || session.args().Has("cluster")) {
     return session.Targets("brokerAddr", "cluster");
   }
-  return session.AllMasters();
+  return session.cluster().AllMasters();
 }
 
 Status Clean(Session& session, std::string_view what,

@@ -43,7 +43,7 @@ struct Replica {
 
 // Stores the first broker failure in `first_failure` and prints the others as warnings.
 Result<std::vector<Replica>> Replicas(Session& session, Status& first_failure) {
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   const std::string wanted = session.args().Text("clusterName");
   std::vector<Replica> replicas;

@@ -48,7 +48,7 @@ Status RunConsumerConnection(Session& session) {
 }
 
 Status RunProducerConnection(Session& session) {
-  const auto route = session.Route(session.args().Text("topic"));
+  const auto route = session.cluster().Route(session.args().Text("topic"));
   if (!route.ok()) return route.status();
   const std::vector<Endpoint> brokers = BrokersOfRoute(*route);
   const std::string group = session.args().Text("producerGroup");

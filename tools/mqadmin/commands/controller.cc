@@ -38,7 +38,7 @@ Status RunGetControllerMetaData(Session& session) {
 
 // Returns the replica groups that the NameServers list, restricted to --clusterName if it is given.
 Result<proto::BrokerNames> ListedNames(Session& session) {
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   const std::string cluster = session.args().Text("clusterName");
   proto::BrokerNames names;
@@ -96,10 +96,10 @@ Status RunGetSyncStateSet(Session& session) { return session.Repeat(ShowGroupsOn
 
 Result<std::vector<Endpoint>> BrokersWithEpochs(Session& session) {
   if (!session.args().Has("brokerName"))
-    return session.MastersAndSlavesOf(session.args().Text("clusterName"));
+    return session.cluster().MastersAndSlavesOf(session.args().Text("clusterName"));
   // Accept an address too: the NameServers may not list a broker that is waiting for an election.
   if (const auto address = session.Address("brokerName"); address.ok()) return std::vector{*address};
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   const std::string name = session.args().Text("brokerName");
   const auto group = view->broker_addr_table.find(name);
@@ -135,7 +135,7 @@ Status RunGetBrokerEpoch(Session& session) { return session.Repeat(ShowEpochsOnc
 std::string ClusterFor(Session& session, const ControllerState& leader) {
   const std::string given = session.args().Text("clusterName");
   if (!given.empty() || leader.is_orbitmq() || session.admin().name_servers().empty()) return given;
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return {};
   const auto group = view->broker_addr_table.find(session.args().Text("brokerName"));
   return group == view->broker_addr_table.end() ? std::string() : group->second.cluster;

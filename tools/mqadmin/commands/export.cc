@@ -28,9 +28,9 @@ constexpr std::string_view kConfigKeys[] = {"autoCreateSubscriptionGroup",
 
 Status RunExportConfigs(Session& session) {
   const std::string cluster = session.args().Text("clusterName");
-  const auto masters = session.MastersOf(cluster);
+  const auto masters = session.cluster().MastersOf(cluster);
   if (!masters.ok()) return masters.status();
-  const auto replicas = session.MastersAndSlavesOf(cluster);
+  const auto replicas = session.cluster().MastersAndSlavesOf(cluster);
   if (!replicas.ok()) return replicas.status();
   std::string configs;
   for (const auto& text : session.admin().CallAll(&net::AdminStub::GetConfig, *masters)) {

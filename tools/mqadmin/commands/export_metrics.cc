@@ -202,7 +202,7 @@ std::string MetricsJson(const std::vector<MasterMetrics>& masters) {
 }
 
 Status RunExportMetrics(Session& session) {
-  const auto masters = session.MastersOf(session.args().Text("clusterName"));
+  const auto masters = session.cluster().MastersOf(session.args().Text("clusterName"));
   if (!masters.ok()) return masters.status();
   std::vector<MasterMetrics> all;
   for (const Endpoint& master : *masters) {

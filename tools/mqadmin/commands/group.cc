@@ -216,7 +216,7 @@ std::vector<std::pair<std::string, std::string>> FieldsOf(const proto::Subscript
 }
 
 Status RunGetConsumerConfig(Session& session) {
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   std::vector<std::string> titles;
   std::vector<Endpoint> brokers;

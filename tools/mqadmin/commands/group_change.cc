@@ -97,7 +97,7 @@ Status RunUpdateSubGroup(Session& session) {
 // Deletes the retry and dead-letter topics of a deleted group from all brokers of the cluster and from the
 // NameServers. A missing topic is not an error.
 void DeleteTopicsOfGroup(Session& session, const std::string& group, const std::string& cluster) {
-  const auto brokers = session.MastersAndSlavesOf(cluster);
+  const auto brokers = session.cluster().MastersAndSlavesOf(cluster);
   if (!brokers.ok()) return session.Warn(brokers.status());
   for (const std::string& topic : {RetryTopic(group), StrCat(names::kDlqPrefix, group)}) {
     const std::string what = StrCat("delete topic ", topic);

@@ -24,7 +24,7 @@ Result<std::vector<Endpoint>> ServersToShow(Session& session) {
     if (!server.ok()) return server.status();
     return std::vector<Endpoint>{*server};
   }
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   std::vector<Endpoint> servers;
   for (const auto& [name, broker] : view->broker_addr_table) {

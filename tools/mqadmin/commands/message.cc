@@ -161,7 +161,7 @@ Status RunQueryMsgByUniqueKey(Session& session) {
 Status RunQueryMsgByOffset(Session& session) {
   const std::string topic = session.args().Text("topic");
   const std::string name = session.args().Text("brokerName");
-  const auto route = session.Route(session.args().Text("routeTopic", topic));
+  const auto route = session.cluster().Route(session.args().Text("routeTopic", topic));
   if (!route.ok()) return route.status();
   for (const proto::BrokerData& broker : route->broker_datas) {
     const auto address = SelectAddress(broker);

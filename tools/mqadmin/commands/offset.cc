@@ -99,7 +99,7 @@ bool NotOnline(const Status& status) { return status.wire_code() == proto::Respo
 // Requests each master to reset the offsets and notify the members. If a master has no members to notify,
 // commits the offsets directly instead.
 Status ResetAll(Session& session, const Reset& reset, ResetResult& moved) {
-  const auto route = session.Route(reset.cluster.empty() ? reset.topic : reset.cluster);
+  const auto route = session.cluster().Route(reset.cluster.empty() ? reset.topic : reset.cluster);
   if (!route.ok()) return route.status();
   proto::ResetOffsetRequestHeader header;
   header.topic = reset.topic;
@@ -108,7 +108,7 @@ Status ResetAll(Session& session, const Reset& reset, ResetResult& moved) {
   header.force = reset.force;
   const std::string what = StrCat("reset the offsets of group ", reset.group, " in ", reset.topic);
   const Status done =
-      session.ApplyToEach(session.MastersOfRoute(*route), [&](const Endpoint& broker) -> Status {
+      session.ApplyToEach(session.cluster().MastersOfRoute(*route), [&](const Endpoint& broker) -> Status {
         const auto reply = session.Change(what, &net::AdminStub::ResetOffset, broker, header);
         if (reply.ok()) {
           moved.by_brokers = !session.dry_run();
@@ -244,7 +244,7 @@ Status RunCloneGroupOffset(Session& session) {
   const std::string topic = session.args().Text("topic");
   const auto stats = ConsumeStatsOfGroup(session, {.group = from, .topic = topic, .committed_only = true});
   if (!stats.ok()) return stats.status();
-  const auto route = session.Route(topic);
+  const auto route = session.cluster().Route(topic);
   if (!route.ok()) return route.status();
   if (Status confirmed =
           session.Confirm(StrCat("set the offsets of group ", to, " to those of group ", from));
@@ -255,9 +255,9 @@ Status RunCloneGroupOffset(Session& session) {
   for (const proto::BrokerData& broker : route->broker_datas) {
     if (const auto master = MasterAddress(broker)) names.emplace(*master, broker.broker_name);
   }
-  const Status cloned = session.ApplyToEach(session.MastersOfRoute(*route), [&](const Endpoint& broker) {
-    return CloneAt(session, broker, names.at(broker), to, *stats);
-  });
+  const Status cloned = session.ApplyToEach(
+      session.cluster().MastersOfRoute(*route),
+      [&](const Endpoint& broker) { return CloneAt(session, broker, names.at(broker), to, *stats); });
   if (!cloned.ok()) return cloned;
   session.ReportSuccess(
       StrCat("clone group offset success. srcGroup[", from, "], destGroup=[", to, "], topic[", topic, "]"));

@@ -175,7 +175,7 @@ Status MeasureBroker(Session& session, const std::string& cluster, const std::st
 Status MeasureClusters(Session& session) {
   const auto body = BodyOfSize(session.args(), "size");
   if (!body.ok()) return body.status();
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   if (!session.args().Bool("print", false) && !session.dry_run()) session.out().TableHeader(kRoundTrips);
   const std::string wanted = session.args().Text("cluster");

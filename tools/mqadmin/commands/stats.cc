@@ -89,7 +89,7 @@ std::string SubscriptionText(const SubscriptionData& subscription) {
 // group, and so on. Prints a warning for each fallback.
 Result<proto::QueryConsumeQueueResponseBody> QueryWithFallback(
     Session& session, const proto::QueryConsumeQueueRequestHeader& header) {
-  const auto route = session.Route(header.topic);
+  const auto route = session.cluster().Route(header.topic);
   if (!route.ok()) return route.status();
   Status failure(StatusCode::kNotFound, "No topic route data!");
   bool is_first_master = true;  // The next candidate is the first master.

@@ -66,7 +66,7 @@ std::map<std::string, TopicUsage> UsageOfTopics(Session& session, const proto::C
 }
 
 Status ListTopicsByCluster(Session& session, const std::vector<std::string>& all) {
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   std::vector<std::string> topics;
   std::copy_if(all.begin(), all.end(), std::back_inserter(topics),
@@ -120,7 +120,7 @@ void PrintRouteList(Session& session, proto::TopicRouteData& route) {
 }
 
 Status RunTopicRoute(Session& session) {
-  auto route = session.Route(session.args().Text("topic"));
+  auto route = session.cluster().Route(session.args().Text("topic"));
   if (!route.ok()) return route.status();
   if (session.args().Has("list")) {
     PrintRouteList(session, *route);
@@ -133,7 +133,7 @@ Status RunTopicRoute(Session& session) {
 
 Status RunTopicStatus(Session& session) {
   const std::string topic = session.args().Text("topic");
-  const auto route = session.Route(session.args().Text("cluster", topic));
+  const auto route = session.cluster().Route(session.args().Text("cluster", topic));
   if (!route.ok()) return route.status();
   const std::vector<Endpoint> brokers = BrokersOfRoute(*route);
   proto::TopicStatsTable all;
@@ -163,9 +163,9 @@ Status RunTopicStatus(Session& session) {
 }
 
 Status RunTopicClusterList(Session& session) {
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
-  const auto route = session.Route(session.args().Text("topic"));
+  const auto route = session.cluster().Route(session.args().Text("topic"));
   if (!route.ok()) return route.status();
   std::set<std::string> clusters;
   for (const proto::BrokerData& broker : route->broker_datas) {
@@ -182,7 +182,7 @@ Status RunTopicClusterList(Session& session) {
 
 Status RunAllocateMq(Session& session) {
   const std::string topic = session.args().Text("topic");
-  const auto route = session.Route(topic);
+  const auto route = session.cluster().Route(topic);
   if (!route.ok()) return route.status();
   std::vector<MessageQueue> queues;
   for (const proto::QueueData& data : route->queue_datas) {

@@ -137,7 +137,7 @@ using ChangedTopics = std::map<Endpoint, proto::TopicConfig>;
 
 // Stores an ordered topic's queue count per broker on the NameServers.
 Status SetOrderOf(Session& session, const std::string& topic, const ChangedTopics& changed) {
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   if (session.args().Has("clusterName")) {
     const std::string cluster = session.args().Text("clusterName");
@@ -230,7 +230,7 @@ Status RunUpdateTopic(Session& session) {
 Status RunDeleteTopic(Session& session) {
   const std::string topic = session.args().Text("topic");
   const std::string cluster = session.args().Text("clusterName");
-  const auto masters = session.MastersOf(cluster);
+  const auto masters = session.cluster().MastersOf(cluster);
   if (!masters.ok()) return masters.status();
   if (Status confirmed =
           session.Confirm(StrCat("delete topic ", topic, " and its messages from cluster ", cluster));
@@ -294,7 +294,7 @@ Result<proto::TopicConfig> TopicFromRoute(const proto::TopicRouteData& route, co
 
 Status RunUpdateTopicPerm(Session& session) {
   const std::string name = session.args().Text("topic");
-  const auto route = session.Route(name);
+  const auto route = session.cluster().Route(name);
   if (!route.ok()) return route.status();
   const auto targets = session.Targets("brokerAddr", "clusterName");
   if (!targets.ok()) return targets.status();

@@ -123,7 +123,7 @@ void AddTimers(Session& session, const Endpoint& master, const std::set<std::str
 InvisibleMessages FindInvisible(Session& session, const GroupSnapshot& snapshot) {
   std::set<std::string> topics;
   for (const QueueProgress& queue : snapshot.queues) topics.insert(queue.queue.topic);
-  const auto masters = session.AllMasters();
+  const auto masters = session.cluster().AllMasters();
   if (!masters.ok()) return {};
   InvisibleMessages invisible;
   for (const Endpoint& master : *masters) {

@@ -102,7 +102,7 @@ void RecordMemberKind(const std::string& client, const proto::ConsumerRunningInf
 // Returns the number of messages in the group's dead-letter topic, or 0 if the topic does not exist.
 int64_t DeadLetters(Session& session, const std::string& group) {
   const std::string topic = DlqTopic(group);
-  const auto route = session.Route(topic);
+  const auto route = session.cluster().Route(topic);
   if (!route.ok()) return 0;
   const std::vector<Endpoint> brokers = BrokersOfRoute(*route);
   int64_t count = 0;

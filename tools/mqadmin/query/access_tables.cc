@@ -12,7 +12,7 @@ Result<std::vector<Endpoint>> AccessTargets(Session& session) {
   if (session.args().Has("brokerAddr")) return session.Targets("brokerAddr", "clusterName");
   std::string cluster = session.args().Text("clusterName");
   if (cluster.empty()) {
-    const auto view = session.ClusterView();
+    const auto view = session.cluster().View();
     if (!view.ok()) return view.status();
     if (view->cluster_addr_table.size() != 1) {
       return UsageError(StrCat("the NameServers know ", view->cluster_addr_table.size(),
@@ -20,9 +20,9 @@ Result<std::vector<Endpoint>> AccessTargets(Session& session) {
     }
     cluster = view->cluster_addr_table.begin()->first;
   }
-  const auto masters = session.MastersOf(cluster);
+  const auto masters = session.cluster().MastersOf(cluster);
   if (!masters.ok()) return masters.status();
-  auto brokers = session.MastersAndSlavesOf(cluster);
+  auto brokers = session.cluster().MastersAndSlavesOf(cluster);
   if (!brokers.ok()) return brokers.status();
   std::stable_partition(brokers->begin(), brokers->end(), [&masters](const Endpoint& broker) {
     return std::ranges::find(*masters, broker) != masters->end();

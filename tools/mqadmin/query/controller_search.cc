@@ -89,7 +89,7 @@ Result<std::vector<Endpoint>> ControllerAddresses(Session& session) {
   if (session.admin().name_servers().empty()) {
     return UsageError("specify the controllers with -a host:port, or a NameServer with -n host:port");
   }
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   const std::vector<Endpoint> brokers = RankBrokers(*view, args);
   if (brokers.empty()) {

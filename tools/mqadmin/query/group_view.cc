@@ -18,7 +18,7 @@ Result<std::set<std::string>> NamesOf(Session& session, const ConsumeStatsQuery&
   std::set<std::string> names;
   for (const std::string& topic : topics) {
     if (topic.empty() || !names.empty()) continue;
-    const auto route = session.Route(topic);
+    const auto route = session.cluster().Route(topic);
     if (!route.ok() && (route.status().wire_code() < 0 || !query.cluster.empty())) return route.status();
     if (!route.ok()) continue;
     for (const proto::BrokerData& broker : route->broker_datas) names.insert(broker.broker_name);
@@ -87,11 +87,11 @@ Result<std::vector<Endpoint>> BrokersOfGroup(Session& session, const std::string
   }
   for (const std::string& named : {RetryTopic(group), topic}) {
     if (named.empty()) continue;
-    const auto route = session.Route(named);
+    const auto route = session.cluster().Route(named);
     if (route.ok()) return BrokersOfRoute(*route);
     if (route.status().wire_code() < 0) return route.status();
   }
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   std::vector<Endpoint> masters;
   for (const auto& [name, data] : view->broker_addr_table) {
@@ -116,7 +116,7 @@ Result<proto::ConsumerConnection> ConsumersOfGroup(Session& session, const std::
 Result<proto::ConsumeStats> ConsumeStatsOfGroup(Session& session, const ConsumeStatsQuery& query) {
   std::vector<Endpoint> brokers;
   if (!query.cluster.empty()) {
-    const auto route = session.Route(query.cluster);
+    const auto route = session.cluster().Route(query.cluster);
     if (!route.ok()) return route.status();
     brokers = BrokersOfRoute(*route);
   } else {
@@ -138,7 +138,7 @@ Result<proto::ConsumeStats> ConsumeStatsOfGroup(Session& session, const ConsumeS
 }
 
 Result<ShownConsumeStats> ConsumeStatsToShow(Session& session, const ConsumeStatsQuery& query) {
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   const auto names = NamesOf(session, query);
   if (!names.ok()) return names.status();
@@ -215,7 +215,7 @@ Result<RunningInfos> FetchRunningInfos(Session& session, const std::string& grou
 Result<std::vector<std::string>> ConsumingGroups(Session& session) {
   const auto topics = session.admin().CallNamesrv(&net::NamesrvStub::GetAllTopics);
   if (!topics.ok()) return topics.status();
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   std::vector<std::string> groups;
   for (const std::string& topic : topics->topic_list) {

@@ -24,7 +24,7 @@ bool HasKey(const ShownMessage& message, const KeyQuery& query) {
 }  // namespace
 
 Result<std::vector<ShownMessage>> FindByKey(Session& session, const KeyQuery& query) {
-  const auto route = session.Route(query.cluster.empty() ? query.topic : query.cluster);
+  const auto route = session.cluster().Route(query.cluster.empty() ? query.topic : query.cluster);
   if (!route.ok()) return route.status();
   std::vector<Endpoint> brokers;
   std::vector<std::string> names;

@@ -13,7 +13,7 @@ namespace {
 Result<bool> Consumed(Session& session, const ShownMessage& message, const std::string& group) {
   const auto stats = ConsumeStatsOfGroup(session, {.group = group});
   if (!stats.ok()) return stats.status();
-  const auto view = session.ClusterView();
+  const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   for (const auto& [queue, offset] : stats->offset_table) {
     if (queue.topic != message.view.topic || queue.queue_id != message.view.queue_id) continue;
@@ -53,7 +53,7 @@ MessageTrack TrackOf(Session& session, const ShownMessage& message, const std::s
 }  // namespace
 
 Result<std::vector<MessageTrack>> TracksOf(Session& session, const ShownMessage& message) {
-  const auto route = session.Route(std::string(message.view.topic));
+  const auto route = session.cluster().Route(std::string(message.view.topic));
   if (!route.ok()) return route.status();
   std::set<std::string> groups;
   for (const proto::BrokerData& broker : route->broker_datas) {

@@ -25,7 +25,7 @@ std::vector<QueueSpan> QueuesOfRoute(const proto::TopicRouteData& route, const s
 
 Result<std::vector<QueueSpan>> ReadableQueues(Session& session, const std::string& topic,
                                               const std::string& route_topic) {
-  const auto route = session.Route(route_topic);
+  const auto route = session.cluster().Route(route_topic);
   if (!route.ok()) return route.status();
   return QueuesOfRoute(*route, topic, proto::kPermRead);
 }

@@ -51,10 +51,10 @@ Result<DeliveryTime> ReadDeliveryTime(const Arguments& args) {
 }
 
 Result<std::vector<QueueSpan>> WritableQueues(Session& session, const std::string& topic) {
-  auto route = session.Route(topic);
+  auto route = session.cluster().Route(topic);
   if (!route.ok() && route.status().wire_code() == proto::ResponseCode::kTopicNotExist) {
     const Status unknown = route.status();
-    route = session.Route(kDefaultTopic);
+    route = session.cluster().Route(kDefaultTopic);
     if (!route.ok()) return unknown;
     for (proto::QueueData& data : route->queue_datas) {
       data.write_queue_nums = std::min(data.write_queue_nums, kDefaultTopicQueues);

@@ -54,7 +54,7 @@ int64_t DailyTotal(const proto::BrokerStatsData& stats) {
 }
 
 Result<TopicTraffic> TrafficOfTopic(Session& session, const std::string& topic) {
-  const auto route = session.Route(topic);
+  const auto route = session.cluster().Route(topic);
   if (!route.ok()) return route.status();
   std::vector<Endpoint> masters;
   std::set<std::string> groups;

@@ -14,26 +14,8 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr BrokerId kMasterId = 0;
 constexpr Millis kInterruptPollInterval{200};
-constexpr char kUnknownCluster[] =
-    "[error] Make sure the specified clusterName exists or the name server connected to is correct.";
-
-// The endpoints of a cluster's brokers: only masters, or all replicas.
-std::vector<Endpoint> EndpointsOf(const proto::ClusterInfo& view, const std::set<std::string>& names,
-                                  bool masters_only) {
-  std::set<Endpoint> found;
-  for (const std::string& name : names) {
-    const auto broker = view.broker_addr_table.find(name);
-    if (broker == view.broker_addr_table.end()) continue;
-    for (const auto& [id, address] : broker->second.broker_addrs) {
-      if (masters_only && id != kMasterId) continue;
-      if (auto endpoint = ParseEndpoint(address); endpoint.ok()) found.insert(*std::move(endpoint));
-    }
-  }
-  return {found.begin(), found.end()};
-}
-
+constexpr Millis kProgressInterval{200};
 }  // namespace
 
 bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminClient& admin, Duration span) {
@@ -47,7 +29,8 @@ bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminClient& admin
   return process.release_interrupts == nullptr || !process.release_interrupts();
 }
 
-Session::Session(Dependencies deps, AdminClient& admin) : deps_(std::move(deps)), admin_(admin) {}
+Session::Session(Dependencies deps, AdminClient& admin)
+    : deps_(std::move(deps)), admin_(admin), cluster_(admin, *this) {}
 
 bool Session::Wait(Duration span) {
   if (WaitUnlessInterrupted(process(), admin_, span)) return true;
@@ -56,7 +39,24 @@ bool Session::Wait(Duration span) {
   return false;
 }
 
+void Session::ReportProgress(std::string_view text) {
+  if (!process().errors_are_terminal || dry_run()) return;
+  const MonoTime now = env().clock().Monotonic();
+  if (now < next_progress_) return;
+  next_progress_ = now + kProgressInterval;
+  // Leave the last column free: a line as wide as the terminal would wrap.
+  const size_t columns = process().columns();
+  const std::string line = TerminalSafe(text);
+  errors() << "\r" << (columns > 1 ? TruncateToColumns(line, columns - 1) : line) << "\033[K" << std::flush;
+  progress_shown_ = true;
+}
+
+void Session::ClearProgress() {
+  if (std::exchange(progress_shown_, false)) errors() << "\r\033[K" << std::flush;
+}
+
 void Session::Warn(std::string_view text) {
+  ClearProgress();
   deps_.errors << "mqadmin: " << deps_.command.name << ": " << TerminalSafe(text) << "\n";
 }
 
@@ -109,7 +109,7 @@ void Session::RecordOutcome(const Endpoint& server, const Status& status, Change
 }
 
 Status Session::Outcome(Changes& changes) {
-  for (const std::string& name : std::exchange(groups_without_master_, {})) {
+  for (const std::string& name : cluster_.TakeGroupsWithoutMaster()) {
     const Status no_master(
         StatusCode::kUnavailable,
         StrCat("broker ", Printable(name), " has no registered master: nothing was changed there"));
@@ -186,106 +186,18 @@ ClientOptions Session::SdkOptions() const {
   return options;
 }
 
-Result<proto::ClusterInfo> Session::ClusterView() {
-  return admin_.CallNamesrv(&net::NamesrvStub::GetClusterInfo);
-}
-
-Result<proto::TopicRouteData> Session::Route(const std::string& topic) {
-  return admin_.CallNamesrv(&net::NamesrvStub::GetRoute, topic);
-}
-
-Result<std::vector<Endpoint>> Session::BrokersOf(const std::string& cluster, bool masters_only) {
-  const auto view = ClusterView();
-  if (!view.ok()) return view.status();
-  const auto names = view->cluster_addr_table.find(cluster);
-  if (names == view->cluster_addr_table.end()) {
-    std::vector<std::string> known;
-    for (const auto& [name, brokers] : view->cluster_addr_table) known.push_back(name);
-    return Status(StatusCode::kNotFound,
-                  StrCat(kUnknownCluster, " Unknown cluster '", Printable(cluster),
-                         "'; known clusters: ", known.empty() ? std::string("none") : Join(known, ", ")));
-  }
-  groups_without_master_.clear();
-  for (const std::string& name : names->second) {
-    const auto broker = view->broker_addr_table.find(name);
-    if (broker != view->broker_addr_table.end() && !MasterAddress(broker->second)) {
-      groups_without_master_.push_back(name);
-    }
-  }
-  return EndpointsOf(*view, names->second, masters_only);
-}
-
-Result<std::vector<Endpoint>> Session::MastersOf(const std::string& cluster) {
-  return BrokersOf(cluster, true);
-}
-
-Result<std::vector<Endpoint>> Session::AllMasters() {
-  const auto view = ClusterView();
-  if (!view.ok()) return view.status();
-  groups_without_master_.clear();
-  std::vector<Endpoint> masters;
-  for (const auto& [name, broker] : view->broker_addr_table) {
-    if (auto master = MasterAddress(broker)) {
-      masters.push_back(*std::move(master));
-    } else {
-      groups_without_master_.push_back(name);
-    }
-  }
-  return masters;
-}
-
-std::vector<Endpoint> Session::MastersOfRoute(const proto::TopicRouteData& route) {
-  groups_without_master_.clear();
-  std::vector<Endpoint> masters;
-  for (const proto::BrokerData& broker : route.broker_datas) {
-    if (auto master = MasterAddress(broker)) {
-      masters.push_back(*std::move(master));
-    } else {
-      groups_without_master_.push_back(broker.broker_name);
-    }
-  }
-  return masters;
-}
-
-Result<std::vector<Endpoint>> Session::MastersAndSlavesOf(const std::string& cluster) {
-  return BrokersOf(cluster, false);
-}
-
 Result<std::vector<Endpoint>> Session::Targets(std::string_view broker, std::string_view cluster) {
   if (args().Has(broker)) {
     auto address = Address(broker);
     if (!address.ok()) return address.status();
     return std::vector<Endpoint>{*std::move(address)};
   }
-  if (args().Has(cluster)) return MastersOf(args().Text(cluster));
+  if (args().Has(cluster)) return cluster_.MastersOf(args().Text(cluster));
   return UsageError(StrCat("specify --", broker, " or --", cluster));
 }
 
 Result<std::vector<Endpoint>> Session::TargetsOrAll(std::string_view broker, std::string_view cluster) {
-  return args().Has(broker) || args().Has(cluster) ? Targets(broker, cluster) : AllMasters();
-}
-
-std::optional<Endpoint> MasterAddress(const proto::BrokerData& broker) {
-  const auto master = broker.broker_addrs.find(kMasterId);
-  if (master == broker.broker_addrs.end()) return std::nullopt;
-  auto endpoint = ParseEndpoint(master->second);
-  return endpoint.ok() ? std::optional(*std::move(endpoint)) : std::nullopt;
-}
-
-std::optional<Endpoint> SelectAddress(const proto::BrokerData& broker) {
-  if (auto master = MasterAddress(broker)) return master;
-  for (const auto& [id, address] : broker.broker_addrs) {
-    if (auto endpoint = ParseEndpoint(address); endpoint.ok()) return *std::move(endpoint);
-  }
-  return std::nullopt;
-}
-
-std::vector<Endpoint> BrokersOfRoute(const proto::TopicRouteData& route) {
-  std::vector<Endpoint> brokers;
-  for (const proto::BrokerData& broker : route.broker_datas) {
-    if (auto address = SelectAddress(broker)) brokers.push_back(*std::move(address));
-  }
-  return brokers;
+  return args().Has(broker) || args().Has(cluster) ? Targets(broker, cluster) : cluster_.AllMasters();
 }
 
 Status UsageError(std::string_view text) { return {StatusCode::kInvalidArgument, text}; }

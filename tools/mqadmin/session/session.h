@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "remoting/protocol/bodies/route.h"
+#include "tools/admin/client/cluster.h"
 #include "tools/mqadmin/cli/arguments.h"
 #include "tools/mqadmin/cli/tls_choice.h"
-#include "tools/mqadmin/session/admin_client.h"
 #include "tools/mqadmin/text/output.h"
 
 namespace orbitmq::tools {
@@ -49,7 +49,7 @@ bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminClient& admin
 
 // The context of one command execution: its options, its output and its server connections.
 // Threads: the main thread only.
-class Session final {
+class Session final : public AdminObserver {
  public:
   struct Dependencies {
     Env& env;
@@ -70,19 +70,26 @@ class Session final {
   AdminClient& admin() { return admin_; }
   std::istream& input() { return deps_.input; }
   std::ostream& errors() { return deps_.errors; }
-  bool Interrupted() const { return deps_.process.interrupted != nullptr && deps_.process.interrupted(); }
+  Cluster& cluster() { return cluster_; }
+  bool Interrupted() const override {
+    return deps_.process.interrupted != nullptr && deps_.process.interrupted();
+  }
   // Waits before the next round of a repeated command. Returns false if the user interrupts.
   bool Wait(Duration span);
   // Prints a line on standard error. The command continues.
-  void Warn(std::string_view text);
+  void Warn(std::string_view text) override;
   void Warn(const Status& status) { Warn(status.text()); }
 
   // Reports that the output is incomplete: as a warning, printed once, and in JSON as an element of
   // "incomplete".
-  void ReportIncomplete(const std::string& what);
+  void ReportIncomplete(const std::string& what) override;
   // Like ReportIncomplete, for a request that failed on one server. Data from the other servers is still
   // printed. If the command otherwise succeeds, it exits with the first such failure.
-  void ReportServerFailure(const Status& status);
+  void ReportServerFailure(const Status& status) override;
+  // Shows a status line on standard error that is updated in place, if standard error is a terminal. Call
+  // ClearProgress before printing results.
+  void ReportProgress(std::string_view text) override;
+  void ClearProgress();
   const Status& server_failure() const { return server_failure_; }
   // Reports that the command has worked and that its result is "no", which has its own exit code.
   void ReportNegativeResult() { negative_result_ = true; }
@@ -149,16 +156,6 @@ class Session final {
   // Options for SDK clients that use the same servers.
   ClientOptions SdkOptions() const;
   Result<Endpoint> Address(std::string_view option) const { return ParseEndpoint(args().Text(option)); }
-  Result<proto::ClusterInfo> ClusterView();
-  Result<proto::TopicRouteData> Route(const std::string& topic);
-  // Returns the masters of a cluster, sorted by address, or kNotFound with Apache's text for an unknown
-  // cluster.
-  Result<std::vector<Endpoint>> MastersOf(const std::string& cluster);
-  // The masters of all clusters.
-  Result<std::vector<Endpoint>> AllMasters();
-  Result<std::vector<Endpoint>> MastersAndSlavesOf(const std::string& cluster);
-  // In the same order as in the route.
-  std::vector<Endpoint> MastersOfRoute(const proto::TopicRouteData& route);
   // Returns the address given by the option `broker`, or else all masters of the cluster given by the option
   // `cluster`.
   Result<std::vector<Endpoint>> Targets(std::string_view broker, std::string_view cluster);
@@ -174,24 +171,18 @@ class Session final {
   };
   void RecordOutcome(const Endpoint& server, const Status& status, Changes& changes);
   Status Outcome(Changes& changes);
-  Result<std::vector<Endpoint>> BrokersOf(const std::string& cluster, bool masters_only);
   void PrintPlannedChange(std::string_view what, const Endpoint& to);
   void PrintPlannedWrite(std::string_view path, std::string_view content);
 
   Dependencies deps_;
   AdminClient& admin_;
+  Cluster cluster_;
   std::set<std::string> incomplete_{};  // Messages that have already been reported.
   Status server_failure_{};
   bool negative_result_ = false;
-  // Replica groups without a master in the most recently looked-up cluster or route.
-  std::vector<std::string> groups_without_master_{};
+  bool progress_shown_ = false;
+  MonoTime next_progress_{};
 };
-
-// Like Apache's BrokerData.selectBrokerAddr: returns the master's address, or else that of any replica.
-std::optional<Endpoint> SelectAddress(const proto::BrokerData& broker);
-std::optional<Endpoint> MasterAddress(const proto::BrokerData& broker);
-// Applies SelectAddress to each broker of the route, omitting brokers without an address.
-std::vector<Endpoint> BrokersOfRoute(const proto::TopicRouteData& route);
 
 // A usage error that only the command itself can detect. mqadmin then exits with code 2.
 Status UsageError(std::string_view text);

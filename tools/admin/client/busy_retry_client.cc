@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/mqadmin/session/busy_retry_client.h"
+#include "tools/admin/client/busy_retry_client.h"
 
 #include <utility>
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/mqadmin/session/admin_client.h"
+#include "tools/admin/client/admin_client.h"
 
 #include "client/runtime/client_credentials.h"
 #include "common/base/strings.h"
-#include "tools/mqadmin/session/busy_retry_client.h"
+#include "tools/admin/client/busy_retry_client.h"
 
 namespace orbitmq::tools {
 

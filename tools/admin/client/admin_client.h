@@ -21,7 +21,7 @@
 #include "remoting/stubs/auth_stub.h"
 #include "remoting/stubs/broker_stub.h"
 #include "remoting/stubs/namesrv_stub.h"
-#include "tools/mqadmin/session/hedged_calls.h"
+#include "tools/admin/client/hedged_calls.h"
 
 namespace orbitmq::tools {
 

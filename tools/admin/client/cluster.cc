@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/client/cluster.h"
+
+#include <set>
+
+#include "common/base/strings.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr BrokerId kMasterId = 0;
+constexpr char kUnknownCluster[] =
+    "[error] Make sure the specified clusterName exists or the name server connected to is correct.";
+
+// The endpoints of a cluster's brokers: only masters, or all replicas.
+std::vector<Endpoint> EndpointsOf(const proto::ClusterInfo& view, const std::set<std::string>& names,
+                                  bool masters_only) {
+  std::set<Endpoint> found;
+  for (const std::string& name : names) {
+    const auto broker = view.broker_addr_table.find(name);
+    if (broker == view.broker_addr_table.end()) continue;
+    for (const auto& [id, address] : broker->second.broker_addrs) {
+      if (masters_only && id != kMasterId) continue;
+      if (auto endpoint = ParseEndpoint(address); endpoint.ok()) found.insert(*std::move(endpoint));
+    }
+  }
+  return {found.begin(), found.end()};
+}
+
+}  // namespace
+
+Result<proto::ClusterInfo> Cluster::View() { return admin_.CallNamesrv(&net::NamesrvStub::GetClusterInfo); }
+
+Result<proto::TopicRouteData> Cluster::Route(const std::string& topic) {
+  return admin_.CallNamesrv(&net::NamesrvStub::GetRoute, topic);
+}
+
+Result<std::vector<Endpoint>> Cluster::BrokersOf(const std::string& cluster, bool masters_only) {
+  const auto view = View();
+  if (!view.ok()) return view.status();
+  const auto names = view->cluster_addr_table.find(cluster);
+  if (names == view->cluster_addr_table.end()) {
+    std::vector<std::string> known;
+    for (const auto& [name, brokers] : view->cluster_addr_table) known.push_back(name);
+    return Status(StatusCode::kNotFound,
+                  StrCat(kUnknownCluster, " Unknown cluster '", Printable(cluster),
+                         "'; known clusters: ", known.empty() ? std::string("none") : Join(known, ", ")));
+  }
+  groups_without_master_.clear();
+  for (const std::string& name : names->second) {
+    const auto broker = view->broker_addr_table.find(name);
+    if (broker != view->broker_addr_table.end() && !MasterAddress(broker->second)) {
+      groups_without_master_.push_back(name);
+    }
+  }
+  return EndpointsOf(*view, names->second, masters_only);
+}
+
+Result<std::vector<Endpoint>> Cluster::MastersOf(const std::string& cluster) {
+  return BrokersOf(cluster, true);
+}
+
+Result<std::vector<Endpoint>> Cluster::AllMasters() {
+  const auto view = View();
+  if (!view.ok()) return view.status();
+  groups_without_master_.clear();
+  std::vector<Endpoint> masters;
+  for (const auto& [name, broker] : view->broker_addr_table) {
+    if (auto master = MasterAddress(broker)) {
+      masters.push_back(*std::move(master));
+    } else {
+      groups_without_master_.push_back(name);
+    }
+  }
+  return masters;
+}
+
+std::vector<Endpoint> Cluster::MastersOfRoute(const proto::TopicRouteData& route) {
+  groups_without_master_.clear();
+  std::vector<Endpoint> masters;
+  for (const proto::BrokerData& broker : route.broker_datas) {
+    if (auto master = MasterAddress(broker)) {
+      masters.push_back(*std::move(master));
+    } else {
+      groups_without_master_.push_back(broker.broker_name);
+    }
+  }
+  return masters;
+}
+
+Result<std::vector<Endpoint>> Cluster::MastersAndSlavesOf(const std::string& cluster) {
+  return BrokersOf(cluster, false);
+}
+
+std::optional<Endpoint> MasterAddress(const proto::BrokerData& broker) {
+  const auto master = broker.broker_addrs.find(kMasterId);
+  if (master == broker.broker_addrs.end()) return std::nullopt;
+  auto endpoint = ParseEndpoint(master->second);
+  return endpoint.ok() ? std::optional(*std::move(endpoint)) : std::nullopt;
+}
+
+std::optional<Endpoint> SelectAddress(const proto::BrokerData& broker) {
+  if (auto master = MasterAddress(broker)) return master;
+  for (const auto& [id, address] : broker.broker_addrs) {
+    if (auto endpoint = ParseEndpoint(address); endpoint.ok()) return *std::move(endpoint);
+  }
+  return std::nullopt;
+}
+
+std::vector<Endpoint> BrokersOfRoute(const proto::TopicRouteData& route) {
+  std::vector<Endpoint> brokers;
+  for (const proto::BrokerData& broker : route.broker_datas) {
+    if (auto address = SelectAddress(broker)) brokers.push_back(*std::move(address));
+  }
+  return brokers;
+}
+
+}  // namespace orbitmq::tools
