@@ -24,9 +24,49 @@ target_compile_definitions(mqstore PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 # The queries, diagnoses and actions behind mqadmin. This library prints nothing.
 orbitmq_module(NAME admin COLD
   SRCS
+    admin/actions/election.cc
+    admin/actions/group_change.cc
+    admin/actions/offset_reset.cc
+    admin/actions/order_conf.cc
+    admin/actions/sending.cc
+    admin/actions/switch_master.cc
+    admin/actions/timer_recall.cc
+    admin/actions/topic_change.cc
+    admin/actions/transactions.cc
     admin/client/admin_client.cc
     admin/client/busy_retry_client.cc
     admin/client/cluster.cc
+    admin/diagnose/access_findings.cc
+    admin/diagnose/cluster_collector.cc
+    admin/diagnose/cluster_findings.cc
+    admin/diagnose/controller_findings.cc
+    admin/diagnose/group_collector.cc
+    admin/diagnose/group_diagnosis.cc
+    admin/diagnose/group_report.cc
+    admin/diagnose/limit_findings.cc
+    admin/diagnose/master_switch.cc
+    admin/diagnose/replica_findings.cc
+    admin/diagnose/timer_findings.cc
+    admin/query/access_queries.cc
+    admin/query/broker_stats.cc
+    admin/query/controller_search.cc
+    admin/query/controller_state.cc
+    admin/query/group_summary.cc
+    admin/query/group_view.cc
+    admin/query/message_lookup.cc
+    admin/query/message_search.cc
+    admin/query/message_track.cc
+    admin/query/message_view.cc
+    admin/query/properties_view.cc
+    admin/query/queue_reading.cc
+    admin/query/replica_groups.cc
+    admin/query/topic_view.cc
+    admin/query/traffic.cc
+    admin/query/user_access.cc
+    admin/text/java_format.cc
+    admin/text/java_text.cc
+    admin/text/running_info_text.cc
+    admin/text/trace_record.cc
   DEPS client stubs remoting protocol common)
 
 orbitmq_module(NAME mqadmin_parts COLD
@@ -74,30 +114,12 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/transaction.cc
     mqadmin/commands/user.cc
     mqadmin/commands/why.cc
-    mqadmin/diagnose/access_findings.cc
-    mqadmin/diagnose/cluster_findings.cc
-    mqadmin/diagnose/controller_findings.cc
-    mqadmin/diagnose/group_collector.cc
-    mqadmin/diagnose/group_diagnosis.cc
-    mqadmin/diagnose/limit_findings.cc
-    mqadmin/diagnose/master_switch.cc
-    mqadmin/diagnose/replica_findings.cc
-    mqadmin/diagnose/timer_findings.cc
-    mqadmin/query/access_tables.cc
-    mqadmin/query/controller_state.cc
-    mqadmin/query/controller_search.cc
-    mqadmin/query/controller_view.cc
-    mqadmin/query/group_view.cc
-    mqadmin/query/line_format.cc
-    mqadmin/query/message_search.cc
-    mqadmin/query/message_track.cc
-    mqadmin/query/message_view.cc
-    mqadmin/query/order_conf.cc
-    mqadmin/query/properties_view.cc
-    mqadmin/query/queue_reading.cc
-    mqadmin/query/sending.cc
-    mqadmin/query/traffic.cc
-    mqadmin/query/user_access.cc
+    mqadmin/print/access_tables.cc
+    mqadmin/print/controller_view.cc
+    mqadmin/print/line_format.cc
+    mqadmin/print/message_printer.cc
+    mqadmin/print/properties_printer.cc
+    mqadmin/print/send_report.cc
     mqadmin/security/access_explanation.cc
     mqadmin/security/certificates.cc
     mqadmin/security/explain_access.cc
@@ -106,12 +128,9 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/plain_acl.cc
     mqadmin/session/export_file.cc
     mqadmin/session/session.cc
-    mqadmin/text/java_format.cc
-    mqadmin/text/java_text.cc
     mqadmin/text/line_source.cc
     mqadmin/text/output.cc
-    mqadmin/text/running_info_text.cc
-    mqadmin/text/trace_record.cc
+    mqadmin/text/tool_time.cc
   DEPS admin load client stubs remoting protocol common
   LIBS OpenSSL::Crypto PkgConfig::YAML_CPP)
 target_compile_definitions(orbitmq_mqadmin_parts PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

@@ -26,7 +26,7 @@ class ProducerCore;
 //
 // Threads: Add and the counters are thread-safe; everything else runs on the loop.
 // Invariants: (1) Add never blocks on the network; (2) every record is counted as written or dropped.
-// Format: see tools/mqadmin/text/trace_record.h.
+// Format: see tools/admin/text/trace_record.h.
 class TraceWriter final : public TraceSink, public std::enable_shared_from_this<TraceWriter> {
  public:
   // `log` must stay alive until Shutdown completes.

@@ -3,10 +3,17 @@ orbitmq_test(NAME mqstore_test
   SRCS mqstore/mqstore_test.cc
   DEPS mqstore_parts store remoting common golden temp_directory)
 orbitmq_test(NAME mqadmin_test
-  SRCS mqadmin/commands/command_table_test.cc mqadmin/diagnose/controller_findings_test.cc
-    mqadmin/query/controller_view_test.cc mqadmin/diagnose/doctor_test.cc
-       mqadmin/diagnose/master_switch_test.cc mqadmin/mqadmin_driver_test.cc mqadmin/mqadmin_test.cc
-    mqadmin/cli/tls_choice_test.cc mqadmin/text/trace_record_test.cc
+  SRCS
+    admin/client/cluster_test.cc
+    admin/diagnose/controller_findings_test.cc
+    admin/diagnose/doctor_test.cc
+    admin/diagnose/master_switch_test.cc
+    admin/text/trace_record_test.cc
+    mqadmin/cli/tls_choice_test.cc
+    mqadmin/commands/command_table_test.cc
+    mqadmin/mqadmin_driver_test.cc
+    mqadmin/mqadmin_test.cc
+    mqadmin/print/controller_view_test.cc
   DEPS mqadmin_parts remoting common temp_directory)
 orbitmq_test(NAME load_test SRCS load/load_generator_test.cc DEPS load sim)
 

@@ -10,12 +10,12 @@
 #include "common/base/terminal_text.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/cli/contexts.h"
 #include "tools/mqadmin/cli/credentials_file.h"
 #include "tools/mqadmin/commands/help.h"
 #include "tools/mqadmin/commands/registry.h"
-#include "tools/mqadmin/query/group_view.h"
-#include "tools/mqadmin/text/java_format.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -18,14 +18,16 @@
 #include "remoting/rpc/rpc_server.h"
 #include "remoting/transport/real_env.h"
 #include "test/common/temp_directory.h"
+#include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/admin/query/message_view.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/admin/text/plural.h"
 #include "tools/mqadmin/commands/help.h"
 #include "tools/mqadmin/commands/registry.h"
-#include "tools/mqadmin/diagnose/group_diagnosis.h"
 #include "tools/mqadmin/driver.h"
-#include "tools/mqadmin/query/message_view.h"
-#include "tools/mqadmin/query/properties_view.h"
+#include "tools/mqadmin/print/message_printer.h"
+#include "tools/mqadmin/session/session.h"
 #include "tools/mqadmin/text/line_source.h"
-#include "tools/mqadmin/text/plural.h"
 
 namespace orbitmq::tools {
 namespace {

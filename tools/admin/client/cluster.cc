@@ -92,6 +92,41 @@ Result<std::vector<Endpoint>> Cluster::MastersAndSlavesOf(const std::string& clu
   return BrokersOf(cluster, false);
 }
 
+ClientOptions Cluster::SdkOptions() const {
+  std::vector<std::string> names;
+  // Omit slow NameServers: the SDK may start with any server in the list and would wait long for it.
+  for (const Endpoint& server : admin_.PreferredNameServers()) {
+    if (names.empty() || !admin_.is_slow(server)) names.push_back(server.ToString());
+  }
+  ClientOptions options;
+  options.namesrv_addr = Join(names, ";");
+  options.tls = admin_.options().tls;
+  options.credentials = admin_.options().credentials;
+  return options;
+}
+
+Status ChangeOutcomes::status() const {
+  for (const ServerOutcome& outcome : servers) {
+    if (!outcome.status.ok()) return outcome.status;
+  }
+  return {};
+}
+
+void Cluster::RecordOutcome(ServerOutcome outcome, ChangeOutcomes& outcomes) {
+  if (!outcome.status.ok() && !outcomes.status().ok()) observer_.Warn(outcome.status);
+  outcomes.servers.push_back(std::move(outcome));
+}
+
+void Cluster::FinishChanges(ChangeOutcomes& outcomes) {
+  for (const std::string& name : TakeGroupsWithoutMaster()) {
+    const Status no_master(
+        StatusCode::kUnavailable,
+        StrCat("broker ", Printable(name), " has no registered master: nothing was changed there"));
+    RecordOutcome({name, no_master}, outcomes);
+  }
+  observer_.ReportOutcomes(outcomes);
+}
+
 std::optional<Endpoint> MasterAddress(const proto::BrokerData& broker) {
   const auto master = broker.broker_addrs.find(kMasterId);
   if (master == broker.broker_addrs.end()) return std::nullopt;

@@ -1,16 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "remoting/protocol/bodies/route.h"
 #include "tools/admin/client/admin_client.h"
+#include "tools/admin/client/usage_error.h"
 
 namespace orbitmq::tools {
+
+struct ServerOutcome {
+  std::string server;  // The address, or the name of a replica group that has no master.
+  Status status;       // After a timeout, the server may still have applied the change.
+};
+
+// The result of applying one change to several servers.
+struct ChangeOutcomes {
+  std::vector<ServerOutcome> servers{};
+  // Returns the first failure, or OK.
+  Status status() const;
+};
+
+enum class ChangeMode : uint8_t { kApply, kDryRun };
 
 // Receives what an administrative operation has to say besides its result. The admin library never prints;
 // a front end such as mqadmin implements this interface and decides what to show.
@@ -20,12 +37,23 @@ class AdminObserver {
   virtual ~AdminObserver() = default;
   // Something that the user should know. The operation continues.
   virtual void Warn(std::string_view text) = 0;
+  void Warn(const Status& status) { Warn(status.text()); }
   // The result will lack the part that `what` describes.
   virtual void ReportIncomplete(const std::string& what) = 0;
   // A request failed on one server. The result will still contain the data of the other servers.
   virtual void ReportServerFailure(const Status& status) = 0;
   // One line that describes how far a long operation has come. May be called very often.
   virtual void ReportProgress(std::string_view text) = 0;
+  // Whether ReportProgress would show its text now. Hot loops check this before they format the text.
+  virtual bool ProgressDue() const { return true; }
+  // An action begins a step that should remain on record, unlike progress.
+  virtual void ReportStep(std::string_view /*text*/) {}
+  // An action has made a change, described as in Apache's mqadmin. Also called in a dry run.
+  virtual void ReportSuccess(std::string_view /*message*/) {}
+  // A dry run has skipped a request. `what` completes the sentence "would ...".
+  virtual void ReportPlannedChange(std::string_view /*what*/, const Endpoint& /*server*/) {}
+  // Cluster::ApplyToEach has finished. An action with several steps reports the outcomes of each.
+  virtual void ReportOutcomes(const ChangeOutcomes& /*outcomes*/) {}
   // Whether the user wants the operation to stop at the next point from which it can be resumed.
   virtual bool Interrupted() const = 0;
 };
@@ -35,7 +63,8 @@ class AdminObserver {
 // Threads: one at a time.
 class Cluster final {
  public:
-  Cluster(AdminClient& admin, AdminObserver& observer) : admin_(admin), observer_(observer) {}
+  Cluster(AdminClient& admin, AdminObserver& observer, ChangeMode mode = ChangeMode::kApply)
+      : admin_(admin), observer_(observer), mode_(mode) {}
 
   AdminClient& admin() { return admin_; }
   AdminObserver& observer() { return observer_; }
@@ -54,11 +83,54 @@ class Cluster final {
   // Returns and forgets the replica groups that the last of the four lookups above found without a master.
   std::vector<std::string> TakeGroupsWithoutMaster() { return std::exchange(groups_without_master_, {}); }
 
+  // Options for SDK clients that use the same servers.
+  ClientOptions SdkOptions() const;
+
+  bool dry_run() const { return mode_ == ChangeMode::kDryRun; }
+  // Calls `method` like AdminClient::Call. A dry run only reports `what` as a planned change, and returns an
+  // empty response.
+  template <class Method, class... Args>
+  Result<AdminClient::ValueOf<Method>> Change(std::string_view what, Method method, const Endpoint& to,
+                                              const Args&... args) {
+    if (!dry_run()) return admin_.Call(method, to, args...);
+    observer_.ReportPlannedChange(what, to);
+    return AdminClient::ValueOf<Method>{};
+  }
+  // Calls change(server), which returns a Status, for each server in turn, continuing after failures. A
+  // replica group that the last lookup found without a master also counts as a failure. Failures after the
+  // first are also reported as warnings.
+  template <class ChangeOne>
+  ChangeOutcomes ApplyToEach(const std::vector<Endpoint>& servers, ChangeOne change) {
+    ChangeOutcomes outcomes;
+    for (const Endpoint& server : servers) RecordOutcome({server.ToString(), change(server)}, outcomes);
+    FinishChanges(outcomes);
+    return outcomes;
+  }
+  // Like ApplyToEach, with one RPC per server. Calls done(server) or done(server, response) after each
+  // success.
+  template <class Method, class Done, class... Args>
+  ChangeOutcomes ChangeAll(std::string_view what, const std::vector<Endpoint>& servers, Done done,
+                           Method method, const Args&... args) {
+    return ApplyToEach(servers, [&](const Endpoint& server) -> Status {
+      const auto result = Change(what, method, server, args...);
+      if (!result.ok()) return result.status();
+      if constexpr (std::is_invocable_v<Done&, const Endpoint&, const AdminClient::ValueOf<Method>&>) {
+        done(server, *result);
+      } else {
+        done(server);
+      }
+      return {};
+    });
+  }
+
  private:
+  void RecordOutcome(ServerOutcome outcome, ChangeOutcomes& outcomes);
+  void FinishChanges(ChangeOutcomes& outcomes);
   Result<std::vector<Endpoint>> BrokersOf(const std::string& cluster, bool masters_only);
 
   AdminClient& admin_;
   AdminObserver& observer_;
+  const ChangeMode mode_;
   std::vector<std::string> groups_without_master_;
 };
 

@@ -3,7 +3,8 @@
 
 #include "common/base/endpoint.h"
 #include "common/base/strings.h"
-#include "tools/mqadmin/text/java_format.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -31,6 +31,14 @@ class Arguments final {
   std::string Text(std::string_view name, std::string_view fallback = {}) const;
   int64_t Number(std::string_view name, int64_t fallback) const;
   bool Bool(std::string_view name, bool fallback) const;
+  // Return nullopt if the option is not given.
+  std::optional<bool> OptionalBool(std::string_view name) const {
+    return Has(name) ? std::optional(Bool(name, false)) : std::nullopt;
+  }
+  template <class T>
+  std::optional<T> OptionalNumber(std::string_view name) const {
+    return Has(name) ? std::optional(static_cast<T>(Number(name, 0))) : std::nullopt;
+  }
   // Milliseconds since the Unix epoch.
   int64_t Time(std::string_view name, int64_t fallback) const;
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "common/message/names.h"
-#include "tools/mqadmin/query/access_tables.h"
+#include "tools/mqadmin/print/access_tables.h"
 
 namespace orbitmq::tools {
 namespace {

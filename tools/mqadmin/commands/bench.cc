@@ -8,11 +8,12 @@
 #include "common/base/strings.h"
 #include "orbitmq/producer.h"
 #include "orbitmq/push_consumer.h"
+#include "tools/admin/actions/sending.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
 #include "tools/load/load_generator.h"
-#include "tools/mqadmin/query/sending.h"
-#include "tools/mqadmin/session/progress_line.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/plural.h"
+#include "tools/mqadmin/print/send_report.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -87,7 +88,6 @@ class Bench final : private LoadGenerator::Transport {
       : session_(session),
         plan_(std::move(plan)),
         sent_(plan_.in_flight),
-        progress_(session),
         loop_(session.env().NewExecutor({"bench", ExecutorKind::kMayBlock})),
         generator_(session.env().clock(), *loop_, *this,
                    {.in_flight_max = static_cast<size_t>(plan_.in_flight),
@@ -110,7 +110,7 @@ class Bench final : private LoadGenerator::Transport {
       WaitUntil(Now() + kDrainTimeout, [this] { return received_.count() >= sent_.count(); });
     }
     for (PushConsumer& consumer : consumers_) (void)consumer.Shutdown(Millis(3000));
-    progress_.Clear();
+    session_.ClearProgress();
     return PrintResults(seconds);
   }
 
@@ -223,14 +223,14 @@ class Bench final : private LoadGenerator::Transport {
   }
 
   void ShowProgress() {
-    progress_.Update([this] {
-      const double seconds = std::max(Seconds(Now() - begin_), 0.001);
-      const auto side = [seconds](std::string_view name, int64_t count) {
-        return StrCat(" ", count, " ", name, " (", JavaFixed(static_cast<double>(count) / seconds, 0), "/s)");
-      };
-      return StrCat(JavaFixed(seconds, 0), " s", plan_.produce ? side("sent", sent_.count()) : "",
-                    plan_.consume ? side("received", received_.count()) : "");
-    });
+    if (!session_.ProgressDue()) return;
+    const double seconds = std::max(Seconds(Now() - begin_), 0.001);
+    const auto side = [seconds](std::string_view name, int64_t count) {
+      return StrCat(" ", count, " ", name, " (", JavaFixed(static_cast<double>(count) / seconds, 0), "/s)");
+    };
+    session_.ReportProgress(StrCat(JavaFixed(seconds, 0), " s",
+                                   plan_.produce ? side("sent", sent_.count()) : "",
+                                   plan_.consume ? side("received", received_.count()) : ""));
   }
 
   void Row(std::string_view name, const MessageTally::Metrics& metrics, double seconds, bool timed) {
@@ -267,7 +267,6 @@ class Bench final : private LoadGenerator::Transport {
   const BenchPlan plan_;
   MessageTally sent_;
   MessageTally received_;
-  ProgressLine progress_;
   const std::unique_ptr<Executor> loop_;
   LoadGenerator generator_;
   Message message_;
@@ -286,7 +285,7 @@ Status RunBench(Session& session) {
   auto plan = ReadPlan(session.args());
   if (!plan.ok()) return plan.status();
   // Fail early if the topic or the NameServer is unavailable.
-  const auto queues = WritableQueues(session, plan->topic);
+  const auto queues = WritableQueues(session.cluster(), plan->topic);
   if (!queues.ok()) return queues.status();
   if (plan->consume) {
     // A topic that the first send would auto-create cannot be consumed yet.

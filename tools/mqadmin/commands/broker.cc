@@ -2,9 +2,11 @@
 // Commands that inspect, configure and clean up brokers.
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "tools/mqadmin/query/properties_view.h"
+#include "tools/admin/actions/config_change.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/mqadmin/print/properties_printer.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -136,17 +138,16 @@ Status RunUpdateBrokerConfig(Session& session) {
   const auto brokers = slaves ? session.cluster().MastersAndSlavesOf(session.args().Text("clusterName"))
                               : session.Targets("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
-  std::vector<Endpoint> servers_without_key;
   const auto on_updated = [&](const Endpoint& broker, const net::ConfigReply& reply) {
     // As in Apache's mqadmin, this line only means that the broker returned no error. A broker also returns
     // no error for an unknown key.
     session.ReportSuccess(StrCat("update broker config success, ", broker.ToString()));
     session.ReportRemark(broker, reply.remark);
-    if (reply.unknown_key) servers_without_key.push_back(broker);
   };
-  const Status changed = session.ChangeAll(StrCat("set ", key, " to ", value), *brokers, on_updated,
-                                           &net::AdminStub::UpdateConfig, PropertyLine(key, value));
-  return changed.ok() ? UnknownKeyError(session, key, servers_without_key) : changed;
+  const ConfigChange change =
+      ChangeConfig(session.cluster(), &net::AdminStub::UpdateConfig, *brokers, {key, value}, on_updated);
+  const Status changed = change.outcomes.status();
+  return changed.ok() ? UnknownKeyError(session, key, change.servers_without_key) : changed;
 }
 
 // Returns the brokers selected by -b or -c, or else the masters of all clusters.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The clusterList command.
-#include <optional>
 
 #include "common/base/strings.h"
 #include "remoting/protocol/json/json.h"
+#include "tools/admin/query/broker_stats.h"
+#include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -19,62 +19,7 @@ constexpr TableFormat kTotals = {
     "brokers", "%-16s  %-32s %14s %14s %14s %14s%n", "%-16s  %-32s %14s %14s %14s %14s%n",
     "#Cluster Name|#Broker Name|#InTotalYest|#OutTotalYest|#InTotalToday|#OutTotalToday"};
 
-// One broker and its runtime statistics. `stats` is nullopt if the broker did not respond.
-struct Replica {
-  std::string cluster;
-  std::string broker;
-  BrokerId id = 0;
-  std::string address;
-  std::optional<std::map<std::string, std::string>> stats;
-
-  std::string Get(const std::string& key, std::string_view fallback = {}) const {
-    if (!stats) return std::string(fallback);
-    const auto at = stats->find(key);
-    return at == stats->end() ? std::string(fallback) : at->second;
-  }
-  int64_t Number(const std::string& key) const { return ParseInt<int64_t>(Get(key)).value_or(0); }
-  double Real(const std::string& key) const { return ParseDouble(Get(key)).value_or(0); }
-  // Parses the first of three space-separated rates.
-  double FirstTps(const std::string& key) const {
-    const std::string text = Get(key);
-    return ParseDouble(text.substr(0, text.find(' '))).value_or(0);
-  }
-};
-
-// Stores the first broker failure in `first_failure` and prints the others as warnings.
-Result<std::vector<Replica>> Replicas(Session& session, Status& first_failure) {
-  const auto view = session.cluster().View();
-  if (!view.ok()) return view.status();
-  const std::string wanted = session.args().Text("clusterName");
-  std::vector<Replica> replicas;
-  std::vector<Endpoint> addresses;
-  for (const auto& [cluster, brokers] : view->cluster_addr_table) {
-    if (!wanted.empty() && cluster != wanted) continue;
-    for (const std::string& name : brokers) {
-      const auto broker = view->broker_addr_table.find(name);
-      if (broker == view->broker_addr_table.end()) continue;
-      for (const auto& [id, address] : broker->second.broker_addrs) {
-        auto endpoint = ParseEndpoint(address);
-        if (!endpoint.ok()) continue;
-        replicas.push_back({cluster, name, id, address, std::nullopt});
-        addresses.push_back(*std::move(endpoint));
-      }
-    }
-  }
-  auto stats = session.admin().CallAll(&net::AdminStub::GetRuntimeStats, addresses);
-  for (size_t i = 0; i < replicas.size(); ++i) {
-    if (stats[i].ok()) {
-      replicas[i].stats = std::move(stats[i]->table);
-    } else if (first_failure.ok()) {
-      first_failure = stats[i].status();
-    } else {
-      session.Warn(stats[i].status());
-    }
-  }
-  return replicas;
-}
-
-std::string TimerText(const Replica& broker) {
+std::string TimerText(const BrokerStats& broker) {
   return StrCat(broker.Number("timerReadBehind"), "-", broker.Number("timerOffsetBehind"), "(",
                 JavaFixed(broker.Real("timerCongestNum") / 10000, 1), "w, ",
                 JavaFixed(broker.Real("timerEnqueueTps"), 1), ", ",
@@ -89,7 +34,7 @@ std::string TpsText(double tps) {
 
 Cell NumberOrText(const std::string& text) { return {text, ParseInt<int64_t>(text) ? text : JsonText(text)}; }
 
-void PrintLoad(Session& session, const Replica& broker) {
+void PrintLoad(Session& session, const BrokerStats& broker) {
   const double in = broker.FirstTps("putTps");
   const double out = broker.FirstTps("getTransferredTps");
   const std::string in_text = StrCat(TpsText(in), "(", broker.Get("sendThreadPoolQueueSize"), ",",
@@ -112,7 +57,7 @@ void PrintLoad(Session& session, const Replica& broker) {
               Cell::Fixed(space, 4), broker.Get("brokerActive") == "true"});
 }
 
-void PrintTotals(Session& session, const Replica& broker) {
+void PrintTotals(Session& session, const BrokerStats& broker) {
   const auto between = [&broker](std::string_view what, std::string_view from, std::string_view to) {
     return broker.Number(StrCat(what, to)) - broker.Number(StrCat(what, from));
   };
@@ -124,12 +69,19 @@ void PrintTotals(Session& session, const Replica& broker) {
 }
 
 Status ListOnce(Session& session) {
-  Status first_failure;
-  const auto replicas = Replicas(session, first_failure);
+  const auto replicas = FetchBrokerStats(session.cluster(), session.args().Text("clusterName"));
   if (!replicas.ok()) return replicas.status();
+  Status first_failure;
+  for (const BrokerStats& broker : *replicas) {
+    if (first_failure.ok()) {
+      first_failure = broker.status;
+    } else if (!broker.status.ok()) {
+      session.Warn(broker.status);
+    }
+  }
   const bool totals = session.args().Has("moreStats");
   session.out().TableHeader(totals ? kTotals : kLoad);
-  for (const Replica& broker : *replicas) {
+  for (const BrokerStats& broker : *replicas) {
     if (totals) {
       PrintTotals(session, broker);
     } else {

@@ -3,7 +3,8 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
-#include "tools/mqadmin/query/message_view.h"
+#include "tools/admin/query/message_view.h"
+#include "tools/mqadmin/print/message_printer.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {

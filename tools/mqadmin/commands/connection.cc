@@ -3,9 +3,9 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/codes.h"
-#include "tools/mqadmin/query/group_view.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/text/java_text.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_text.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -23,8 +23,8 @@ std::string NameOr(const std::optional<Enum>& value, std::string_view fallback) 
 }
 
 Status RunConsumerConnection(Session& session) {
-  const auto group =
-      ConsumersOfGroup(session, session.args().Text("consumerGroup"), session.args().Text("brokerAddr"));
+  const auto group = ConsumersOfGroup(session.cluster(), session.args().Text("consumerGroup"),
+                                      session.args().Text("brokerAddr"));
   if (!group.ok()) return group.status();
   Output& out = session.out();
   out.TableHeader(kClients);

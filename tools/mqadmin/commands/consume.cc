@@ -9,13 +9,15 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "tools/mqadmin/query/group_view.h"
-#include "tools/mqadmin/query/line_format.h"
-#include "tools/mqadmin/query/message_view.h"
-#include "tools/mqadmin/query/queue_reading.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/query/message_view.h"
+#include "tools/admin/query/queue_reading.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
+#include "tools/mqadmin/print/line_format.h"
+#include "tools/mqadmin/print/message_printer.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/plural.h"
+#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -65,7 +67,7 @@ Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
 
 // Two readers that share a group's offsets would each miss the messages that the other commits.
 Status CheckGroupOffline(Session& session, const std::string& group) {
-  const auto members = ConsumersOfGroup(session, group);
+  const auto members = ConsumersOfGroup(session.cluster(), group);
   if (!members.ok()) {
     return AdminClient::Unreachable(members.status()) ? members.status() : Status();
   }
@@ -77,7 +79,7 @@ Status CheckGroupOffline(Session& session, const std::string& group) {
 
 Status Open(Session& session, const ConsumeOptions& options, OpenQueue& queue) {
   if (options.until_end) {
-    const auto end = OffsetAt(session, queue.span, QueueEdge::kEnd);
+    const auto end = OffsetAt(session.cluster(), queue.span, QueueEdge::kEnd);
     if (!end.ok()) return end.status();
     queue.span.end = *end;
   }
@@ -94,7 +96,7 @@ Status Open(Session& session, const ConsumeOptions& options, OpenQueue& queue) {
       return {};
     }
   }
-  const auto begin = OffsetAt(session, queue.span, options.from);
+  const auto begin = OffsetAt(session.cluster(), queue.span, options.from);
   if (!begin.ok()) return begin.status();
   queue.span.begin = *begin;
   return {};
@@ -105,7 +107,7 @@ class TopicReader final {
   TopicReader(Session& session, ConsumeOptions options) : session_(session), options_(std::move(options)) {}
 
   Status Run(const std::string& topic) {
-    auto spans = ReadableQueues(session_, topic, topic);
+    auto spans = ReadableQueues(session_.cluster(), topic, topic);
     if (!spans.ok()) return spans.status();
     if (spans->empty()) {
       return {StatusCode::kNotFound,

@@ -4,26 +4,33 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "tools/admin/actions/election.h"
+#include "tools/admin/query/controller_search.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/replica_groups.h"
 #include "tools/mqadmin/commands/tables.h"
-#include "tools/mqadmin/query/controller_search.h"
-#include "tools/mqadmin/query/controller_view.h"
-#include "tools/mqadmin/query/properties_view.h"
+#include "tools/mqadmin/print/controller_view.h"
+#include "tools/mqadmin/print/properties_printer.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
 
-// OrbitMQ's controller responds only after the old master has handed over its log, which can take half of
-// this timeout.
-constexpr Duration kElectionTimeoutMin = std::chrono::seconds(5);
+ReplicaGroupFilter ChosenReplicaGroups(const Arguments& args) {
+  ReplicaGroupFilter filter;
+  if (args.Has("brokerName")) filter.broker_name = args.Text("brokerName");
+  if (args.Has("clusterName")) filter.cluster_name = args.Text("clusterName");
+  return filter;
+}
 
-Status UnknownGroup(const std::string& name) {
-  return {StatusCode::kNotFound, StrCat("the controllers have no replica group named '", Printable(name),
-                                        "'; see mqadmin getSyncStateSet")};
+Result<std::vector<Endpoint>> ChosenControllers(Session& session) {
+  const Arguments& args = session.args();
+  if (args.Has("controllerAddress")) return ParseEndpoints(args.Text("controllerAddress"));
+  return ControllerAddresses(session.cluster(), ChosenReplicaGroups(args));
 }
 
 Status RunGetControllerMetaData(Session& session) {
-  const auto addresses = ControllerAddresses(session);
+  const auto addresses = ChosenControllers(session);
   if (!addresses.ok()) return addresses.status();
   const std::vector<ControllerState> controllers = QueryControllers(session.admin(), *addresses);
   if (MostAuthoritative(controllers) == nullptr)
@@ -34,32 +41,6 @@ Status RunGetControllerMetaData(Session& session) {
   if (!session.out().for_scripts()) return {};
   for (const std::string& line : ControllerProblems(controllers, *leader)) session.Warn(line);
   return {};
-}
-
-// Returns the replica groups that the NameServers list, restricted to --clusterName if it is given.
-Result<proto::BrokerNames> ListedNames(Session& session) {
-  const auto view = session.cluster().View();
-  if (!view.ok()) return view.status();
-  const std::string cluster = session.args().Text("clusterName");
-  proto::BrokerNames names;
-  for (const auto& [name, broker] : view->broker_addr_table) {
-    if (cluster.empty() || broker.cluster == cluster) names.push_back(name);
-  }
-  if (!names.empty()) return names;
-  return Status(StatusCode::kNotFound,
-                StrCat("the NameServer lists no broker",
-                       cluster.empty() ? "" : StrCat(" in cluster '", Printable(cluster), "'"),
-                       "; specify one with -b"));
-}
-
-// An empty list selects all groups.
-Result<proto::BrokerNames> NamesToShow(Session& session, const ControllerState& leader) {
-  if (session.args().Has("brokerName")) return proto::BrokerNames{session.args().Text("brokerName")};
-  if (session.args().Has("clusterName")) return ListedNames(session);
-  if (leader.is_orbitmq()) return proto::BrokerNames();
-  if (!session.admin().name_servers().empty()) return ListedNames(session);
-  return UsageError(
-      "Apache's controller cannot list its replica groups; specify one with -b, or a NameServer with -n");
 }
 
 // Apache's output format has no field for the reasons, so they are printed as warnings.
@@ -75,21 +56,14 @@ void WarnAboutReplicas(Session& session, const proto::BrokerReplicasInfo& groups
 }
 
 Status ShowGroupsOnce(Session& session) {
-  const auto addresses = ControllerAddresses(session);
+  const auto addresses = ChosenControllers(session);
   if (!addresses.ok()) return addresses.status();
-  return WithLeader(session, *addresses, [&session](const ControllerState& leader) -> Status {
-    const auto names = NamesToShow(session, leader);
-    if (!names.ok()) return names.status();
-    const auto groups = session.admin().Call(&net::AdminStub::GetSyncStateData, leader.address, *names);
-    if (!groups.ok()) return groups.status();
-    if (groups->replicas_info_table.empty()) {
-      if (session.args().Has("brokerName")) return UnknownGroup(names->front());
-      session.Warn("the controllers have no matching replica groups");
-    }
-    PrintGroups(session.out(), *groups);
-    if (session.out().for_scripts()) WarnAboutReplicas(session, *groups);
-    return {};
-  });
+  const auto groups = FetchReplicaGroups(session.cluster(), *addresses, ChosenReplicaGroups(session.args()));
+  if (!groups.ok()) return groups.status();
+  if (groups->replicas_info_table.empty()) session.Warn("the controllers have no matching replica groups");
+  PrintGroups(session.out(), *groups);
+  if (session.out().for_scripts()) WarnAboutReplicas(session, *groups);
+  return {};
 }
 
 Status RunGetSyncStateSet(Session& session) { return session.Repeat(ShowGroupsOnce); }
@@ -130,33 +104,6 @@ Status ShowEpochsOnce(Session& session) {
 
 Status RunGetBrokerEpoch(Session& session) { return session.Repeat(ShowEpochsOnce); }
 
-// Returns the cluster name for a request to `leader`, or an empty string if it is unknown. OrbitMQ's
-// controller does not need it.
-std::string ClusterFor(Session& session, const ControllerState& leader) {
-  const std::string given = session.args().Text("clusterName");
-  if (!given.empty() || leader.is_orbitmq() || session.admin().name_servers().empty()) return given;
-  const auto view = session.cluster().View();
-  if (!view.ok()) return {};
-  const auto group = view->broker_addr_table.find(session.args().Text("brokerName"));
-  return group == view->broker_addr_table.end() ? std::string() : group->second.cluster;
-}
-
-// Fetches the leader's view of the replica group selected by --brokerName.
-Result<proto::ReplicasInfo> FetchReplicaGroup(Session& session, const std::vector<Endpoint>& addresses) {
-  const std::string name = session.args().Text("brokerName");
-  proto::BrokerReplicasInfo groups;
-  const Status status = WithLeader(session, addresses, [&](const ControllerState& leader) {
-    const auto response =
-        session.admin().Call(&net::AdminStub::GetSyncStateData, leader.address, proto::BrokerNames{name});
-    if (response.ok()) groups = *response;
-    return response.status();
-  });
-  if (!status.ok()) return status;
-  const auto group = groups.replicas_info_table.find(name);
-  if (group == groups.replicas_info_table.end()) return UnknownGroup(name);
-  return group->second;
-}
-
 void PrintElection(Session& session, const proto::ElectMasterRequestHeader& request,
                    const net::AdminStub::Election& election) {
   const proto::BrokerMemberGroup members =
@@ -185,31 +132,15 @@ Status RunElectMaster(Session& session) {
   if (!ParseInt<BrokerId>(wanted) && !ParseEndpoint(wanted).ok()) {
     return UsageError(StrCat("-b/--brokerId: '", Printable(wanted), "' is neither an id nor host:port"));
   }
-  const auto addresses = ControllerAddresses(session);
+  const auto addresses = ChosenControllers(session);
   if (!addresses.ok()) return addresses.status();
-  const auto group = FetchReplicaGroup(session, *addresses);
-  if (!group.ok()) return group.status();
-  const std::string name = session.args().Text("brokerName");
-  const auto candidate = FindReplica(*group, wanted);
-  if (!candidate.ok()) return candidate.status().Annotate(name);
-  const std::string what =
-      StrCat("elect broker ", candidate->id, " (", candidate->address, ") as the master of ", name);
-  if (MayLackMessages(*group, *candidate)) {
-    session.Warn(StrCat(candidate->address,
-                        " is not in sync: electing it loses the messages that it has not replicated"));
-  }
-  if (Status confirmed = session.Confirm(what); !confirmed.ok()) return confirmed;
-  AdminClient& admin = session.admin();
-  admin.set_timeout(std::max(admin.timeout(), kElectionTimeoutMin));
-  return WithLeader(session, *addresses, [&](const ControllerState& leader) {
-    const proto::ElectMasterRequestHeader request{.cluster_name = ClusterFor(session, leader),
-                                                  .broker_name = name,
-                                                  .broker_id = candidate->id,
-                                                  .designate_elect = true};
-    const auto election = session.Change(what, &net::AdminStub::ElectMaster, leader.address, request);
-    if (election.ok() && !session.dry_run()) PrintElection(session, request, *election);
-    return election.status();
-  });
+  const auto plan = PlanElection(session.cluster(), *addresses, ChosenReplicaGroups(session.args()), wanted);
+  if (!plan.ok()) return plan.status();
+  if (!plan->data_loss.empty()) session.Warn(plan->data_loss);
+  if (Status confirmed = session.Confirm(plan->description); !confirmed.ok()) return confirmed;
+  const auto result = ApplyElection(session.cluster(), *plan);
+  if (result.ok() && !session.dry_run()) PrintElection(session, result->request, result->election);
+  return result.status();
 }
 
 // Parses the ids and addresses in -b. An empty list is rejected, because it would select the entire group.
@@ -241,7 +172,7 @@ Result<std::string> IdsToClean(Session& session, const std::vector<Endpoint>& ad
       add(*id);
       continue;
     }
-    const auto group = FetchReplicaGroup(session, addresses);
+    const auto group = FetchReplicaGroup(session.cluster(), addresses, session.args().Text("brokerName"));
     if (!group.ok()) return group.status();
     const auto found = IdsToRemove(*group, broker);
     if (!found.ok()) return found.status().Annotate(session.args().Text("brokerName"));
@@ -264,7 +195,7 @@ Status CheckForApache(const proto::CleanControllerBrokerDataRequestHeader& reque
 Status RunCleanBrokerMetadata(Session& session) {
   const auto brokers = BrokersToClean(session.args());
   if (!brokers.ok()) return brokers.status();
-  const auto addresses = ControllerAddresses(session);
+  const auto addresses = ChosenControllers(session);
   if (!addresses.ok()) return addresses.status();
   const auto ids = IdsToClean(session, *addresses, *brokers);
   if (!ids.ok()) return ids.status();
@@ -276,8 +207,8 @@ Status RunCleanBrokerMetadata(Session& session) {
       "remove the controller metadata for ", ids->empty() ? "all brokers" : StrCat("broker ids ", *ids),
       " of ", request.broker_name, request.is_clean_living_broker ? ", including live brokers" : "");
   if (Status confirmed = session.Confirm(what); !confirmed.ok()) return confirmed;
-  const Status cleaned = WithLeader(session, *addresses, [&](const ControllerState& leader) {
-    request.cluster_name = ClusterFor(session, leader);
+  const Status cleaned = WithLeader(session.cluster(), *addresses, [&](const ControllerState& leader) {
+    request.cluster_name = ClusterFor(session.cluster(), leader, ChosenReplicaGroups(session.args()));
     if (Status safe = leader.is_orbitmq() ? Status() : CheckForApache(request); !safe.ok()) return safe;
     return Status(session.Change(what, &net::AdminStub::CleanBrokerData, leader.address, request).status());
   });
@@ -288,13 +219,13 @@ Status RunCleanBrokerMetadata(Session& session) {
 }
 
 Status RunGetControllerConfig(Session& session) {
-  const auto addresses = ControllerAddresses(session);
+  const auto addresses = ChosenControllers(session);
   if (!addresses.ok()) return addresses.status();
   return ShowConfigs(session, &net::AdminStub::GetControllerConfig, *addresses);
 }
 
 Status RunUpdateControllerConfig(Session& session) {
-  const auto addresses = ControllerAddresses(session);
+  const auto addresses = ChosenControllers(session);
   if (!addresses.ok()) return addresses.status();
   return UpdateConfigs(session, &net::AdminStub::UpdateControllerConfig, *addresses, "controller");
 }

@@ -2,8 +2,9 @@
 // Commands that export broker configuration and metadata to files.
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "tools/mqadmin/query/properties_view.h"
+#include "tools/admin/query/properties_view.h"
 #include "tools/mqadmin/session/export_file.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -7,11 +7,12 @@
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/command.h"
 #include "remoting/protocol/json/json.h"
-#include "tools/mqadmin/query/group_view.h"
-#include "tools/mqadmin/query/properties_view.h"
-#include "tools/mqadmin/query/traffic.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/traffic.h"
+#include "tools/admin/text/java_text.h"
 #include "tools/mqadmin/session/export_file.h"
-#include "tools/mqadmin/text/java_text.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -83,7 +84,7 @@ Result<MasterMetrics> FetchMasterMetrics(Session& session, const Endpoint& maste
   if (!groups.ok()) return groups.status();
   metrics.group_count = groups->size();
   for (const auto& [group, group_config] : *groups) {
-    const auto members = ConsumersOfGroup(session, group);
+    const auto members = ConsumersOfGroup(session.cluster(), group);
     if (!members.ok()) continue;  // No member is online.
     for (const proto::Connection& client : members->connection_set) {
       metrics.clients.insert(

@@ -7,11 +7,12 @@
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/json/json.h"
-#include "tools/mqadmin/query/group_view.h"
+#include "tools/admin/query/group_summary.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/java_text.h"
+#include "tools/admin/text/running_info_text.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/java_text.h"
-#include "tools/mqadmin/text/running_info_text.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -34,46 +35,19 @@ MemberQuery QueryOf(Session& session) {
   return {.broker = session.args().Text("brokerAddr"), .jstack = session.args().Has("jstack")};
 }
 
-// Maps each queue to its owner, identified by the part of the client id before '@'.
-std::map<MessageQueue, std::string> OwnersOf(Session& session, const std::string& group) {
-  std::map<MessageQueue, std::string> owners;
-  const auto members = ConsumersOfGroup(session, group);
-  if (!members.ok()) return owners;
-  const auto infos = FetchRunningInfos(session, group, *members, QueryOf(session));
-  if (!infos.ok()) return owners;
-  for (const auto& [client, info] : *infos) {
-    for (const auto& [queue, state] : info.mq_table) owners[queue] = client.substr(0, client.find('@'));
-  }
-  return owners;
-}
-
 Cell LastTime(int64_t epoch_ms) {
   return epoch_ms == 0 ? Cell("N/A", "null") : Cell(HumanSeconds(epoch_ms), StrCat(epoch_ms));
 }
 
-// Refines the "no offsets" error for a group whose members are online but have committed nothing.
-Status WithoutOffsets(Session& session, const std::string& group, const Status& why) {
-  if (why.code() != StatusCode::kNotFound || why.wire_code() >= 0) return why;
-  const auto members = ConsumersOfGroup(session, group);
-  if (!members.ok()) return why;
-  if (members->message_model == proto::MessageModel::kBroadcasting) {
-    return {StatusCode::kNotFound,
-            StrCat("Not found the consumer group consume stats: group ", group,
-                   " is broadcasting, so its members store their offsets locally; see mqadmin why ", group)};
-  }
-  return {StatusCode::kNotFound,
-          StrCat("Not found the consumer group consume stats: group ", group, " has members online (",
-                 members->connection_set.size(), "), but none has committed an offset yet")};
-}
-
 Status ShowProgress(Session& session, const std::string& group) {
   const auto shown = ConsumeStatsToShow(
-      session,
+      session.cluster(),
       {.group = group, .topic = session.args().Text("topicName"), .cluster = session.args().Text("cluster")});
-  if (!shown.ok()) return WithoutOffsets(session, group, shown.status());
+  if (!shown.ok()) return WithoutOffsets(session.cluster(), group, shown.status());
   const proto::ConsumeStats& stats = shown->stats;
   const bool owned = session.args().Bool("showClientIP", false);
-  const auto owners = owned ? OwnersOf(session, group) : std::map<MessageQueue, std::string>();
+  const auto owners =
+      owned ? OwnersOf(session.cluster(), group, QueryOf(session)) : std::map<MessageQueue, std::string>();
   const TableFormat& shape = owned ? kOwnedQueues : kQueues;
   int64_t diff_total = 0;
   int64_t in_flight_total = 0;
@@ -102,37 +76,15 @@ Status ShowProgress(Session& session, const std::string& group) {
 }
 
 void PrintGroup(Session& session, const std::string& group) {
-  const auto shown = ConsumeStatsToShow(session, {.group = group});
-  const auto members = ConsumersOfGroup(session, group);
-  const size_t count = members.ok() ? members->connection_set.size() : 0;
-  std::string version = "OFFLINE";
-  std::string type;
-  std::string model;
-  if (count > 0) {
-    const auto oldest = std::min_element(members->connection_set.begin(), members->connection_set.end(),
-                                         [](const auto& a, const auto& b) { return a.version < b.version; });
-    const bool pulls = members->consume_type == proto::ConsumeType::kConsumeActively;
-    version = proto::VersionName(oldest->version);
-    type = pulls ? "PULL" : "PUSH";
-    if (members->consume_type == proto::ConsumeType::kConsumePassively && members->message_model) {
-      model = proto::EnumName(*members->message_model);
-    }
-  }
-  // Apache's mqadmin shows a lag of 0 here, which is misleading.
-  const bool broadcasts = members.ok() && members->message_model == proto::MessageModel::kBroadcasting;
-  if (count > 0 && !broadcasts && shown.status().code() == StatusCode::kNotFound) {
-    session.ReportIncomplete(
-        StrCat("group ", group, " has not consumed any message yet; for its lag, see mqadmin why ", group));
-  }
-  session.out().Row(kGroups, {Cell::Truncated(group, 64), count, version, type, model,
-                              static_cast<int64_t>(shown.ok() ? shown->stats.consume_tps : 0.0),
-                              shown.ok() ? TotalDiff(shown->stats) : 0});
+  const GroupSummary summary = SummarizeGroup(session.cluster(), group);
+  session.out().Row(kGroups, {Cell::Truncated(group, 64), summary.members, summary.version, summary.type,
+                              summary.model, static_cast<int64_t>(summary.consume_tps), summary.lag});
 }
 
 Status RunConsumerProgress(Session& session) {
   if (session.args().Has("groupName")) return ShowProgress(session, session.args().Text("groupName"));
   session.admin().CacheUnreachableServers();
-  const auto groups = ConsumingGroups(session);
+  const auto groups = ConsumingGroups(session.cluster());
   if (!groups.ok()) return groups.status();
   session.out().TableHeader(kGroups);
   for (const std::string& group : *groups) PrintGroup(session, group);
@@ -156,7 +108,7 @@ void PrintConsistency(Session& session, const RunningInfos& infos) {
 }
 
 Status ShowMember(Session& session, const std::string& group, const std::string& client) {
-  const auto brokers = BrokersOfGroup(session, group, "", session.args().Text("brokerAddr"));
+  const auto brokers = BrokersOfGroup(session.cluster(), group, "", session.args().Text("brokerAddr"));
   if (!brokers.ok()) return brokers.status();
   Status failure(StatusCode::kNotFound, "no broker serves the group");
   const auto header = RunningInfoRequest(group, client, session.args().Has("jstack"));
@@ -176,9 +128,9 @@ Status ShowMember(Session& session, const std::string& group, const std::string&
 Status RunConsumerStatus(Session& session) {
   const std::string group = session.args().Text("consumerGroup");
   if (session.args().Has("clientId")) return ShowMember(session, group, session.args().Text("clientId"));
-  const auto members = ConsumersOfGroup(session, group, session.args().Text("brokerAddr"));
+  const auto members = ConsumersOfGroup(session.cluster(), group, session.args().Text("brokerAddr"));
   if (!members.ok()) return members.status();
-  const auto infos = FetchRunningInfos(session, group, *members, QueryOf(session));
+  const auto infos = FetchRunningInfos(session.cluster(), group, *members, QueryOf(session));
   if (!infos.ok()) return infos.status();
   const std::string directory = StrCat(session.env().clock().WallMillis());
   session.out().TableHeader(kClients);

@@ -1,137 +1,68 @@
 // SPDX-License-Identifier: Apache-2.0
 // Commands that create, update and delete consumer groups.
+#include "tools/admin/actions/group_change.h"
+
 #include <map>
 #include <utility>
 
 #include "common/base/strings.h"
-#include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "tools/mqadmin/query/config_merge.h"
+#include "tools/admin/text/java_text.h"
+#include "tools/admin/text/running_info_text.h"
+#include "tools/mqadmin/print/config_merge.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_text.h"
-#include "tools/mqadmin/text/running_info_text.h"
 
 namespace orbitmq::tools {
 namespace {
 
-// The defaults for a new group. With --java-defaults they also replace the unspecified settings of an
-// existing group.
-proto::SubscriptionGroupConfig NewGroup(const std::string& name) {
-  proto::SubscriptionGroupConfig group;
-  group.group_name = name;
-  // Apache's mqadmin overrides these two defaults of SubscriptionGroupConfig.
-  group.consume_from_min_enable = false;
-  group.consume_broadcast_enable = false;
-  return group;
-}
-
-// Returns `group` with the command-line options applied.
-Result<proto::SubscriptionGroupConfig> WithOptions(const Arguments& args,
-                                                   proto::SubscriptionGroupConfig group) {
-  group.consume_enable = args.Bool("consumeEnable", group.consume_enable);
-  group.consume_from_min_enable = args.Bool("consumeFromMinEnable", group.consume_from_min_enable);
-  group.consume_broadcast_enable = args.Bool("consumeBroadcastEnable", group.consume_broadcast_enable);
-  group.consume_message_orderly = args.Bool("consumeMessageOrderly", group.consume_message_orderly);
-  group.retry_queue_nums = static_cast<int32_t>(args.Number("retryQueueNums", group.retry_queue_nums));
-  group.retry_max_times = static_cast<int32_t>(args.Number("retryMaxTimes", group.retry_max_times));
-  group.broker_id = args.Number("brokerId", group.broker_id);
-  group.which_broker_when_consume_slowly =
-      args.Number("whichBrokerWhenConsumeSlowly", group.which_broker_when_consume_slowly);
-  group.notify_consumer_ids_changed_enable =
-      args.Bool("notifyConsumerIdsChanged", group.notify_consumer_ids_changed_enable);
+Result<GroupUpdate> ReadGroupUpdate(const Arguments& args) {
+  GroupUpdate update{.group = args.Text("groupName"), .from_defaults = args.Has("java-defaults")};
+  update.consume_enable = args.OptionalBool("consumeEnable");
+  update.consume_from_min_enable = args.OptionalBool("consumeFromMinEnable");
+  update.consume_broadcast_enable = args.OptionalBool("consumeBroadcastEnable");
+  update.consume_message_orderly = args.OptionalBool("consumeMessageOrderly");
+  update.retry_queue_nums = args.OptionalNumber<int32_t>("retryQueueNums");
+  update.retry_max_times = args.OptionalNumber<int32_t>("retryMaxTimes");
+  update.broker_id = args.OptionalNumber<int64_t>("brokerId");
+  update.which_broker_when_consume_slowly = args.OptionalNumber<int64_t>("whichBrokerWhenConsumeSlowly");
+  update.notify_consumer_ids_changed_enable = args.OptionalBool("notifyConsumerIdsChanged");
   if (args.Has("groupRetryPolicy")) {
     auto policy = proto::DecodeBody<proto::GroupRetryPolicy>(args.Text("groupRetryPolicy"));
     if (!policy.ok()) return UsageError(StrCat("option -p/--groupRetryPolicy: ", policy.status().text()));
-    group.group_retry_policy = *std::move(policy);
+    update.retry_policy = *std::move(policy);
   }
-  group.attributes.clear();  // A request carries only attribute changes.
   if (args.Has("attributes")) {
     auto attributes = ParseAttributes(args.Text("attributes"));
     if (!attributes.ok()) return attributes.status();
-    group.attributes = *std::move(attributes);
+    update.attributes = *std::move(attributes);
   }
-  return group;
-}
-
-// Returns the group's configuration on `broker`, or `fallback` if the group does not exist there or
-// --java-defaults is set. Fetches the entire table, because requesting a single group would create it.
-Result<proto::SubscriptionGroupConfig> GroupAt(Session& session, const Endpoint& broker,
-                                               const proto::SubscriptionGroupConfig& fallback) {
-  if (session.args().Has("java-defaults")) return fallback;
-  const auto groups = session.admin().Call(&net::AdminStub::GetAllGroups, broker);
-  if (!groups.ok()) return groups.status();
-  const auto found = groups->subscription_group_table.find(fallback.group_name);
-  if (found == groups->subscription_group_table.end()) return fallback;
-  proto::SubscriptionGroupConfig group = found->second;
-  group.group_name = fallback.group_name;
-  return group;
+  return update;
 }
 
 Status RunUpdateSubGroup(Session& session) {
-  const proto::SubscriptionGroupConfig defaults = NewGroup(session.args().Text("groupName"));
-  // Validate the options before contacting any server.
-  if (const auto validated = WithOptions(session.args(), defaults); !validated.ok())
-    return validated.status();
+  const auto update = ReadGroupUpdate(session.args());
+  if (!update.ok()) return update.status();
   const auto targets = session.Targets("brokerAddr", "clusterName");
   if (!targets.ok()) return targets.status();
+  const auto changed = ApplyGroupUpdate(session.cluster(), *targets, *update);
+  if (!changed.ok() || session.dry_run() || changed->empty()) return changed.status();
   // The resulting configuration can differ between brokers. Maps each distinct text form to its JSON.
   std::map<std::string, std::string> configs;
-  const Status changed = session.ApplyToEach(*targets, [&](const Endpoint& broker) -> Status {
-    const auto known = GroupAt(session, broker, defaults);
-    if (!known.ok()) return known.status();
-    const auto group = WithOptions(session.args(), *known);
-    if (!group.ok()) return group.status();
-    const std::string text = GroupText(*group);
-    const auto set = session.Change(StrCat("set group ", text), &net::AdminStub::UpdateGroup, broker, *group);
-    if (!set.ok()) return set.status();
-    session.ReportSuccess(StrCat("create subscription group to ", broker.ToString(), " success."));
-    configs.emplace(text, proto::EncodeBody(*group, proto::JsonStyle::kStandard));
-    return {};
-  });
-  if (!changed.ok() || session.dry_run() || configs.empty()) return changed;
+  for (const auto& group : *changed)
+    configs.emplace(GroupText(group), proto::EncodeBody(group, proto::JsonStyle::kStandard));
   for (const auto& [text, json] : configs) session.out().Line(text);
   session.out().JsonField("group", configs.begin()->second);
   return {};
 }
 
-// Deletes the retry and dead-letter topics of a deleted group from all brokers of the cluster and from the
-// NameServers. A missing topic is not an error.
-void DeleteTopicsOfGroup(Session& session, const std::string& group, const std::string& cluster) {
-  const auto brokers = session.cluster().MastersAndSlavesOf(cluster);
-  if (!brokers.ok()) return session.Warn(brokers.status());
-  for (const std::string& topic : {RetryTopic(group), StrCat(names::kDlqPrefix, group)}) {
-    const std::string what = StrCat("delete topic ", topic);
-    const auto quiet = [](const Endpoint&) {};
-    Status deleted = session.ChangeAll(what, *brokers, quiet, &net::AdminStub::DeleteTopic, topic);
-    if (deleted.ok()) {
-      proto::DeleteTopicFromNamesrvRequestHeader header;
-      header.topic = topic;
-      header.cluster_name = cluster;
-      deleted = session.ChangeAll(what, session.admin().name_servers(), quiet, &net::NamesrvStub::DeleteTopic,
-                                  header);
-    }
-    if (!deleted.ok()) session.Warn(deleted);
-  }
-}
-
 Status RunDeleteSubGroup(Session& session) {
-  const std::string group = session.args().Text("groupName");
-  const std::string cluster = session.args().Text("clusterName");
+  const Arguments& args = session.args();
   const auto targets = session.Targets("brokerAddr", "clusterName");
   if (!targets.ok()) return targets.status();
-  proto::DeleteSubscriptionGroupRequestHeader header;
-  header.group_name = group;
-  header.clean_offset = session.args().Bool("removeOffset", false);
-  const std::string what = StrCat("delete group ", group, header.clean_offset ? " and its offsets" : "");
-  if (Status confirmed = session.Confirm(what); !confirmed.ok()) return confirmed;
-  const bool in_cluster = !session.args().Has("brokerAddr");
-  const auto on_deleted = [&](const Endpoint& broker) {
-    session.ReportSuccess(StrCat("delete subscription group [", group, "] from broker [", broker.ToString(),
-                                 "]", in_cluster ? StrCat(" in cluster [", cluster, "]") : "", " success."));
-  };
-  const Status deleted = session.ChangeAll(what, *targets, on_deleted, &net::AdminStub::DeleteGroup, header);
-  if (deleted.ok() && in_cluster) DeleteTopicsOfGroup(session, group, cluster);
-  return deleted;
+  GroupDeletion deletion{.group = args.Text("groupName"), .with_offsets = args.Bool("removeOffset", false)};
+  if (!args.Has("brokerAddr")) deletion.cluster_name = args.Text("clusterName");
+  if (Status confirmed = session.Confirm(DescribeGroupDeletion(deletion)); !confirmed.ok()) return confirmed;
+  return ApplyGroupDeletion(session.cluster(), *targets, deletion);
 }
 
 Status RunSetConsumeMode(Session& session) {

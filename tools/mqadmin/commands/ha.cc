@@ -2,9 +2,9 @@
 // Commands that inspect and adjust replication.
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "tools/mqadmin/diagnose/master_switch.h"
+#include "tools/admin/diagnose/master_switch.h"
+#include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -2,9 +2,9 @@
 #include "tools/mqadmin/commands/help.h"
 
 #include "common/base/strings.h"
+#include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/cli/arguments.h"
 #include "tools/mqadmin/commands/registry.h"
-#include "tools/mqadmin/text/java_format.h"
 #include "tools/mqadmin/text/output.h"
 
 namespace orbitmq::tools {

@@ -5,8 +5,9 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/diagnose/limit_findings.h"
+#include "tools/admin/query/broker_stats.h"
 #include "tools/mqadmin/commands/tables.h"
-#include "tools/mqadmin/diagnose/limit_findings.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -24,16 +25,7 @@ Result<std::vector<Endpoint>> ServersToShow(Session& session) {
     if (!server.ok()) return server.status();
     return std::vector<Endpoint>{*server};
   }
-  const auto view = session.cluster().View();
-  if (!view.ok()) return view.status();
-  std::vector<Endpoint> servers;
-  for (const auto& [name, broker] : view->broker_addr_table) {
-    for (const auto& [id, address] : broker.broker_addrs) {
-      if (auto server = ParseEndpoint(address); server.ok()) servers.push_back(*std::move(server));
-    }
-  }
-  for (const Endpoint& server : session.admin().name_servers()) servers.push_back(server);
-  return servers;
+  return BrokersAndNameServers(session.cluster());
 }
 
 Cell LargestHoldersCell(const proto::LimitStatus& limit) {

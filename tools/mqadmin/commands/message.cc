@@ -3,43 +3,18 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
-#include "common/message/message_id.h"
-#include "tools/mqadmin/query/message_search.h"
-#include "tools/mqadmin/query/sending.h"
+#include "tools/admin/actions/sending.h"
+#include "tools/admin/query/message_lookup.h"
+#include "tools/admin/query/message_search.h"
+#include "tools/mqadmin/print/message_printer.h"
+#include "tools/mqadmin/print/send_report.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
 
-constexpr int32_t kUniqueKeyMax = 32;
-
 constexpr char kFoundFormat[] = "%-50s %4s %40s %-200s%n";
 constexpr TableFormat kFound = {"messages", kFoundFormat, kFoundFormat, "#Message ID|#QID|#Offset|#IndexKey"};
-
-// Finds a message by its offset id (assigned by the broker) or its unique key (assigned by the client).
-Result<ShownMessage> FindById(Session& session, const std::string& topic, const std::string& id) {
-  const auto decoded = DecodeOffsetMessageId(id);
-  // A unique key can have the same length and format as an offset id. The only way to distinguish them is to
-  // query the broker at the decoded address.
-  if (decoded.ok() && decoded->store_host.port > 0 && decoded->store_host.port <= 65535) {
-    const Endpoint broker{decoded->store_host.IpText(), static_cast<uint16_t>(decoded->store_host.port)};
-    const auto records =
-        session.admin().Call(&net::AdminStub::ViewMessage, broker,
-                             proto::ViewMessageRequestHeader{topic, decoded->log_offset.value});
-    if (records.ok()) {
-      auto messages = DecodeMessages(records->view(), "");
-      if (!messages.ok()) return messages.status();
-      if (!messages->empty() && messages->front().view.topic == topic) return std::move(messages->front());
-    }
-  }
-  auto found = FindByKey(session, {.topic = topic,
-                                   .cluster = session.args().Text("cluster"),
-                                   .key = id,
-                                   .unique = true,
-                                   .count = kUniqueKeyMax});
-  if (!found.ok()) return found.status();
-  return std::move(found->front());
-}
 
 // Has the broker deliver the message immediately to one member of the group.
 Status ConsumeDirectly(Session& session, const ShownMessage& message) {
@@ -66,13 +41,13 @@ bool WantsDirectConsumption(const Arguments& args) {
 
 // Sends the message again with the same id and properties.
 Status ResendMessage(Session& session, const ShownMessage& message) {
-  const auto queues = WritableQueues(session, std::string(message.view.topic));
+  const auto queues = WritableQueues(session.cluster(), std::string(message.view.topic));
   if (!queues.ok()) return queues.status();
   MessageToSend copy_to_send{
       .body = message.body, .properties = message.properties, .group = "ReSendMsgById"};
   copy_to_send.properties.erase(std::string(property::kCrc32));
   session.ReportSuccess(StrCat("prepare resend msg. originalMsgId=", message.Id()));
-  const auto sent = SendOnce(session, queues->front(), std::move(copy_to_send));
+  const auto sent = SendOnce(session.cluster(), queues->front(), std::move(copy_to_send));
   if (!sent.ok()) return sent.status();
   session.ReportSuccess(SendResultText(*sent, queues->front().queue));
   return {};
@@ -85,7 +60,7 @@ Status RunQueryMsgById(Session& session) {
   for (const std::string_view piece : Split(ids, ',')) {
     const std::string id(Trim(piece));
     if (id.empty()) continue;
-    const auto message = FindById(session, topic, id);
+    const auto message = FindById(session.cluster(), {topic, session.args().Text("cluster"), id});
     Status done = message.status();
     if (message.ok() && WantsDirectConsumption(session.args())) {
       done = ConsumeDirectly(session, *message);
@@ -118,7 +93,7 @@ Status RunQueryMsgByKey(Session& session) {
                           .count = static_cast<int32_t>(args.Number("maxNum", 64)),
                           .begin = args.Time("beginTimestamp", 0),
                           .end = args.Time("endTimestamp", KeyQuery().end)};
-  const auto found = FindByKey(session, query);
+  const auto found = FindByKey(session.cluster(), query);
   if (!found.ok()) return found.status();
   if (args.Has("bodyFormat")) {
     for (const ShownMessage& message : *found) {
@@ -136,13 +111,13 @@ Status RunQueryMsgByKey(Session& session) {
 }
 
 Status RunQueryMsgByUniqueKey(Session& session) {
-  auto found = FindByKey(session, {.topic = session.args().Text("topic"),
-                                   .cluster = session.args().Text("cluster"),
-                                   .key = session.args().Text("msgId"),
-                                   .unique = true,
-                                   .count = kUniqueKeyMax,
-                                   .begin = session.args().Time("startTime", 0),
-                                   .end = session.args().Time("endTime", KeyQuery().end)});
+  auto found = FindByKey(session.cluster(), {.topic = session.args().Text("topic"),
+                                             .cluster = session.args().Text("cluster"),
+                                             .key = session.args().Text("msgId"),
+                                             .unique = true,
+                                             .count = kUniqueKeyMax,
+                                             .begin = session.args().Time("startTime", 0),
+                                             .end = session.args().Time("endTime", KeyQuery().end)});
   if (!found.ok()) return found.status();
   std::sort(found->begin(), found->end(),
             [](const auto& a, const auto& b) { return a.view.store_time < b.view.store_time; });
@@ -159,32 +134,13 @@ Status RunQueryMsgByUniqueKey(Session& session) {
 }
 
 Status RunQueryMsgByOffset(Session& session) {
-  const std::string topic = session.args().Text("topic");
-  const std::string name = session.args().Text("brokerName");
-  const auto route = session.cluster().Route(session.args().Text("routeTopic", topic));
-  if (!route.ok()) return route.status();
-  for (const proto::BrokerData& broker : route->broker_datas) {
-    const auto address = SelectAddress(broker);
-    if (broker.broker_name != name || !address) continue;
-    const int64_t offset = session.args().Number("offset", 0);
-    const auto queue_id = static_cast<int32_t>(session.args().Number("queueId", 0));
-    const auto pulled =
-        PullOnce(session, *address, {.queue = {topic, name, queue_id}, .offset = offset, .count = 1});
-    if (!pulled.ok()) return pulled.status();
-    const auto messages = DecodePulled(*pulled, name);
-    if (!messages.ok()) return messages.status();
-    if (messages->empty() || pulled->status != net::PullStatus::kFound) {
-      return {StatusCode::kNotFound, StrCat("queue ", queue_id, " of ", name, " has no message at offset ",
-                                            offset, "; its offsets range from ", pulled->header.min_offset,
-                                            " up to ", pulled->header.max_offset)};
-    }
-    // Apache's broker returns the entire batch that contains the offset.
-    const auto exact = std::ranges::find(
-        *messages, offset, [](const auto& candidate) { return candidate.view.queue_offset.value; });
-    return ShowMessage(session, exact != messages->end() ? *exact : messages->front(),
-                       {.body_text = session.args().Has("bodyFormat")});
-  }
-  return {StatusCode::kNotFound, StrCat("topic ", topic, " is not on broker ", name)};
+  const Arguments& args = session.args();
+  const MessageQueue queue{args.Text("topic"), args.Text("brokerName"),
+                           static_cast<int32_t>(args.Number("queueId", 0))};
+  const auto message =
+      FindByOffset(session.cluster(), queue, args.Number("offset", 0), args.Text("routeTopic", queue.topic));
+  if (!message.ok()) return message.status();
+  return ShowMessage(session, *message, {.body_text = args.Has("bodyFormat")});
 }
 
 constexpr OptionSpec kTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};

@@ -3,16 +3,16 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
-#include "tools/mqadmin/query/message_view.h"
-#include "tools/mqadmin/query/queue_reading.h"
+#include "tools/admin/query/message_lookup.h"
+#include "tools/admin/query/message_view.h"
+#include "tools/admin/query/queue_reading.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/java_text.h"
+#include "tools/mqadmin/print/message_printer.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/java_text.h"
 
 namespace orbitmq::tools {
 namespace {
-
-constexpr int32_t kPullCount = 32;
 
 std::string_view StatusName(net::PullStatus status) {
   switch (status) {
@@ -34,38 +34,12 @@ Status SetSpan(Session& session, QueueSpan& span) {
     if (session.args().Has(option)) return session.args().Time(option, 0);
     return fallback;
   };
-  const auto begin = OffsetAt(session, span, position("beginTimestamp", QueueEdge::kFirst));
+  const auto begin = OffsetAt(session.cluster(), span, position("beginTimestamp", QueueEdge::kFirst));
   if (!begin.ok()) return begin.status();
-  const auto end = OffsetAt(session, span, position("endTimestamp", QueueEdge::kEnd));
+  const auto end = OffsetAt(session.cluster(), span, position("endTimestamp", QueueEdge::kEnd));
   if (!end.ok()) return end.status();
   span.begin = *begin;
   span.end = *end;
-  return {};
-}
-
-// Pulls all messages in the range. Calls on_messages(messages) for each pull that returns messages, and
-// on_empty(status, next_offset) for each pull that returns none. Stops when a pull does not advance.
-template <class OnMessages, class OnEmpty>
-Status Scan(Session& session, const QueueSpan& span, const std::string& expression, OnMessages on_messages,
-            OnEmpty on_empty) {
-  for (int64_t offset = span.begin; offset < span.end;) {
-    const auto count = static_cast<int32_t>(std::min<int64_t>(kPullCount, span.end - offset));
-    const auto pulled =
-        PullOnce(session, span.broker,
-                 {.queue = span.queue, .offset = offset, .count = count, .expression = expression});
-    if (!pulled.ok()) return pulled.status();
-    const int64_t next = pulled->header.next_begin_offset;
-    if (pulled->status == net::PullStatus::kFound) {
-      const auto messages = DecodePulled(*pulled, span.queue.broker_name);
-      if (!messages.ok()) return messages.status();
-      on_messages(*messages);
-    } else {
-      on_empty(pulled->status, next);
-      if (pulled->status != net::PullStatus::kNoMatchedMessage) return {};
-    }
-    if (next <= offset) return {};
-    offset = next;
-  }
   return {};
 }
 
@@ -81,15 +55,15 @@ void PrintMessages(Session& session, const std::vector<ShownMessage>& messages, 
 
 Status RunPrintMsg(Session& session) {
   const std::string topic = session.args().Text("topic");
-  auto queues = ReadableQueues(session, topic, session.args().Text("lmqParentTopic", topic));
+  auto queues = ReadableQueues(session.cluster(), topic, session.args().Text("lmqParentTopic", topic));
   if (!queues.ok()) return queues.status();
   const BodyForm form = session.args().Bool("printBody", true) ? BodyForm::kShown : BodyForm::kOmitted;
   for (QueueSpan& span : *queues) {
     if (Status set = SetSpan(session, span); !set.ok()) return set;
     const std::string name = QueueText(span.queue);
     session.out().Line(StrCat("minOffset=", span.begin, ", maxOffset=", span.end, ", ", name));
-    const Status scanned = Scan(
-        session, span, session.args().Text("subExpression", "*"),
+    const Status scanned = ScanQueue(
+        session.cluster(), span, session.args().Text("subExpression", "*"),
         [&](const auto& messages) { PrintMessages(session, messages, form); },
         [&](net::PullStatus status, int64_t next) {
           const bool more = status == net::PullStatus::kNoMatchedMessage;
@@ -107,7 +81,7 @@ Result<QueueSpan> NamedQueue(Session& session) {
   const std::string topic = session.args().Text("topic");
   const std::string broker = session.args().Text("brokerName");
   const auto queue_id = static_cast<int32_t>(session.args().Number("queueId", 0));
-  const auto queues = ReadableQueues(session, topic, topic);
+  const auto queues = ReadableQueues(session.cluster(), topic, topic);
   if (!queues.ok()) return queues.status();
   for (const QueueSpan& span : *queues) {
     if (span.queue.broker_name == broker && span.queue.queue_id == queue_id) return span;
@@ -134,8 +108,8 @@ Status RunPrintMsgByQueue(Session& session) {
   const BodyForm form = session.args().Bool("printBody", false) ? BodyForm::kShown : BodyForm::kOmitted;
   const bool print = session.args().Bool("print", false);
   std::map<std::string, int64_t> counts;
-  const Status scanned = Scan(
-      session, *span, session.args().Text("subExpression", "*"),
+  const Status scanned = ScanQueue(
+      session.cluster(), *span, session.args().Text("subExpression", "*"),
       [&](const auto& messages) {
         if (print) PrintMessages(session, messages, form);
         for (const ShownMessage& message : messages) {
@@ -169,8 +143,8 @@ Status CheckConsumeOptions(Session& session) {
 
 Status ConsumeSpan(Session& session, const QueueSpan& span) {
   const std::string name = QueueText(span.queue);
-  return Scan(
-      session, span, "*",
+  return ScanQueue(
+      session.cluster(), span, "*",
       [&](const auto& messages) {
         session.out().Line("Consume ok");
         PrintMessages(session, messages, BodyForm::kShown);
@@ -192,7 +166,7 @@ Status RunConsumeMessage(Session& session) {
     if (!single.ok()) return single.status();
     spans.push_back(*std::move(single));
   } else {
-    auto all = ReadableQueues(session, topic, topic);
+    auto all = ReadableQueues(session.cluster(), topic, topic);
     if (!all.ok()) return all.status();
     spans = *std::move(all);
   }

@@ -4,10 +4,11 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
-#include "tools/mqadmin/diagnose/group_collector.h"
-#include "tools/mqadmin/query/group_view.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/plural.h"
+#include "tools/admin/diagnose/group_collector.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -18,7 +19,7 @@ constexpr TableFormat kWatched = {"groups", kFormat, kFormat, "#Group|#State|#La
 
 // Runs one round of checks. Prints a line for each group that is lagging or unhealthy.
 Status CheckGroups(Session& session) {
-  const auto groups = ConsumingGroups(session);
+  const auto groups = ConsumingGroups(session.cluster());
   if (!groups.ok()) return groups.status();
   struct Watched {
     std::string group;
@@ -30,7 +31,7 @@ Status CheckGroups(Session& session) {
   int64_t total_lag = 0;
   size_t unhealthy = 0;
   for (const std::string& group : *groups) {
-    const auto snapshot = CollectGroupSnapshot(session, group);
+    const auto snapshot = CollectGroupSnapshot(session.cluster(), group);
     if (!snapshot.ok()) {
       // A group without offsets has no lag. After any other error, continue with the remaining groups.
       if (snapshot.status().code() != StatusCode::kNotFound) session.Warn(snapshot.status().Annotate(group));

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Commands that inspect and configure NameServers.
 #include "common/base/strings.h"
-#include "tools/mqadmin/query/properties_view.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/mqadmin/print/properties_printer.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
 
 namespace orbitmq::tools {
 namespace {

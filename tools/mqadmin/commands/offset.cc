@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Commands that change the offsets of consumer groups.
 #include "common/base/strings.h"
-#include "remoting/protocol/codes.h"
-#include "tools/mqadmin/query/group_view.h"
+#include "tools/admin/actions/offset_reset.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
+#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 namespace {
 
-constexpr int64_t kEndOfQueue = -1;  // Timestamp value that selects the end of the queue.
-constexpr int64_t kByTime = -1;      // Offset value that selects a reset by timestamp.
+constexpr int64_t kByTime = -1;  // Offset value that selects a reset by timestamp.
 
 constexpr TableFormat kOffsets = {"offsets", "%-40s  %-40s  %-40s%n", "%-40s  %-40s  %-40s%n",
                                   "#brokerName|#queueId|#offset"};
@@ -22,110 +22,16 @@ constexpr TableFormat kOldSkip = {
     "offsets", kOldFormat, kOldFormat,
     "#brokerName|#queueId|#brokerOffset|#consumerOffset|#timestampOffset|#rollbackOffset"};
 
-// The parameters of a reset.
-struct Reset {
-  std::string group;
-  std::string topic;
-  std::string cluster;  // The cluster whose route is used; may be empty.
-  std::string given{};  // The time as the user entered it.
-  int64_t timestamp = kEndOfQueue;
-  bool force = true;
-};
-
-Reset ResetFromOptions(const Arguments& args) {
+OffsetReset ResetFromOptions(const Arguments& args) {
   return {.group = args.Text("group"),
           .topic = args.Text("topic"),
           .cluster = args.Text("cluster"),
           .force = args.Bool("force", true)};
 }
 
-// The results of a reset on all brokers.
-struct ResetResult {
-  bool by_brokers = false;  // Some brokers performed the reset themselves.
-  std::map<MessageQueue, int64_t> queues{};
-  bool by_offsets = false;  // Some brokers had no members online, so mqadmin committed the offsets.
-  std::vector<std::vector<Cell>> rows{};  // The queues of those brokers.
-};
-
-// Returns the queue offset that corresponds to `timestamp`.
-Result<int64_t> OffsetAt(Session& session, const Endpoint& broker, const MessageQueue& queue,
-                         int64_t timestamp) {
-  if (timestamp == kEndOfQueue) {
-    return session.admin().Call(&net::BrokerStub::GetMaxOffset, broker, queue.topic, queue.queue_id);
-  }
-  proto::SearchOffsetRequestHeader header;
-  header.topic = queue.topic;
-  header.queue_id = queue.queue_id;
-  header.timestamp = timestamp;
-  return session.admin().Call(&net::BrokerStub::SearchOffset, broker, header);
-}
-
-proto::UpdateConsumerOffsetRequestHeader Commit(const std::string& group, const MessageQueue& queue,
-                                                int64_t offset) {
-  proto::UpdateConsumerOffsetRequestHeader header;
-  header.consumer_group = group;
-  header.topic = queue.topic;
-  header.queue_id = queue.queue_id;
-  header.commit_offset = offset;
-  return header;
-}
-
-// Resets a group that has no members online by computing and committing the offset of each queue on `broker`.
-// As in Apache's mqadmin, an offset moves forward only with `force`.
-Status ResetByOffsets(Session& session, const Reset& reset, const Endpoint& broker, ResetResult& moved) {
-  proto::GetConsumeStatsRequestHeader header;
-  header.consumer_group = reset.group;
-  header.topic = reset.topic;
-  const auto stats = session.admin().Call(&net::AdminStub::GetConsumeStats, broker, header);
-  if (!stats.ok()) return stats.status();
-  for (const auto& [queue, offset] : stats->offset_table) {
-    const auto found = OffsetAt(session, broker, queue, reset.timestamp);
-    if (!found.ok()) return found.status();
-    const bool moves = reset.force || *found <= offset.committed();
-    const int64_t target = moves ? *found : offset.committed();
-    if (moves) {
-      const auto written = session.admin().Call(&net::BrokerStub::UpdateConsumerOffset, broker,
-                                                Commit(reset.group, queue, target));
-      if (!written.ok()) return written.status();
-    }
-    moved.rows.push_back({Cell::Truncated(queue.broker_name, 32), queue.queue_id, offset.broker_offset,
-                          offset.committed(), *found, target});
-  }
-  return {};
-}
-
-bool NotOnline(const Status& status) { return status.wire_code() == proto::ResponseCode::kConsumerNotOnline; }
-
-// Requests each master to reset the offsets and notify the members. If a master has no members to notify,
-// commits the offsets directly instead.
-Status ResetAll(Session& session, const Reset& reset, ResetResult& moved) {
-  const auto route = session.cluster().Route(reset.cluster.empty() ? reset.topic : reset.cluster);
-  if (!route.ok()) return route.status();
-  proto::ResetOffsetRequestHeader header;
-  header.topic = reset.topic;
-  header.group = reset.group;
-  header.timestamp = reset.timestamp;
-  header.force = reset.force;
-  const std::string what = StrCat("reset the offsets of group ", reset.group, " in ", reset.topic);
-  const Status done =
-      session.ApplyToEach(session.cluster().MastersOfRoute(*route), [&](const Endpoint& broker) -> Status {
-        const auto reply = session.Change(what, &net::AdminStub::ResetOffset, broker, header);
-        if (reply.ok()) {
-          moved.by_brokers = !session.dry_run();
-          moved.queues.insert(reply->offset_table.begin(), reply->offset_table.end());
-          return {};
-        }
-        if (!NotOnline(reply.status())) return reply.status();
-        moved.by_offsets = true;
-        return ResetByOffsets(session, reset, broker, moved);
-      });
-  const bool nothing = moved.by_offsets && moved.rows.empty() && !moved.by_brokers;
-  return done.ok() && nothing ? NoOffsetsError({.group = reset.group, .topic = reset.topic}) : done;
-}
-
 // Prints the new offsets, including those that were reset before a broker failed. A non-empty heading is
 // printed above its table.
-void PrintResetResult(Session& session, const ResetResult& moved, const TableFormat& by_offsets,
+void PrintResetResult(Session& session, const OffsetResetResult& moved, const TableFormat& by_offsets,
                       const std::string& head = {}, const std::string& head_by_offsets = {}) {
   if (moved.by_brokers) {
     if (!head.empty()) session.ReportSuccess(head);
@@ -137,36 +43,14 @@ void PrintResetResult(Session& session, const ResetResult& moved, const TableFor
   if (!moved.by_offsets) return;
   if (!head_by_offsets.empty()) session.ReportSuccess(head_by_offsets);
   session.out().TableHeader(by_offsets);
-  for (const std::vector<Cell>& row : moved.rows) session.out().Row(by_offsets, row);
-}
-
-// Resets one queue in two steps:
-//   1. Sends a reset request. The broker validates it, notifies the members and replaces any pending reset.
-//   2. Commits the offset, for brokers that notify no members or can only reset entire topics.
-// Such brokers must not change the other queues, so the request is not forced and its timestamp is the end of
-// the queue. (Apache's mqadmin commits first and then sends timestamp 0, which causes them to rewind every
-// queue to the beginning.)
-Status SetQueueOffset(Session& session, const Reset& reset, const Endpoint& broker, const MessageQueue& queue,
-                      int64_t offset) {
-  proto::ResetOffsetRequestHeader header;
-  header.topic = queue.topic;
-  header.group = reset.group;
-  header.queue_id = queue.queue_id;
-  header.offset = offset;
-  header.timestamp = kEndOfQueue;
-  header.force = false;
-  const auto moved = session.Change(
-      StrCat("set the offset of group ", reset.group, ", queue ", queue.queue_id, " to ", offset),
-      &net::AdminStub::ResetOffset, broker, header);
-  if (!moved.ok() && !NotOnline(moved.status())) return moved.status();
-  if (session.dry_run()) return {};
-  const auto written = session.admin().Call(&net::BrokerStub::UpdateConsumerOffset, broker,
-                                            Commit(reset.group, queue, offset));
-  return written.ok() ? Status() : written.status();
+  for (const QueueReset& row : moved.rows) {
+    session.out().Row(by_offsets, {Cell::Truncated(row.queue.broker_name, 32), row.queue.queue_id,
+                                   row.broker_offset, row.committed, row.at_time, row.target});
+  }
 }
 
 // With -b and -q: resets one queue to the given offset, or to the offset for the given time.
-Status ResetOneQueue(Session& session, const Reset& reset, int32_t queue_id) {
+Status ResetOneQueue(Session& session, const OffsetReset& reset, int32_t queue_id) {
   const auto broker = session.Address("broker");
   if (!broker.ok()) return broker.status();
   session.ReportSuccess(StrCat("start reset consumer offset by specified, group[", reset.group, "], topic[",
@@ -175,17 +59,18 @@ Status ResetOneQueue(Session& session, const Reset& reset, int32_t queue_id) {
                                "]"));
   const MessageQueue queue{reset.topic, "", queue_id};
   const int64_t given = session.args().Number("offset", kByTime);
-  const auto offset =
-      given != kByTime ? Result<int64_t>(given) : OffsetAt(session, *broker, queue, reset.timestamp);
+  const auto offset = given != kByTime ? Result<int64_t>(given)
+                                       : OffsetAtTime(session.cluster(), *broker, queue, reset.timestamp);
   if (!offset.ok()) return offset.status();
-  if (Status moved = SetQueueOffset(session, reset, *broker, queue, *offset); !moved.ok()) return moved;
+  if (Status moved = SetQueueOffset(session.cluster(), reset, *broker, queue, *offset); !moved.ok())
+    return moved;
   session.ReportSuccess(StrCat("reset consumer offset to ", *offset));
   return {};
 }
 
 Status RunResetOffsetByTime(Session& session) {
   const Arguments& args = session.args();
-  Reset reset = ResetFromOptions(args);
+  OffsetReset reset = ResetFromOptions(args);
   reset.given = args.Text("timestamp");
   if (reset.given == "now") {
     reset.timestamp = session.env().clock().WallMillis();
@@ -202,8 +87,8 @@ Status RunResetOffsetByTime(Session& session) {
     return confirmed;
   }
   if (args.Has("broker") && args.Has("queue")) return ResetOneQueue(session, reset, queue_id);
-  ResetResult moved;
-  const Status done = ResetAll(session, reset, moved);
+  OffsetResetResult moved;
+  const Status done = ApplyOffsetReset(session.cluster(), reset, moved);
   const std::string rest =
       StrCat("group[", reset.group, "], topic[", reset.topic, "], force[", reset.force,
              "], timestamp(string)[", reset.given, "], timestamp(long)[", reset.timestamp, "]");
@@ -213,36 +98,24 @@ Status RunResetOffsetByTime(Session& session) {
 }
 
 Status RunSkipAccumulatedMessage(Session& session) {
-  const Reset reset = ResetFromOptions(session.args());
+  const OffsetReset reset = ResetFromOptions(session.args());
   if (Status confirmed = session.Confirm(
           StrCat("skip all unconsumed messages of topic ", reset.topic, " for group ", reset.group));
       !confirmed.ok()) {
     return confirmed;
   }
-  ResetResult moved;
-  const Status done = ResetAll(session, reset, moved);
+  OffsetResetResult moved;
+  const Status done = ApplyOffsetReset(session.cluster(), reset, moved);
   PrintResetResult(session, moved, kOldSkip);
   return done;
-}
-
-// Copies the offsets of one broker's queues to another group.
-Status CloneAt(Session& session, const Endpoint& broker, const std::string& name, const std::string& to,
-               const proto::ConsumeStats& stats) {
-  for (const auto& [queue, offset] : stats.offset_table) {
-    if (queue.broker_name != name || offset.consumer_offset < 0) continue;
-    const auto written = session.Change(
-        StrCat("set the offset of group ", to, ", queue ", queue.queue_id, " to ", offset.committed()),
-        &net::BrokerStub::UpdateConsumerOffset, broker, Commit(to, queue, offset.committed()));
-    if (!written.ok()) return written.status();
-  }
-  return {};
 }
 
 Status RunCloneGroupOffset(Session& session) {
   const std::string from = session.args().Text("srcGroup");
   const std::string to = session.args().Text("destGroup");
   const std::string topic = session.args().Text("topic");
-  const auto stats = ConsumeStatsOfGroup(session, {.group = from, .topic = topic, .committed_only = true});
+  const auto stats =
+      ConsumeStatsOfGroup(session.cluster(), {.group = from, .topic = topic, .committed_only = true});
   if (!stats.ok()) return stats.status();
   const auto route = session.cluster().Route(topic);
   if (!route.ok()) return route.status();
@@ -251,13 +124,7 @@ Status RunCloneGroupOffset(Session& session) {
       !confirmed.ok()) {
     return confirmed;
   }
-  std::map<Endpoint, std::string> names;
-  for (const proto::BrokerData& broker : route->broker_datas) {
-    if (const auto master = MasterAddress(broker)) names.emplace(*master, broker.broker_name);
-  }
-  const Status cloned = session.ApplyToEach(
-      session.cluster().MastersOfRoute(*route),
-      [&](const Endpoint& broker) { return CloneAt(session, broker, names.at(broker), to, *stats); });
+  const Status cloned = CloneOffsets(session.cluster(), *route, *stats, to).status();
   if (!cloned.ok()) return cloned;
   session.ReportSuccess(
       StrCat("clone group offset success. srcGroup[", from, "], destGroup=[", to, "], topic[", topic, "]"));

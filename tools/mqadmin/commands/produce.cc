@@ -7,13 +7,13 @@
 
 #include "common/base/strings.h"
 #include "orbitmq/producer.h"
-#include "tools/mqadmin/query/line_format.h"
-#include "tools/mqadmin/query/sending.h"
-#include "tools/mqadmin/session/progress_line.h"
+#include "tools/admin/actions/sending.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
+#include "tools/mqadmin/print/line_format.h"
+#include "tools/mqadmin/print/send_report.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
 #include "tools/mqadmin/text/line_source.h"
-#include "tools/mqadmin/text/plural.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -180,9 +180,10 @@ class RecallHandles final {
     const std::lock_guard<std::mutex> lock(mutex_);
     unprinted_.emplace_back(line, handle);
   }
-  void Print(Output& out, ProgressLine& progress) {
+  void Print(Session& session) {
+    Output& out = session.out();
     for (const auto& [line, handle] : Take()) {
-      progress.Clear();
+      session.ClearProgress();
       if (!std::exchange(begun_, true)) out.TableHeader(kHandles);
       out.Row(kHandles, {line, handle});
     }
@@ -239,17 +240,16 @@ Status RunProduce(Session& session) {
   const auto settings = ParseProduceOptions(session.args());
   if (!settings.ok()) return settings.status();
   // Fail before waiting for input if the topic or the NameServer is unavailable.
-  const auto queues = WritableQueues(session, settings->message.topic);
+  const auto queues = WritableQueues(session.cluster(), settings->message.topic);
   if (!queues.ok()) return queues.status();
   if (session.dry_run()) return PrintDryRun(session, *settings);
-  ProducerOptions options = ToolProducerOptions(session);
+  ProducerOptions options = ToolProducerOptions(session.cluster());
   options.message_bytes_max = kBodyBytesMax;
   auto producer = Producer::Start(std::move(options));
   if (!producer.ok()) return producer.status();
   MessageTally tally(kInFlightSendsMax);
-  ProgressLine progress(session);
   RecallHandles handles;
-  LineFeed feed(session, *settings, [&] { handles.Print(session.out(), progress); });
+  LineFeed feed(session, *settings, [&] { handles.Print(session); });
   const MonoTime begin = session.env().clock().Monotonic();
   const Status read = feed.Run([&](Message message, int64_t number) {
     if (!tally.BeginSend()) {
@@ -267,17 +267,18 @@ Status RunProduce(Session& session) {
                           handles.Add(number, result->recall_handle);
                           tally.Complete(result, bytes);
                         });
-    handles.Print(session.out(), progress);
-    progress.Update([&] {
+    handles.Print(session);
+    if (session.ProgressDue()) {
       const int64_t sent = tally.count();
-      return StrCat(sent, " sent, ", JavaFixed(static_cast<double>(sent) / SecondsSince(session, begin), 0),
-                    " msgs/s");
-    });
+      session.ReportProgress(StrCat(sent, " sent, ",
+                                    JavaFixed(static_cast<double>(sent) / SecondsSince(session, begin), 0),
+                                    " msgs/s"));
+    }
     return true;
   });
   tally.AwaitAll();
-  handles.Print(session.out(), progress);
-  progress.Clear();
+  handles.Print(session);
+  session.ClearProgress();
   const MessageTally::Metrics totals = tally.Read();
   PrintTotals(session, totals, feed.empty(), SecondsSince(session, begin));
   return totals.failed == 0 ? read : AsLineFailure(totals.first_failure);

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Commands that send messages.
 #include "common/base/strings.h"
-#include "tools/mqadmin/query/sending.h"
+#include "tools/admin/actions/sending.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
+#include "tools/mqadmin/print/send_report.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/plural.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -54,7 +55,7 @@ Result<QueueSpan> ChosenQueue(Session& session, const std::string& topic) {
   if (args.Has("qid") && !args.Has("broker")) {
     return UsageError("Broker name must be set if the queue is chosen!");
   }
-  const auto queues = WritableQueues(session, topic);
+  const auto queues = WritableQueues(session.cluster(), topic);
   if (!queues.ok()) return queues.status();
   if (!args.Has("broker") || !args.Has("qid")) {
     const auto millis = static_cast<size_t>(session.env().clock().WallMillis());
@@ -86,7 +87,7 @@ Status RunSendMessage(Session& session) {
   } else if (time->after != Millis(0)) {
     message.properties.emplace(property::kTimerDelayMs, StrCat(time->after.count()));
   }
-  const auto sent = SendOnce(session, *queue, std::move(message));
+  const auto sent = SendOnce(session.cluster(), *queue, std::move(message));
   if (!sent.ok()) return sent.status();
   if (session.dry_run()) return {};
   session.out().TableHeader(kSent);
@@ -104,7 +105,7 @@ Status RunSendMessage(Session& session) {
 Status RunCheckMsgSendRt(Session& session) {
   const auto body = BodyOfSize(session.args(), "size");
   if (!body.ok()) return body.status();
-  const auto queues = WritableQueues(session, session.args().Text("topic"));
+  const auto queues = WritableQueues(session.cluster(), session.args().Text("topic"));
   if (!queues.ok()) return queues.status();
   const int64_t amount = session.args().Number("amount", 100);
   if (session.dry_run()) {
@@ -116,7 +117,7 @@ Status RunCheckMsgSendRt(Session& session) {
   for (int64_t i = 0; i < amount; ++i) {
     const QueueSpan& queue = (*queues)[static_cast<size_t>(i) % queues->size()];
     const MonoTime begin = session.env().clock().Monotonic();
-    const auto sent = SendOnce(session, queue, {.body = *body});
+    const auto sent = SendOnce(session.cluster(), queue, {.body = *body});
     const int64_t ms = MillisSince(session, begin);
     if (!sent.ok()) session.Warn(sent.status());
     timing.Add(i == 0, ms, sent.ok());
@@ -131,13 +132,13 @@ Status RunCheckMsgSendRt(Session& session) {
 Status RunSendMsgStatus(Session& session) {
   const auto body = BodyOfSize(session.args(), "messageSize");
   if (!body.ok()) return body.status();
-  const auto queues = WritableQueues(session, session.args().Text("brokerName"));
+  const auto queues = WritableQueues(session.cluster(), session.args().Text("brokerName"));
   if (!queues.ok()) return queues.status();
   const int64_t count = session.args().Number("count", 50);
   for (int64_t i = 0; i < count; ++i) {
     const QueueSpan& queue = (*queues)[static_cast<size_t>(i) % queues->size()];
     const MonoTime begin = session.env().clock().Monotonic();
-    const auto sent = SendOnce(session, queue, {.body = *body, .group = "PID_SMSC"});
+    const auto sent = SendOnce(session.cluster(), queue, {.body = *body, .group = "PID_SMSC"});
     const int64_t ms = MillisSince(session, begin);
     if (!sent.ok()) return sent.status();
     session.ReportSuccess(StrCat("rt=", ms, "ms, SendResult=", SendResultText(*sent, queue.queue)));
@@ -147,7 +148,7 @@ Status RunSendMsgStatus(Session& session) {
 
 Status MeasureBroker(Session& session, const std::string& cluster, const std::string& broker,
                      const std::string& body) {
-  const auto queues = WritableQueues(session, broker);
+  const auto queues = WritableQueues(session.cluster(), broker);
   if (!queues.ok()) return queues.status();
   const int64_t amount = session.args().Number("amount", 100);
   if (session.dry_run()) {
@@ -157,7 +158,8 @@ Status MeasureBroker(Session& session, const std::string& cluster, const std::st
   Timing timing;
   for (int64_t i = 0; i < amount; ++i) {
     const MonoTime begin = session.env().clock().Monotonic();
-    const auto sent = SendOnce(session, (*queues)[static_cast<size_t>(i) % queues->size()], {.body = body});
+    const auto sent =
+        SendOnce(session.cluster(), (*queues)[static_cast<size_t>(i) % queues->size()], {.body = body});
     timing.Add(i == 0, MillisSince(session, begin), sent.ok());
   }
   if (session.args().Bool("print", false)) {

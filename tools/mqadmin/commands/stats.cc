@@ -6,7 +6,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/json/json.h"
-#include "tools/mqadmin/query/traffic.h"
+#include "tools/admin/query/traffic.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -19,7 +19,7 @@ constexpr TableFormat kTraffic = {
 constexpr std::string_view kSeparator = "======================================";
 
 Status PrintTopic(Session& session, const std::string& topic) {
-  const auto traffic = TrafficOfTopic(session, topic);
+  const auto traffic = TrafficOfTopic(session.cluster(), topic);
   if (!traffic.ok()) return traffic.status();
   const bool active_only = session.args().Has("activeTopic");
   const Traffic& in = traffic->in;

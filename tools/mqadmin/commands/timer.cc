@@ -1,16 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The timers and recallMessage commands (OrbitMQ extensions): list pending timer messages and recall one.
 #include <algorithm>
-#include <set>
 
 #include "common/base/strings.h"
-#include "common/message/names.h"
-#include "common/message/recall_handle.h"
-#include "orbitmq/producer.h"
-#include "remoting/protocol/codes.h"
-#include "tools/mqadmin/diagnose/timer_findings.h"
-#include "tools/mqadmin/query/message_search.h"
-#include "tools/mqadmin/query/sending.h"
+#include "tools/admin/actions/timer_recall.h"
+#include "tools/admin/diagnose/timer_findings.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -52,33 +46,16 @@ void PrintTopicTimers(Session& session, const Endpoint& broker) {
   }
 }
 
-// A message, and its recall, can appear in the timer topic several times.
 Status PrintTimerMessages(Session& session) {
   const std::string topic = session.args().Text("topic");
   if (topic.empty()) return UsageError("--key requires --topic");
-  KeyQuery query{
-      .topic = std::string(names::kWheelTimerTopic), .cluster = topic, .key = session.args().Text("key")};
-  const auto found = FindByKey(session, query);
-  if (!found.ok() && found.status().wire_code() != proto::ResponseCode::kNoMessage) return found.status();
+  const auto found = FindRecallableTimers(session.cluster(), topic, session.args().Text("key"));
+  if (!found.ok()) return found.status();
   session.out().TableHeader(kTimerMessages);
-  if (!found.ok()) return {};
-  std::set<std::string> shown;
-  query.unique = true;
-  for (const ShownMessage& message : *found) {
-    const std::string slot = message.Property(property::kTimerOutMs, "");
-    const int64_t due_ms = ParseInt<int64_t>(message.Property(kTimerDueProperty, ""))
-                               .value_or(std::min(ParseInt<int64_t>(slot).value_or(0), INT64_MAX - 1) + 1);
-    query.key = message.UniqueKey();
-    const std::string handle = EncodeRecallHandle({topic, message.broker_name, due_ms, query.key});
-    if (message.Property(property::kRealTopic, "") != topic || !shown.insert(handle).second) continue;
-    const auto same_id = FindByKey(session, query);
-    if (!same_id.ok()) return same_id.status();
-    const bool recalled = std::ranges::any_of(*same_id, [&slot](const ShownMessage& other) {
-      return other.properties.contains(property::kTimerDelUniqueKey) &&
-             other.Property(property::kTimerOutMs, "") == slot;
-    });
-    session.out().Row(kTimerMessages,
-                      {Cell::Time(due_ms), recalled ? Cell("yes", "true") : Cell("no", "false"), handle});
+  for (const RecallableTimer& timer : *found) {
+    session.out().Row(
+        kTimerMessages,
+        {Cell::Time(timer.due_ms), timer.recalled ? Cell("yes", "true") : Cell("no", "false"), timer.handle});
   }
   return {};
 }
@@ -110,9 +87,7 @@ Status RunRecallMessage(Session& session) {
     return {};
   }
   if (Status confirmed = session.Confirm(what); !confirmed.ok()) return confirmed;
-  auto producer = Producer::Start(ToolProducerOptions(session));
-  if (!producer.ok()) return producer.status();
-  Status recalled = producer->Recall(topic, session.args().Text("handle"));
+  Status recalled = RecallTimer(session.cluster(), topic, session.args().Text("handle"));
   if (recalled.ok()) session.ReportSuccess("recalled");
   return recalled;
 }

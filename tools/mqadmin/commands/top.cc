@@ -4,9 +4,9 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "tools/mqadmin/query/traffic.h"
+#include "tools/admin/query/traffic.h"
+#include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -35,7 +35,7 @@ Result<std::vector<BusyRow>> CollectRows(Session& session) {
   std::vector<BusyRow> rows;
   for (const std::string& topic : topics->topic_list) {
     if (IsRetryTopic(topic) || IsDlqTopic(topic)) continue;
-    const auto traffic = TrafficOfTopic(session, topic);
+    const auto traffic = TrafficOfTopic(session.cluster(), topic);
     if (AdminClient::Unreachable(traffic.status())) return traffic.status();
     if (!traffic.ok()) continue;  // The topic has since been deleted, or has no broker.
     const double in_tps = traffic->in.tps;

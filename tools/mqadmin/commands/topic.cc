@@ -7,9 +7,10 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/json/json.h"
+#include "tools/admin/query/topic_view.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/java_text.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/java_text.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -27,51 +28,13 @@ bool IsRetryOrDeadLetter(std::string_view topic) {
   return topic.starts_with(names::kRetryPrefix) || topic.starts_with(names::kDlqPrefix);
 }
 
-// The cluster of a topic and the groups that consume it.
-struct TopicUsage {
-  std::string cluster;
-  std::vector<std::string> groups;
-};
-
-std::string ClusterOf(const proto::ClusterInfo& view, const std::string& broker) {
-  for (const auto& [cluster, names] : view.cluster_addr_table) {
-    if (names.contains(broker)) return cluster;
-  }
-  return {};
-}
-
-// Collects the same data as Apache's mqadmin, but for many topics concurrently: first the routes, then the
-// groups from the first broker of each route. If a topic's route or groups are unavailable, its fields stay
-// empty.
-std::map<std::string, TopicUsage> UsageOfTopics(Session& session, const proto::ClusterInfo& view,
-                                                const std::vector<std::string>& topics) {
-  std::map<std::string, TopicUsage> usages;
-  if (topics.empty()) return usages;
-  std::vector<std::pair<Endpoint, std::string>> route_requests;
-  const Endpoint name_server = session.admin().PreferredNameServers().front();
-  for (const std::string& topic : topics) route_requests.emplace_back(name_server, topic);
-  const auto routes = session.admin().CallEach(&net::NamesrvStub::GetRoute, route_requests);
-  std::vector<std::pair<Endpoint, std::string>> group_requests;
-  for (size_t i = 0; i < topics.size(); ++i) {
-    if (!routes[i].ok() || routes[i]->broker_datas.empty()) continue;
-    const proto::BrokerData& broker = routes[i]->broker_datas.front();
-    usages[topics[i]].cluster = ClusterOf(view, broker.broker_name);
-    if (auto address = SelectAddress(broker)) group_requests.emplace_back(*std::move(address), topics[i]);
-  }
-  const auto groups = session.admin().CallEach(&net::AdminStub::GetGroupsOfTopic, group_requests);
-  for (size_t i = 0; i < group_requests.size(); ++i) {
-    if (groups[i].ok()) usages[group_requests[i].second].groups = groups[i]->group_list;
-  }
-  return usages;
-}
-
 Status ListTopicsByCluster(Session& session, const std::vector<std::string>& all) {
   const auto view = session.cluster().View();
   if (!view.ok()) return view.status();
   std::vector<std::string> topics;
   std::copy_if(all.begin(), all.end(), std::back_inserter(topics),
                [](const std::string& topic) { return !IsRetryOrDeadLetter(topic); });
-  auto usages = UsageOfTopics(session, *view, topics);
+  auto usages = UsageOfTopics(session.cluster(), *view, topics);
   session.out().TableHeader(kTopicsByCluster);
   for (const std::string& topic : topics) {
     TopicUsage& usage = usages[topic];
@@ -133,20 +96,9 @@ Status RunTopicRoute(Session& session) {
 
 Status RunTopicStatus(Session& session) {
   const std::string topic = session.args().Text("topic");
-  const auto route = session.cluster().Route(session.args().Text("cluster", topic));
-  if (!route.ok()) return route.status();
-  const std::vector<Endpoint> brokers = BrokersOfRoute(*route);
-  proto::TopicStatsTable all;
-  for (const auto& stats : session.admin().CallAll(&net::AdminStub::GetTopicStats, brokers, topic)) {
-    if (!stats.ok() && !AdminClient::Unreachable(stats.status())) return stats.status();
-    if (!stats.ok()) {
-      session.ReportServerFailure(stats.status());
-      continue;
-    }
-    all.offset_table.insert(stats->offset_table.begin(), stats->offset_table.end());
-    all.topic_put_tps += stats->topic_put_tps;
-  }
-  if (all.offset_table.empty() && !session.server_failure().ok()) return session.server_failure();
+  const auto stats = FetchTopicStats(session.cluster(), topic, session.args().Text("cluster", topic));
+  if (!stats.ok()) return stats.status();
+  const proto::TopicStatsTable& all = *stats;
   if (all.offset_table.empty() && !session.args().Has("cluster")) {
     return {StatusCode::kNotFound,
             "Not found the topic stats info: the topic does not exist on any broker in its route"};

@@ -4,9 +4,11 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "tools/mqadmin/query/message_search.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/trace_record.h"
+#include "tools/admin/query/message_lookup.h"
+#include "tools/admin/query/message_search.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/trace_record.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -17,13 +19,7 @@ constexpr TableFormat kSent = {"sent", kFormat, kFormat,
 constexpr TableFormat kConsumed = {
     "consumed", kFormat, kFormat, "#Type|#ConsumerGroup|#ClientHost|#ConsumerTime|#CostTimes=costMs|#Status"};
 
-// A trace record and the client that wrote it.
-struct Found {
-  TraceRecord record;
-  std::string client_host;
-};
-
-void PrintRow(Session& session, const TableFormat& shape, std::string_view type, const Found& found) {
+void PrintRow(Session& session, const TableFormat& shape, std::string_view type, const TraceEvent& found) {
   const TraceRecord& record = found.record;
   session.out().Row(
       shape,
@@ -32,9 +28,9 @@ void PrintRow(Session& session, const TableFormat& shape, std::string_view type,
 }
 
 // Uses the same order as Apache's mqadmin: each send under its own heading, then each consumer group.
-void PrintTrace(Session& session, const std::vector<Found>& all) {
-  std::map<std::string, std::vector<const Found*>> consumers;
-  for (const Found& found : all) {
+void PrintTrace(Session& session, const std::vector<TraceEvent>& all) {
+  std::map<std::string, std::vector<const TraceEvent*>> consumers;
+  for (const TraceEvent& found : all) {
     if (found.record.kind == TraceRecord::Kind::kSubAfter) consumers[found.record.group].push_back(&found);
     if (found.record.kind != TraceRecord::Kind::kPub) continue;
     session.out().TableHeader(kSent);
@@ -43,7 +39,7 @@ void PrintTrace(Session& session, const std::vector<Found>& all) {
   }
   for (const auto& [group, records] : consumers) {
     session.out().TableHeader(kConsumed);
-    for (const Found* found : records) PrintRow(session, kConsumed, "Sub", *found);
+    for (const TraceEvent* found : records) PrintRow(session, kConsumed, "Sub", *found);
     session.out().Line("");
   }
 }
@@ -52,24 +48,14 @@ Status RunQueryMsgTraceById(Session& session) {
   const Arguments& args = session.args();
   const std::string id = args.Text("msgId");
   const std::string topic = args.Text("traceTopic", names::kTraceTopic);
-  const auto messages = FindByKey(session, {.topic = topic,
-                                            .cluster = "",
-                                            .key = id,
-                                            .count = static_cast<int32_t>(args.Number("maxNum", 64)),
-                                            .begin = args.Time("beginTimestamp", 0),
-                                            .end = args.Time("endTimestamp", KeyQuery().end)});
-  if (!messages.ok()) return messages.status();
-  std::vector<Found> found;
-  for (const ShownMessage& message : *messages) {
-    auto records = DecodeTrace(message.body);
-    if (!records.ok()) {
-      session.Warn(records.status().Annotate(message.Id()));
-      continue;
-    }
-    for (TraceRecord& record : *records) {
-      if (record.message_id == id) found.push_back({std::move(record), message.view.born_host.IpText()});
-    }
-  }
+  const auto events = FindTrace(session.cluster(), {.topic = topic,
+                                                    .cluster = "",
+                                                    .key = id,
+                                                    .count = static_cast<int32_t>(args.Number("maxNum", 64)),
+                                                    .begin = args.Time("beginTimestamp", 0),
+                                                    .end = args.Time("endTimestamp", KeyQuery().end)});
+  if (!events.ok()) return events.status();
+  const std::vector<TraceEvent>& found = *events;
   if (found.empty() && session.server_failure().ok()) {
     return {StatusCode::kNotFound, StrCat("trace topic ", topic, " has no record of message ", id)};
   }

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Commands (OrbitMQ extensions) that list open transactions, resolve one manually, and reopen a discarded
 // one.
-#include <algorithm>
 
 #include "common/base/strings.h"
-#include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/transaction_bodies.h"
-#include "remoting/protocol/codes.h"
-#include "tools/mqadmin/query/message_view.h"
+#include "tools/admin/actions/transactions.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -19,20 +16,15 @@ constexpr TableFormat kOpen = {
     "transactions", kFormat, kFormat,
     "#Broker|#Message Id|#Topic|#Producer Group|#Age (s)|#Checks|#Last Response|#Keys"};
 
-Status ExplainUnsupported(Status status) {
-  if (status.wire_code() != proto::ResponseCode::kRequestCodeNotSupported) return status;
-  return status.Annotate("only OrbitMQ brokers can list open transactions");
-}
-
 Status RunTransactions(Session& session) {
   const auto brokers = session.TargetsOrAll("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
   const proto::OpenTransactionsRequestHeader chosen{.producer_group = session.args().Text("producerGroup")};
   session.out().TableHeader(kOpen);
   for (const Endpoint& broker : *brokers) {
-    const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, broker, chosen);
+    const auto list = ListOpenTransactions(session.cluster(), broker, chosen);
     if (!list.ok()) {
-      session.ReportServerFailure(ExplainUnsupported(list.status()));
+      session.ReportServerFailure(list.status());
       continue;
     }
     for (const proto::OpenTransactionEntry& open : list->transactions) {
@@ -52,73 +44,28 @@ Status RunEndTransaction(Session& session) {
   const auto broker = session.Address("brokerAddr");
   if (!broker.ok()) return broker.status();
   const std::string id = session.args().Text("msgId");
-  const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, *broker,
-                                         proto::OpenTransactionsRequestHeader{.msg_id = id});
-  if (!list.ok()) return ExplainUnsupported(list.status());
-  const auto open = std::ranges::find(list->transactions, id, &proto::OpenTransactionEntry::msg_id);
-  if (open == list->transactions.end()) {
-    return {
-        StatusCode::kNotFound,
-        StrCat(broker->ToString(), " has no open transaction ", Printable(id),
-               "; list them with mqadmin transactions, or reopen a discarded one with resumeTransaction")};
-  }
+  const auto open = FindOpenTransaction(session.cluster(), *broker, id);
+  if (!open.ok()) return open.status();
   const bool commit = session.args().Text("method") == "commit";
-  const std::string what =
-      StrCat(commit ? "commit" : "roll back", " message ", id, " in topic ", open->topic);
+  const TransactionType outcome = commit ? TransactionType::kCommit : TransactionType::kRollback;
+  const std::string what = DescribeTransactionEnd(*open, outcome);
   if (Status confirmed =
           session.Confirm(StrCat(what, ", regardless of the outcome in producer group ", open->group));
       !confirmed.ok()) {
     return confirmed;
   }
-  proto::EndTransactionRequestHeader header;
-  header.topic = open->topic;
-  header.producer_group = open->group;
-  header.tran_state_table_offset = open->queue_offset;
-  header.commit_log_offset = open->commit_log_offset;
-  header.commit_or_rollback =
-      static_cast<int32_t>(commit ? TransactionType::kCommit : TransactionType::kRollback);
-  header.from_transaction_check = true;
-  header.msg_id = header.transaction_id = id;
-  const auto ended = session.Change(what, &net::AdminStub::EndTransaction, *broker, header);
+  const Status ended = EndOpenTransaction(session.cluster(), *broker, *open, outcome);
   if (ended.ok()) session.ReportSuccess(StrCat(commit ? "committed " : "rolled back ", id));
-  return ended.status();
-}
-
-Result<ShownMessage> FindDiscarded(Session& session, const Endpoint& broker, const std::string& id) {
-  proto::QueryMessageRequestHeader query;
-  query.topic = names::kTransCheckMaxTimeTopic;
-  query.key = id;
-  query.max_num = 32;
-  query.end_timestamp = INT64_MAX;
-  query.unique_key_query = true;
-  const auto records = session.admin().Call(&net::AdminStub::QueryMessages, broker, query);
-  if (!records.ok() && records.status().wire_code() != proto::ResponseCode::kQueryNotFound)
-    return records.status();
-  auto messages = DecodeMessages(records.ok() ? records->view() : "", {});
-  if (!messages.ok()) return messages.status();
-  std::erase_if(*messages, [&id](const ShownMessage& message) { return message.UniqueKey() != id; });
-  if (!messages->empty()) return std::move(messages->back());
-  return Status(
-      StatusCode::kNotFound,
-      StrCat(
-          broker.ToString(), " has no discarded transaction ", Printable(id),
-          ", or its key index is disabled (messageIndexEnable); to list the MSGIDs, run mqadmin printMsg -t ",
-          query.topic));
+  return ended;
 }
 
 Status RunResumeTransaction(Session& session) {
   const auto broker = session.Address("brokerAddr");
   if (!broker.ok()) return broker.status();
   const std::string id = session.args().Text("msgId");
-  const auto message = FindDiscarded(session, *broker, id);
-  if (!message.ok()) return message.status();
-  proto::ResumeCheckHalfMessageRequestHeader header;
-  header.topic = message->Property(property::kRealTopic, "");
-  header.msg_id = message->OffsetId();
-  const auto resumed = session.Change(StrCat("reopen transaction ", id, " in topic ", header.topic),
-                                      &net::AdminStub::ResumeTransaction, *broker, header);
+  const Status resumed = ReopenTransaction(session.cluster(), *broker, id);
   if (resumed.ok()) session.ReportSuccess(StrCat("reopened ", id));
-  return resumed.status();
+  return resumed;
 }
 
 constexpr OptionSpec kTransactions[] = {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/base/limits.h"
-#include "tools/mqadmin/query/access_tables.h"
+#include "tools/mqadmin/print/access_tables.h"
 
 namespace orbitmq::tools {
 namespace {

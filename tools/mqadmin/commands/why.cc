@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The why command (an OrbitMQ extension): diagnoses a consumer group and summarizes its state on one screen.
 #include <algorithm>
-#include <set>
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "tools/mqadmin/diagnose/group_collector.h"
-#include "tools/mqadmin/diagnose/timer_findings.h"
+#include "tools/admin/diagnose/group_report.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/plural.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -84,55 +82,6 @@ void PrintQueues(Session& session, GroupSnapshot& snapshot) {
   }
 }
 
-// Messages in the group's topics that are not visible to consumers yet.
-struct InvisibleMessages {
-  int64_t uncommitted = 0;
-  int64_t timers_pending = 0;
-  std::vector<Finding> timer_findings{};  // From the brokers that hold the timer messages.
-};
-
-// Apache's brokers do not support this request, so a failure is ignored.
-int64_t UncommittedAt(Session& session, const Endpoint& master, const std::set<std::string>& topics) {
-  const auto list = session.admin().Call(&net::AdminStub::GetOpenTransactions, master,
-                                         proto::OpenTransactionsRequestHeader{});
-  if (!list.ok()) return 0;
-  int64_t uncommitted = 0;
-  for (const auto& [topic, count] : list->count_by_topic) uncommitted += topics.contains(topic) ? count : 0;
-  return uncommitted;
-}
-
-// Brokers without timer support reject this request, so a failure is ignored.
-void AddTimers(Session& session, const Endpoint& master, const std::set<std::string>& topics,
-               InvisibleMessages& invisible) {
-  const auto metrics = session.admin().Call(&net::AdminStub::GetTimerMetrics, master);
-  if (!metrics.ok()) return;
-  bool concerned = false;
-  for (const auto& [topic, metric] : metrics->timing_count) {
-    if (!topics.contains(topic)) continue;
-    concerned = true;
-    invisible.timers_pending += std::clamp<int64_t>(metric.count, 0, INT64_MAX - invisible.timers_pending);
-  }
-  if (!concerned) return;
-  const auto runtime = session.admin().Call(&net::AdminStub::GetRuntimeStats, master);
-  if (!runtime.ok()) return;
-  for (const Finding& finding : ExamineTimers(ParseTimerStats(runtime->table), master.ToString())) {
-    invisible.timer_findings.push_back(finding);
-  }
-}
-
-InvisibleMessages FindInvisible(Session& session, const GroupSnapshot& snapshot) {
-  std::set<std::string> topics;
-  for (const QueueProgress& queue : snapshot.queues) topics.insert(queue.queue.topic);
-  const auto masters = session.cluster().AllMasters();
-  if (!masters.ok()) return {};
-  InvisibleMessages invisible;
-  for (const Endpoint& master : *masters) {
-    invisible.uncommitted += UncommittedAt(session, master, topics);
-    AddTimers(session, master, topics, invisible);
-  }
-  return invisible;
-}
-
 void PrintInvisible(Output& out, const InvisibleMessages& invisible) {
   if (invisible.uncommitted != 0) {
     out.Field(
@@ -159,17 +108,9 @@ Status RunWhy(Session& session) {
   if (words.size() != 1 || words[0].empty()) {
     return UsageError("specify exactly one consumer group, as an argument or with -g");
   }
-  session.admin().CacheUnreachableServers();
-  auto snapshot = CollectGroupSnapshot(session, words[0]);
-  if (!snapshot.ok()) return snapshot.status();
-  AddRetries(session, words[0], *snapshot);
-  const InvisibleMessages invisible = FindInvisible(session, *snapshot);
-  const auto worst = std::ranges::max_element(invisible.timer_findings, {}, &Finding::severity);
-  if (worst != invisible.timer_findings.end()) {
-    snapshot->timer_problem = StrCat(worst->where, ": ", worst->what);
-    snapshot->timer_remedy = worst->remedy;
-  }
-  const GroupDiagnosis diagnosis = DiagnoseGroup(*snapshot);
+  auto report = ExplainGroup(session.cluster(), words[0]);
+  if (!report.ok()) return report.status();
+  const GroupDiagnosis& diagnosis = report->diagnosis;
   Output& out = session.out();
   out.Field("group", words[0], StrCat("group ", words[0]));
   out.JsonField("state", JsonText(GroupStateName(diagnosis.state)));
@@ -177,9 +118,9 @@ Status RunWhy(Session& session) {
   out.JsonField("remedy", JsonText(diagnosis.remedy));
   if (!diagnosis.remedy.empty()) out.Line(StrCat("remedy: ", diagnosis.remedy));
   out.Line("");
-  PrintMetrics(session, *snapshot);
-  PrintInvisible(out, invisible);
-  PrintQueues(session, *snapshot);
+  PrintMetrics(session, report->snapshot);
+  PrintInvisible(out, report->invisible);
+  PrintQueues(session, report->snapshot);
   return {};
 }
 

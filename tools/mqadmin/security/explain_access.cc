@@ -4,9 +4,10 @@
 #include <map>
 #include <utility>
 
-#include "tools/mqadmin/query/access_tables.h"
-#include "tools/mqadmin/query/properties_view.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/security/access_explanation.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {

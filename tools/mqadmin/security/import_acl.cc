@@ -2,9 +2,11 @@
 // The importAcl command (an OrbitMQ extension): creates users and ACLs from Apache's plain_acl.yml.
 #include <algorithm>
 
-#include "tools/mqadmin/query/access_tables.h"
+#include "tools/admin/query/access_queries.h"
+#include "tools/admin/text/plural.h"
+#include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/security/plain_acl.h"
-#include "tools/mqadmin/text/plural.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {

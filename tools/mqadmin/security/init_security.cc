@@ -6,11 +6,12 @@
 
 #include "common/base/limits.h"
 #include "remoting/access/cluster_key.h"
+#include "tools/admin/query/properties_view.h"
 #include "tools/mqadmin/cli/contexts.h"
 #include "tools/mqadmin/cli/credentials_file.h"
-#include "tools/mqadmin/query/access_tables.h"
-#include "tools/mqadmin/query/properties_view.h"
+#include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/security/certificates.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -9,7 +9,7 @@
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
 #include "remoting/protocol/codes.h"
-#include "tools/mqadmin/text/plural.h"
+#include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -30,7 +30,10 @@ bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminClient& admin
 }
 
 Session::Session(Dependencies deps, AdminClient& admin)
-    : deps_(std::move(deps)), admin_(admin), cluster_(admin, *this) {}
+    : deps_(std::move(deps)),
+      admin_(admin),
+      cluster_(admin, *this, args().Has("dry-run") ? ChangeMode::kDryRun : ChangeMode::kApply),
+      next_progress_(env().clock().Monotonic() + kProgressInterval) {}
 
 bool Session::Wait(Duration span) {
   if (WaitUnlessInterrupted(process(), admin_, span)) return true;
@@ -39,11 +42,13 @@ bool Session::Wait(Duration span) {
   return false;
 }
 
+bool Session::ProgressDue() const {
+  return process().errors_are_terminal && !dry_run() && deps_.env.clock().Monotonic() >= next_progress_;
+}
+
 void Session::ReportProgress(std::string_view text) {
-  if (!process().errors_are_terminal || dry_run()) return;
-  const MonoTime now = env().clock().Monotonic();
-  if (now < next_progress_) return;
-  next_progress_ = now + kProgressInterval;
+  if (!ProgressDue()) return;
+  next_progress_ = env().clock().Monotonic() + kProgressInterval;
   // Leave the last column free: a line as wide as the terminal would wrap.
   const size_t columns = process().columns();
   const std::string line = TerminalSafe(text);
@@ -84,7 +89,7 @@ void Session::BeginRound() {
   admin_.ClearUnreachable();
 }
 
-void Session::PrintPlannedChange(std::string_view what, const Endpoint& to) {
+void Session::ReportPlannedChange(std::string_view what, const Endpoint& to) {
   out().Message(StrCat("would ", what, " at ", to.ToString()));
 }
 
@@ -101,31 +106,22 @@ void Session::ReportRemark(const Endpoint& server, std::string_view remark) {
                StrCat("{\"server\":", JsonText(server.ToString()), ",\"remark\":", JsonText(remark), "}"));
 }
 
-void Session::RecordOutcome(const Endpoint& server, const Status& status, Changes& changes) {
-  (status.ok() ? changes.changed_servers : changes.failed_servers).push_back(server.ToString());
-  if (status.ok()) return;
-  if (!changes.first_failure.ok()) Warn(status);
-  if (changes.first_failure.ok()) changes.first_failure = status;
+void Session::ReportOutcomes(const ChangeOutcomes& outcomes) {
+  if (outcomes.status().ok() || dry_run()) return;
+  std::vector<std::string> changed;
+  std::vector<std::string> failed;
+  for (const auto& [server, status] : outcomes.servers) (status.ok() ? changed : failed).push_back(server);
+  for (const std::string& server : changed) out().Append("changed", JsonText(server));
+  for (const std::string& server : failed) out().Append("notChanged", JsonText(server));
+  // A server that timed out may still have applied the change.
+  if (!changed.empty()) {
+    Warn(StrCat("applied on ", Join(changed, ", "), "; failed or unconfirmed on ", Join(failed, ", ")));
+  }
 }
 
-Status Session::Outcome(Changes& changes) {
-  for (const std::string& name : cluster_.TakeGroupsWithoutMaster()) {
-    const Status no_master(
-        StatusCode::kUnavailable,
-        StrCat("broker ", Printable(name), " has no registered master: nothing was changed there"));
-    if (!changes.first_failure.ok()) Warn(no_master);
-    if (changes.first_failure.ok()) changes.first_failure = no_master;
-    changes.failed_servers.push_back(name);
-  }
-  if (changes.failed_servers.empty() || dry_run()) return changes.first_failure;
-  for (const std::string& server : changes.changed_servers) out().Append("changed", JsonText(server));
-  for (const std::string& server : changes.failed_servers) out().Append("notChanged", JsonText(server));
-  // A server that timed out may still have applied the change.
-  if (!changes.changed_servers.empty()) {
-    Warn(StrCat("applied on ", Join(changes.changed_servers, ", "), "; failed or unconfirmed on ",
-                Join(changes.failed_servers, ", ")));
-  }
-  return changes.first_failure;
+void Session::ReportStep(std::string_view text) {
+  ClearProgress();
+  errors() << TerminalSafe(text) << "\n" << std::flush;
 }
 
 void Session::ReportSuccess(std::string_view message) {
@@ -173,19 +169,6 @@ Status Session::Repeat(Status (*once)(Session& session)) {
   return status;
 }
 
-ClientOptions Session::SdkOptions() const {
-  std::vector<std::string> names;
-  // Omit slow NameServers: the SDK may start with any server in the list and would wait long for it.
-  for (const Endpoint& server : admin_.PreferredNameServers()) {
-    if (names.empty() || !admin_.is_slow(server)) names.push_back(server.ToString());
-  }
-  ClientOptions options;
-  options.namesrv_addr = Join(names, ";");
-  options.tls = admin_.options().tls;
-  options.credentials = admin_.options().credentials;
-  return options;
-}
-
 Result<std::vector<Endpoint>> Session::Targets(std::string_view broker, std::string_view cluster) {
   if (args().Has(broker)) {
     auto address = Address(broker);
@@ -198,11 +181,6 @@ Result<std::vector<Endpoint>> Session::Targets(std::string_view broker, std::str
 
 Result<std::vector<Endpoint>> Session::TargetsOrAll(std::string_view broker, std::string_view cluster) {
   return args().Has(broker) || args().Has(cluster) ? Targets(broker, cluster) : cluster_.AllMasters();
-}
-
-Status UsageError(std::string_view text) { return {StatusCode::kInvalidArgument, text}; }
-bool IsUsageError(const Status& status) {
-  return status.code() == StatusCode::kInvalidArgument && status.wire_code() < 0;
 }
 
 }  // namespace orbitmq::tools

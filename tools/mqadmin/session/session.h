@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "remoting/protocol/bodies/route.h"
@@ -78,7 +78,7 @@ class Session final : public AdminObserver {
   bool Wait(Duration span);
   // Prints a line on standard error. The command continues.
   void Warn(std::string_view text) override;
-  void Warn(const Status& status) { Warn(status.text()); }
+  using AdminObserver::Warn;
 
   // Reports that the output is incomplete: as a warning, printed once, and in JSON as an element of
   // "incomplete".
@@ -87,8 +87,9 @@ class Session final : public AdminObserver {
   // printed. If the command otherwise succeeds, it exits with the first such failure.
   void ReportServerFailure(const Status& status) override;
   // Shows a status line on standard error that is updated in place, if standard error is a terminal. Call
-  // ClearProgress before printing results.
+  // ClearProgress before printing results. Shows nothing in the first 200 ms of the command.
   void ReportProgress(std::string_view text) override;
+  bool ProgressDue() const override;
   void ClearProgress();
   const Status& server_failure() const { return server_failure_; }
   // Reports that the command has worked and that its result is "no", which has its own exit code.
@@ -97,48 +98,34 @@ class Session final : public AdminObserver {
   // Starts the next round of a repeated command by clearing the failures of the previous one.
   void BeginRound();
 
-  bool dry_run() const { return deps_.arguments.Has("dry-run"); }
+  bool dry_run() const { return cluster_.dry_run(); }
   // Calls `method` like AdminClient::Call. With --dry-run it only prints `what`, which completes the sentence
   // "would ...".
   template <class Method, class... Args>
   Result<AdminClient::ValueOf<Method>> Change(std::string_view what, Method method, const Endpoint& to,
                                               const Args&... args) {
-    if (dry_run()) {
-      PrintPlannedChange(what, to);
-      return AdminClient::ValueOf<Method>{};
-    }
-    return admin_.Call(method, to, args...);
+    return cluster_.Change(what, method, to, args...);
   }
-  // Calls change(server), which returns a Status, for each server in turn, continuing after failures. Reports
-  // which servers were and were not changed, and returns the first failure. A replica group without a master
-  // in the requested cluster or route also counts as a failure.
+  // Like the methods of Cluster, but return only the first failure.
   template <class ChangeOne>
   Status ApplyToEach(const std::vector<Endpoint>& servers, ChangeOne change) {
-    Changes changes;
-    for (const Endpoint& server : servers) RecordOutcome(server, change(server), changes);
-    return Outcome(changes);
+    return cluster_.ApplyToEach(servers, std::move(change)).status();
   }
-  // Like ApplyToEach, with one RPC per server. Calls done(server) or done(server, response) after each
-  // success.
   template <class Method, class Done, class... Args>
   Status ChangeAll(std::string_view what, const std::vector<Endpoint>& servers, Done done, Method method,
                    const Args&... args) {
-    return ApplyToEach(servers, [&](const Endpoint& server) -> Status {
-      const auto result = Change(what, method, server, args...);
-      if (!result.ok()) return result.status();
-      if constexpr (std::is_invocable_v<Done&, const Endpoint&, const AdminClient::ValueOf<Method>&>) {
-        done(server, *result);
-      } else {
-        done(server);
-      }
-      return {};
-    });
+    return cluster_.ChangeAll(what, servers, std::move(done), method, args...).status();
   }
+  void ReportPlannedChange(std::string_view what, const Endpoint& to) override;
+  // Reports which servers were and were not changed, if any failed.
+  void ReportOutcomes(const ChangeOutcomes& outcomes) override;
+  // Prints a line on standard error.
+  void ReportStep(std::string_view text) override;
   // Reports a server's remark about a change, for example that it does not know the key: as a warning, and as
   // an element of "remarks" in JSON. Does nothing if the remark is empty.
   void ReportRemark(const Endpoint& server, std::string_view remark);
   // Prints a success message, except with --dry-run.
-  void ReportSuccess(std::string_view message);
+  void ReportSuccess(std::string_view message) override;
   // Writes a file, creating its directory. With --dry-run, only prints the plan.
   Status WriteFile(const std::string& path, std::string_view content);
   // Like WriteFile, for a file that only the current user may read, in a directory that other users can write
@@ -154,7 +141,7 @@ class Session final : public AdminObserver {
 
   // ---- Server lookup
   // Options for SDK clients that use the same servers.
-  ClientOptions SdkOptions() const;
+  ClientOptions SdkOptions() const { return cluster_.SdkOptions(); }
   Result<Endpoint> Address(std::string_view option) const { return ParseEndpoint(args().Text(option)); }
   // Returns the address given by the option `broker`, or else all masters of the cluster given by the option
   // `cluster`.
@@ -163,15 +150,6 @@ class Session final : public AdminObserver {
   Result<std::vector<Endpoint>> TargetsOrAll(std::string_view broker, std::string_view cluster);
 
  private:
-  // The results of ApplyToEach.
-  struct Changes {
-    Status first_failure{};
-    std::vector<std::string> changed_servers{};
-    std::vector<std::string> failed_servers{};
-  };
-  void RecordOutcome(const Endpoint& server, const Status& status, Changes& changes);
-  Status Outcome(Changes& changes);
-  void PrintPlannedChange(std::string_view what, const Endpoint& to);
   void PrintPlannedWrite(std::string_view path, std::string_view content);
 
   Dependencies deps_;
@@ -181,11 +159,7 @@ class Session final : public AdminObserver {
   Status server_failure_{};
   bool negative_result_ = false;
   bool progress_shown_ = false;
-  MonoTime next_progress_{};
+  MonoTime next_progress_;
 };
-
-// A usage error that only the command itself can detect. mqadmin then exits with code 2.
-Status UsageError(std::string_view text);
-bool IsUsageError(const Status& status);
 
 }  // namespace orbitmq::tools

@@ -9,8 +9,8 @@
 #include "common/base/terminal_text.h"
 #include "common/base/utf8.h"
 #include "remoting/protocol/json/json.h"
-#include "tools/mqadmin/text/java_format.h"
-#include "tools/mqadmin/text/java_text.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/java_text.h"
 
 namespace orbitmq::tools {
 namespace {

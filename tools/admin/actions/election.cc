@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/actions/election.h"
+
+#include <algorithm>
+
+#include "common/base/strings.h"
+#include "tools/admin/query/replica_groups.h"
+
+namespace orbitmq::tools {
+namespace {
+
+// OrbitMQ's controller responds only after the old master has handed over its log, which can take half of
+// this timeout.
+constexpr Duration kElectionTimeoutMin = std::chrono::seconds(5);
+
+}  // namespace
+
+Result<ElectionPlan> PlanElection(Cluster& cluster, const std::vector<Endpoint>& controllers,
+                                  const ReplicaGroupFilter& group, const std::string& wanted) {
+  const std::string name = group.broker_name.value_or("");
+  const auto replicas = FetchReplicaGroup(cluster, controllers, name);
+  if (!replicas.ok()) return replicas.status();
+  const auto candidate = FindReplica(*replicas, wanted);
+  if (!candidate.ok()) return candidate.status().Annotate(name);
+  ElectionPlan plan{
+      controllers, group, candidate->id,
+      StrCat("elect broker ", candidate->id, " (", candidate->address, ") as the master of ", name)};
+  if (MayLackMessages(*replicas, *candidate)) {
+    plan.data_loss = StrCat(candidate->address,
+                            " is not in sync: electing it loses the messages that it has not replicated");
+  }
+  return plan;
+}
+
+Result<ElectionResult> ApplyElection(Cluster& cluster, const ElectionPlan& plan) {
+  AdminClient& admin = cluster.admin();
+  const Duration before = admin.timeout();
+  admin.set_timeout(std::max(before, kElectionTimeoutMin));
+  ElectionResult result;
+  const Status status = WithLeader(cluster, plan.controllers, [&](const ControllerState& leader) {
+    result.request = {.cluster_name = ClusterFor(cluster, leader, plan.group),
+                      .broker_name = plan.group.broker_name.value_or(""),
+                      .broker_id = plan.candidate,
+                      .designate_elect = true};
+    const auto election =
+        cluster.Change(plan.description, &net::AdminStub::ElectMaster, leader.address, result.request);
+    if (election.ok()) result.election = *election;
+    return election.status();
+  });
+  admin.set_timeout(before);
+  if (!status.ok()) return status;
+  return result;
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// Has the controllers hand a replica group over to a chosen replica.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/admin/client/cluster.h"
+#include "tools/admin/query/controller_search.h"
+
+namespace orbitmq::tools {
+
+struct ElectionPlan {
+  std::vector<Endpoint> controllers;
+  ReplicaGroupFilter group;
+  BrokerId candidate = 0;
+  std::string description;  // Completes the sentence "This will ...".
+  std::string data_loss{};  // Empty if the candidate is in sync.
+};
+
+struct ElectionResult {
+  proto::ElectMasterRequestHeader request{};
+  net::AdminStub::Election election{};
+};
+
+// Changes nothing. `group` must have a `broker_name`. `wanted` is a broker id or host:port.
+Result<ElectionPlan> PlanElection(Cluster& cluster, const std::vector<Endpoint>& controllers,
+                                  const ReplicaGroupFilter& group, const std::string& wanted);
+
+Result<ElectionResult> ApplyElection(Cluster& cluster, const ElectionPlan& plan);
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/actions/sending.h"
+
+#include <algorithm>
+
+#include "common/base/strings.h"
+#include "common/message/message_id.h"
+#include "remoting/protocol/codes.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr char kDefaultTopic[] = "TBW102";
+constexpr int32_t kDefaultTopicQueues = 4;
+
+std::string NewUniqueKey(Cluster& cluster) {
+  const ProcessIdentity& identity = cluster.env().identity();
+  UniqueIdGenerator ids({.ip = identity.ip, .pid = identity.pid},
+                        cluster.env().NewRandom("mqadmin-unique-key"), cluster.env().clock());
+  return ids.Next();
+}
+
+}  // namespace
+
+ProducerOptions ToolProducerOptions(Cluster& cluster) {
+  ProducerOptions options;
+  options.client = cluster.SdkOptions();
+  options.group = "CLI_PRODUCER";
+  options.send_timeout = std::chrono::duration_cast<Millis>(cluster.admin().timeout());
+  return options;
+}
+
+Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::string& topic) {
+  auto route = cluster.Route(topic);
+  if (!route.ok() && route.status().wire_code() == proto::ResponseCode::kTopicNotExist) {
+    const Status unknown = route.status();
+    route = cluster.Route(kDefaultTopic);
+    if (!route.ok()) return unknown;
+    for (proto::QueueData& data : route->queue_datas) {
+      data.write_queue_nums = std::min(data.write_queue_nums, kDefaultTopicQueues);
+    }
+  }
+  if (!route.ok()) return route.status();
+  auto queues = QueuesOfRoute(*route, topic, proto::kPermWrite);
+  if (queues.empty()) {
+    return Status(StatusCode::kNotFound, StrCat("no master accepts messages for topic ", topic,
+                                                "; see mqadmin topicRoute -t ", topic));
+  }
+  return queues;
+}
+
+Result<SentMessage> SendOnce(Cluster& cluster, const QueueSpan& to, MessageToSend message) {
+  std::string& key = message.properties[std::string(property::kUniqueKey)];
+  if (key.empty()) key = NewUniqueKey(cluster);
+  message.properties[std::string(property::kWaitStoreMsgOk)] = "true";
+  proto::SendMessageRequestHeader header;
+  header.producer_group = message.group;
+  header.topic = to.queue.topic;
+  header.default_topic = kDefaultTopic;
+  header.default_topic_queue_nums = kDefaultTopicQueues;
+  header.queue_id = to.queue.queue_id;
+  header.born_timestamp = cluster.env().clock().WallMillis();
+  header.properties = PropertiesFromMap(message.properties);
+  const BytesChain body = {Bytes(message.body)};
+  auto reply = cluster.Change(StrCat("send ", message.body.size(), " bytes to ", to.queue.topic, " queue ",
+                                     to.queue.queue_id, " of ", to.queue.broker_name),
+                              &net::BrokerStub::Send, to.broker, header, net::SendKind::kSingle, body);
+  if (!reply.ok()) return reply.status();
+  return SentMessage{key, *std::move(reply)};
+}
+
+std::string_view SendStatusName(int32_t code) {
+  switch (code) {
+    case proto::ResponseCode::kFlushDiskTimeout:
+      return "FLUSH_DISK_TIMEOUT";
+    case proto::ResponseCode::kFlushSlaveTimeout:
+      return "FLUSH_SLAVE_TIMEOUT";
+    case proto::ResponseCode::kSlaveNotAvailable:
+      return "SLAVE_NOT_AVAILABLE";
+    default:
+      return "SEND_OK";
+  }
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/actions/timer_recall.h"
+
+#include <algorithm>
+#include <set>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "common/message/recall_handle.h"
+#include "remoting/protocol/codes.h"
+#include "tools/admin/actions/sending.h"
+#include "tools/admin/diagnose/timer_findings.h"
+#include "tools/admin/query/message_search.h"
+
+namespace orbitmq::tools {
+
+Result<std::vector<RecallableTimer>> FindRecallableTimers(Cluster& cluster, const std::string& topic,
+                                                          const std::string& key) {
+  KeyQuery query{.topic = std::string(names::kWheelTimerTopic), .cluster = topic, .key = key};
+  const auto found = FindByKey(cluster, query);
+  if (!found.ok() && found.status().wire_code() != proto::ResponseCode::kNoMessage) return found.status();
+  std::vector<RecallableTimer> timers;
+  if (!found.ok()) return timers;
+  std::set<std::string> shown;
+  query.unique = true;
+  for (const ShownMessage& message : *found) {
+    const std::string slot = message.Property(property::kTimerOutMs, "");
+    const int64_t due_ms = ParseInt<int64_t>(message.Property(kTimerDueProperty, ""))
+                               .value_or(std::min(ParseInt<int64_t>(slot).value_or(0), INT64_MAX - 1) + 1);
+    query.key = message.UniqueKey();
+    const std::string handle = EncodeRecallHandle({topic, message.broker_name, due_ms, query.key});
+    if (message.Property(property::kRealTopic, "") != topic || !shown.insert(handle).second) continue;
+    const auto same_id = FindByKey(cluster, query);
+    if (!same_id.ok()) return same_id.status();
+    const bool recalled = std::ranges::any_of(*same_id, [&slot](const ShownMessage& other) {
+      return other.properties.contains(property::kTimerDelUniqueKey) &&
+             other.Property(property::kTimerOutMs, "") == slot;
+    });
+    timers.push_back({due_ms, recalled, handle});
+  }
+  return timers;
+}
+
+Status RecallTimer(Cluster& cluster, const std::string& topic, const std::string& handle) {
+  if (cluster.dry_run()) return {};
+  auto producer = Producer::Start(ToolProducerOptions(cluster));
+  if (!producer.ok()) return producer.status();
+  return producer->Recall(topic, handle);
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds timer messages by key and cancels their delivery.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tools/admin/client/cluster.h"
+
+namespace orbitmq::tools {
+
+struct RecallableTimer {
+  int64_t due_ms = 0;  // Epoch milliseconds.
+  bool recalled = false;
+  std::string handle;
+};
+
+// Lists each message once, although it and its recall can appear in the timer topic several times.
+Result<std::vector<RecallableTimer>> FindRecallableTimers(Cluster& cluster, const std::string& topic,
+                                                          const std::string& key);
+
+// A dry run does nothing.
+Status RecallTimer(Cluster& cluster, const std::string& topic, const std::string& handle);
+
+}  // namespace orbitmq::tools

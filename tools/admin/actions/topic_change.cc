@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/actions/topic_change.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "remoting/protocol/codes.h"
+#include "tools/admin/actions/order_conf.h"
+#include "tools/admin/query/topic_view.h"
+#include "tools/admin/text/java_text.h"
+
+namespace orbitmq::tools {
+namespace {
+
+// Apache's clients send this name as the template from which a new topic inherits its settings.
+constexpr char kTemplateTopic[] = "TBW102";
+
+Result<proto::CreateTopicRequestHeader> CreateTopicHeader(const proto::TopicConfig& topic) {
+  if (topic.read_queue_nums < 0 || topic.write_queue_nums < 0) {
+    return UsageError("the number of queues must not be negative");
+  }
+  proto::CreateTopicRequestHeader header;
+  header.topic = topic.topic_name;
+  header.default_topic = kTemplateTopic;
+  header.read_queue_nums = topic.read_queue_nums;
+  header.write_queue_nums = topic.write_queue_nums;
+  header.perm = topic.perm;
+  header.topic_filter_type = proto::EnumName(topic.topic_filter_type);
+  header.topic_sys_flag = topic.topic_sys_flag;
+  header.order = topic.order;
+  for (const auto& [key, value] : topic.attributes) {
+    StrAppend(header.attributes, header.attributes.empty() ? "" : ",", key, value.empty() ? "" : "=", value);
+  }
+  return header;
+}
+
+// Reports removed queues that remain readable until all groups have drained them.
+Status ReportDrainingQueues(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                            const std::string& topic) {
+  if (cluster.dry_run()) return {};
+  for (const Endpoint& broker : brokers) {
+    const auto config = cluster.admin().Call(&net::AdminStub::GetTopic, broker, topic);
+    if (!config.ok()) return config.status();
+    if (!config->kept_queue_nums) continue;
+    const auto unread = UnreadIn(cluster, {broker}, topic, *config->kept_queue_nums);
+    if (!unread.ok()) return unread.status();
+    cluster.observer().ReportSuccess(StrCat(
+        "queues ", *config->kept_queue_nums, " to ", config->read_queue_nums - 1, " at ", broker.ToString(),
+        " no longer accept messages and remain until they are drained or expire: ", UnreadText(*unread),
+        "."));
+  }
+  return {};
+}
+
+// The defaults for a new topic.
+proto::TopicConfig NewTopic(const std::string& name) {
+  proto::TopicConfig topic;
+  topic.topic_name = name;
+  topic.read_queue_nums = topic.write_queue_nums = 8;
+  return topic;
+}
+
+proto::TopicConfig WithTopicUpdate(const TopicUpdate& update, proto::TopicConfig topic) {
+  topic.read_queue_nums = update.read_queues.value_or(topic.read_queue_nums);
+  topic.write_queue_nums = update.write_queues.value_or(topic.write_queue_nums);
+  topic.perm = update.perm.value_or(topic.perm);
+  topic.order = update.order.value_or(topic.order);
+  const auto flag = [&topic](std::optional<bool> value, int32_t bit) {
+    if (value) topic.topic_sys_flag = (topic.topic_sys_flag & ~bit) | (*value ? bit : 0);
+  };
+  flag(update.unit, 1);
+  flag(update.has_unit_sub, 2);
+  topic.attributes = update.attributes;  // A request carries only attribute changes.
+  return topic;
+}
+
+// Stores an ordered topic's queue count per broker on the NameServers.
+Status SetOrderOf(Cluster& cluster, const TopicUpdate& update, const ChangedTopics& changed) {
+  const std::string& topic = update.topic;
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  if (update.cluster_name) {
+    const auto brokers = view->cluster_addr_table.find(*update.cluster_name);
+    if (brokers == view->cluster_addr_table.end()) {
+      return {StatusCode::kNotFound,
+              StrCat("cannot store the topic's orderConf: the NameServer no longer lists cluster ",
+                     Printable(*update.cluster_name))};
+    }
+    std::string conf;
+    for (const std::string& name : brokers->second) {
+      const auto broker = view->broker_addr_table.find(name);
+      const auto master =
+          broker == view->broker_addr_table.end() ? std::nullopt : MasterAddress(broker->second);
+      const auto at = master ? changed.find(*master) : changed.end();
+      if (at == changed.end()) continue;
+      StrAppend(conf, conf.empty() ? "" : ";", name, ":", at->second.write_queue_nums);
+    }
+    const Status put = PutOrderConf(cluster, topic, conf);
+    if (put.ok())
+      cluster.observer().ReportSuccess(StrCat("set cluster orderConf. isOrder=true, orderConf=[", conf, "]"));
+    return put;
+  }
+  for (const auto& [name, broker] : view->broker_addr_table) {
+    for (const auto& [id, address] : broker.broker_addrs) {
+      if (address != update.broker_address) continue;
+      const int32_t queues = changed.begin()->second.write_queue_nums;
+      const Status put = MergeOrderConf(cluster, topic, name, queues);
+      if (put.ok()) {
+        cluster.observer().ReportSuccess(
+            StrCat("set broker orderConf. isOrder=true, orderConf=[", name, ":", queues, "]"));
+      }
+      return put;
+    }
+  }
+  return {StatusCode::kNotFound,
+          StrCat("cannot store the topic's orderConf: the NameServer lists no broker at ",
+                 update.broker_address)};
+}
+
+}  // namespace
+
+std::string UnreadText(const std::map<std::string, int64_t>& unread) {
+  std::string text;
+  for (const auto& [group, count] : unread) {
+    StrAppend(text, text.empty() ? "" : ", ", "group ", Printable(group), " has ", count, " unread");
+  }
+  return text.empty() ? "no group has unread messages" : text;
+}
+
+Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, proto::TopicConfig fallback) {
+  auto topics = cluster.admin().Call(&net::AdminStub::GetAllTopics, broker);
+  if (!topics.ok()) return topics.status();
+  const auto found = topics->topic_config_table.find(fallback.topic_name);
+  if (found == topics->topic_config_table.end()) return fallback;
+  proto::TopicConfig topic = std::move(found->second);
+  topic.topic_name = std::move(fallback.topic_name);
+  return topic;
+}
+
+Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic) {
+  const auto header = CreateTopicHeader(topic);
+  if (!header.ok()) return header.status();
+  return cluster
+      .Change(StrCat("set topic ", TopicConfigText(topic)), &net::AdminStub::UpdateTopic, broker, *header)
+      .status();
+}
+
+Status CheckTopicUpdate(const TopicUpdate& update) {
+  return CreateTopicHeader(WithTopicUpdate(update, NewTopic(update.topic))).status();
+}
+
+Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                       const TopicUpdate& update) {
+  const proto::TopicConfig defaults = NewTopic(update.topic);
+  ChangedTopics changed;
+  Status done =
+      cluster
+          .ApplyToEach(
+              brokers,
+              [&](const Endpoint& broker) -> Status {
+                const auto known = update.from_defaults ? Result<proto::TopicConfig>(defaults)
+                                                        : TopicAt(cluster, broker, defaults);
+                if (!known.ok()) return known.status();
+                const proto::TopicConfig topic = WithTopicUpdate(update, *known);
+                if (Status set = SetTopicAt(cluster, broker, topic); !set.ok()) return set;
+                cluster.observer().ReportSuccess(StrCat("create topic to ", broker.ToString(), " success."));
+                changed[broker] = topic;
+                return {};
+              })
+          .status();
+  if (!done.ok()) return done;
+  const bool ordered =
+      std::any_of(changed.begin(), changed.end(), [](const auto& entry) { return entry.second.order; });
+  if (ordered && (update.order.has_value() || update.write_queues.has_value())) {
+    done = SetOrderOf(cluster, update, changed);
+  }
+  if (done.ok()) done = ReportDrainingQueues(cluster, brokers, defaults.topic_name);
+  if (!done.ok()) return done;
+  return changed;
+}
+
+Status ApplyTopicDeletion(Cluster& cluster, const std::vector<Endpoint>& masters,
+                          const TopicInCluster& target) {
+  const std::string& topic = target.topic;
+  const std::string what = StrCat("delete topic ", topic);
+  const auto quiet = [](const Endpoint&) {};
+  Status deleted = cluster.ChangeAll(what, masters, quiet, &net::AdminStub::DeleteTopic, topic).status();
+  if (!deleted.ok()) return deleted;
+  cluster.observer().ReportSuccess(
+      StrCat("delete topic [", topic, "] from cluster [", target.cluster_name, "] success."));
+  proto::DeleteTopicFromNamesrvRequestHeader header;
+  header.topic = topic;
+  header.cluster_name = target.cluster_name;
+  deleted =
+      cluster.ChangeAll(what, cluster.admin().name_servers(), quiet, &net::NamesrvStub::DeleteTopic, header)
+          .status();
+  if (deleted.ok())
+    cluster.observer().ReportSuccess(StrCat("delete topic [", topic, "] from NameServer success."));
+  return deleted;
+}
+
+Status ApplyTopicPurge(Cluster& cluster, const std::vector<Endpoint>& brokers, const std::string& topic) {
+  const auto on_purged = [&](const Endpoint& broker) {
+    cluster.observer().ReportSuccess(StrCat("purge topic [", topic, "] at ", broker.ToString(), " success."));
+  };
+  const Status purged =
+      cluster.ChangeAll(StrCat("purge topic ", topic), brokers, on_purged, &net::AdminStub::PurgeTopic, topic)
+          .status();
+  if (purged.wire_code() != proto::ResponseCode::kRequestCodeNotSupported) return purged;
+  return purged.Annotate(
+      "only OrbitMQ brokers support purging; on Apache brokers, skip the messages with resetOffsetByTime -s "
+      "now");
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+// Creates, updates, purges and deletes topics.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/admin/client/cluster.h"
+
+namespace orbitmq::tools {
+
+// The settings to change. The others keep their current values, which can differ between brokers.
+struct TopicUpdate {
+  std::string topic;
+  bool from_defaults = false;  // Resets the other settings to the defaults instead, like Apache's mqadmin.
+  // Selects the part of an ordered topic's orderConf to replace: that of a cluster, or else of one broker.
+  std::optional<std::string> cluster_name{};
+  std::string broker_address{};
+  std::optional<int32_t> read_queues{};
+  std::optional<int32_t> write_queues{};
+  std::optional<int32_t> perm{};
+  std::optional<bool> order{};
+  std::optional<bool> unit{};
+  std::optional<bool> has_unit_sub{};
+  std::map<std::string, std::string> attributes{};  // Changes, as returned by ParseAttributes.
+};
+
+struct TopicInCluster {
+  std::string topic;
+  std::string cluster_name;
+};
+
+// The new configuration on each master.
+using ChangedTopics = std::map<Endpoint, proto::TopicConfig>;
+
+// Describes the result of UnreadIn.
+std::string UnreadText(const std::map<std::string, int64_t>& unread);
+
+// Returns the topic's configuration on `broker`, or `fallback` if the topic does not exist there.
+Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, proto::TopicConfig fallback);
+
+// Creates the topic on `broker`, or replaces its configuration.
+Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic);
+
+// Returns a usage error for invalid settings. Does no I/O.
+Status CheckTopicUpdate(const TopicUpdate& update);
+
+// Creates or updates the topic on `brokers`, and the orderConf of an ordered topic on the NameServers.
+Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                       const TopicUpdate& update);
+
+// Deletes the topic from `masters` and, if that succeeds everywhere, from the NameServers.
+Status ApplyTopicDeletion(Cluster& cluster, const std::vector<Endpoint>& masters,
+                          const TopicInCluster& target);
+
+// Deletes all messages of the topic on `brokers`. UnreadIn tells what the groups would lose.
+Status ApplyTopicPurge(Cluster& cluster, const std::vector<Endpoint>& brokers, const std::string& topic);
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/diagnose/cluster_collector.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/strings.h"
+#include "tools/admin/diagnose/replica_findings.h"
+#include "tools/admin/query/access_queries.h"
+#include "tools/admin/query/controller_search.h"
+#include "tools/admin/query/properties_view.h"
+
+namespace orbitmq::tools {
+namespace {
+
+NameServerSnapshot ProbeNameServer(Cluster& cluster, const Endpoint& server, proto::ClusterInfo& view,
+                                   std::map<std::string, std::string>& lost) {
+  NameServerSnapshot snapshot{.address = server.ToString()};
+  auto info = cluster.admin().Call(&net::NamesrvStub::GetClusterInfo, server);
+  snapshot.probe_status = info.ok() ? Status() : info.status();
+  if (!info.ok()) return snapshot;
+  for (const auto& [name, broker] : info->broker_addr_table) {
+    for (const auto& [id, address] : broker.broker_addrs) snapshot.brokers[{name, id}] = address;
+    proto::BrokerData& known = view.broker_addr_table.emplace(name, broker).first->second;
+    known.broker_addrs.insert(broker.broker_addrs.begin(), broker.broker_addrs.end());
+  }
+  if (info->lost_broker_table) {
+    for (const auto& [name, broker] : *info->lost_broker_table) {
+      if (!broker.broker_addrs.empty()) lost.emplace(name, broker.broker_addrs.begin()->second);
+    }
+  }
+  snapshot.write_wiped = info->write_wiped_brokers.value_or(std::set<std::string>());
+  const auto config = cluster.admin().Call(&net::NamesrvStub::GetConfig, server);
+  if (config.ok()) snapshot.config = ParseProperties(*config);
+  return snapshot;
+}
+
+// The first request doubles as a probe. An unresponsive broker gets no further requests, because each would
+// wait for the full timeout. A broker may not support the other requests, so their failures are ignored.
+void ProbeBrokers(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
+  std::vector<Endpoint> servers;
+  std::vector<BrokerSnapshot*> queried;
+  for (BrokerSnapshot& broker : brokers) {
+    auto server = ParseEndpoint(broker.address);
+    if (!server.ok()) {
+      broker.probe_status = server.status();
+      continue;
+    }
+    servers.push_back(*std::move(server));
+    queried.push_back(&broker);
+  }
+  AdminClient& admin = cluster.admin();
+  const auto runtime = admin.CallAllTimed(&net::AdminStub::GetRuntimeStats, servers);
+  std::vector<Endpoint> alive;
+  std::vector<BrokerSnapshot*> responsive;
+  for (size_t i = 0; i < queried.size(); ++i) {
+    BrokerSnapshot& snapshot = *queried[i];
+    if (!runtime[i].response.ok()) {
+      snapshot.probe_status = runtime[i].response.status();
+      continue;
+    }
+    snapshot.runtime = runtime[i].response->table;
+    if (const auto clock = BrokerClock(snapshot.runtime)) {
+      snapshot.clock_ahead_ms = MinClockSkewMs(*clock, runtime[i].sent_ms, runtime[i].received_ms);
+    }
+    alive.push_back(servers[i]);
+    responsive.push_back(&snapshot);
+  }
+  const auto configs = admin.CallAll(&net::AdminStub::GetConfig, alive);
+  const auto topics = admin.CallAll(&net::AdminStub::GetAllTopics, alive);
+  const auto replication = admin.CallAll(&net::AdminStub::GetHaStatus, alive);
+  for (size_t i = 0; i < alive.size(); ++i) {
+    if (configs[i].ok()) responsive[i]->config = ParseProperties(*configs[i]);
+    if (topics[i].ok()) responsive[i]->topics = topics[i]->topic_config_table;
+    if (replication[i].ok()) responsive[i]->replication = *replication[i];
+  }
+}
+
+QuorumSnapshot ProbeQuorum(Cluster& cluster, std::vector<ControllerState> controllers,
+                           const proto::BrokerNames& listed) {
+  QuorumSnapshot quorum{.controllers = std::move(controllers)};
+  const ControllerState* leader = LeaderOf(quorum.controllers);
+  if (leader == nullptr) return quorum;
+  // OrbitMQ's controller also reports groups that no NameServer lists because all their brokers are down or
+  // waiting for an election.
+  const auto groups = cluster.admin().Call(&net::AdminStub::GetSyncStateData, leader->address,
+                                           leader->is_orbitmq() ? proto::BrokerNames() : listed);
+  quorum.groups_status = groups.status();
+  if (groups.status().code() == StatusCode::kPermissionDenied)
+    cluster.observer().ReportIncomplete(
+        "the elections are not checked, because only a super user can query the controllers");
+  if (groups.ok()) quorum.groups = groups->replicas_info_table;
+  return quorum;
+}
+
+// Queries each controller quorum once, even if brokers are configured with different members of it.
+std::vector<QuorumSnapshot> ProbeQuorums(Cluster& cluster, const std::vector<BrokerSnapshot>& brokers) {
+  proto::BrokerNames listed;
+  for (const BrokerSnapshot& broker : brokers) {
+    if (listed.empty() || listed.back() != broker.name) listed.push_back(broker.name);
+  }
+  std::vector<QuorumSnapshot> quorums;
+  std::set<Endpoint> queried;
+  const auto was_queried = [&queried](const Endpoint& address) { return queried.contains(address); };
+  for (const BrokerSnapshot& broker : brokers) {
+    const auto text = broker.config.find("controllerAddr");
+    if (!InControllerMode(broker.config) || text == broker.config.end()) continue;
+    const auto addresses = ParseEndpoints(text->second);
+    if (!addresses.ok() || std::ranges::any_of(*addresses, was_queried)) continue;
+    std::vector<ControllerState> controllers = QueryControllers(cluster.admin(), *addresses);
+    const bool known = std::ranges::any_of(controllers, was_queried, &ControllerState::address);
+    queried.insert(addresses->begin(), addresses->end());
+    for (const ControllerState& controller : controllers) queried.insert(controller.address);
+    if (!known) quorums.push_back(ProbeQuorum(cluster, std::move(controllers), listed));
+  }
+  return quorums;
+}
+
+// Queries the servers that have responded so far. Apache's do not support the request.
+void ProbeLimits(Cluster& cluster, ClusterSnapshot& snapshot) {
+  std::vector<Endpoint> servers;
+  std::vector<std::string> locations;
+  const auto add = [&](const std::string& address, std::string location) {
+    const auto server = ParseEndpoint(address);
+    if (!server.ok() || cluster.admin().unreachable(*server)) return;
+    servers.push_back(*server);
+    locations.push_back(std::move(location));
+  };
+  for (const NameServerSnapshot& server : snapshot.name_servers) {
+    if (server.probe_status.ok()) add(server.address, server.address);
+  }
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.probe_status.ok()) add(broker.address, LocationOf(broker));
+  }
+  for (const QuorumSnapshot& quorum : snapshot.quorums) {
+    for (const ControllerState& controller : quorum.controllers) {
+      if (controller.is_orbitmq()) add(controller.address.ToString(), controller.address.ToString());
+    }
+  }
+  auto lists = cluster.admin().CallAll(&net::AdminStub::GetLimits, servers);
+  for (size_t i = 0; i < lists.size(); ++i) {
+    if (lists[i].ok()) snapshot.limits[locations[i]] = *std::move(lists[i]);
+  }
+}
+
+// Failures are ignored, because only super users can list users, and only on brokers that have any.
+void ProbeAccess(Cluster& cluster, ClusterSnapshot& snapshot) {
+  std::map<std::string, std::vector<BrokerSnapshot*>> masters_of_cluster;
+  for (BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.id == 0 && broker.probe_status.ok()) masters_of_cluster[broker.cluster].push_back(&broker);
+  }
+  for (const auto& [name, masters] : masters_of_cluster) {
+    if (masters.size() < 2) continue;
+    for (BrokerSnapshot* master : masters) {
+      auto users = FetchAccessTable(cluster.admin(), *ParseEndpoint(master->address));
+      if (users.ok()) master->users = *std::move(users);
+    }
+  }
+  for (const QuorumSnapshot& quorum : snapshot.quorums) {
+    for (const ControllerState& controller : quorum.controllers) {
+      if (!controller.is_orbitmq()) continue;
+      const auto config = cluster.admin().Call(&net::AdminStub::GetControllerConfig, controller.address);
+      if (config.ok()) snapshot.controller_configs[controller.address.ToString()] = ParseProperties(*config);
+    }
+  }
+}
+
+Status FetchRoutes(Cluster& cluster, const Endpoint& server, std::vector<RouteSnapshot>& routes) {
+  const auto topics = cluster.admin().Call(&net::NamesrvStub::GetAllTopics, server);
+  if (!topics.ok()) return topics.status();
+  std::vector<std::pair<Endpoint, std::string>> requests;
+  for (const std::string& topic : topics->topic_list) requests.emplace_back(server, topic);
+  const auto responses = cluster.admin().CallEach(&net::NamesrvStub::GetRoute, requests);
+  for (size_t i = 0; i < responses.size(); ++i) {
+    if (!responses[i].ok()) continue;  // A topic without a broker has no route.
+    RouteSnapshot snapshot{.topic = requests[i].second};
+    for (const proto::QueueData& data : responses[i]->queue_datas)
+      snapshot.broker_names.insert(data.broker_name);
+    routes.push_back(std::move(snapshot));
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
+  ClusterSnapshot snapshot;
+  proto::ClusterInfo view;
+  const Endpoint* queried = nullptr;
+  for (const Endpoint& server : cluster.admin().name_servers()) {
+    snapshot.name_servers.push_back(ProbeNameServer(cluster, server, view, snapshot.lost));
+    if (queried == nullptr && snapshot.name_servers.back().probe_status.ok()) queried = &server;
+  }
+  if (queried == nullptr) return snapshot.name_servers.front().probe_status;
+  for (const auto& [name, broker] : view.broker_addr_table) {
+    for (const auto& [id, address] : broker.broker_addrs) {
+      snapshot.brokers.push_back({.cluster = broker.cluster, .name = name, .id = id, .address = address});
+    }
+  }
+  ProbeBrokers(cluster, snapshot.brokers);
+  snapshot.quorums = ProbeQuorums(cluster, snapshot.brokers);
+  ProbeLimits(cluster, snapshot);
+  ProbeAccess(cluster, snapshot);
+  const Status routes = FetchRoutes(cluster, *queried, snapshot.routes);
+  if (routes.code() == StatusCode::kPermissionDenied) {
+    cluster.observer().ReportIncomplete(
+        "the routes are not checked, because only a super user can list the topics");
+  } else if (!routes.ok()) {
+    return routes;
+  }
+  return snapshot;
+}
+
+}  // namespace orbitmq::tools

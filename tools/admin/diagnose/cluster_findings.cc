@@ -1,0 +1,365 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/diagnose/cluster_findings.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "common/base/reason.h"
+#include "common/base/strings.h"
+#include "tools/admin/diagnose/access_findings.h"
+#include "tools/admin/diagnose/controller_findings.h"
+#include "tools/admin/diagnose/limit_findings.h"
+#include "tools/admin/diagnose/master_switch.h"
+#include "tools/admin/diagnose/replica_findings.h"
+#include "tools/admin/diagnose/timer_findings.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr int64_t kClockMillisMax = 5000;
+constexpr double kDiskWarning = 0.85;  // Above this, Apache and OrbitMQ brokers delete segments early.
+constexpr double kDiskError = 0.90;    // Above this, they reject messages.
+
+using Findings = std::vector<Finding>;
+using Table = std::map<std::string, std::string>;
+
+void Error(Findings& findings, std::string where, std::string what, std::string remedy) {
+  findings.push_back({Severity::kError, std::move(where), std::move(what), std::move(remedy)});
+}
+void Warning(Findings& findings, std::string where, std::string what, std::string remedy) {
+  findings.push_back({Severity::kWarning, std::move(where), std::move(what), std::move(remedy)});
+}
+
+std::string ValueOf(const Table& table, const std::string& key) {
+  const auto at = table.find(key);
+  return at == table.end() ? std::string() : at->second;
+}
+
+// Returns true if this setting is expected to differ between servers.
+bool IsPerServerSetting(std::string_view key) {
+  const std::string name = AsciiLower(key);
+  for (const std::string_view part : {"path", "port", "home", "address", "dir", "file"}) {
+    if (name.find(part) != std::string::npos) return true;
+  }
+  return false;
+}
+
+void ExamineNameServers(const ClusterSnapshot& snapshot, Findings& findings) {
+  const NameServerSnapshot* first = nullptr;
+  for (const NameServerSnapshot& server : snapshot.name_servers) {
+    if (server.probe_status.code() == StatusCode::kPermissionDenied) {
+      Error(findings, server.address,
+            StrCat("not checked, because access is denied: ", server.probe_status.text()),
+            "use the credentials of a super user from the NameServer's configuration");
+      continue;
+    }
+    if (!server.probe_status.ok()) {
+      Error(findings, server.address, StrCat("NameServer is not responding: ", server.probe_status.text()),
+            "start the NameServer, or remove its address from the client and broker configurations");
+      continue;
+    }
+    if (first == nullptr) {
+      first = &server;
+      continue;
+    }
+    std::set<std::string> different;
+    for (const auto& [from, other] : {std::pair{first, &server}, std::pair{&server, first}}) {
+      for (const auto& [key, address] : from->brokers) {
+        const auto at = other->brokers.find(key);
+        if (at == other->brokers.end() || at->second != address) {
+          different.insert(StrCat(key.first, ":", key.second));
+        }
+      }
+    }
+    if (!different.empty()) {
+      Error(findings, server.address,
+            StrCat("broker list differs from that of ", first->address, ": ",
+                   Join(std::vector<std::string>(different.begin(), different.end()), ", ")),
+            "list all NameServers in every broker's namesrvAddr, and check for a network partition");
+    }
+    for (const auto& [key, value] : first->config) {
+      const auto at = server.config.find(key);
+      if (at == server.config.end() || at->second == value || IsPerServerSetting(key)) continue;
+      Warning(
+          findings, server.address,
+          StrCat(key, " is ", Printable(at->second), " here and ", Printable(value), " at ", first->address),
+          StrCat("set the same value on all NameServers: mqadmin updateNamesrvConfig -k ", key, " -v VALUE"));
+    }
+  }
+}
+
+constexpr std::string_view kDiskSpaceRemedy =
+    "free disk space, lower fileReservedTime, or move the store to a larger disk";
+
+// A resource shortage clears once the resource is available again; other failures require a restart.
+std::string_view RemedyOf(Reason reason) {
+  switch (reason) {
+    case Reason::kDiskFull:
+      return kDiskSpaceRemedy;
+    case Reason::kNoFileDescriptors:
+      return "raise the broker's open file limit (LimitNOFILE in the service unit, or ulimit -n) and restart "
+             "it, or close unneeded connections";
+    case Reason::kNoMemory:
+      return "allocate more memory to the host or container, or stop other processes that use it";
+    default:
+      break;
+  }
+  return "check the broker log and the kernel log (dmesg) for disk errors, repair the disk, and restart the "
+         "broker";
+}
+
+void ExamineDisk(const BrokerSnapshot& broker, Findings& findings) {
+  double fullest = 0;
+  for (const char* key : {"commitLogDiskRatio", "consumeQueueDiskRatio"}) {
+    fullest = std::max(fullest, ParseDouble(Trim(ValueOf(broker.runtime, key))).value_or(0));
+  }
+  const std::string remedy(kDiskSpaceRemedy);
+  if (ValueOf(broker.runtime, "storeWritable") == "false") {
+    const std::string rejection = ValueOf(broker.runtime, "storeWriteRejection");
+    Error(findings, LocationOf(broker), StrCat("rejecting writes: ", Printable(rejection)),
+          std::string(RemedyOf(ParseReason(ValueOf(broker.runtime, "storeWriteRejectionReason")))));
+  } else if (fullest >= kDiskError) {
+    Error(findings, LocationOf(broker), StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%"), remedy);
+  } else if (fullest >= kDiskWarning) {
+    Warning(
+        findings, LocationOf(broker),
+        StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%; segments are deleted before they expire"),
+        remedy);
+  }
+}
+
+void ExamineBrokers(const ClusterSnapshot& snapshot, Findings& findings) {
+  std::map<std::string, std::string> versions;  // Maps each version to one broker that runs it.
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.probe_status.code() == StatusCode::kPermissionDenied) {
+      Error(findings, LocationOf(broker),
+            StrCat("not checked, because access is denied: ", broker.probe_status.text()),
+            StrCat("check the credentials; a normal user needs Get on the cluster: mqadmin createAcl -c ",
+                   broker.cluster, " -s User:NAME -r Cluster:", broker.cluster, " -a Get -d Allow"));
+      continue;
+    }
+    if (!broker.probe_status.ok()) {
+      Error(findings, LocationOf(broker),
+            StrCat("broker is not responding at its advertised address: ", broker.probe_status.text()),
+            "start the broker; if it is running, check its log for rejected connections (maxConnections), or "
+            "set brokerIP1 to an address that clients can reach");
+      continue;
+    }
+    versions.emplace(ValueOf(broker.runtime, "brokerVersionDesc"), LocationOf(broker));
+    ExamineDisk(broker, findings);
+    for (Finding& finding : ExamineTimers(ParseTimerStats(broker.runtime), LocationOf(broker))) {
+      findings.push_back(std::move(finding));
+    }
+    if (const std::string duplicate_ids = ValueOf(broker.runtime, "equalClientIds"); !duplicate_ids.empty()) {
+      Error(findings, LocationOf(broker),
+            StrCat("members of a consumer group share a client id, so they consume the same queues and leave "
+                   "other queues unassigned: ",
+                   Printable(duplicate_ids, 1024)),
+            "give each member a unique instance name (Java: setInstanceName or -Drocketmq.client.name)");
+    }
+    if (const std::string open = ValueOf(broker.runtime, "transactionsWithoutProducer");
+        !open.empty() && open != "0") {
+      Warning(findings, LocationOf(broker),
+              StrCat(open, " open transactions have no connected producer to resolve them"),
+              "start a producer in their group, or resolve them manually with mqadmin transactions and "
+              "endTransaction");
+    }
+    if (const std::string discarded = ValueOf(broker.runtime, "transactionsDiscarded"); !discarded.empty()) {
+      Warning(findings, LocationOf(broker),
+              StrCat("transactions discarded since startup because no producer resolved them: ", discarded),
+              "list them with mqadmin printMsg -t TRANS_CHECK_MAX_TIME_TOPIC, and reopen them with "
+              "resumeTransaction");
+    }
+    if (const int64_t ahead = broker.clock_ahead_ms.value_or(0); std::abs(ahead) > kClockMillisMax) {
+      Warning(findings, LocationOf(broker),
+              StrCat("clock is ", std::abs(ahead) / 1000, " s ", ahead > 0 ? "ahead of" : "behind",
+                     " the local clock"),
+              "synchronise the clocks (for example with chrony); skew affects delayed delivery and searches "
+              "by time");
+    }
+  }
+  if (versions.size() > 1) {
+    std::vector<std::string> pieces;
+    for (const auto& [version, location] : versions) pieces.push_back(StrCat(version, " (", location, ")"));
+    Warning(findings, "brokers", StrCat("different versions: ", Join(pieces, ", ")), "finish the upgrade");
+  }
+}
+
+bool SameTopic(const proto::TopicConfig& a, const proto::TopicConfig& b) {
+  return a.perm == b.perm && a.read_queue_nums == b.read_queue_nums && a.order == b.order &&
+         a.write_queue_nums == b.write_queue_nums && a.attributes == b.attributes;
+}
+
+void ExamineSlave(const BrokerSnapshot& master, const BrokerSnapshot& slave, Findings& findings) {
+  std::vector<std::string> different;
+  for (const auto& [topic, config] : master.topics) {
+    const auto at = slave.topics.find(topic);
+    if (at == slave.topics.end() || !SameTopic(config, at->second)) different.push_back(topic);
+  }
+  if (different.empty()) return;
+  const size_t count = different.size();
+  different.resize(std::min<size_t>(count, 3));
+  Warning(findings, LocationOf(slave),
+          StrCat(Pluralize(static_cast<int64_t>(count), "topic"), count == 1 ? " differs" : " differ",
+                 " from the master's configuration, including ", Join(different, ", ")),
+          "check again in 10 s; if this persists, see the slave's log for why it cannot copy the topics");
+}
+
+void ExamineReplication(const BrokerSnapshot& master, size_t slaves, Findings& findings) {
+  if (!master.replication) return;
+  const auto& connected = master.replication->ha_connection_info;
+  if (connected.size() < slaves) {
+    Error(findings, LocationOf(master), StrCat(connected.size(), " of ", slaves, " slaves are connected"),
+          StrCat("check the missing slave's log, its ",
+                 HasController(master) ? "controllerAddr" : "haMasterAddress",
+                 " and haListenPort, and any firewalls"));
+  }
+  for (const proto::HAConnectionRuntimeInfo& slave : connected) {
+    if (proto::CaughtUp(slave)) continue;
+    Warning(findings, LocationOf(master),
+            StrCat("slave ", slave.addr, " has not caught up: ", LagText(slave), " behind"),
+            "watch mqadmin haStatus; if the slave does not catch up, check its disk and network");
+  }
+}
+
+void ExamineGroups(const ClusterSnapshot& snapshot, Findings& findings) {
+  std::map<std::string, std::vector<const BrokerSnapshot*>> groups;
+  for (const BrokerSnapshot& broker : snapshot.brokers) groups[broker.name].push_back(&broker);
+  for (const auto& [name, members] : groups) {
+    ExamineReplicas(members, findings);
+    const auto master = std::find_if(members.begin(), members.end(),
+                                     [](const BrokerSnapshot* broker) { return broker->id == kMasterId; });
+    if (master == members.end()) {
+      if (ControllersReportNoMaster(snapshot, name)) continue;
+      Error(findings, name, "no master is registered: the replica group cannot accept messages",
+            HasController(members)
+                ? StrCat("find out which broker the controllers elected, and check its log: mqadmin "
+                         "getSyncStateSet -b ",
+                         name)
+                : "start the master; if it is already running, an ERROR line in its log explains why it is "
+                  "not serving as master");
+      continue;
+    }
+    if (!(*master)->probe_status.ok()) continue;
+    ExamineReplication(**master, members.size() - 1, findings);
+    for (const BrokerSnapshot* member : members) {
+      if (member != *master && member->probe_status.ok()) ExamineSlave(**master, *member, findings);
+    }
+  }
+}
+
+void ExamineLost(const ClusterSnapshot& snapshot, Findings& findings) {
+  for (const auto& [name, address] : snapshot.lost) {
+    const bool registered =
+        std::any_of(snapshot.brokers.begin(), snapshot.brokers.end(),
+                    [&name = name](const BrokerSnapshot& broker) { return broker.name == name; });
+    if (registered) continue;
+    Error(findings, name, StrCat("all brokers of this replica group are down; last seen at ", address),
+          "start the brokers; if they are decommissioned, the NameServers forget the group after 7 days or "
+          "on restart");
+  }
+}
+
+void ExamineWiped(const ClusterSnapshot& snapshot, Findings& findings) {
+  std::map<std::string, std::vector<std::string>> wiped;  // Broker name to NameServers.
+  for (const NameServerSnapshot& server : snapshot.name_servers) {
+    for (const std::string& name : server.write_wiped) wiped[name].push_back(server.address);
+  }
+  for (const auto& [name, servers] : wiped) {
+    Warning(findings, name,
+            StrCat("producers do not send to this replica group: its write permission was revoked at ",
+                   Join(servers, ", ")),
+            StrCat("to accept messages again: mqadmin addWritePerm -b ", name));
+  }
+}
+
+// The acting-master feature must be enabled on both the brokers and the NameServers.
+void ExamineActingMasters(const ClusterSnapshot& snapshot, Findings& findings) {
+  std::vector<std::string> brokers;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (ValueOf(broker.config, "enableSlaveActingMaster") == "true") brokers.push_back(LocationOf(broker));
+  }
+  if (brokers.empty()) return;
+  for (const NameServerSnapshot& server : snapshot.name_servers) {
+    if (!server.probe_status.ok() || server.config.empty()) continue;
+    if (ValueOf(server.config, "supportActingMaster") == "true") continue;
+    Warning(findings, server.address,
+            StrCat("supportActingMaster is false here, but enableSlaveActingMaster is true on ",
+                   Pluralize(std::ssize(brokers), "broker"), ", including ", brokers.front(),
+                   ": no slave can become an acting master"),
+            "set supportActingMaster=true in the NameServer's configuration: mqadmin updateNamesrvConfig -k "
+            "supportActingMaster -v true");
+  }
+}
+
+void ExamineRoutes(const ClusterSnapshot& snapshot, Findings& findings) {
+  std::set<std::string> alive;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    const bool denied = broker.probe_status.code() == StatusCode::kPermissionDenied;
+    if (broker.probe_status.ok() || denied) alive.insert(broker.name);
+  }
+  std::map<std::string, std::vector<std::string>> dead;  // Broker name to topics.
+  for (const RouteSnapshot& route : snapshot.routes) {
+    for (const std::string& name : route.broker_names) {
+      if (!alive.contains(name)) dead[name].push_back(route.topic);
+    }
+  }
+  for (const auto& [name, topics] : dead) {
+    Error(findings, name,
+          StrCat("replica group is down but still in the routes of ", Pluralize(std::ssize(topics), "topic"),
+                 ", including ", topics.front()),
+          StrCat("start the brokers, or stop clients from sending to them: mqadmin wipeWritePerm -b ", name));
+  }
+}
+
+}  // namespace
+
+std::optional<int64_t> BrokerClock(const std::map<std::string, std::string>& runtime) {
+  const auto boot = ParseInt<int64_t>(Trim(ValueOf(runtime, "bootTimestamp")));
+  if (!boot) return std::nullopt;
+  int64_t seconds = 0;
+  size_t fields = 0;
+  constexpr int64_t kUnits[] = {86400, 3600, 60, 1};
+  const std::string text = ValueOf(runtime, "runtime");
+  for (const std::string_view word : Split(text, ' ')) {
+    const auto number = ParseInt<int64_t>(word);
+    if (!number || fields == std::size(kUnits)) continue;
+    seconds += *number * kUnits[fields++];
+  }
+  if (fields != std::size(kUnits)) return std::nullopt;
+  return *boot + seconds * 1000;
+}
+
+int64_t MinClockSkewMs(int64_t clock_ms, int64_t sent_ms, int64_t received_ms) {
+  constexpr int64_t kRoundedOffMax = 999;
+  if (clock_ms > received_ms) return clock_ms - received_ms;
+  return std::min<int64_t>(clock_ms + kRoundedOffMax - sent_ms, 0);
+}
+
+std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
+  Findings findings;
+  ExamineNameServers(snapshot, findings);
+  ExamineBrokers(snapshot, findings);
+  ExamineGroups(snapshot, findings);
+  ExamineControllers(snapshot, findings);
+  ExamineLost(snapshot, findings);
+  ExamineWiped(snapshot, findings);
+  ExamineActingMasters(snapshot, findings);
+  ExamineRoutes(snapshot, findings);
+  ExamineAccess(snapshot, findings);
+  for (const auto& [where, limits] : snapshot.limits) {
+    for (Finding& finding : ExamineLimits(limits, where)) findings.push_back(std::move(finding));
+  }
+  if (snapshot.brokers.empty()) {
+    Error(findings, "brokers", "no broker is registered",
+          "start a broker whose namesrvAddr lists these NameServers");
+  }
+  std::stable_sort(findings.begin(), findings.end(), [](const Finding& a, const Finding& b) {
+    return a.severity != b.severity ? a.severity > b.severity : a.where < b.where;
+  });
+  return findings;
+}
+
+}  // namespace orbitmq::tools

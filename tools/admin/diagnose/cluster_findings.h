@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/base/ids.h"
+#include "orbitmq/status.h"
+#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/topic_config.h"
+#include "tools/admin/query/controller_state.h"
+#include "tools/admin/query/user_access.h"
+
+namespace orbitmq::tools {
+
+// The cluster snapshot that `doctor` collects, and the checks that it runs on it. This file does no I/O.
+
+enum class Severity : uint8_t {
+  kHint,     // Works as configured, but the configuration could be improved.
+  kWarning,  // Works, but is degraded or likely to fail.
+  kError,    // Something that clients need is unavailable.
+};
+
+struct Finding {
+  Severity severity = Severity::kWarning;
+  std::string where;  // A server, a broker name or a topic.
+  std::string what;
+  std::string remedy;  // An instruction for the operator.
+};
+
+struct NameServerSnapshot {
+  std::string address;
+  Status probe_status{};
+  // The advertised address for each broker name and id.
+  std::map<std::pair<std::string, BrokerId>, std::string> brokers{};
+  std::map<std::string, std::string> config{};
+  // Broker names whose write permission was revoked by wipeWritePerm; see ClusterInfo.
+  std::set<std::string> write_wiped{};
+};
+
+struct BrokerSnapshot {
+  std::string cluster;
+  std::string name;
+  BrokerId id = 0;
+  std::string address;
+  Status probe_status{};  // The result of contacting the address advertised to clients.
+  std::map<std::string, std::string> runtime{};
+  std::map<std::string, std::string> config{};
+  std::map<std::string, proto::TopicConfig> topics{};
+  std::optional<proto::HARuntimeInfo> replication{};  // nullopt if the broker does not report it.
+  std::optional<int64_t> clock_ahead_ms{};  // Minimum skew from the local clock; see MinClockSkewMs.
+  std::optional<AccessTable> users{};       // Only for masters that let the caller list them.
+};
+
+struct RouteSnapshot {
+  std::string topic;
+  std::set<std::string> broker_names{};
+};
+
+// The controllers that form one Raft group.
+struct QuorumSnapshot {
+  std::vector<ControllerState> controllers{};
+  Status groups_status{};  // The result of fetching `groups` from the leader, if there is one.
+  std::map<std::string, proto::ReplicasInfo> groups{};  // By broker name.
+};
+
+struct ClusterSnapshot {
+  std::vector<NameServerSnapshot> name_servers{};
+  std::vector<BrokerSnapshot> brokers{};
+  std::vector<RouteSnapshot> routes{};
+  // Replica groups with no registered broker, mapped to the last known address; see ClusterInfo.
+  std::map<std::string, std::string> lost{};
+  std::vector<QuorumSnapshot> quorums{};  // Empty unless a broker is in controller mode.
+  // The configuration of each OrbitMQ controller that reports it, by address.
+  std::map<std::string, std::map<std::string, std::string>> controller_configs{};
+  // The shared limits of every OrbitMQ server that responded, by its location.
+  std::map<std::string, proto::LimitList> limits{};
+};
+
+// Runs all checks. Findings are sorted by descending severity, then by location.
+std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot);
+
+// Derives the broker's clock from its boot time and its uptime ("[ 0 days, 1 hours, 2 minutes, 3 seconds ]").
+// Returns epoch milliseconds, or nullopt if a value is missing or invalid.
+std::optional<int64_t> BrokerClock(const std::map<std::string, std::string>& runtime);
+// Returns the minimum amount by which a broker's clock is ahead of the local clock; negative if it is behind.
+// The broker read its clock at some point between request and response, and reports its uptime in whole
+// seconds.
+int64_t MinClockSkewMs(int64_t clock_ms, int64_t sent_ms, int64_t received_ms);
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/diagnose/group_collector.h"
+
+#include <algorithm>
+
+#include "common/base/strings.h"
+#include "common/filter/suspicious_tag.h"
+#include "common/message/names.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/query/message_view.h"
+#include "tools/admin/text/running_info_text.h"
+
+namespace orbitmq::tools {
+namespace {
+
+std::vector<QueueProgress> QueuesOf(const std::string& group, const proto::ConsumeStats& stats) {
+  std::vector<QueueProgress> queues;
+  for (const auto& [queue, offset] : stats.offset_table) {
+    QueueProgress progress{.queue = queue,
+                           .end = offset.broker_offset,
+                           .pulled_to = offset.pull_offset,
+                           .committed = offset.consumer_offset > 0};
+    progress.lag = std::max<int64_t>(offset.broker_offset - offset.consumer_offset, 0);
+    progress.in_flight = std::max<int64_t>(offset.pull_offset - offset.consumer_offset, 0);
+    progress.last_commit_ms = offset.last_timestamp;
+    progress.acknowledged_later = offset.consumer_offset - offset.committed();
+    progress.popped =
+        stats.popped_topics && std::ranges::any_of(*stats.popped_topics, [&](const std::string& topic) {
+          return PopCovers({topic, progress.queue.broker_name, -1}, group, progress.queue);
+        });
+    queues.push_back(std::move(progress));
+  }
+  return queues;
+}
+
+// Derives the lag of a queue that has no committed offset from the position of its owner, which may have
+// started at the end of the queue. With several owners, as in broadcasting mode, uses the one furthest
+// behind.
+void ApplyOwnerPosition(const proto::ProcessQueueInfo& owner, QueueProgress& queue) {
+  const int64_t position = owner.cached_msg_count > 0 ? owner.cached_msg_min_offset
+                                                      : std::max(owner.commit_offset, queue.pulled_to);
+  const int64_t lag = std::max<int64_t>(queue.end - position, 0);
+  queue.lag = queue.owner.empty() ? lag : std::max(queue.lag, lag);
+  queue.in_flight = std::min<int64_t>(owner.cached_msg_count, queue.lag);
+}
+
+// Fills in the age of the oldest unconsumed message of each lagging queue, as reported by the brokers.
+void AddMessageAges(Cluster& cluster, const std::string& group, const std::vector<Endpoint>& brokers,
+                    GroupSnapshot& snapshot) {
+  std::set<std::string> topics;
+  for (const QueueProgress& queue : snapshot.queues) {
+    if (queue.lag > 0) topics.insert(queue.queue.topic);
+  }
+  for (const std::string& topic : topics) {
+    const proto::QueryConsumeTimeSpanRequestHeader header{.topic = topic, .group = group, .rpc = {}};
+    for (const auto& spans : cluster.admin().CallAll(&net::AdminStub::GetConsumeTimeSpan, brokers, header)) {
+      if (!spans.ok()) continue;
+      for (const proto::QueueTimeSpan& span : spans->consume_time_span_set) {
+        for (QueueProgress& queue : snapshot.queues) {
+          if (queue.queue == span.message_queue) queue.waited_ms = std::max<int64_t>(span.delay_time, 0);
+        }
+      }
+    }
+  }
+}
+
+std::vector<std::string> DuplicateIds(const proto::ConsumerConnection& members) {
+  std::map<std::string, int> counts;
+  for (const proto::Connection& member : members.connection_set) ++counts[member.client_id];
+  std::vector<std::string> duplicates;
+  for (const auto& [id, count] : counts) {
+    if (count > 1) duplicates.push_back(Printable(id));
+  }
+  return duplicates;
+}
+
+bool IsOrdered(const proto::ConsumerRunningInfo& info) {
+  return EqualsIgnoreCase(Property(info, "PROP_CONSUMEORDERLY"), "true");
+}
+
+// OrbitMQ's SDK reports the strategy's name; the Java client reports "package.Class@hash".
+std::string StrategyOf(const proto::ConsumerRunningInfo& info) {
+  const std::string reported = Property(info, "allocateMessageQueueStrategy");
+  const std::string name = reported.substr(0, reported.find('@'));
+  if (name.ends_with(".AllocateMessageQueueAveragely")) return "AVG";
+  if (name.ends_with(".AllocateMessageQueueAveragelyByCircle")) return "AVG_BY_CIRCLE";
+  if (name.ends_with(".AllocateMessageQueueConsistentHash")) return "CONSISTENT_HASH";
+  return Printable(name);
+}
+
+void RecordMemberKind(const std::string& client, const proto::ConsumerRunningInfo& info,
+                      GroupSnapshot& snapshot) {
+  // A push consumer may pop one topic and pull another, and always pulls its retry topic.
+  const bool pulls =
+      std::ranges::any_of(info.mq_table, [](const auto& entry) { return !IsRetryTopic(entry.first.topic); });
+  const bool pops = !info.mq_pop_table.empty() || Property(info, "PROP_CONSUME_TYPE") == "CONSUME_POP";
+  if (pops != pulls) (pops ? snapshot.popping_member : snapshot.pulling_member) = client;
+  (IsOrdered(info) ? snapshot.ordered_member : snapshot.unordered_member) = client;
+  if (const std::string name = StrategyOf(info); !pops && !name.empty()) snapshot.strategies.insert(name);
+}
+
+// Returns the number of messages in the group's dead-letter topic, or 0 if the topic does not exist.
+int64_t DeadLetters(Cluster& cluster, const std::string& group) {
+  const std::string topic = DlqTopic(group);
+  const auto route = cluster.Route(topic);
+  if (!route.ok()) return 0;
+  const std::vector<Endpoint> brokers = BrokersOfRoute(*route);
+  int64_t count = 0;
+  for (const auto& stats : cluster.admin().CallAll(&net::AdminStub::GetTopicStats, brokers, topic)) {
+    if (!stats.ok()) continue;
+    for (const auto& [queue, offset] : stats->offset_table) count += offset.max_offset - offset.min_offset;
+  }
+  return count;
+}
+
+// The maximum number of delayed messages to scan per broker.
+constexpr int64_t kDelayedMax = 2000;
+
+int64_t CountScheduledRetries(Cluster& cluster, const std::string& group, const Endpoint& broker,
+                              const proto::KVTable& runtime) {
+  const std::string retry_topic = RetryTopic(group);
+  int64_t left = kDelayedMax;
+  int64_t count = 0;
+  for (const auto& [name, value] : runtime.table) {
+    constexpr std::string_view kLevel = "scheduleMessageOffset_";  // Its value is "next,end".
+    if (!name.starts_with(kLevel)) continue;
+    const size_t comma = value.find(',');
+    const auto level = ParseInt<int32_t>(name.substr(kLevel.size()));
+    const auto next = ParseInt<int64_t>(value.substr(0, comma));
+    const auto end = ParseInt<int64_t>(comma == std::string::npos ? "" : value.substr(comma + 1));
+    if (!level || !next || !end) continue;
+    const MessageQueue queue{std::string(names::kScheduleTopic), "", *level - 1};
+    for (int64_t offset = *next; offset < *end && left > 0;) {
+      const auto pulled = PullOnce(cluster, broker, {.queue = queue, .offset = offset});
+      if (!pulled.ok() || pulled->status != net::PullStatus::kFound) break;
+      const auto messages = DecodePulled(*pulled, "");
+      if (!messages.ok() || messages->empty()) break;
+      for (const ShownMessage& message : *messages) {
+        if (message.Property(property::kRealTopic, "") == retry_topic) ++count;
+      }
+      left -= static_cast<int64_t>(messages->size());
+      offset = messages->back().view.queue_offset.value + 1;
+    }
+  }
+  if (left <= 0) {
+    cluster.observer().ReportIncomplete(StrCat("the scheduled retries on ", broker.ToString(),
+                                               " were counted among only ", kDelayedMax,
+                                               " delayed messages; there may be more"));
+  }
+  return count;
+}
+
+void AddFilters(const proto::ConsumerConnection& members, GroupSnapshot& snapshot) {
+  for (const auto& [topic, subscription] : members.subscription_table) {
+    if (subscription.sub_string == kSubscribeAll || subscription.sub_string.empty()) continue;
+    snapshot.filters.push_back(StrCat(Printable(topic), ": ", Printable(subscription.sub_string)));
+    if (!IsTagExpression(subscription.expression_type)) continue;
+    if (const auto suspicious = FindSuspiciousTag(subscription.tags_set)) {
+      snapshot.filter_warning =
+          StrCat("the subscription to ", Printable(topic), " matches only the tag \"",
+                 Printable(suspicious->tag), "\", which looks like ", suspicious->looks_like);
+    }
+  }
+}
+
+// Returns the brokers on which consumption is disabled for the group. Unresponsive brokers are skipped; they
+// have already been reported.
+std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group) {
+  std::vector<std::string> disabled;
+  const auto brokers = BrokersOfGroup(cluster, group, "");
+  if (!brokers.ok()) return disabled;
+  const auto tables = cluster.admin().CallAll(&net::AdminStub::GetAllGroups, *brokers);
+  for (size_t i = 0; i < tables.size(); ++i) {
+    if (!tables[i].ok()) continue;
+    const auto config = tables[i]->subscription_group_table.find(group);
+    if (config == tables[i]->subscription_group_table.end() || config->second.consume_enable) continue;
+    disabled.push_back((*brokers)[i].ToString());
+  }
+  return disabled;
+}
+
+}  // namespace
+
+void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapshot& snapshot) {
+  for (const auto& [client, info] : infos) {
+    const int64_t clock_ms = EstimateMemberClock(info, 0);
+    const bool shares = Property(info, "messageModel") != "BROADCASTING";
+    if (shares) RecordMemberKind(Printable(client), info, snapshot);
+    for (const auto& [queue, state] : info.mq_table) {
+      auto at =
+          std::find_if(snapshot.queues.begin(), snapshot.queues.end(),
+                       [&queue = queue](const QueueProgress& progress) { return progress.queue == queue; });
+      if (at == snapshot.queues.end()) at = snapshot.queues.insert(at, {.queue = queue, .committed = false});
+      at->awaits_lock = shares && IsOrdered(info) && !state.locked;
+      // An owner without the lock has not started; any delivered messages went to a previous owner.
+      if (!at->committed && !at->awaits_lock) ApplyOwnerPosition(state, *at);
+      at->owner = client;
+      at->last_pull_ms = state.last_pull_timestamp;
+      at->idle_ms = state.last_consume_timestamp > 0 ? clock_ms - state.last_consume_timestamp : 0;
+      at->cached = state.cached_msg_count;
+    }
+    for (const auto& [queue, state] : info.mq_pop_table) {
+      for (QueueProgress& progress : snapshot.queues) {
+        if (!PopCovers(queue, group, progress.queue)) continue;
+        progress.owner = client;
+        progress.popped = true;
+      }
+    }
+    for (const auto& [topic, status] : info.status_table) {
+      snapshot.ok_tps += status.consume_ok_tps;
+      snapshot.failed_tps += status.consume_failed_tps;
+    }
+  }
+}
+
+void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snapshot) {
+  const auto brokers = BrokersOfGroup(cluster, group, "");
+  if (!brokers.ok()) return;
+  for (const Endpoint& broker : *brokers) {
+    const auto runtime = cluster.admin().Call(&net::AdminStub::GetRuntimeStats, broker);
+    if (!runtime.ok()) continue;
+    snapshot.scheduled_retries += CountScheduledRetries(cluster, group, broker, *runtime);
+    const auto expired = runtime->table.find(StrCat("popExpiredInBacklog@", group));
+    if (expired != runtime->table.end())
+      snapshot.expired_in_backlog += ParseInt<int32_t>(expired->second).value_or(INT32_MAX);
+  }
+}
+
+Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& group) {
+  GroupSnapshot snapshot;
+  const auto members = ConsumersOfGroup(cluster, group);
+  ConsumeStatsQuery query{.group = group};
+  if (members.ok()) {
+    for (const auto& [topic, subscription] : members->subscription_table) query.subscribed.insert(topic);
+  }
+  const auto stats = ConsumeStatsToShow(cluster, query);
+  if (!stats.ok() && (!members.ok() || stats.status().code() != StatusCode::kNotFound)) return stats.status();
+  if (stats.ok()) {
+    snapshot.queues = QueuesOf(group, stats->stats);
+    snapshot.popping = stats->stats.popped_topics.has_value();
+    snapshot.deleted_unread = stats->stats.deleted_unread.value_or(0);
+    snapshot.unknown = stats->unknown;
+  }
+  if (members.ok()) {
+    snapshot.members = members->connection_set.size();
+    snapshot.duplicate_ids = DuplicateIds(*members);
+    AddFilters(*members, snapshot);
+    const auto infos = FetchRunningInfos(cluster, group, *members, {});
+    if (!infos.ok()) return infos.status();
+    snapshot.responding_members = infos->size();
+    snapshot.same_subscriptions = SameSubscriptions(*infos, cluster.env().clock().WallMillis());
+    AddMembers(group, *infos, snapshot);
+  } else if (AdminClient::Unreachable(members.status()) && !stats.ok()) {
+    // In the other cases, the brokers that responded have no members, which is conclusive because members
+    // register with every broker that they can reach.
+    return members.status();
+  }
+  if (stats.ok()) AddMessageAges(cluster, group, stats->brokers, snapshot);
+  snapshot.dead_letters = DeadLetters(cluster, group);
+  if (TotalLag(snapshot) > 0) snapshot.disabled_brokers = DisabledBrokers(cluster, group);
+  return snapshot;
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "tools/admin/client/cluster.h"
+#include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/admin/query/group_view.h"
+
+namespace orbitmq::tools {
+
+// Queries the brokers and members of a group for the data that DiagnoseGroup needs. Warns about members that
+// do not respond. Returns kNotFound if no broker has offsets for the group and no member is online.
+Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& group);
+
+// Merges the members' reports into the queues that the brokers reported. Does no I/O.
+void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapshot& snapshot);
+
+// Fills in `scheduled_retries` and `expired_in_backlog`. Counting scheduled retries scans at most 2,000
+// delayed messages per broker; retries beyond that limit, or on unresponsive brokers, are not counted.
+void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snapshot);
+
+}  // namespace orbitmq::tools

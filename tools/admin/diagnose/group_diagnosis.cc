@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/diagnose/group_diagnosis.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr int64_t kStuckMs = 60'000;         // The same threshold as in Apache's consumerStatus.
+constexpr int64_t kSlowMs = 60'000;          // A group is slow if a message has waited longer.
+constexpr int64_t kFirstMessageMs = 10'000;  // Time allowed for a new group to consume its first message.
+// A few such expiries are normal when the last message of a batch fails.
+constexpr int64_t kBacklogExpiriesMin = 32;
+
+std::string Name(const MessageQueue& queue) {
+  return StrCat(queue.topic, " queue ", queue.queue_id, " of ", queue.broker_name);
+}
+
+int64_t Seconds(int64_t ms) { return ms / 1000; }
+
+const QueueProgress* StuckQueue(const GroupSnapshot& snapshot) {
+  for (const QueueProgress& queue : snapshot.queues) {
+    if (queue.cached > 0 && queue.idle_ms > kStuckMs) return &queue;
+  }
+  return nullptr;
+}
+
+// Returns the number of messages that the members hold if the group has never consumed a message although
+// some have waited for kFirstMessageMs. Returns 0 otherwise.
+int64_t HeldWithoutProgress(const GroupSnapshot& snapshot) {
+  int64_t held = 0;
+  int64_t waited_ms = 0;
+  for (const QueueProgress& queue : snapshot.queues) {
+    if (queue.committed) return 0;
+    held += queue.cached;
+    waited_ms = std::max(waited_ms, queue.waited_ms);
+  }
+  return snapshot.ok_tps > 0 || waited_ms < kFirstMessageMs ? 0 : held;
+}
+
+const QueueProgress* UnassignedQueue(const GroupSnapshot& snapshot) {
+  // An unresponsive member may be the owner.
+  if (snapshot.responding_members < snapshot.members) return nullptr;
+  for (const QueueProgress& queue : snapshot.queues) {
+    if (queue.owner.empty() && !queue.popped && queue.lag > 0) return &queue;
+  }
+  return nullptr;
+}
+
+std::string LagPhrase(int64_t lag) { return StrCat("lag is ", Pluralize(lag, "message")); }
+
+GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
+  const QueueProgress* slowest = SlowestQueue(snapshot);
+  if (slowest != nullptr && snapshot.expired_in_backlog >= kBacklogExpiriesMin) {
+    return {GroupState::kSlow,
+            StrCat("prefetching too much: ", snapshot.expired_in_backlog,
+                   " deliveries expired while their consumer was busy with earlier messages"),
+            "raise the invisible time, pop fewer messages ahead, or add threads (Java: popInvisibleTime, "
+            "popBatchNums, popThresholdForQueue, consumeThreadMin)"};
+  }
+  if (slowest == nullptr) {
+    if (snapshot.scheduled_retries > 0) {
+      return {GroupState::kHealthy,
+              StrCat("healthy: no lag; ", Pluralize(snapshot.scheduled_retries, "failed message"),
+                     " scheduled for retry")};
+    }
+    // The failed messages may be on a broker that did not report them.
+    const bool has_failures = snapshot.failed_tps > 0;
+    return {GroupState::kHealthy,
+            has_failures
+                ? "healthy: no lag; recently failed messages will be retried automatically after 10 s to 2 h"
+                : "healthy: no lag"};
+  }
+  if (slowest->waited_ms <= kSlowMs) {
+    return {GroupState::kHealthy, StrCat("healthy: ", LagPhrase(TotalLag(snapshot)), ", all recent")};
+  }
+  // If most messages since the oldest one have not been delivered yet, the members are slow, regardless of
+  // acknowledgements.
+  if (slowest->popped &&
+      slowest->in_flight + slowest->acknowledged_later > slowest->lag - slowest->in_flight) {
+    return {GroupState::kStuck,
+            StrCat("not acknowledged: a delivered message in ", Name(slowest->queue), " is ",
+                   Seconds(slowest->waited_ms),
+                   " s old; not yet delivered: ", std::max<int64_t>(slowest->lag - slowest->in_flight, 0)),
+            "the message is redelivered when its invisible time expires; check the members' logs for why it "
+            "was not acknowledged"};
+  }
+  return {GroupState::kSlow,
+          StrCat("slow consumer: ", LagPhrase(TotalLag(snapshot)), "; the slowest queue is ",
+                 Name(slowest->queue), ", whose oldest unconsumed message is ", Seconds(slowest->waited_ms),
+                 " s old"),
+          StrCat("start more members", slowest->popped ? "" : " (up to one per queue)",
+                 ", add consumer threads, or speed up the listener")};
+}
+
+// Detects members that conflict with each other.
+std::optional<GroupDiagnosis> DiagnoseConflicts(const GroupSnapshot& snapshot) {
+  if (!snapshot.popping_member.empty() && !snapshot.pulling_member.empty()) {
+    return GroupDiagnosis{
+        GroupState::kConflict,
+        StrCat("mixed group: ", snapshot.popping_member, " pops and ", snapshot.pulling_member,
+               " pulls, so messages may be delivered twice"),
+        "use a separate group for each kind of consumer; if the mode was just changed, check again"};
+  }
+  if (!snapshot.ordered_member.empty() && !snapshot.unordered_member.empty()) {
+    return GroupDiagnosis{
+        GroupState::kConflict,
+        StrCat("mixed group: ", snapshot.ordered_member, " consumes in order and ", snapshot.unordered_member,
+               " does not, so ordering is not preserved"),
+        "use ordered consumption on all members or on none, or use a separate group for each kind"};
+  }
+  if (const QueueProgress* unassigned = UnassignedQueue(snapshot);
+      unassigned != nullptr && snapshot.strategies.size() > 1) {
+    const std::vector<std::string> names(snapshot.strategies.begin(), snapshot.strategies.end());
+    return GroupDiagnosis{GroupState::kUnassigned,
+                          StrCat("unassigned queue: ", Name(unassigned->queue),
+                                 "; the members have different allocation strategies: ", Join(names, ", ")),
+                          "use the same allocation strategy on every member"};
+  }
+  for (const QueueProgress& queue : snapshot.queues) {
+    if (!queue.awaits_lock || queue.lag == 0) continue;
+    return GroupDiagnosis{
+        GroupState::kStuck,
+        StrCat("waiting for a lock: ", queue.owner, " cannot lock ", Name(queue.queue), "; ",
+               LagPhrase(TotalLag(snapshot))),
+        "a dead member's lock expires after 60 s; if this persists, check for a blocked listener"};
+  }
+  return std::nullopt;
+}
+
+GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
+  if (!snapshot.disabled_brokers.empty()) {
+    return {GroupState::kDisabled,
+            StrCat("consumption disabled: consumeEnable=false on ", Join(snapshot.disabled_brokers, ", "),
+                   "; ", LagPhrase(TotalLag(snapshot))),
+            "to enable consumption: mqadmin updateSubGroup -g GROUP -s true, with -b BROKER or -c CLUSTER"};
+  }
+  if (snapshot.members == 0 && !snapshot.popping) {
+    const int64_t lag = TotalLag(snapshot);
+    return {GroupState::kOffline,
+            lag > 0 ? StrCat("offline: no member is connected; ", LagPhrase(lag))
+                    : std::string("offline: no member is connected; no lag"),
+            "start a consumer in this group; if one is running, it uses other NameServers or another group "
+            "name, or it connects through a proxy, whose clients are not visible to brokers"};
+  }
+  if (!snapshot.duplicate_ids.empty()) {
+    return {GroupState::kDuplicateIds,
+            StrCat("duplicate client ids: several members use ", Join(snapshot.duplicate_ids, ", "),
+                   ", so they consume the same queues and leave other queues unassigned"),
+            "give each member a unique instance name (Java: setInstanceName or -Drocketmq.client.name); if a "
+            "member has only lost its connection, this clears within two minutes"};
+  }
+  if (!snapshot.same_subscriptions) {
+    return {GroupState::kConflict, "subscription conflict: members of the group have different subscriptions",
+            "subscribe every member to the same topics and tags, or use separate groups"};
+  }
+  if (const auto diagnosis = DiagnoseConflicts(snapshot)) return *diagnosis;
+  if (const QueueProgress* stuck = StuckQueue(snapshot)) {
+    return {GroupState::kStuck,
+            StrCat("stuck queue: ", Name(stuck->queue), "; ", stuck->owner, " holds ",
+                   Pluralize(stuck->cached, "message"), " and has consumed none for ",
+                   Seconds(stuck->idle_ms), " s"),
+            "find where the listener is blocked (for Java clients: mqadmin consumerStatus -s), and restart "
+            "that member"};
+  }
+  if (const int64_t held = HeldWithoutProgress(snapshot); held > 0) {
+    return {GroupState::kStuck,
+            StrCat("no progress yet: ", LagPhrase(TotalLag(snapshot)), "; the listeners hold ", held,
+                   " of them and have never completed one"),
+            "if the group has just started, check again; otherwise find where the listeners are blocked (for "
+            "Java clients: mqadmin consumerStatus -s)"};
+  }
+  if (const QueueProgress* unassigned = UnassignedQueue(snapshot)) {
+    return {
+        GroupState::kUnassigned, StrCat("unassigned queue: ", Name(unassigned->queue)),
+        "wait for the next rebalance (20 s); if this persists, check that a member subscribes to this topic"};
+  }
+  if (snapshot.failed_tps > snapshot.ok_tps) {
+    return {GroupState::kFailing,
+            StrCat("failing consumer: ", JavaFixed(snapshot.failed_tps, 2), " messages/s fail and ",
+                   JavaFixed(snapshot.ok_tps, 2), " succeed"),
+            "check the members' logs for the cause; mqadmin queryMsgByOffset shows the message at an offset"};
+  }
+  GroupDiagnosis diagnosis = DiagnoseLag(snapshot);
+  if (diagnosis.state != GroupState::kHealthy || snapshot.timer_problem.empty()) return diagnosis;
+  // Timer messages are not part of the lag, but the application is still waiting for them.
+  return {GroupState::kTimers,
+          StrCat("timer delivery problem: ", snapshot.timer_problem, "; the members are keeping up"),
+          snapshot.timer_remedy};
+}
+
+}  // namespace
+
+bool PopCovers(const MessageQueue& popped, std::string_view group, const MessageQueue& queue) {
+  if (popped.broker_name != queue.broker_name) return false;
+  if (popped.topic == queue.topic) return popped.queue_id < 0 || popped.queue_id == queue.queue_id;
+  return queue.topic == PopRetryTopic(popped.topic, group) ||
+         queue.topic == PopRetryTopicV2(popped.topic, group);
+}
+
+int64_t TotalLag(const GroupSnapshot& snapshot) {
+  int64_t total = 0;
+  for (const QueueProgress& queue : snapshot.queues) total += queue.lag;
+  return total;
+}
+
+const QueueProgress* SlowestQueue(const GroupSnapshot& snapshot) {
+  const QueueProgress* slowest = nullptr;
+  for (const QueueProgress& queue : snapshot.queues) {
+    if (queue.lag <= 0) continue;
+    const bool slower = slowest == nullptr || queue.lag > slowest->lag ||
+                        (queue.lag == slowest->lag && queue.waited_ms > slowest->waited_ms);
+    if (slower) slowest = &queue;
+  }
+  return slowest;
+}
+
+GroupDiagnosis DiagnoseGroup(const GroupSnapshot& snapshot) {
+  GroupDiagnosis diagnosis = DiagnoseFromKnownState(snapshot);
+  if (snapshot.deleted_unread > 0) {
+    StrAppend(diagnosis.text, "; ", Pluralize(snapshot.deleted_unread, "message"),
+              snapshot.deleted_unread == 1 ? " was" : " were", " deleted unread since the brokers started");
+    if (diagnosis.remedy.empty()) {
+      diagnosis.remedy =
+          "increase the retention (fileReservedTime), and keep disk usage below diskSpaceCleanForciblyRatio";
+    }
+  }
+  if (!snapshot.filter_warning.empty()) {
+    StrAppend(diagnosis.text, "; however, ", snapshot.filter_warning);
+    if (diagnosis.remedy.empty())
+      diagnosis.remedy = "use a tag expression such as \"paid || shipped\" or \"*\"";
+  }
+  if (snapshot.unknown.empty()) return diagnosis;
+  StrAppend(diagnosis.text, "; the lag on ", Join(snapshot.unknown, ", "), " is unknown");
+  if (diagnosis.state != GroupState::kHealthy) return diagnosis;
+  diagnosis.state = GroupState::kUnknown;
+  diagnosis.remedy = "restore those brokers (see mqadmin doctor), then check again";
+  return diagnosis;
+}
+
+std::string_view GroupStateName(GroupState state) {
+  switch (state) {
+    case GroupState::kHealthy:
+      return "healthy";
+    case GroupState::kDisabled:
+      return "disabled";
+    case GroupState::kOffline:
+      return "offline";
+    case GroupState::kDuplicateIds:
+      return "duplicateIds";
+    case GroupState::kConflict:
+      return "conflict";
+    case GroupState::kUnassigned:
+      return "unassigned";
+    case GroupState::kStuck:
+      return "stuck";
+    case GroupState::kFailing:
+      return "failing";
+    case GroupState::kSlow:
+      return "slow";
+    case GroupState::kTimers:
+      return "timers";
+    case GroupState::kUnknown:
+      return "unknown";
+  }
+  return "";
+}
+
+}  // namespace orbitmq::tools

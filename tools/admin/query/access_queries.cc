@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/query/access_queries.h"
+
+#include "common/base/strings.h"
+
+namespace orbitmq::tools {
+
+Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name) {
+  if (name.empty()) {
+    const auto view = cluster.View();
+    if (!view.ok()) return view.status();
+    if (view->cluster_addr_table.size() != 1) {
+      return UsageError(StrCat("the NameServers know ", view->cluster_addr_table.size(),
+                               " clusters; specify --clusterName or --brokerAddr"));
+    }
+    name = view->cluster_addr_table.begin()->first;
+  }
+  const auto masters = cluster.MastersOf(name);
+  if (!masters.ok()) return masters.status();
+  auto brokers = cluster.MastersAndSlavesOf(name);
+  if (!brokers.ok()) return brokers.status();
+  std::stable_partition(brokers->begin(), brokers->end(), [&masters](const Endpoint& broker) {
+    return std::ranges::find(*masters, broker) != masters->end();
+  });
+  return brokers;
+}
+
+Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker) {
+  const auto users = admin.Call(&net::AuthStub::ListUsers, broker, std::string());
+  if (!users.ok()) return users.status();
+  const auto acls = admin.Call(&net::AuthStub::ListAcls, broker, proto::ListAclsRequestHeader());
+  if (!acls.ok()) return acls.status();
+  AccessTable table;
+  for (const proto::UserInfo& user : *users) {
+    const auto acl = std::ranges::find(*acls, StrCat("User:", user.username), &proto::AclInfo::subject);
+    table[user.username] = AccessOf(user, acl == acls->end() ? proto::AclInfo() : *acl);
+  }
+  return table;
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <vector>
+
+#include "tools/admin/query/message_view.h"
+
+namespace orbitmq::tools {
+
+// A key index lookup on every broker of a topic.
+struct KeyQuery {
+  std::string topic;
+  std::string cluster;  // The cluster whose route is used; may be empty.
+  std::string key;
+  std::string type = "K";  // "T" searches by tag. Brokers before 5.x do not index tags.
+  bool unique = false;
+  int32_t count = 64;
+  int64_t begin = 0;  // The range of store times, in epoch milliseconds.
+  int64_t end = std::numeric_limits<int64_t>::max();
+};
+
+// Returns the matching messages, grouped by broker. Broker failures are reported through
+// AdminObserver::ReportServerFailure. If nothing matches, returns the first such failure, or else NO_MESSAGE
+// (208).
+Result<std::vector<ShownMessage>> FindByKey(Cluster& cluster, const KeyQuery& query);
+
+}  // namespace orbitmq::tools

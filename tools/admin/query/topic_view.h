@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+// Queries that collect data about topics from all their brokers.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tools/admin/client/cluster.h"
+
+namespace orbitmq::tools {
+
+// The cluster of a topic and the groups that consume it.
+struct TopicUsage {
+  std::string cluster;
+  std::vector<std::string> groups;
+};
+
+// Returns the cluster of the replica group `broker`, or an empty string.
+std::string ClusterOf(const proto::ClusterInfo& view, const std::string& broker);
+
+// Collects the same data as Apache's mqadmin, but for many topics concurrently: first the routes, then the
+// groups from the first broker of each route. If a topic's route or groups are unavailable, its fields stay
+// empty.
+std::map<std::string, TopicUsage> UsageOfTopics(Cluster& cluster, const proto::ClusterInfo& view,
+                                                const std::vector<std::string>& topics);
+
+// Returns the offsets of each queue on the brokers in the route of `route_topic`, usually the same topic.
+// Reports unreachable brokers, and fails if they leave no queue to return.
+Result<proto::TopicStatsTable> FetchTopicStats(Cluster& cluster, const std::string& topic,
+                                               const std::string& route_topic);
+
+// Returns each group's lag in the topic, summed over `brokers` and over the queues with an id of `first` or
+// higher. Groups without lag are omitted.
+Result<std::map<std::string, int64_t>> UnreadIn(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                const std::string& topic, int32_t first);
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the commands for users and ACLs share: their options, and reads and writes across brokers.
+#pragma once
+
+#include <algorithm>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/strings.h"
+#include "remoting/stubs/auth_stub.h"
+#include "tools/admin/query/access_queries.h"
+#include "tools/admin/query/user_access.h"
+#include "tools/mqadmin/session/session.h"
+
+namespace orbitmq::tools {
+
+inline constexpr std::string_view kAccessCategory = "Access control";
+inline constexpr OptionSpec kAccessBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf,
+                                             "address of the target broker"};
+inline constexpr OptionSpec kChangeAccessCluster = {"c", "clusterName", ValueKind::kCluster, Need::kOneOf,
+                                                    "target all masters and slaves of this cluster"};
+inline constexpr OptionSpec kReadAccessCluster = {"c", "clusterName", ValueKind::kCluster, Need::kOneOf,
+                                                  "query all masters of this cluster"};
+inline constexpr OptionSpec kCopyFromBroker = {"f", "fromBroker", ValueKind::kAddress, Need::kRequired,
+                                               "address of the source broker"};
+inline constexpr OptionSpec kCopyToBroker = {"t", "toBroker", ValueKind::kAddress, Need::kRequired,
+                                             "address of the target broker"};
+inline constexpr OptionSpec kCopyFromCredentials = {
+    "", "from-credentials", ValueKind::kPath, Need::kOptional,
+    "credentials file for the source broker (default: the same credentials as for the target)"};
+
+// Returns the broker of -b, or all brokers of the cluster of -c, or else of the only cluster.
+Result<std::vector<Endpoint>> AccessTargets(Session& session);
+
+// Applies `method` on every AccessTargets broker. `what` is a phrase such as "create user".
+template <class Method, class Arg>
+Status ChangeAccess(Session& session, std::string_view what, std::string_view name, Method method,
+                    const Arg& arg) {
+  const auto targets = AccessTargets(session);
+  if (!targets.ok()) return targets.status();
+  const auto on_changed = [&](const Endpoint& broker) {
+    session.ReportSuccess(StrCat(what, " to ", broker.ToString(), " success."));
+  };
+  return session.ChangeAll(StrCat(what, " ", name), *targets, on_changed, method, arg);
+}
+
+// Queries the broker of -b or all masters of -c, and returns the first reply. Warns about each broker whose
+// reply, as converted by `rows_of`, is different.
+template <class RowsOf, class Method, class Arg>
+Result<std::vector<std::vector<Cell>>> ReadAccess(Session& session, RowsOf rows_of, Method method,
+                                                  const Arg& arg) {
+  const auto brokers = session.Targets("brokerAddr", "clusterName");
+  if (!brokers.ok()) return brokers.status();
+  const auto same_row = [](const std::vector<Cell>& a, const std::vector<Cell>& b) {
+    return std::ranges::equal(a, b, {}, &Cell::json, &Cell::json);
+  };
+  const auto same = [&](const auto& a, const auto& b) {
+    return std::ranges::is_permutation(rows_of(a), rows_of(b), same_row);
+  };
+  const auto reply = QueryAccess(session.cluster(), *brokers, same, method, arg);
+  if (!reply.ok()) return reply.status();
+  return rows_of(*reply);
+}
+
+// The connection options for the source broker of a copy.
+Result<AdminClient::Options> CopySourceOptions(Session& session);
+
+// Reports the outcome of a copy, item by item.
+class CopyReport final {
+ public:
+  // `kind` is "user" or "acl".
+  CopyReport(Session& session, std::string_view kind) : session_(session), kind_(kind) {}
+  void Add(const std::string& name, const Status& outcome);
+  // Fails if any item did.
+  Status Finish() const;
+
+ private:
+  Session& session_;
+  const std::string_view kind_;
+  std::vector<std::string> failed_;
+  Status first_failure_;
+};
+
+// Shown as "a,b" or "-", and as an array in JSON.
+Cell ListCell(const std::vector<std::string>& items);
+
+// Splits a comma-separated option. Trims the items and omits empty ones.
+std::vector<std::string> ListOption(const Arguments& args, std::string_view option);
+
+// Returns the choice that equals `value` without regard to case, or a usage error for `option`. Apache's
+// brokers would silently ignore an unknown value.
+Result<std::string> CanonicalChoice(std::string_view option, std::string_view value,
+                                    std::initializer_list<std::string_view> choices);
+
+}  // namespace orbitmq::tools

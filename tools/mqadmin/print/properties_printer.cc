@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/mqadmin/print/properties_printer.h"
+
+#include "common/base/strings.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/admin/text/java_format.h"
+
+namespace orbitmq::tools {
+
+void PrintProperties(Output& out, std::string_view server, std::string_view text) {
+  std::string object = "{";
+  for (const auto& [key, value] : ParseProperties(text)) {
+    const std::string arguments[] = {key, value};
+    out.Text(JavaFormat("%-50s=  %s%n", arguments));
+    StrAppend(object, object.size() == 1 ? "" : ",", JsonText(key), ":", JsonText(value));
+  }
+  out.JsonField(server, object + "}");
+}
+
+Status UnknownKeyError(Session& session, std::string_view key, const std::vector<Endpoint>& servers) {
+  if (servers.empty()) return {};
+  std::vector<std::string> names;
+  for (const Endpoint& server : servers) {
+    session.out().Append("notApplied", JsonText(server.ToString()));
+    names.push_back(server.ToString());
+  }
+  return {StatusCode::kFailedPrecondition,
+          StrCat("key ", Printable(key), " is unknown on ", Join(names, ", "), ": nothing was set there")};
+}
+
+}  // namespace orbitmq::tools
