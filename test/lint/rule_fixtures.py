@@ -25,6 +25,7 @@ VIOLATIONS = {
         {"broker/timer/a.cc": C + '#include "broker/pop/b.h"\n', "broker/pop/b.h": H},
         {"store/log/a.cc": C + '#include "store/b.h"\n', "store/b.h": H},
         {"broker/admin/a.cc": C + '#include "namesrv/b.h"\n', "namesrv/b.h": H},
+        {"tools/admin/query/a.cc": C + '#include "tools/mqadmin/text/b.h"\n', "tools/mqadmin/text/b.h": H},
     ],
     "source-folders": [{"broker/state/a.cc": C}, {f"store/log/a{number}.h": H for number in range(41)}],
     "folder-graph": [
@@ -34,6 +35,11 @@ VIOLATIONS = {
     "mirrored-tests": [{"test/broker/state/a_test.cc": C}],
     "simulation-stays-in-tests": [
         {"bench/a.cc": C + '#include "test/sim/sim_env.h"\n', "test/sim/sim_env.h": H},
+    ],
+    "admin-library-prints-nothing": [
+        {"tools/admin/query/a.cc": C + "#include <iostream>\n"},
+        {"tools/admin/actions/a.h": H + "#include <ostream>\n"},
+        {"tools/admin/text/a.cc": C + "#include <cstdio>\n"},
     ],
     "third-party-includes": [
         {"remoting/rpc_client.cc": C + "#include <event2/event.h>\n"},

@@ -145,6 +145,16 @@ def simulation_stays_in_tests(tree):
 
 
 @rule
+def admin_library_prints_nothing(tree):
+    """tools/admin includes no stream or stdio header. The layering table keeps tools/mqadmin out of it."""
+    for path in tree.cxx():
+        if path.startswith("tools/admin/"):
+            for number, name, _ in includes(tree, path):
+                if name in ("iostream", "istream", "ostream", "iosfwd", "cstdio", "stdio.h"):
+                    yield path, number, f"<{name}> is not allowed here; return data or call AdminObserver"
+
+
+@rule
 def third_party_includes(tree):
     """A library's headers are included only by the files that wrap it."""
     for path in tree.cxx():
