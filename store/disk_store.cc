@@ -6,6 +6,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "store/api/restore_markers.h"
 
 namespace orbitmq::store {
 namespace {
@@ -140,6 +141,10 @@ Status DiskStore::BeginSession(CrcRanges ranges) {
 
 Status DiskStore::Start() {
   if (Status s = AcquireLock(); !s.ok()) return s;
+  if (env_.files().Exists(StrCat(options_.root, "/", kRestoreIncompleteFile))) {
+    return {StatusCode::kFailedPrecondition,
+            "a restore into this directory was interrupted; run mqstore restore again"};
+  }
   TopicCleaner::Tombstones& tombstones = topics_.tombstones();
   Recovery recovery({env_.files(), env_.clock(), env_.log(), options_, commit_log_, queues_, index_,
                      tombstones.deleted, tombstones.purged, builder_});

@@ -3,6 +3,10 @@ orbitmq_module(NAME load SRCS load/load_generator.cc DEPS common)
 
 orbitmq_module(NAME mqstore_parts
   SRCS
+    mqstore/backup.cc
+    mqstore/backup_commands.cc
+    mqstore/backup_directory.cc
+    mqstore/backup_manifest.cc
     mqstore/config_check.cc
     mqstore/dump.cc
     mqstore/findings.cc
@@ -12,9 +16,11 @@ orbitmq_module(NAME mqstore_parts
     mqstore/queue_check.cc
     mqstore/read_only_overlay.cc
     mqstore/repair.cc
+    mqstore/restore.cc
     mqstore/store_directory.cc
     mqstore/verify.cc
-  DEPS store protocol common)
+  DEPS store protocol common
+  LIBS OpenSSL::Crypto)
 orbitmq_program(NAME mqstore
   SRCS mqstore/main.cc
   DEPS mqstore_parts remoting command_line

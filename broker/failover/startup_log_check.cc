@@ -12,6 +12,7 @@
 #include "common/config/config.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/stub_call.h"
+#include "store/api/restore_markers.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -58,6 +59,10 @@ std::string UndecidedLogPath(const SnapshotCell<BrokerOptions>& options) {
   return StrCat(options.Get()->store_path_root_dir, "/orbitmq/undecided_log");
 }
 
+std::string RestoredMarkerPath(const SnapshotCell<BrokerOptions>& options) {
+  return StrCat(options.Get()->store_path_root_dir, "/", store::kRestoredFile);
+}
+
 }  // namespace
 
 StartupLogCheck::StartupLogCheck(Dependencies deps)
@@ -81,11 +86,17 @@ StartupLogCheck::StartupLogCheck(Dependencies deps)
         return {};
       });
   if (!read.ok()) deps_.env.log().Error("cannot read undecided_log", {{"reason", read.ToString()}});
+  restored_ = deps_.env.files().Exists(RestoredMarkerPath(deps_.options));
 }
 
 // Sets and persists the log that awaits an operator's decision.
 void StartupLogCheck::SetPendingDecision(std::optional<PeerLog> log) {
   pending_decision_ = std::move(log);
+  if (!pending_decision_ && std::exchange(restored_, false)) {
+    // If the marker survives, the next startup at worst waits for an operator again.
+    (void)deps_.worker.Post(
+        [&files = deps_.env.files(), path = RestoredMarkerPath(deps_.options)] { (void)files.Remove(path); });
+  }
   std::string new_text(kNoPendingDecision);
   if (pending_decision_)
     new_text = StrCat(pending_decision_->broker.ToString(), " ", pending_decision_->end.value);
@@ -156,6 +167,11 @@ void StartupLogCheck::OnCompared(const RoundPtr& round, const PeerLog& log,
                          {{"slave", log.broker.ToString()}, {"error", relation.status().ToString()}});
     return CompareNext(round);
   }
+  if (restored_ && log.end > deps_.store.watermarks().appended) {
+    // Fetching the slave's newer records would undo the restore, and leading would truncate them.
+    round->diverged = log;
+    return FinishWithoutMatch(round);
+  }
   if (*relation == LogRelation::kDiverged || *relation == LogRelation::kExpired) {
     if (!round->diverged) round->diverged = log;
     return CompareNext(round);
@@ -217,7 +233,8 @@ void StartupLogCheck::LogOperatorInstructions(const PeerLog& log) {
   const std::string& name = deps_.identity.name;
   const std::string& address = deps_.identity.address;
   deps_.env.log().Error(
-      StrCat(own.appended == own.min
+      StrCat(restored_ ? "this master was restored from a backup, but its slave was not."
+             : own.appended == own.min
                  ? "this master's log is empty but its slave's is not; check that the disk is mounted."
                  : "this master's log and its slave's have no record in common.",
              " The master rejects sends and pulls and stays out of routes until an operator chooses which "

@@ -30,6 +30,8 @@ namespace orbitmq::broker {
 //   3. At the first slave with common records, fetch its tail if it has more, and lead.
 //   4. If no slave has common records and at least one has a non-empty log, wait for an operator.
 //
+// A master that was just restored from a backup also waits if a slave has a longer log.
+//
 // A pending operator decision is persisted in <root>/orbitmq/undecided_log, so a master that restarts while
 // that slave is unreachable keeps waiting.
 //
@@ -93,6 +95,7 @@ class StartupLogCheck final {
       std::chrono::seconds(30);  // While fetching the tail from a slave.
   Dependencies deps_;
   std::optional<PeerLog> pending_decision_;  // The slave's log that awaits an operator's decision.
+  bool restored_ = false;                    // store::kRestoredFile exists.
   Mutex mutex_;
   std::string file_text_ ORBITMQ_GUARDED_BY(mutex_);  // The contents of the file.
   PersistedFile file_;

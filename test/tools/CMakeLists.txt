@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_test(NAME mqstore_test
-  SRCS mqstore/mqstore_test.cc
+  SRCS mqstore/backup_test.cc mqstore/mqstore_test.cc
   DEPS mqstore_parts store remoting common golden temp_directory)
 orbitmq_test(NAME mqadmin_test
   SRCS
@@ -22,6 +22,10 @@ orbitmq_script_test(NAME mqstore_program LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqstore_program_test.py"
           "${PROJECT_BINARY_DIR}/bin" "${PROJECT_SOURCE_DIR}/test/golden/store"
   TARGETS mqstore mqbroker store_bench)
+orbitmq_script_test(NAME mqstore_backup LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqstore_backup_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqstore mqadmin mqnamesrv mqbroker mqcontroller)
 orbitmq_script_test(NAME big_store_slice LABEL e2e
   COMMAND Python3::Interpreter "${PROJECT_SOURCE_DIR}/bench/big_store.py"
           --build "${PROJECT_BINARY_DIR}" --slice

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// mqstore dumps, verifies and repairs a message store that is not in use by a broker.
+// mqstore dumps, verifies, repairs, backs up and restores a message store.
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cinttypes>
@@ -17,6 +18,7 @@
 #include "common/process/flags.h"
 #include "remoting/protocol/json/json.h"
 #include "remoting/transport/real_env.h"
+#include "tools/mqstore/backup_commands.h"
 #include "tools/mqstore/dump.h"
 #include "tools/mqstore/repair.h"
 #include "tools/mqstore/verify.h"
@@ -34,10 +36,13 @@ DEFINE_int64(limit, -1, "dump: maximum number of records to print");
 DEFINE_bool(text, false,
             "dump: print UTF-8 bodies as decompressed text instead of the stored bytes in base64");
 DEFINE_bool(no_body, false, "dump: omit message bodies");
-DEFINE_bool(json, false, "verify: print one JSON object per finding, then one with the totals");
-DEFINE_bool(dry_run, false, "repair: print the plan without changing anything");
-DEFINE_bool(yes, false, "repair: skip the confirmation prompt");
+DEFINE_bool(json, false, "print one JSON object per line; for verify, the findings and then the totals");
+DEFINE_bool(dry_run, false, "repair, restore, prune-backups: print the plan without changing anything");
+DEFINE_bool(yes, false, "repair, restore, prune-backups: skip the confirmation prompt");
 DEFINE_bool(rebuild, false, "repair: rebuild queues and index even if no corruption is found");
+DEFINE_int64(id, 0, "restore, verify-backups: the backup's number; 0 = restore the newest, verify all");
+DEFINE_int64(keep, 0, "prune-backups: how many of the newest backups to keep");
+DEFINE_bool(full, false, "backup: also rewrite the data that BACKUPS already holds, in case it is corrupt");
 DEFINE_string(commit_log, "", "storePathCommitLog, if it is not DIR/commitlog");
 DEFINE_int64(segment_bytes, 0, "mappedFileSizeCommitLog; 0 = use the size of the first log file");
 DEFINE_int32(index_slots, 0, "maxHashSlotNum, if maxIndexNum is not four times this value");
@@ -51,13 +56,19 @@ constexpr int kExitCorruption = 1;
 constexpr int kExitCannotRead = 3;
 
 constexpr char kHelp[] =
-    R"(inspect, verify and repair an OrbitMQ or Apache RocketMQ message store (4.9, or 5.x with the
-default file formats). The broker must be stopped; DIR is its storePathRootDir.
+    R"(inspect, repair and back up an OrbitMQ or Apache RocketMQ message store (4.9, or 5.x with the
+default file formats). DIR is the broker's storePathRootDir. Only backup works while the broker runs.
 
   mqstore dump DIR     print records as JSON, one per line, in log order
   mqstore verify DIR   check all records, queues, index, checkpoints and config/*.json (read-only)
   mqstore repair DIR   truncate a torn tail, skip corrupt ranges, rebuild queues and index from the log;
                        keep every readable record and back up replaced data to DIR/orbitmq/repair-TIME
+
+  mqstore backup DIR BACKUPS       add an incremental backup to the directory BACKUPS
+  mqstore restore BACKUPS DIR      verify a backup and restore it; move an existing store to DIR/replaced-TIME
+  mqstore list-backups BACKUPS     list the backups
+  mqstore verify-backups BACKUPS   check the backups against their checksums
+  mqstore prune-backups BACKUPS    remove all but the newest --keep backups
 
 exit code: 0 success, 1 corruption found (repair: remains), 2 usage error, 3 store unreadable or in use
 
@@ -65,7 +76,9 @@ examples:
   mqstore dump ./data --topic orders --key 4711 --text
   mqstore dump ./data --from '2026-01-31 12:00' --no-body | wc -l
   mqstore verify ./data --json > findings.jsonl
-  mqstore repair ./data --dry-run)";
+  mqstore repair ./data --dry-run
+  mqstore backup ./data /backup/broker-a
+  mqstore restore /backup/broker-a ./data --id 7)";
 
 int Fail(int code, const Status& why) {
   std::fprintf(stderr, "mqstore: %s\n", TerminalSafe(why.text()).c_str());
@@ -190,21 +203,45 @@ int Repair(Env& env, std::unique_ptr<StoreDirectory> store, const StoreLocation&
   return Verify(**again);
 }
 
-int Run(std::string_view command, std::string directory) {
-  while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();
+std::string WithoutTrailingSlashes(std::string_view directory) {
+  while (directory.size() > 1 && directory.ends_with('/')) directory.remove_suffix(1);
+  return std::string(directory);
+}
+
+void PrintLogLine(LogLevel, std::string_view line) {
+  std::fprintf(stderr, "mqstore: %.*s\n", static_cast<int>(line.size()), line.data());
+}
+
+int RunBackup(const std::vector<std::string_view>& args) {
+  umask(077);  // A store holds messages and credentials.
+  BackupCommand command{.name = std::string(args[0]),
+                        .commit_log_dir = WithoutTrailingSlashes(FLAGS_commit_log),
+                        .id = FLAGS_id,
+                        .keep = FLAGS_keep,
+                        .full = FLAGS_full,
+                        .json = FLAGS_json,
+                        .dry_run = FLAGS_dry_run,
+                        .yes = FLAGS_yes};
+  for (size_t i = 1; i < args.size(); ++i) command.directories.push_back(WithoutTrailingSlashes(args[i]));
+  CallbackLogger log(LogLevel::kWarn, &PrintLogLine);
+  const Status done = RunBackupCommand(*net::NewRealEnv(log), command);
+  if (done.ok()) return 0;
+  if (done.code() == StatusCode::kInvalidArgument) return Usage(done.text());
+  return Fail(done.code() == StatusCode::kCorrupt ? kExitCorruption : kExitCannotRead, done);
+}
+
+int Run(std::string_view command, std::string_view directory) {
   if (command != "dump" && command != "verify" && command != "repair") {
-    return Usage(StrCat("unknown command '", command, "'; expected dump, verify or repair"));
+    return Usage(StrCat("unknown command '", command, "'"));
   }
   auto filter = FilterFromFlags();
   if (!filter.ok()) return Usage(filter.status().text());
   if (FLAGS_no_lock && command == "repair")
     return Usage("--no-lock applies only to dump and verify; repair needs the lock");
-  CallbackLogger log(LogLevel::kWarn, [](LogLevel, std::string_view line) {
-    std::fprintf(stderr, "mqstore: %.*s\n", static_cast<int>(line.size()), line.data());
-  });
+  CallbackLogger log(LogLevel::kWarn, &PrintLogLine);
   const std::unique_ptr<Env> env = net::NewRealEnv(log);
   StoreLocation location;
-  location.root = std::move(directory);
+  location.root = WithoutTrailingSlashes(directory);
   location.commit_log_dir = FLAGS_commit_log;
   location.segment_bytes = FLAGS_segment_bytes;
   location.index_slots = FLAGS_index_slots;
@@ -228,6 +265,9 @@ int main(int argc, char** argv) {
                                                       .positional_args = &positional_args},
                                                      argc, argv);
   if (exit_code) return *exit_code;
+  if (!positional_args.empty() && orbitmq::tools::IsBackupCommand(positional_args[0])) {
+    return orbitmq::tools::RunBackup(positional_args);
+  }
   if (positional_args.size() != 2) return orbitmq::tools::Usage("expected a command and the store directory");
-  return orbitmq::tools::Run(positional_args[0], std::string(positional_args[1]));
+  return orbitmq::tools::Run(positional_args[0], positional_args[1]);
 }

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "common/env/env.h"
+#include "tools/mqstore/backup_directory.h"
+
+namespace orbitmq::tools {
+
+struct BackupOptions {
+  std::string root{};            // storePathRootDir
+  std::string commit_log_dir{};  // storePathCommitLog; empty = root/commitlog
+  std::string backups{};         // The backup directory, which is created if necessary.
+  bool rewrite_chunks = false;   // Also writes the chunks that exist, which repairs corrupt ones.
+  BackupProgress progress = [](std::string_view, int64_t, int64_t) {};
+};
+
+struct BackupResult {
+  int64_t id = 0;
+  BackupManifest manifest{};
+  int64_t written_bytes = 0;
+};
+
+// Backs up the store of a running or stopped broker, without writing to the store or locking it. The backup
+// is a state that a crash could have left, and contains every record that was in the log when the call began,
+// unless retention has deleted it since. docs/internals/store-format/backups.md "Copy order" explains why.
+//
+// Errors: kNotFound if there is no store, kAlreadyExists if the backup directory is in use,
+// kFailedPrecondition if no attempt found the store in a consistent state, and I/O errors. Earlier backups
+// are never affected.
+Result<BackupResult> BackUpStore(Env& env, const BackupOptions& options);
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/mqstore/backup_commands.h"
+
+#include <unistd.h>
+
+#include <array>
+#include <cstdio>
+#include <ctime>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "common/base/terminal_text.h"
+#include "remoting/protocol/json/json.h"
+#include "tools/mqstore/backup.h"
+#include "tools/mqstore/progress.h"
+#include "tools/mqstore/restore.h"
+
+namespace orbitmq::tools {
+namespace {
+
+// Shows one progress bar for each stage.
+class BackupStageBars final {
+ public:
+  BackupProgress Callback() {
+    return [this](std::string_view stage, int64_t done, int64_t total) {
+      if (!bar_ || stage != stage_) bar_.emplace(stage_ = stage, total);
+      bar_->Show(done);
+    };
+  }
+  void Clear() { bar_.reset(); }
+
+ private:
+  std::string stage_;
+  std::optional<ProgressBar> bar_;
+};
+
+// One line of output, which is printed either as text or as a JSON object.
+class BackupReport final {
+ public:
+  BackupReport() { json_.BeginObject(); }
+
+  proto::JsonWriter& Field(std::string_view key) {
+    json_.Key(key);
+    return json_;
+  }
+  void AddText(std::string_view text) { text_ += text; }
+  void AddSummary(int64_t id, const BackupManifest& manifest) {
+    Field("id").Int(id);
+    Field("startedMs").Int(manifest.started_ms);
+    Field("logBegin").Int(manifest.log_begin.value);
+    Field("logEnd").Int(manifest.log_end.value);
+    Field("files").Int(std::ssize(manifest.files));
+    Field("bytes").Int(manifest.DataBytes());
+    const std::time_t seconds = manifest.started_ms / 1000;
+    std::tm parts{};
+    std::array<char, 64> when{};
+    if (gmtime_r(&seconds, &parts) != nullptr) std::strftime(when.data(), when.size(), "%F %T UTC", &parts);
+    StrAppend(text_, "backup ", id, " of ", std::string_view(when.data()), ": log offsets ",
+              manifest.log_begin.value, " to ", manifest.log_end.value, ", ", manifest.files.size(),
+              " files, ", manifest.DataBytes(), " bytes");
+  }
+  void Print(const BackupCommand& command) {
+    json_.EndObject();
+    std::printf("%s\n", (command.json ? json_.Take() : TerminalSafe(text_)).c_str());
+  }
+
+ private:
+  proto::JsonWriter json_;
+  std::string text_;
+};
+
+Status BackupUsageError(std::string_view what) { return {StatusCode::kInvalidArgument, std::string(what)}; }
+
+Status ConfirmBackupChange(const BackupCommand& command, std::string_view change) {
+  if (command.yes) return {};
+  std::fprintf(stderr, "%s will %s\n", command.name.c_str(), TerminalSafe(change).c_str());
+  if (isatty(STDIN_FILENO) != 1) {
+    return BackupUsageError("confirmation is required, but standard input is not a terminal: pass --yes");
+  }
+  std::fputs("Proceed? [y/N] ", stderr);
+  char reply[16] = {};
+  if (std::fgets(reply, sizeof(reply), stdin) != nullptr && (reply[0] == 'y' || reply[0] == 'Y')) return {};
+  return BackupUsageError("not confirmed; nothing was changed");
+}
+
+Status TakeBackupCommand(Env& env, const BackupCommand& command) {
+  BackupStageBars bars;
+  const auto result = BackUpStore(env, {.root = command.directories[0],
+                                        .commit_log_dir = command.commit_log_dir,
+                                        .backups = command.directories[1],
+                                        .rewrite_chunks = command.full,
+                                        .progress = bars.Callback()});
+  bars.Clear();
+  if (!result.ok()) return result.status();
+  BackupReport report;
+  report.AddSummary(result->id, result->manifest);
+  report.Field("writtenBytes").Int(result->written_bytes);
+  report.AddText(StrCat(", ", result->written_bytes, " bytes written"));
+  report.Print(command);
+  return {};
+}
+
+Status RestoreBackupCommand(Env& env, const BackupCommand& command) {
+  BackupStageBars bars;
+  const std::string& root = command.directories[1];
+  const auto planned = StoreRestore::Plan(env, {.backups = command.directories[0],
+                                                .id = command.id,
+                                                .root = root,
+                                                .commit_log_dir = command.commit_log_dir,
+                                                .progress = bars.Callback()});
+  bars.Clear();
+  if (!planned.ok()) return planned.status().Annotate("nothing was changed");
+  StoreRestore& restore = **planned;
+  if (!command.dry_run) {
+    if (restore.replaces_store()) {
+      const std::string change = StrCat("move the store in ", root, " to ", restore.ReplacedDirectories()[0],
+                                        " and replace it with backup ", restore.id(),
+                                        ", whose log ends at offset ", restore.manifest().log_end.value);
+      if (Status s = ConfirmBackupChange(command, change); !s.ok()) return s;
+    }
+    const Status done = restore.Run();
+    bars.Clear();
+    if (!done.ok()) return done.Annotate("the restore did not complete; run it again");
+  }
+  BackupReport report;
+  report.AddText(command.dry_run ? "would restore " : "restored ");
+  report.AddSummary(restore.id(), restore.manifest());
+  report.Field("dryRun").Bool(command.dry_run);
+  proto::JsonWriter& list = report.Field("previousStore");
+  list.BeginArray();
+  for (const std::string& directory : restore.ReplacedDirectories()) {
+    list.String(directory);
+    report.AddText(StrCat("; the previous store ", command.dry_run ? "would move to " : "is in ", directory));
+  }
+  list.EndArray();
+  report.Print(command);
+  return {};
+}
+
+// Implements list-backups and verify-backups, which differ in whether they read the chunks.
+Status InspectBackupsCommand(Env& env, const BackupCommand& command) {
+  const bool verify = command.name == "verify-backups";
+  auto backups = BackupDirectory::Open(env.files(), command.directories[0],
+                                       verify ? BackupDirectory::Use::kRead : BackupDirectory::Use::kList);
+  if (!backups.ok()) return backups.status();
+  auto ids = (*backups)->Ids();
+  if (!ids.ok()) return ids.status();
+  if (command.id != 0) *ids = {command.id};
+  if (ids->empty() && verify)
+    return {StatusCode::kNotFound, command.directories[0] + " has no complete backup"};
+  int64_t corrupt = 0;
+  for (const int64_t id : *ids) {
+    BackupStageBars bars;
+    const auto manifest = (*backups)->Load(id);
+    const Status state =
+        manifest.ok() && verify ? (*backups)->Verify(*manifest, bars.Callback()) : manifest.status();
+    bars.Clear();
+    if (!state.ok() && state.code() != StatusCode::kCorrupt) return state;
+    BackupReport report;
+    if (state.ok()) {
+      report.AddSummary(id, *manifest);
+      report.AddText(verify ? ", intact" : "");
+    } else {
+      ++corrupt;
+      report.Field("id").Int(id);
+      report.Field("error").String(state.text());
+      report.AddText(StrCat("backup ", id, ": CORRUPT: ", state.text()));
+    }
+    report.Print(command);
+  }
+  if (corrupt == 0) return {};
+  return {StatusCode::kCorrupt, StrCat("corrupt backups: ", corrupt, "; take a new one with backup --full")};
+}
+
+Status PruneBackupsCommand(Env& env, const BackupCommand& command) {
+  if (command.keep < 1) return BackupUsageError("prune-backups needs --keep N, where N is at least 1");
+  auto backups = BackupDirectory::Open(env.files(), command.directories[0], BackupDirectory::Use::kModify);
+  if (!backups.ok()) return backups.status();
+  const auto plan = (*backups)->PlanPrune(command.keep);
+  if (!plan.ok()) return plan.status();
+  BackupReport report;
+  std::string what = plan->ids.empty() ? "no backups" : "backups";
+  proto::JsonWriter& list = report.Field("removed");
+  list.BeginArray();
+  for (const int64_t id : plan->ids) {
+    list.Int(id);
+    StrAppend(what, " ", id);
+  }
+  list.EndArray();
+  StrAppend(what, " and ", plan->bytes, " bytes of unused data");
+  if (!command.dry_run) {
+    if (Status s = plan->ids.empty() ? Status() : ConfirmBackupChange(command, "remove " + what); !s.ok())
+      return s;
+    if (Status s = (*backups)->Prune(*plan); !s.ok()) return s;
+  }
+  report.Field("freedBytes").Int(plan->bytes);
+  report.Field("dryRun").Bool(command.dry_run);
+  report.AddText(StrCat(command.dry_run ? "would remove " : "removed ", what));
+  report.Print(command);
+  return {};
+}
+
+}  // namespace
+
+bool IsBackupCommand(std::string_view name) {
+  return name == "backup" || name == "restore" || name == "list-backups" || name == "verify-backups" ||
+         name == "prune-backups";
+}
+
+Status RunBackupCommand(Env& env, const BackupCommand& command) {
+  const bool takes = command.name == "backup";
+  const bool restores = command.name == "restore";
+  const bool prunes = command.name == "prune-backups";
+  const std::string_view expected = takes ? "DIR BACKUPS" : restores ? "BACKUPS DIR" : "BACKUPS";
+  if (command.directories.size() != (takes || restores ? 2U : 1U)) {
+    return BackupUsageError(StrCat("expected ", command.name, " ", expected));
+  }
+  for (const std::string& directory : command.directories) {
+    if (directory.empty()) return BackupUsageError("a directory name is empty");
+  }
+  const std::pair<bool, std::string_view> misplaced[] = {{command.id != 0 && (takes || prunes), "--id"},
+                                                         {command.keep != 0 && !prunes, "--keep"},
+                                                         {command.full && !takes, "--full"},
+                                                         {command.dry_run && takes, "--dry-run"}};
+  for (const auto& [given, flag] : misplaced) {
+    if (given) return BackupUsageError(StrCat(flag, " does not apply to ", command.name));
+  }
+  if (takes) return TakeBackupCommand(env, command);
+  if (restores) return RestoreBackupCommand(env, command);
+  return prunes ? PruneBackupsCommand(env, command) : InspectBackupsCommand(env, command);
+}
+
+}  // namespace orbitmq::tools

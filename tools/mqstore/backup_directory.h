@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/env/file_system.h"
+#include "tools/mqstore/backup_manifest.h"
+
+namespace orbitmq::tools {
+
+// Receives the progress of a stage of a long operation. `done` and `total` have the same, unspecified unit.
+using BackupProgress = std::function<void(std::string_view stage, int64_t done, int64_t total)>;
+
+// A directory that holds numbered backups and the chunks that they share.
+// Threads: one.
+// Invariants:
+//  1. A chunk or manifest gets its final name only after its contents are durable.
+//  2. A manifest exists only while all its chunks do.
+// Format: docs/internals/store-format/backups.md "Directory layout".
+class BackupDirectory final {
+ public:
+  enum class Use : uint8_t {
+    kList,    // Takes no lock.
+    kRead,    // Takes the lock unless the directory is read-only.
+    kModify,  // Takes the lock.
+    kCreate,  // Like kModify, and creates the directory if necessary.
+  };
+  // Errors: kNotFound if `path` is not a backup directory, kAlreadyExists if another process is using it.
+  static Result<std::unique_ptr<BackupDirectory>> Open(FileSystem& files, const std::string& path, Use use);
+  BackupDirectory(FileSystem& files, std::string path, std::unique_ptr<FileLock> lock);
+
+  Result<std::vector<int64_t>> Ids();  // Oldest first.
+  // kNotFound if there is no such backup; otherwise the errors of BackupManifest::Decode, or an I/O error.
+  Result<BackupManifest> Load(int64_t id);
+  // Makes the chunks durable, then the manifest. Returns the id of the new backup.
+  Result<int64_t> Commit(const BackupManifest& manifest);
+
+  // Checks the chunk's size, but not its contents.
+  bool HasChunk(const BackupExtent& extent);
+  Status WriteChunk(const BackupExtent& extent, std::string_view bytes);
+  // kCorrupt if the chunk is missing or does not match the extent.
+  Result<std::string> ReadChunk(const BackupExtent& extent);
+  // Reads all chunks of a backup, and returns the first error.
+  Status Verify(const BackupManifest& manifest, const BackupProgress& progress);
+
+  struct PrunePlan {
+    std::vector<int64_t> ids{};
+    std::vector<std::string> chunk_paths{};  // Includes the leftovers of interrupted backups.
+    int64_t bytes = 0;
+  };
+  // Plans to remove everything except the `keep` newest backups whose manifests are intact.
+  Result<PrunePlan> PlanPrune(int64_t keep);
+  Status Prune(const PrunePlan& plan);
+
+ private:
+  std::string ManifestPath(int64_t id) const;
+  std::string ChunkDirectory(const BackupExtent& extent) const;
+
+  FileSystem& files_;
+  const std::string path_;
+  const std::unique_ptr<FileLock> lock_;
+};
+
+// Writes and syncs a temporary file, then renames it to `path`. The caller must sync the directory.
+Status WriteThenRename(FileSystem& files, const std::string& path, std::string_view bytes);
+
+}  // namespace orbitmq::tools
