@@ -4,7 +4,8 @@
 # docs/internals/dependencies.md explains what each is for.
 
 # Package sets: "build" for the servers, tools and SDK; "test" adds the core test suite; "all" adds the
-# other suites; "docs" adds the documentation site to "build".
+# other suites; "docs" adds the documentation site to "build"; "release" adds the tarball's tools to "build";
+# "arm64" adds the cross compiler and the emulator to "release".
 # Tools are listed as "command package". A tool is present if the command is in PATH, however it was
 # installed.
 ORBITMQ_BUILD_TOOLS=(
@@ -18,8 +19,10 @@ ORBITMQ_TEST_TOOLS=(
 ORBITMQ_EXTENDED_TOOLS=(
   "clang++ clang" "llvm-cov llvm" "javac openjdk-17-jdk-headless" "mvn maven" "go golang-go"
   "dpkg-shlibdeps dpkg-dev" "systemd-analyze systemd" "zsh zsh" "fish fish" "debootstrap debootstrap"
-  "pip3 python3-pip"
+  "pip3 python3-pip" "buildah buildah"
 )
+ORBITMQ_RELEASE_TOOLS=("patchelf patchelf")
+ORBITMQ_ARM64_TOOLS=("aarch64-linux-gnu-g++ g++-aarch64-linux-gnu" "qemu-aarch64 qemu-user")
 # Libraries are checked by package name.
 ORBITMQ_BUILD_LIBRARIES=(
   libevent-dev rapidjson-dev libssl-dev zlib1g-dev liblz4-dev libzstd-dev libdeflate-dev libgflags-dev
@@ -27,7 +30,9 @@ ORBITMQ_BUILD_LIBRARIES=(
 )
 ORBITMQ_TEST_LIBRARIES=(libgtest-dev)
 # ca-certificates: Maven Central, the Go module proxy and PyPI use TLS.
-ORBITMQ_EXTENDED_LIBRARIES=(libclang-rt-dev libsqlite3-dev libasio-dev ca-certificates)
+ORBITMQ_EXTENDED_LIBRARIES=(
+  libclang-rt-dev libsqlite3-dev libasio-dev ca-certificates python3-yaml python3-jsonschema
+)
 ORBITMQ_DOCS_PACKAGES=(mkdocs mkdocs-material doxygen)
 
 # Go may be installed in its default location without being in PATH.
@@ -35,17 +40,21 @@ if ! command -v go >/dev/null 2>&1 && [ -x /usr/local/go/bin/go ]; then
   PATH="$PATH:/usr/local/go/bin"
 fi
 
-# orbitmq_missing_packages build|test|all|docs: prints the missing packages, one per line.
+# orbitmq_missing_packages SET: prints the missing packages, one per line.
 orbitmq_missing_packages() {
   local tools=("${ORBITMQ_BUILD_TOOLS[@]}") libraries=("${ORBITMQ_BUILD_LIBRARIES[@]}") pair package
   if [ "$1" = docs ]; then
     libraries+=("${ORBITMQ_DOCS_PACKAGES[@]}")
+  elif [ "$1" = release ]; then
+    tools+=("${ORBITMQ_RELEASE_TOOLS[@]}")
+  elif [ "$1" = arm64 ]; then
+    tools+=("${ORBITMQ_RELEASE_TOOLS[@]}" "${ORBITMQ_ARM64_TOOLS[@]}")
   elif [ "$1" != build ]; then
     tools+=("${ORBITMQ_TEST_TOOLS[@]}")
     libraries+=("${ORBITMQ_TEST_LIBRARIES[@]}")
   fi
   if [ "$1" = all ]; then
-    tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}")
+    tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_RELEASE_TOOLS[@]}")
     libraries+=("${ORBITMQ_EXTENDED_LIBRARIES[@]}")
   fi
   for pair in "${tools[@]}"; do
@@ -71,7 +80,7 @@ orbitmq_retry() {
   return 1
 }
 
-# orbitmq_install_packages build|test|all|docs: installs the missing packages. Fast if none are missing.
+# orbitmq_install_packages SET: installs the missing packages. Fast if none are missing.
 orbitmq_install_packages() {
   local missing
   if ! command -v dpkg-query >/dev/null 2>&1; then

@@ -28,6 +28,10 @@ if(TARGET orbitmq)
   orbitmq_script_test(NAME package_recipes LABEL lint PARALLEL
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py")
 
+  # Its first line selects Debian's Python, which has the YAML and JSON Schema modules.
+  orbitmq_script_test(NAME release_artifacts LABEL install TIMEOUT 600 TARGETS server tools sdk rocketmq
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/release_test.py" "${PROJECT_BINARY_DIR}")
+
   find_program(CPACK_PROGRAM cpack REQUIRED)
   orbitmq_script_test(NAME debian_packages LABEL install TIMEOUT 600
     TARGETS sdk orbitmq_testing rocketmq ${installed_programs} mqstore mqadmin_texts

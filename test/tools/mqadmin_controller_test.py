@@ -198,6 +198,14 @@ def master_changes_only_by_election(fixture):
         assert terminal.wait()[1] == 1
     report = fixture.json(*elect, 1)
     assert report["wasMaster"] and report["masterEpoch"] == 1, report
+    leave = ("electMaster", "-bn", NAME, "--from")
+    assert fixture.json(*leave, fixture.addresses[2], "--linger", 3600)["fromMaster"] is False
+    assert "would elect broker 2" in fixture.run(*leave, fixture.addresses[1], "--dry-run").stdout
+    other_group = fixture.run("electMaster", "-bn", "other", "--from", fixture.addresses[1], code=1)
+    assert "belongs to" in other_group.stderr
+    for invalid in (("-b", 2), ("--linger", -1)):
+        fixture.run(*leave, fixture.addresses[1], *invalid, code=2)
+    fixture.run(*elect, 2, "--linger", 1, code=2)
     output = fixture.run(*elect, fixture.addresses[2]).stdout
     assert f"#BrokerMasterAddr\t{fixture.addresses[2]}\n#MasterEpoch\t2\n" in output, output
     fixture.await_group(master=2, in_sync=[1, 2])
@@ -215,6 +223,8 @@ def stopped_broker_is_reported_and_removed(fixture):
     fixture.await_group(master=2, in_sync=[2])
     fixture.until(lambda: not fixture.group()["replicas"][0]["alive"])
     assert fixture.addresses[1] in fixture.run("getSyncStateSet").stderr
+    alone = fixture.run("electMaster", "-bn", NAME, "--from", fixture.addresses[2], code=1)
+    assert "no healthy in-sync slave" in alone.stderr
     findings = fixture.findings()
     for start in ("not in sync: ", "only the master is in sync"):
         assert [text for _, text in findings if text.startswith(start)], findings

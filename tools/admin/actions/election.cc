@@ -32,6 +32,31 @@ Result<ElectionPlan> PlanElection(Cluster& cluster, const std::vector<Endpoint>&
   return plan;
 }
 
+Result<ElectionPlan> PlanHandOver(Cluster& cluster, const std::vector<Endpoint>& controllers,
+                                  const ReplicaGroupFilter& group) {
+  const auto replicas = FetchReplicaGroup(cluster, controllers, group.broker_name.value_or(""));
+  if (!replicas.ok()) return replicas.status();
+  std::vector<ReplicaState> slaves = ReplicasOf(*replicas);
+  std::erase_if(slaves, [](const ReplicaState& replica) {
+    return replica.master || !replica.in_sync || !replica.alive || !replica.reason.empty();
+  });
+  if (slaves.empty()) {
+    return Status(StatusCode::kFailedPrecondition,
+                  "no healthy in-sync slave can become the master; see mqadmin getSyncStateSet");
+  }
+  const auto successor = std::ranges::min_element(slaves, {}, &ReplicaState::lag_bytes);
+  return PlanElection(cluster, controllers, group, StrCat(successor->id));
+}
+
+Result<bool> ActsAsMaster(Cluster& cluster, const Endpoint& broker, const std::string& name) {
+  const auto epochs = cluster.admin().Call(&net::AdminStub::GetEpochs, broker);
+  if (!epochs.ok()) return epochs.status();
+  if (epochs->broker_name == name) return epochs->broker_id == kMasterId;
+  return Status(StatusCode::kFailedPrecondition,
+                StrCat(broker.ToString(), " belongs to replica group '", Printable(epochs->broker_name),
+                       "', not to '", Printable(name), "'"));
+}
+
 Result<ElectionResult> ApplyElection(Cluster& cluster, const ElectionPlan& plan) {
   AdminClient& admin = cluster.admin();
   const Duration before = admin.timeout();

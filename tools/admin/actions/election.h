@@ -27,6 +27,14 @@ struct ElectionResult {
 Result<ElectionPlan> PlanElection(Cluster& cluster, const std::vector<Endpoint>& controllers,
                                   const ReplicaGroupFilter& group, const std::string& wanted);
 
+// Like PlanElection, for the healthy in-sync slave with the least lag. kFailedPrecondition if there is none.
+Result<ElectionPlan> PlanHandOver(Cluster& cluster, const std::vector<Endpoint>& controllers,
+                                  const ReplicaGroupFilter& group);
+
+// Queries the broker itself, because a shutdown hook knows only its loopback address, which the controllers
+// do not list. kFailedPrecondition if the broker is not a member of the replica group `name`.
+Result<bool> ActsAsMaster(Cluster& cluster, const Endpoint& broker, const std::string& name);
+
 Result<ElectionResult> ApplyElection(Cluster& cluster, const ElectionPlan& plan);
 
 }  // namespace orbitmq::tools

@@ -127,7 +127,42 @@ void PrintElection(Session& session, const proto::ElectMasterRequestHeader& requ
   if (election.was_master) session.Warn(StrCat(master.master_address, " is already the master"));
 }
 
+Status ConfirmAndElect(Session& session, const Result<ElectionPlan>& plan) {
+  if (!plan.ok()) return plan.status();
+  if (!plan->data_loss.empty()) session.Warn(plan->data_loss);
+  if (Status confirmed = session.Confirm(plan->description); !confirmed.ok()) return confirmed;
+  const auto result = ApplyElection(session.cluster(), *plan);
+  if (result.ok() && !session.dry_run()) PrintElection(session, result->request, result->election);
+  return result.status();
+}
+
+// Implements --from. Succeeds without an election if that broker is a slave.
+Status MoveMasterAway(Session& session) {
+  const auto broker = session.Address("from");
+  if (!broker.ok()) return broker.status();
+  const auto is_master = ActsAsMaster(session.cluster(), *broker, session.args().Text("brokerName"));
+  if (!is_master.ok()) return is_master.status();
+  session.out().JsonField("fromMaster", StrCat(*is_master));
+  if (!*is_master) {
+    session.out().Line(StrCat(broker->ToString(), " is not the master; nothing to do"));
+    return {};
+  }
+  const auto addresses = ChosenControllers(session);
+  if (!addresses.ok()) return addresses.status();
+  const auto plan = PlanHandOver(session.cluster(), *addresses, ChosenReplicaGroups(session.args()));
+  if (Status elected = ConfirmAndElect(session, plan); !elected.ok()) return elected;
+  const std::chrono::seconds linger(session.args().Number("linger", 0));
+  if (linger.count() == 0 || session.dry_run()) return {};
+  session.ReportProgress(StrCat("waiting ", linger.count(), " s for clients to refresh their routes"));
+  (void)session.Wait(linger);
+  session.ClearProgress();
+  return {};
+}
+
 Status RunElectMaster(Session& session) {
+  if (session.args().Number("linger", 0) < 0) return UsageError("--linger must not be negative");
+  if (session.args().Has("from")) return MoveMasterAway(session);
+  if (session.args().Has("linger")) return UsageError("--linger requires --from");
   const std::string wanted = session.args().Text("brokerId");
   if (!ParseInt<BrokerId>(wanted) && !ParseEndpoint(wanted).ok()) {
     return UsageError(StrCat("-b/--brokerId: '", Printable(wanted), "' is neither an id nor host:port"));
@@ -135,12 +170,7 @@ Status RunElectMaster(Session& session) {
   const auto addresses = ChosenControllers(session);
   if (!addresses.ok()) return addresses.status();
   const auto plan = PlanElection(session.cluster(), *addresses, ChosenReplicaGroups(session.args()), wanted);
-  if (!plan.ok()) return plan.status();
-  if (!plan->data_loss.empty()) session.Warn(plan->data_loss);
-  if (Status confirmed = session.Confirm(plan->description); !confirmed.ok()) return confirmed;
-  const auto result = ApplyElection(session.cluster(), *plan);
-  if (result.ok() && !session.dry_run()) PrintElection(session, result->request, result->election);
-  return result.status();
+  return ConfirmAndElect(session, plan);
 }
 
 // Parses the ids and addresses in -b. An empty list is rejected, because it would select the entire group.
@@ -255,8 +285,12 @@ constexpr OptionSpec kGetBrokerEpoch[] = {
     kInterval};
 constexpr OptionSpec kElectMaster[] = {
     kControllers,
-    {"b", "brokerId", ValueKind::kText, Need::kRequired,
+    {"b", "brokerId", ValueKind::kText, Need::kOneOf,
      "broker to elect: its host:port, or its id as shown by getSyncStateSet"},
+    {"", "from", ValueKind::kAddress, Need::kOneOf,
+     "if this broker is the master, elect a healthy in-sync slave; otherwise do nothing"},
+    {"", "linger", ValueKind::kInt, Need::kOptional,
+     "with --from, wait this many seconds after an election, while clients refresh their routes"},
     kGroupName,
     kGroupCluster};
 constexpr OptionSpec kCleanBrokerMetadata[] = {

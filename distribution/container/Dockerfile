@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+# The servers and tools, without a shell. distribution/release.sh writes the build context:
+#   docker build -f distribution/container/Dockerfile -t orbitmq:0.1.0 build/dist/image-amd64
+FROM scratch
+LABEL org.opencontainers.image.title="OrbitMQ"
+COPY rootfs/ /
+COPY --chown=10001:10001 state/ /var/lib/
+
+# Every kind of server has its metrics and probes on the same port, so that one health check fits all.
+ENV PATH=/usr/bin \
+    ORBITMQ_SET_METRICS_EXPORTER_TYPE=PROM \
+    ORBITMQ_SET_METRICS_PROM_EXPORTER_PORT=5557
+# The id is numeric so that Kubernetes can verify runAsNonRoot.
+USER 10001:10001
+# By default, the servers keep their data under the working directory.
+WORKDIR /var/lib/orbitmq
+VOLUME /var/lib/orbitmq
+EXPOSE 5557 9876 9878 10911 10912
+HEALTHCHECK --interval=10s --start-period=5m CMD ["mqadmin", "health", "--ready", "127.0.0.1:5557"]
+# The default broker name is the host name, which changes when a container is recreated.
+CMD ["mqbroker", "--standalone", "--set", "bindAddress=0.0.0.0,brokerName=broker-a"]

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: Apache-2.0
+# Three brokers with automatic failover, and three NameServers with embedded controllers.
+#   ORBITMQ_HOST   an IP address of this machine that both clients and containers can reach
+name: orbitmq-replicas
+
+x-server: &server
+  image: ${ORBITMQ_IMAGE:-orbitmq:0.1.0}
+  read_only: true
+  cap_drop: [ALL]
+  restart: unless-stopped
+  stop_grace_period: 15s
+
+x-namesrv-environment: &namesrv-environment
+  ORBITMQ_SET_ENABLE_CONTROLLER_IN_NAMESRV: "true"
+  ORBITMQ_SET_CONTROLLER_DLEGER_GROUP: group1
+  ORBITMQ_SET_CONTROLLER_DLEGER_PEERS: n0-namesrv-0:9878;n1-namesrv-1:9878;n2-namesrv-2:9878
+
+x-broker-environment: &broker-environment
+  # Both mqbroker and mqadmin read this variable.
+  NAMESRV_ADDR: namesrv-0:9876;namesrv-1:9876;namesrv-2:9876
+  ORBITMQ_SET_BROKER_NAME: broker-a
+  ORBITMQ_SET_BROKER_IP1: ${ORBITMQ_HOST:?set it to an IP address of this machine other than 127.0.0.1}
+  ORBITMQ_SET_ENABLE_CONTROLLER_MODE: "true"
+  ORBITMQ_SET_CONTROLLER_ADDR: namesrv-0:9878;namesrv-1:9878;namesrv-2:9878
+  ORBITMQ_SET_MIN_IN_SYNC_REPLICAS: "2"
+
+services:
+  namesrv-0:
+    <<: *server
+    command: [mqnamesrv]
+    environment:
+      <<: *namesrv-environment
+      ORBITMQ_SET_CONTROLLER_DLEGER_SELF_ID: n0
+    ports: ["${ORBITMQ_HOST}:9876:9876"]
+    volumes: ["namesrv-0:/var/lib/orbitmq"]
+
+  namesrv-1:
+    <<: *server
+    command: [mqnamesrv]
+    environment:
+      <<: *namesrv-environment
+      ORBITMQ_SET_CONTROLLER_DLEGER_SELF_ID: n1
+    ports: ["${ORBITMQ_HOST}:9886:9876"]
+    volumes: ["namesrv-1:/var/lib/orbitmq"]
+
+  namesrv-2:
+    <<: *server
+    command: [mqnamesrv]
+    environment:
+      <<: *namesrv-environment
+      ORBITMQ_SET_CONTROLLER_DLEGER_SELF_ID: n2
+    ports: ["${ORBITMQ_HOST}:9896:9876"]
+    volumes: ["namesrv-2:/var/lib/orbitmq"]
+
+  # Replication stays on the Compose network (brokerIP2), so its port is not published.
+  broker-0:
+    <<: *server
+    command: [mqbroker]
+    depends_on: [namesrv-0, namesrv-1, namesrv-2]
+    environment:
+      <<: *broker-environment
+      ORBITMQ_SET_ADVERTISED_PORT: "10911"
+      ORBITMQ_SET_BROKER_IP2: broker-0
+    ports: ["${ORBITMQ_HOST}:10911:10911"]
+    volumes: ["broker-0:/var/lib/orbitmq"]
+
+  broker-1:
+    <<: *server
+    command: [mqbroker]
+    depends_on: [namesrv-0, namesrv-1, namesrv-2]
+    environment:
+      <<: *broker-environment
+      ORBITMQ_SET_ADVERTISED_PORT: "10921"
+      ORBITMQ_SET_BROKER_IP2: broker-1
+    ports: ["${ORBITMQ_HOST}:10921:10911"]
+    volumes: ["broker-1:/var/lib/orbitmq"]
+
+  broker-2:
+    <<: *server
+    command: [mqbroker]
+    depends_on: [namesrv-0, namesrv-1, namesrv-2]
+    environment:
+      <<: *broker-environment
+      ORBITMQ_SET_ADVERTISED_PORT: "10931"
+      ORBITMQ_SET_BROKER_IP2: broker-2
+    ports: ["${ORBITMQ_HOST}:10931:10911"]
+    volumes: ["broker-2:/var/lib/orbitmq"]
+
+volumes:
+  namesrv-0:
+  namesrv-1:
+  namesrv-2:
+  broker-0:
+  broker-1:
+  broker-2:

@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs containers from an image's root file system, without a container engine.
+
+The caller must be root in private network and mount namespaces. Its network plays the host: it has a bridge,
+a DNS server, and TCP forwarders for the published ports.
+"""
+
+import contextlib
+import dataclasses
+import itertools
+import os
+import pathlib
+import signal
+import socket
+import struct
+import subprocess
+import threading
+import time
+
+HOST = "192.0.2.1"
+
+# Runs in the container's new namespaces. Arguments: the root, the volume, its mount point, resolv.conf, and
+# the command. The root file system is read-only.
+SETUP = """
+set -e
+mount --bind "$1" "$1"
+mount -o remount,bind,ro "$1"
+mount --bind "$2" "$1$3"
+mount --bind "$4" "$1/etc/resolv.conf"
+mount -t proc proc "$1/proc"
+mount --rbind /dev "$1/dev"
+shift 4
+exec "$@"
+"""
+
+
+def run(*command, **options):
+    """Returns the command's output. Fails the test if the command fails."""
+    result = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=240,
+                            check=False, **options)
+    assert result.returncode == 0, f"{command} exited with {result.returncode}:\n{result.stderr[-3000:]}"
+    return result.stdout
+
+
+def until(what, condition):
+    deadline = time.monotonic() + 120
+    while not (result := condition()):
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
+        time.sleep(0.2)
+    return result
+
+
+def in_background(function, *args):
+    threading.Thread(target=function, args=args, daemon=True).start()
+
+
+class Network:
+    """The bridge, and a DNS server for the containers that are attached to it."""
+
+    def __init__(self):
+        self.names, self._numbers = {}, itertools.count(2)
+        run("mount", "-t", "tmpfs", "none", "/run")
+        run("ip", "link", "set", "lo", "up")
+        run("ip", "link", "add", "name", "br0", "address", "02:00:00:00:00:01", "type", "bridge")
+        run("ip", "address", "add", HOST + "/24", "dev", "br0")
+        run("ip", "link", "set", "br0", "up")
+        server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        server.bind((HOST, 53))
+        in_background(self._serve_dns, server)
+
+    def attach(self):
+        """Returns the command prefix that enters a new network namespace, and its address."""
+        number = next(self._numbers)
+        name, address = f"net{number}", f"192.0.2.{number}"
+        run("ip", "netns", "add", name)
+        run("ip", "link", "add", "name", name, "up", "master", "br0", "type", "veth", "peer", "name", "eth0",
+            "netns", name)
+        run("ip", "-n", name, "-batch", "-",
+            input=f"address add {address}/24 dev eth0\nlink set eth0 up\nlink set lo up\n")
+        return ["nsenter", f"--net=/run/netns/{name}"], address
+
+    def _serve_dns(self, server):
+        while True:
+            query, client = server.recvfrom(512)
+            labels, at = [], 12
+            while query[at]:
+                labels.append(query[at + 1:at + 1 + query[at]].decode())
+                at += 1 + query[at]
+            address = self.names.get(".".join(labels))
+            record = b""
+            if address and query[at + 1:at + 3] == b"\0\1":  # Type A.
+                record = struct.pack("!HHHIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(address)
+            header = struct.pack("!5H", 0x8180 if address else 0x8183, 1, 1 if record else 0, 0, 0)
+            server.sendto(query[:2] + header + query[12:at + 5] + record, client)
+
+
+class PublishedPort:
+    """Forwards connections from an address of the host to a container."""
+
+    def __init__(self, outer, inner):
+        self._listener = socket.create_server(outer)
+        in_background(self._accept, inner)
+
+    def close(self):
+        self._listener.shutdown(socket.SHUT_RDWR)
+        self._listener.close()
+
+    def _accept(self, inner):
+        with contextlib.suppress(OSError):
+            while True:
+                in_background(self._connect, self._listener.accept()[0], inner)
+
+    def _connect(self, client, inner):
+        with client, contextlib.suppress(OSError), socket.create_connection(inner) as server:
+            in_background(self._copy, client, server)
+            self._copy(server, client)
+
+    @staticmethod
+    def _copy(source, target):
+        with contextlib.suppress(OSError):
+            while chunk := source.recv(65536):
+                target.sendall(chunk)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+
+@dataclasses.dataclass
+class Spec:
+    dns_name: str
+    command: list  # Empty for the image's default.
+    environment: dict
+    volume: pathlib.Path
+    mount_point: str
+    user: str
+    stop_seconds: int
+    ports: list = ()  # (host address, host port, container port)
+    resolver_options: str = ""
+
+
+class Container:
+    """A process with PID 1 in its own namespaces. Like a pod, it gets a new address at each start."""
+
+    def __init__(self, image, network, spec):
+        self.image, self.network, self.spec = image, network, spec
+        self.log = spec.volume.with_name(spec.volume.name + ".log")
+        self.process, self.address, self._ports = None, None, []
+
+    def _in_root(self, command):
+        environment = self.image.environment | self.spec.environment
+        return ["env", "-i", *(f"{name}={value}" for name, value in environment.items()),
+                "/usr/bin/unshare", f"--root={self.image.root}", f"--wd={self.image.config['WorkingDir']}",
+                *(f"--set{kind}={number}" for kind, number in zip(("uid", "gid"), self.spec.user.split(":"))),
+                *command]
+
+    def start(self):
+        spec = self.spec
+        enter, self.address = self.network.attach()
+        self.network.names[spec.dns_name] = self.address
+        spec.volume.mkdir(exist_ok=True)
+        os.chown(spec.volume, *map(int, spec.user.split(":")))
+        resolver = spec.volume.with_name(spec.volume.name + ".resolv")
+        resolver.write_text(f"nameserver {HOST}\n{spec.resolver_options}")
+        with open(self.log, "a") as log:
+            self.process = subprocess.Popen(
+                [*enter, "unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", SETUP, "sh",
+                 self.image.root, spec.volume, spec.mount_point, resolver,
+                 *self._in_root(spec.command or self.image.config["Cmd"])],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self._ports = [PublishedPort((host, outer), (self.address, inner))
+                       for host, outer, inner in spec.ports]
+
+    def pid(self):
+        assert self.process.poll() is None, f"{self.spec.dns_name} exited with {self.process.returncode}"
+        children = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children")
+        return int(until("the container's process", children.read_text))
+
+    def exec_command(self, command):
+        """Returns the command line that runs `command` in the container."""
+        return ["nsenter", "-t", str(self.pid()), "--net", "--mount", "--pid", *self._in_root(command)]
+
+    def healthy(self):
+        command = self.exec_command(self.image.health_check)
+        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+    def stop(self):
+        os.kill(self.pid(), signal.SIGTERM)
+        assert self.process.wait(self.spec.stop_seconds) == 0, f"{self.spec.dns_name} did not stop cleanly"
+        self.kill()
+
+    def kill(self):
+        if self.process.poll() is None:
+            os.kill(self.pid(), signal.SIGKILL)
+        self.process.wait()
+        self.network.names.pop(self.spec.dns_name, None)
+        while self._ports:
+            self._ports.pop().close()
