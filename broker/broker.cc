@@ -91,7 +91,7 @@ class BrokerProcess final : public Broker {
   ~BrokerProcess() override;
 
   Status Open();
-  Status Serve();
+  Status Serve(std::vector<ConfigEntry> overrides);
 
   const Endpoint& local() const override { return local_; }
   const BrokerIdentity& identity() const override { return identity_; }
@@ -106,7 +106,7 @@ class BrokerProcess final : public Broker {
 
  private:
   void ChooseRolePolicy(Handlers::Dependencies& handlers);
-  void CreateHandlers();
+  void CreateHandlers(std::vector<ConfigEntry> overrides);
   void Register(const HandlerRow& row, size_t& reader);
   Status StartAccessControl();
   Status Listen();
@@ -274,7 +274,7 @@ void BrokerProcess::ChooseRolePolicy(Handlers::Dependencies& handlers) {
   replica_->policy = std::move(policy);
 }
 
-void BrokerProcess::CreateHandlers() {
+void BrokerProcess::CreateHandlers(std::vector<ConfigEntry> overrides) {
   draining_queues_ = std::make_unique<DrainingQueues>(
       DrainingQueues::Dependencies{env_, *tables_.topics, *tables_.offsets, *clients_, *store_});
   Handlers::Dependencies deps{.env = env_,
@@ -298,7 +298,8 @@ void BrokerProcess::CreateHandlers() {
                               .replica = *replica_,
                               .housekeeping = *executors_.housekeeping,
                               .readers = PointersTo(executors_.read),
-                              .offsets_lowered = offsets_lowered_};
+                              .offsets_lowered = offsets_lowered_,
+                              .option_overrides = std::move(overrides)};
   ChooseRolePolicy(deps);
   handlers_ = std::make_unique<Handlers>(deps);
   dispatcher_ = std::make_unique<RequestDispatcher>(
@@ -427,7 +428,7 @@ void BrokerProcess::SyncTablesIfTopicUnknown(const store::Arrival& arrival) {
   if (unknown) loop().Post([this] { replica_->tables.SyncNow(); });
 }
 
-Status BrokerProcess::Serve() {
+Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
   if (Status s = StartAccessControl(); !s.ok()) return s;
   if (Status s = StartReplication(); !s.ok()) return s;
   const auto options = options_.Get();
@@ -457,7 +458,7 @@ Status BrokerProcess::Serve() {
                                                                   .ha = *ha_,
                                                                   .parked_requests = *parked_requests_,
                                                                   .role_view = role_view_});
-  CreateHandlers();
+  CreateHandlers(std::move(overrides));
   listeners_ready_.store(true);
   tables_.topics->OnChange([this] {
     replica_->publisher.TopicsChanged();
@@ -564,13 +565,14 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
 
 }  // namespace
 
-Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options) {
+Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options,
+                                              std::vector<ConfigEntry> overrides) {
   if (Status resolved = ResolveDefaults(env.identity(), options); !resolved.ok()) return resolved;
   if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
   if (const auto warning = AdvertisedAddressWarning(options, env.identity())) env.log().Warn(*warning);
   auto broker = std::make_unique<BrokerProcess>(env, std::move(options));
   if (Status opened = broker->Open(); !opened.ok()) return opened;
-  if (Status serving = broker->Serve(); !serving.ok()) return serving;
+  if (Status serving = broker->Serve(std::move(overrides)); !serving.ok()) return serving;
   return std::unique_ptr<Broker>(std::move(broker));
 }
 

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
@@ -21,7 +22,10 @@ class Broker {
   // Locks the data directory, recovers the store, starts listening, and begins registering with the
   // NameServers. Blocks until recovery completes. Errors: kAlreadyExists (port or data directory in use),
   // kInvalidArgument (names the option), kIoError, kCorrupt (names the file).
-  static Result<std::unique_ptr<Broker>> Start(Env& env, BrokerOptions options);
+  // `overrides` are the environment variables and --set entries that `options` already reflects. The broker
+  // needs them to report which run-time changes a restart would undo.
+  static Result<std::unique_ptr<Broker>> Start(Env& env, BrokerOptions options,
+                                               std::vector<ConfigEntry> overrides = {});
   // Closes everything immediately, as a crash would. For a clean shutdown, call Shutdown first.
   virtual ~Broker() = default;
 

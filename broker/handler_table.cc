@@ -196,6 +196,7 @@ constexpr std::array kRows = {
     ROW(kGetExpiredQueues, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, topic_admin, ExpiredQueues),
     ROW(kGetLimits, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetLimits),
     ROW(kGetUserTable, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
+    ROW(kGetUnsavedConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetUnsavedConfig),
 };
 #undef ROW
 
@@ -276,7 +277,8 @@ Handlers::Handlers(const Dependencies& p)
                     p.deleted_unread, p.parked_requests}),
       broker_admin({p.env, p.options, p.topics, p.identity, p.clients, p.services, p.store, p.stats, p.ha,
                     *p.replica.policy, p.limits, p.env.clock().Wall(),
-                    [&publisher = p.replica.publisher] { publisher.RegisterSoon(); }, p.offsets_lowered}),
+                    [&publisher = p.replica.publisher] { publisher.RegisterSoon(); }, p.offsets_lowered,
+                    OptionChanges(p.option_overrides)}),
       relay({p.env, p.identity, p.topics, p.groups, p.clients, p.store}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
                 p.split_brain, p.elected_role}),

@@ -56,10 +56,11 @@ struct Handlers final {
     PromotionTime& promotion_time;
     ReplicaContext& replica;
     Executor& housekeeping;
-    std::vector<Executor*> readers;             // The executors of QueueReads.
-    size_t offsets_lowered = 0;                 // See BrokerAdmin::Dependencies.
-    SplitBrainDetector* split_brain = nullptr;  // Null with a controller.
-    ElectedRole* elected_role = nullptr;        // Both are null without a controller.
+    std::vector<Executor*> readers;               // The executors of QueueReads.
+    size_t offsets_lowered = 0;                   // See BrokerAdmin::Dependencies.
+    std::vector<ConfigEntry> option_overrides{};  // See Broker::Start.
+    SplitBrainDetector* split_brain = nullptr;    // Null with a controller.
+    ElectedRole* elected_role = nullptr;          // Both are null without a controller.
     DurableState* durable_state = nullptr;
   };
   explicit Handlers(const Dependencies& deps);

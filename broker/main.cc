@@ -35,6 +35,8 @@ DEFINE_bool(strict, false, "treat unknown options as errors instead of warnings"
 DEFINE_bool(standalone, false,
             "also run a NameServer in this process; both listen on loopback unless bindAddress is set");
 DEFINE_int32(namesrv_port, 9876, "NameServer port for --standalone; 0 picks any free port");
+DEFINE_int32(namesrv_external_port, 0,
+             "second NameServer port for --standalone, on which clients get externalAddress; 0 means none");
 DEFINE_string(data_dir, "", "data directory (overrides storePathRootDir); ./data if neither is set");
 DEFINE_bool(
     accept_missing, false,
@@ -103,6 +105,7 @@ int Fail(process::FileLogger& log, const Status& why) { return process::Fail("mq
 struct LoadedConfig {
   BrokerOptions options;
   ConfigReport report;
+  std::vector<ConfigEntry> overrides;
 };
 
 bool IsWildcard(std::string_view host) { return host.empty() || host == "0.0.0.0" || host == "::"; }
@@ -128,6 +131,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   const auto bindings = BindBrokerOptions(options);
   auto entries = process::ReadConfigEntries(files, FLAGS_c, FLAGS_set, bindings);
   if (!entries.ok()) return entries.status();
+  config.overrides = process::ReadOverrides(FLAGS_set, bindings);
   if (const char* from_environment = std::getenv("NAMESRV_ADDR")) options.namesrv_addr = from_environment;
   if (FLAGS_standalone) {
     options.bind_address = kLoopback;
@@ -136,6 +140,15 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (FLAGS_namesrv_port < 0 || FLAGS_namesrv_port > 65535) {
     return Status(StatusCode::kInvalidArgument,
                   StrCat("--namesrv-port: ", FLAGS_namesrv_port, " not in range 0..65535"));
+  }
+  if (FLAGS_namesrv_external_port < 0 || FLAGS_namesrv_external_port > 65535) {
+    return Status(StatusCode::kInvalidArgument,
+                  StrCat("--namesrv-external-port: ", FLAGS_namesrv_external_port, " not in range 0..65535"));
+  }
+  if (FLAGS_namesrv_external_port != 0 && !FLAGS_standalone) {
+    return Status(
+        StatusCode::kInvalidArgument,
+        "--namesrv-external-port requires --standalone; set externalListenPort on mqnamesrv instead");
   }
   config.report = ApplyConfig(bindings, *entries, FLAGS_strict ? ApplyMode::kStrictStart : ApplyMode::kStart);
   if (Status applied = config.report.status(); !applied.ok()) return applied;
@@ -179,6 +192,8 @@ Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& 
   settings.bind_address = options.bind_address;
   settings.listen_port = FLAGS_namesrv_port;
   settings.port_option = "--namesrv-port N";
+  settings.external_listen_port = FLAGS_namesrv_external_port;
+  settings.external_port_option = "--namesrv-external-port N";
   settings.io_threads = 1;
   settings.kv_config_path = StrCat(options.store_path_root_dir, "/namesrv/kvConfig.json");
   settings.tls = options.tls;
@@ -195,7 +210,7 @@ Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& 
 
 // Serves until a termination signal arrives. A second signal (process::kDuplicateSignalWindow) terminates the
 // process immediately.
-int Serve(process::FileLogger& log, BrokerOptions options) {
+int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEntry> overrides) {
   const std::unique_ptr<Env> env = net::NewRealEnv(log);
   std::unique_ptr<namesrv::Namesrv> nameserver;
   if (FLAGS_standalone) {
@@ -204,7 +219,7 @@ int Serve(process::FileLogger& log, BrokerOptions options) {
     nameserver = *std::move(started);
   }
   net::WarnIfOpenToNetwork(log, options.access, options.bind_address);
-  auto broker = Broker::Start(*env, std::move(options));
+  auto broker = Broker::Start(*env, std::move(options), std::move(overrides));
   if (!broker.ok()) return Fail(log, broker.status());
   // Scripts wait for "boot success" and then start sending. Print both lines only after both servers are
   // serving and registration with the NameServers has succeeded or failed.
@@ -270,7 +285,7 @@ int Run() {
   }
   for (const std::string& note : config->report.notes) (*log)->Info(note);
   if (Status raised = process::RaiseDescriptorLimit(**log); !raised.ok()) return Fail(**log, raised);
-  const int code = Serve(**log, std::move(config->options));
+  const int code = Serve(**log, std::move(config->options), std::move(config->overrides));
   (*log)->Flush();
   return code;
 }

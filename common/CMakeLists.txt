@@ -17,6 +17,7 @@ orbitmq_module(
     base/utf8.cc
     config/config.cc
     config/config_file.cc
+    config/option_changes.cc
     config/config_render.cc
     env/file_system.cc
     env/log.cc

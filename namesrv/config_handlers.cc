@@ -9,6 +9,7 @@
 #include "remoting/protocol/bodies/admin_bodies.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/replies.h"
+#include "remoting/rpc/unsaved_config_reply.h"
 
 namespace orbitmq::namesrv {
 namespace {
@@ -40,6 +41,7 @@ void ConfigHandlers::AddTo(net::RpcServer& server) {
   add(RequestCode::kGetKvlistByNamespace, kGet, &ConfigHandlers::ListKv);
   add(RequestCode::kUpdateNamesrvConfig, kUpdate, &ConfigHandlers::UpdateOptions);
   add(RequestCode::kGetNamesrvConfig, kGet, &ConfigHandlers::GetOptions);
+  add(RequestCode::kGetUnsavedConfig, kGet, &ConfigHandlers::GetUnsavedOptions);
 }
 
 net::Response ConfigHandlers::PutKv(const net::ServerRequest& request) {
@@ -102,10 +104,15 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
   if (next.config_file.empty()) {
     StrAppend(reply.remark, "effective only until restart: the NameServer was started without -c");
   } else if (Status written = WriteChangedOptions(env_.files(), next.config_file, tables, *entries);
-             !written.ok()) {
+             written.code() == StatusCode::kPermissionDenied) {
+    // A service can often read its configuration file but not write it.
+    StrAppend(reply.remark, "effective only until restart, unless you add it to ", next.config_file,
+              ", which this NameServer cannot write: ", written.text());
+  } else if (!written.ok()) {
     return net::ErrorResponse(ResponseCode::kSystemError,
                               StrCat("nothing was changed: ", next.config_file, ": ", written.text()));
   }
+  changes_.Record(tables, *entries);
   options_.Set(std::move(next));
   for (const std::string& name : report.changed) {
     env_.log().Info("option changed by a peer", {{"option", name}, {"peer", peer}});
@@ -120,6 +127,14 @@ net::Response ConfigHandlers::GetOptions(const net::ServerRequest&) const {
       RenderProperties({NamesrvOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
                         LimitOptionTable(LimitScope::kServer).Bind(options.limits)}) +
       net::RenderAccessMode(options.access));
+}
+
+net::Response ConfigHandlers::GetUnsavedOptions(const net::ServerRequest&) const {
+  NamesrvOptions running = *options_.Get();
+  NamesrvOptions restart;
+  return net::UnsavedConfigResponse(
+      env_.files(), changes_,
+      {running.config_file, BindNamesrvOptions(running), BindNamesrvOptions(restart)});
 }
 
 }  // namespace orbitmq::namesrv

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/base/snapshot_cell.h"
+#include "common/config/option_changes.h"
 #include "common/env/env.h"
 #include "namesrv/kv_config.h"
 #include "namesrv/namesrv_options.h"
@@ -15,7 +16,7 @@ namespace orbitmq::namesrv {
 class ConfigHandlers final {
  public:
   ConfigHandlers(Env& env, Executor& disk, SnapshotCell<NamesrvOptions>& options, KvConfig& kv)
-      : env_(env), disk_(disk), options_(options), kv_(kv) {}
+      : env_(env), disk_(disk), options_(options), kv_(kv), changes_(options.Get()->overrides) {}
   void AddTo(net::RpcServer& server);
 
  private:
@@ -25,11 +26,13 @@ class ConfigHandlers final {
   net::Response ListKv(const net::ServerRequest& request) const;
   net::Response UpdateOptions(const net::ServerRequest& request);
   net::Response GetOptions(const net::ServerRequest& request) const;
+  net::Response GetUnsavedOptions(const net::ServerRequest& request) const;
 
   Env& env_;
   Executor& disk_;
   SnapshotCell<NamesrvOptions>& options_;
   KvConfig& kv_;
+  OptionChanges changes_;
 };
 
 }  // namespace orbitmq::namesrv

@@ -41,6 +41,7 @@ Result<NamesrvOptions> ReadOptions(Env& env, Logger& log) {
       process::ReadOptions(env.files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, BindNamesrvOptions(options), log);
   if (!read.ok()) return read;
   options.config_file = FLAGS_c;
+  options.overrides = process::ReadOverrides(FLAGS_set, BindNamesrvOptions(options));
   return options;
 }
 

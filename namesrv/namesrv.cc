@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/snapshot_cell.h"
+#include "common/base/strings.h"
 #include "common/metrics/exposition.h"
 #include "namesrv/config_handlers.h"
 #include "namesrv/controller/controller.h"
@@ -76,6 +77,12 @@ class NamesrvProcess final : public Namesrv {
         !s.ok()) {
       return s;
     }
+    if (options->external_listen_port != 0) {
+      server.listen.push_back({options->bind_address, static_cast<uint16_t>(options->external_listen_port)});
+      const Status usable =
+          net::CheckPort(env_.network(), *io.front(), server.listen.back(), options->external_port_option);
+      if (!usable.ok()) return usable;
+    }
     if (Status s = StartController(*options); !s.ok()) return s;
     server_ = net::RpcServer::New(env_, std::move(server), std::move(io));
     routes_.AddTo(*server_);
@@ -124,7 +131,8 @@ class NamesrvProcess final : public Namesrv {
                                                   {},
                                                   options.limits,
                                                   options.access,
-                                                  access_.get()});
+                                                  access_.get(),
+                                                  options.overrides});
     if (!started.ok()) return started.status();
     controller_ = *std::move(started);
     return {};
@@ -175,6 +183,11 @@ class NamesrvProcess final : public Namesrv {
 }  // namespace
 
 Result<std::unique_ptr<Namesrv>> Namesrv::Start(Env& env, NamesrvOptions options) {
+  if (options.external_listen_port != 0 && options.external_listen_port == options.listen_port) {
+    return Status(StatusCode::kInvalidArgument,
+                  StrCat("name server: the external port must differ from the main port, ",
+                         options.listen_port, "; choose another with ", options.external_port_option));
+  }
   if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
   auto kv = KvConfig::Load(env.files(), env.log(), options.KvConfigPath());
   if (!kv.ok()) return kv.status().Annotate("name server");

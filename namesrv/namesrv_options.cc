@@ -44,6 +44,9 @@ const OptionTable<NamesrvOptions>& NamesrvOptionTable() {
           IntOption<&O::listen_port>("listenPort", {0, 65535}, Reload::kNo,
                                      "The TCP port on which the NameServer accepts connections. With 0, the "
                                      "NameServer picks a free port and logs it."),
+          IntOption<&O::external_listen_port>(
+              "externalListenPort", {0, 65535}, Reload::kNo,
+              "A second TCP port, on which routes list each broker's externalAddress. 0 means none."),
           TextOption<&O::bind_address>("bindAddress", Reload::kNo,
                                        "The local IP address on which the NameServer listens."),
           TextOption<&O::home>(

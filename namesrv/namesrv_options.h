@@ -18,14 +18,18 @@ namespace orbitmq::namesrv {
 // unless the option table states otherwise.
 struct NamesrvOptions {
   int32_t listen_port = 9876;
+  int32_t external_listen_port = 0;  // 0 = none.
   std::string bind_address = "0.0.0.0";
   std::string home;            // rocketmqHome. Only used for the default of kv_config_path.
   std::string kv_config_path;  // Empty = <home>/namesrv/kvConfig.json.
   std::string config_store_path;
   // The file given with -c; not an option itself. If empty, remote changes last only until restart.
   std::string config_file;
-  // How the user sets listen_port, for the "port in use" error message; not an option itself.
+  // The environment variables and --set entries that override that file; not an option itself.
+  std::vector<ConfigEntry> overrides;
+  // How the user sets the two ports, for error messages; not options themselves.
   std::string port_option = "--set listenPort=N";
+  std::string external_port_option = "--set externalListenPort=N";
   bool order_message_enable = false;
   bool return_order_topic_config_to_broker = true;
   bool support_acting_master = false;

@@ -58,13 +58,14 @@ size_t BytesOf(const proto::TopicConfigAndMappingSerializeWrapper& topics) {
 
 // The table stores the broker name with each topic, so a long name would use far more memory than the size of
 // the request suggests.
-Status CheckNames(const proto::RegisterBrokerRequestHeader& header) {
+Status CheckNames(const proto::RegisterBrokerRequestHeader& header, std::string_view external_addr) {
   const std::tuple<std::string_view, std::string_view, size_t> names[] = {
       {"brokerName", header.broker_name, limits::kBrokerNameBytesMax},
       {"clusterName", header.cluster_name, limits::kBrokerNameBytesMax},
       {"zoneName", header.zone_name, limits::kBrokerNameBytesMax},
       {"brokerAddr", header.broker_addr, limits::kBrokerAddressBytesMax},
       {"haServerAddr", header.ha_server_addr, limits::kBrokerAddressBytesMax},
+      {"externalAddress", external_addr, limits::kBrokerAddressBytesMax},
   };
   for (const auto& [field, value, bytes_max] : names) {
     if (value.size() <= bytes_max) continue;
@@ -72,6 +73,11 @@ Status CheckNames(const proto::RegisterBrokerRequestHeader& header) {
                                                  " bytes, more than the ", bytes_max, " allowed")};
   }
   return {};
+}
+
+Audience AudienceOf(const net::ServerRequest& request, const NamesrvOptions& options) {
+  const int32_t port = options.external_listen_port;
+  return port != 0 && request.peer()->local().port == port ? Audience::kExternal : Audience::kInternal;
 }
 
 net::Response Disabled() { return net::ErrorResponse(ResponseCode::kSystemError, "disable"); }
@@ -95,8 +101,10 @@ void RouteHandlers::AddReadHandlers(net::RpcServer& server) {
                 [this](net::ServerRequest request) { request.Reply(Route(request)); });
   server.Handle({RequestCode::kGetBrokerClusterInfo, kGet, {}, net::Scope::kPublic}, nullptr,
                 [this](net::ServerRequest request) {
-                  request.Reply(net::BodyResponse(proto::EncodeBody(snapshot_.Get()->Clusters())));
+                  const Audience audience = AudienceOf(request, *deps_.options.Get());
+                  request.Reply(net::BodyResponse(proto::EncodeBody(snapshot_.Get()->Clusters(audience))));
                 });
+  // Only brokers use the members of a group, so they have their ordinary addresses on both ports.
   server.Handle({RequestCode::kGetBrokerMemberGroup, kGet}, nullptr, [this](net::ServerRequest request) {
     const auto header = proto::DecodeHeader<proto::GetBrokerMemberGroupRequestHeader>(request.command());
     if (!header.ok()) return request.Reply(net::BadRequestResponse(header.status()));
@@ -124,6 +132,7 @@ net::Response RouteHandlers::Route(const net::ServerRequest& request) const {
     }
   }
   RouteQuery query{.topic = header->topic, .acting_master = options->support_acting_master, .zone = {}};
+  query.audience = AudienceOf(request, *options);
   if (EqualsIgnoreCase(command.Ext(kZoneMode).value_or(""), "true"))
     query.zone = command.Ext(kZoneName).value_or("");
   const auto snapshot = snapshot_.Get();
@@ -162,7 +171,8 @@ void RouteHandlers::AddTopicListHandlers(net::RpcServer& server) {
   });
   server.Handle({RequestCode::kGetSystemTopicListFromNs, kList}, nullptr, [this](net::ServerRequest request) {
     const auto snapshot = snapshot_.Get();
-    request.Reply(TopicListReply(snapshot->SystemNames(), snapshot->AnyBrokerAddress()));
+    const Audience audience = AudienceOf(request, *deps_.options.Get());
+    request.Reply(TopicListReply(snapshot->SystemNames(), snapshot->AnyBrokerAddress(audience)));
   });
   const std::pair<int32_t, RouteSnapshot::UnitFilter> unit_lists[] = {
       {RequestCode::kGetUnitTopicList, RouteSnapshot::UnitFilter::kUnit},
@@ -209,10 +219,11 @@ void RouteHandlers::AddWriteHandlers(net::RpcServer& server) {
 
 net::Response RouteHandlers::RegisterBroker(const proto::RegisterBrokerRequestHeader& header,
                                             net::ServerRequest& request) {
-  if (Status names = CheckNames(header); !names.ok()) {
+  const proto::CommandView& command = request.command();
+  const std::string_view external_addr = command.Ext(proto::kExternalAddressKey).value_or("");
+  if (Status names = CheckNames(header, external_addr); !names.ok()) {
     return net::ErrorResponse(ResponseCode::kSystemError, std::string(names.text()));
   }
-  const proto::CommandView& command = request.command();
   auto body = proto::DecodeRegistration(command.body, header, command.version);
   if (!body.ok()) {
     deps_.env.log().Warn("registration rejected", {{"broker", header.broker_name},
@@ -227,6 +238,7 @@ net::Response RouteHandlers::RegisterBroker(const proto::RegisterBrokerRequestHe
   report.broker_addr = header.broker_addr;
   report.broker_id = header.broker_id;
   report.ha_addr = header.ha_server_addr;
+  report.external_addr = external_addr;
   if (header.heartbeat_timeout_millis.value_or(0) > 0)
     report.timeout = Millis(*header.heartbeat_timeout_millis);
   report.enable_acting_master = header.enable_acting_master;

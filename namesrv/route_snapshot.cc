@@ -15,11 +15,17 @@ constexpr int32_t kSysFlagUnitSub = 2;
 // Members of a group communicate over topics with this prefix. Their routes must not show an acting master.
 constexpr std::string_view kMemberSyncTopicPrefix = "rmq_sys_SYNC_BROKER_MEMBER_";
 
-proto::BrokerData ToBrokerData(const std::string& name, const BrokerGroup& group) {
+proto::BrokerData ToBrokerData(const std::string& name, const BrokerGroup& group, Audience audience) {
   proto::BrokerData data;
   data.broker_name = name;
   data.cluster = group.cluster;
   data.broker_addrs = group.addrs;
+  if (audience == Audience::kExternal) {
+    for (auto& [id, address] : data.broker_addrs) {
+      const auto external = group.external_addrs.find(address);
+      if (external != group.external_addrs.end()) address = external->second;
+    }
+  }
   data.enable_acting_master = group.enable_acting_master.value_or(false);
   data.zone_name = group.zone;
   return data;
@@ -57,7 +63,7 @@ std::optional<proto::TopicRouteData> RouteSnapshot::Route(const RouteQuery& quer
     if (!query.zone.empty() && !InZone(group->second, query.zone)) continue;
     route.queue_datas.push_back(queue);
     if (group->second.write_wiped) route.queue_datas.back().perm &= ~proto::kPermWrite;
-    route.broker_datas.push_back(ToBrokerData(broker_name, group->second));
+    route.broker_datas.push_back(ToBrokerData(broker_name, group->second, query.audience));
     if (query.acting_master && !query.topic.starts_with(kMemberSyncTopicPrefix)) {
       PromoteActingMaster(queue, route.broker_datas.back());
     }
@@ -76,10 +82,10 @@ int64_t RouteSnapshot::MasterEpoch(const std::string& broker_name) const {
   return group != groups_->end() && group->second.addrs.contains(kMasterId) ? group->second.master_epoch : 0;
 }
 
-proto::ClusterInfo RouteSnapshot::Clusters() const {
+proto::ClusterInfo RouteSnapshot::Clusters(Audience audience) const {
   proto::ClusterInfo info;
   for (const auto& [name, group] : *groups_) {
-    info.broker_addr_table[name] = ToBrokerData(name, group);
+    info.broker_addr_table[name] = ToBrokerData(name, group, audience);
     info.cluster_addr_table[group.cluster].insert(name);
     if (!group.write_wiped) continue;
     if (!info.write_wiped_brokers) info.write_wiped_brokers.emplace();
@@ -87,7 +93,7 @@ proto::ClusterInfo RouteSnapshot::Clusters() const {
   }
   for (const auto& [name, group] : *lost_groups_) {
     if (!info.lost_broker_table) info.lost_broker_table.emplace();
-    (*info.lost_broker_table)[name] = ToBrokerData(name, group);
+    (*info.lost_broker_table)[name] = ToBrokerData(name, group, audience);
   }
   return info;
 }
@@ -135,9 +141,9 @@ std::set<std::string> RouteSnapshot::SystemNames() const {
   return out;
 }
 
-std::string RouteSnapshot::AnyBrokerAddress() const {
+std::string RouteSnapshot::AnyBrokerAddress(Audience audience) const {
   for (const auto& [name, group] : *groups_) {
-    if (!group.addrs.empty()) return group.addrs.begin()->second;
+    if (!group.addrs.empty()) return ToBrokerData(name, group, audience).broker_addrs.begin()->second;
   }
   return "";
 }

@@ -18,6 +18,8 @@ namespace orbitmq::namesrv {
 struct BrokerGroup {
   std::string cluster;
   std::map<BrokerId, std::string> addrs;
+  // The external address of each member that has one, keyed by its address in `addrs`.
+  std::map<std::string, std::string> external_addrs;
   std::optional<bool> enable_acting_master;  // Absent for brokers older than 5.0.
   std::optional<std::string> zone;
   // An operator has revoked the write permission (WIPE_WRITE_PERM_OF_BROKER). Routes then show the group's
@@ -40,11 +42,16 @@ using TopicShard = std::map<std::string, TopicRoute>;
 inline constexpr size_t kTopicShards = 64;
 size_t TopicShardOf(std::string_view topic);
 
+// Which addresses a client gets. For kExternal, a broker without an external address keeps its ordinary one,
+// so that all clients see the same queues (decision 0133).
+enum class Audience : uint8_t { kInternal, kExternal };
+
 struct RouteQuery {
   std::string_view topic;
   bool acting_master = false;  // The value of the option supportActingMaster.
   // In zone mode, only brokers of this zone and groups without a master are returned. Empty = no zone mode.
   std::string_view zone;
+  Audience audience = Audience::kInternal;
 };
 
 // An immutable copy of the NameServer's routing state.
@@ -56,7 +63,7 @@ class RouteSnapshot final {
   // Returns 0 if the group is unknown, has no master, or its master was not elected.
   int64_t MasterEpoch(const std::string& broker_name) const;
   // The registered brokers, and those that were lost.
-  proto::ClusterInfo Clusters() const;
+  proto::ClusterInfo Clusters(Audience audience = Audience::kInternal) const;
   // Returns nullopt if the broker name is unknown.
   std::optional<proto::BrokerMemberGroup> MemberGroup(const std::string& cluster,
                                                       const std::string& broker_name) const;
@@ -65,7 +72,7 @@ class RouteSnapshot final {
   std::set<std::string> TopicsOfCluster(const std::string& cluster) const;
   // The names of all clusters and brokers, which is Apache's response to a request for system topics.
   std::set<std::string> SystemNames() const;
-  std::string AnyBrokerAddress() const;
+  std::string AnyBrokerAddress(Audience audience) const;
 
   // Two bits of topicSysFlag: kUnit = created in unit mode, kHasUnitSub = a unit has subscribed.
   enum class UnitFilter : uint8_t { kUnit, kHasUnitSub, kHasUnitSubButNotUnit };

@@ -84,7 +84,11 @@ RegisterResult RouteTable::Register(const BrokerRegistration& report, MonoTime n
   std::erase_if(group.addrs, [&](const auto& member) {
     return member.second == report.broker_addr && member.first != report.broker_id;
   });
-  group.addrs[report.broker_id] = report.broker_addr;
+  std::string& address_of_id = group.addrs[report.broker_id];
+  group.external_addrs.erase(address_of_id);  // The id may have belonged to another broker.
+  address_of_id = report.broker_addr;
+  group.external_addrs.erase(report.broker_addr);
+  if (!report.external_addr.empty()) group.external_addrs[report.broker_addr] = report.external_addr;
 
   if (report.broker_id == kMasterId) OnMasterRegistered(report, id_known, group);
 
@@ -225,6 +229,7 @@ std::vector<MinIdNotice> RouteTable::Remove(const BrokerKey& broker, RemovalCaus
   const size_t removed =
       std::erase_if(group.addrs, [&](const auto& member) { return member.second == broker.broker_addr; });
   if (removed == 0) return {};
+  group.external_addrs.erase(broker.broker_addr);
   groups_dirty_ = true;
   if (group.addrs.empty()) {
     if (cause == RemovalCause::kLost && lost_groups_.size() < limits::kNamesrvBrokersMax) {

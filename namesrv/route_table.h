@@ -24,6 +24,7 @@ struct BrokerRegistration {
   std::string broker_addr;
   BrokerId broker_id = kMasterId;
   std::string ha_addr;
+  std::string external_addr;                     // Empty if the broker has none.
   Duration timeout = std::chrono::seconds(120);  // The broker is considered dead after this much inactivity.
   std::optional<bool> enable_acting_master;
   std::optional<std::string> zone;

@@ -18,6 +18,7 @@ orbitmq_module(NAME remoting
     http/process_metrics.cc
     rpc/client_link.cc
     rpc/limits_reply.cc
+    rpc/unsaved_config_reply.cc
     rpc/local_client.cc
     rpc/partial_frames.cc
     rpc/peer_backlog.cc

@@ -73,6 +73,7 @@ orbitmq_module(NAME admin COLD
     admin/text/java_text.cc
     admin/text/running_info_text.cc
     admin/text/trace_record.cc
+    admin/diagnose/unsaved_settings.cc
   DEPS client stubs remoting protocol common)
 
 orbitmq_module(NAME mqadmin_parts COLD

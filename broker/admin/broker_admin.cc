@@ -12,6 +12,7 @@
 #include "remoting/protocol/json/json.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
+#include "remoting/rpc/unsaved_config_reply.h"
 #include "store/log/tail_backup.h"
 
 namespace orbitmq::broker {
@@ -130,6 +131,7 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
 Status BrokerAdmin::WriteConfigFile(std::span<const ConfigEntry> entries, std::string& remark) {
   BrokerOptions options = *deps_.options.Get();
   const std::string& file = options.config_file;
+  deps_.option_changes.Record(BindBrokerOptions(options), entries);
   if (file.empty()) {
     remark = StrCat(remark, "effective only until restart: the broker was started without -c");
     return {};
@@ -194,6 +196,16 @@ void BrokerAdmin::GetConfig(net::ServerRequest request) {
       RenderProperties({BrokerOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
                         LimitOptionTable(LimitScope::kBroker).Bind(options.limits)}) +
           access_mode);
+}
+
+void BrokerAdmin::GetUnsavedConfig(net::ServerRequest request) {
+  BrokerOptions running = *deps_.options.Get();
+  BrokerOptions restart;
+  // An error does not matter here: the defaults of reloadable options are resolved first.
+  const auto resolve = [&] { (void)ResolveDefaults(deps_.env.identity(), restart); };
+  request.Reply(net::UnsavedConfigResponse(
+      deps_.env.files(), deps_.option_changes,
+      {running.config_file, BindBrokerOptions(running), BindBrokerOptions(restart), resolve}));
 }
 
 void BrokerAdmin::AddIdentity(Table& table) const {

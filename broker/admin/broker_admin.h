@@ -14,6 +14,7 @@
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
 #include "broker/stats/broker_stats.h"
+#include "common/config/option_changes.h"
 #include "common/limits/limit_registry.h"
 #include "remoting/protocol/bodies/data_version.h"
 #include "remoting/rpc/rpc_server.h"
@@ -21,9 +22,9 @@
 
 namespace orbitmq::broker {
 
-// Handles admin requests about the broker itself: configuration (25, 26), runtime info (28), statistics
-// (315), consume queue entries (321), shared limits (900221), and cleanup (306, 329). Threads: the admin
-// executor.
+// Handles admin requests about the broker itself: configuration (25, 26, 900233), runtime info (28),
+// statistics (315), consume queue entries (321), shared limits (900221), and cleanup (306, 329). Threads: the
+// admin executor.
 class BrokerAdmin final {
  public:
   struct Dependencies {
@@ -42,11 +43,13 @@ class BrokerAdmin final {
     // Called after the options have changed, so that the broker can register with the NameServers again.
     UniqueFunction<void()> on_reload;
     size_t offsets_lowered = 0;  // Consumer offsets that were clamped to the end of their queue at startup.
+    OptionChanges option_changes;
   };
   explicit BrokerAdmin(Dependencies deps) : deps_(std::move(deps)) {}
 
   void UpdateConfig(net::ServerRequest request);
   void GetConfig(net::ServerRequest request);
+  void GetUnsavedConfig(net::ServerRequest request);
   void RuntimeInfo(net::ServerRequest request);
   void GetLimits(net::ServerRequest request);
   void ViewStats(net::ServerRequest request);

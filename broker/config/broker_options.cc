@@ -47,6 +47,9 @@ void AddNetwork(Rows& rows) {
        IntOption<&B::ha_advertised_port>("haAdvertisedPort", {0, 65535}, Reload::kNo,
                                          "Port advertised with brokerIP2, for a port mapping or NAT; 0 means "
                                          "the port that the broker listens on for replication."),
+       TextOption<&B::external_address>("externalAddress", Reload::kNo,
+                                        "The host:port advertised to clients that query a NameServer's "
+                                        "externalListenPort. If empty, they get the same address as others."),
        BoolOption<&B::ha_plain_text_enable>(
            "haPlainTextEnable", Reload::kNo,
            "Whether to allow plain-text replication when tls.server.mode=enforcing. Required to replicate "

@@ -39,6 +39,17 @@ Status ResolveController(BrokerOptions& options) {
   return {};
 }
 
+// Rewrites externalAddress in the form in which routes carry it.
+Status ResolveExternalAddress(BrokerOptions& options) {
+  if (options.external_address.empty()) return {};
+  const auto address = ParseEndpoint(options.external_address);
+  if (!address.ok()) return address.status();
+  if (Status valid = CheckAdvertisedHost(address->host); !valid.ok()) return valid;
+  if (address->port == 0) return {StatusCode::kInvalidArgument, "clients cannot connect to port 0"};
+  options.external_address = address->ToString();
+  return {};
+}
+
 }  // namespace
 
 store::AckPolicy ToAckPolicy(const BrokerOptions& options) {
@@ -130,6 +141,7 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) 
   }
   if (Status valid = CheckAdvertisedHost(options.broker_ip1); !valid.ok()) return valid.Annotate("brokerIP1");
   if (Status valid = CheckAdvertisedHost(options.broker_ip2); !valid.ok()) return valid.Annotate("brokerIP2");
+  if (Status s = ResolveExternalAddress(options); !s.ok()) return s.Annotate("externalAddress");
   if (!options.namesrv_addr.empty()) {
     if (auto list = ParseEndpoints(options.namesrv_addr); !list.ok()) {
       return list.status().Annotate("namesrvAddr");

@@ -265,7 +265,11 @@ void RoutePublisher::SendNext(size_t index, const std::shared_ptr<Registration>&
   Target& target = targets_[index];
   // The NameServer's version is unknown until all parts have been sent.
   target.sent_version.reset();
-  deps_.rpc.Call(target.endpoint, NextRequest(*registration), deps_.options.Get()->register_broker_timeout,
+  const auto options = deps_.options.Get();
+  proto::Command request = NextRequest(*registration);
+  if (!options->external_address.empty())
+    request.ext.Set(proto::kExternalAddressKey, options->external_address);
+  deps_.rpc.Call(target.endpoint, std::move(request), options->register_broker_timeout,
                  lifetime_.Guard([this, index, registration](Result<proto::Command> reply) {
                    const bool accepted = reply.ok() && reply->code == proto::ResponseCode::kSuccess;
                    if (accepted && registration->next < registration->parts.size() && !unregistering_) {

@@ -95,6 +95,25 @@ Status ReadEnvironment(std::span<const OptionBinding> tables, std::vector<Config
   return {};
 }
 
+Status AppendOverrides(std::string_view settings, std::span<const OptionBinding> tables,
+                       std::vector<ConfigEntry>& entries) {
+  if (Status read = ReadEnvironment(tables, entries); !read.ok()) return read;
+  for (const std::string_view setting : Split(settings, ',')) {
+    if (setting.empty()) continue;
+    auto entry = ParseSetting(setting, "--set");
+    if (!entry.ok()) return entry.status();
+    if (IsSecretOption(tables, entry->key)) {
+      return Status(
+          StatusCode::kInvalidArgument,
+          StrCat("--set ", entry->key,
+                 ": the process list would show this secret; put it into the configuration file or ",
+                 VariableFor(entry->key)));
+    }
+    entries.push_back(*std::move(entry));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std::string& path,
@@ -110,20 +129,13 @@ Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std:
     if (!parsed.ok()) return parsed.status();
     entries = *std::move(parsed);
   }
-  if (Status read = ReadEnvironment(tables, entries); !read.ok()) return read;
-  for (const std::string_view setting : Split(settings, ',')) {
-    if (setting.empty()) continue;
-    auto entry = ParseSetting(setting, "--set");
-    if (!entry.ok()) return entry.status();
-    if (IsSecretOption(tables, entry->key)) {
-      return Status(
-          StatusCode::kInvalidArgument,
-          StrCat("--set ", entry->key,
-                 ": the process list would show this secret; put it into the configuration file or ",
-                 VariableFor(entry->key)));
-    }
-    entries.push_back(*std::move(entry));
-  }
+  if (Status read = AppendOverrides(settings, tables, entries); !read.ok()) return read;
+  return entries;
+}
+
+std::vector<ConfigEntry> ReadOverrides(std::string_view settings, std::span<const OptionBinding> tables) {
+  std::vector<ConfigEntry> entries;
+  (void)AppendOverrides(settings, tables, entries);
   return entries;
 }
 

@@ -29,6 +29,10 @@ Result<std::vector<ConfigEntry>> ReadConfigEntries(FileSystem& files, const std:
                                                    std::string_view settings,
                                                    std::span<const OptionBinding> tables);
 
+// Returns the entries of ReadConfigEntries that do not come from the file. Call it after that function or
+// ReadOptions has accepted the same arguments.
+std::vector<ConfigEntry> ReadOverrides(std::string_view settings, std::span<const OptionBinding> tables);
+
 // The inputs of ReadOptions, which applies the configuration entries to the option `tables` and logs any
 // warnings and notes.
 struct OptionSources {

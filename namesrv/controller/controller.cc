@@ -10,6 +10,7 @@
 #include "namesrv/controller/supervisor.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
+#include "remoting/rpc/unsaved_config_reply.h"
 #include "remoting/transport/certificate_reloader.h"
 #include "remoting/transport/port_check.h"
 
@@ -152,6 +153,7 @@ class ControllerProcess final : public Controller {
     add(from_server(RequestCode::kControllerRaft, kUpdate), *this, &ControllerProcess::HandleRaftMessage,
         kUrgent);
     add({RequestCode::kGetLimits, kGet}, *this, &ControllerProcess::GetLimits);
+    add({RequestCode::kGetUnsavedConfig, kGet}, *this, &ControllerProcess::GetUnsavedOptions);
     server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
       executor_->Post([this, connection = peer->id()] { supervisor_.PeerClosed(connection); });
     });
@@ -185,6 +187,15 @@ class ControllerProcess final : public Controller {
                            StrCat("bindAddress=", host_.bind_address, "\n"));
   }
 
+  void GetUnsavedOptions(net::ServerRequest request) {
+    ControllerOptions running = *options_.Get();
+    ControllerOptions restart;
+    const OptionBinding running_tables[] = {ControllerOptionTable().Bind(running)};
+    const OptionBinding restart_tables[] = {ControllerOptionTable().Bind(restart)};
+    request.Reply(net::UnsavedConfigResponse(env_.files(), changes_,
+                                             {host_.config_file, running_tables, restart_tables}));
+  }
+
   void UpdateOptions(net::ServerRequest request) {
     const std::string peer = request.peer()->remote().ToString();
     const auto entries = ParseProperties(request.command().body, "request from " + peer);
@@ -204,6 +215,7 @@ class ControllerProcess final : public Controller {
     } else if (!written.ok()) {
       return ReplyBadRequest(request, written.Annotate("nothing was changed"));
     }
+    changes_.Record(tables, *entries);
     options_.Set(std::move(next));
     for (const std::string& name : report.changed) {
       env_.log().Info("option changed by a peer", {{"option", name}, {"peer", peer}});
@@ -214,6 +226,7 @@ class ControllerProcess final : public Controller {
   Env& env_;
   SnapshotCell<ControllerOptions> options_;
   const ControllerHost host_;
+  OptionChanges changes_{host_.overrides};
   const Endpoint local_;
   std::promise<Status> probed_;
   SnapshotCell<std::string> metrics_;

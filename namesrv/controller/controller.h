@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/env/env.h"
 #include "common/limits/limit_table.h"
@@ -24,6 +25,7 @@ struct ControllerHost {
   net::AccessOptions access{};
   // A NameServer's, so that the process has one audit log. It must outlive the controller.
   net::ClusterAccess* shared_access = nullptr;
+  std::vector<ConfigEntry> overrides{};  // The environment variables and --set entries of the process.
 };
 // The mqcontroller options for bind_address and home.
 const OptionTable<ControllerHost>& ControllerHostTable();

@@ -38,6 +38,7 @@ Status Serve(process::FileLogger& log) {
       net::MetricsOptionTable().Bind(host.metrics), LimitOptionTable(LimitScope::kServer).Bind(host.limits)};
   const Status read = process::ReadOptions(env->files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, tables, log);
   if (!read.ok()) return read;
+  host.overrides = process::ReadOverrides(FLAGS_set, tables);
   if (FLAGS_p) {
     std::fputs(RenderProperties(tables).c_str(), stdout);
     return {};

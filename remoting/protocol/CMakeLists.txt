@@ -25,6 +25,7 @@ orbitmq_module(NAME protocol
     bodies/subscription_group.cc
     bodies/topic_config.cc
     bodies/transaction_bodies.cc
+    bodies/unsaved_config.cc
     json/json_document.cc
     json/json_writer.cc
   DEPS common)

@@ -182,6 +182,7 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetOpenTransactions, SampleWithoutHeader},
     {Code::kGetExpiredQueues, SampleWithoutHeader},
     {Code::kGetLimits, SampleWithoutHeader},
+    {Code::kGetUnsavedConfig, SampleWithoutHeader},
     {Code::kAuthCreateUser, Sample<proto::UserRequestHeader>},
     {Code::kAuthUpdateUser, Sample<proto::UserRequestHeader>},
     {Code::kAuthDeleteUser, Sample<proto::UserRequestHeader>},

@@ -23,7 +23,7 @@ BROKER_SUBJECTS = [
     ("Identity and registration", "operating/addresses.md",
      "brokerName|brokerClusterName|brokerId$|namesrvAddr|brokerPermission|regionId|^register|^startAccept"),
     ("Network", "operating/addresses.md",
-     "brokerIP|bindAddress|([lL]isten|[aA]dvertised)Port|^server(Selector|Channel)"),
+     "brokerIP|bindAddress|externalAddress|([lL]isten|[aA]dvertised)Port|^server(Selector|Channel)"),
     ("Automatic failover", "operating/failover.md",
      "[cC]ontroller|Election|syncBrokerMetadata|asyncLearner|syncFromLastFile|EpochFile|BrokerIdentity"),
     ("Replication", "concepts/replication.md",

@@ -15,6 +15,7 @@ from suite_go_consumers import go_consumers
 from suite_later import later
 from suite_light_queues import light_queues
 from suite_metrics import metrics
+from suite_migration import migration
 from suite_mixed import mixed, polling
 from suite_mqadmin import mqadmin
 from suite_namespaces import namespaces
@@ -63,5 +64,6 @@ SUITES = {
     'replication': replication,
     'cluster': cluster,
     'switch': switch,
+    'migration': migration,
     'controller': controller,
 }

@@ -403,6 +403,23 @@ TEST_F(NamesrvTest, UpdateConfig_RewritesOnlyAffectedLinesOfConfigFile) {
   server_host_.disk.SetQuota(uint64_t{1} << 40);
 }
 
+TEST_F(NamesrvTest, UpdateConfig_ReadOnlyFile_AppliesUntilRestart) {
+  NamesrvOptions options;
+  options.config_file = "/etc/namesrv.conf";
+  {
+    sim::SimEnv writer(scheduler_, network_, server_host_, log_);
+    ASSERT_TRUE(writer.files().CreateDirectories("/etc").ok());
+    ASSERT_TRUE(WriteFileAtomically(writer.files(), options.config_file, "# mine\n").ok());
+  }
+  StartServer(options);
+  server_host_.disk.DenyCreate("/etc/");
+  const Command read_only = Plain(RequestCode::kUpdateNamesrvConfig, "orderMessageEnable=true\n");
+  EXPECT_EQ(read_only.code, ResponseCode::kSuccess);
+  EXPECT_NE(read_only.remark.find("only until restart"), std::string::npos) << read_only.remark;
+  EXPECT_NE(Plain(RequestCode::kGetUnsavedConfig).JoinedBody().view().find("orderMessageEnable"),
+            std::string_view::npos);
+}
+
 TEST_F(NamesrvTest, UpdateConfig_WithoutFile_ReportsChangeIsTemporary) {
   StartServer();
   const Command reply = Plain(RequestCode::kUpdateNamesrvConfig, "orderMessageEnable=true\n");

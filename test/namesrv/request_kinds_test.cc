@@ -89,6 +89,7 @@ TEST_F(RequestKindsTest, EveryKind_ExtractsItsSubjects) {
                            {Code::kGetHasUnitSubUnunitTopicList, SampleWithoutHeader},
                            {Code::kUpdateNamesrvConfig, SampleWithoutHeader},
                            {Code::kGetNamesrvConfig, SampleWithoutHeader},
+                           {Code::kGetUnsavedConfig, SampleWithoutHeader},
                            {Code::kQueryDataVersion, Sample<proto::QueryDataVersionRequestHeader>},
                            {Code::kAddWritePermOfBroker, Sample<proto::AddWritePermOfBrokerRequestHeader>},
                            {Code::kGetBrokerMemberGroup, Sample<proto::GetBrokerMemberGroupRequestHeader>},

@@ -43,6 +43,14 @@ orbitmq_script_test(NAME mqadmin_controller LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_controller_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_networks LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_networks_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_unsaved LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_unsaved_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_faults LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_faults_test.py"
           "${PROJECT_BINARY_DIR}/bin"

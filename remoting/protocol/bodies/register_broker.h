@@ -14,6 +14,10 @@
 
 namespace orbitmq::proto {
 
+// An OrbitMQ field of REGISTER_BROKER, which Apache's NameServers ignore: the broker's externalAddress, as
+// "host:port". Absent if the broker has none.
+inline constexpr std::string_view kExternalAddressKey = "orbitmqExternalAddr";
+
 // The body of REGISTER_BROKER (103).
 struct RegisterBrokerBody {
   std::vector<std::string> filter_server_list{};

@@ -3,6 +3,7 @@
 // workload, and is off unless enabled.
 #include "common/base/strings.h"
 #include "test/broker/broker_fixture.h"
+#include "test/broker/namesrv_process.h"
 #include "test/sim/raw_client.h"
 
 namespace orbitmq::broker {
@@ -161,6 +162,42 @@ TEST_F(BrokerMetricsTest, Readiness_WithoutNameServer_GivesUnlistedAddressesOnly
   EXPECT_EQ(Probe("/healthz"), "200 ok\n");
   EXPECT_EQ(Probe("/readyz"), "503 not registered with a NameServer\n");
   EXPECT_EQ(Probe("/metrics"), "403 Forbidden\n");
+}
+
+TEST_F(BrokerMetricsTest, Readiness_LaggingSlaveAndStoppingMaster_AreNotReady) {
+  constexpr char kLaggingIp[] = "10.0.0.3";
+  NamesrvProcess namesrv(scheduler_, network_, log_, "10.0.1.1");
+  BrokerOptions options = WithExporter();
+  options.namesrv_addr = "10.0.1.1:9876";
+  options.ha_flow_control_enable = true;
+  options.max_ha_transfer_byte_in_second = 65'536;
+  Start(options);
+  Run(seconds(10));  // A master with a NameServer first checks that its group has no other master.
+  const std::string filler(50'000, 'x');
+  for (int i = 0; i < 40; ++i) ASSERT_EQ(Send({.body = filler}).code, ResponseCode::kSuccess);
+  sim::SimHost host("b0-slave", kLaggingIp, 40, {});
+  sim::SimEnv env(scheduler_, network_, host, log_);
+  options.broker_ip1 = kLaggingIp;
+  options.broker_id = 1;
+  options.broker_role = BrokerRole::kSlave;
+  auto slave = Broker::Start(env, options);
+  ASSERT_TRUE(slave.ok()) << slave.status().ToString();
+  Run(seconds(15));
+  EXPECT_EQ(Probe("/readyz", kLaggingIp), "503 catching up with the master\n");
+  Run(seconds(60));
+  EXPECT_EQ(Probe("/readyz", kLaggingIp), "200 ok\n");
+
+  // The master now waits for its lagging slave before it closes its ports.
+  for (int i = 0; i < 40; ++i) ASSERT_EQ(Send({.body = filler}).code, ResponseCode::kSuccess);
+  EXPECT_EQ(Probe("/readyz", kLaggingIp), "200 ok\n") << "a slave that has joined stays ready";
+  EXPECT_EQ(Probe("/readyz"), "200 ok\n");
+  broker_->Shutdown(seconds(10), [](const Result<Done>&) {});
+  EXPECT_EQ(Probe("/readyz"), "503 shutting down\n");
+  Run(seconds(15));
+  env.MarkKilled();
+  slave->reset();
+  env.FinishKill(sim::SimEnv::Loss::kProcess);
+  Crash();
 }
 
 TEST_F(BrokerMetricsTest, DeletedTopic_SeriesAreRemoved) {

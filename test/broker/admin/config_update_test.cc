@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // How UPDATE_BROKER_CONFIG updates the broker's configuration file (decision 0026).
+#include "remoting/protocol/bodies/unsaved_config.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {
@@ -75,6 +76,28 @@ TEST_F(ConfigUpdateTest, Update_ReadOnlyConfigFile_AppliesUntilRestart) {
       caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "brokerRole=SYNC_MASTER\n");
   EXPECT_EQ(role.code, ResponseCode::kSuccess);
   EXPECT_NE(role.remark.find("only until restart"), std::string::npos) << role.remark;
+}
+
+TEST_F(ConfigUpdateTest, UnsavedConfig_ReadOnlyConfigFile_ListsOnlyValuesThatDiffer) {
+  BrokerOptions options = Options();
+  options.config_file = "/etc/broker.conf";
+  {
+    sim::SimEnv writer(scheduler_, network_, broker_host_, log_);
+    ASSERT_TRUE(writer.files().CreateDirectories("/etc").ok());
+    ASSERT_TRUE(WriteFileAtomically(writer.files(), options.config_file, "fileReservedTime=1\n").ok());
+  }
+  Start(options);
+  broker_host_.disk.DenyCreate("/etc/");
+  const Command reply = caller_->CallWithoutHeader(
+      RequestCode::kUpdateBrokerConfig, "brokerRole=SYNC_MASTER\nfileReservedTime=1\nbrokerName=b0\nno=1\n");
+  ASSERT_EQ(reply.code, ResponseCode::kSuccess) << reply.remark;
+  const auto unsaved =
+      BodyOf<proto::UnsavedConfig>(caller_->CallWithoutHeader(RequestCode::kGetUnsavedConfig));
+  EXPECT_EQ(unsaved.file, options.config_file);
+  ASSERT_EQ(unsaved.settings.size(), 1u) << unsaved.file_error;
+  EXPECT_EQ(unsaved.settings[0].key, "brokerRole");
+  EXPECT_EQ(unsaved.settings[0].value, "SYNC_MASTER");
+  EXPECT_EQ(unsaved.settings[0].restart_value, "ASYNC_MASTER");
 }
 
 }  // namespace

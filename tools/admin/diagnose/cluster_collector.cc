@@ -10,6 +10,7 @@
 
 #include "common/base/strings.h"
 #include "tools/admin/diagnose/replica_findings.h"
+#include "tools/admin/diagnose/unsaved_settings.h"
 #include "tools/admin/query/access_queries.h"
 #include "tools/admin/query/controller_search.h"
 #include "tools/admin/query/properties_view.h"
@@ -97,6 +98,12 @@ QuorumSnapshot ProbeQuorum(Cluster& cluster, std::vector<ControllerState> contro
   return quorum;
 }
 
+// Controllers have no external addresses, and know the brokers only by their internal ones.
+bool IsSeenFromOutside(const BrokerSnapshot& broker) {
+  const auto external = broker.config.find("externalAddress");
+  return external != broker.config.end() && external->second == broker.address;
+}
+
 // Queries each controller quorum once, even if brokers are configured with different members of it.
 std::vector<QuorumSnapshot> ProbeQuorums(Cluster& cluster, const std::vector<BrokerSnapshot>& brokers) {
   proto::BrokerNames listed;
@@ -105,10 +112,16 @@ std::vector<QuorumSnapshot> ProbeQuorums(Cluster& cluster, const std::vector<Bro
   }
   std::vector<QuorumSnapshot> quorums;
   std::set<Endpoint> queried;
+  bool warned = false;
   const auto was_queried = [&queried](const Endpoint& address) { return queried.contains(address); };
   for (const BrokerSnapshot& broker : brokers) {
     const auto text = broker.config.find("controllerAddr");
     if (!InControllerMode(broker.config) || text == broker.config.end()) continue;
+    if (IsSeenFromOutside(broker)) {
+      if (!std::exchange(warned, true))
+        cluster.observer().Warn("the controllers are not checked from an external network");
+      continue;
+    }
     const auto addresses = ParseEndpoints(text->second);
     if (!addresses.ok() || std::ranges::any_of(*addresses, was_queried)) continue;
     std::vector<ControllerState> controllers = QueryControllers(cluster.admin(), *addresses);
@@ -120,8 +133,9 @@ std::vector<QuorumSnapshot> ProbeQuorums(Cluster& cluster, const std::vector<Bro
   return quorums;
 }
 
-// Queries the servers that have responded so far. Apache's do not support the request.
-void ProbeLimits(Cluster& cluster, ClusterSnapshot& snapshot) {
+// Queries the servers that have responded so far for their limits and unsaved settings. Apache's servers
+// support neither request.
+void ProbeExtensions(Cluster& cluster, ClusterSnapshot& snapshot) {
   std::vector<Endpoint> servers;
   std::vector<std::string> locations;
   const auto add = [&](const std::string& address, std::string location) {
@@ -144,6 +158,10 @@ void ProbeLimits(Cluster& cluster, ClusterSnapshot& snapshot) {
   auto lists = cluster.admin().CallAll(&net::AdminStub::GetLimits, servers);
   for (size_t i = 0; i < lists.size(); ++i) {
     if (lists[i].ok()) snapshot.limits[locations[i]] = *std::move(lists[i]);
+  }
+  for (const UnsavedSettingWarning& warning : FindUnsavedSettings(cluster, servers)) {
+    snapshot.unsaved_settings.push_back(
+        {Severity::kWarning, locations[warning.server], warning.what, warning.remedy});
   }
 }
 
@@ -203,7 +221,7 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   }
   ProbeBrokers(cluster, snapshot.brokers);
   snapshot.quorums = ProbeQuorums(cluster, snapshot.brokers);
-  ProbeLimits(cluster, snapshot);
+  ProbeExtensions(cluster, snapshot);
   ProbeAccess(cluster, snapshot);
   const Status routes = FetchRoutes(cluster, *queried, snapshot.routes);
   if (routes.code() == StatusCode::kPermissionDenied) {

@@ -141,10 +141,12 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, Findings& findings) {
       continue;
     }
     if (!broker.probe_status.ok()) {
-      Error(findings, LocationOf(broker),
-            StrCat("broker is not responding at its advertised address: ", broker.probe_status.text()),
-            "start the broker; if it is running, check its log for rejected connections (maxConnections), or "
-            "set brokerIP1 to an address that clients can reach");
+      Error(
+          findings, LocationOf(broker),
+          StrCat("broker is not responding at its advertised address: ", broker.probe_status.text()),
+          "start the broker; if it is running, check its log for rejected connections (maxConnections), or "
+          "set brokerIP1 and advertisedPort to an address that clients can reach; clients in another network "
+          "need externalAddress and the NameServer's externalListenPort");
       continue;
     }
     versions.emplace(ValueOf(broker.runtime, "brokerVersionDesc"), LocationOf(broker));
@@ -271,7 +273,9 @@ void ExamineWiped(const ClusterSnapshot& snapshot, Findings& findings) {
     Warning(findings, name,
             StrCat("producers do not send to this replica group: its write permission was revoked at ",
                    Join(servers, ", ")),
-            StrCat("to accept messages again: mqadmin addWritePerm -b ", name));
+            StrCat("to accept messages again: mqadmin addWritePerm -b ", name,
+                   "; the revocation is lost when a NameServer or the master restarts, so set "
+                   "brokerPermission=4 on the group's brokers if it must last"));
   }
 }
 
@@ -291,6 +295,30 @@ void ExamineActingMasters(const ClusterSnapshot& snapshot, Findings& findings) {
                    ": no slave can become an acting master"),
             "set supportActingMaster=true in the NameServer's configuration: mqadmin updateNamesrvConfig -k "
             "supportActingMaster -v true");
+  }
+}
+
+// Once a NameServer has an external port, external clients need a distinct address for every broker.
+void ExamineExternalAddresses(const ClusterSnapshot& snapshot, Findings& findings) {
+  const bool has_external_port =
+      std::ranges::any_of(snapshot.name_servers, [](const NameServerSnapshot& server) {
+        return ParseInt<int32_t>(ValueOf(server.config, "externalListenPort")).value_or(0) != 0;
+      });
+  if (!has_external_port) return;
+  Table owners;  // By external address.
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.config.empty()) continue;
+    const std::string external = ValueOf(broker.config, "externalAddress");
+    if (external.empty()) {
+      Warning(findings, LocationOf(broker),
+              "the broker has no externalAddress, so clients of a NameServer's externalListenPort get its "
+              "internal address",
+              "set externalAddress to the host:port at which those clients reach it, and restart the broker");
+    } else if (const auto [owner, fresh] = owners.emplace(external, LocationOf(broker)); !fresh) {
+      Error(findings, LocationOf(broker),
+            StrCat("externalAddress ", Printable(external), " is also that of ", owner->second),
+            "give each broker its own externalAddress");
+    }
   }
 }
 
@@ -347,11 +375,13 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineLost(snapshot, findings);
   ExamineWiped(snapshot, findings);
   ExamineActingMasters(snapshot, findings);
+  ExamineExternalAddresses(snapshot, findings);
   ExamineRoutes(snapshot, findings);
   ExamineAccess(snapshot, findings);
   for (const auto& [where, limits] : snapshot.limits) {
     for (Finding& finding : ExamineLimits(limits, where)) findings.push_back(std::move(finding));
   }
+  findings.insert(findings.end(), snapshot.unsaved_settings.begin(), snapshot.unsaved_settings.end());
   if (snapshot.brokers.empty()) {
     Error(findings, "brokers", "no broker is registered",
           "start a broker whose namesrvAddr lists these NameServers");

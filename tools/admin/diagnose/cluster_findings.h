@@ -79,6 +79,7 @@ struct ClusterSnapshot {
   std::map<std::string, std::map<std::string, std::string>> controller_configs{};
   // The shared limits of every OrbitMQ server that responded, by its location.
   std::map<std::string, proto::LimitList> limits{};
+  std::vector<Finding> unsaved_settings{};  // Run-time changes that a restart would undo.
 };
 
 // Runs all checks. Findings are sorted by descending severity, then by location.

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/config/option_changes.h"
+
+#include <algorithm>
+
+#include "common/base/limits.h"
+
+namespace orbitmq {
+
+void OptionChanges::Record(std::span<const OptionBinding> tables, std::span<const ConfigEntry> entries) {
+  for (const OptionBinding& table : tables) {
+    for (const OptionSpec& spec : table.rows->options) {
+      const auto sets_option = [&spec](const ConfigEntry& entry) { return entry.key == spec.name; };
+      if (spec.reload == Reload::kYes && std::ranges::any_of(entries, sets_option))
+        changed_.emplace(spec.name);
+    }
+  }
+}
+
+Result<std::vector<UnsavedOption>> OptionChanges::FindUnsaved(FileSystem& files, const Query& query) const {
+  std::vector<UnsavedOption> unsaved;
+  if (changed_.empty()) return unsaved;
+  std::vector<ConfigEntry> entries;
+  if (!query.path.empty()) {
+    const auto text = ReadWholeFile(files, query.path, limits::kConfigFileBytesMax);
+    if (!text.ok()) return text.status();
+    auto parsed = ParseProperties(*text, query.path);
+    if (!parsed.ok()) return parsed.status();
+    entries = *std::move(parsed);
+  }
+  entries.insert(entries.end(), overrides_.begin(), overrides_.end());
+  if (Status applied = ApplyConfig(query.restart, entries, ApplyMode::kStart).status(); !applied.ok()) {
+    return applied;
+  }
+  if (query.resolve_defaults) query.resolve_defaults();
+  for (size_t i = 0; i < query.running.size(); ++i) {
+    for (const OptionSpec& spec : query.running[i].rows->options) {
+      if (!changed_.contains(spec.name)) continue;
+      UnsavedOption option{.key = std::string(spec.name),
+                           .value = RenderOption(spec, query.running[i].object),
+                           .restart_value = RenderOption(spec, query.restart[i].object),
+                           .overridden_by = {}};
+      if (option.value == option.restart_value) continue;
+      for (const ConfigEntry& entry : overrides_) {
+        if (entry.key == spec.name) option.overridden_by = entry.origin;
+      }
+      unsaved.push_back(std::move(option));
+    }
+  }
+  return unsaved;
+}
+
+}  // namespace orbitmq
