@@ -15,9 +15,11 @@ orbitmq_module(NAME broker
     admin/broker_metrics.cc
     admin/client_relay.cc
     admin/consumer_lag.cc
+    admin/dead_letter_admin.cc
     admin/group_admin.cc
     admin/ha_admin.cc
     admin/offset_admin.cc
+    admin/resend_history.cc
     admin/topic_admin.cc
     admin/user_admin.cc
     clients/client_table.cc
@@ -63,6 +65,7 @@ orbitmq_module(NAME broker
     metadata/topic_table.cc
     metadata/user_table.cc
     pop/apache_revive_log.cc
+    pop/pop_admin.cc
     pop/pop_consumers.cc
     pop/pop_journal.cc
     pop/pop_tracker.cc

@@ -196,6 +196,14 @@ constexpr std::array kRows = {
     ROW(kGetExpiredQueues, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, topic_admin, ExpiredQueues),
     ROW(kGetLimits, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetLimits),
     ROW(kGetUserTable, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
+    ROW(kResendDeadLetters, kSubOrUpdate, kTopicAndConsumerGroup, kAdmin, kSendBack, kBarrier, dead_letters,
+        Resend),
+    ROW(kGetDeadLetterStates, kGetOrSub, kTopicAndConsumerGroup, kAdmin, kAnyRole, kReadOnly, dead_letters,
+        List),
+    ROW(kGetInFlightMessages, kGetOrSub, kTopicAndConsumerGroup, kInline, kAnyRole, kReadOnly, services,
+        Serve),
+    ROW(kReleaseInFlightMessages, kSubOrUpdate, kTopicAndConsumerGroup, kInline, kAnyRole, kOwnRecord,
+        services, Serve),
     ROW(kGetUnsavedConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetUnsavedConfig),
 };
 #undef ROW
@@ -280,6 +288,7 @@ Handlers::Handlers(const Dependencies& p)
                     [&publisher = p.replica.publisher] { publisher.RegisterSoon(); }, p.offsets_lowered,
                     OptionChanges(p.option_overrides)}),
       relay({p.env, p.identity, p.topics, p.groups, p.clients, p.store}),
+      dead_letters({p.env.clock(), p.options, p.identity, p.topics, p.groups, p.offsets, p.clients, p.store}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
                 p.split_brain, p.elected_role}),
       user_admin({p.env.clock(), p.options, p.users}),

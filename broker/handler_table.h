@@ -8,6 +8,7 @@
 
 #include "broker/admin/broker_admin.h"
 #include "broker/admin/client_relay.h"
+#include "broker/admin/dead_letter_admin.h"
 #include "broker/admin/group_admin.h"
 #include "broker/admin/ha_admin.h"
 #include "broker/admin/offset_admin.h"
@@ -80,6 +81,7 @@ struct Handlers final {
   OffsetAdmin offset_admin;
   BrokerAdmin broker_admin;
   ClientRelay relay;
+  DeadLetterAdmin dead_letters;
   HaAdmin ha_admin;
   UserAdmin user_admin;
   MasterServices& services;  // Each master service handles its own requests.

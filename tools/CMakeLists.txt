@@ -34,6 +34,7 @@ orbitmq_module(NAME admin COLD
     admin/actions/group_change.cc
     admin/actions/offset_reset.cc
     admin/actions/order_conf.cc
+    admin/actions/redelivery.cc
     admin/actions/sending.cc
     admin/actions/switch_master.cc
     admin/actions/timer_recall.cc
@@ -42,6 +43,7 @@ orbitmq_module(NAME admin COLD
     admin/client/admin_client.cc
     admin/client/busy_retry_client.cc
     admin/client/cluster.cc
+    admin/client/extension_call.cc
     admin/diagnose/access_findings.cc
     admin/diagnose/cluster_collector.cc
     admin/diagnose/cluster_findings.cc
@@ -53,12 +55,15 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/master_switch.cc
     admin/diagnose/replica_findings.cc
     admin/diagnose/timer_findings.cc
+    admin/diagnose/unsaved_settings.cc
     admin/query/access_queries.cc
     admin/query/broker_stats.cc
     admin/query/controller_search.cc
     admin/query/controller_state.cc
+    admin/query/dead_letters.cc
     admin/query/group_summary.cc
     admin/query/group_view.cc
+    admin/query/in_flight.cc
     admin/query/message_lookup.cc
     admin/query/message_search.cc
     admin/query/message_track.cc
@@ -73,12 +78,10 @@ orbitmq_module(NAME admin COLD
     admin/text/java_text.cc
     admin/text/running_info_text.cc
     admin/text/trace_record.cc
-    admin/diagnose/unsaved_settings.cc
   DEPS client stubs remoting protocol common)
 
 orbitmq_module(NAME mqadmin_parts COLD
   SRCS
-    mqadmin/driver.cc
     mqadmin/cli/arguments.cc
     mqadmin/cli/command_table.cc
     mqadmin/cli/contexts.cc
@@ -104,10 +107,10 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/limits.cc
     mqadmin/commands/message.cc
     mqadmin/commands/message_print.cc
+    mqadmin/commands/meta.cc
     mqadmin/commands/monitor.cc
     mqadmin/commands/namesrv.cc
     mqadmin/commands/offset.cc
-    mqadmin/commands/meta.cc
     mqadmin/commands/produce.cc
     mqadmin/commands/registry.cc
     mqadmin/commands/send.cc
@@ -121,6 +124,8 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/transaction.cc
     mqadmin/commands/user.cc
     mqadmin/commands/why.cc
+    mqadmin/driver.cc
+    mqadmin/operations/redelivery_commands.cc
     mqadmin/print/access_tables.cc
     mqadmin/print/controller_view.cc
     mqadmin/print/line_format.cc

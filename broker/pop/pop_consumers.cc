@@ -16,14 +16,15 @@ constexpr size_t kReportedGroupsMax = 256;
 }  // namespace
 
 void PopConsumer::RecordProgress(Position position) {
+  if (position.batch == 0) return;
   furthest_progress_ = std::max(furthest_progress_, position);
   last_batch_at_progress_ = last_batch_;
 }
 
-std::shared_ptr<PopConsumer> PopConsumers::FindOrCreate(uint64_t peer_id, const std::string& group) {
-  std::weak_ptr<PopConsumer>& known = consumers_[{peer_id, group}];
+std::shared_ptr<PopConsumer> PopConsumers::FindOrCreate(const net::Peer& peer, const std::string& group) {
+  std::weak_ptr<PopConsumer>& known = consumers_[{peer.id(), group}];
   std::shared_ptr<PopConsumer> consumer = known.lock();
-  if (consumer == nullptr) known = consumer = std::make_shared<PopConsumer>();
+  if (consumer == nullptr) known = consumer = std::make_shared<PopConsumer>(peer.id(), peer.address());
   return consumer;
 }
 

@@ -11,6 +11,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
+#include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {
 
@@ -23,10 +24,14 @@ class PopConsumer final {
  public:
   // The position of a message in this consumer's delivery order.
   struct Position {
-    uint64_t batch = 0;
+    uint64_t batch = 0;  // 0 for an ordered delivery, whose progress is not tracked.
     int64_t offset = 0;
     friend auto operator<=>(const Position&, const Position&) = default;
   };
+
+  PopConsumer(uint64_t peer_id, std::string address) : peer_id_(peer_id), address_(std::move(address)) {}
+  uint64_t peer_id() const { return peer_id_; }
+  const std::string& address() const { return address_; }
 
   // Allocates a sequence number for the messages that one pop reads from one queue.
   uint64_t NextBatch() { return ++last_batch_; }
@@ -34,10 +39,12 @@ class PopConsumer final {
   void RecordProgress(Position position);
   // Whether the consumer has made progress since it received this message, but only on earlier messages.
   bool IsStillInLocalQueue(Position position) const {
-    return position.batch <= last_batch_at_progress_ && furthest_progress_ < position;
+    return position.batch != 0 && position.batch <= last_batch_at_progress_ && furthest_progress_ < position;
   }
 
  private:
+  const uint64_t peer_id_;
+  const std::string address_;
   uint64_t last_batch_ = 0;
   uint64_t last_batch_at_progress_ = 0;  // last_batch_ at the last call of RecordProgress.
   Position furthest_progress_;
@@ -47,7 +54,7 @@ class PopConsumer final {
 // Threads: the pop service's executor.
 class PopConsumers final {
  public:
-  std::shared_ptr<PopConsumer> FindOrCreate(uint64_t peer_id, const std::string& group);
+  std::shared_ptr<PopConsumer> FindOrCreate(const net::Peer& peer, const std::string& group);
   // Removes consumers that have no messages in flight.
   void Prune();
 

@@ -106,6 +106,38 @@ class PopRequestDecoder final {
     return *std::move(renewal);
   }
 
+  std::optional<PopOperation> InFlightQuery() {
+    auto header = HeaderOrReply<proto::GetInFlightRequestHeader>(request_);
+    if (!header) return std::nullopt;
+    if (header->max_count < 1 || header->max_count > proto::kInFlightPerRequestMax) {
+      return Reject(ResponseCode::kInvalidParameter,
+                    StrCat("maxCount ", header->max_count, " is not in 1..", proto::kInFlightPerRequestMax));
+    }
+    if (broker_.groups.Find(header->consumer_group) == nullptr) {
+      return Reject(ResponseCode::kSubscriptionGroupNotExist,
+                    StrCat("group ", Printable(header->consumer_group), " does not exist on this broker"));
+    }
+    return *std::move(header);
+  }
+
+  std::optional<PopOperation> Release() {
+    const auto header = HeaderOrReply<proto::ReleaseInFlightRequestHeader>(request_);
+    if (!header) return std::nullopt;
+    auto body = net::BodyOrReply<proto::InFlightDeliveryList>(request_);
+    if (!body) return std::nullopt;
+    // Access control has checked only the topic in the header.
+    const auto in_topic = [&header](const proto::InFlightDelivery& message) {
+      return proto::PoppedTopic(message.topic, header->consumer_group) == header->topic;
+    };
+    if (std::ssize(body->messages) > proto::kInFlightPerRequestMax ||
+        !std::ranges::all_of(body->messages, in_topic)) {
+      return Reject(ResponseCode::kInvalidParameter,
+                    StrCat("a request must name at most ", proto::kInFlightPerRequestMax,
+                           " messages, all of topic ", Printable(header->topic)));
+    }
+    return PopRelease{header->consumer_group, std::move(body->messages)};
+  }
+
  private:
   std::nullopt_t Reject(int32_t code, std::string remark) {
     ReplyError(request_, code, std::move(remark));
@@ -200,6 +232,10 @@ std::optional<PopOperation> DecodePopOrReply(net::ServerRequest& request, const 
       return decoder.Peek();
     case RequestCode::kNotification:
       return decoder.Notification();
+    case RequestCode::kGetInFlightMessages:
+      return decoder.InFlightQuery();
+    case RequestCode::kReleaseInFlightMessages:
+      return decoder.Release();
     default:
       return decoder.CountWaiting();
   }

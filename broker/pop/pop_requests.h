@@ -10,6 +10,7 @@
 #include "broker/clients/request_filters.h"
 #include "broker/service/master_services.h"
 #include "common/filter/message_filter.h"
+#include "remoting/protocol/bodies/redelivery.h"
 #include "remoting/rpc/rpc_server.h"
 
 // Decoding and stateless validation of pop requests. Threads: any.
@@ -50,7 +51,13 @@ struct PopRenewal {
   bool skip_retry_count = false;
 };
 
-using PopOperation = std::variant<PopPoll, PopAcks, PopRenewal>;
+// An operator's request to end deliveries early.
+struct PopRelease {
+  std::string group{};
+  std::vector<proto::InFlightDelivery> messages{};
+};
+
+using PopOperation = std::variant<PopPoll, PopAcks, PopRenewal, PopRelease, proto::GetInFlightRequestHeader>;
 
 // If the request is invalid, replies with an error and returns nullopt.
 std::optional<PopOperation> DecodePopOrReply(net::ServerRequest& request, const MasterService::Broker& broker,

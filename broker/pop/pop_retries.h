@@ -11,14 +11,12 @@
 #include <string>
 #include <vector>
 
+#include "broker/message/pop_origin.h"
 #include "broker/pop/pop_tracker.h"
 #include "common/env/log_throttle.h"
 #include "common/metrics/metrics.h"
 
 namespace orbitmq::broker {
-
-// Set on a copy to identify the expired delivery that produced it.
-inline constexpr std::string_view kPopOriginProperty = "ORBITMQ_POP_ORIGIN";
 
 // Totals since the broker started. Threads: any.
 struct PopCounters {

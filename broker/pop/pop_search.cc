@@ -36,16 +36,21 @@ class Searcher final {
   }
 
   PopSearchResult Run() && {
-    const bool retries_first = search_.random % kRetriesFirstOneIn == 0;
-    if (retries_first) SearchRetryTopics();
+    bool retries_first = search_.random % kRetriesFirstOneIn == 0;
     // A repeated pop must return the messages of its first attempt before any others.
     std::vector<QueueId> ids = QueueIds();
     if (!poll_.attempt_id.empty()) {
-      std::stable_partition(ids.begin(), ids.end(), [this](QueueId id) {
-        const PopQueue* queue = search_.tracker.Find(OffsetKey{poll_.group, poll_.topic, id});
+      const auto repeats = [this](std::string_view topic, QueueId id) {
+        const PopQueue* queue = search_.tracker.Find(OffsetKey{poll_.group, topic, id});
         return queue != nullptr && IsRepeatedAttempt(*queue);
-      });
+      };
+      const auto others =
+          std::stable_partition(ids.begin(), ids.end(), [&](QueueId id) { return repeats(poll_.topic, id); });
+      retries_first = (retries_first && others == ids.begin()) ||
+                      std::ranges::any_of(RetryTopicsOf(poll_),
+                                          [&](const std::string& topic) { return repeats(topic, 0); });
     }
+    if (retries_first) SearchRetryTopics();
     QueueKey key{poll_.topic, 0};
     for (const QueueId id : ids) {
       key.queue_id = id;
@@ -67,8 +72,8 @@ class Searcher final {
     return ids;
   }
 
+  // An ordered pop retries in place, but resent dead letters reach it through the retry topics.
   void SearchRetryTopics() {
-    if (poll_.ordered) return;
     const auto options = search_.service.options.Get();
     const bool only_v2 = options->enable_retry_topic_v2 && !options->retrieve_message_from_pop_retry_topic_v1;
     for (std::string& name : RetryTopicsOf(poll_)) {
@@ -183,11 +188,7 @@ class Searcher final {
           AddToReply(queue, offset, 0, std::move(slice.records[i]), popped);
       }
       const auto delivered = std::span(popped.offsets).subspan(redelivered);
-      if (!delivered.empty() && !poll_.ordered) {
-        if (new_delivery_.consumer == nullptr)
-          new_delivery_.consumer = search_.tracker.consumers().FindOrCreate(search_.peer.id(), poll_.group);
-        new_delivery_.batch = new_delivery_.consumer->NextBatch();
-      }
+      if (!delivered.empty() && !poll_.ordered) new_delivery_.batch = new_delivery_.consumer->NextBatch();
       search_.tracker.Put(queue, delivered, new_delivery_);
       search_.tracker.Advance(queue, slice.next_begin.value);
       if (delivered.empty()) ++empty_reads_;
@@ -209,9 +210,10 @@ class Searcher final {
         continue;
       }
       const bool counts_as_retry = !repeated && !before.skip_retry_count && before.redeliveries < INT32_MAX;
+      const int32_t redeliveries = before.redeliveries + (counts_as_retry ? 1 : 0);
+      AddToReply(queue, offset, redeliveries, std::move(message->record), popped);
       InFlightMessage redelivery = new_delivery_;
-      redelivery.redeliveries = before.redeliveries + (counts_as_retry ? 1 : 0);
-      AddToReply(queue, offset, redelivery.redeliveries, std::move(message->record), popped);
+      redelivery.redeliveries = redeliveries;
       search_.tracker.Put(queue, offset, redelivery);
     }
     return !repeated || queue.in_flight.empty();
@@ -220,6 +222,8 @@ class Searcher final {
   // Adds a message to the reply. The caller must add it to the tracker.
   void AddToReply(PopQueue& queue, int64_t offset, int32_t redeliveries, Bytes record,
                   proto::PoppedQueue& popped) {
+    if (new_delivery_.consumer == nullptr)
+      new_delivery_.consumer = search_.tracker.consumers().FindOrCreate(search_.peer, poll_.group);
     if (poll_.ordered) {
       search_.tracker.SetOrder(queue, poll_.attempt_id);
       popped.order_counts.push_back(redeliveries);

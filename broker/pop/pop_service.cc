@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/pop/apache_revive_log.h"
+#include "broker/pop/pop_admin.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/pop_codec.h"
@@ -17,10 +18,15 @@ namespace {
 using proto::RequestCode;
 using proto::ResponseCode;
 
-constexpr int32_t kPopCodes[] = {RequestCode::kPopMessage,     RequestCode::kAckMessage,
-                                 RequestCode::kPeekMessage,    RequestCode::kChangeMessageInvisibletime,
-                                 RequestCode::kNotification,   RequestCode::kPollingInfo,
-                                 RequestCode::kBatchAckMessage};
+constexpr int32_t kPopCodes[] = {RequestCode::kPopMessage,
+                                 RequestCode::kAckMessage,
+                                 RequestCode::kPeekMessage,
+                                 RequestCode::kChangeMessageInvisibletime,
+                                 RequestCode::kNotification,
+                                 RequestCode::kPollingInfo,
+                                 RequestCode::kBatchAckMessage,
+                                 RequestCode::kGetInFlightMessages,
+                                 RequestCode::kReleaseInFlightMessages};
 constexpr int kPopJobsPerStep = 1024;
 // Reads may block on the disk. After this long, yield to expiries and the journal.
 constexpr Millis kPopJobTimeSlice{5};
@@ -48,6 +54,8 @@ struct PopService::Term {
         polls({context, journal, tracker, counters, arrivals}),
         retries({context, journal, tracker, counters, [this](const PopQueue& queue) {
                    polls.Wake({queue.group, queue.queue.topic});
+                   const std::string_view popped = proto::PoppedTopic(queue.queue.topic, queue.group);
+                   if (popped != queue.queue.topic) polls.Wake({queue.group, std::string(popped)});
                  }}) {}
 
   PopJournal journal;
@@ -116,6 +124,8 @@ void PopService::Serve(net::ServerRequest request) {
   if (!CanServe()) return ReplyPopUnavailable(request, NotMaster());
   auto operation = DecodePopOrReply(request, deps_, *store_, filters_);
   if (!operation) return;
+  if (never_used() && !HasJournal() && std::holds_alternative<proto::GetInFlightRequestHeader>(*operation))
+    return ReplyBody(request, proto::EncodeBody(proto::InFlightDeliveryList{}));
   // Frame size does not bound the number of acks, because a batch can encode an ack in one bit.
   SharedLimit::Reservation acks;
   if (const size_t count = AckCount(*operation); count > 0) {
@@ -246,7 +256,8 @@ MonoTime PopService::RunTermStep() {
   for (Job& job : std::exchange(deferred_acks_, {})) RunJob(std::move(job));
   for (int i = 0; i < kPopJobsPerStep && !jobs_.empty() && !term.journal.congested(); ++i) {
     Job job = TakeNextJob();
-    const bool reads = std::holds_alternative<PopPoll>(job.operation);
+    const bool reads = std::holds_alternative<PopPoll>(job.operation) ||
+                       std::holds_alternative<proto::GetInFlightRequestHeader>(job.operation);
     RunJob(std::move(job));
     if (reads && clock.Monotonic() - now > kPopJobTimeSlice) break;
   }
@@ -292,6 +303,18 @@ void PopService::RunJob(Job job) {
     return term_->polls.Serve(std::move(job.request), std::move(*poll));
   if (const auto* renewal = std::get_if<PopRenewal>(&job.operation))
     return Renew(std::move(job.request), *renewal);
+  if (const auto* query = std::get_if<proto::GetInFlightRequestHeader>(&job.operation)) {
+    return ReplyBody(job.request,
+                     proto::EncodeBody(ListDeliveries({deps_, *store_, step_task_}, term_->tracker, *query)));
+  }
+  if (const auto* release = std::get_if<PopRelease>(&job.operation)) {
+    std::string body =
+        proto::EncodeBody(ReleaseDeliveries(term_->tracker, *release, deps_.env.clock().Monotonic()));
+    return term_->journal.WhenReplicated(
+        [request = std::move(job.request), body = std::move(body)](const Status& written) mutable {
+          written.ok() ? ReplyBody(request, std::move(body)) : ReplyPopUnavailable(request, written);
+        });
+  }
   if (!Ack(std::get<PopAcks>(job.operation))) return deferred_acks_.push_back(std::move(job));
   // An ack that changed nothing must also wait: it may duplicate one that has not been written yet.
   term_->journal.WhenReplicated([request = std::move(job.request)](const Status& written) mutable {

@@ -40,7 +40,7 @@ struct InFlightMessage {
   bool skip_retry_count = false;  // The next delivery does not count as a retry.
   PopCopyTarget copy_target = PopCopyTarget::kNone;
   int64_t copy_offset_min = 0;  // A lower bound for the queue offset of the copy, if one has been appended.
-  // Not persisted. Null in an ordered queue, and for deliveries by an earlier master or process.
+  // Not persisted. Null for deliveries by an earlier master or process.
   std::shared_ptr<PopConsumer> consumer{};
   uint64_t batch = 0;  // See PopConsumer::NextBatch.
 

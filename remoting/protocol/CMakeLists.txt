@@ -17,6 +17,7 @@ orbitmq_module(NAME protocol
     bodies/heartbeat.cc
     bodies/offset_bodies.cc
     bodies/pop_codec.cc
+    bodies/redelivery.cc
     bodies/register_broker.cc
     bodies/route.cc
     bodies/running_info.cc

@@ -67,6 +67,7 @@ orbitmq_test(NAME broker_features_test
     shared_limits_test.cc
     timer/timer_rate_limiter_test.cc
     timer/timers_test.cc
+    pop/pop_redelivery_test.cc
   DEPS broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME access_test
   SRCS

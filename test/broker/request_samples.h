@@ -12,6 +12,7 @@
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/heartbeat.h"
 #include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/redelivery.h"
 #include "remoting/protocol/bodies/subscription_group.h"
 #include "remoting/protocol/bodies/topic_config.h"
 #include "remoting/protocol/headers/headers.h"
@@ -177,6 +178,10 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kNotification, Sample<proto::NotificationRequestHeader>},
     {Code::kPollingInfo, Sample<proto::PollingInfoRequestHeader>},
     {Code::kBatchAckMessage, BatchOfAcks},
+    {Code::kResendDeadLetters, Sample<proto::DeadLettersRequestHeader>},
+    {Code::kGetDeadLetterStates, Sample<proto::DeadLettersRequestHeader>},
+    {Code::kGetInFlightMessages, Sample<proto::GetInFlightRequestHeader>},
+    {Code::kReleaseInFlightMessages, Sample<proto::ReleaseInFlightRequestHeader>},
     {Code::kPurgeTopic, Sample<proto::DeleteTopicRequestHeader>},
     {Code::kGetEndedTransactions, SampleWithoutHeader},
     {Code::kGetOpenTransactions, SampleWithoutHeader},

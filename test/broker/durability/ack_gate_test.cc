@@ -12,6 +12,7 @@
 #include "common/message/message_properties.h"
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/redelivery.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/access/access_requests.h"
 #include "test/broker/failover/elected_group_fixture.h"
@@ -119,6 +120,20 @@ class AckGateTest : public ControllerModeTest {
                                                                    Stored("TIMER_DELAY_SEC\001"
                                                                           "600\002")
                                                                        .recall_handle});
+      case Code::kResendDeadLetters: {
+        const int64_t log_offset = DecodeOffsetMessageId(Stored({}).msg_id)->log_offset.value;
+        CallOk(MakeRequest(Code::kConsumerSendMsgBack,
+                           proto::ConsumerSendMsgBackRequestHeader{log_offset, "G", -1}));
+        proto::Command request = MakeRequest(code, proto::DeadLettersRequestHeader{"G", "%DLQ%G"});
+        request.body.emplace_back(proto::EncodeBody(proto::ResendDeadLettersBody{}));
+        return request;
+      }
+      case Code::kReleaseInFlightMessages: {
+        const proto::InFlightDelivery delivery{.pop_time = Popped().pop_time_ms, .topic = "T"};
+        proto::Command request = MakeRequest(code, proto::ReleaseInFlightRequestHeader{"G", "T"});
+        request.body.emplace_back(proto::EncodeBody(proto::InFlightDeliveryList{{delivery}}));
+        return request;
+      }
       case Code::kPopMessage:
         return PopRequest();
       case Code::kAckMessage:

@@ -8,7 +8,7 @@
 namespace orbitmq::tools {
 
 // The command tables that AllCommands combines, one per source file in this directory and in
-// tools/mqadmin/security.
+// tools/mqadmin/security and tools/mqadmin/redelivery.
 std::span<const CommandSpec> AclCommands();
 std::span<const CommandSpec> BenchCommands();
 std::span<const CommandSpec> BrokerCommands();
@@ -34,6 +34,7 @@ std::span<const CommandSpec> OffsetCommands();
 std::span<const CommandSpec> MetaCommands();
 std::span<const CommandSpec> PrintCommands();
 std::span<const CommandSpec> ProduceCommands();
+std::span<const CommandSpec> RedeliveryCommands();
 std::span<const CommandSpec> ReplicationCommands();
 std::span<const CommandSpec> SendCommands();
 std::span<const CommandSpec> StatsCommands();

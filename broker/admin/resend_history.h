@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/message/message_codec.h"
+#include "store/api/message_store.h"
+
+namespace orbitmq::broker {
+
+// Marks the copy of a resent dead letter. Format: docs/internals/decisions/0134-resend-history.md "Decision".
+inline constexpr std::string_view kResentProperty = "ORBITMQ_RESENT";
+std::string ResentMarker(const MessageView& dead_letter, int64_t resent_ms);
+
+// Finds out which dead letters have been resent, by searching the group's retry topics for marked copies
+// (decision 0134). The object is only a cache of that search and has a bounded size.
+//
+// Threads: one executor that may block. `store` must outlive the object.
+class ResendHistory final {
+ public:
+  explicit ResendHistory(store::MessageStore& store) : store_(store) {}
+
+  // Call before the lookups of each request. It limits how much of the log they read together.
+  void BeginRequest();
+  // Returns when `dead_letter` was last resent to queue 0 of one of `retry_topics`, or 0 if never. Only
+  // dispatched copies count. Errors: kBusy if the search must continue in another request (the text names the
+  // remaining work), kIoError if a retry topic cannot be read.
+  Result<int64_t> LastResent(const MessageView& dead_letter, std::span<const std::string> retry_topics);
+
+ private:
+  struct Resend {
+    LogOffset dead_letter{-1};
+    int64_t time_ms = 0;
+  };
+  // The history of a fixed range of offsets of one dead-letter queue.
+  struct Window {
+    QueueKey queue{};
+    int64_t begin = 0;
+    std::vector<Resend> resends{};  // Indexed by queue offset minus `begin`; grows on demand.
+    // By retry topic. Log offsets stay valid when a topic is deleted and created again.
+    std::map<std::string, LogOffset> searched_to{};
+  };
+  Window& WindowOf(const MessageView& dead_letter);
+  Status Search(Window& window, const std::string& retry_topic);
+  void AddMarker(Window& window, std::string_view marker);
+  int64_t FirstOffsetFrom(const QueueKey& queue, store::OffsetRange range, LogOffset from);
+
+  store::MessageStore& store_;
+  uint64_t generation_ = 0;    // Of the log that `windows_` describes.
+  std::list<Window> windows_;  // The most recently used comes first.
+  int reads_left_ = 0;
+};
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/pop/pop_admin.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "common/message/message_id.h"
+#include "remoting/protocol/bodies/pop_codec.h"
+
+namespace orbitmq::broker {
+namespace {
+
+bool IsHeld(const InFlightMessage& message) {
+  return message.due != kNever && message.copy_target == PopCopyTarget::kNone;
+}
+
+class DeliveryLister final {
+ public:
+  DeliveryLister(const PopContext& context, const proto::GetInFlightRequestHeader& query)
+      : context_(context), query_(query), now_ms_(context.service.env.clock().WallMillis()) {
+    if (const auto group = context.service.clients.Details(query.consumer_group)) {
+      for (const ClientEntry& member : group->members) client_ids_[member.peer->id()] = member.client_id;
+    }
+  }
+
+  void AddQueue(const PopQueue& queue) {
+    if (queue.group != query_.consumer_group) return;
+    const QueueKey& key = queue.queue;
+    const bool topic_matches = query_.topic.empty() || key.topic == query_.topic ||
+                               proto::PoppedTopic(key.topic, queue.group) == query_.topic;
+    if (!topic_matches || query_.queue_id.value_or(key.queue_id) != key.queue_id) return;
+    for (const auto& [end, run] : queue.in_flight) {
+      OffsetRun offsets = run.offsets;
+      if (query_.offset) {
+        if (*query_.offset < offsets.begin || *query_.offset >= end) continue;
+        offsets = {*query_.offset, *query_.offset + 1};
+      }
+      if (Matches(run.message)) matches_.push_back({&queue, &run.message, offsets});
+    }
+  }
+
+  proto::InFlightDeliveryList Oldest() && {
+    const auto count_max = static_cast<size_t>(query_.max_count);
+    const auto sorted = static_cast<std::ptrdiff_t>(std::min(count_max, matches_.size()));
+    std::ranges::partial_sort(matches_, matches_.begin() + sorted, {}, [](const Match& match) {
+      return std::tuple(match.message->pop_ms, match.queue->id, match.offsets.begin);
+    });
+    proto::InFlightDeliveryList list;
+    for (const Match& match : matches_) {
+      list.total += match.offsets.end - match.offsets.begin;
+      for (int64_t at = match.offsets.begin; at < match.offsets.end && list.messages.size() < count_max; ++at)
+        list.messages.push_back(Describe(match, at));
+    }
+    return list;
+  }
+
+ private:
+  struct Match {
+    const PopQueue* queue = nullptr;
+    const InFlightMessage* message = nullptr;
+    OffsetRun offsets{};
+  };
+
+  std::string ClientIdOf(const PopConsumer& consumer) const {
+    const auto found = client_ids_.find(consumer.peer_id());
+    return found == client_ids_.end() ? std::string() : found->second;
+  }
+
+  bool Matches(const InFlightMessage& message) const {
+    if (!IsHeld(message) || std::max<int64_t>(now_ms_ - message.pop_ms, 0) < query_.min_age_millis)
+      return false;
+    if (query_.holder.empty()) return true;
+    return message.consumer != nullptr &&
+           (message.consumer->address() == query_.holder || ClientIdOf(*message.consumer) == query_.holder);
+  }
+
+  proto::InFlightDelivery Describe(const Match& match, int64_t offset) const {
+    const InFlightMessage& message = *match.message;
+    const QueueKey& key = match.queue->queue;
+    const Duration left = message.due - context_.service.env.clock().Monotonic();
+    proto::InFlightDelivery delivery{.deadline = now_ms_ + std::chrono::ceil<Millis>(left).count(),
+                                     .offset = offset,
+                                     .ordered = match.queue->ordered,
+                                     .pop_time = message.pop_ms,
+                                     .queue_id = key.queue_id,
+                                     .topic = key.topic};
+    if (message.consumer != nullptr) {
+      delivery.address = message.consumer->address();
+      delivery.client_id = ClientIdOf(*message.consumer);
+    }
+    // The unique id would cost a read of each record, during which all pops would wait.
+    if (const auto units = context_.store.ReadUnits(key, QueueOffset{offset}, 1); !units.empty()) {
+      delivery.offset_msg_id =
+          EncodeOffsetMessageId({context_.service.identity.store_host, units[0].log_offset});
+    }
+    return delivery;
+  }
+
+  const PopContext& context_;
+  const proto::GetInFlightRequestHeader& query_;
+  const int64_t now_ms_;
+  std::map<uint64_t, std::string> client_ids_;  // By connection id.
+  std::vector<Match> matches_;
+};
+
+}  // namespace
+
+proto::InFlightDeliveryList ListDeliveries(const PopContext& context, const PopTracker& tracker,
+                                           const proto::GetInFlightRequestHeader& query) {
+  DeliveryLister lister(context, query);
+  for (const auto& [id, queue] : tracker.queues()) lister.AddQueue(queue);
+  return std::move(lister).Oldest();
+}
+
+proto::ReleasedDeliveries ReleaseDeliveries(PopTracker& tracker, const PopRelease& release, MonoTime now) {
+  const auto expire = [&](PopQueue& queue, int64_t offset, InFlightMessage message) {
+    message.due = now;
+    message.skip_retry_count = true;
+    tracker.Put(queue, offset, message);
+  };
+  proto::ReleasedDeliveries released;
+  std::set<uint64_t> released_ordered_queues;
+  for (size_t i = 0; i < release.messages.size(); ++i) {
+    const proto::InFlightDelivery& named = release.messages[i];
+    PopQueue* queue = tracker.FindReconciled({release.group, named.topic, named.queue_id});
+    const InFlightRun* run = queue == nullptr ? nullptr : queue->FindRun(named.offset);
+    if (run == nullptr || run->message.pop_ms != named.pop_time || !IsHeld(run->message)) continue;
+    released.indexes.push_back(static_cast<int32_t>(i));
+    if (!queue->ordered) {
+      expire(*queue, named.offset, run->message);
+    } else if (released_ordered_queues.insert(queue->id).second) {
+      for (auto item = queue->FirstAtOrAfter(0); item; item = queue->FirstAtOrAfter(item->offset + 1)) {
+        if (IsHeld(item->state)) expire(*queue, item->offset, item->state);
+      }
+    }
+  }
+  return released;
+}
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "broker/pop/pop_requests.h"
+#include "broker/pop/pop_tracker.h"
+#include "remoting/protocol/bodies/redelivery.h"
+
+// An operator's view of the messages in flight. Messages whose invisible time has expired have no holder, so
+// both functions skip them. Threads: the pop service's executor.
+namespace orbitmq::broker {
+
+// Returns the oldest deliveries that match. Reads their consume queue entries, so it may block.
+proto::InFlightDeliveryList ListDeliveries(const PopContext& context, const PopTracker& tracker,
+                                           const proto::GetInFlightRequestHeader& query);
+
+// Ends the invisible time of the deliveries now, without counting a retry. An ordered queue stays blocked
+// while any of its messages is in flight, so all of them are released together.
+proto::ReleasedDeliveries ReleaseDeliveries(PopTracker& tracker, const PopRelease& release, MonoTime now);
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "remoting/protocol/bodies/body_codec.h"
+#include "remoting/protocol/field_table.h"
+
+// OrbitMQ's requests that list and redeliver a group's dead letters and in-flight messages. Times are epoch
+// milliseconds on the broker's clock.
+namespace orbitmq::proto {
+
+// The most dead letters in one page or one resend request.
+inline constexpr int32_t kDeadLettersPerRequestMax = 32;
+// The most in-flight messages in one list or one release request.
+inline constexpr int32_t kInFlightPerRequestMax = 1000;
+
+// GET_DEAD_LETTER_STATES (900224) and RESEND_DEAD_LETTERS (900223).
+struct DeadLettersRequestHeader {
+  std::string consumer_group{};
+  std::string topic{};  // Must be the group's dead-letter topic. Access control reads it.
+  int64_t offset = 0;   // GET_DEAD_LETTER_STATES only: the queue offset at which the page starts.
+  ORBITMQ_FIELDS(DeadLettersRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_REQUIRED(topic),
+                 ORBITMQ_OPTIONAL(offset))
+};
+
+// The response to GET_DEAD_LETTER_STATES. Its body holds the records, as in the response to a pull.
+struct DeadLetterPageHeader {
+  int64_t max_offset = 0;
+  int64_t next_offset = 0;
+  std::string resent_times{};  // Comma-separated: when each record was last resent, or 0.
+  // If not empty, the response has no other content and the caller must repeat the request. The text says
+  // what the broker is waiting for, and changes as the broker makes progress.
+  std::string waiting_for{};
+  ORBITMQ_FIELDS(DeadLetterPageHeader, ORBITMQ_OPTIONAL(max_offset), ORBITMQ_OPTIONAL(next_offset),
+                 ORBITMQ_OPTIONAL(resent_times), ORBITMQ_OPTIONAL(waiting_for))
+};
+
+struct DeadLetterRef {
+  int64_t log_offset = 0;
+  int64_t offset = 0;
+  // The broker resends the dead letter unless it was resent after this time. With 0, it is resent only once.
+  int64_t resent_time = 0;
+  ORBITMQ_FIELDS(DeadLetterRef, ORBITMQ_REQUIRED(log_offset), ORBITMQ_REQUIRED(offset),
+                 ORBITMQ_OPTIONAL(resent_time))
+};
+struct ResendDeadLettersBody {
+  std::vector<DeadLetterRef> messages{};  // In ascending order of offset.
+  ORBITMQ_FIELDS(ResendDeadLettersBody, ORBITMQ_OPTIONAL(messages))
+};
+
+namespace resend_outcome {
+inline constexpr std::string_view kResent = "resent";
+inline constexpr std::string_view kAlreadyResent = "alreadyResent";
+inline constexpr std::string_view kFailed = "failed";    // No copy was stored.
+inline constexpr std::string_view kUnknown = "unknown";  // A copy may have been stored.
+}  // namespace resend_outcome
+struct ResendResult {
+  std::string detail{};   // The topic that received the copy, or the reason for a failure.
+  std::string outcome{};  // One of resend_outcome.
+  ORBITMQ_FIELDS(ResendResult, ORBITMQ_OPTIONAL(detail), ORBITMQ_REQUIRED(outcome))
+};
+struct ResendResultList {
+  std::vector<ResendResult> results{};  // In the order of the request.
+  std::string waiting_for{};            // See DeadLetterPageHeader.
+  ORBITMQ_FIELDS(ResendResultList, ORBITMQ_OPTIONAL(results), ORBITMQ_OPTIONAL(waiting_for))
+};
+
+// GET_IN_FLIGHT_MESSAGES (900225). An absent or empty filter matches every message.
+struct GetInFlightRequestHeader {
+  std::string consumer_group{};
+  std::string topic{};   // Includes the group's retries of this topic.
+  std::string holder{};  // A client id or a connection's address.
+  std::optional<int32_t> queue_id{};
+  std::optional<int64_t> offset{};
+  int64_t min_age_millis = 0;
+  int32_t max_count = kInFlightPerRequestMax;
+  ORBITMQ_FIELDS(GetInFlightRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_OPTIONAL(topic),
+                 ORBITMQ_OPTIONAL(holder), ORBITMQ_OPTIONAL(queue_id), ORBITMQ_OPTIONAL(offset),
+                 ORBITMQ_OPTIONAL(min_age_millis), ORBITMQ_OPTIONAL(max_count))
+};
+
+// One delivery of a message. A release needs only `offset`, `pop_time`, `queue_id` and `topic`.
+struct InFlightDelivery {
+  std::string address{};    // Of the holder's connection. Empty if an earlier master or process delivered it.
+  std::string client_id{};  // Empty unless that connection is open and has sent a heartbeat.
+  int64_t deadline = 0;
+  int64_t offset = 0;
+  std::string offset_msg_id{};  // Empty if the record has been deleted.
+  bool ordered = false;
+  int64_t pop_time = 0;
+  int32_t queue_id = 0;
+  std::string topic{};  // As stored, so it may be a retry topic.
+  ORBITMQ_FIELDS(InFlightDelivery, ORBITMQ_OPTIONAL(address), ORBITMQ_OPTIONAL(client_id),
+                 ORBITMQ_OPTIONAL(deadline), ORBITMQ_REQUIRED(offset), ORBITMQ_OPTIONAL(offset_msg_id),
+                 ORBITMQ_OPTIONAL(ordered), ORBITMQ_REQUIRED(pop_time), ORBITMQ_REQUIRED(queue_id),
+                 ORBITMQ_REQUIRED(topic))
+};
+// The response to GET_IN_FLIGHT_MESSAGES, oldest first, and the request body of RELEASE_IN_FLIGHT_MESSAGES.
+struct InFlightDeliveryList {
+  std::vector<InFlightDelivery> messages{};
+  int64_t total = 0;  // The number of matches, including those beyond maxCount.
+  ORBITMQ_FIELDS(InFlightDeliveryList, ORBITMQ_OPTIONAL(messages), ORBITMQ_OPTIONAL(total))
+};
+
+// RELEASE_IN_FLIGHT_MESSAGES (900226). All messages must belong to `topic` or to the group's retries of it.
+struct ReleaseInFlightRequestHeader {
+  std::string consumer_group{};
+  std::string topic{};
+  ORBITMQ_FIELDS(ReleaseInFlightRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_REQUIRED(topic))
+};
+struct ReleasedDeliveries {
+  std::vector<int32_t> indexes{};  // Into the request's messages. The others were no longer in flight.
+  ORBITMQ_FIELDS(ReleasedDeliveries, ORBITMQ_OPTIONAL(indexes))
+};
+
+}  // namespace orbitmq::proto

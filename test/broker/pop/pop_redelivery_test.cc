@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+// An operator resends dead letters and releases in-flight messages.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "remoting/protocol/bodies/redelivery.h"
+#include "test/broker/pop/pop_service_fixture.h"
+
+namespace orbitmq::broker {
+namespace {
+
+class RedeliveryTest : public PopServiceTest {
+ protected:
+  using Refs = std::vector<proto::DeadLetterRef>;
+
+  // Moves all messages of T to the dead-letter queue, as a push consumer does.
+  void RejectAll() {
+    for (const DecodedMessage& message : PullAll("T"))
+      ASSERT_EQ(SendBack(message.log_offset, -1).code, ResponseCode::kSuccess);
+    Run(milliseconds(50));
+  }
+  Refs ListDeadLetters() {
+    const Command reply = CallLeader(proto::MakeRequest(RequestCode::kGetDeadLetterStates,
+                                                        proto::DeadLettersRequestHeader{"G", DlqTopic("G")}));
+    const auto page = proto::DecodeHeader<proto::DeadLetterPageHeader>(reply).value();
+    const auto times = Split(page.resent_times, ',');
+    Refs refs;
+    for (const DecodedMessage& message : Decode(reply)) {
+      refs.push_back(
+          {message.log_offset, message.queue_offset, ParseInt<int64_t>(times.at(refs.size())).value()});
+    }
+    return refs;
+  }
+  static Command ResendRequest(Refs refs, const std::string& topic = DlqTopic("G")) {
+    Command request =
+        proto::MakeRequest(RequestCode::kResendDeadLetters, proto::DeadLettersRequestHeader{"G", topic});
+    request.body.emplace_back(proto::EncodeBody(proto::ResendDeadLettersBody{std::move(refs)}));
+    return request;
+  }
+  // Returns the outcomes, separated by spaces.
+  std::string Resend(const Refs& refs) {
+    proto::ResendResultList list;
+    EXPECT_TRUE(Eventually([&] {
+      list = BodyOf<proto::ResendResultList>(CallLeader(ResendRequest(refs)));
+      return list.waiting_for.empty();
+    }));
+    Run(milliseconds(50));
+    std::string outcomes;
+    for (const proto::ResendResult& result : list.results)
+      StrAppend(outcomes, outcomes.empty() ? "" : " ", result.outcome);
+    return outcomes;
+  }
+  std::string Retries() { return FormatDeliveries(MessagesAt(leader_, RetryTopic("G"))); }
+
+  std::vector<proto::InFlightDelivery> InFlight() {
+    return BodyOf<proto::InFlightDeliveryList>(
+               CallLeader(proto::MakeRequest(RequestCode::kGetInFlightMessages,
+                                             proto::GetInFlightRequestHeader{.consumer_group = "G"})))
+        .messages;
+  }
+  Command CallRelease(const proto::InFlightDelivery& delivery, const std::string& topic = "T") {
+    Command request = proto::MakeRequest(RequestCode::kReleaseInFlightMessages,
+                                         proto::ReleaseInFlightRequestHeader{"G", topic});
+    request.body.emplace_back(proto::EncodeBody(proto::InFlightDeliveryList{{delivery}}));
+    return CallLeader(std::move(request));
+  }
+  bool Release(const proto::InFlightDelivery& delivery) {
+    const bool released = !BodyOf<proto::ReleasedDeliveries>(CallRelease(delivery)).indexes.empty();
+    Run(milliseconds(200));
+    return released;
+  }
+};
+
+TEST_F(RedeliveryTest, Resend_RepeatedAfterACrash_StoresOneCopy) {
+  StartWith("abc");
+  RejectAll();
+  const Refs refs = ListDeadLetters();
+  EXPECT_EQ(Resend({refs.at(1)}), "resent");
+  CrashAndStart();
+  EXPECT_EQ(Resend(refs), "resent alreadyResent resent");
+  EXPECT_EQ(Retries(), "b0 a0 c0");
+  EXPECT_EQ(PullAll("T").size(), 3u);
+}
+
+TEST_F(RedeliveryTest, Resend_RepeatedAfterAFailover_StoresOneCopy) {
+  StartWith("ab", Master());
+  StartSlave();
+  RejectAll();
+  const Refs refs = ListDeadLetters();
+  EXPECT_EQ(Resend({refs.at(0)}), "resent");
+  ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0, RetryTopic("G")) == 1; }));
+  Run(seconds(15));  // The slave copies the tables.
+  EXPECT_NE(caller_->CallAt(kSlave, ResendRequest(refs)).code, ResponseCode::kSuccess);
+  SwitchToSlave();
+  leader_ = kSlave;
+  EXPECT_EQ(Resend(refs), "alreadyResent resent");
+  EXPECT_EQ(Retries(), "a0 b0");
+}
+
+TEST_F(RedeliveryTest, Resend_ConcurrentRequests_StoreOneCopy) {
+  StartWith("ab");
+  RejectAll();
+  const Refs refs = ListDeadLetters();
+  EXPECT_EQ(Resend({refs.at(0)}), "resent");
+  std::vector<Pending> calls;
+  for (int i = 0; i < 8; ++i) calls.push_back(caller_->CallAsync(ResendRequest(refs), seconds(3)));
+  Run(seconds(1));
+  EXPECT_EQ(Retries(), "a0 b0");
+}
+
+TEST_F(RedeliveryTest, Resend_WithTheLastResendTime_StoresOneMoreCopy) {
+  StartWith("a");
+  RejectAll();
+  EXPECT_EQ(Resend(ListDeadLetters()), "resent");
+  const Refs again = ListDeadLetters();
+  EXPECT_EQ(Resend(again), "resent");
+  EXPECT_EQ(Resend(again), "alreadyResent");
+  EXPECT_EQ(Retries(), "a0 a0");
+}
+
+TEST_F(RedeliveryTest, Resend_PopGroups_ReceiveTheCopyAndCanFailAgain) {
+  StartWith("");
+  SetRetriesMax("G", 1);
+  for (const bool ordered : {false, true}) {
+    SendLetters("a");
+    for (int round = 0; round < 2; ++round) {
+      for (const char* expected : {"a0", "a1"}) {
+        ASSERT_EQ(PopAsText({.invisible = seconds(1), .ordered = ordered}), expected) << ordered << round;
+        Run(seconds(2));
+      }
+      ASSERT_EQ(PopAsText({.ordered = ordered}), "");
+      ASSERT_EQ(Resend({ListDeadLetters().back()}), "resent");
+    }
+    const auto popped = Pop({.ordered = ordered});
+    EXPECT_EQ(popped.at(0).topic, "T");
+    Ack(popped.at(0));
+    EXPECT_TRUE(InFlight().empty());
+  }
+  EXPECT_EQ(PopAsText({.group = "other"}), "a0 a0");
+}
+
+TEST_F(RedeliveryTest, Resend_RetryTopicNameOfAnotherGroup_IsAvoided) {
+  StartWith("a");
+  SetRetriesMax("G_T", 1);
+  Ack(Pop().at(0));
+  RejectAll();
+  EXPECT_EQ(Resend(ListDeadLetters()), "resent");
+  EXPECT_EQ(MaxOffsetAt(leader_, 0, RetryTopic("G_T")), 0);
+  EXPECT_EQ(PopAsText(), "a0");
+}
+
+TEST_F(RedeliveryTest, Resend_InvalidReferencesOrDeletedTopic_StoresNothing) {
+  StartWith("a");
+  RejectAll();
+  const proto::DeadLetterRef ref = ListDeadLetters().at(0);
+  EXPECT_EQ(Resend({{ref.log_offset, -1}, {PullAll("T").at(0).log_offset, 0}, {ref.log_offset, 1}}),
+            "failed failed failed");
+  EXPECT_EQ(CallLeader(ResendRequest({ref, ref})).code, ResponseCode::kInvalidParameter);
+  EXPECT_EQ(CallLeader(ResendRequest({ref}, "T")).code, ResponseCode::kInvalidParameter);
+  ASSERT_EQ(DeleteTopic("T").code, ResponseCode::kSuccess);
+  EXPECT_EQ(Resend({ref}), "failed");
+  EXPECT_EQ(MaxOffsetAt(leader_, 0, RetryTopic("G")), 0);
+}
+
+TEST_F(RedeliveryTest, Release_RedeliversWithoutARetryAndIgnoresTheOldDelivery) {
+  StartWith("ab");
+  SetRetriesMax("G", 0);
+  const auto first = Pop({.invisible = hours(1)});
+  const auto held = InFlight();
+  ASSERT_EQ(held.size(), 2u);
+  EXPECT_NE(held[0].address, "");
+  EXPECT_NEAR(static_cast<double>(held[0].deadline - held[0].pop_time), 3'600'000, 1);
+  EXPECT_EQ(CallRelease(held[0], "Other").code, ResponseCode::kInvalidParameter);
+  EXPECT_TRUE(Release(held[0]));
+  const auto second = Pop({.invisible = hours(1)});
+  EXPECT_EQ(FormatDeliveries(second), "a0");
+  EXPECT_FALSE(Release(held[0]));
+  Ack(first.at(0));
+  Ack(second.at(0));
+  Run(seconds(1));
+  CrashAndStart();
+  const auto rest = InFlight();
+  ASSERT_EQ(rest.size(), 1u);
+  EXPECT_EQ(rest[0].offset, 1);
+  EXPECT_EQ(rest[0].address, "");
+}
+
+TEST_F(RedeliveryTest, Release_OrderedQueue_RedeliversTheWholeBatchInOrder) {
+  StartWith("abc");
+  const auto first = Pop({.invisible = hours(1), .ordered = true});
+  EXPECT_NE(InFlight().at(1).address, "");
+  EXPECT_TRUE(Release(InFlight().at(1)));
+  EXPECT_EQ(PopAsText({.ordered = true}), "a0 b0 c0");
+  Ack(first.at(0));
+  EXPECT_EQ(InFlight().size(), 3u);
+}
+
+}  // namespace
+}  // namespace orbitmq::broker

@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Follows docs/operating/dead-letters.md: lists, exports and resends dead letters, and releases messages.
+
+usage: mqadmin_redelivery_test.py BIN_DIR
+"""
+
+import base64
+import json
+import pathlib
+import subprocess
+import sys
+import zlib
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+
+import wire  # noqa: E402
+from mqadmin_program_test import TIMEOUT, main  # noqa: E402
+
+CASES = []
+BINARY = bytes(range(256))
+
+
+def case(function):
+    CASES.append(function)
+    return function
+
+
+def lines(fixture, *args, code=0):
+    return [json.loads(line) for line in fixture.run(*args, "--json", code=code).stdout.splitlines()]
+
+
+def make_dead_letters(fixture, topic, group, count):
+    """Message N has the id idN and the property n=N. All bodies are binary and compressed."""
+    with wire.Connection(fixture.broker) as connection:
+        for n in range(count):
+            properties = wire.properties({"UNIQ_KEY": f"id{n}", "TAGS": "odd" if n % 2 else "even",
+                                          "KEYS": f"key{n}", "n": str(n)})
+            header = {"a": "P", "b": topic, "c": "TBW102", "d": 1, "e": 0, "f": 1, "g": 0, "h": 0,
+                      "i": properties, "j": 0}
+            sent = connection.call(310, header, zlib.compress(BINARY))
+            offset = int(sent.ext["msgId"][16:], 16)
+            assert connection.call(36, {"group": group, "offset": offset, "delayLevel": -1}).code == 0
+    fixture.until(lambda: len(lines(fixture, "deadLetters", "-g", group)) == count)
+
+
+@case
+def dead_letters_are_exported_and_resent_once(fixture):
+    topic = fixture.topic("Orders", 1)
+    make_dead_letters(fixture, topic, "billing", 40)
+    fixture.run("updateTopicPerm", "-b", fixture.broker, "-t", "%DLQ%billing", "-p", "2")
+    exported = lines(fixture, "deadLetters", "-g", "billing")
+    assert [row["msgId"] for row in exported] == [f"id{n}" for n in range(40)], exported
+    assert base64.b64decode(exported[1]["bodyBase64"]) == BINARY and exported[1]["topic"] == topic
+    assert "key39" in fixture.run("deadLetters", "-g", "billing", "-i", "id39").stdout
+
+    def resend(*args, code=0):
+        return lines(fixture, "resendDeadLetters", "-g", "billing", "-r", 1000, *args, code=code)[-1]
+
+    assert resend("--dry-run") == {"wouldResend": 40, "alreadyResent": 0}
+    assert resend("-e", exported[0]["storeTimestamp"])["resent"] == 0
+    assert resend("-i", "id1,missing", code=1)["resent"] == 1
+    assert resend("--sql", "n < 4") == {"resent": 3, "alreadyResent": 1, "failed": 0}
+    assert resend("-x", "odd") == {"resent": 18, "alreadyResent": 2, "failed": 0}
+    assert len(lines(fixture, "deadLetters", "-g", "billing", "--pending")) == 18
+    assert resend() == {"resent": 18, "alreadyResent": 22, "failed": 0}
+    assert resend("-i", "id1", "--again", "now")["resent"] == 1
+    fixture.run("resendDeadLetters", "-g", "billing", "-i", "", code=2)
+
+    with wire.Connection(fixture.broker) as connection:
+        pulled = connection.call(11, wire.pull_header("%RETRY%billing", "reader"))
+    copy = wire.parse_records(pulled.body)[0][0]
+    assert (zlib.decompress(copy["body"]), copy["sysFlag"] & 1, copy["reconsumeTimes"]) == (BINARY, 1, 0)
+    wanted = {"UNIQ_KEY": "id1", "TAGS": "odd", "KEYS": "key1", "n": "1", "RETRY_TOPIC": topic}
+    assert wanted.items() <= copy["properties"].items(), copy
+
+    def consumed_retries():
+        queues = fixture.json("consumerProgress", "-g", "billing", "-t", "%RETRY%billing")["queues"]
+        return [(queue["consumerOffset"], queue["brokerOffset"]) for queue in queues]
+
+    member = [str(fixture.binaries.parent / "test-bin/group_member"), fixture.namesrv, topic, "billing"]
+    with subprocess.Popen(member, stdin=subprocess.PIPE) as consumer:
+        fixture.until(lambda: consumed_retries() == [(41, 41)])
+        consumer.communicate(b"\n", timeout=TIMEOUT)
+
+
+@case
+def in_flight_messages_are_listed_and_released(fixture):
+    topic = fixture.topic("Jobs", 1)
+    fixture.run("produce", "-t", topic, input="a\nb\n")
+    pop = {"consumerGroup": "workers", "topic": topic, "queueId": -1, "maxMsgNums": 32, "initMode": 0,
+           "invisibleTime": 3600000, "pollTime": 3000, "bornTime": 0}
+
+    def held(*args):
+        return fixture.json("inFlight", "-g", "workers", *args)
+
+    with wire.Connection(fixture.broker) as connection:
+        fixture.until(lambda: connection.call(200050, pop).code == 0 and held()["total"] == 2)
+        first = held("-c", 1)["inFlight"]
+        assert [row["offset"] for row in first] == [0], first
+        assert held("--holder", first[0]["holder"])["total"] == 2
+        assert held("--holder", "other")["total"] == held("--older-than", 3600)["total"] == 0
+        assert "would release 2" in fixture.run("releaseInFlight", "-g", "workers", "--dry-run").stdout
+        results = fixture.json("releaseInFlight", "-g", "workers", "-o", 1)["results"]
+        assert [row["outcome"] for row in results] == ["released"], results
+        fixture.until(lambda: connection.call(200050, pop).code == 0)
+        assert [row["topic"] for row in held()["inFlight"]] == [topic, "%RETRY%workers_Jobs"]
+    assert "no broker has the group" in fixture.run("inFlight", "-g", "typo", code=1).stderr
+
+
+if __name__ == "__main__":
+    sys.exit(main(CASES))

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/filter/message_filter.h"
+#include "common/message/message_codec.h"
+#include "tools/admin/client/cluster.h"
+
+namespace orbitmq::tools {
+
+// Selects the dead letters of a group that match all members. Times are epoch milliseconds.
+struct DeadLetterSelection {
+  std::string group{};
+  std::string topic{};          // The original topic; empty for all.
+  std::set<std::string> ids{};  // Message ids or offset message ids; empty for all.
+  int64_t begin_ms = 0;         // The messages became dead letters in [begin_ms, end_ms).
+  int64_t end_ms = INT64_MAX;
+  FilterRef filter{};
+};
+
+// One replica group's part of a dead-letter topic. Brokers write dead letters only to queue 0.
+struct DeadLetterQueue {
+  std::string broker_name{};
+  Endpoint broker{};  // The master if `has_master`, and otherwise a slave.
+  bool has_master = true;
+  int64_t begin = 0;  // The range of queue offsets to read.
+  int64_t end = INT64_MAX;
+};
+
+struct DeadLetter {
+  Bytes page{};  // Owns the bytes to which `view` refers.
+  MessageView view{};
+  std::string broker_name{};
+  std::string id{};  // The unique id, or `offset_id` if the message has none.
+  std::string offset_id{};
+  std::string topic{};  // The original topic; empty if the message does not name one.
+  // When it was last resent, on the broker's clock; 0 if never. nullopt on an Apache broker.
+  std::optional<int64_t> resent_ms{};
+};
+
+// Returns the queues in order of broker name, and reports brokers that are down to the observer. The result
+// is empty if the group has never had a dead letter, or does not exist.
+Result<std::vector<DeadLetterQueue>> FindDeadLetterQueues(Cluster& cluster, const std::string& group);
+
+// Receives the selected messages of one page, oldest first: at least one, and no more than one resend request
+// can name. Returns false to stop the scan.
+using DeadLetterVisitor = std::function<bool(const std::vector<DeadLetter>& page)>;
+// Reads the queue page by page, up to the end that it had at the first read. Returns the offset after the
+// last page that was read. Errors: those of the broker, and InterruptedError.
+Result<int64_t> ScanDeadLetters(Cluster& cluster, const DeadLetterQueue& queue,
+                                const DeadLetterSelection& selection, const DeadLetterVisitor& visit);
+
+// Returns the body as the producer's application wrote it. Errors: those of Decompress.
+Result<std::string> UncompressedBodyOf(const DeadLetter& message);
+
+}  // namespace orbitmq::tools

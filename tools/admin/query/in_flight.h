@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "remoting/protocol/bodies/redelivery.h"
+#include "tools/admin/client/cluster.h"
+
+namespace orbitmq::tools {
+
+struct InFlightSelection {
+  proto::GetInFlightRequestHeader filter{};  // Its max_count applies to all brokers together.
+  std::string broker_name{};                 // Empty for all brokers.
+};
+
+struct HeldMessage {
+  std::string broker_name{};
+  Endpoint broker{};
+  proto::InFlightDelivery delivery{};
+};
+struct HeldMessages {
+  std::vector<HeldMessage> oldest{};  // Oldest first.
+  int64_t total = 0;                  // The number of matches, including those beyond max_count.
+};
+
+// Lists the messages that a pop group has received but not acknowledged. Reports the brokers that fail to the
+// observer. kNotFound if no broker has the group, or if there is no broker with the given name.
+Result<HeldMessages> FindInFlightMessages(Cluster& cluster, const InFlightSelection& selection);
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,370 @@
+// SPDX-License-Identifier: Apache-2.0
+// The commands for a group's dead letters and in-flight messages (OrbitMQ extensions).
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/base64.h"
+#include "common/base/strings.h"
+#include "common/base/utf8.h"
+#include "common/message/message_properties.h"
+#include "remoting/protocol/json/json.h"
+#include "tools/admin/actions/redelivery.h"
+#include "tools/admin/client/extension_call.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/mqadmin/session/session.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr char kDeadLetterFormat[] = "%-32s %-23s %-23s %-16s %-20s %-12s %s%n";
+constexpr TableFormat kDeadLetterTable = {"deadLetters", kDeadLetterFormat, kDeadLetterFormat,
+                                          "#Message Id|#Dead Since|#Resent|#Broker|#Topic|#Tag|#Keys"};
+constexpr char kResendFormat[] = "%-32s %-16s %-8s %-14s %s%n";
+constexpr TableFormat kResendTable = {"results", kResendFormat, kResendFormat,
+                                      "#Message Id|#Broker|#Offset|#Outcome|#Detail"};
+constexpr char kHeldFormat[] = "%-16s %-24s %-6s %-8s %-23s %-23s %-21s %-28s %-32s %s%n";
+constexpr TableFormat kHeldTable = {
+    "inFlight", kHeldFormat, kHeldFormat,
+    "#Broker|#Topic|#Queue=queueId|#Offset|#Popped=poppedMs|#Deadline=deadlineMs|#Holder|#Client Id=clientId|"
+    "#Offset Message Id=offsetMsgId|#Ordered"};
+constexpr char kReleaseFormat[] = "%-16s %-24s %-6s %-8s %s%n";
+constexpr TableFormat kReleaseTable = {"results", kReleaseFormat, kReleaseFormat,
+                                       "#Broker|#Topic|#Queue=queueId|#Offset|#Outcome"};
+
+// Builds one JSON object.
+class JsonLineBuilder final {
+ public:
+  JsonLineBuilder() { json_.BeginObject(); }
+  JsonLineBuilder& Add(std::string_view name, const Cell& value) {
+    json_.Key(name);
+    json_.Raw(value.json);
+    return *this;
+  }
+  std::string Take() {
+    json_.EndObject();
+    return json_.Take();
+  }
+
+ private:
+  proto::JsonWriter json_;
+};
+
+// An unset shell variable must not widen a selection to all messages.
+Status RejectEmptyOptions(Session& session) {
+  for (const OptionSpec& option : session.command().options) {
+    if (option.kind != ValueKind::kFlag && session.args().Has(option.name) &&
+        session.args().Text(option.name).empty()) {
+      return UsageError(StrCat("--", option.name, " must not be empty"));
+    }
+  }
+  return {};
+}
+
+Result<DeadLetterSelection> ParseDeadLetterSelection(Session& session) {
+  if (Status valid = RejectEmptyOptions(session); !valid.ok()) return valid;
+  const Arguments& args = session.args();
+  DeadLetterSelection selection{.group = args.Text("consumerGroup"),
+                                .topic = args.Text("topic"),
+                                .begin_ms = args.Time("beginTimestamp", 0),
+                                .end_ms = args.Time("endTimestamp", INT64_MAX)};
+  if (selection.begin_ms >= selection.end_ms)
+    return UsageError("--beginTimestamp must be earlier than --endTimestamp");
+  const std::string ids = args.Text("msgId");
+  for (const std::string_view id : Split(ids, ',')) {
+    if (!id.empty()) selection.ids.emplace(id);
+  }
+  if (args.Has("msgId") && selection.ids.empty()) return UsageError("--msgId must name at least one id");
+  const bool sql = args.Has("sql");
+  if (sql && args.Has("subExpression")) return UsageError("use either --subExpression or --sql");
+  auto filter = NewFilter("deadLetters", sql ? args.Text("sql") : args.Text("subExpression", "*"),
+                          sql ? kExpressionTypeSql92 : kExpressionTypeTag);
+  if (!filter.ok()) return UsageError(StrCat("invalid filter: ", filter.status().text()));
+  selection.filter = *std::move(filter);
+  return selection;
+}
+
+std::string DeadLetterJson(const DeadLetter& message) {
+  const MessageView& view = message.view;
+  JsonLineBuilder properties;
+  for (const auto& [name, value] : PropertiesToMap(view.properties)) {
+    if (IsUtf8(name)) properties.Add(name, value);
+  }
+  JsonLineBuilder json;
+  json.Add("msgId", message.id).Add("offsetMsgId", message.offset_id).Add("topic", message.topic);
+  json.Add("brokerName", message.broker_name).Add("queueOffset", view.queue_offset.value);
+  json.Add("bornTimestamp", ToEpochMillis(view.born_time)).Add("bornHost", view.born_host.ToString());
+  json.Add("storeTimestamp", ToEpochMillis(view.store_time));
+  json.Add("resentTimestamp", Cell::Time(message.resent_ms.value_or(0)));
+  json.Add("reconsumeTimes", view.reconsume_times).Add("flag", view.flag).Add("sysFlag", view.sys_flag);
+  json.Add("properties", Cell("", properties.Take()));
+  if (!IsUtf8(view.properties)) json.Add("propertiesBase64", Base64(view.properties));
+  if (const auto body = UncompressedBodyOf(message); !body.ok()) {
+    json.Add("compressedBodyBase64", Base64(view.body));
+  } else if (IsUtf8(*body)) {
+    json.Add("body", *body);
+  } else {
+    json.Add("bodyBase64", Base64(*body));
+  }
+  return json.Take();
+}
+
+void PrintDeadLetter(Output& out, const DeadLetter& message) {
+  if (out.json()) return out.JsonLine(DeadLetterJson(message));
+  const std::string_view properties = message.view.properties;
+  const int64_t resent_ms = message.resent_ms.value_or(0);
+  out.Row(kDeadLetterTable,
+          {message.id, Cell::Time(ToEpochMillis(message.view.store_time)),
+           resent_ms > 0 ? Cell::Time(resent_ms) : Cell(message.resent_ms ? "no" : "-"), message.broker_name,
+           message.topic, FindProperty(properties, property::kTags).value_or("-"),
+           FindProperty(properties, property::kKeys).value_or("-")});
+}
+
+// Prints up to `count_max` of the selected dead letters for which `wanted` returns true.
+template <class Wanted>
+Status PrintDeadLetters(Session& session, const std::vector<DeadLetterQueue>& queues,
+                        const DeadLetterSelection& selection, int64_t count_max, Wanted wanted) {
+  Output& out = session.out();
+  if (!out.json()) out.TableHeader(kDeadLetterTable);
+  for (auto queue = queues.begin(); queue != queues.end() && count_max > 0; ++queue) {
+    Status written;
+    const auto scanned = ScanDeadLetters(session.cluster(), *queue, selection, [&](const auto& page) {
+      session.ClearProgress();
+      for (const DeadLetter& message : page) {
+        if (wanted(message) && count_max-- > 0) PrintDeadLetter(out, message);
+      }
+      written = out.Flush();
+      return written.ok() && count_max > 0;
+    });
+    session.ClearProgress();
+    if (!written.ok()) return written;
+    if (scanned.status().code() == StatusCode::kCancelled) return scanned.status();
+    if (!scanned.ok()) session.ReportServerFailure(scanned.status());
+  }
+  return {};
+}
+
+Status RunDeadLetters(Session& session) {
+  session.out().BeginStreaming();
+  const auto selection = ParseDeadLetterSelection(session);
+  if (!selection.ok()) return selection.status();
+  const int64_t count_max = session.args().Number("count", INT64_MAX);
+  if (count_max < 1) return UsageError("--count must be at least 1");
+  const auto queues = FindDeadLetterQueues(session.cluster(), selection->group);
+  if (!queues.ok()) return queues.status();
+  if (queues->empty())
+    session.Warn(StrCat("group ", selection->group, " has no dead letters yet, or the name is wrong"));
+  const bool only_pending = session.args().Has("pending");
+  return PrintDeadLetters(session, *queues, *selection, count_max, [only_pending](const DeadLetter& message) {
+    return !only_pending || message.resent_ms.value_or(0) == 0;
+  });
+}
+
+void PrintResendResult(Session& session, const DeadLetter& message, const proto::ResendResult& result) {
+  session.ClearProgress();
+  const int64_t offset = message.view.queue_offset.value;
+  if (session.out().json()) {
+    JsonLineBuilder json;
+    json.Add("msgId", message.id).Add("brokerName", message.broker_name).Add("queueOffset", offset);
+    session.out().JsonLine(json.Add("outcome", result.outcome).Add("detail", result.detail).Take());
+  } else {
+    session.out().Row(kResendTable, {message.id, message.broker_name, offset, result.outcome, result.detail});
+  }
+}
+
+Status PreviewResend(Session& session, const ResendPlan& plan) {
+  const Status printed =
+      PrintDeadLetters(session, plan.queues, plan.options.selection, INT64_MAX,
+                       [&plan](const DeadLetter& message) { return NeedsResend(message, plan.options); });
+  if (!printed.ok()) return printed;
+  session.out().Line(StrCat("would resend ", plan.to_resend, "; already resent ", plan.already_resent));
+  if (session.out().json()) {
+    session.out().JsonLine(JsonLineBuilder()
+                               .Add("wouldResend", plan.to_resend)
+                               .Add("alreadyResent", plan.already_resent)
+                               .Take());
+  }
+  return {};
+}
+
+Status ConfirmAndResend(Session& session, const ResendPlan& plan) {
+  Output& out = session.out();
+  if (plan.to_resend > 0) {
+    const Status confirmed = session.Confirm(
+        StrCat("resend ", plan.to_resend, " dead letter(s) to group ", plan.options.selection.group));
+    if (!confirmed.ok()) return confirmed;
+  }
+  if (!out.json()) out.TableHeader(kResendTable);
+  const ResendTotals totals = ApplyResend(
+      session.cluster(), plan, [&session](const DeadLetter& message, const proto::ResendResult& result) {
+        PrintResendResult(session, message, result);
+      });
+  session.ClearProgress();
+  out.Line(StrCat("resent ", totals.resent, "; already resent ", totals.already_resent, "; failed ",
+                  totals.failed));
+  if (out.json()) {
+    JsonLineBuilder json;
+    json.Add("resent", totals.resent).Add("alreadyResent", totals.already_resent);
+    out.JsonLine(json.Add("failed", totals.failed).Take());
+  }
+  if (totals.interrupted) return InterruptedError();
+  if (totals.failed == 0 || !session.server_failure().ok()) return {};
+  return {StatusCode::kUnknown, "some dead letters were not resent; fix the cause and run the command again"};
+}
+
+Status RunResendDeadLetters(Session& session) {
+  session.out().BeginStreaming();
+  auto selection = ParseDeadLetterSelection(session);
+  if (!selection.ok()) return selection.status();
+  const std::string again = session.args().Text("again", "0");
+  // Not this host's time, because the brokers' clocks may be ahead of it.
+  const Result<int64_t> again_before_ms = again == "now" ? Result<int64_t>(INT64_MAX) : ParseToolTime(again);
+  if (!again_before_ms.ok()) return UsageError(StrCat("--again: ", again_before_ms.status().text()));
+  const ResendOptions options{.selection = *std::move(selection),
+                              .again_before_ms = *again_before_ms,
+                              .messages_per_second = session.args().Number("rate", 100)};
+  if (options.messages_per_second < 1) return UsageError("--rate must be at least 1");
+  const auto plan = PlanResend(session.cluster(), options);
+  session.ClearProgress();
+  if (!plan.ok()) return plan.status();
+  if (plan->queues.empty() && session.server_failure().ok())
+    session.Warn(StrCat("no dead letter of group ", options.selection.group, " matches"));
+  const Status done = session.dry_run() ? PreviewResend(session, *plan) : ConfirmAndResend(session, *plan);
+  if (!done.ok() || plan->ids_not_found.empty() || !session.server_failure().ok()) return done;
+  const std::vector<std::string> missing(plan->ids_not_found.begin(), plan->ids_not_found.end());
+  return {StatusCode::kNotFound,
+          StrCat("no selected dead letter has the id ", Join(missing, ", "), "; it may have expired")};
+}
+
+// Prints the selected messages and returns them.
+Result<HeldMessages> ShowHeldMessages(Session& session) {
+  if (Status valid = RejectEmptyOptions(session); !valid.ok()) return valid;
+  const Arguments& args = session.args();
+  const int64_t count = args.Number("count", 100);
+  if (count < 1 || count > proto::kInFlightPerRequestMax)
+    return UsageError(StrCat("--count must be between 1 and ", proto::kInFlightPerRequestMax));
+  if (args.Number("older-than", 0) < 0) return UsageError("--older-than must not be negative");
+  InFlightSelection selection{.filter = {.consumer_group = args.Text("consumerGroup"),
+                                         .topic = args.Text("topic"),
+                                         .holder = args.Text("holder"),
+                                         .min_age_millis = args.Number("older-than", 0) * 1000,
+                                         .max_count = static_cast<int32_t>(count)},
+                              .broker_name = args.Text("brokerName")};
+  if (args.Has("queueId")) selection.filter.queue_id = static_cast<int32_t>(args.Number("queueId", 0));
+  if (args.Has("offset")) selection.filter.offset = args.Number("offset", 0);
+  auto held = FindInFlightMessages(session.cluster(), selection);
+  if (!held.ok()) return held;
+  const auto or_dash = [](const std::string& text) { return text.empty() ? Cell("-", "null") : Cell(text); };
+  session.out().TableHeader(kHeldTable);
+  for (const HeldMessage& message : held->oldest) {
+    const proto::InFlightDelivery& delivery = message.delivery;
+    session.out().Row(
+        kHeldTable, {message.broker_name, delivery.topic, delivery.queue_id, delivery.offset,
+                     Cell::Time(delivery.pop_time), Cell::Time(delivery.deadline), or_dash(delivery.address),
+                     or_dash(delivery.client_id), or_dash(delivery.offset_msg_id), delivery.ordered});
+  }
+  session.out().Field("total", held->total,
+                      StrCat("showing the oldest ", held->oldest.size(), " of ", held->total));
+  return held;
+}
+
+Status RunInFlight(Session& session) { return ShowHeldMessages(session).status(); }
+
+Status RunReleaseInFlight(Session& session) {
+  const auto held = ShowHeldMessages(session);
+  if (!held.ok() || held->oldest.empty()) return held.status();
+  const std::string group = session.args().Text("consumerGroup");
+  const bool ordered =
+      std::ranges::any_of(held->oldest, [](const HeldMessage& message) { return message.delivery.ordered; });
+  const std::string what =
+      StrCat("release ", held->oldest.size(), " message(s) of group ", group,
+             ordered ? ", and the other in-flight messages of their ordered queues" : "");
+  if (session.dry_run()) {
+    session.out().Message(StrCat("would ", what));
+    return {};
+  }
+  if (Status confirmed = session.Confirm(what); !confirmed.ok()) return confirmed;
+  const std::vector<ReleaseOutcome> outcomes =
+      ReleaseInFlightMessages(session.cluster(), group, held->oldest);
+  session.out().Line("");
+  session.out().TableHeader(kReleaseTable);
+  for (size_t i = 0; i < outcomes.size(); ++i) {
+    const HeldMessage& message = held->oldest[i];
+    const char* outcome = outcomes[i] == ReleaseOutcome::kReleased      ? "released"
+                          : outcomes[i] == ReleaseOutcome::kNotInFlight ? "notInFlight"
+                                                                        : "unknown";
+    session.out().Row(kReleaseTable, {message.broker_name, message.delivery.topic, message.delivery.queue_id,
+                                      message.delivery.offset, outcome});
+  }
+  return {};
+}
+
+constexpr OptionSpec kOfGroup = {"g", "consumerGroup", ValueKind::kGroup, Need::kRequired,
+                                 "consumer group name"};
+constexpr OptionSpec kOfTopic = {"t", "topic", ValueKind::kTopic, Need::kOptional,
+                                 "only messages of this topic (default: all topics)"};
+constexpr OptionSpec kWithIds = {"i", "msgId", ValueKind::kText, Need::kOptional,
+                                 "only messages with these ids, separated by commas"};
+constexpr OptionSpec kDeadSince = {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional,
+                                   "only messages that became dead letters at or after this time"};
+constexpr OptionSpec kDeadBefore = {"e", "endTimestamp", ValueKind::kTime, Need::kOptional,
+                                    "only messages that became dead letters before this time"};
+constexpr OptionSpec kWithTags = {"x", "subExpression", ValueKind::kText, Need::kOptional,
+                                  "tag filter, such as 'TagA || TagB'"};
+constexpr OptionSpec kMatchingSql = {"", "sql", ValueKind::kText, Need::kOptional,
+                                     "SQL92 filter on the properties, such as 'weight > 30'"};
+
+constexpr OptionSpec kDeadLettersOptions[] = {
+    kOfGroup,
+    kOfTopic,
+    kWithIds,
+    kDeadSince,
+    kDeadBefore,
+    kWithTags,
+    kMatchingSql,
+    {"p", "pending", ValueKind::kFlag, Need::kOptional, "only messages that have not been resent"},
+    {"c", "count", ValueKind::kLong, Need::kOptional, "stop after this many messages (default: unlimited)"}};
+constexpr OptionSpec kResendDeadLettersOptions[] = {
+    kOfGroup,
+    kOfTopic,
+    kWithIds,
+    kDeadSince,
+    kDeadBefore,
+    kWithTags,
+    kMatchingSql,
+    {"r", "rate", ValueKind::kInt, Need::kOptional, "maximum messages per second (default: 100)"},
+    {"", "again", ValueKind::kText, Need::kOptional,
+     "also resend messages that were last resent before this time, or 'now' for all"}};
+constexpr OptionSpec kInFlightOptions[] = {
+    kOfGroup,
+    kOfTopic,
+    {"b", "brokerName", ValueKind::kBroker, Need::kOptional, "only messages on this broker"},
+    {"i", "queueId", ValueKind::kInt, Need::kOptional, "only messages in queues with this id"},
+    {"o", "offset", ValueKind::kLong, Need::kOptional, "only messages at this queue offset"},
+    {"", "holder", ValueKind::kText, Need::kOptional,
+     "only messages held by this client id or connection (host:port)"},
+    {"", "older-than", ValueKind::kInt, Need::kOptional,
+     "only messages popped at least this many seconds ago"},
+    {"c", "count", ValueKind::kInt, Need::kOptional,
+     "select this many of the oldest messages, up to 1000 (default: 100)"}};
+
+constexpr CommandSpec kRedeliveryCommands[] = {
+    {"deadLetters", "Messages", "List a group's dead letters, or export them as JSON lines",
+     kDeadLettersOptions, "mqadmin deadLetters -g billing --pending", ServerRequirement::kNameServer,
+     RunDeadLetters},
+    {"resendDeadLetters", "Messages", "Redeliver dead letters to their group, each only once",
+     kResendDeadLettersOptions, "mqadmin resendDeadLetters -g billing -x paid --rate 50",
+     ServerRequirement::kNameServer, RunResendDeadLetters},
+    {"inFlight", "Messages", "List a pop group's oldest in-flight messages and their holders",
+     kInFlightOptions, "mqadmin inFlight -g billing", ServerRequirement::kNameServer, RunInFlight},
+    {"releaseInFlight", "Messages", "Make a pop group's in-flight messages available again now",
+     kInFlightOptions, "mqadmin releaseInFlight -g billing --older-than 600", ServerRequirement::kNameServer,
+     RunReleaseInFlight},
+};
+
+}  // namespace
+
+std::span<const CommandSpec> RedeliveryCommands() { return kRedeliveryCommands; }
+
+}  // namespace orbitmq::tools
