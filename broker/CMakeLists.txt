@@ -114,6 +114,7 @@ orbitmq_module(NAME broker
     timer/timer_delivery.cc
     timer/timer_metrics.cc
     timer/timer_index.cc
+    timer/timer_listing.cc
     timer/timer_log.cc
     timer/timer_rate_limiter.cc
     timer/timer_progress.cc

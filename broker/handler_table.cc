@@ -204,6 +204,8 @@ constexpr std::array kRows = {
         Serve),
     ROW(kReleaseInFlightMessages, kSubOrUpdate, kTopicAndConsumerGroup, kInline, kAnyRole, kOwnRecord,
         services, Serve),
+    ROW(kGetPendingTimers, kGet, kTopic, kInline, kAnyRole, kReadOnly, services, Serve),
+    ROW(kMoveTimers, kUpdate, kTopic, kInline, kMasterPreferred, kOwnRecord, services, Serve),
     ROW(kGetUnsavedConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetUnsavedConfig),
 };
 #undef ROW

@@ -30,8 +30,10 @@ target_compile_definitions(mqstore PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 # The queries, diagnoses and actions behind mqadmin. This library prints nothing.
 orbitmq_module(NAME admin COLD
   SRCS
+    admin/actions/drain_broker.cc
     admin/actions/election.cc
     admin/actions/group_change.cc
+    admin/actions/move_timers.cc
     admin/actions/offset_reset.cc
     admin/actions/order_conf.cc
     admin/actions/redelivery.cc
@@ -48,6 +50,7 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/cluster_collector.cc
     admin/diagnose/cluster_findings.cc
     admin/diagnose/controller_findings.cc
+    admin/diagnose/drain_status.cc
     admin/diagnose/group_collector.cc
     admin/diagnose/group_diagnosis.cc
     admin/diagnose/group_report.cc
@@ -68,6 +71,7 @@ orbitmq_module(NAME admin COLD
     admin/query/message_search.cc
     admin/query/message_track.cc
     admin/query/message_view.cc
+    admin/query/pending_timers.cc
     admin/query/properties_view.cc
     admin/query/queue_reading.cc
     admin/query/replica_groups.cc
@@ -125,6 +129,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/user.cc
     mqadmin/commands/why.cc
     mqadmin/driver.cc
+    mqadmin/operations/drain.cc
     mqadmin/operations/redelivery_commands.cc
     mqadmin/print/access_tables.cc
     mqadmin/print/controller_view.cc

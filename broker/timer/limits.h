@@ -10,5 +10,13 @@ namespace orbitmq::limits {
 inline constexpr size_t kTimersLoadedMax = size_t{1} << 20;
 // Timer messages that an acting master holds for a retry. Any beyond this are left for the master to deliver.
 inline constexpr size_t kTimersPostponedMax = 100'000;
+// Listings in progress. Further requests get SYSTEM_BUSY.
+inline constexpr size_t kTimerListingsMax = 16;
+// A page of a listing ends once the properties of its messages exceed this size.
+inline constexpr size_t kTimerPageBytesMax = size_t{1} << 20;
+// The recalls that a listing reads for one page. It finds any others through the key index.
+inline constexpr size_t kTimerListingRecallsMax = 16'384;
+// A lookup by message id fails if it finds this many records, because the key index returns no more.
+inline constexpr size_t kTimerRecordsPerIdMax = 32;
 
 }  // namespace orbitmq::limits

@@ -132,6 +132,31 @@ Result<TimerEntry> TimerIndex::At(int64_t offset) {
   return unit->entry;
 }
 
+Result<std::vector<TimerEntry>> TimerIndex::Scan(ScanPosition& position, DueRange range, size_t count_max) {
+  std::vector<TimerEntry> entries;
+  auto slot = slots_.lower_bound(position.slot);
+  if (slot == slots_.end() || slot->first != position.slot) position.offset = -1;  // The slot has finished.
+  auto read_ahead = TimerLog::ReadAhead::kNone;
+  for (size_t work = 0; work < count_max; ++work) {
+    if (position.offset < 0 || position.offset < std::max(slot->second.first, progress_.floor())) {
+      if (slot != slots_.end() && slot->first == position.slot) ++slot;
+      position.finished = slot == slots_.end() || slot->first >= range.to_ms;
+      if (position.finished) break;
+      position.slot = slot->first;
+      position.offset = slot->second.due_ms_max >= range.from_ms ? slot->second.last : -1;
+      continue;
+    }
+    const auto unit = ReadUnit(position.offset, read_ahead);
+    if (!unit.ok()) return unit.status();
+    entries.push_back(unit->entry);
+    read_ahead = unit->previous >= 0 && position.offset - unit->previous <= kReadAheadGapMax
+                     ? TimerLog::ReadAhead::kBackward
+                     : TimerLog::ReadAhead::kNone;
+    position.offset = unit->previous;
+  }
+  return entries;
+}
+
 int64_t TimerIndex::LastInSlotOf(const TimerEntry& entry) const {
   const auto slot = slots_.find(wheel_.SlotOf(entry.at_ms));
   return slot == slots_.end() ? -1 : slot->second.last;
@@ -148,6 +173,7 @@ Status TimerIndex::Insert(const TimerEntry& entry) {
       needed ? slots_.try_emplace(begin, Slot{.first = entry.offset}).first : slots_.find(begin);
   if (slot == slots_.end()) return {};
   slot->second.last = entry.offset;
+  slot->second.due_ms_max = std::max(slot->second.due_ms_max, entry.due().at_ms);
   if (pending) {
     ++slot->second.count.records;
     // Corrupt records, and recalls that match no message, have no topic.

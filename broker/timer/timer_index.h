@@ -51,6 +51,18 @@ class TimerIndex final {
   std::optional<int64_t> next_ms() const;
   // Returns the entry at a queue offset. Meant for sequential scans from progress().floor() to end().
   Result<TimerEntry> At(int64_t offset);
+  struct ScanPosition {
+    int64_t slot = -1;
+    int64_t offset = -1;  // The next entry of that slot; negative if there is none.
+    bool finished = false;
+  };
+  struct DueRange {
+    int64_t from_ms = 0;  // Both inclusive.
+    int64_t to_ms = 0;
+  };
+  // Returns up to `count_max` entries, in no particular order, from the slots that can hold an entry due in
+  // `range`, and advances `position`. Includes finished entries. The index may change between calls.
+  Result<std::vector<TimerEntry>> Scan(ScanPosition& position, DueRange range, size_t count_max);
   struct Count {
     int64_t records = 0;   // Records left to process.
     int64_t messages = 0;  // Excludes recalls and recalled messages.
@@ -69,6 +81,7 @@ class TimerIndex final {
     int64_t first = 0;  // Queue offsets.
     int64_t last = 0;
     Count count{};
+    int64_t due_ms_max = 0;  // Beyond the slot's end if an entry rolls.
   };
   // The slot being processed.
   struct LoadedSlot {

@@ -7,6 +7,7 @@
 #include "broker/metadata/saves.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/replies.h"
@@ -17,7 +18,8 @@ namespace {
 using proto::RequestCode;
 using proto::ResponseCode;
 
-constexpr int32_t kTimerCodes[] = {RequestCode::kRecallMessage, RequestCode::kGetTimerMetrics};
+constexpr int32_t kTimerCodes[] = {RequestCode::kRecallMessage, RequestCode::kGetTimerMetrics,
+                                   RequestCode::kGetPendingTimers, RequestCode::kMoveTimers};
 // Optional, because an Apache master responds with an error if timerWheelEnable is false.
 constexpr ServiceTable kTimerTables[] = {{RequestCode::kGetTimerCheckPoint, "timer checkpoint", true}};
 
@@ -40,7 +42,8 @@ Timers::Timers(Dependencies deps)
       metrics_file_(deps_.env, deps_.disk,
                     StrCat(deps_.options.Get()->store_path_root_dir, "/config/timermetrics"),
                     [this] { return proto::EncodeBody(metrics_.ByTopic()); }),
-      step_task_(deps_.executor, [this] { return Step(); }) {}
+      step_task_(deps_.executor, [this] { return Step(); }),
+      listings_{{}, CoalescedTask(deps_.executor, [this] { return StepListing(); })} {}
 
 Result<std::unique_ptr<Timers>> Timers::Load(Dependencies deps) {
   auto timers = std::make_unique<Timers>(std::move(deps));
@@ -399,10 +402,59 @@ void Timers::Serve(net::ServerRequest request) {
       return net::ReplyBody(
           request, proto::EncodeBody(metrics_.delivery_enabled() ? metrics_.ByTopic()
                                                                  : proto::TimerMetricsSerializeWrapper()));
+    case RequestCode::kGetPendingTimers:
+      request.Retain();
+      deps_.executor.Post([this, request = std::move(request)]() mutable { List(std::move(request)); });
+      return;
     default:
       request.Retain();
       deps_.executor.Post([this, request = std::move(request)]() mutable { Recall(std::move(request)); });
   }
+}
+
+void Timers::List(net::ServerRequest request) {
+  auto header = net::HeaderOrReply<proto::PendingTimersRequestHeader>(request);
+  if (!header) return;
+  if (header->max_count < 1 || header->max_count > proto::kPendingTimersPageMax || header->from_ms < 0) {
+    return net::ReplyError(request, ResponseCode::kInvalidParameter,
+                           StrCat("maxCount must be from 1 to ", proto::kPendingTimersPageMax,
+                                  ", and fromMs must not be negative"));
+  }
+  auto start = [this, header = *std::move(header), request = std::move(request)](bool indexed) mutable {
+    if (!indexed && !header.msg_id.empty()) {
+      return net::ReplyError(request, ResponseCode::kSystemError,
+                             "the key index is behind, or disabled by messageIndexEnable=false");
+    }
+    if (listings_.in_progress.size() >= limits::kTimerListingsMax) {
+      return net::ReplyError(request, ResponseCode::kSystemBusy, "too many timer listings are in progress");
+    }
+    listings_.in_progress.push_back({TimerListing(deps_, *store_, std::move(header)), std::move(request)});
+    listings_.task.Signal();
+  };
+  WhenIndexed(deps_, *store_, term_lifetime_.Guard(std::move(start)));
+}
+
+// Listings take turns, so that a long one does not delay the others.
+Progress Timers::StepListing() {
+  std::list<Listing>& queue = listings_.in_progress;
+  if (queue.empty()) return Progress::kIdle;
+  Listing& listing = queue.front();
+  const bool ready = CurrentRole() == Role::kMaster && index_ && index_->ready();
+  const Result<Progress> stepped =
+      ready
+          ? listing.work.Step(*index_)
+          : Status(StatusCode::kUnavailable, "this broker is not the master, or is still loading its timers");
+  if (stepped.ok() && *stepped == Progress::kMore) {
+    queue.splice(queue.end(), queue, queue.begin());
+    return Progress::kMore;
+  }
+  if (stepped.ok()) {
+    net::ReplyBody(listing.request, proto::EncodeBody(listing.work.page()));
+  } else {
+    net::ReplyError(listing.request, ResponseCode::kSystemError, std::string(stepped.status().text()));
+  }
+  queue.pop_front();
+  return Progress::kMore;
 }
 
 // Follows Apache's order of checks and response codes. Each remark starts with Apache's text.
@@ -445,29 +497,50 @@ void Timers::Recall(net::ServerRequest request) {
   CHECK_ON(deps_.executor);
   const auto header = net::HeaderOrReply<proto::RecallMessageRequestHeader>(request);
   if (!header) return;
+  std::string moved_to;
+  if (request.command().code == RequestCode::kMoveTimers) {
+    moved_to = request.command().Ext("movedTo").value_or("");
+    if (moved_to.empty() || !CheckProperty(proto::kTimerMovedToProperty, moved_to).ok())
+      return net::ReplyError(request, ResponseCode::kInvalidParameter, "movedTo must name a replica group");
+  }
   const auto target = ParseRecallHandle(header->recall_handle);
   if (auto rejection = CheckRecall(*header, target)) {
     return net::ReplyError(request, rejection->code, std::move(rejection->remark));
   }
   unindexed_recall_times_.insert(target->due_ms);
-  WhenIndexed(
-      deps_, *store_,
-      term_lifetime_.Guard([this, target = *target, request = std::move(request)](bool indexed) mutable {
-        StoreRecall(target, indexed ? EffectOfRecall(target, wheel_, *store_) : RecallEffect::kCancels,
-                    std::move(request));
-      }));
+  RecallRequest pending{*target, std::move(moved_to), std::move(request)};
+  WhenIndexed(deps_, *store_,
+              term_lifetime_.Guard([this, pending = std::move(pending)](bool indexed) mutable {
+                const auto effect =
+                    indexed ? EffectOfRecall(pending.target, wheel_, *store_) : RecallEffect::kCancels;
+                StoreRecall(std::move(pending), effect);
+              }));
 }
 
 // A recall is stored regardless of its effect: an earlier recall may not be durable yet, and the key index
 // may have been disabled when the message arrived.
-void Timers::StoreRecall(const RecallTarget& target, RecallEffect effect, net::ServerRequest request) {
+void Timers::StoreRecall(RecallRequest pending, RecallEffect effect) {
   CHECK_ON(deps_.executor);
+  const RecallTarget& target = pending.target;
+  net::ServerRequest& request = pending.request;
   auto stored = term_lifetime_.GuardOn(deps_.executor, [this, due_ms = target.due_ms](int64_t offset) {
     stored_recalls_.emplace(offset, due_ms);
     step_task_.Signal();
   });
+  const bool move = !pending.moved_to.empty();
+  const std::string owner = effect == RecallEffect::kDuplicate ? TimerMovedTo(target, wheel_, *store_) : "";
+  if (!move && !owner.empty()) {
+    stored(-1);
+    return net::ReplyError(
+        request, ResponseCode::kIllegalOperation,
+        StrCat("recall failed, the message was moved to ", Printable(owner), "; its recall handle is now ",
+               EncodeRecallHandle({target.topic, owner, target.due_ms, target.unique_key})));
+  }
+  const proto::MoveTimersResult moved{.recalled = effect == RecallEffect::kDuplicate && owner.empty()};
   const auto options = deps_.options.Get();
   PutMessage recall = BuildRecallMessage(target, effect, *options);
+  if (move && !moved.recalled)
+    AppendProperty(recall.properties, proto::kTimerMovedToProperty, pending.moved_to);
   recall.born_time = deps_.env.clock().Wall();
   recall.born_host = request.peer()->remote_host();
   recall.store_host = deps_.identity.store_host;
@@ -477,7 +550,7 @@ void Timers::StoreRecall(const RecallTarget& target, RecallEffect effect, net::S
     return net::ReplyError(request, ResponseCode::kIllegalOperation, "recall handle is invalid");
   }
   append->done = [request = std::move(request), stored = std::move(stored), key = target.unique_key, effect,
-                  options](const store::AppendResult& receipt) mutable {
+                  move, moved, options](const store::AppendResult& receipt) mutable {
     const auto* unconfirmed = receipt.unconfirmed();
     const int64_t offset = unconfirmed != nullptr ? unconfirmed->position.queue_offset.value : -1;
     stored(receipt.ok() ? receipt->queue_offset.value : offset);
@@ -495,6 +568,7 @@ void Timers::StoreRecall(const RecallTarget& target, RecallEffect effect, net::S
       return net::ReplyError(request, ResponseCode::kQueryNotFound,
                              "recall failed, no such timer message: the recall handle may be truncated");
     }
+    if (move) return net::ReplyBody(request, proto::EncodeBody(moved));
     net::Response response = net::HeaderResponse(proto::RecallMessageResponseHeader{key});
     response.ext.Set(property::kMsgRegion, options->region_id);
     request.Reply(std::move(response));

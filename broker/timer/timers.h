@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "broker/timer/timer_checkpoint.h"
 #include "broker/timer/timer_delivery.h"
 #include "broker/timer/timer_index.h"
+#include "broker/timer/timer_listing.h"
 #include "broker/timer/timer_metrics.h"
 #include "broker/timer/timer_rate_limiter.h"
 #include "common/env/coalesced_task.h"
@@ -79,6 +81,20 @@ class Timers final : public MasterService {
     MonoTime pause_until{};
     LogOffset resume_at{};  // The pause ends early once other messages extend the log to this offset.
   };
+  struct Listing {
+    TimerListing work;
+    net::ServerRequest request;
+  };
+  struct Listings {
+    std::list<Listing> in_progress;
+    CoalescedTask task;
+  };
+  // A request to recall a message, or to complete its move to the replica group `moved_to`.
+  struct RecallRequest {
+    RecallTarget target;
+    std::string moved_to;
+    net::ServerRequest request;
+  };
   std::optional<Role> CurrentRole() const;
   int64_t QueueEnd() const;
   Progress Step();
@@ -98,8 +114,10 @@ class Timers final : public MasterService {
   void UpdateMetrics();
   void WakeIn(Duration span);
   void FinishTerm();
+  void List(net::ServerRequest request);
+  Progress StepListing();
   void Recall(net::ServerRequest request);
-  void StoreRecall(const RecallTarget& target, RecallEffect effect, net::ServerRequest request);
+  void StoreRecall(RecallRequest pending, RecallEffect effect);
   std::optional<PutRejection> CheckRecall(const proto::RecallMessageRequestHeader& header,
                                           const Result<RecallTarget>& target) const;
 
@@ -134,6 +152,7 @@ class Timers final : public MasterService {
   MonoTime wake_at_ = kNever;
   Timer wake_timer_;
   CoalescedTask step_task_;
+  Listings listings_;
   Lifetime term_lifetime_;  // Renewed by Begin.
 };
 

@@ -25,6 +25,7 @@ orbitmq_module(NAME protocol
     bodies/stored_users.cc
     bodies/subscription_group.cc
     bodies/topic_config.cc
+    bodies/timer_bodies.cc
     bodies/transaction_bodies.cc
     bodies/unsaved_config.cc
     json/json_document.cc

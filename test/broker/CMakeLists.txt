@@ -65,6 +65,7 @@ orbitmq_test(NAME broker_features_test
     requests/dead_letters_test.cc
     service/retention_hold_test.cc
     shared_limits_test.cc
+    timer/timer_listing_test.cc
     timer/timer_rate_limiter_test.cc
     timer/timers_test.cc
     pop/pop_redelivery_test.cc

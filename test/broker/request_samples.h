@@ -14,6 +14,7 @@
 #include "remoting/protocol/bodies/pop_codec.h"
 #include "remoting/protocol/bodies/redelivery.h"
 #include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/timer_bodies.h"
 #include "remoting/protocol/bodies/topic_config.h"
 #include "remoting/protocol/headers/headers.h"
 #include "test/remoting/sample_request.h"
@@ -131,6 +132,8 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kCheckClientConfig, ClientCheck},
     {Code::kGetTimerCheckPoint, SampleWithoutHeader},
     {Code::kGetTimerMetrics, SampleWithoutHeader},
+    {Code::kGetPendingTimers, Sample<proto::PendingTimersRequestHeader>},
+    {Code::kMoveTimers, Sample<proto::MoveTimersRequestHeader>},
     {Code::kRecallMessage, Sample<proto::RecallMessageRequestHeader>},
     {Code::kUpdateAndCreateSubscriptiongroup, GroupConfig},
     {Code::kGetAllSubscriptiongroupConfig, Sample<proto::GetAllSubscriptionGroupRequestHeader>},

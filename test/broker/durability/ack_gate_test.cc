@@ -13,6 +13,7 @@
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/pop_codec.h"
 #include "remoting/protocol/bodies/redelivery.h"
+#include "remoting/protocol/bodies/timer_bodies.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/access/access_requests.h"
 #include "test/broker/failover/elected_group_fixture.h"
@@ -134,6 +135,10 @@ class AckGateTest : public ControllerModeTest {
         request.body.emplace_back(proto::EncodeBody(proto::InFlightDeliveryList{{delivery}}));
         return request;
       }
+      case Code::kMoveTimers:
+        return MakeRequest(code,
+                           proto::MoveTimersRequestHeader{
+                               "T", Stored(StrCat("TIMER_DELAY_SEC\001", 600, "\002")).recall_handle, "b1"});
       case Code::kPopMessage:
         return PopRequest();
       case Code::kAckMessage:

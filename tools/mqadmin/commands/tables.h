@@ -8,7 +8,7 @@
 namespace orbitmq::tools {
 
 // The command tables that AllCommands combines, one per source file in this directory and in
-// tools/mqadmin/security and tools/mqadmin/redelivery.
+// tools/mqadmin/security and tools/mqadmin/operations.
 std::span<const CommandSpec> AclCommands();
 std::span<const CommandSpec> BenchCommands();
 std::span<const CommandSpec> BrokerCommands();
@@ -18,6 +18,7 @@ std::span<const CommandSpec> ConsumeCommands();
 std::span<const CommandSpec> CompactionCommands();
 std::span<const CommandSpec> ControllerCommands();
 std::span<const CommandSpec> DoctorCommands();
+std::span<const CommandSpec> DrainCommands();
 std::span<const CommandSpec> ExplainAccessCommands();
 std::span<const CommandSpec> ExportCommands();
 std::span<const CommandSpec> ExportMetricsCommands();

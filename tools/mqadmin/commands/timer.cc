@@ -5,6 +5,7 @@
 #include "common/base/strings.h"
 #include "tools/admin/actions/timer_recall.h"
 #include "tools/admin/diagnose/timer_findings.h"
+#include "tools/admin/query/pending_timers.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -20,6 +21,37 @@ constexpr TableFormat kTopics = {"timers", kTopicFormat, kTopicFormat,
 constexpr char kTimerMessageFormat[] = "%-26s %-10s %s%n";
 constexpr TableFormat kTimerMessages = {"messages", kTimerMessageFormat, kTimerMessageFormat,
                                         "#Due=dueMs|#Recalled|#Recall Handle"};
+
+constexpr char kPendingTimerFormat[] = "%-24s %-16s %-32s %-12s %-20s %s%n";
+constexpr TableFormat kPendingTimers = {"messages", kPendingTimerFormat, kPendingTimerFormat,
+                                        "#Due=dueMs|#Broker Name|#Message Id|#Tags|#Keys|#Recall Handle"};
+
+Status PrintPendingTimers(Session& session) {
+  constexpr int64_t kListedMax = 1'000'000;
+  const Arguments& args = session.args();
+  if (!args.Has("topic")) return UsageError("--list requires --topic");
+  for (const char* option : {"key", "brokerAddr", "clusterName"}) {
+    if (args.Has(option)) return UsageError(StrCat("--list cannot be combined with --", option));
+  }
+  const int64_t count_max = args.Number("max", 100);
+  if (count_max < 1 || count_max > kListedMax)
+    return UsageError(StrCat("--max must be from 1 to ", kListedMax));
+  const auto list = ListPendingTimers(
+      session.cluster(), {args.Text("topic"), args.Time("from", 0), static_cast<size_t>(count_max)});
+  session.ClearProgress();
+  if (!list.ok()) return list.status();
+  session.out().TableHeader(kPendingTimers);
+  for (const auto& [broker_name, timer] : list->entries) {
+    session.out().Row(kPendingTimers, {Cell::Time(timer.due_ms), broker_name, timer.msg_id, timer.tags,
+                                       timer.keys, timer.recall_handle});
+  }
+  if (list->truncated) {
+    session.ReportIncomplete(StrCat("showing the first ", count_max,
+                                    "; raise --max, or continue with --from ",
+                                    list->entries.back().timer.due_ms));
+  }
+  return {};
+}
 
 Status PrintBrokerTimers(Session& session, const Endpoint& broker) {
   const auto runtime = session.admin().Call(&net::AdminStub::GetRuntimeStats, broker);
@@ -61,6 +93,9 @@ Status PrintTimerMessages(Session& session) {
 }
 
 Status RunTimers(Session& session) {
+  if (session.args().Has("list")) return PrintPendingTimers(session);
+  if (session.args().Has("from") || session.args().Has("max"))
+    return UsageError("--from and --max require --list");
   if (session.args().Has("key")) return PrintTimerMessages(session);
   const auto brokers = session.TargetsOrAll("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
@@ -98,7 +133,10 @@ constexpr OptionSpec kTimers[] = {
      "target all masters of this cluster (default: all clusters)"},
     {"t", "topic", ValueKind::kTopic, Need::kOptional, "show only this topic in the per-topic table"},
     {"k", "key", ValueKind::kText, Need::kOptional,
-     "with -t, list the messages that have this key and their recall handles"}};
+     "with -t, list the messages that have this key and their recall handles"},
+    {"l", "list", ValueKind::kFlag, Need::kOptional, "with -t, list the pending messages by due time"},
+    {"", "from", ValueKind::kTime, Need::kOptional, "with -l, list only messages due at or after this time"},
+    {"", "max", ValueKind::kInt, Need::kOptional, "with -l, list at most this many messages (default: 100)"}};
 constexpr OptionSpec kRecallMessage[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic that the message was sent to"},
     {"r", "handle", ValueKind::kText, Need::kRequired, "recall handle returned to the producer"}};

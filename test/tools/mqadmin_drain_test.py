@@ -1,0 +1,180 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Retires one of two replica groups as docs/operating/maintenance.md describes.
+
+The cases build on each other.
+
+usage: mqadmin_drain_test.py BIN_DIR
+"""
+
+import signal
+import sys
+import tempfile
+import time
+
+sys.dont_write_bytecode = True
+
+from mqadmin_program_test import Fixture, Server, run_cases  # noqa: E402
+
+CASES = []
+DRAIN = ("drainBroker", "-b", "broker-a", "--quiet-period", "1s")
+NOT_SAFE = 5
+TOMORROW = int(time.time() + 86400) * 1000
+
+
+def case(function):
+    CASES.append(function)
+    return function
+
+
+class TwoGroups(Fixture):
+    def start(self):
+        self.start_namesrv()
+        self.brokers = {}
+        self.broker = self.start_group("broker-a")
+        self.other = self.start_group("broker-b", "timerMaxDelaySec=172800\n")
+
+    def start_group(self, name, more=""):
+        config = self.workdir / f"{name}.conf"
+        if not config.exists():
+            config.write_text(f"listenPort=0\nbrokerIP1=127.0.0.1\nbindAddress=127.0.0.1\nbrokerName={name}\n"
+                              f"flushDiskType=SYNC_FLUSH\nautoCreateTopicEnable=false\n{more}")
+        server = Server([self.binaries / "mqbroker", f"--data-dir={self.workdir}/{name}",
+                         "-n=" + self.namesrv, f"-c={config}"])
+        self.servers.append(server)
+        self.brokers[name] = server
+        address = "127.0.0.1:" + server.wait_for(r"127\.0\.0\.1:(\d+)\] boot success")
+        self.until(lambda: address in self.call("clusterList").stdout)
+        return address
+
+    def writable(self, topic):
+        queues = self.json("topicRoute", "-t", topic)["route"]["queueDatas"]
+        return sorted(queue["brokerName"] for queue in queues if queue["perm"] & 2)
+
+    def pending(self, topic="orders"):
+        return self.json("timers", "-t", topic, "--list")["messages"]
+
+    def send(self, key, *args):
+        return self.json("sendMessage", "-t", "orders", "-p", "body of " + key, "-k", key, "-c", "tag", *args)
+
+
+def remaining(report):
+    return {(row["kind"], row["topic"], row["group"]): row["messages"] for row in report["remaining"]}
+
+
+@case
+def timers_are_listed_by_due_time(fixture):
+    fixture.topic("orders")
+    fixture.topic("local")
+    fixture.send("read")
+    fixture.until(lambda: fixture.run("consume", "-t", "orders", "-g", "billing", "-e").stdout)
+    fixture.send("unread")
+    fixture.run("produce", "-t", "local", input="a\n")
+    fixture.handles = {key: fixture.send(key, *when)["recallHandle"] for key, when in (
+        ("far", ("--deliver-after", "30d")), ("second", ("--deliver-at", TOMORROW)),
+        ("first", ("--deliver-after", "2h")), ("near", ("--deliver-after", "5m")))}
+    fixture.until(lambda: len(fixture.pending()) == 4)
+    fixture.before = fixture.pending()
+    assert [(row["keys"], row["tags"], row["recallHandle"]) for row in fixture.before] == [
+        (key, "tag", fixture.handles[key]) for key in ("near", "first", "second", "far")], fixture.before
+    page = fixture.json("timers", "-t", "orders", "--list", "--from", TOMORROW, "--max", 1)
+    assert [row["keys"] for row in page["messages"]] == ["second"] and page["incomplete"], page
+
+
+@case
+def dry_run_warns_and_changes_nothing(fixture):
+    fixture.run("updateTopic", "-b", fixture.other, "-t", "orders", "-r", 1, "-w", 1)
+    fixture.until(lambda: fixture.writable("orders") == ["broker-a", "broker-b"])
+    report = fixture.json(*DRAIN, "--dry-run")
+    assert report["soleTopics"] == ["local"] and not report["safeToStop"], report
+    assert "move 3 timer messages" in report["messages"][0], report
+    assert fixture.pending() == fixture.before and len(fixture.writable("orders")) == 2
+    fixture.run(*DRAIN, "--move-timers-after", "59s", code=2)
+    fixture.run("drainBroker", "-b", "nowhere", code=1)
+
+
+@case
+def timers_stay_while_the_destination_is_unresponsive(fixture):
+    fixture.brokers["broker-b"].child.send_signal(signal.SIGSTOP)
+    try:
+        report = fixture.json(*DRAIN, "--rpc-timeout", 2000, code=NOT_SAFE)
+    finally:
+        fixture.brokers["broker-b"].child.send_signal(signal.SIGCONT)
+    assert report["timersNotMoved"][0]["count"] == 3 and fixture.pending() == fixture.before, report
+
+
+@case
+def interrupted_move_is_resumed_without_duplicates(fixture):
+    # Makes the move fail between storing the copies and cancelling the originals.
+    recalls = ("updateBrokerConfig", "-b", fixture.broker, "-k", "recallMessageEnable", "-v")
+    fixture.run(*recalls, "false")
+    assert fixture.json(*DRAIN, code=NOT_SAFE)["timersMoved"] == 0
+    fixture.until(lambda: len(fixture.pending()) == 6)
+    fixture.run(*recalls, "true")
+    report = fixture.json(*DRAIN, code=NOT_SAFE)
+    assert report["timersMoved"] == 2 and "timerMaxDelaySec" in report["timersNotMoved"][0]["error"], report
+    assert remaining(report) == {("timers", "orders", ""): 2, ("unread", "orders", "billing"): 1,
+                                 ("no group", "local", ""): 1}, report
+    after = fixture.pending()
+    assert [row["brokerName"] for row in after] == ["broker-a", "broker-b", "broker-b", "broker-a"], after
+    for old, new in zip(fixture.before, after):
+        assert all(old[name] == new[name] for name in ("dueMs", "messageId", "tags", "keys")), (old, new)
+
+
+@case
+def moved_timer_is_recalled_by_key(fixture):
+    (row,) = fixture.json("timers", "-t", "orders", "-k", "first")["messages"]
+    stale = fixture.run("recallMessage", "-t", "orders", "-r", fixture.handles["first"], code=1).stderr
+    assert "moved to broker-b" in stale and row["recallHandle"] in stale, stale
+    fixture.run("recallMessage", "-t", "orders", "-r", row["recallHandle"])
+    assert [row["keys"] for row in fixture.pending()] == ["near", "second", "far"]
+
+
+@case
+def drain_survives_a_restart_and_can_be_undone(fixture):
+    fixture.brokers["broker-a"].stop()
+    fixture.broker = fixture.start_group("broker-a")
+    fixture.until(lambda: len(fixture.json("topicRoute", "-t", "orders")["route"]["queueDatas"]) == 2)
+    assert fixture.writable("orders") == ["broker-b"]
+    fixture.run("drainBroker", "-b", "broker-a", "--undo")
+    fixture.until(lambda: len(fixture.writable("orders")) == 2)
+
+
+@case
+def timer_is_not_moved_back_to_a_group_that_would_cancel_it(fixture):
+    report = fixture.json("drainBroker", "-b", "broker-b", code=NOT_SAFE)
+    assert "moved away from broker-a" in report["timersNotMoved"][0]["error"], report
+    assert "second" in [row["keys"] for row in fixture.pending()]
+    fixture.run("drainBroker", "-b", "broker-b", "--undo")
+
+
+@case
+def group_is_safe_to_stop_once_nothing_is_left(fixture):
+    for key in ("near", "far"):
+        fixture.run("recallMessage", "-t", "orders", "-r", fixture.handles[key])
+    fixture.until(lambda: "unread" in fixture.run("consume", "-t", "orders", "-g", "billing", "-e").stdout)
+    fixture.run("purgeTopic", "-b", fixture.broker, "-t", "local")
+    assert fixture.run(*DRAIN, "--wait").stdout.endswith("broker-a is safe to stop\n")
+
+
+@case
+def delayed_message_blocks(fixture):
+    fixture.run("drainBroker", "-b", "broker-a", "--undo")
+    fixture.until(lambda: fixture.writable("local") == ["broker-a"])
+    fixture.run("produce", "-t", "local", "-d", 18, input="a\n")
+    fixture.until(lambda: remaining(fixture.json(*DRAIN, "--dry-run")) == {("delayed", "", ""): 1})
+    fixture.run(*DRAIN, code=NOT_SAFE)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as workdir:
+        fixture = TwoGroups(sys.argv[1], workdir)
+        try:
+            fixture.start()
+            return run_cases(CASES, fixture)
+        finally:
+            fixture.stop()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/actions/drain_broker.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "tools/admin/query/pending_timers.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr Duration kDrainPollInterval = std::chrono::seconds(1);
+// How soon timers that arrived late, or could not be moved, get another attempt.
+constexpr Duration kDrainMoveInterval = std::chrono::seconds(30);
+
+// Returns false if the user interrupts.
+bool PauseDrain(Cluster& cluster, Duration span, std::string_view progress) {
+  const Clock& clock = cluster.env().clock();
+  for (const MonoTime end = clock.Monotonic() + span; clock.Monotonic() < end;) {
+    if (cluster.observer().Interrupted()) return false;
+    cluster.observer().ReportProgress(progress);
+    cluster.admin().Pause(Millis(100));
+  }
+  return !cluster.observer().Interrupted();
+}
+
+std::string DescribeDrainWait(const DrainStatus& status) {
+  std::map<std::string, int64_t> by_kind;
+  for (const DrainItem& item : status.items) {
+    if (item.blocks) by_kind[item.kind] += item.count;
+  }
+  std::vector<std::string> parts;
+  for (const auto& [kind, count] : by_kind) parts.push_back(StrCat(kind, ": ", count));
+  if (!status.obstacles.empty()) parts.push_back(status.obstacles.front());
+  return StrCat("waiting; ", Join(parts, ", "));
+}
+
+void MoveTimersOfDrain(Cluster& cluster, const DrainOptions& options, MovedTimers& total) {
+  const auto target = FindDrainTarget(cluster, options.broker_name);
+  MovedTimers moved = target.ok() ? MoveTimers(cluster, *target, *options.move_timers_after)
+                                  : MovedTimers{.error = target.status()};
+  for (const auto& [name, count] : total.by_destination) moved.by_destination[name] += count;
+  for (const auto& [topic, left] : moved.left_by_topic) {
+    if (total.left_by_topic.contains(topic)) continue;
+    cluster.observer().Warn(
+        StrCat("cannot move ", left.count, " of the timer messages of ", topic, ": ", left.first_error));
+  }
+  if (!moved.error.ok() && total.error.ok())
+    cluster.observer().Warn(StrCat("stopped moving timer messages: ", moved.error.text()));
+  total = std::move(moved);
+}
+
+}  // namespace
+
+Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
+  auto target = FindDrainTarget(cluster, options.broker_name);
+  if (!target.ok()) return target.status();
+  if (!target->master) {
+    return Status(
+        StatusCode::kUnavailable,
+        StrCat(options.broker_name, " has no master; start or promote one, and run the command again"));
+  }
+  DrainPlan plan{.target = *std::move(target)};
+  const Endpoint& master = *plan.target.master;
+  const auto topics = cluster.admin().Call(&net::AdminStub::GetAllTopics, master);
+  if (!topics.ok()) return topics.status();
+  for (const auto& [topic, config] : topics->topic_config_table) {
+    if (IsSystemTopic(topic) || IsRetryTopic(topic) || IsDlqTopic(topic) || topic == plan.target.name ||
+        topic == plan.target.cluster || topic == ReplyTopic(plan.target.cluster)) {
+      continue;
+    }
+    cluster.observer().ReportProgress(StrCat("checking the route of ", topic));
+    const auto route = cluster.Route(topic);
+    if (!route.ok() && AdminClient::Unreachable(route.status())) return route.status();
+    const auto accepts_sends = [&plan](const proto::QueueData& queues) {
+      return queues.broker_name != plan.target.name && (queues.perm & proto::kPermWrite) != 0 &&
+             queues.write_queue_nums > 0;
+    };
+    if (!route.ok() || std::ranges::none_of(route->queue_datas, accepts_sends))
+      plan.sole_topics.push_back(topic);
+    const auto type = config.attributes.find("message.type");
+    if (config.order || (type != config.attributes.end() && type->second == "FIFO"))
+      plan.ordered_topics.push_back(topic);
+  }
+  // Without moves, an unsupported listing is only an obstacle in the inspection.
+  if (!options.move_timers_after) return plan;
+  const int64_t from_ms = cluster.env().clock().WallMillis() + *options.move_timers_after / Millis(1);
+  const Status counted = ForEachTimerPage(cluster, master, {.from_ms = from_ms}, [&](const auto& page) {
+    plan.timers_to_move += std::ssize(page.timers);
+    cluster.observer().ReportProgress(StrCat("found ", plan.timers_to_move, " timer messages to move"));
+    return true;
+  });
+  if (!counted.ok()) return counted;
+  return plan;
+}
+
+Status SetWritePermission(Cluster& cluster, const DrainTarget& target, WritePermission permission) {
+  const auto set = [&](const Endpoint& replica) -> Status {
+    const auto old = FetchBrokerPermission(cluster, replica);
+    if (!old.ok()) return old.status();
+    const int32_t mask =
+        permission == WritePermission::kGranted ? *old | proto::kPermWrite : *old & ~proto::kPermWrite;
+    const auto reply =
+        cluster.admin().Call(&net::AdminStub::UpdateConfig, replica, StrCat("brokerPermission=", mask, "\n"));
+    if (reply.ok() && !reply->remark.empty())
+      cluster.observer().Warn(StrCat(replica.ToString(), ": brokerPermission=", mask, ": ", reply->remark));
+    return reply.status();
+  };
+  Status first_failure;
+  for (const Endpoint& replica : target.replicas) {
+    if (Status s = set(replica); first_failure.ok()) first_failure = std::move(s);
+  }
+  return first_failure;
+}
+
+DrainResult AwaitDrained(Cluster& cluster, const DrainOptions& options) {
+  const Clock& clock = cluster.env().clock();
+  DrainResult result;
+  for (MonoTime next_move = clock.Monotonic();;) {
+    if (options.move_timers_after && clock.Monotonic() >= next_move) {
+      MoveTimersOfDrain(cluster, options, result.moved);
+      next_move = clock.Monotonic() + kDrainMoveInterval;
+    }
+    const MonoTime began = clock.Monotonic();
+    result.status = InspectDrain(cluster, options.broker_name);
+    // An inspection reads every timer, so keep it to a fraction of the broker's time.
+    const Duration pause = std::max(kDrainPollInterval, (clock.Monotonic() - began) * 4);
+    if (result.status.clear()) {
+      const std::string marker = result.status.write_marker;
+      if (!PauseDrain(cluster, options.quiet_period,
+                      "nothing is left; checking that no producer still sends")) {
+        result.status.obstacles.emplace_back("interrupted before the quiet period ended");
+        return result;
+      }
+      result.status = InspectDrain(cluster, options.broker_name);
+      if (result.status.clear() && result.status.write_marker != marker)
+        result.status.obstacles.emplace_back(
+            "messages arrived, or the master changed, during the quiet period");
+      result.safe_to_stop = result.status.clear();
+    }
+    if (result.safe_to_stop || !options.wait || !PauseDrain(cluster, pause, DescribeDrainWait(result.status)))
+      return result;
+  }
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/diagnose/drain_status.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "common/config/config.h"
+#include "common/message/names.h"
+#include "tools/admin/query/pending_timers.h"
+
+namespace orbitmq::tools {
+namespace {
+
+// The messages at or after each queue's offset in `next`. A queue without an offset counts in full.
+int64_t CountMessagesFrom(const proto::TopicStatsTable& stats, const proto::QueueOffsetMap& next) {
+  int64_t count = 0;
+  for (const auto& [queue, range] : stats.offset_table) {
+    const auto found = next.find(queue.queue_id);
+    const int64_t from = found == next.end() ? range.min_offset : std::max(range.min_offset, found->second);
+    count += std::max<int64_t>(0, range.max_offset - from);
+  }
+  return count;
+}
+
+class DrainInspection final {
+ public:
+  DrainInspection(Cluster& cluster, Endpoint master, DrainStatus& status)
+      : cluster_(cluster), master_(std::move(master)), status_(status) {}
+
+  // Reads the places where messages wait before the topics that they move to.
+  void Run() {
+    AddTransactions();
+    AddTimers();
+    const auto runtime = cluster_.admin().Call(&net::AdminStub::GetRuntimeStats, master_);
+    if (!runtime.ok()) return Unknown("the broker's state", runtime.status());
+    AddRuntime(runtime->table);
+    AddTopics();
+  }
+
+ private:
+  using OffsetsByGroup = std::map<std::string, proto::QueueOffsetMap>;
+
+  void Unknown(std::string_view what, const Status& error) {
+    status_.obstacles.push_back(StrCat("cannot read ", what, ": ", error.text()));
+  }
+  void Add(DrainItem item) {
+    if (item.count > 0) status_.items.push_back(std::move(item));
+  }
+
+  void AddTransactions() {
+    const auto open = cluster_.admin().Call(&net::AdminStub::GetOpenTransactions, master_,
+                                            proto::OpenTransactionsRequestHeader{});
+    if (!open.ok()) return Unknown("the open transactions", open.status());
+    Add({.kind = "transactions", .count = open->count});
+  }
+
+  // The broker's counters are not enough: they include messages of deleted topics, and assume that each
+  // recall cancels exactly one message.
+  void AddTimers() {
+    std::map<std::string, int64_t> by_topic;
+    std::set<int64_t> queue_ends;
+    const Status listed = ForEachTimerPage(cluster_, master_, {}, [&](const proto::PendingTimerPage& page) {
+      for (const proto::PendingTimer& timer : page.timers) ++by_topic[timer.topic];
+      queue_ends.insert(page.queue_end);
+      return true;
+    });
+    for (const auto& [topic, count] : by_topic) Add({.kind = "timers", .topic = topic, .count = count});
+    if (!listed.ok()) return Unknown("the timer messages", listed);
+    if (queue_ends.size() > 1 || queue_ends.contains(-1))
+      status_.obstacles.emplace_back("timer messages or recalls are still arriving");
+    StrAppend(status_.write_marker, " timers ", *queue_ends.begin());
+  }
+
+  void AddRuntime(std::map<std::string, std::string> info) {
+    if (info["brokerActive"] != "true" || info["haRole"] == "slave")
+      status_.obstacles.push_back(StrCat(master_.ToString(), " is not an active master"));
+    if (info.contains("timerError"))
+      status_.obstacles.push_back(StrCat("timer messages cannot be delivered: ", info["timerError"]));
+    StrAppend(status_.write_marker, " boot ", info["bootTimestamp"], " sends ", info["putMessageTimesTotal"]);
+    Add({.kind = "in flight", .count = ParseInt<int64_t>(info["popInFlight"]).value_or(0)});
+    constexpr std::string_view kPrefix = "scheduleMessageOffset_";
+    for (const auto& [key, value] : info) {
+      if (!key.starts_with(kPrefix)) continue;
+      const auto level = ParseInt<int32_t>(std::string_view(key).substr(kPrefix.size()));
+      const auto offset = ParseInt<int64_t>(std::string_view(value).substr(0, value.find(',')));
+      if (level > 0 && offset) delay_offsets_[*level - 1] = *offset;
+    }
+  }
+
+  void AddTopics() {
+    const auto topics = cluster_.admin().Call(&net::AdminStub::GetAllTopics, master_);
+    if (!topics.ok()) return Unknown("the topics", topics.status());
+    const auto offsets = cluster_.admin().Call(&net::AdminStub::GetAllConsumerOffsets, master_);
+    if (!offsets.ok()) return Unknown("the committed offsets", offsets.status());
+    std::map<std::string, OffsetsByGroup> readers;
+    for (const auto& [key, queues] : offsets->offset_table) {
+      const size_t at = key.find('@');
+      const std::string group = key.substr(at + 1);
+      if (!IsSystemGroup(group) && group != names::kToolsConsumerGroup)
+        readers[key.substr(0, at)][group] = queues;
+    }
+    std::vector<std::pair<Endpoint, std::string>> calls;
+    for (const auto& [topic, config] : topics->topic_config_table) {
+      if (!IsSystemTopic(topic) || topic == names::kScheduleTopic || topic == names::kTransCheckMaxTimeTopic)
+        calls.emplace_back(master_, topic);
+    }
+    const auto all_stats = cluster_.admin().CallEach(&net::AdminStub::GetTopicStats, calls);
+    int64_t stored = 0;
+    for (size_t i = 0; i < calls.size(); ++i) {
+      const std::string& topic = calls[i].second;
+      if (!all_stats[i].ok()) return Unknown(StrCat("the offsets of ", topic), all_stats[i].status());
+      for (const auto& [queue, range] : all_stats[i]->offset_table) stored += range.max_offset;
+      AddTopic(topic, *all_stats[i], readers[topic]);
+    }
+    StrAppend(status_.write_marker, " stored ", stored);
+  }
+
+  void AddTopic(const std::string& topic, const proto::TopicStatsTable& stats,
+                const OffsetsByGroup& readers) {
+    const int64_t all = CountMessagesFrom(stats, {});
+    if (topic == names::kScheduleTopic) {
+      Add({.kind = "delayed", .count = CountMessagesFrom(stats, delay_offsets_)});
+    } else if (topic == names::kTransCheckMaxTimeTopic) {
+      Add({.kind = "discarded transactions", .count = all, .blocks = false});
+    } else if (IsDlqTopic(topic)) {
+      const std::string group(GroupOfRetryOrDlqTopic(topic));
+      Add({.kind = "dead letters", .topic = topic, .group = group, .count = all, .blocks = false});
+    } else if (readers.empty()) {
+      Add({.kind = IsRetryTopic(topic) ? "retries" : "no group", .topic = topic, .count = all});
+    } else {
+      for (const auto& [group, next] : readers) {
+        Add({IsRetryTopic(topic) ? "retries" : "unread", topic, group, CountMessagesFrom(stats, next)});
+      }
+    }
+  }
+
+  Cluster& cluster_;
+  const Endpoint master_;
+  DrainStatus& status_;
+  proto::QueueOffsetMap delay_offsets_;  // The next message to deliver in each queue of the schedule topic.
+};
+
+}  // namespace
+
+Result<DrainTarget> FindDrainTarget(Cluster& cluster, const std::string& broker_name) {
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  const auto found = view->broker_addr_table.find(broker_name);
+  if (found == view->broker_addr_table.end()) {
+    return Status(StatusCode::kNotFound, StrCat("no replica group named '", Printable(broker_name),
+                                                "' is registered; see mqadmin clusterList"));
+  }
+  DrainTarget target{broker_name, found->second.cluster, MasterAddress(found->second)};
+  for (const auto& [id, address] : found->second.broker_addrs) {
+    auto replica = ParseEndpoint(address);
+    if (!replica.ok()) return replica.status();
+    target.replicas.insert(target.replicas.begin(), *std::move(replica));
+  }
+  return target;
+}
+
+Result<int32_t> FetchBrokerPermission(Cluster& cluster, const Endpoint& replica) {
+  const auto text = cluster.admin().Call(&net::AdminStub::GetConfig, replica);
+  if (!text.ok()) return text.status();
+  const auto entries = ParseProperties(*text, replica.ToString());
+  if (!entries.ok()) return entries.status();
+  for (const ConfigEntry& entry : *entries) {
+    if (entry.key != "brokerPermission") continue;
+    if (const auto permission = ParseInt<int32_t>(entry.value)) return *permission;
+  }
+  return Status(StatusCode::kCorrupt, StrCat(replica.ToString(), " reports no brokerPermission"));
+}
+
+bool DrainStatus::clear() const {
+  return obstacles.empty() && std::ranges::none_of(items, &DrainItem::blocks);
+}
+
+DrainStatus InspectDrain(Cluster& cluster, const std::string& broker_name) {
+  DrainStatus status;
+  const auto target = FindDrainTarget(cluster, broker_name);
+  if (!target.ok()) return {.obstacles = {std::string(target.status().text())}};
+  for (const Endpoint& replica : target->replicas) {
+    const auto permission = FetchBrokerPermission(cluster, replica);
+    if (!permission.ok()) {
+      status.obstacles.push_back(StrCat("cannot read the write permission: ", permission.status().text()));
+    } else if ((*permission & proto::kPermWrite) != 0) {
+      status.obstacles.push_back(StrCat(replica.ToString(), " still has write permission"));
+    }
+  }
+  if (target->master) {
+    status.write_marker = target->master->ToString();
+    DrainInspection(cluster, *target->master, status).Run();
+  } else {
+    status.obstacles.push_back(StrCat(broker_name, " has no master"));
+  }
+  return status;
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "remoting/protocol/bodies/timer_bodies.h"
+#include "tools/admin/client/cluster.h"
+
+namespace orbitmq::tools {
+
+// Requests one page from a master. The error explains it if the broker is not an OrbitMQ broker.
+Result<proto::PendingTimerPage> FetchTimerPage(Cluster& cluster, const Endpoint& master,
+                                               const proto::PendingTimersRequestHeader& header);
+
+// Calls `visit` for each page, starting at `header`, until it returns false or the pages end. Returns
+// kCancelled if the user interrupts.
+Status ForEachTimerPage(Cluster& cluster, const Endpoint& master, proto::PendingTimersRequestHeader header,
+                        const std::function<bool(const proto::PendingTimerPage&)>& visit);
+
+struct PendingTimerQuery {
+  std::string topic{};
+  int64_t from_ms = 0;     // The earliest due time, in epoch milliseconds.
+  size_t count_max = 100;  // At least 1.
+};
+struct PendingTimerList {
+  struct Entry {
+    std::string broker_name;
+    proto::PendingTimer timer;
+  };
+  std::vector<Entry> entries{};  // Ordered by due time.
+  bool truncated = false;        // There are more than count_max.
+};
+// Lists the earliest pending timer messages of a topic on all of its replica groups. Reports a group that
+// cannot be queried to the observer as a server failure.
+Result<PendingTimerList> ListPendingTimers(Cluster& cluster, const PendingTimerQuery& query);
+
+}  // namespace orbitmq::tools
