@@ -21,6 +21,7 @@ orbitmq_module(NAME broker
     admin/offset_admin.cc
     admin/resend_history.cc
     admin/topic_admin.cc
+    admin/topic_retention_sync.cc
     admin/user_admin.cc
     clients/client_table.cc
     clients/draining_queues.cc

@@ -11,6 +11,7 @@
 
 #include "broker/access/access_control.h"
 #include "broker/admin/broker_metrics.h"
+#include "broker/admin/topic_retention_sync.h"
 #include "broker/broker_tables.h"
 #include "broker/clients/draining_queues.h"
 #include "broker/clients/parked_requests.h"
@@ -148,6 +149,7 @@ class BrokerProcess final : public Broker {
   std::unique_ptr<HaService> ha_;  // Outlives the store, which still calls it while it closes.
   std::unique_ptr<store::MessageStore> store_;
   std::unique_ptr<DeletedUnreadCounter> deleted_unread_;
+  std::unique_ptr<TopicRetentionSync> topic_retention_;
   std::unique_ptr<DrainingQueues> draining_queues_;
   std::unique_ptr<Handlers> handlers_;
   std::unique_ptr<ReplicaContext> replica_;
@@ -213,6 +215,7 @@ Status BrokerProcess::Open() {
     return created;
   store::StoreOptions store_options = ToStoreOptions(*options);
   store_options.is_batch_topic = tables_.BatchTopicPredicate(env_.files(), *options);
+  store_options.await_topic_retention = true;
   // The store locks the directory, so open it before anything else writes there.
   auto store =
       store::MessageStore::Open(env_, std::move(store_options), [this](const store::Arrival& arrival) {
@@ -253,6 +256,8 @@ Status BrokerProcess::Open() {
   deleted_unread_ = std::make_unique<DeletedUnreadCounter>(
       DeletedUnreadCounter::Dependencies{env_, options_, *tables_.offsets, *store_});
   deleted_unread_->Scan();
+  topic_retention_ =
+      std::make_unique<TopicRetentionSync>(env_.clock(), *tables_.topics, store_->topic_retention());
   env_.log().Info("consumer offsets checked", {{"lowered", static_cast<uint64_t>(offsets_lowered_)}});
   return {};
 }
@@ -461,6 +466,7 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
   CreateHandlers(std::move(overrides));
   listeners_ready_.store(true);
   tables_.topics->OnChange([this] {
+    topic_retention_->TopicsChanged();
     replica_->publisher.TopicsChanged();
     if (durable_state_ != nullptr)
       durable_state_->metadata.Flush();  // Log it before the topic's first message.
@@ -489,7 +495,13 @@ void BrokerProcess::RunPeriodically(Duration period, UniqueFunction<void()> work
 void BrokerProcess::StartTimers() {
   const auto options = options_.Get();
   limits_->StartMonitor(env_, *executors_.housekeeping);
-  RunPeriodically(kSampleInterval, [this] { stats_->Sample(); });
+  RunPeriodically(kSampleInterval, [this] {
+    stats_->Sample();
+    using Table = TopicRetentionSync::Table;
+    const bool master = role_view_.state() == RoleView::State::kMaster;
+    topic_retention_->Poll(master || replica_->tables.copied_generation() != 0 ? Table::kCurrent
+                                                                               : Table::kMayBeStale);
+  });
   RunPeriodically(kSweepInterval, [this] {
     handlers_->clients.Sweep();
     executors_.disk->Post([this] { deleted_unread_->Scan(); });

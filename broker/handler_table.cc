@@ -206,6 +206,7 @@ constexpr std::array kRows = {
         services, Serve),
     ROW(kGetPendingTimers, kGet, kTopic, kInline, kAnyRole, kReadOnly, services, Serve),
     ROW(kMoveTimers, kUpdate, kTopic, kInline, kMasterPreferred, kOwnRecord, services, Serve),
+    ROW(kGetTopicRetention, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, topic_admin, Retention),
     ROW(kGetUnsavedConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetUnsavedConfig),
 };
 #undef ROW

@@ -13,6 +13,7 @@ orbitmq_module(NAME store
     lifecycle/recovery.cc
     lifecycle/retention.cc
     lifecycle/topic_cleaner.cc
+    lifecycle/topic_expiry.cc
     log/commit_log.cc
     log/crc_ranges.cc
     log/log_scanner.cc

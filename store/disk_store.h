@@ -51,6 +51,7 @@ class DiskStore final : public MessageStore {
   void DeleteExpired() override;
   void SetRetentionRules(RetentionRules rules) override;
   void AddDeletionListener(DeletionListener listener) override;
+  TopicRetention& topic_retention() override { return topic_expiry_; }
   const RecoveryReport& recovery() const override { return recovery_; }
   ReplicatedLog& replication() override { return replication_; }
   Status writable() const override { return write_state_.Check(); }
@@ -88,6 +89,7 @@ class DiskStore final : public MessageStore {
   QueueBuilder builder_;
   WritePath write_path_;
   Dispatcher dispatcher_;
+  TopicExpiry topic_expiry_;
   Retention retention_;
   StoreReader reader_;
   Replication replication_;

@@ -57,6 +57,7 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/limit_findings.cc
     admin/diagnose/master_switch.cc
     admin/diagnose/replica_findings.cc
+    admin/diagnose/retention_findings.cc
     admin/diagnose/timer_findings.cc
     admin/diagnose/unsaved_settings.cc
     admin/query/access_queries.cc
@@ -75,6 +76,7 @@ orbitmq_module(NAME admin COLD
     admin/query/properties_view.cc
     admin/query/queue_reading.cc
     admin/query/replica_groups.cc
+    admin/query/topic_retention.cc
     admin/query/topic_view.cc
     admin/query/traffic.cc
     admin/query/user_access.cc

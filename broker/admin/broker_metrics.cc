@@ -140,6 +140,15 @@ void BrokerMetrics::AddStore(Exposition& scrape) const {
   gauge("rocketmq_storage_message_reserve_time_milliseconds",
         "Age of the oldest retained message, in milliseconds.",
         earliest ? std::max<int64_t>(deps_.env.clock().WallMillis() - ToEpochMillis(*earliest), 0) : 0);
+  const store::TopicRetention& retention = deps_.store.topic_retention();
+  scrape.Family(
+      "rocketmq_topic_retention_held_bytes", Type::kGauge,
+      "Size of the segments older than fileReservedTime that the topic's reserve.time keeps, in bytes.");
+  for (const store::TopicRetentionStatus& status : retention.Report().topics)
+    scrape.Sample(Labels({{"topic", status.topic}}), status.held_bytes);
+  scrape.Family("rocketmq_topic_retention_overrides_total", Type::kCounter,
+                "Total number of segments that a disk or size limit deleted despite a topic's reserve.time.");
+  scrape.Sample(Labels({}), retention.override_count());
 }
 
 // Metrics that Apache's exporter does not have.

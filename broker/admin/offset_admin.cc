@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/stats_bodies.h"
+#include "remoting/protocol/bodies/topic_retention.h"
 #include "remoting/rpc/replies.h"
 #include "store/queue/light_queues.h"
 
@@ -36,8 +37,12 @@ proto::ConsumeStats OffsetAdmin::StatsOf(const std::string& group, const proto::
     const QueueKey queue{topic.topic_name, id};
     const OffsetKey key{group, topic.topic_name, id};
     proto::OffsetWrapper offset;
-    if (const auto range = deps_.store.Range(queue)) offset.broker_offset = range->max.value;
+    const store::OffsetRange range = deps_.store.Range(queue).value_or(store::OffsetRange{});
+    offset.broker_offset = range.max.value;
     offset.consumer_offset = deps_.offsets.Query(key).value_or(0);
+    // Tools compute the lag from these offsets, and it must not include hidden messages.
+    if (proto::ReserveTimeOf(topic))
+      offset.consumer_offset = std::max(offset.consumer_offset, range.min.value);
     const QueuePosition position = deps_.offsets.Position(key);
     offset.pull_offset = std::max(offset.consumer_offset, position.next_pull.get().value_or(0));
     if (position.pop_in_flight != QueuePosition::kNotPopped &&

@@ -13,6 +13,7 @@
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/topic_retention.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
@@ -278,6 +279,29 @@ void TopicAdmin::ExpiredQueues(net::ServerRequest request) {
       deps_.store.replication().ListExpiredQueues({params->log_begin}, params->after_topic, kQueuesPerPage);
   ReplyBody(request,
             proto::EncodeBody(proto::ExpiredQueuesBody{expired.log_begin.value, std::move(expired.ends)}));
+}
+
+void TopicAdmin::Retention(net::ServerRequest request) {
+  constexpr size_t kTopicsPerPage = 5'000;
+  const auto header = HeaderOrReply<proto::GetTopicRetentionRequestHeader>(request);
+  if (!header) return;
+  const store::TopicRetentionReport report = deps_.store.topic_retention().Report();
+  proto::TopicRetentionBody body{.file_reserved_hours = report.log.retention.count(),
+                                 .limit_option = std::string(report.log.limit_option),
+                                 .log_age_ms = report.log.age.count(),
+                                 .log_bytes = report.log.bytes,
+                                 .log_bytes_max = report.log.bytes_max};
+  const WallTime now = deps_.env.clock().Wall();
+  for (const store::TopicRetentionStatus& status : report.topics) {
+    if (status.topic <= header->after_topic) continue;
+    body.more = body.topics.size() == kTopicsPerPage;
+    if (body.more) break;
+    body.topics.push_back(
+        {.held_bytes = status.held_bytes, .reserve_hours = status.time.count(), .topic = status.topic});
+    if (status.oldest)
+      body.topics.back().oldest_age_ms = std::max<int64_t>(0, (now - *status.oldest).count());
+  }
+  ReplyBody(request, proto::EncodeBody(body));
 }
 
 void TopicAdmin::Get(net::ServerRequest request) {

@@ -18,7 +18,7 @@
 
 namespace orbitmq::broker {
 
-// Handles admin requests about topics (17, 18, 21, 202, 215, 300, 305, 316, 351, 900215, 900220).
+// Handles admin requests about topics (17, 18, 21, 202, 215, 300, 305, 316, 351, 900215, 900220, 900229).
 // Threads: the admin executor. A change is acknowledged once it is on disk.
 class TopicAdmin final {
  public:
@@ -51,6 +51,8 @@ class TopicAdmin final {
   void GetAll(net::ServerRequest request);
   // OrbitMQ extension (900220), used by slaves.
   void ExpiredQueues(net::ServerRequest request);
+  // OrbitMQ extension (900229): lists the topics that have their own retention time.
+  void Retention(net::ServerRequest request);
   void Get(net::ServerRequest request);
   void Stats(net::ServerRequest request);
   void ConsumerGroupsOfTopic(net::ServerRequest request);

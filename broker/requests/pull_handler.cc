@@ -9,6 +9,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/bodies/topic_retention.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 
@@ -318,6 +319,13 @@ PullHandler::Decision PullHandler::DecideResponse(const PullJob& job, const Brok
     slice.next_begin = QueueOffset{job.read.offset};
     decision.wait = true;
     return decision;
+  }
+  if (slice.status == ReadStatus::kOffsetTooSmall) {
+    // Java clients pause after PULL_OFFSET_MOVED. With reserve.time, the start of the queue moves again
+    // during that pause, so the consumer would never receive a message.
+    const TopicRef topic = deps_.topics.Find(job.read.queue.topic);
+    if (topic != nullptr && proto::ReserveTimeOf(topic->config))
+      decision.code = ResponseCode::kPullRetryImmediately;
   }
   decision.wait = decision.code == ResponseCode::kPullNotFound;
   return decision;

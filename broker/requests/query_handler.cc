@@ -22,6 +22,8 @@ void QueryHandler::ViewById(net::ServerRequest request) {
     record = Status(StatusCode::kNotFound,
                     StrCat("the message at that offset does not belong to topic ", Printable(header->topic)));
   }
+  if (record.ok() && store_.topic_retention().Hides(record->view))
+    record = Status(StatusCode::kNotFound, "the message has expired (the topic's reserve.time)");
   if (!record.ok()) {
     return ReplyError(
         request, ResponseCode::kSystemError,
@@ -49,6 +51,11 @@ void QueryHandler::QueryByKey(net::ServerRequest request) {
   query.end = FromEpochMillis(header->end_timestamp);
   auto found = store_.Query(query);
   if (!found.ok()) return ReplyError(request, ResponseCode::kSystemError, found.status().ToString());
+  // Filtered here, because the master services also use Query and must find hidden messages.
+  std::erase_if(found->records, [this](const Bytes& record) {
+    const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
+    return view.ok() && store_.topic_retention().Hides(*view);
+  });
   if (found->records.empty()) {
     return ReplyError(request, ResponseCode::kQueryNotFound,
                       "can not find message, maybe time range not correct");

@@ -19,8 +19,10 @@ constexpr size_t kLinesMax = 20;
 void DeletedUnreadCounter::Scan() {
   const LogOffset log_begin = deps_.store.watermarks().min;
   const bool moved = log_begin != std::exchange(log_begin_, log_begin);
-  if (!moved && !std::exchange(rescan_, false)) return;
-  rescan_ = moved;
+  const bool trimmed = std::exchange(rescan_, moved) || moved;
+  const uint64_t expiry_count = deps_.store.topic_retention().expiry_count();
+  const bool hidden = expiry_count != std::exchange(expiry_count_, expiry_count);
+  if (!trimmed && !hidden) return;
   // A slave counts nothing, because its master may still have the messages.
   const bool is_master = deps_.options.Get()->broker_role != BrokerRole::kSlave;
   std::map<QueueKey, int64_t> queue_starts;
@@ -46,13 +48,13 @@ void DeletedUnreadCounter::Scan() {
     const MutexLock lock(mutex_);
     for (const auto& [key, count] : lost) totals_[key] += count;
   }
-  LogLosses(lost);
+  LogLosses(lost, trimmed ? Cause::kSegmentDeletion : Cause::kTopicExpiry);
 }
 
-void DeletedUnreadCounter::LogLosses(const std::map<std::string, int64_t>& lost) const {
+void DeletedUnreadCounter::LogLosses(const std::map<std::string, int64_t>& lost, Cause cause) const {
   const auto oldest = deps_.store.EarliestStoreTime();
   const auto kept = std::chrono::hours(deps_.options.Get()->file_reserved_time);
-  const bool early = oldest && deps_.env.clock().Wall() - *oldest < kept;
+  const bool early = cause == Cause::kSegmentDeletion && oldest && deps_.env.clock().Wall() - *oldest < kept;
   Logger& log = deps_.env.log();
   size_t lines = 0;
   int64_t rest = 0;

@@ -14,7 +14,8 @@
 namespace orbitmq::broker {
 
 // Counts messages that retention deleted before a group had committed them. Their segments either expired or
-// were deleted early because of disk usage (diskSpaceCleanForciblyRatio) or retentionBytes.
+// were deleted early because of disk usage (diskSpaceCleanForciblyRatio) or retentionBytes. Messages
+// that a topic's reserve.time has hidden count as deleted.
 class DeletedUnreadCounter final {
  public:
   struct Dependencies {
@@ -26,16 +27,18 @@ class DeletedUnreadCounter final {
   explicit DeletedUnreadCounter(Dependencies deps) : deps_(deps) {}
 
   // Counts and logs the messages lost since the last call. The first call only records where each queue
-  // starts. Cheap if the start of the log has not moved.
+  // starts. Cheap if the start of the log has not moved and no messages have been hidden.
   void Scan();
   // Totals since startup, by "topic@group". Groups that lost nothing are omitted.
   std::map<std::string, int64_t> Totals() const;
 
  private:
-  void LogLosses(const std::map<std::string, int64_t>& lost) const;
+  enum class Cause : bool { kTopicExpiry, kSegmentDeletion };
+  void LogLosses(const std::map<std::string, int64_t>& lost, Cause cause) const;
 
   Dependencies deps_;
   LogOffset log_begin_{-1};
+  uint64_t expiry_count_ = 0;  // TopicRetention::expiry_count at the last scan.
   bool scanned_ = false;
   // The queues are trimmed shortly after the log, so one more scan is needed after the log start moves.
   bool rescan_ = false;

@@ -26,6 +26,7 @@ orbitmq_module(NAME protocol
     bodies/subscription_group.cc
     bodies/topic_config.cc
     bodies/timer_bodies.cc
+    bodies/topic_retention.cc
     bodies/transaction_bodies.cc
     bodies/unsaved_config.cc
     json/json_document.cc

@@ -87,6 +87,12 @@ void AdminStub::GetAllTopics(const Endpoint& to, Duration timeout,
   FetchTable<proto::TopicConfigAndMappingSerializeWrapper>(rpc_, to, timeout, std::move(done));
 }
 
+void AdminStub::GetTopicRetention(const Endpoint& to, const std::string& after_topic, Duration timeout,
+                                  Completion<proto::TopicRetentionBody> done) {
+  const proto::GetTopicRetentionRequestHeader header{after_topic};
+  Invoke(rpc_, to, MakeRequest(RequestCode::kGetTopicRetention, header), timeout, std::move(done));
+}
+
 void AdminStub::GetSystemTopics(const Endpoint& to, Duration timeout, Completion<proto::TopicList> done) {
   Invoke(rpc_, to, BareRequest(RequestCode::kGetSystemTopicListFromBroker), timeout, std::move(done));
 }

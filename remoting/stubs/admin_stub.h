@@ -14,6 +14,7 @@
 #include "remoting/protocol/bodies/stats_bodies.h"
 #include "remoting/protocol/bodies/subscription_group.h"
 #include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/topic_retention.h"
 #include "remoting/protocol/bodies/transaction_bodies.h"
 #include "remoting/protocol/headers/admin.h"
 #include "remoting/protocol/headers/client.h"
@@ -45,6 +46,9 @@ class AdminStub final {
                     Completion<proto::TopicConfigAndMappingSerializeWrapper> done);
   void GetTopicStats(const Endpoint& to, const std::string& topic, Duration timeout,
                      Completion<proto::TopicStatsTable> done);
+  // Returns the page that follows `after_topic`. Supported only by OrbitMQ brokers.
+  void GetTopicRetention(const Endpoint& to, const std::string& after_topic, Duration timeout,
+                         Completion<proto::TopicRetentionBody> done);
   // Returns the broker's internal topics.
   void GetSystemTopics(const Endpoint& to, Duration timeout, Completion<proto::TopicList> done);
   // The groups that have offsets in the topic.

@@ -20,6 +20,7 @@
 #include "store/api/log_offsets.h"
 #include "store/api/replicated_log.h"
 #include "store/api/store_options.h"
+#include "store/api/topic_retention.h"
 
 namespace orbitmq::store {
 
@@ -357,6 +358,9 @@ class MessageStore : public LogAppender, public QueueReader {
   // Like Close, but returns immediately. `done` is called once on a store executor, with kTimeout if
   // `deadline` passes first. The store must stay alive until then.
   virtual void CloseAsync(Duration deadline, Completion<Done> done) = 0;
+
+  // The retention times of individual topics. Lives as long as the store.
+  virtual TopicRetention& topic_retention() = 0;
 };
 
 }  // namespace orbitmq::store

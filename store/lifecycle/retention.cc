@@ -26,6 +26,12 @@ int64_t Hours(Duration span) { return std::chrono::duration_cast<std::chrono::ho
 // must be deleted too. A failover usually truncates less than that.
 constexpr uint64_t kNegligibleBackupDivisor = 100'000;
 
+// The disk usage above which topics no longer keep expired segments. It does not depend on delete_unexpired,
+// because the attribute of one topic must not make the broker reject the sends of all topics.
+double TopicOverrideRatio(const StoreOptions& options) {
+  return std::min(options.disk_ratio_force, options.disk_ratio_reject);
+}
+
 }  // namespace
 
 Result<std::vector<int>> ParseDeleteHours(std::string_view text) {
@@ -73,6 +79,30 @@ std::string Retention::DescribeSpace() const {
   const auto root_disk = StatDisk(deps_.options.root);
   if (!log_disk) return StrCat("cannot determine the disk usage of ", deps_.commit_log.directory());
   return Describe(FullerDisk(*log_disk, root_disk));
+}
+
+LogUsage Retention::Usage() const {
+  const StoreOptions& options = deps_.options;
+  const auto segments = deps_.commit_log.segments();
+  LogUsage usage{.bytes = deps_.commit_log.appended() - deps_.commit_log.min(),
+                 .retention = std::chrono::hours(Hours(rules_.Get()->retention))};
+  if (const int64_t oldest_ms = oldest_store_time_ms_.load(std::memory_order_relaxed); oldest_ms > 0)
+    usage.age = Millis(std::max<int64_t>(0, deps_.clock.WallMillis() - oldest_ms));
+  const auto unexpired = std::partition_point(segments->begin(), segments->end(),
+                                              [this](const auto& segment) { return IsExpired(*segment); });
+  if (unexpired != segments->end()) usage.expired_end = (*unexpired)->begin().value;
+  if (const auto disk = StatDisk(deps_.commit_log.directory())) {
+    const double left = TopicOverrideRatio(options) - disk->used_ratio();
+    usage.bytes_max = std::max<int64_t>(
+        0, usage.bytes + static_cast<int64_t>(left * static_cast<double>(disk->space.total_bytes)));
+    usage.limit_option = options.disk_ratio_force <= options.disk_ratio_reject ? "diskSpaceCleanForciblyRatio"
+                                                                               : "diskSpaceWarningLevelRatio";
+  }
+  if (options.retention_bytes > 0 && options.retention_bytes < usage.bytes_max) {
+    usage.bytes_max = options.retention_bytes;
+    usage.limit_option = "retentionBytes";
+  }
+  return usage;
 }
 
 // Reads the log only if the oldest segment has changed.
@@ -133,11 +163,12 @@ void Retention::Tick() {
   CHECK_ON(deps_.disk_executor);
   pressure_ = CheckDiskUsage();
   if (pressure_ != Pressure::kNone) DropTailBackup();
+  deps_.topics.Tick();
   const MonoTime now = deps_.clock.Monotonic();
   if (now >= next_clean_) {
     if (rounds_at_any_hour_ > 0) --rounds_at_any_hour_;
     BeginRound();
-  } else if (pressure_ == Pressure::kDeleteOldest) {
+  } else if (pressure_ == Pressure::kDeleteOldest || overrides_topics_) {
     // Delete between rounds too, because the disk may fill up faster than the rounds free space.
     deletions_left_ = 1;
     delete_task_.Signal();
@@ -173,6 +204,7 @@ Retention::Pressure Retention::CheckDiskUsage() {
   if (root_disk) root_used_ratio_.store(root_disk->used_ratio(), std::memory_order_relaxed);
   const Disk& fuller = FullerDisk(*log_disk, root_disk);
   const double used = fuller.used_ratio();
+  overrides_topics_ = used > TopicOverrideRatio(options);
   const bool was_paused = deps_.write_state.paused();
   const bool full = used > options.disk_ratio_reject;
   const bool was_rejected = deps_.write_state.rejected_by_system();
@@ -218,6 +250,11 @@ bool Retention::ExceedsSizeLimit(const CommitLog::Segments& segments) const {
   return limit > 0 && deps_.commit_log.appended() - segments.front()->end() >= limit;
 }
 
+bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
+  if (deps_.options.await_topic_retention && !deps_.topics.confirmed()) return true;
+  return !deps_.topics.HasScanned(segment.end()) || deps_.topics.HolderBelow(segment.end()).has_value();
+}
+
 bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
   if (announced_segment_.lock() != oldest) {
     announced_segment_ = oldest;
@@ -237,6 +274,7 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
 }
 
 Progress Retention::DeleteSegment() {
+  if (deps_.options.await_topic_retention && !deps_.topics.started()) return Progress::kIdle;
   const auto segments = deps_.commit_log.segments();
   // A segment with undispatched records is never deleted.
   if (deletions_left_ <= 0 || segments->size() < 2 ||
@@ -248,12 +286,22 @@ Progress Retention::DeleteSegment() {
   const bool may_delete_expired = pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || IsDeleteHour();
   if (!over_size_limit && pressure_ != Pressure::kDeleteOldest && !(may_delete_expired && IsExpired(*oldest)))
     return Progress::kIdle;
+  if (!over_size_limit && !overrides_topics_ && IsHeldByTopic(*oldest)) return Progress::kIdle;
   if (!IsReleased(oldest)) return Progress::kIdle;
   --deletions_left_;
   const bool early = !over_size_limit && pressure_ == Pressure::kDeleteOldest && !IsExpired(*oldest);
   if (Status s = deps_.commit_log.DeleteOldestSegment(); !s.ok()) {
     deps_.log.Error("cannot delete an old log file", {{"status", s.ToString()}});
     return Progress::kIdle;
+  }
+  const auto holder = deps_.topics.HolderBelow(oldest->end());
+  if (holder) {
+    deps_.topics.CountOverride();
+    deps_.log.Warn(
+        "deleted a log file before a topic's reserve.time had passed",
+        {{"file", oldest->path()},
+         {"topic", *holder},
+         {"reason", over_size_limit ? "the log exceeds retentionBytes" : "the disk is nearly full"}});
   }
   if (early) {
     deps_.log.Warn("deleted an unexpired log file: the disk is nearly full",
@@ -263,7 +311,7 @@ Progress Retention::DeleteSegment() {
   }
   trim_task_.Signal();
   // Under disk pressure, check the disk again after each deletion.
-  if (pressure_ == Pressure::kDeleteOldest && !over_size_limit) return Progress::kIdle;
+  if ((pressure_ == Pressure::kDeleteOldest || holder) && !over_size_limit) return Progress::kIdle;
   return Progress::kMore;
 }
 

@@ -15,6 +15,7 @@
 #include "common/env/log.h"
 #include "store/api/message_store.h"
 #include "store/index/key_index.h"
+#include "store/lifecycle/topic_expiry.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
 #include "store/write/write_state.h"
@@ -23,7 +24,9 @@ namespace orbitmq::store {
 
 // Deletes old segments, and then the queue units, queue files and index files that pointed into them.
 // Segments older than the retention time are deleted during the hours in deleteWhen; segments outside the
-// newest retention_bytes of the log are deleted at any hour.
+// newest retention_bytes of the log are deleted at any hour. An expired segment is kept while it contains
+// unexpired messages of a topic with its own retention time, unless the log exceeds retention_bytes or the
+// disk is above disk_ratio_force or disk_ratio_reject.
 //
 // Also monitors the disks of the log and of the store root, and acts on the fuller one:
 //  - Above disk_ratio_max it deletes tail backups (tail_backup.h) first, and expired segments at any hour.
@@ -44,6 +47,7 @@ class Retention final {
     CommitLog& commit_log;
     QueueTable& queues;
     KeyIndex& index;
+    TopicExpiry& topics;
     WriteState& write_state;
     const StoreOptions& options;
     Task on_space_available;  // Retries the writes that were waiting for disk space.
@@ -66,6 +70,8 @@ class Retention final {
   // Describes the disk: path, usage, limit and age of the oldest message. Queries the file system. Threads:
   // any.
   std::string DescribeSpace() const;
+  // Queries the file system and reads the log. Threads: any.
+  LogUsage Usage() const;
 
  private:
   enum class Pressure : uint8_t { kNone, kDeleteExpired, kDeleteOldest };
@@ -87,6 +93,7 @@ class Retention final {
   void DropTailBackup();
   Pressure pressure_ = Pressure::kNone;  // As of the last check.
   bool reserve_exhausted_ = false;       // The reserve above disk_ratio_reject was used up at the last check.
+  bool overrides_topics_ = false;  // At the last check, the disk was too full to keep segments for topics.
   // Deletes one segment per step, so that the disk executor can create the next segment in between.
   Progress DeleteSegment();
   bool IsExpired(const SegmentFile& segment) const;
@@ -94,6 +101,8 @@ class Retention final {
   bool IsReleased(const std::shared_ptr<SegmentFile>& oldest);
   // Whether the log would still have at least retention_bytes without its oldest segment.
   bool ExceedsSizeLimit(const CommitLog::Segments& segments) const;
+  // Whether a topic with its own retention time needs the segment, or may need it.
+  bool IsHeldByTopic(const SegmentFile& segment) const;
   bool IsDeleteHour() const;
   Progress TrimQueuesAndIndex();
 

@@ -293,15 +293,34 @@ void ConsumeQueue::MarkOpened() {
 
 Status ConsumeQueue::TruncateAbove(LogOffset log_end) {
   if (bounds().end_log_offset <= log_end) return {};
-  const QueueOffset keep = FirstAtOrAfter(log_end);
+  // Unlike ReadUnits, this also reads below min.
+  const auto unit_before = [this](QueueOffset at) -> std::optional<QueueUnit> {
+    const int64_t number = at.value - 1;
+    if (number < 0) return std::nullopt;
+    {
+      const MutexLock lock(mutex_);
+      if (number >= written_) return DecodeUnit(tail_->data() + (number - written_) * files_.unit_bytes);
+    }
+    if (!directory().HasFileFor(number)) return std::nullopt;
+    const auto units = directory().TryReadFiles(number, 1);
+    if (!units.ok() || units->empty()) return std::nullopt;
+    return units->front();
+  };
+  QueueOffset keep = FirstAtOrAfter(log_end);
+  // The truncated records may already be hidden, and the new leader reuses their queue offsets.
+  for (auto unit = unit_before(keep); unit && !IsFiller(*unit) && unit->log_offset >= log_end;
+       unit = unit_before(keep)) {
+    keep += -1;
+  }
   const auto end = OffsetOfUnit(keep.value);
   if (!end.ok()) return end.status();
   int64_t end_log_offset = 0;
-  if (const auto last = ReadUnits(keep + -1, 1); !last.empty() && !IsFiller(last[0])) {
-    end_log_offset = last[0].log_offset.value + last[0].record_bytes;
+  if (const auto last = unit_before(keep); last && !IsFiller(*last)) {
+    end_log_offset = last->log_offset.value + last->record_bytes;
   }
   const MutexLock lock(mutex_);
   max_ = keep.value;
+  min_ = std::min(min_, max_);
   first_offset_since_open_ = std::min(first_offset_since_open_, end->value);
   if (batch_offsets_ != nullptr) *batch_offsets_ = {std::min(batch_offsets_->min, *end), *end};
   end_log_offset_ = end_log_offset;

@@ -189,6 +189,7 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetEndedTransactions, SampleWithoutHeader},
     {Code::kGetOpenTransactions, SampleWithoutHeader},
     {Code::kGetExpiredQueues, SampleWithoutHeader},
+    {Code::kGetTopicRetention, SampleWithoutHeader},
     {Code::kGetLimits, SampleWithoutHeader},
     {Code::kGetUnsavedConfig, SampleWithoutHeader},
     {Code::kAuthCreateUser, Sample<proto::UserRequestHeader>},

@@ -33,6 +33,7 @@ orbitmq_test(NAME store_test
     lifecycle/retention_test.cc
     lifecycle/topic_command_test.cc
     lifecycle/topic_deletion_test.cc
+    lifecycle/topic_expiry_test.cc
     log/record_crc_test.cc
     queue/many_queues_test.cc
     read/cold_read_test.cc

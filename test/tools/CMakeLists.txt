@@ -8,6 +8,7 @@ orbitmq_test(NAME mqadmin_test
     admin/diagnose/controller_findings_test.cc
     admin/diagnose/doctor_test.cc
     admin/diagnose/master_switch_test.cc
+    admin/diagnose/retention_findings_test.cc
     admin/text/trace_record_test.cc
     mqadmin/cli/tls_choice_test.cc
     mqadmin/commands/command_table_test.cc
@@ -69,6 +70,10 @@ orbitmq_script_test(NAME mqadmin_redelivery LABEL e2e
   TARGETS mqadmin mqnamesrv mqbroker group_member)
 orbitmq_script_test(NAME mqadmin_drain LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_drain_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_retention LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_retention_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_timers LABEL e2e

@@ -10,6 +10,7 @@
 #include "tools/admin/query/topic_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/java_text.h"
+#include "tools/admin/query/topic_retention.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -23,6 +24,10 @@ constexpr TableFormat kRoute = {"brokers", kRouteFormat, kRouteFormat,
 constexpr TableFormat kQueues = {"queues", "%-32s  %-4s  %-20s  %-20s    %s%n",
                                  "%-32s  %-4s  %-20s  %-20s    %s%n",
                                  "#Broker Name|#QID|#Min Offset|#Max Offset|#Last Updated"};
+
+constexpr char kRetentionFormat[] = "%-22s  %-40s  %-14s  %-14s  %s%n";
+constexpr TableFormat kRetention = {"topics", kRetentionFormat, kRetentionFormat,
+                                    "#Broker|#Topic|#Reserve Hours|#Oldest Hours|#Held Bytes"};
 
 bool IsRetryOrDeadLetter(std::string_view topic) {
   return topic.starts_with(names::kRetryPrefix) || topic.starts_with(names::kDlqPrefix);
@@ -159,6 +164,26 @@ Status RunAllocateMq(Session& session) {
   return {};
 }
 
+Status RunTopicRetention(Session& session) {
+  const auto brokers = session.TargetsOrAll("brokerAddr", "clusterName");
+  if (!brokers.ok()) return brokers.status();
+  const std::string only = session.args().Text("topic");
+  session.out().TableHeader(kRetention);
+  for (const Endpoint& broker : *brokers) {
+    const auto retention = QueryTopicRetention(session.cluster(), broker);
+    if (!retention.ok()) {
+      session.ReportServerFailure(retention.status());
+      continue;
+    }
+    for (const proto::TopicRetentionEntry& entry : retention->topics) {
+      if (!only.empty() && entry.topic != only) continue;
+      session.out().Row(kRetention, {broker.ToString(), entry.topic, entry.reserve_hours,
+                                     entry.oldest_age_ms.value_or(0) / 3'600'000, entry.held_bytes});
+    }
+  }
+  return {};
+}
+
 constexpr OptionSpec kTopicOption = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
 
 constexpr OptionSpec kAllocateMq[] = {
@@ -166,6 +191,10 @@ constexpr OptionSpec kAllocateMq[] = {
 constexpr OptionSpec kOnlyTopic[] = {kTopicOption};
 constexpr OptionSpec kTopicList[] = {{"c", "clusterModel", ValueKind::kFlag, Need::kOptional,
                                       "also show each topic's cluster and consumer groups"}};
+constexpr OptionSpec kTopicRetention[] = {
+    {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "show only this broker"},
+    {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "show only the masters of this cluster"},
+    {"t", "topic", ValueKind::kTopic, Need::kOptional, "show only this topic"}};
 constexpr OptionSpec kTopicRoute[] = {
     kTopicOption, {"l", "list", ValueKind::kFlag, Need::kOptional, "print a table instead of JSON"}};
 constexpr OptionSpec kTopicStatus[] = {kTopicOption,
@@ -179,6 +208,9 @@ constexpr CommandSpec kTopicCommands[] = {
      "mqadmin topicClusterList -t orders", ServerRequirement::kNameServer, RunTopicClusterList},
     {"topicList", "Topics", "List all topics", kTopicList, "mqadmin topicList -c",
      ServerRequirement::kNameServer, RunTopicList},
+    {"topicRetention", "Topics",
+     "List the topics that have a reserve.time, and the disk space that they hold", kTopicRetention,
+     "mqadmin topicRetention -c DefaultCluster", ServerRequirement::kNameServer, RunTopicRetention},
     {"topicRoute", "Topics", "Show the brokers and queues of a topic", kTopicRoute,
      "mqadmin topicRoute -t orders -l", ServerRequirement::kNameServer, RunTopicRoute},
     {"topicStatus", "Topics", "Show the offset range of each queue of a topic", kTopicStatus,

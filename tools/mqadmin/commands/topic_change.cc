@@ -11,7 +11,9 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "tools/admin/actions/order_conf.h"
+#include "tools/admin/query/topic_retention.h"
 #include "tools/admin/query/topic_view.h"
+#include "tools/admin/text/plural.h"
 #include "tools/admin/text/java_text.h"
 #include "tools/mqadmin/print/config_merge.h"
 #include "tools/mqadmin/session/session.h"
@@ -49,6 +51,22 @@ void PrintTopicConfigs(Session& session, const ChangedTopics& changed) {
                           proto::EncodeBody(changed.begin()->second, proto::JsonStyle::kStandard));
 }
 
+// Asks for confirmation if `changes` sets a reserve.time that some of the topic's messages already exceed.
+Status ConfirmReserveTime(Session& session, const std::vector<Endpoint>& brokers,
+                          const proto::TopicConfig& changes) {
+  const auto value = changes.attributes.find("+reserve.time");
+  const auto time = value == changes.attributes.end() ? std::nullopt : proto::ParseReserveTime(value->second);
+  if (!time) return {};
+  const auto count = CountMessagesToHide(session.cluster(), {brokers, changes.topic_name, *time});
+  if (!count.ok()) return count.status().Annotate("cannot count the messages that would expire");
+  if (*count == 0) return {};
+  const std::string what = StrCat("permanently hide ", Pluralize(*count, "message"), " of topic ",
+                                  changes.topic_name, " older than ", Pluralize(time->count(), "hour"));
+  session.Warn(StrCat("this reserve.time will ", what));
+  session.out().JsonField("messagesToHide", StrCat(*count));
+  return session.Confirm(what);
+}
+
 Status RunUpdateTopic(Session& session) {
   const auto update = ReadTopicUpdate(session.args());
   if (!update.ok()) return update.status();
@@ -56,6 +74,7 @@ Status RunUpdateTopic(Session& session) {
   if (Status valid = CheckTopicUpdate(*update); !valid.ok()) return valid;
   const auto targets = session.Targets("brokerAddr", "clusterName");
   if (!targets.ok()) return targets.status();
+  if (Status confirmed = ConfirmReserveTime(session, *targets, *update); !confirmed.ok()) return confirmed;
   const auto changed = ApplyTopicUpdate(session.cluster(), *targets, *update);
   if (changed.ok()) PrintTopicConfigs(session, *changed);
   return changed.status();

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/message/message_codec.h"
+#include "orbitmq/time.h"
+
+namespace orbitmq::store {
+
+// The topics that have their own retention time. Each time is from 1 to 1,000,000 hours.
+using TopicRetentionTimes = std::map<std::string, std::chrono::hours, std::less<>>;
+
+struct TopicRetentionStatus {
+  std::string topic;
+  std::chrono::hours time{};
+  std::optional<WallTime> oldest{};  // Store time of the oldest visible message, if there is one.
+  // Size of the expired segments that the topic keeps. Several topics can keep the same segments.
+  int64_t held_bytes = 0;
+};
+
+// The size of the log, and how far it can grow.
+struct LogUsage {
+  int64_t bytes = 0;
+  Millis age{};                    // Of the oldest record.
+  std::chrono::hours retention{};  // For topics without their own time.
+  // The size of the log at which a limit overrides the topics' times, and the option that sets that limit.
+  int64_t bytes_max = INT64_MAX;
+  std::string_view limit_option{};
+  int64_t expired_end = 0;  // The segments below this log offset are older than `retention`.
+};
+
+struct TopicRetentionReport {
+  std::vector<TopicRetentionStatus> topics{};  // Sorted by name.
+  LogUsage log{};                              // Not filled in if there are no topics.
+};
+
+// Retention times of individual topics (decision 0136). The start of a topic's queues moves past the messages
+// that are older than its time, and a segment that contains a newer message is not deleted for its age.
+//
+// Threads: any.
+class TopicRetention {
+ public:
+  virtual ~TopicRetention() = default;
+
+  // Sets the times, and hides the expired messages before it returns. Call it once, before SetTimes. Blocks.
+  virtual void Start(TopicRetentionTimes times) = 0;
+  // Replaces the times. Returns immediately. Messages that are already hidden stay hidden.
+  virtual void SetTimes(TopicRetentionTimes times) = 0;
+  // Declares that the times are up to date. See StoreOptions::await_topic_retention.
+  virtual void ConfirmTimes() = 0;
+  // Whether the record has expired in its topic. For lookups by key or log offset, which bypass the queues.
+  virtual bool Hides(const MessageView& record) const = 0;
+  // The state of the topics at the last scan. Blocks.
+  virtual TopicRetentionReport Report() const = 0;
+  // Increases whenever messages have been hidden.
+  virtual uint64_t expiry_count() const = 0;
+  // The number of segments that a disk or size limit deleted although a topic still needed them.
+  virtual int64_t override_count() const = 0;
+};
+
+}  // namespace orbitmq::store

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/lifecycle/topic_expiry.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace orbitmq::store {
+namespace {
+
+constexpr Duration kExpiryScanInterval = std::chrono::seconds(10);
+// The pause after a scan is at least this many times its duration, which bounds its share of the disk.
+constexpr int kExpiryPauseFactor = 10;
+constexpr int kCachedTopicsPerStep = 256;
+// A fingerprint can miss a truncation or the re-creation of a topic, so cached states also time out.
+constexpr Duration kExpiryCacheTimeout = std::chrono::minutes(30);
+
+}  // namespace
+
+TopicExpiry::TopicExpiry(Dependencies deps)
+    : deps_(std::move(deps)), task_(deps_.disk_executor, [this] { return Step(); }) {}
+
+void TopicExpiry::Fingerprint::Add(const OffsetRange& range) {
+  min_offset_sum += static_cast<uint64_t>(range.min.value);
+  if (range.min < range.max) ++nonempty_queues;
+}
+
+WallTime TopicExpiry::CutoffFor(std::chrono::hours time) const { return deps_.clock.Wall() - time; }
+
+TopicExpiry::Scan TopicExpiry::NewScan() const {
+  return {.times = times_.Get(), .log_end = deps_.commit_log.dispatched()};
+}
+
+void TopicExpiry::Start(TopicRetentionTimes times) {
+  times_.Set(std::move(times));
+  Scan scan = NewScan();
+  for (const auto& [topic, time] : *scan.times) scan.topics.push_back(Expire(topic, CutoffFor(time)));
+  last_scan_.Set(std::move(scan));
+  started_.store(true);
+}
+
+void TopicExpiry::SetTimes(TopicRetentionTimes times) {
+  if (times != *times_.Get()) times_.Set(std::move(times));
+}
+
+bool TopicExpiry::Hides(const MessageView& record) const {
+  const auto times = times_.Get();
+  const auto found = times->find(record.topic);
+  if (found == times->end()) return false;
+  if (record.store_time < CutoffFor(found->second)) return true;
+  const auto queue = deps_.queues.Find(record.topic, record.queue_id);
+  return queue != nullptr && record.queue_offset < queue->range().min;
+}
+
+void TopicExpiry::Tick() {
+  CHECK_ON(deps_.disk_executor);
+  if (!started() || scan_) return;
+  const auto times = times_.Get();
+  const MonoTime now = deps_.clock.Monotonic();
+  if (times == last_scan_.Get()->times && (times->empty() || now < next_scan_)) return;
+  scan_ = NewScan();
+  next_topic_ = scan_->times->begin();
+  scan_begin_ = now;
+  task_.Signal();
+}
+
+// Reads the disk for at most one topic per step, because this executor also creates the next segment.
+Progress TopicExpiry::Step() {
+  if (!scan_) return Progress::kIdle;
+  // Abandon the scan if the times have changed, so that it hides nothing under a time that has been raised.
+  if (scan_->times != times_.Get()) {
+    scan_.reset();
+    return Progress::kIdle;
+  }
+  const TopicRetentionTimes& times = *scan_->times;
+  for (int count = 0; next_topic_ != times.end(); ++count) {
+    if (count == kCachedTopicsPerStep) return Progress::kMore;
+    const auto& [topic, time] = *next_topic_++;
+    const WallTime cutoff = CutoffFor(time);
+    const auto cached = CachedState(topic, cutoff);
+    scan_->topics.push_back(cached ? *cached : cache_[topic] = Expire(topic, cutoff));
+    if (!cached) return Progress::kMore;
+  }
+  if (cache_.size() > times.size())
+    std::erase_if(cache_, [&times](const auto& entry) { return !times.contains(entry.first); });
+  last_scan_.Set(*std::exchange(scan_, std::nullopt));
+  const MonoTime now = deps_.clock.Monotonic();
+  next_scan_ = now + std::max<Duration>(kExpiryScanInterval, (now - scan_begin_) * kExpiryPauseFactor);
+  return Progress::kIdle;
+}
+
+std::optional<TopicExpiry::TopicState> TopicExpiry::CachedState(const std::string& topic,
+                                                                WallTime cutoff) const {
+  const auto found = cache_.find(topic);
+  if (found == cache_.end()) return std::nullopt;
+  const TopicState& state = found->second;
+  if (deps_.clock.Monotonic() >= state.valid_until || (state.oldest_time && *state.oldest_time < cutoff))
+    return std::nullopt;
+  Fingerprint current;
+  for (const auto& queue : deps_.queues.QueuesOf(topic)) current.Add(queue->range());
+  return current == state.fingerprint ? std::optional(state) : std::nullopt;
+}
+
+TopicExpiry::TopicState TopicExpiry::Expire(const std::string& topic, WallTime cutoff) {
+  TopicState state{.valid_until = deps_.clock.Monotonic() + kExpiryCacheTimeout};
+  for (const auto& queue : deps_.queues.QueuesOf(topic)) {
+    ExpireQueue(queue, cutoff);
+    const OffsetRange range = queue->range();
+    state.fingerprint.Add(range);
+    if (range.min >= range.max) continue;
+    const auto units = queue->Read(range.min, 1);
+    const auto time = deps_.store_time_at(queue->key(), range.min);
+    // After a read error, keep the entire log and try again in the next scan.
+    state.oldest_offset = std::min(state.oldest_offset, units.empty() ? LogOffset{0} : units[0].log_offset);
+    if (!time) state.valid_until = {};
+    if (time && (!state.oldest_time || *time < *state.oldest_time)) state.oldest_time = time;
+  }
+  return state;
+}
+
+// Hiding cannot be undone, so only a message that was read and found expired moves the start of the queue.
+// The search doubles its stride from the start, because few messages expire between two scans.
+void TopicExpiry::ExpireQueue(const std::shared_ptr<ConsumeQueue>& queue, WallTime cutoff) {
+  const QueueKey key = queue->key();
+  const OffsetRange range = queue->range();
+  std::optional<QueueOffset> last_expired;
+  int64_t low = range.min.value;
+  int64_t high = range.max.value;
+  for (int64_t stride = 0; low < high; stride = std::min(stride * 2 + 1, high - low)) {
+    const int64_t probe = low + std::min(stride, (high - low) / 2);
+    const auto time = deps_.store_time_at(key, {probe});
+    if (time && *time >= cutoff) {
+      high = probe;
+      continue;
+    }
+    if (time) last_expired = QueueOffset{probe};
+    low = probe + 1;
+  }
+  if (!last_expired) return;
+  const auto units = queue->Read(*last_expired, 1);
+  if (units.empty()) return;
+  deps_.queues.AdvanceMin(queue, units[0].log_offset + units[0].record_bytes);
+  expiry_count_.fetch_add(1);
+}
+
+bool TopicExpiry::HasScanned(LogOffset end) const {
+  const auto times = times_.Get();
+  const auto scan = last_scan_.Get();
+  return times->empty() || (scan->times == times && end <= scan->log_end);
+}
+
+std::optional<std::string> TopicExpiry::HolderBelow(LogOffset end) const {
+  const auto scan = last_scan_.Get();
+  const auto oldest = std::ranges::min_element(scan->topics, {}, &TopicState::oldest_offset);
+  if (oldest == scan->topics.end() || oldest->oldest_offset >= end) return std::nullopt;
+  return std::next(scan->times->begin(), oldest - scan->topics.begin())->first;
+}
+
+TopicRetentionReport TopicExpiry::Report() const {
+  const auto scan = last_scan_.Get();
+  if (scan->topics.empty()) return {};
+  TopicRetentionReport report{.log = deps_.log_usage()};
+  const auto segments = deps_.commit_log.segments();
+  const LogOffset log_min = deps_.commit_log.min();
+  auto state = scan->topics.begin();
+  for (const auto& [topic, time] : *scan->times) {
+    const auto first = CommitLog::Find(*segments, std::max(log_min, state->oldest_offset));
+    const int64_t held = first == nullptr ? 0 : report.log.expired_end - first->begin().value;
+    report.topics.push_back({topic, time, state->oldest_time, std::max<int64_t>(0, held)});
+    ++state;
+  }
+  return report;
+}
+
+}  // namespace orbitmq::store

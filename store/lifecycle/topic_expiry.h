@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/clock.h"
+#include "common/base/snapshot_cell.h"
+#include "common/env/coalesced_task.h"
+#include "common/env/executor.h"
+#include "store/api/topic_retention.h"
+#include "store/log/commit_log.h"
+#include "store/queue/queue_table.h"
+
+namespace orbitmq::store {
+
+// Implements TopicRetention by scanning the topics periodically. A scan raises the minimum offset of each
+// queue past its expired messages, and finds the oldest remaining message, whose segment Retention must keep.
+// It reads the disk only for topics that have changed or have a message to hide.
+//
+// Threads: see TopicRetention for its methods; the others run on the disk executor.
+class TopicExpiry final : public TopicRetention {
+ public:
+  struct Dependencies {
+    Clock& clock;
+    Executor& disk_executor;
+    const CommitLog& commit_log;
+    QueueTable& queues;
+    // Both are called on any thread. `store_time_at` returns nullopt if the record cannot be read.
+    std::function<std::optional<WallTime>(const QueueKey&, QueueOffset)> store_time_at;
+    std::function<LogUsage()> log_usage;
+  };
+  explicit TopicExpiry(Dependencies deps);
+
+  void Start(TopicRetentionTimes times) override;
+  void SetTimes(TopicRetentionTimes times) override;
+  void ConfirmTimes() override { confirmed_.store(true); }
+  bool Hides(const MessageView& record) const override;
+  TopicRetentionReport Report() const override;
+  uint64_t expiry_count() const override { return expiry_count_.load(); }
+  int64_t override_count() const override { return override_count_.load(); }
+
+  // Starts a scan if one is due.
+  void Tick();
+  // Whether Start and ConfirmTimes have been called.
+  bool started() const { return started_.load(); }
+  bool confirmed() const { return confirmed_.load(); }
+  // Whether HolderBelow is up to date for the log below `end`.
+  bool HasScanned(LogOffset end) const;
+  // The topic with the oldest unexpired message, if that message is below `end`.
+  std::optional<std::string> HolderBelow(LogOffset end) const;
+  void CountOverride() { override_count_.fetch_add(1); }
+
+ private:
+  // Changes if a topic's oldest message may have changed.
+  struct Fingerprint {
+    uint64_t min_offset_sum = 0;
+    size_t nonempty_queues = 0;
+    void Add(const OffsetRange& range);
+    bool operator==(const Fingerprint&) const = default;
+  };
+  struct TopicState {
+    Fingerprint fingerprint{};
+    std::optional<WallTime> oldest_time{};
+    LogOffset oldest_offset{INT64_MAX};  // INT64_MAX if the topic has no messages.
+    MonoTime valid_until{};
+  };
+  struct Scan {
+    std::shared_ptr<const TopicRetentionTimes> times{};
+    LogOffset log_end{0};              // The scan has seen every message below this offset.
+    std::vector<TopicState> topics{};  // In the order of `times`.
+  };
+  Scan NewScan() const;
+  Progress Step();
+  // The topic's state at the previous scan, if it is still valid. Never reads the disk.
+  std::optional<TopicState> CachedState(const std::string& topic, WallTime cutoff) const;
+  // Hides the topic's messages that were stored before `cutoff`.
+  TopicState Expire(const std::string& topic, WallTime cutoff);
+  void ExpireQueue(const std::shared_ptr<ConsumeQueue>& queue, WallTime cutoff);
+  WallTime CutoffFor(std::chrono::hours time) const;
+
+  Dependencies deps_;
+  SnapshotCell<TopicRetentionTimes> times_;
+  SnapshotCell<Scan> last_scan_;  // The last complete scan.
+  std::atomic<bool> started_{false};
+  std::atomic<bool> confirmed_{false};
+  std::atomic<uint64_t> expiry_count_{0};
+  std::atomic<int64_t> override_count_{0};
+
+  std::optional<Scan> scan_;  // The scan in progress.
+  TopicRetentionTimes::const_iterator next_topic_{};
+  std::map<std::string, TopicState, std::less<>> cache_;
+  MonoTime scan_begin_{};
+  MonoTime next_scan_{};
+  CoalescedTask task_;
+};
+
+}  // namespace orbitmq::store

@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Follows docs/operating/retention.md against a real broker.
+
+usage: mqadmin_retention_test.py BIN_DIR
+"""
+
+import random
+import shutil
+import struct
+import sys
+
+sys.dont_write_bytecode = True
+
+from mqadmin_program_test import CLUSTER, main  # noqa: E402
+
+# Without record CRCs, the test can change the store times in the log.
+SETTINGS = (",enabledAppendPropCRC=false,mappedFileSizeCommitLog=131072,maxMessageSize=32768,"
+            "retentionBytes=1000000,fileReservedTime=2")
+RECORD_MAGIC = 0xDAA320A7
+STORE_TIME_AT = 56
+
+
+def backdate_log(fixture, hours):
+    for segment in (fixture.workdir / "data" / "commitlog").iterdir():
+        log = bytearray(segment.read_bytes())
+        at = 0
+        while at + 8 <= len(log) and struct.unpack_from(">I", log, at + 4)[0] == RECORD_MAGIC:
+            (stored,) = struct.unpack_from(">q", log, at + STORE_TIME_AT)
+            struct.pack_into(">q", log, at + STORE_TIME_AT, stored - hours * 3_600_000)
+            at += struct.unpack_from(">I", log, at)[0]
+        segment.write_bytes(log)
+
+
+def set_time(fixture, topic, hours, *more):
+    return fixture.json("updateTopic", "-c", CLUSTER, "-t", topic, "-a", f"+reserve.time={hours}", *more)
+
+
+def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
+    fixture.servers.pop().stop()
+    shutil.rmtree(fixture.workdir / "data")
+    fixture.start_broker(SETTINGS)
+    audit, bulk = fixture.topic("audit"), fixture.topic("bulk")
+    assert "messagesToHide" not in set_time(fixture, audit, 720)
+    fixture.run("produce", "-t", audit, input="a\nb\n")
+    # The producer compresses large bodies, so they must be random to fill segments.
+    fixture.run("produce", "-t", bulk, input=(random.Random(1).randbytes(12_000).hex() + "\n") * 30)
+    fixture.servers.pop().stop()
+    backdate_log(fixture, 3)
+    fixture.start_broker(SETTINGS)
+    fixture.until(lambda: fixture.broker in fixture.call("topicRoute", "-t", audit).stdout)
+    fixture.run("deleteExpiredCommitLog", "-b", fixture.broker)
+
+    (row,) = fixture.json("topicRetention", "-c", CLUSTER)["topics"]
+    assert (row["topic"], row["reserveHours"], row["oldestHours"]) == (audit, 720, 3), row
+    assert row["heldBytes"] >= 2 * 131072, row
+    report = fixture.call("doctor").stdout
+    assert "topic audit holds" in report and "but retentionBytes deletes its messages" in report, report
+
+    assert set_time(fixture, audit, 1, "--dry-run")["messagesToHide"] == 2
+    assert sorted(fixture.run("consume", "-t", audit, "-e").stdout.split()) == ["a", "b"]
+    assert set_time(fixture, audit, 1, "--yes")["messagesToHide"] == 2
+    fixture.until(lambda: fixture.run("consume", "-t", audit, "-e").stdout == "")
+    fixture.run("deleteExpiredCommitLog", "-b", fixture.broker)
+    fixture.until(lambda: not (fixture.workdir / "data" / "commitlog" / ("0" * 20)).exists())
+    assert "topic audit" not in fixture.call("doctor").stdout
+
+
+if __name__ == "__main__":
+    sys.exit(main([longer_time_holds_the_log_and_shorter_time_hides_messages]))

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "remoting/protocol/bodies/topic_retention.h"
+
+namespace orbitmq::tools {
+
+struct RetentionFinding {
+  bool at_risk = false;  // Whether a limit is expected to override the topic's reserve.time.
+  std::string what;
+  std::string remedy;
+};
+
+// Reports the topics of one broker whose reserve.time will not fit within its disk or size limit at the
+// log's average growth rate, and those that keep the most disk space. Names at most five topics of each kind.
+std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionBody& broker);
+
+}  // namespace orbitmq::tools
