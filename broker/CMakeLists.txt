@@ -20,6 +20,7 @@ orbitmq_module(NAME broker
     admin/ha_admin.cc
     admin/offset_admin.cc
     admin/resend_history.cc
+    admin/quota_admin.cc
     admin/topic_admin.cc
     admin/topic_retention_sync.cc
     admin/user_admin.cc
@@ -60,6 +61,7 @@ orbitmq_module(NAME broker
     metadata/group_table.cc
     metadata/offset_table.cc
     metadata/persisted_file.cc
+    metadata/quota_table.cc
     metadata/request_modes.cc
     metadata/saves.cc
     metadata/table_journal.cc
@@ -70,6 +72,8 @@ orbitmq_module(NAME broker
     pop/pop_consumers.cc
     pop/pop_journal.cc
     pop/pop_tracker.cc
+    quota/quota_ledger.cc
+    quota/request_throttle.cc
     pop/pop_polls.cc
     pop/pop_requests.cc
     pop/pop_retries.cc
@@ -101,6 +105,7 @@ orbitmq_module(NAME broker
     routing/topic_routes.cc
     service/master_services.cc
     service/retention_hold.cc
+    standby/quota_fetch.cc
     standby/remote_escape_appender.cc
     standby/pull_redirector.cc
     standby/replica_group.cc

@@ -270,9 +270,9 @@ void BrokerProcess::ChooseRolePolicy(Handlers::Dependencies& handlers) {
     replica_->policy = std::move(policy);
     return;
   }
-  durable_state_ = std::make_unique<DurableState>(
-      DurableState::Dependencies{env_, loop(), *executors_.admin, options_, identity_, *store_,
-                                 *tables_.topics, *tables_.groups, *tables_.users, *tables_.offsets});
+  durable_state_ = std::make_unique<DurableState>(DurableState::Dependencies{
+      env_, loop(), *executors_.admin, options_, identity_, *store_, *tables_.topics, *tables_.groups,
+      *tables_.users, *tables_.quotas, *tables_.offsets});
   auto policy = std::make_unique<ElectedRole>(*replica_, *election_files_, *durable_state_);
   handlers.durable_state = durable_state_.get();
   handlers.elected_role = policy.get();
@@ -288,6 +288,7 @@ void BrokerProcess::CreateHandlers(std::vector<ConfigEntry> overrides) {
                               .topics = *tables_.topics,
                               .groups = *tables_.groups,
                               .users = *tables_.users,
+                              .quota_ledger = *tables_.quota_ledger,
                               .offsets = *tables_.offsets,
                               .clients = *clients_,
                               .locks = *locks_,
@@ -308,7 +309,8 @@ void BrokerProcess::CreateHandlers(std::vector<ConfigEntry> overrides) {
   ChooseRolePolicy(deps);
   handlers_ = std::make_unique<Handlers>(deps);
   dispatcher_ = std::make_unique<RequestDispatcher>(
-      *handlers_, *replica_, durable_state_ == nullptr ? nullptr : &durable_state_->ack_gate);
+      *handlers_, *replica_, durable_state_ == nullptr ? nullptr : &durable_state_->ack_gate,
+      tables_.quota_ledger);
 }
 
 void BrokerProcess::Register(const HandlerRow& row, size_t& reader) {
@@ -356,6 +358,7 @@ Status BrokerProcess::Listen() {
   for (const HandlerRow& row : HandlerTable()) Register(row, reader);
   server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
     handlers_->clients.PeerClosed(*peer);
+    tables_.quota_ledger->PeerClosed(peer->id());
     if (access_ != nullptr) access_->PeerClosed(*peer);
   });
   if (Status started = server_->Start(); !started.ok()) return started;
@@ -386,7 +389,7 @@ void BrokerProcess::StartMonitoring() {
   monitoring_.metrics = std::make_unique<BrokerMetrics>(BrokerMetrics::Dependencies{
       env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_, *tables_.offsets,
       *parked_requests_, *stats_, *store_, *deleted_unread_, *tables_.services, *ha_, *limits_,
-      [this] { return server_->connection_count(); }});
+      *tables_.quota_ledger, [this] { return server_->connection_count(); }});
   monitoring_.readiness =
       std::make_unique<Readiness>(*replica_, dynamic_cast<const ElectedRole*>(replica_->policy.get()));
   loop().Post([this] {
@@ -457,6 +460,7 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
                                                                   .topics = *tables_.topics,
                                                                   .groups = *tables_.groups,
                                                                   .users = *tables_.users,
+                                                                  .quotas = *tables_.quotas,
                                                                   .offsets = *tables_.offsets,
                                                                   .services = *tables_.services,
                                                                   .store = *store_,
@@ -501,6 +505,7 @@ void BrokerProcess::StartTimers() {
     const bool master = role_view_.state() == RoleView::State::kMaster;
     topic_retention_->Poll(master || replica_->tables.copied_generation() != 0 ? Table::kCurrent
                                                                                : Table::kMayBeStale);
+    tables_.quota_ledger->Sample();
   });
   RunPeriodically(kSweepInterval, [this] {
     handlers_->clients.Sweep();
@@ -534,6 +539,8 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
     return std::max<Duration>(deadline - clock.Monotonic(), std::chrono::milliseconds(1));
   };
   env_.log().Info("shutting down the broker");
+  // A producer would send a message again if its delayed response were lost.
+  const MonoTime responses_due = std::min(tables_.quota_ledger->StopDelaying() + Millis(1), deadline);
   while (replica_->role.changing() && time_left() > kUnregisterTimeout) {
     (void)co_await SleepUntil(loop(), clock.Monotonic() + kRoleChangePollInterval);
   }
@@ -563,6 +570,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
       tables_.Save(std::move(done));
     });
   });
+  if (responses_due > clock.Monotonic()) (void)co_await SleepUntil(loop(), responses_due);
   (void)co_await Await<Done>([&](auto done) { server_->Shutdown(std::move(done)); });
 
   const Status status = CombineStatuses(closed.status(), saved.status());

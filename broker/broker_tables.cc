@@ -104,6 +104,12 @@ Status BrokerTables::Load(const Dependencies& deps) {
       UserTable::Load({deps.env, deps.disk, deps.options, StrCat(config, "/orbitmqUsers.json")});
   if (!loaded_users.ok()) return loaded_users.status();
   users = *std::move(loaded_users);
+  quota_ledger = std::make_shared<QuotaLedger>(deps.env.clock());
+  auto loaded_quotas =
+      QuotaTable::Load({deps.env, deps.disk, deps.options, StrCat(config, "/orbitmqQuotas.json"),
+                        [this](const proto::Quota& quota) { quota_ledger->Configure(quota); }});
+  if (!loaded_quotas.ok()) return loaded_quotas.status();
+  quotas = *std::move(loaded_quotas);
   ConsumerOffsets::Dependencies offsets_deps{deps.env, deps.disk, deps.limits[Limit::kConsumerOffsets],
                                              StrCat(config, "/consumerOffset.json"),
                                              StrCat(config, "/lmqConsumerOffset.json")};
@@ -123,6 +129,7 @@ void BrokerTables::Save(Completion<Done> done) {
   SaveSequentially({[this](Completion<Done> saved) { services->Save(std::move(saved)); },
                     [this](Completion<Done> saved) { offsets->Save(std::move(saved)); },
                     [this](Completion<Done> saved) { users->Save(std::move(saved)); },
+                    [this](Completion<Done> saved) { quotas->Save(std::move(saved)); },
                     [this](Completion<Done> saved) { topics->Flush(std::move(saved)); },
                     [this](Completion<Done> saved) { groups->Flush(std::move(saved)); }},
                    std::move(done));

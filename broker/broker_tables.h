@@ -8,8 +8,10 @@
 #include "broker/config/broker_options.h"
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
+#include "broker/metadata/quota_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/metadata/user_table.h"
+#include "broker/quota/quota_ledger.h"
 #include "broker/service/master_services.h"
 #include "common/base/completion.h"
 #include "common/env/env.h"
@@ -44,6 +46,8 @@ struct BrokerTables final {
   std::unique_ptr<TopicTable> topics{};
   std::unique_ptr<GroupTable> groups{};
   std::unique_ptr<UserTable> users{};
+  std::shared_ptr<QuotaLedger> quota_ledger{};  // Follows `quotas`. Shared with the requests in flight.
+  std::unique_ptr<QuotaTable> quotas{};
   std::unique_ptr<ConsumerOffsets> offsets{};
   std::unique_ptr<MasterServices> services{};
 

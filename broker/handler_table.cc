@@ -207,6 +207,8 @@ constexpr std::array kRows = {
     ROW(kGetPendingTimers, kGet, kTopic, kInline, kAnyRole, kReadOnly, services, Serve),
     ROW(kMoveTimers, kUpdate, kTopic, kInline, kMasterPreferred, kOwnRecord, services, Serve),
     ROW(kGetTopicRetention, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, topic_admin, Retention),
+    ROW(kUpdateQuota, kUpdate, kNoSubjects, kAdmin, kTableChange, kFenced, quota_admin, Update),
+    ROW(kGetQuotas, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, quota_admin, Get),
     ROW(kGetUnsavedConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetUnsavedConfig),
 };
 #undef ROW
@@ -295,6 +297,7 @@ Handlers::Handlers(const Dependencies& p)
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
                 p.split_brain, p.elected_role}),
       user_admin({p.env.clock(), p.options, p.users}),
+      quota_admin({p.env.log(), p.options, p.replica.deps.quotas, p.quota_ledger}),
       services(p.services) {}
 
 std::span<const HandlerRow> HandlerTable() { return kRows; }

@@ -12,6 +12,7 @@
 #include "broker/admin/group_admin.h"
 #include "broker/admin/ha_admin.h"
 #include "broker/admin/offset_admin.h"
+#include "broker/admin/quota_admin.h"
 #include "broker/admin/topic_admin.h"
 #include "broker/admin/user_admin.h"
 #include "broker/durability/ack_gate.h"
@@ -43,6 +44,7 @@ struct Handlers final {
     TopicTable& topics;
     GroupTable& groups;
     UserTable& users;
+    const QuotaLedger& quota_ledger;
     ConsumerOffsets& offsets;
     ClientTable& clients;
     QueueLocks& locks;
@@ -84,6 +86,7 @@ struct Handlers final {
   DeadLetterAdmin dead_letters;
   HaAdmin ha_admin;
   UserAdmin user_admin;
+  QuotaAdmin quota_admin;
   MasterServices& services;  // Each master service handles its own requests.
 };
 

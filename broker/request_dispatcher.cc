@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "broker/quota/request_throttle.h"
 #include "broker/standby/standby_rules.h"
 #include "remoting/rpc/replies.h"
 
@@ -12,6 +13,7 @@ void RequestDispatcher::Dispatch(const HandlerRow& row, Executor* executor, net:
   if (StoresMessages(row.rule) && replica_.role.stopping()) {
     return ReplyError(request, proto::ResponseCode::kServiceNotAvailable, "the broker is shutting down");
   }
+  if (quotas_->has_quotas() && !AdmitWithinQuotas(quotas_, row.request, request)) return;
   if (role_view_.state() != RoleView::State::kMaster)
     return ServeAsNonMaster(row, executor, std::move(request));
   Run(row, std::move(request));

@@ -1,20 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
+#include <utility>
+
 #include "broker/failover/replica_context.h"
 #include "broker/handler_table.h"
+#include "broker/quota/quota_ledger.h"
 
 namespace orbitmq::broker {
 
 // Dispatches each request, remote or in-process, according to its row in the handler table. Depending on the
-// broker's role, it runs the handler, forwards the request to the master, or rejects it.
+// quotas and the broker's role, it runs the handler, forwards the request to the master, or rejects it.
 //
 // Threads: any.
 class RequestDispatcher final {
  public:
   // `ack_gate` is null without a controller.
-  RequestDispatcher(Handlers& handlers, ReplicaContext& replica, AckGate* ack_gate)
-      : handlers_(handlers), replica_(replica), role_view_(replica.role.role_view()), ack_gate_(ack_gate) {}
+  RequestDispatcher(Handlers& handlers, ReplicaContext& replica, AckGate* ack_gate,
+                    std::shared_ptr<QuotaLedger> quotas)
+      : handlers_(handlers),
+        replica_(replica),
+        role_view_(replica.role.role_view()),
+        ack_gate_(ack_gate),
+        quotas_(std::move(quotas)) {}
 
   // Called on `executor`, which the row selects; null means the connection's io executor.
   void Dispatch(const HandlerRow& row, Executor* executor, net::ServerRequest request);
@@ -27,6 +36,7 @@ class RequestDispatcher final {
   ReplicaContext& replica_;
   const RoleView& role_view_;
   AckGate* const ack_gate_;
+  const std::shared_ptr<QuotaLedger> quotas_;
 };
 
 }  // namespace orbitmq::broker

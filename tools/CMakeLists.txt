@@ -36,6 +36,7 @@ orbitmq_module(NAME admin COLD
     admin/actions/move_timers.cc
     admin/actions/offset_reset.cc
     admin/actions/order_conf.cc
+    admin/actions/quotas.cc
     admin/actions/redelivery.cc
     admin/actions/sending.cc
     admin/actions/switch_master.cc

@@ -51,6 +51,7 @@ std::string BrokerMetrics::Scrape() {
   AddLag(scrape);
   deps_.services.AddMetrics(scrape, Labels({}));
   deps_.limits.AddMetrics(scrape, Labels({}));
+  deps_.quotas.AddMetrics(scrape, Labels({}));
   scrape.Family(
       "rocketmq_metrics_omitted_series", Type::kGauge,
       "Number of series that were aggregated into overflow series because of metricsOtelCardinalityLimit.");

@@ -10,6 +10,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/quota/quota_ledger.h"
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
 #include "broker/stats/broker_stats.h"
@@ -44,6 +45,7 @@ class BrokerMetrics final {
     const MasterServices& services;
     const HaService& ha;
     const LimitRegistry& limits;
+    const QuotaLedger& quotas;
     UniqueFunction<size_t()> connections;
   };
   explicit BrokerMetrics(Dependencies deps) : deps_(std::move(deps)) {}

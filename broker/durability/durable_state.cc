@@ -10,6 +10,7 @@ namespace {
 constexpr QueueId kTopicChangesQueue = 1;
 constexpr QueueId kGroupChangesQueue = 2;
 constexpr QueueId kUserChangesQueue = 3;
+constexpr QueueId kQuotaChangesQueue = 4;
 
 }  // namespace
 
@@ -23,7 +24,8 @@ DurableState::DurableState(const Dependencies& deps)
                 deps.store,
                 {{deps.topics, kTopicChangesQueue},
                  {deps.groups, kGroupChangesQueue},
-                 {deps.users, kUserChangesQueue}}}),
+                 {deps.users, kUserChangesQueue},
+                 {deps.quotas, kQuotaChangesQueue}}}),
       topic_commands({deps.env, deps.loop, deps.options, deps.identity, deps.store}),
       ack_gate(deps.store, metadata, journal) {}
 

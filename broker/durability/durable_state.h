@@ -6,6 +6,7 @@
 #include "broker/durability/offset_journal.h"
 #include "broker/durability/topic_commands.h"
 #include "broker/metadata/group_table.h"
+#include "broker/metadata/quota_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/metadata/user_table.h"
 
@@ -26,6 +27,7 @@ struct DurableState final {
     TopicTable& topics;
     GroupTable& groups;
     UserTable& users;
+    QuotaTable& quotas;
     ConsumerOffsets& offsets;
   };
   explicit DurableState(const Dependencies& deps);

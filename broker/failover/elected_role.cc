@@ -248,6 +248,7 @@ void ElectedRole::ReplayMetadata(int32_t epoch) {
   deps_.topics.BeginEpoch(state_version);
   deps_.groups.BeginEpoch(state_version);
   deps_.users.BeginEpoch(state_version);
+  deps_.quotas.BeginEpoch(state_version);
 }
 
 // Runs on the worker, after the tables have switched to the leader role.

@@ -22,8 +22,8 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
                               deps.loop)),
       replicas({deps.env, deps.loop, deps.options, deps.identity, *rpc, deps.nameservers}),
       routes({deps.env, deps.loop, *rpc, deps.nameservers}),
-      tables({deps.env, deps.loop, deps.worker, *rpc, deps.topics, deps.groups, deps.users, deps.offsets,
-              deps.services, deps.store, deps.ha}),
+      tables({deps.env, deps.loop, deps.worker, *rpc, deps.topics, deps.groups, deps.users, deps.quotas,
+              deps.offsets, deps.services, deps.store, deps.ha}),
       publisher({deps.env, deps.loop, deps.options, deps.identity, deps.topics, *rpc, deps.nameservers,
                  [this](const MasterAddresses& master) {
                    deps.ha.SetMaster(master.ha);

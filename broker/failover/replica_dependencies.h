@@ -7,6 +7,7 @@
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
+#include "broker/metadata/quota_table.h"
 #include "broker/metadata/user_table.h"
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
@@ -28,6 +29,7 @@ struct ReplicaDependencies {
   TopicTable& topics;
   GroupTable& groups;
   UserTable& users;
+  QuotaTable& quotas;
   ConsumerOffsets& offsets;
   MasterServices& services;
   store::MessageStore& store;

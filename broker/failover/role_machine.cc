@@ -164,6 +164,7 @@ void RoleMachine::ApplyRole(BrokerRole role, BrokerId id) {
   deps_.topics.SetFollower(slave);
   deps_.groups.SetFollower(slave);
   deps_.users.SetFollower(slave);
+  deps_.quotas.SetFollower(slave);
   deps_.offsets.SetFollower(slave);
 }
 

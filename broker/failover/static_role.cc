@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/standby/pull_redirector.h"
+#include "broker/standby/quota_fetch.h"
 #include "broker/standby/user_fetch.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
@@ -372,6 +373,7 @@ void StaticRole::MergeFromSlaves(std::vector<Endpoint> slaves, Completion<Done> 
         std::bind_front(&MasterServices::MergeFromSlave, &deps_.services, table.code), table.code, slave));
   }
   if (deps_.users.enabled()) tables.push_back(FetchUsers(deps_.env.log(), deps_.users));
+  tables.push_back(FetchQuotas(deps_.quotas));
   slave_table_fetch_.Start(slave, std::move(tables),
                            [this, slave, rest = std::move(slaves), ready = std::move(ready)](
                                const Status& status, std::string_view /*table*/) mutable {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/standby/quota_fetch.h"
 #include "broker/standby/user_fetch.h"
 #include "common/base/injected_bug.h"
 #include "common/message/names.h"
@@ -94,6 +95,7 @@ void StandbySync::StartRound() {
   tables.push_back(
       TableFor(&Self::ApplyOffsets, RequestCode::kGetAllConsumerOffset, "consumer offsets", log_snapshot));
   for (const ServiceTable& table : deps_.services.tables()) tables.push_back(TableForService(table));
+  tables.push_back(FetchQuotas(deps_.quotas));
   fetch_.Start(master_, std::move(tables),
                [this, generation = log_snapshot.generation](const Status& status, std::string_view table) {
                  if (status.ok()) copied_generation_.store(generation);

@@ -10,6 +10,7 @@
 
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
+#include "broker/metadata/quota_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/metadata/user_table.h"
 #include "broker/replication/ha_service.h"
@@ -23,7 +24,7 @@
 
 namespace orbitmq::broker {
 
-// Copies a master's tables to its slave: users (900222, OrbitMQ only), topics (21), consumer offsets (43),
+// Copies a master's tables to its slave: users and quotas (OrbitMQ only), topics (21), consumer offsets (43),
 // consumer groups (201), their consume modes (402), and the tables of the master services
 // (MasterServices::tables). A round runs as soon as a master is known and every kSyncInterval after that.
 // Offsets that consumers committed to this slave while the master was down are committed to the master (15)
@@ -60,6 +61,7 @@ class StandbySync final {
     TopicTable& topics;
     GroupTable& groups;
     UserTable& users;
+    QuotaTable& quotas;
     ConsumerOffsets& offsets;
     MasterServices& services;
     store::MessageStore& store;

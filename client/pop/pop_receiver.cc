@@ -8,6 +8,7 @@
 
 #include "client/group/filter_errors.h"
 #include "client/runtime/client_credentials.h"
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
@@ -295,7 +296,8 @@ void PopReceiver::LongPoll(const SourcePtr& source) {
 
 void PopReceiver::OnSourceFailed(const SourcePtr& source, const Status& error) {
   const MessageQueue& name = source->name;
-  if (!LogRejectedFilter(member_.log(), name, error)) {
+  const bool throttled = error.reason() == Reason::kQuotaExceeded;
+  if (!throttled && !LogRejectedFilter(member_.log(), name, error)) {
     member_.log().Warn("pop failed",
                        {{"topic", name.topic}, {"broker", name.broker_name}, {"reason", error.ToString()}});
   }
@@ -304,6 +306,11 @@ void PopReceiver::OnSourceFailed(const SourcePtr& source, const Status& error) {
       error.Annotate(StrCat("pop from topic '", name.topic, "' on broker '", name.broker_name, "'"));
   if (IsAccessDenial(error)) source->failure = source->failure.WithRetriable(false);
   source->ready = false;
+  if (throttled) {
+    // The route is valid, and the broker has already delayed the rejection.
+    BackOff(source, kEmptyPopBackoff);
+    return ServeCallsSoon();
+  }
   ClientInstance& instance = member_.instance();
   instance.RefreshRoute({.topic = name.topic, .query_all = true, .failed_broker = source->last_master});
   // Skip the backoff if the master has changed since the failed request.

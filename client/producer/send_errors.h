@@ -2,13 +2,26 @@
 // Classifies the errors of a send attempt to decide whether and how to retry.
 #pragma once
 
+#include <chrono>
 #include <string_view>
 
 #include "client/runtime/client_credentials.h"
+#include "common/base/clock.h"
+#include "common/base/reason.h"
 #include "orbitmq/status.h"
+#include "remoting/protocol/bodies/quota_bodies.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::client {
+
+// An attempt with less time than this would too often time out without a response.
+inline constexpr Duration kAttemptTimeMin = std::chrono::milliseconds(50);
+// The same after a quota rejection. The broker may store the next attempt and delay its response, and a
+// timeout would then turn a clear rejection into an unknown outcome.
+inline constexpr Duration kThrottledAttemptTimeMin = proto::kQuotaDelayMax + std::chrono::milliseconds(200);
+
+// Whether a healthy broker rejected the send because of a quota.
+inline bool IsThrottled(const Status& error) { return error.reason() == Reason::kQuotaExceeded; }
 
 // Whether a retry can succeed. As in the Java client, an attempt that got no response can be retried.
 inline bool CanRetry(const Status& error) {

@@ -20,8 +20,6 @@ namespace {
 // Backoff before the same brokers are retried. Doubles each time, up to kBackoffMax.
 constexpr Duration kBackoffMin = std::chrono::milliseconds(50);
 constexpr Duration kBackoffMax = std::chrono::milliseconds(500);
-// An attempt with less time than this would too often time out without a response.
-constexpr Duration kAttemptTimeMin = std::chrono::milliseconds(50);
 // How often NameServers are polled while sends wait for a route. The first kQuickPolls polls are frequent,
 // because a failover takes about a second. Later polls slow down, because a master can stay down for a long
 // time.
@@ -479,7 +477,7 @@ void Sender::RecordHealth(const std::string& broker, const Status& outcome, Dura
   const bool no_response =
       outcome.wire_code() < 0 || outcome.wire_code() == proto::ResponseCode::kSystemError;
   const bool unresponsive = !outcome.ok() && no_response && took >= kSlowFailureMin;
-  if (!settings_.latency_fault_avoidance && !unresponsive) return;
+  if (IsThrottled(outcome) || (!settings_.latency_fault_avoidance && !unresponsive)) return;
   health_.Record(broker, outcome.ok() ? took : kFailedSendLatency, instance_.Now());
 }
 
@@ -530,14 +528,15 @@ void Sender::RetryOrFail(const OperationPtr& op, const Status& error) {
   if (transient && error.wire_code() >= 0) op->rejection = error;
   const bool again =
       transient || (!op->target.has_fixed_queue() && ++op->failures <= settings_.retries && CanRetry(error));
-  if (!again || TimeLeft(*op) <= Duration::zero()) return Fail(op, error);
+  const Duration time_min = IsThrottled(error) ? kThrottledAttemptTimeMin : kAttemptTimeMin;
+  if (!again || TimeLeft(*op) <= (IsThrottled(error) ? time_min : Duration::zero())) return Fail(op, error);
   if (!op->target.has_fixed_queue() && HasUntriedBroker(*op)) return RouteAndSend(op);
   // Do not wait for a better result if the message is already stored.
   if (op->stored_result) return Fail(op, error);
   if (transient && error.code() == StatusCode::kUnavailable) return AwaitBroker(op, op->last_broker, error);
   if (TimeLeft(*op) <= kAttemptTimeMin) return Fail(op, error);
   op->failed_since_backoff.clear();
-  const Duration backoff = std::min(BackoffAfter(op->backoffs++), TimeLeft(*op) - kAttemptTimeMin);
+  const Duration backoff = std::min(BackoffAfter(op->backoffs++), TimeLeft(*op) - time_min);
   op->timer = instance_.loop().PostAt(instance_.Now() + backoff, [this, op] {
     if (!op->completed()) RouteAndSend(op);
   });

@@ -19,6 +19,7 @@ orbitmq_module(NAME protocol
     bodies/pop_codec.cc
     bodies/redelivery.cc
     bodies/register_broker.cc
+    bodies/quota_bodies.cc
     bodies/route.cc
     bodies/running_info.cc
     bodies/stats_bodies.cc

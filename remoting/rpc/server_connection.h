@@ -11,6 +11,7 @@
 #include "common/base/mutex.h"
 #include "remoting/protocol/command_codec.h"
 #include "remoting/rpc/peer_backlog.h"
+#include "remoting/rpc/reply_meter.h"
 #include "remoting/rpc/rpc_server.h"
 #include "remoting/rpc/server_core.h"
 #include "remoting/transport/deadline_wheel.h"
@@ -49,6 +50,7 @@ class ServerConnection final : public Peer,
   void OnClosed(const Status& why) override;
 
   Executor& io() const { return shard_.io; }
+  MemoryBudget& request_memory() const { return *core_->budget; }
   // Sends a complete frame to the peer.
   void Send(BytesChain frame);
   // Sends a small, complete frame from any thread. Frames queued in the same loop iteration are batched, so
@@ -140,10 +142,15 @@ class ServerRequest::Rep final {
   Rep(const Rep&) = delete;
   Rep& operator=(const Rep&) = delete;
 
+  static Rep& Of(ServerRequest& request) { return *request.rep_; }
   ServerConnection& connection() const { return static_cast<ServerConnection&>(*peer); }
   void Retain();
   void ReleaseFrame();
   proto::Command ResponseCommand() const;
+  // Reports the final response to `on_reply` and `meter`.
+  void Observe(int32_t code, const BytesChain& body);
+  // Replaces the request's memory with that of a delayed response. Returns false if memory is short.
+  bool ReserveForDelay(size_t response_bytes);
   // Respond and SendReply both complete the request.
   static void Respond(std::unique_ptr<Rep> rep, Response response);
   static void SendReply(std::unique_ptr<Rep> rep, std::string head, BytesChain body);
@@ -151,6 +158,8 @@ class ServerRequest::Rep final {
   const std::shared_ptr<Peer> peer;  // A ServerConnection.
   PrincipalRef principal;
   UniqueFunction<void(int32_t code)> on_reply;
+  ReplyMeter meter;
+  std::optional<MonoTime> send_at;
   proto::CommandView view;
   size_t frame_bytes;
   MemoryBudget::Units units;

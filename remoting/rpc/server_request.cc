@@ -81,7 +81,7 @@ ReplyGate* ServerRequest::TakeGateIfReplyMustWait(int32_t code) {
 
 void ServerRequest::Reply(Response response) {
   ReplyGate* gate = TakeGateIfReplyMustWait(response.code);
-  if (gate == nullptr && rep_->on_reply) rep_->on_reply(response.code);
+  if (gate == nullptr) rep_->Observe(response.code, response.body);
   if (gate == nullptr) return Rep::Respond(std::move(rep_), std::move(response));
   gate->HoldReply(
       [held = std::move(*this), response = std::move(response)](std::optional<Response> instead) mutable {
@@ -91,7 +91,7 @@ void ServerRequest::Reply(Response response) {
 
 void ServerRequest::ReplyFrame(int32_t code, std::string head, BytesChain body) {
   ReplyGate* gate = TakeGateIfReplyMustWait(code);
-  if (gate == nullptr && rep_->on_reply) rep_->on_reply(code);
+  if (gate == nullptr) rep_->Observe(code, body);
   if (gate == nullptr) return Rep::SendReply(std::move(rep_), std::move(head), std::move(body));
   gate->HoldReply([held = std::move(*this), code, head = std::move(head),
                    body = std::move(body)](std::optional<Response> instead) mutable {
@@ -106,6 +106,25 @@ void ServerRequest::Abandon() {
   ORBITMQ_CHECK(rep_ != nullptr, "the request was already completed");
   rep_->responded = true;
   rep_.reset();
+}
+
+void SetReplyMeter(ServerRequest& request, ReplyMeter meter) {
+  ServerRequest::Rep::Of(request).meter = std::move(meter);
+}
+
+void ServerRequest::Rep::Observe(int32_t code, const BytesChain& body) {
+  if (on_reply) on_reply(code);
+  if (meter) send_at = meter(code, body);
+}
+
+bool ServerRequest::Rep::ReserveForDelay(size_t response_bytes) {
+  constexpr size_t kBookkeepingBytes = 1024;  // This object, its meter and its timer.
+  const size_t bytes = response_bytes + kBookkeepingBytes;
+  MemoryBudget& budget = connection().request_memory();
+  ReleaseFrame();
+  if (budget.bytes_in_use() + bytes > budget.bytes_max() / 4) return false;
+  units = budget.ForceTake(bytes);
+  return true;
 }
 
 ServerRequest::Rep::~Rep() {
@@ -182,19 +201,23 @@ void ServerRequest::Rep::SendReply(std::unique_ptr<Rep> rep, std::string head, B
   if (std::exchange(rep->responded, true) || rep->view.oneway()) return;
   ServerConnection& connection = rep->connection();
   const bool on_io_thread = connection.io().Current();
-  if (!on_io_thread && body.empty()) return connection.SendFromAnyThread(std::move(head));
+  const bool delayed = rep->send_at && rep->ReserveForDelay(head.size() + ChainBytes(body));
+  if (!delayed && !on_io_thread && body.empty()) return connection.SendFromAnyThread(std::move(head));
   BytesChain frame;
   frame.reserve(1 + body.size());
   frame.emplace_back(std::move(head));
   for (Bytes& piece : body) {
     if (!piece.empty()) frame.push_back(std::move(piece));
   }
-  if (on_io_thread) return connection.Send(std::move(frame));
+  if (!delayed && on_io_thread) return connection.Send(std::move(frame));
+  const std::optional<MonoTime> send_at = rep->send_at;
   // Release the request's memory on the I/O executor, at the point where the response starts counting against
   // the budget.
-  (void)connection.io().Post([rep = std::move(rep), chain = std::move(frame)]() mutable {
+  Task send = [rep = std::move(rep), chain = std::move(frame)]() mutable {
     rep->connection().Send(std::move(chain));
-  });
+  };
+  if (delayed) return connection.io().PostAt(*send_at, std::move(send)).Detach();
+  (void)connection.io().Post(std::move(send));
 }
 
 }  // namespace orbitmq::net

@@ -42,7 +42,7 @@ std::optional<PullStatus> PullStatusOf(int32_t code) {
 Result<PullReply> ParsePullReply(const Result<proto::CommandView>& reply) {
   if (!reply.ok()) return reply.status();
   const auto status = PullStatusOf(reply->code);
-  if (!status) return proto::StatusFromResponse(reply->code, reply->remark);
+  if (!status) return proto::StatusFromResponse(proto::ToOwned(*reply));
   auto header = proto::DecodeHeader<proto::PullMessageResponseHeader>(*reply);
   if (!header.ok()) return Status(StatusCode::kCorrupt, header.status().text()).Annotate("pull response");
   return PullReply{*status, *std::move(header), Bytes::Copy(reply->body)};
@@ -64,7 +64,7 @@ Result<SendReply> BrokerStub::ParseSendReply(const Result<proto::CommandView>& r
     const bool maybe = reply.status().code() == StatusCode::kUnknown;
     return reply.status().WithPersisted(maybe ? Persisted::kMaybe : Persisted::kNo);
   }
-  if (!IsStoredCode(reply->code)) return proto::StatusFromResponse(reply->code, reply->remark);
+  if (!IsStoredCode(reply->code)) return proto::StatusFromResponse(proto::ToOwned(*reply));
   auto header = proto::DecodeHeader<proto::SendMessageResponseHeader>(*reply);
   if (!header.ok()) {
     return Status(StatusCode::kCorrupt, header.status().text())

@@ -19,8 +19,7 @@ Completion<proto::CommandView> ExpectPopReply(Completion<PopReply> done) {
     if (reply->code == ResponseCode::kPollingTimeout || reply->code == ResponseCode::kPullNotFound) {
       return done(header.ok() ? PopReply{.header = *std::move(header)} : PopReply{});
     }
-    if (reply->code != ResponseCode::kSuccess)
-      return done(proto::StatusFromResponse(reply->code, reply->remark));
+    if (reply->code != ResponseCode::kSuccess) return done(proto::StatusFromResponse(proto::ToOwned(*reply)));
     if (!header.ok())
       return done(Status(StatusCode::kCorrupt, header.status().text()).Annotate("pop response"));
     done(PopReply{*std::move(header), Bytes::Copy(reply->body)});

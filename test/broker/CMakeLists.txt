@@ -80,6 +80,9 @@ orbitmq_test(NAME access_test
     access/user_admin_test.cc
     access/user_replication_test.cc
   DEPS sim_nodes broker namesrv sim remoting protocol store common)
+orbitmq_test(NAME quota_test
+  SRCS broker_fixture.cc quota/quota_test.cc
+  DEPS sim_nodes broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME client_limits_test
   SRCS clients/client_limits_test.cc
   DEPS broker sim remoting protocol store common)

@@ -203,6 +203,8 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kAuthGetAcl, Sample<proto::AclRequestHeader>},
     {Code::kAuthListAcl, Sample<proto::ListAclsRequestHeader>},
     {Code::kGetUserTable, SampleWithoutHeader},
+    {Code::kUpdateQuota, SampleWithoutHeader},
+    {Code::kGetQuotas, SampleWithoutHeader},
     {Code::kSendMessageV2, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},
     {Code::kSendReplyMessage, Sample<proto::SendMessageRequestHeader>},
     {Code::kSendReplyMessageV2, Sample<proto::SendMessageRequestHeader, proto::NameForm::kShort>},

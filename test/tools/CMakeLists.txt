@@ -76,6 +76,10 @@ orbitmq_script_test(NAME mqadmin_retention LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_retention_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_quotas LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_quotas_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_timers LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_timers_test.py"
           "${PROJECT_BINARY_DIR}/bin"

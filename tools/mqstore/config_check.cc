@@ -106,8 +106,8 @@ void CheckCheckpoints(StoreDirectory& store, const LogSummary& summary, Findings
 }
 
 void CheckConfig(StoreDirectory& store, const LogSummary& summary, Findings& findings) {
-  for (const char* name :
-       {"topics.json", "subscriptionGroup.json", "delayOffset.json", "messageRequestMode.json"}) {
+  for (const char* name : {"topics.json", "subscriptionGroup.json", "delayOffset.json",
+                           "messageRequestMode.json", "orbitmqQuotas.json"}) {
     const auto config = ReadConfigFile(store, name, findings);
     if (!config) continue;
     const auto document = Parse(*config, findings);

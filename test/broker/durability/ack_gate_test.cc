@@ -187,6 +187,8 @@ class AckGateTest : public ControllerModeTest {
         return MakeRequest(code, proto::ResetOffsetRequestHeader{"T", "G", 0, 1});
       case Code::kCloneGroupOffset:
         return MakeRequest(code, proto::CloneGroupOffsetRequestHeader{"G", "New", "T"});
+      case Code::kUpdateQuota:
+        return MakeRequest(code, proto::UpdateQuotaRequestHeader{"topic", "New", 10});
       case Code::kCleanUnusedTopic:
         return net::BareRequest(code);
       case Code::kUpdateAndGetGroupForbidden:

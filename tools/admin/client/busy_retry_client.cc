@@ -61,9 +61,9 @@ class BusyRetryClient final : public net::RpcClient {
   void Attempt(const std::shared_ptr<Shape>& job, Duration left) {
     ((*client_).*(job->call))(job->to, job->request, left, [this, job](auto reply) {
       const MonoTime next = env_.clock().Monotonic() + kRetryInterval;
-      if (!reply.ok() || reply->code != proto::ResponseCode::kSystemBusy || next >= job->deadline) {
-        return job->done(std::move(reply));
-      }
+      const bool busy = reply.ok() && (reply->code == proto::ResponseCode::kSystemBusy ||
+                                       reply->code == proto::ResponseCode::kFlowControl);
+      if (!busy || next >= job->deadline) return job->done(std::move(reply));
       job->timer =
           loop_.PostAt(next, [this, job] { Attempt(job, job->deadline - env_.clock().Monotonic()); });
     });

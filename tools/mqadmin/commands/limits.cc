@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// The limits command (an OrbitMQ extension): shows how much of each shared limit is in use.
+// The commands for shared limits and quotas (OrbitMQ extensions).
+#include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/query/broker_stats.h"
+#include "tools/admin/actions/quotas.h"
 #include "tools/mqadmin/commands/tables.h"
 #include "tools/mqadmin/session/session.h"
 
@@ -62,6 +65,129 @@ Status RunLimits(Session& session) {
   return failure;
 }
 
+constexpr char kQuotaFormat[] = "%-22s %-8s %-24s %-16s %-12s %-12s %-9s %-9s %s%n";
+constexpr TableFormat kQuotaTable = {"quotas", kQuotaFormat, kQuotaFormat,
+                                     "#Broker|#Kind|#Name|#Limit|#Quota|#Used|#Delayed|#Rejected|#Inherited"};
+
+// The kinds and names that the options select.
+std::vector<std::pair<std::string, std::string>> QuotaSubjects(const Session& session) {
+  std::vector<std::pair<std::string, std::string>> subjects;
+  for (const std::string_view kind : proto::kQuotaKindNames) {
+    if (session.args().Has(kind)) subjects.emplace_back(kind, session.args().Text(kind));
+  }
+  return subjects;
+}
+
+Result<std::pair<std::string, std::string>> OneQuotaSubject(const Session& session) {
+  const auto subjects = QuotaSubjects(session);
+  if (subjects.size() == 1) return subjects.front();
+  return UsageError("specify exactly one of --topic, --group, --user and --address");
+}
+
+Status RunQuotas(Session& session) {
+  const auto brokers = session.TargetsOrAll("brokerAddr", "clusterName");
+  if (!brokers.ok()) return brokers.status();
+  const auto subjects = QuotaSubjects(session);
+  session.out().TableHeader(kQuotaTable);
+  for (const auto& [broker, list] : ListQuotas(session.cluster(), *brokers)) {
+    if (!list.ok()) {
+      session.ReportServerFailure(list.status());
+      continue;
+    }
+    if (list->omitted > 0) {
+      session.ReportIncomplete(
+          StrCat(broker.ToString(), " omitted ", list->omitted, " users or addresses with a default quota"));
+    }
+    for (const proto::QuotaStatus& status : list->quotas) {
+      const proto::Quota& quota = status.quota;
+      if (!subjects.empty() && std::ranges::count(subjects, std::pair(quota.kind, quota.name)) == 0) continue;
+      for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
+        if (quota.limits.*limit.value == 0) continue;
+        const auto amount = [&limit](const proto::QuotaValues& values) {
+          return Cell(QuotaValueText(limit, values.*limit.value), StrCat(values.*limit.value));
+        };
+        session.out().Row(
+            kQuotaTable,
+            {broker.ToString(), quota.kind, quota.name, limit.name, amount(quota.limits), amount(status.used),
+             status.delayed.*limit.value, status.rejected.*limit.value, status.inherited});
+      }
+    }
+  }
+  return {};
+}
+
+// `verb` is "update" or "delete".
+Status ApplyQuota(Session& session, const std::vector<Endpoint>& masters,
+                  const proto::UpdateQuotaRequestHeader& update, std::string_view verb) {
+  return session.ApplyToEach(masters, [&](const Endpoint& master) -> Status {
+    const std::string what =
+        StrCat(" the quota of ", update.kind, " ", update.name, " on ", master.ToString());
+    if (session.dry_run()) {
+      session.out().Message(StrCat("would ", verb, what));
+      return {};
+    }
+    Status updated = UpdateQuota(session.cluster(), master, update);
+    if (updated.ok()) session.ReportSuccess(StrCat(verb, "d", what));
+    return updated;
+  });
+}
+
+Status RunUpdateQuota(Session& session) {
+  const auto subject = OneQuotaSubject(session);
+  if (!subject.ok()) return subject.status();
+  proto::UpdateQuotaRequestHeader update{.kind = subject->first, .name = subject->second};
+  for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
+    if (!session.args().Has(limit.name)) continue;
+    const auto value = ParseQuotaValue(limit, session.args().Text(limit.name));
+    if (!value.ok()) return value.status();
+    update.*limit.update = *value;
+  }
+  if (Status valid = CheckQuotaUpdate(update); !valid.ok()) return valid;
+  const auto masters = session.Targets("brokerAddr", "clusterName");
+  return masters.ok() ? ApplyQuota(session, *masters, update, "update") : masters.status();
+}
+
+Status RunDeleteQuota(Session& session) {
+  const auto subject = OneQuotaSubject(session);
+  if (!subject.ok()) return subject.status();
+  const auto update = QuotaDeletion(subject->first, subject->second);
+  if (Status valid = CheckQuotaUpdate(update); !valid.ok()) return valid;
+  const auto masters = session.Targets("brokerAddr", "clusterName");
+  if (!masters.ok()) return masters.status();
+  const std::string name = StrCat(update.kind, " ", update.name);
+  const auto holders = BrokersWithQuota(session.cluster(), *masters, update);
+  if (holders.empty()) {
+    session.out().Message(StrCat(name, " has no quota"));
+  } else if (Status confirmed = session.Confirm(StrCat("delete the quota of ", name)); !confirmed.ok()) {
+    return confirmed;
+  }
+  return ApplyQuota(session, holders, update, "delete");
+}
+
+constexpr OptionSpec kQuotaListOptions[] = {
+    {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of one broker (default: all masters)"},
+    {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "cluster name"},
+    {"t", "topic", ValueKind::kTopic, Need::kOptional, "show only the quota of this topic"},
+    {"g", "group", ValueKind::kGroup, Need::kOptional, "show only the quota of this consumer group"},
+    {"", "user", ValueKind::kText, Need::kOptional, "show only the quota of this user"},
+    {"", "address", ValueKind::kText, Need::kOptional, "show only the quota of this client IP address"}};
+
+constexpr OptionSpec kQuotaChangeOptions[] = {
+    {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "address of one master"},
+    {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "cluster name"},
+    {"t", "topic", ValueKind::kTopic, Need::kOptional, "topic name"},
+    {"g", "group", ValueKind::kGroup, Need::kOptional, "consumer group name"},
+    {"", "user", ValueKind::kText, Need::kOptional, "user name, or * for each user without a quota"},
+    {"", "address", ValueKind::kText, Need::kOptional,
+     "client IP address, or * for each address without a quota"},
+    {"", "sendMessages", ValueKind::kText, Need::kOptional, "messages sent per second: 500, 2k or unlimited"},
+    {"", "sendBytes", ValueKind::kText, Need::kOptional, "bytes sent per second: 500kB, 10MiB or unlimited"},
+    {"", "consumeMessages", ValueKind::kText, Need::kOptional, "messages consumed per second"},
+    {"", "consumeBytes", ValueKind::kText, Need::kOptional, "bytes consumed per second"},
+    {"", "connections", ValueKind::kText, Need::kOptional, "connections of producers and consumers"}};
+constexpr auto kQuotaDeleteOptions =
+    std::span(kQuotaChangeOptions).first(std::size(kQuotaChangeOptions) - proto::kQuotaLimits.size());
+
 constexpr OptionSpec kLimitOptions[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional,
      "address of one broker, NameServer or controller (default: all brokers and NameServers)"}};
@@ -69,6 +195,15 @@ constexpr OptionSpec kLimitOptions[] = {
 constexpr CommandSpec kLimitCommands[] = {
     {"limits", "Clusters", "Show the use of the limits that clients share", kLimitOptions, "mqadmin limits",
      ServerRequirement::kNameServerOptional, RunLimits},
+    {"quotas", "Clusters", "Show the quotas and their current use", kQuotaListOptions, "mqadmin quotas",
+     ServerRequirement::kNameServerOptional, RunQuotas},
+    {"updateQuota", "Clusters", "Limit a topic, consumer group, user or address on each broker",
+     kQuotaChangeOptions,
+     "mqadmin updateQuota -c DefaultCluster -t orders --sendMessages 2k --sendBytes 10MiB",
+     ServerRequirement::kNameServerOptional, RunUpdateQuota},
+    {"deleteQuota", "Clusters", "Delete the quota of a topic, consumer group, user or address",
+     kQuotaDeleteOptions, "mqadmin deleteQuota -c DefaultCluster -t orders",
+     ServerRequirement::kNameServerOptional, RunDeleteQuota},
 };
 
 }  // namespace

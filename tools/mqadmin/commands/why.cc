@@ -7,6 +7,7 @@
 #include "tools/admin/diagnose/group_report.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
+#include "tools/admin/actions/quotas.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -117,6 +118,10 @@ Status RunWhy(Session& session) {
   out.Field("diagnosis", diagnosis.text, diagnosis.text);
   out.JsonField("remedy", JsonText(diagnosis.remedy));
   if (!diagnosis.remedy.empty()) out.Line(StrCat("remedy: ", diagnosis.remedy));
+  for (const std::string& quota : FindThrottling(session.cluster(), words[0])) {
+    out.Line(StrCat("throttled in the last minute by ", quota, "; raise it with mqadmin updateQuota"));
+    out.Append("throttledBy", JsonText(quota));
+  }
   out.Line("");
   PrintMetrics(session, report->snapshot);
   PrintInvisible(out, report->invisible);
