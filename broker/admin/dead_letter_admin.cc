@@ -12,7 +12,7 @@
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/pop_codec.h"
-#include "remoting/protocol/bodies/redelivery.h"
+#include "remoting/protocol/operations/redelivery.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

@@ -8,7 +8,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/bodies/topic_retention.h"
+#include "remoting/protocol/operations/topic_retention.h"
 #include "remoting/rpc/replies.h"
 #include "store/queue/light_queues.h"
 

@@ -13,7 +13,7 @@
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/topic_retention.h"
+#include "remoting/protocol/operations/topic_retention.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

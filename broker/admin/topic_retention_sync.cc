@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/topic_retention.h"
+#include "remoting/protocol/operations/topic_retention.h"
 
 namespace orbitmq::broker {
 namespace {

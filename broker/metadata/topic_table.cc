@@ -15,12 +15,6 @@
 
 namespace orbitmq::broker {
 
-TopicEntry::TopicEntry(proto::TopicConfig topic, uint64_t number, int32_t queues)
-    : config(std::move(topic)),
-      change_seq(number),
-      advertised_queues_max(std::max({queues, config.read_queue_nums, config.write_queue_nums})),
-      dedup_window(0) {}
-
 int CompareVersions(const proto::DataVersion& a, const proto::DataVersion& b) {
   if (a.state_version != b.state_version) return a.state_version < b.state_version ? -1 : 1;
   if (a.counter != b.counter) return a.counter < b.counter ? -1 : 1;

@@ -51,11 +51,13 @@ struct TopicTraffic {
 // created this entry. `advertised_queues_max` is the largest queue count that clients may still have in their
 // routes.
 struct TopicEntry {
-  TopicEntry(proto::TopicConfig topic, uint64_t number, int32_t queues = 0);
+  TopicEntry(proto::TopicConfig topic, uint64_t number, int32_t queues = 0)
+      : config(std::move(topic)),
+        change_seq(number),
+        advertised_queues_max(std::max({queues, config.read_queue_nums, config.write_queue_nums})) {}
   const proto::TopicConfig config;
   const uint64_t change_seq;
   const int32_t advertised_queues_max;
-  const Millis dedup_window;     // From the attribute dedup.window; zero if deduplication is off.
   mutable TopicTraffic traffic;  // A cache; not part of the entry's value.
 };
 using TopicRef = std::shared_ptr<const TopicEntry>;

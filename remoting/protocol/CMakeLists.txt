@@ -17,19 +17,19 @@ orbitmq_module(NAME protocol
     bodies/heartbeat.cc
     bodies/offset_bodies.cc
     bodies/pop_codec.cc
-    bodies/redelivery.cc
+    operations/redelivery.cc
     bodies/register_broker.cc
-    bodies/quota_bodies.cc
+    operations/quota_bodies.cc
     bodies/route.cc
     bodies/running_info.cc
     bodies/stats_bodies.cc
     bodies/stored_users.cc
     bodies/subscription_group.cc
     bodies/topic_config.cc
-    bodies/timer_bodies.cc
-    bodies/topic_retention.cc
+    operations/timer_bodies.cc
+    operations/topic_retention.cc
     bodies/transaction_bodies.cc
-    bodies/unsaved_config.cc
+    operations/unsaved_config.cc
     json/json_document.cc
     json/json_writer.cc
   DEPS common)

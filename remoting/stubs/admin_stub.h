@@ -14,12 +14,12 @@
 #include "remoting/protocol/bodies/stats_bodies.h"
 #include "remoting/protocol/bodies/subscription_group.h"
 #include "remoting/protocol/bodies/topic_config.h"
-#include "remoting/protocol/bodies/topic_retention.h"
 #include "remoting/protocol/bodies/transaction_bodies.h"
 #include "remoting/protocol/headers/admin.h"
 #include "remoting/protocol/headers/client.h"
 #include "remoting/protocol/headers/message.h"
 #include "remoting/protocol/headers/offset.h"
+#include "remoting/protocol/operations/topic_retention.h"
 #include "remoting/rpc/rpc_client.h"
 #include "remoting/stubs/config_reply.h"
 

@@ -12,11 +12,11 @@
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/heartbeat.h"
 #include "remoting/protocol/bodies/pop_codec.h"
-#include "remoting/protocol/bodies/redelivery.h"
 #include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/timer_bodies.h"
 #include "remoting/protocol/bodies/topic_config.h"
 #include "remoting/protocol/headers/headers.h"
+#include "remoting/protocol/operations/redelivery.h"
+#include "remoting/protocol/operations/timer_bodies.h"
 #include "test/remoting/sample_request.h"
 
 // A sample request for each row of the handler table.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // How UPDATE_BROKER_CONFIG updates the broker's configuration file (decision 0026).
-#include "remoting/protocol/bodies/unsaved_config.h"
+#include "remoting/protocol/operations/unsaved_config.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -12,9 +12,9 @@
 #include "common/message/message_properties.h"
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/pop_codec.h"
-#include "remoting/protocol/bodies/redelivery.h"
-#include "remoting/protocol/bodies/timer_bodies.h"
 #include "remoting/protocol/headers/pop.h"
+#include "remoting/protocol/operations/redelivery.h"
+#include "remoting/protocol/operations/timer_bodies.h"
 #include "test/broker/access/access_requests.h"
 #include "test/broker/failover/elected_group_fixture.h"
 

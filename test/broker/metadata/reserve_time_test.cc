@@ -3,7 +3,7 @@
 #include <string>
 
 #include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/bodies/topic_retention.h"
+#include "remoting/protocol/operations/topic_retention.h"
 #include "test/broker/pop/pop_service_fixture.h"
 
 namespace orbitmq::broker {

@@ -6,7 +6,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/redelivery.h"
+#include "remoting/protocol/operations/redelivery.h"
 #include "test/broker/pop/pop_service_fixture.h"
 
 namespace orbitmq::broker {

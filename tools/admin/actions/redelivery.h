@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/redelivery.h"
+#include "remoting/protocol/operations/redelivery.h"
 #include "tools/admin/query/dead_letters.h"
 #include "tools/admin/query/in_flight.h"
 

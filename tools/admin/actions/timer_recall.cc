@@ -8,6 +8,7 @@
 #include "common/message/names.h"
 #include "common/message/recall_handle.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/protocol/operations/timer_bodies.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/diagnose/timer_findings.h"
 #include "tools/admin/query/message_search.h"
@@ -32,11 +33,17 @@ Result<std::vector<RecallableTimer>> FindRecallableTimers(Cluster& cluster, cons
     if (message.Property(property::kRealTopic, "") != topic || !shown.insert(handle).second) continue;
     const auto same_id = FindByKey(cluster, query);
     if (!same_id.ok()) return same_id.status();
-    const bool recalled = std::ranges::any_of(*same_id, [&slot](const ShownMessage& other) {
-      return other.properties.contains(property::kTimerDelUniqueKey) &&
-             other.Property(property::kTimerOutMs, "") == slot;
-    });
-    timers.push_back({due_ms, recalled, handle});
+    bool recalled = false;
+    bool moved = false;  // The copy on another replica group has its own entry.
+    for (const ShownMessage& other : *same_id) {
+      if (!other.properties.contains(property::kTimerDelUniqueKey) ||
+          other.broker_name != message.broker_name || other.Property(property::kTimerOutMs, "") != slot) {
+        continue;
+      }
+      recalled = true;
+      moved |= other.properties.contains(proto::kTimerMovedToProperty);
+    }
+    if (!moved) timers.push_back({due_ms, recalled, handle});
   }
   return timers;
 }

@@ -10,10 +10,12 @@
 
 #include "common/base/strings.h"
 #include "tools/admin/diagnose/replica_findings.h"
+#include "tools/admin/diagnose/retention_findings.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
 #include "tools/admin/query/access_queries.h"
 #include "tools/admin/query/controller_search.h"
 #include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/topic_retention.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -187,6 +189,20 @@ void ProbeAccess(Cluster& cluster, ClusterSnapshot& snapshot) {
   }
 }
 
+// Failures are ignored, because Apache's brokers do not support the request.
+void ProbeTopicRetention(Cluster& cluster, ClusterSnapshot& snapshot) {
+  const auto has_time = [](const auto& topic) { return proto::ReserveTimeOf(topic.second).has_value(); };
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (std::ranges::none_of(broker.topics, has_time)) continue;
+    const auto retention = QueryTopicRetention(cluster, *ParseEndpoint(broker.address));
+    if (!retention.ok()) continue;
+    for (const auto& [at_risk, what, remedy] : ExamineTopicRetention(*retention)) {
+      snapshot.topic_retention.push_back(
+          {at_risk ? Severity::kWarning : Severity::kHint, LocationOf(broker), what, remedy});
+    }
+  }
+}
+
 Status FetchRoutes(Cluster& cluster, const Endpoint& server, std::vector<RouteSnapshot>& routes) {
   const auto topics = cluster.admin().Call(&net::NamesrvStub::GetAllTopics, server);
   if (!topics.ok()) return topics.status();
@@ -223,6 +239,7 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   snapshot.quorums = ProbeQuorums(cluster, snapshot.brokers);
   ProbeExtensions(cluster, snapshot);
   ProbeAccess(cluster, snapshot);
+  ProbeTopicRetention(cluster, snapshot);
   const Status routes = FetchRoutes(cluster, *queried, snapshot.routes);
   if (routes.code() == StatusCode::kPermissionDenied) {
     cluster.observer().ReportIncomplete(

@@ -382,6 +382,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
     for (Finding& finding : ExamineLimits(limits, where)) findings.push_back(std::move(finding));
   }
   findings.insert(findings.end(), snapshot.unsaved_settings.begin(), snapshot.unsaved_settings.end());
+  findings.insert(findings.end(), snapshot.topic_retention.begin(), snapshot.topic_retention.end());
   if (snapshot.brokers.empty()) {
     Error(findings, "brokers", "no broker is registered",
           "start a broker whose namesrvAddr lists these NameServers");

@@ -80,6 +80,7 @@ struct ClusterSnapshot {
   // The shared limits of every OrbitMQ server that responded, by its location.
   std::map<std::string, proto::LimitList> limits{};
   std::vector<Finding> unsaved_settings{};  // Run-time changes that a restart would undo.
+  std::vector<Finding> topic_retention{};   // Topics that hold log segments with reserve.time.
 };
 
 // Runs all checks. Findings are sorted by descending severity, then by location.

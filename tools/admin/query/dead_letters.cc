@@ -12,9 +12,9 @@
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/pop_codec.h"
-#include "remoting/protocol/bodies/redelivery.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
+#include "remoting/protocol/operations/redelivery.h"
 #include "tools/admin/client/extension_call.h"
 
 namespace orbitmq::tools {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/redelivery.h"
+#include "remoting/protocol/operations/redelivery.h"
 #include "tools/admin/client/cluster.h"
 
 namespace orbitmq::tools {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/timer_bodies.h"
+#include "remoting/protocol/operations/timer_bodies.h"
 #include "tools/admin/client/cluster.h"
 
 namespace orbitmq::tools {

@@ -7,9 +7,9 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/actions/quotas.h"
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/query/broker_stats.h"
-#include "tools/admin/actions/quotas.h"
 #include "tools/mqadmin/commands/tables.h"
 #include "tools/mqadmin/session/session.h"
 

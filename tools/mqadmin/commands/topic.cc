@@ -7,10 +7,10 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/json/json.h"
+#include "tools/admin/query/topic_retention.h"
 #include "tools/admin/query/topic_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/java_text.h"
-#include "tools/admin/query/topic_retention.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {

@@ -13,8 +13,8 @@
 #include "tools/admin/actions/order_conf.h"
 #include "tools/admin/query/topic_retention.h"
 #include "tools/admin/query/topic_view.h"
-#include "tools/admin/text/plural.h"
 #include "tools/admin/text/java_text.h"
+#include "tools/admin/text/plural.h"
 #include "tools/mqadmin/print/config_merge.h"
 #include "tools/mqadmin/session/session.h"
 
@@ -53,15 +53,15 @@ void PrintTopicConfigs(Session& session, const ChangedTopics& changed) {
 
 // Asks for confirmation if `changes` sets a reserve.time that some of the topic's messages already exceed.
 Status ConfirmReserveTime(Session& session, const std::vector<Endpoint>& brokers,
-                          const proto::TopicConfig& changes) {
+                          const TopicUpdate& changes) {
   const auto value = changes.attributes.find("+reserve.time");
   const auto time = value == changes.attributes.end() ? std::nullopt : proto::ParseReserveTime(value->second);
   if (!time) return {};
-  const auto count = CountMessagesToHide(session.cluster(), {brokers, changes.topic_name, *time});
+  const auto count = CountMessagesToHide(session.cluster(), {brokers, changes.topic, *time});
   if (!count.ok()) return count.status().Annotate("cannot count the messages that would expire");
   if (*count == 0) return {};
   const std::string what = StrCat("permanently hide ", Pluralize(*count, "message"), " of topic ",
-                                  changes.topic_name, " older than ", Pluralize(time->count(), "hour"));
+                                  changes.topic, " older than ", Pluralize(time->count(), "hour"));
   session.Warn(StrCat("this reserve.time will ", what));
   session.out().JsonField("messagesToHide", StrCat(*count));
   return session.Confirm(what);

@@ -4,10 +4,10 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "tools/admin/actions/quotas.h"
 #include "tools/admin/diagnose/group_report.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
-#include "tools/admin/actions/quotas.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {

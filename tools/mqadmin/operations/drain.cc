@@ -3,8 +3,8 @@
 #include "common/base/strings.h"
 #include "common/message/delay_levels.h"
 #include "tools/admin/actions/drain_broker.h"
-#include "tools/mqadmin/session/session.h"
 #include "tools/admin/text/plural.h"
+#include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "remoting/protocol/bodies/redelivery.h"
+#include "remoting/protocol/operations/redelivery.h"
 
 #include "remoting/protocol/bodies/body_binding.h"
 

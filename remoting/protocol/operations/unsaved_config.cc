@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "remoting/protocol/bodies/timer_bodies.h"
+#include "remoting/protocol/operations/unsaved_config.h"
 
 #include "remoting/protocol/bodies/body_binding.h"
 
 namespace orbitmq::proto {
 
-ORBITMQ_BODY_CODEC(PendingTimerPage)
-ORBITMQ_BODY_CODEC(MoveTimersResult)
+ORBITMQ_BODY_CODEC(UnsavedConfig)
 
 }  // namespace orbitmq::proto

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "remoting/protocol/bodies/quota_bodies.h"
+#include "remoting/protocol/operations/quota_bodies.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "remoting/protocol/bodies/topic_retention.h"
+#include "remoting/protocol/operations/topic_retention.h"
 
 #include <algorithm>
 
