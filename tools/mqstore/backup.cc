@@ -260,7 +260,7 @@ Status BackupRun::CopyServiceState() {
   std::set<std::string> paths;
   for (std::string path : listed) {
     for (const std::string_view suffix : {".tmp", ".bak", ".journal"}) {
-      if (path.ends_with(suffix)) path.resize(path.size() - suffix.size());
+      if (path.ends_with(suffix)) path.erase(path.size() - suffix.size());
     }
     if (BelongsInBackup(path)) paths.insert(std::move(path));
   }

@@ -165,7 +165,7 @@ Result<DrainTarget> FindDrainTarget(Cluster& cluster, const std::string& broker_
 Result<int32_t> FetchBrokerPermission(Cluster& cluster, const Endpoint& replica) {
   const auto text = cluster.admin().Call(&net::AdminStub::GetConfig, replica);
   if (!text.ok()) return text.status();
-  const auto entries = ParseProperties(*text, replica.ToString());
+  const auto entries = orbitmq::ParseProperties(*text, replica.ToString());
   if (!entries.ok()) return entries.status();
   for (const ConfigEntry& entry : *entries) {
     if (entry.key != "brokerPermission") continue;

@@ -14,6 +14,7 @@
 #include "tools/admin/client/extension_call.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
+#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 namespace {
