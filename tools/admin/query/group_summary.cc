@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/codes.h"
 
 namespace orbitmq::tools {
 
