@@ -23,6 +23,7 @@ bool DrainingQueues::AnyUnread(const proto::TopicConfig& topic) const {
     const auto range = deps_.queues.Range(QueueKey{name, id});
     if (!range || range->min == range->max) continue;
     if (id < topic.write_queue_nums) return true;  // Still writable, so more messages may arrive.
+    if (groups.empty()) return true;               // The first group is still to come.
     if (deps_.env.clock().Monotonic() < grace_period_end_) return true;
     for (const std::string& group : groups) {
       const bool broadcasting =

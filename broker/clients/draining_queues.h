@@ -10,8 +10,9 @@
 namespace orbitmq::broker {
 
 // Drains queues that an administrator has removed from a topic. They receive no new messages, but stay
-// readable until every group on the topic has consumed them or their messages have expired. RemoveDrained
-// derives its state from the tables on each call, so it survives restarts and failovers.
+// readable until every group on the topic, and at least one, has consumed them, or until their messages have
+// expired. RemoveDrained derives its state from the tables on each call, so it survives restarts and
+// failovers.
 //
 // Threads: any. Only a master may call RemoveDrained, because a slave copies its topics from the master.
 class DrainingQueues final {

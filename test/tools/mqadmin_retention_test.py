@@ -66,5 +66,14 @@ def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
     assert "topic audit" not in fixture.call("doctor").stdout
 
 
+def shrinking_a_topic_without_a_group_keeps_its_messages(fixture):
+    topic = fixture.topic("unread")
+    fixture.run("sendMessage", "-t", topic, "-p", "kept", "-b", "broker-a", "-i", 1)
+    fixture.until(lambda: fixture.run("consume", "-t", topic, "-e").stdout == "kept\n")
+    shrunk = fixture.run("updateTopic", "-c", CLUSTER, "-t", topic, "-r", 1, "-w", 1).stdout
+    assert "no group has read their messages yet" in shrunk, shrunk
+
+
 if __name__ == "__main__":
-    sys.exit(main([longer_time_holds_the_log_and_shorter_time_hides_messages]))
+    sys.exit(main([longer_time_holds_the_log_and_shorter_time_hides_messages,
+                   shrinking_a_topic_without_a_group_keeps_its_messages]))

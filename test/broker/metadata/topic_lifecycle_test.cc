@@ -193,6 +193,19 @@ TEST_F(TopicLifecycleTest, FewerQueues_RemovedQueuesAreDrainedFirst) {
   EXPECT_FALSE(Config("T").kept_queue_nums);
 }
 
+TEST_F(TopicLifecycleTest, FewerQueues_NoGroup_MessagesStayUntilPurged) {
+  Start();
+  Run(seconds(70));  // The grace period after startup would also keep the queues.
+  ASSERT_EQ(CreateTopic("T", 4).code, ResponseCode::kSuccess);
+  SendMany(3, 3);
+  ASSERT_EQ(CreateTopic("T", 2).code, ResponseCode::kSuccess);
+  Run(seconds(25));
+  EXPECT_EQ(Config("T").read_queue_nums, 4);
+  ASSERT_EQ(Purge("T").code, ResponseCode::kSuccess);
+  Run(seconds(25));
+  EXPECT_EQ(Config("T").read_queue_nums, 2);
+}
+
 TEST_F(TopicLifecycleTest, FewerQueues_NoBacklog_RemovedImmediatelyAndCanBeAddedAgain) {
   Start();
   ASSERT_EQ(CreateTopic("T", 4).code, ResponseCode::kSuccess);

@@ -35,6 +35,17 @@ Result<proto::CreateTopicRequestHeader> CreateTopicHeader(const proto::TopicConf
   return header;
 }
 
+// Describes what keeps the queues with an id of `first` or higher from being removed.
+Result<std::string> DescribeDrainingQueues(Cluster& cluster, const Endpoint& broker, const std::string& topic,
+                                           int32_t first) {
+  const auto groups = cluster.admin().Call(&net::AdminStub::GetGroupsOfTopic, broker, topic);
+  if (!groups.ok()) return groups.status();
+  if (groups->group_list.empty()) return std::string("no group has read their messages yet");
+  const auto unread = UnreadIn(cluster, {broker}, topic, first);
+  if (!unread.ok()) return unread.status();
+  return UnreadText(*unread);
+}
+
 // Reports removed queues that remain readable until all groups have drained them.
 Status ReportDrainingQueues(Cluster& cluster, const std::vector<Endpoint>& brokers,
                             const std::string& topic) {
@@ -43,12 +54,11 @@ Status ReportDrainingQueues(Cluster& cluster, const std::vector<Endpoint>& broke
     const auto config = cluster.admin().Call(&net::AdminStub::GetTopic, broker, topic);
     if (!config.ok()) return config.status();
     if (!config->kept_queue_nums) continue;
-    const auto unread = UnreadIn(cluster, {broker}, topic, *config->kept_queue_nums);
+    const auto unread = DescribeDrainingQueues(cluster, broker, topic, *config->kept_queue_nums);
     if (!unread.ok()) return unread.status();
     cluster.observer().ReportSuccess(StrCat(
         "queues ", *config->kept_queue_nums, " to ", config->read_queue_nums - 1, " at ", broker.ToString(),
-        " no longer accept messages and remain until they are drained or expire: ", UnreadText(*unread),
-        "."));
+        " no longer accept messages and remain until they are drained or expire: ", *unread, "."));
   }
   return {};
 }
