@@ -148,6 +148,12 @@ std::string ApacheCheckpoint::Encode() const {
   return out;
 }
 
+std::string ApacheCheckpoint::EncodeFile() const {
+  std::string content = Encode();
+  content.resize(kApacheFileBytes, '\0');
+  return content;
+}
+
 ApacheCheckpoint ApacheCheckpoint::Decode(std::string_view bytes) {
   ByteReader reader(bytes);
   ApacheCheckpoint out;
@@ -187,9 +193,7 @@ Result<ApacheCheckpoint> LoadApacheCheckpoint(FileSystem& files, Logger& log, Wa
 
 // Apache's broker maps this file, but never while OrbitMQ runs, so it is safe to replace it.
 Status SaveApacheCheckpoint(FileSystem& files, const std::string& root, const ApacheCheckpoint& checkpoint) {
-  std::string content = checkpoint.Encode();
-  content.resize(kApacheFileBytes, '\0');
-  return WriteFileAtomically(files, ApachePath(root), content);
+  return WriteFileAtomically(files, ApachePath(root), checkpoint.EncodeFile());
 }
 
 uint32_t CheckpointCrc(const ApacheCheckpoint& checkpoint) { return Crc32(checkpoint.Encode()); }

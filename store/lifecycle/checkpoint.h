@@ -35,6 +35,7 @@ struct ApacheCheckpoint {
   // keep OrbitMQ's files, which are complete up to the checkpoint (decision 0025).
   static constexpr int64_t kIndexLeadMs = 24 * 3600 * 1000;
   std::string Encode() const;
+  std::string EncodeFile() const;                          // Padded to the size that the file must have.
   static ApacheCheckpoint Decode(std::string_view bytes);  // Short input reads as zeros.
   friend bool operator==(const ApacheCheckpoint&, const ApacheCheckpoint&) = default;
 };

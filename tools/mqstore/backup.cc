@@ -297,7 +297,7 @@ Status BackupRun::CopyCheckpoints() {
   } else if (const auto again = read_apache(); !again.ok() || *again != *apache) {
     return StoreChangedError("the checkpoints changed while they were read");
   }
-  return StoreBytes("checkpoint", apache->Encode());
+  return StoreBytes("checkpoint", apache->EncodeFile());
 }
 
 Status BackupRun::CopyQueuesAndIndex() {

@@ -15,6 +15,7 @@
 #include "common/base/strings.h"
 #include "remoting/transport/real_env.h"
 #include "store/api/message_store.h"
+#include "store/lifecycle/checkpoint.h"
 #include "store/log/segment_file.h"
 #include "test/common/temp_directory.h"
 #include "tools/mqstore/backup.h"
@@ -149,6 +150,18 @@ TEST_F(BackupTest, SecondBackup_StoresOnlyAppendedLogBytes_AndBothRestore) {
   EXPECT_EQ(Fills("T"), std::string(30, 'a'));
   ASSERT_NO_FATAL_FAILURE(RestoreAndOpen());
   EXPECT_EQ(Fills("T"), std::string(30, 'a') + "bb");
+}
+
+TEST_F(BackupTest, Restore_WritesAValidCheckpoint) {
+  Append("T", 30);
+  Close();
+  BackUp();
+  ASSERT_TRUE(Restore().ok());
+  const auto load = [this](const std::string& root) {
+    return *store::LoadApacheCheckpoint(env_->files(), NullLogger(), env_->clock().Wall(), root);
+  };
+  EXPECT_GT(load(target_).physic_time_ms, 0);
+  EXPECT_EQ(load(target_), load(source_));
 }
 
 TEST_F(BackupTest, FileChangedWithSameSizeAndTime_IsStoredAgain) {
