@@ -182,6 +182,9 @@ def master_and_slave_are_restored_from_the_slaves_backup(group):
     group.await_bodies(slave, ["kept"])
     group.until(lambda: (group.data(2) / "config/topics.json").exists())
     group.mqstore("backup", "data2", "backups")
+    (listed,) = group.mqstore("list-backups", "backups")
+    assert listed["replicaGroup"] == f"DefaultCluster/{NAME}", listed
+    assert listed["origin"].endswith(f":{group.data(2).resolve()}"), listed
     group.send(master, "undone")
     group.kill(1)
     group.mqstore("restore", "backups", "data1", "--yes")

@@ -11,6 +11,9 @@
 #include "common/base/bytes.h"
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
+#include "common/message/names.h"
+#include "remoting/protocol/bodies/body_codec.h"
+#include "remoting/protocol/bodies/topic_config.h"
 #include "store/api/restore_markers.h"
 #include "store/lifecycle/checkpoint.h"
 #include "store/log/segment_file.h"
@@ -25,6 +28,7 @@ constexpr uint64_t kSmallFileBytesMax = uint64_t{1} << 30;
 // The start of a record up to its store time, which tells records at the same log offset apart.
 constexpr size_t kRecordIdentityBytes = 76;
 constexpr size_t kRecordLogOffsetAt = 28;
+constexpr size_t kOriginBytesMax = 4096;
 
 // A message needs its topic, so these tables must be at least as new as the log. The consume modes must be at
 // least as new as the group table, whose version they share.
@@ -460,6 +464,44 @@ Result<BackupManifest> BackupRun::Attempt() {
   return std::move(manifest_);
 }
 
+// A store does not record its owner, but OrbitMQ and Apache 5.x name two system topics after it.
+std::set<std::string> GroupNamesOfStore(FileSystem& files, const std::string& root) {
+  const auto text = ReadFileOrBackup(files, root + "/config/topics.json", kSmallFileBytesMax);
+  if (!text.ok()) return {};
+  const auto table = proto::DecodeBody<proto::TopicConfigSerializeWrapper>(*text);
+  if (!table.ok()) return {};
+  const auto names_after = [&table](std::string_view prefix) {
+    std::vector<std::string> found;
+    for (const auto& [topic, config] : table->topic_config_table) {
+      if (topic.starts_with(prefix)) found.push_back(Printable(topic.substr(prefix.size())));
+    }
+    return found;
+  };
+  std::set<std::string> group_names;
+  for (const std::string& cluster : names_after(names::kReviveTopicPrefix)) {
+    for (const std::string& broker : names_after(names::kSyncBrokerMemberPrefix))
+      group_names.insert(StrCat(cluster, "/", broker));
+  }
+  return group_names;
+}
+
+// Restoring and pruning treat the backups of a directory as versions of one store. Another origin is only
+// suspicious, because any replica of the group may be backed up.
+Status CheckSameSource(Logger& log, const BackupManifest& previous, const BackupManifest& next) {
+  const auto is_known = [&previous](const std::string& name) { return previous.group_names.contains(name); };
+  if (!previous.group_names.empty() && !next.group_names.empty() &&
+      std::ranges::none_of(next.group_names, is_known)) {
+    return {StatusCode::kInvalidArgument,
+            StrCat("the backups are of replica group ", previous.GroupText(), ", but this store belongs to ",
+                   next.GroupText(), "; use one backup directory per replica group")};
+  }
+  if (!previous.origin.empty() && previous.origin != next.origin) {
+    log.Warn("the previous backup is of another data directory; it must be a replica of this store",
+             {{"previous", previous.origin}, {"current", next.origin}});
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<BackupResult> BackUpStore(Env& env, const BackupOptions& options) {
@@ -478,14 +520,21 @@ Result<BackupResult> BackUpStore(Env& env, const BackupOptions& options) {
   const auto ids = (*backups)->Ids();
   if (!ids.ok()) return ids.status();
   BackupManifest previous;
-  if (!ids->empty()) {
-    // The previous manifest only saves space, so an unreadable one is not an error.
-    if (auto loaded = (*backups)->Load(ids->back()); loaded.ok()) previous = *std::move(loaded);
+  // An unreadable manifest must not prevent a new backup.
+  for (auto id = ids->rbegin(); id != ids->rend() && previous.files.empty(); ++id) {
+    if (auto loaded = (*backups)->Load(*id); loaded.ok()) previous = *std::move(loaded);
   }
+  const std::string& path = options.absolute_root.empty() ? options.root : options.absolute_root;
+  const BackupManifest source{
+      .group_names = GroupNamesOfStore(files, options.root),
+      .origin = Printable(StrCat(env.identity().host_name, ":", path), kOriginBytesMax)};
+  if (Status s = CheckSameSource(env.log(), previous, source); !s.ok()) return s.Annotate(options.backups);
   BackupRun run(env, options, **backups, std::move(previous));
   for (int attempt = 1;; ++attempt) {
     auto manifest = run.Attempt();
     if (manifest.ok()) {
+      manifest->group_names = source.group_names;
+      manifest->origin = source.origin;
       const auto id = (*backups)->Commit(*manifest);
       if (!id.ok()) return id.status();
       return BackupResult{*id, *std::move(manifest), run.written_bytes()};

@@ -13,6 +13,7 @@ struct BackupOptions {
   std::string root{};            // storePathRootDir
   std::string commit_log_dir{};  // storePathCommitLog; empty = root/commitlog
   std::string backups{};         // The backup directory, which is created if necessary.
+  std::string absolute_root{};   // Recorded in the manifest; empty = root.
   bool rewrite_chunks = false;   // Also writes the chunks that exist, which repairs corrupt ones.
   BackupProgress progress = [](std::string_view, int64_t, int64_t) {};
 };
@@ -28,8 +29,8 @@ struct BackupResult {
 // unless retention has deleted it since. docs/internals/store-format/backups.md "Copy order" explains why.
 //
 // Errors: kNotFound if there is no store, kAlreadyExists if the backup directory is in use,
-// kFailedPrecondition if no attempt found the store in a consistent state, and I/O errors. Earlier backups
-// are never affected.
+// kInvalidArgument if it belongs to another replica group, kFailedPrecondition if no attempt found the store
+// in a consistent state, and I/O errors. Earlier backups are never affected.
 Result<BackupResult> BackUpStore(Env& env, const BackupOptions& options);
 
 }  // namespace orbitmq::tools

@@ -4,7 +4,9 @@
 #include <unistd.h>
 
 #include <array>
+#include <climits>
 #include <cstdio>
+#include <cstdlib>
 #include <ctime>
 #include <memory>
 #include <optional>
@@ -36,6 +38,12 @@ class BackupStageBars final {
   std::optional<ProgressBar> bar_;
 };
 
+// For example " from DefaultCluster/broker-a at mq1:/var/lib/orbitmq/broker-a".
+std::string BackupSourceText(const BackupManifest& manifest) {
+  if (manifest.origin.empty()) return "";
+  return StrCat(" from ", manifest.GroupText(), manifest.group_names.empty() ? "" : " at ", manifest.origin);
+}
+
 // One line of output, which is printed either as text or as a JSON object.
 class BackupReport final {
  public:
@@ -49,6 +57,8 @@ class BackupReport final {
   void AddSummary(int64_t id, const BackupManifest& manifest) {
     Field("id").Int(id);
     Field("startedMs").Int(manifest.started_ms);
+    Field("replicaGroup").String(manifest.GroupText());
+    Field("origin").String(manifest.origin);
     Field("logBegin").Int(manifest.log_begin.value);
     Field("logEnd").Int(manifest.log_end.value);
     Field("files").Int(std::ssize(manifest.files));
@@ -57,9 +67,9 @@ class BackupReport final {
     std::tm parts{};
     std::array<char, 64> when{};
     if (gmtime_r(&seconds, &parts) != nullptr) std::strftime(when.data(), when.size(), "%F %T UTC", &parts);
-    StrAppend(text_, "backup ", id, " of ", std::string_view(when.data()), ": log offsets ",
-              manifest.log_begin.value, " to ", manifest.log_end.value, ", ", manifest.files.size(),
-              " files, ", manifest.DataBytes(), " bytes");
+    StrAppend(text_, "backup ", id, " of ", std::string_view(when.data()), BackupSourceText(manifest),
+              ": log offsets ", manifest.log_begin.value, " to ", manifest.log_end.value, ", ",
+              manifest.files.size(), " files, ", manifest.DataBytes(), " bytes");
   }
   void Print(const BackupCommand& command) {
     json_.EndObject();
@@ -87,9 +97,12 @@ Status ConfirmBackupChange(const BackupCommand& command, std::string_view change
 
 Status TakeBackupCommand(Env& env, const BackupCommand& command) {
   BackupStageBars bars;
+  char absolute_root[PATH_MAX];
+  const bool resolved = realpath(command.directories[0].c_str(), absolute_root) != nullptr;
   const auto result = BackUpStore(env, {.root = command.directories[0],
                                         .commit_log_dir = command.commit_log_dir,
                                         .backups = command.directories[1],
+                                        .absolute_root = resolved ? absolute_root : "",
                                         .rewrite_chunks = command.full,
                                         .progress = bars.Callback()});
   bars.Clear();
@@ -115,9 +128,10 @@ Status RestoreBackupCommand(Env& env, const BackupCommand& command) {
   StoreRestore& restore = **planned;
   if (!command.dry_run) {
     if (restore.replaces_store()) {
-      const std::string change = StrCat("move the store in ", root, " to ", restore.ReplacedDirectories()[0],
-                                        " and replace it with backup ", restore.id(),
-                                        ", whose log ends at offset ", restore.manifest().log_end.value);
+      const std::string change =
+          StrCat("move the store in ", root, " to ", restore.ReplacedDirectories()[0],
+                 " and replace it with backup ", restore.id(), BackupSourceText(restore.manifest()),
+                 ", whose log ends at offset ", restore.manifest().log_end.value);
       if (Status s = ConfirmBackupChange(command, change); !s.ok()) return s;
     }
     const Status done = restore.Run();

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <utility>
 
 #include <openssl/evp.h>
 
@@ -112,9 +113,15 @@ int64_t BackupManifest::DataBytes() const {
   return bytes;
 }
 
+std::string BackupManifest::GroupText() const {
+  return Join(std::vector<std::string>(group_names.begin(), group_names.end()), ", ");
+}
+
 std::string BackupManifest::Encode() const {
   std::string text = StrCat(kManifestFirstLine, "\nbackup ", started_ms, " ", log_begin.value, " ",
                             log_end.value, separate_log ? " separate\n" : " inside\n");
+  for (const std::string& name : group_names) StrAppend(text, "group ", name, "\n");
+  if (!origin.empty()) StrAppend(text, "origin ", origin, "\n");
   for (const auto& [path, file] : files) {
     StrAppend(text, "file ", file.size, " ", path, "\n");
     for (const BackupExtent& extent : file.extents) {
@@ -140,6 +147,10 @@ Result<BackupManifest> BackupManifest::Decode(std::string_view text) {
     bool valid = false;
     if (i == 1) {
       valid = DecodeManifestSummary(line, manifest);
+    } else if (TakeManifestKeyword(line, "group ")) {
+      valid = manifest.group_names.emplace(line).second;
+    } else if (TakeManifestKeyword(line, "origin ")) {
+      valid = std::exchange(manifest.origin, line).empty();
     } else if (TakeManifestKeyword(line, "file ")) {
       valid = DecodeManifestFile(line, manifest);
     } else if (TakeManifestKeyword(line, "data ") && !manifest.files.empty()) {

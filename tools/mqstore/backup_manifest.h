@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,10 +37,14 @@ struct BackupManifest {
   int64_t started_ms = 0;  // Wall clock.
   LogOffset log_begin{};
   LogOffset log_end{};
-  bool separate_log = false;                  // The log was not in the data directory.
+  bool separate_log = false;  // The log was not in the data directory.
+  // The replica group, as "cluster/broker name". Empty if unknown; a renamed broker has several names.
+  std::set<std::string> group_names{};
+  std::string origin{};  // The data directory, as "host:path". One line; empty if unknown.
   std::map<std::string, BackupFile> files{};  // By path, relative to the data directory.
 
-  int64_t DataBytes() const;  // The total size of the extents.
+  int64_t DataBytes() const;      // The total size of the extents.
+  std::string GroupText() const;  // The group names, separated by commas.
   std::string Encode() const;
   // kNotSupported for a newer version. kCorrupt if the checksum is wrong, or if the manifest names a file
   // that a backup cannot contain; a decoded manifest is therefore safe to restore.

@@ -164,6 +164,22 @@ TEST_F(BackupTest, Restore_WritesAValidCheckpoint) {
   EXPECT_EQ(load(target_), load(source_));
 }
 
+TEST_F(BackupTest, StoreOfAnotherReplicaGroup_IsRejected) {
+  Close();
+  const auto name_broker = [this](std::string_view name) {
+    std::filesystem::create_directories(source_ + "/config");
+    std::ofstream(source_ + "/config/topics.json")
+        << R"({"topicConfigTable":{"rmq_sys_REVIVE_LOG_c":{},"rmq_sys_SYNC_BROKER_MEMBER_)" << name
+        << R"(":{}}})";
+  };
+  name_broker("a");
+  EXPECT_EQ(BackUp().manifest.GroupText(), "c/a");
+  Overwrite(StrCat(backups_, "/manifests/", BackUp().id));
+  name_broker("b");
+  const auto result = BackUpStore(*env_, {.root = source_, .backups = backups_});
+  EXPECT_EQ(result.status().code(), StatusCode::kInvalidArgument);
+}
+
 TEST_F(BackupTest, FileChangedWithSameSizeAndTime_IsStoredAgain) {
   Checkpoint();
   const std::string path = source_ + "/orbitmq/unknown_state";
