@@ -64,7 +64,9 @@ class Group(ControllerFixture):
                                 capture_output=True, text=True, timeout=TIMEOUT, check=False,
                                 cwd=self.workdir)
         assert result.returncode == code, result
-        return result.stderr if code else [json.loads(line) for line in result.stdout.splitlines()]
+        objects = [json.loads(line) for line in result.stdout.splitlines()]
+        assert not code or objects[-1]["error"] in result.stderr, result
+        return result.stderr if code else objects
 
     def send(self, broker, body):
         """Retries until the broker acknowledges the message."""
@@ -148,7 +150,7 @@ def restore_after_kill_under_load_has_all_acknowledged_messages(group):
     backups = group.workdir / "backups"
     assert not [path for path in (backups, *backups.rglob("*")) if path.stat().st_mode & 0o077]
     assert [row["id"] for row in group.mqstore("verify-backups", "backups")] == [1, 2]
-    group.mqstore("prune-backups", "backups", "--keep=1", code=2)
+    assert "remove backup 1, freeing " in group.mqstore("prune-backups", "backups", "--keep=1", code=2)
     assert group.mqstore("prune-backups", "backups", "--keep=1", "--yes")[0]["removed"] == [1]
     assert [row["id"] for row in group.mqstore("list-backups", "backups")] == [2]
     assert "--commit-log" in group.mqstore("restore", "backups", "data1", "--yes", code=2)

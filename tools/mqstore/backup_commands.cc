@@ -195,15 +195,15 @@ Status PruneBackupsCommand(Env& env, const BackupCommand& command) {
   const auto plan = (*backups)->PlanPrune(command.keep);
   if (!plan.ok()) return plan.status();
   BackupReport report;
-  std::string what = plan->ids.empty() ? "no backups" : "backups";
+  std::string what = plan->ids.empty() ? "no backups" : plan->ids.size() == 1 ? "backup" : "backups";
   proto::JsonWriter& list = report.Field("removed");
   list.BeginArray();
   for (const int64_t id : plan->ids) {
     list.Int(id);
-    StrAppend(what, " ", id);
+    StrAppend(what, id == plan->ids.front() ? " " : ", ", id);
   }
   list.EndArray();
-  StrAppend(what, " and ", plan->bytes, " bytes of unused data");
+  StrAppend(what, ", freeing ", plan->bytes, " bytes");
   if (!command.dry_run) {
     if (Status s = plan->ids.empty() ? Status() : ConfirmBackupChange(command, "remove " + what); !s.ok())
       return s;

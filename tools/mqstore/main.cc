@@ -80,12 +80,24 @@ examples:
   mqstore backup ./data /backup/broker-a
   mqstore restore /backup/broker-a ./data --id 7)";
 
+void PrintJsonError(std::string_view text) {
+  if (!FLAGS_json) return;
+  proto::JsonWriter json;
+  json.BeginObject();
+  json.Key("error");
+  json.String(text);
+  json.EndObject();
+  std::printf("%s\n", json.Take().c_str());
+}
+
 int Fail(int code, const Status& why) {
+  PrintJsonError(why.text());
   std::fprintf(stderr, "mqstore: %s\n", TerminalSafe(why.text()).c_str());
   return code;
 }
 
 int Usage(std::string_view what) {
+  PrintJsonError(what);
   std::fprintf(stderr, "mqstore: %s; see mqstore -h\n", TerminalSafe(what).c_str());
   return process::kExitUsage;
 }
