@@ -136,6 +136,8 @@ def drain_survives_a_restart_and_can_be_undone(fixture):
     fixture.broker = fixture.start_group("broker-a")
     fixture.until(lambda: len(fixture.json("topicRoute", "-t", "orders")["route"]["queueDatas"]) == 2)
     assert fixture.writable("orders") == ["broker-b"]
+    findings = fixture.call("doctor").stdout
+    assert "it is drained" in findings and "accepts messages for 1 topic: local\n" in findings, findings
     fixture.run("drainBroker", "-b", "broker-a", "--undo")
     fixture.until(lambda: len(fixture.writable("orders")) == 2)
 

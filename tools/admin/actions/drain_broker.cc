@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "common/message/names.h"
 #include "tools/admin/query/pending_timers.h"
+#include "tools/admin/query/topic_view.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -67,17 +67,16 @@ Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
   const Endpoint& master = *plan.target.master;
   const auto topics = cluster.admin().Call(&net::AdminStub::GetAllTopics, master);
   if (!topics.ok()) return topics.status();
+  proto::BrokerData broker;
+  broker.cluster = plan.target.cluster;
+  broker.broker_name = plan.target.name;
   for (const auto& [topic, config] : topics->topic_config_table) {
-    if (IsSystemTopic(topic) || IsRetryTopic(topic) || IsDlqTopic(topic) || topic == plan.target.name ||
-        topic == plan.target.cluster || topic == ReplyTopic(plan.target.cluster)) {
-      continue;
-    }
+    if (!IsApplicationTopic(topic, broker)) continue;
     cluster.observer().ReportProgress(StrCat("checking the route of ", topic));
     const auto route = cluster.Route(topic);
     if (!route.ok() && AdminClient::Unreachable(route.status())) return route.status();
     const auto accepts_sends = [&plan](const proto::QueueData& queues) {
-      return queues.broker_name != plan.target.name && (queues.perm & proto::kPermWrite) != 0 &&
-             queues.write_queue_nums > 0;
+      return queues.broker_name != plan.target.name && AcceptsSends(queues);
     };
     if (!route.ok() || std::ranges::none_of(route->queue_datas, accepts_sends))
       plan.sole_topics.push_back(topic);

@@ -16,6 +16,7 @@
 #include "tools/admin/query/controller_search.h"
 #include "tools/admin/query/properties_view.h"
 #include "tools/admin/query/topic_retention.h"
+#include "tools/admin/query/topic_view.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -214,6 +215,11 @@ Status FetchRoutes(Cluster& cluster, const Endpoint& server, std::vector<RouteSn
     RouteSnapshot snapshot{.topic = requests[i].second};
     for (const proto::QueueData& data : responses[i]->queue_datas)
       snapshot.broker_names.insert(data.broker_name);
+    const auto is_application_topic = [&snapshot](const proto::BrokerData& broker) {
+      return IsApplicationTopic(snapshot.topic, broker);
+    };
+    snapshot.rejects_producers = std::ranges::none_of(responses[i]->queue_datas, AcceptsSends) &&
+                                 std::ranges::all_of(responses[i]->broker_datas, is_application_topic);
     routes.push_back(std::move(snapshot));
   }
   return {};

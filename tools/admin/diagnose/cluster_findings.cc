@@ -279,6 +279,35 @@ void ExamineWiped(const ClusterSnapshot& snapshot, Findings& findings) {
   }
 }
 
+void ExamineDrained(const ClusterSnapshot& snapshot, Findings& findings) {
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    const auto permission = ParseInt<int32_t>(ValueOf(broker.config, "brokerPermission"));
+    if (broker.id != kMasterId || !permission || (*permission & proto::kPermWrite) != 0) continue;
+    Warning(findings, broker.name,
+            StrCat("producers do not send to this replica group: it is drained (brokerPermission=",
+                   *permission, ")"),
+            StrCat("to accept messages again: mqadmin drainBroker -b ", broker.name, " --undo"));
+  }
+}
+
+// Not an error, because a topic can be read-only on purpose.
+void ExamineUnwritableTopics(const ClusterSnapshot& snapshot, Findings& findings) {
+  std::vector<std::string> topics;
+  for (const RouteSnapshot& route : snapshot.routes) {
+    if (route.rejects_producers) topics.push_back(route.topic);
+  }
+  if (topics.empty()) return;
+  const int64_t count = std::ssize(topics);
+  std::ranges::sort(topics);
+  topics.resize(std::min<size_t>(topics.size(), 3));
+  Warning(findings, "topics",
+          StrCat("no broker accepts messages for ", Pluralize(count, "topic"),
+                 count > std::ssize(topics) ? ", including " : ": ", Join(topics, ", ")),
+          "unless this is intended, restore the write permission of the topic (mqadmin updateTopicPerm) or "
+          "of its "
+          "brokers, or create it on another replica group");
+}
+
 // The acting-master feature must be enabled on both the brokers and the NameServers.
 void ExamineActingMasters(const ClusterSnapshot& snapshot, Findings& findings) {
   std::vector<std::string> brokers;
@@ -374,6 +403,8 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineControllers(snapshot, findings);
   ExamineLost(snapshot, findings);
   ExamineWiped(snapshot, findings);
+  ExamineDrained(snapshot, findings);
+  ExamineUnwritableTopics(snapshot, findings);
   ExamineActingMasters(snapshot, findings);
   ExamineExternalAddresses(snapshot, findings);
   ExamineRoutes(snapshot, findings);

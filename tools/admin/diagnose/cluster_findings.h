@@ -59,6 +59,7 @@ struct BrokerSnapshot {
 struct RouteSnapshot {
   std::string topic;
   std::set<std::string> broker_names{};
+  bool rejects_producers = false;  // An application's topic without a writable queue.
 };
 
 // The controllers that form one Raft group.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/message/names.h"
 
 namespace orbitmq::tools {
 
@@ -12,6 +13,15 @@ std::string ClusterOf(const proto::ClusterInfo& view, const std::string& broker)
     if (names.contains(broker)) return cluster;
   }
   return {};
+}
+
+bool AcceptsSends(const proto::QueueData& queues) {
+  return (queues.perm & proto::kPermWrite) != 0 && queues.write_queue_nums > 0;
+}
+
+bool IsApplicationTopic(std::string_view topic, const proto::BrokerData& broker) {
+  return !IsSystemTopic(topic) && !IsRetryTopic(topic) && !IsDlqTopic(topic) && topic != broker.broker_name &&
+         topic != broker.cluster && topic != ReplyTopic(broker.cluster);
 }
 
 std::map<std::string, TopicUsage> UsageOfTopics(Cluster& cluster, const proto::ClusterInfo& view,

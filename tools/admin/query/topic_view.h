@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tools/admin/client/cluster.h"
@@ -19,6 +20,12 @@ struct TopicUsage {
 
 // Returns the cluster of the replica group `broker`, or an empty string.
 std::string ClusterOf(const proto::ClusterInfo& view, const std::string& broker);
+
+// Whether producers can choose one of these queues.
+bool AcceptsSends(const proto::QueueData& queues);
+
+// False for system, retry and dead-letter topics, and for those that this broker names after itself.
+bool IsApplicationTopic(std::string_view topic, const proto::BrokerData& broker);
 
 // Collects the same data as Apache's mqadmin, but for many topics concurrently: first the routes, then the
 // groups from the first broker of each route. If a topic's route or groups are unavailable, its fields stay

@@ -284,6 +284,17 @@ TEST(Doctor, WipedWritePermission_IsReported) {
       "10.0.0.8:9876\n");
 }
 
+TEST(Doctor, DrainedGroupAndUnwritableTopic_AreReported) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  Configure(snapshot, "brokerPermission", "6", "6");
+  EXPECT_EQ(FindingsText(snapshot), "");
+  Configure(snapshot, "brokerPermission", "4", "4");
+  snapshot.routes[0].rejects_producers = true;
+  EXPECT_EQ(FindingsText(snapshot),
+            "W a: producers do not send to this replica group: it is drained (brokerPermission=4)\n"
+            "W topics: no broker accepts messages for 1 topic: T\n");
+}
+
 // A SYNC_MASTER without a slave.
 ClusterSnapshot WithoutSlave(std::map<std::string, std::string> config) {
   ClusterSnapshot snapshot = HealthyCluster();
