@@ -83,6 +83,8 @@ def timers_are_listed_by_due_time(fixture):
 
 @case
 def dry_run_warns_and_changes_nothing(fixture):
+    report = fixture.json(*DRAIN, "--dry-run")
+    assert report["timersWithoutDestination"] == 3 and "move" not in report["messages"][0], report
     fixture.run("updateTopic", "-b", fixture.other, "-t", "orders", "-r", 1, "-w", 1)
     fixture.until(lambda: fixture.writable("orders") == ["broker-a", "broker-b"])
     report = fixture.json(*DRAIN, "--dry-run")

@@ -53,6 +53,26 @@ void MoveTimersOfDrain(Cluster& cluster, const DrainOptions& options, MovedTimer
   total = std::move(moved);
 }
 
+Status CountTimersOfDrain(Cluster& cluster, Duration after, DrainPlan& plan) {
+  std::map<std::string, int64_t> by_topic;
+  int64_t found = 0;
+  const int64_t from_ms = cluster.env().clock().WallMillis() + after / Millis(1);
+  const Status listed = ForEachTimerPage(
+      cluster, *plan.target.master, {.from_ms = from_ms}, [&](const proto::PendingTimerPage& page) {
+        for (const proto::PendingTimer& timer : page.timers) ++by_topic[timer.topic];
+        found += std::ssize(page.timers);
+        cluster.observer().ReportProgress(StrCat("found ", found, " timer messages"));
+        return true;
+      });
+  if (!listed.ok()) return listed;
+  for (const auto& [topic, count] : by_topic) {
+    const auto destinations = FindTimerDestinations(cluster, plan.target, topic);
+    const bool movable = destinations.ok() && !destinations->empty();
+    (movable ? plan.timers_to_move : plan.timers_without_destination) += count;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
@@ -86,13 +106,8 @@ Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
   }
   // Without moves, an unsupported listing is only an obstacle in the inspection.
   if (!options.move_timers_after) return plan;
-  const int64_t from_ms = cluster.env().clock().WallMillis() + *options.move_timers_after / Millis(1);
-  const Status counted = ForEachTimerPage(cluster, master, {.from_ms = from_ms}, [&](const auto& page) {
-    plan.timers_to_move += std::ssize(page.timers);
-    cluster.observer().ReportProgress(StrCat("found ", plan.timers_to_move, " timer messages to move"));
-    return true;
-  });
-  if (!counted.ok()) return counted;
+  if (Status counted = CountTimersOfDrain(cluster, *options.move_timers_after, plan); !counted.ok())
+    return counted;
   return plan;
 }
 

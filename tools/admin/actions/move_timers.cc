@@ -15,6 +15,7 @@
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/stub_call.h"
 #include "tools/admin/query/pending_timers.h"
+#include "tools/admin/query/topic_view.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -86,11 +87,7 @@ class TimerMover final {
   MovedTimers& result() { return result_; }
 
  private:
-  struct Destination {
-    std::string name;
-    Endpoint master;
-    int32_t queue_count = 0;
-  };
+  using Destination = TimerDestination;
   struct Copy {
     PendingTimer original;
     Destination at;
@@ -113,34 +110,11 @@ class TimerMover final {
     return page;
   }
 
-  Result<std::vector<Destination>> FindDestinations(const std::string& topic) {
-    // A send to a retry topic can turn into a dead letter, and retries are due soon anyway.
-    if (IsRetryTopic(topic) || IsSendForbiddenTopic(topic))
-      return Status(StatusCode::kFailedPrecondition, "retries and internal messages are not moved");
-    const auto route = cluster_.Route(topic);
-    if (!route.ok()) return route.status();
-    std::vector<Destination> found;
-    for (const proto::QueueData& queues : route->queue_datas) {
-      const auto broker =
-          std::ranges::find(route->broker_datas, queues.broker_name, &proto::BrokerData::broker_name);
-      if (broker == route->broker_datas.end() || broker->broker_name == source_.name ||
-          broker->cluster != source_.cluster || (queues.perm & proto::kPermWrite) == 0 ||
-          queues.write_queue_nums <= 0) {
-        continue;
-      }
-      const auto master = MasterAddress(*broker);
-      // The group may hold a copy from an earlier run.
-      if (!master) return Status(StatusCode::kUnavailable, StrCat(broker->broker_name, " has no master"));
-      found.push_back({broker->broker_name, *master, queues.write_queue_nums});
-    }
-    return found;
-  }
-
   Result<Move> CopyAllWithId(const PendingTimer& timer) {
     if (timer.msg_id.empty()) return Status(StatusCode::kFailedPrecondition, "the message has no id");
     auto known = destinations_.find(timer.topic);
     if (known == destinations_.end())
-      known = destinations_.emplace(timer.topic, FindDestinations(timer.topic)).first;
+      known = destinations_.emplace(timer.topic, FindTimerDestinations(cluster_, source_, timer.topic)).first;
     if (!known->second.ok()) return known->second.status();
     if (timer.due_ms < cluster_.env().clock().WallMillis() + kMoveTimersAfterMin / Millis(1)) return Move();
     const auto originals = LookUp(*source_.master, timer);
@@ -282,6 +256,29 @@ class TimerMover final {
 };
 
 }  // namespace
+
+Result<std::vector<TimerDestination>> FindTimerDestinations(Cluster& cluster, const DrainTarget& source,
+                                                            const std::string& topic) {
+  // A send to a retry topic can turn into a dead letter, and retries are due soon anyway.
+  if (IsRetryTopic(topic) || IsSendForbiddenTopic(topic))
+    return Status(StatusCode::kFailedPrecondition, "retries and internal messages are not moved");
+  const auto route = cluster.Route(topic);
+  if (!route.ok()) return route.status();
+  std::vector<TimerDestination> found;
+  for (const proto::QueueData& queues : route->queue_datas) {
+    const auto broker =
+        std::ranges::find(route->broker_datas, queues.broker_name, &proto::BrokerData::broker_name);
+    if (broker == route->broker_datas.end() || broker->broker_name == source.name ||
+        broker->cluster != source.cluster || !AcceptsSends(queues)) {
+      continue;
+    }
+    const auto master = MasterAddress(*broker);
+    // The group may hold a copy from an earlier run.
+    if (!master) return Status(StatusCode::kUnavailable, StrCat(broker->broker_name, " has no master"));
+    found.push_back({broker->broker_name, *master, queues.write_queue_nums});
+  }
+  return found;
+}
 
 MovedTimers MoveTimers(Cluster& cluster, const DrainTarget& source, Duration after) {
   if (!source.master)

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "tools/admin/diagnose/drain_status.h"
 
@@ -11,6 +12,15 @@ namespace orbitmq::tools {
 
 // A timer that became due during its move would be delivered by both groups, so nearer ones are never moved.
 inline constexpr Duration kMoveTimersAfterMin = std::chrono::seconds(60);
+
+struct TimerDestination {
+  std::string name;  // Of the replica group.
+  Endpoint master;
+  int32_t queue_count = 0;
+};
+// The replica groups to which the topic's timer messages can move, or the reason why they must stay.
+Result<std::vector<TimerDestination>> FindTimerDestinations(Cluster& cluster, const DrainTarget& source,
+                                                            const std::string& topic);
 
 struct MovedTimers {
   std::map<std::string, int64_t> by_destination{};  // By the name of the replica group.

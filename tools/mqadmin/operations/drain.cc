@@ -47,6 +47,11 @@ void WarnAboutDrainedTopics(Session& session, const DrainPlan& plan) {
                         "overtake older ones"));
     session.out().Append("orderedTopics", JsonText(topic));
   }
+  if (plan.timers_without_destination > 0) {
+    session.Warn(StrCat(Pluralize(plan.timers_without_destination, "timer message"), " will stay on ",
+                        plan.target.name, ", because no other replica group can take them"));
+    session.out().JsonField("timersWithoutDestination", Cell(plan.timers_without_destination).json);
+  }
 }
 
 void PrintDrainResult(Session& session, const std::string& name, const DrainResult& result) {
