@@ -255,6 +255,12 @@ Status DeadLetterAdmin::CreateRetryTopic(const Batch& batch, const std::string& 
   if (!topic.ok()) return CannotResend("cannot create ", Printable(name), ": ", topic.status().text());
   if ((*topic)->config.read_queue_nums < 1 || !perm::Readable((*topic)->config.perm))
     return CannotResend(name, " has no readable queue; change that with mqadmin updateTopic");
+  // Lag covers only the topics in which a group has an offset. Consumers start a retry topic at its first
+  // message anyway, so the copy is still delivered if the limit on offsets rejects this one.
+  if (const OffsetKey key{batch.group, name, 0}; !deps_.offsets.Query(key)) {
+    const auto range = deps_.store.Range(QueueKey{name, 0}).value_or(store::OffsetRange{});
+    (void)deps_.offsets.Commit(key, range.min.value, batch.request.peer()->address());
+  }
   if (deps_.topics.IsDurable(**topic)) return {};
   // If a crash dropped the topic from the master's table, slaves would delete its queues.
   deps_.topics.WhenDurable([](const Result<Done>&) {});

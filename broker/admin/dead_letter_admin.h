@@ -32,7 +32,7 @@ class DeadLetterAdmin final {
     const BrokerIdentity& identity;
     TopicTable& topics;
     GroupTable& groups;
-    const ConsumerOffsets& offsets;
+    ConsumerOffsets& offsets;
     const ClientTable& clients;
     store::MessageStore& store;
   };

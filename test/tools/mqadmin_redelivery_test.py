@@ -109,5 +109,29 @@ def in_flight_messages_are_listed_and_released(fixture):
     assert "no broker has the group" in fixture.run("inFlight", "-g", "typo", code=1).stderr
 
 
+@case
+def dead_letter_resent_to_a_pop_group_counts_as_lag(fixture):
+    topic = fixture.topic("Tasks", 1)
+    fixture.run("updateSubGroup", "-b", fixture.broker, "-g", "doers", "-r", 0)
+    fixture.run("produce", "-t", topic, input="a\n")
+    pop = {"consumerGroup": "doers", "topic": topic, "queueId": -1, "maxMsgNums": 1, "initMode": 0,
+           "invisibleTime": 1000, "pollTime": 3000, "bornTime": 0}
+    with wire.Connection(fixture.broker) as connection:
+        fixture.until(lambda: connection.call(200050, pop).code == 0)
+
+    def lag():
+        return fixture.json("consumerProgress", "-g", "doers")["diffTotal"]
+
+    fixture.until(lambda: lines(fixture, "deadLetters", "-g", "doers") and lag() == 0)
+    assert lines(fixture, "resendDeadLetters", "-g", "doers")[-1]["resent"] == 1
+
+    def retries():
+        remaining = fixture.json("drainBroker", "-b", "broker-a", "--dry-run")["remaining"]
+        return [row["group"] for row in remaining if row["topic"] == "%RETRY%doers_Tasks"]
+
+    fixture.until(retries)
+    assert (retries(), lag(), fixture.json("why", "doers")["lag"]) == (["doers"], 1, 1)
+
+
 if __name__ == "__main__":
     sys.exit(main(CASES))
