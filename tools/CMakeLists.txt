@@ -47,6 +47,7 @@ orbitmq_module(NAME admin COLD
     admin/client/busy_retry_client.cc
     admin/client/cluster.cc
     admin/client/extension_call.cc
+    admin/client/name_checks.cc
     admin/diagnose/access_findings.cc
     admin/diagnose/cluster_collector.cc
     admin/diagnose/cluster_findings.cc

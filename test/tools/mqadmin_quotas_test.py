@@ -28,7 +28,7 @@ def quotas_are_set_listed_and_deleted(fixture):
     update = ("updateQuota", "-c", CLUSTER, "-t", "Orders", "--sendMessages", "2k", "--sendBytes", "10MiB")
     assert "would" in fixture.run(*update, "--dry-run").stdout
     assert quotas(fixture) == {}
-    fixture.run(*update)
+    assert "no broker has the topic Orders" in fixture.run(*update).stderr
     assert {name: row["quota"] for name, row in quotas(fixture).items()} == {"sendMessages": 2000,
                                                                              "sendBytes": 10 << 20}
     assert "10.0 MiB/s" in fixture.run("quotas").stdout
@@ -53,7 +53,7 @@ def mistakes_are_explained(fixture):
 @case
 def producer_waits_for_its_quota_and_then_fails_clearly(fixture):
     topic = fixture.topic("Uploads")
-    fixture.run("updateQuota", "-c", CLUSTER, "-t", topic, "--sendMessages", "20")
+    assert not fixture.run("updateQuota", "-c", CLUSTER, "-t", topic, "--sendMessages", "20").stderr
     fixture.run("produce", "-t", topic, input="m\n" * 40)
     assert fixture.run("consume", "-t", topic, "-e").stdout == "m\n" * 40
     fixture.run("updateQuota", "-c", CLUSTER, "-t", topic, "--sendBytes", "1")
@@ -70,7 +70,8 @@ def producer_waits_for_its_quota_and_then_fails_clearly(fixture):
 def throttled_group_receives_everything_and_why_names_the_quota(fixture):
     topic = fixture.topic("Events")
     fixture.run("produce", "-t", topic, input="m\n" * 60)
-    fixture.run("updateQuota", "-c", CLUSTER, "-g", "reports", "--consumeMessages", "20")
+    update = ("updateQuota", "-c", CLUSTER, "-g", "reports", "--consumeMessages", "20")
+    assert "no broker has the group reports" in fixture.run(*update).stderr
     assert fixture.run("consume", "-t", topic, "-g", "reports", "-e").stdout == "m\n" * 60
     assert quotas(fixture, "-g", "reports")["consumeMessages"]["delayed"] > 0
     assert "the quota of group reports" in fixture.json("why", "reports")["throttledBy"][0]

@@ -106,7 +106,12 @@ def in_flight_messages_are_listed_and_released(fixture):
         assert [row["outcome"] for row in results] == ["released"], results
         fixture.until(lambda: connection.call(200050, pop).code == 0)
         assert [row["topic"] for row in held()["inFlight"]] == [topic, "%RETRY%workers_Jobs"]
-    assert "no broker has the group" in fixture.run("inFlight", "-g", "typo", code=1).stderr
+    for command in ("inFlight", "deadLetters", "resendDeadLetters"):
+        assert "no broker has the group" in fixture.run(command, "-g", "typo", code=1).stderr
+    assert "has no dead letters" in fixture.run("deadLetters", "-g", "workers").stderr
+    assert "no broker has the topic" in fixture.run("inFlight", "-g", "workers", "-t", "typo", code=1).stderr
+    nothing = fixture.run("inFlight", "-g", "workers", "-t", topic, "--holder", "other").stdout
+    assert nothing.endswith("no matching message is in flight\n"), nothing
 
 
 @case

@@ -8,6 +8,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/stubs/stub_call.h"
+#include "tools/admin/client/name_checks.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -103,6 +104,17 @@ Status CheckQuotaUpdate(const proto::UpdateQuotaRequestHeader& update) {
   return {
       StatusCode::kInvalidArgument,
       "specify at least one limit: sendMessages, sendBytes, consumeMessages, consumeBytes or connections"};
+}
+
+void WarnIfQuotaNameIsUnknown(Cluster& cluster, const std::vector<Endpoint>& masters,
+                              const proto::UpdateQuotaRequestHeader& update) {
+  const auto is_kind = [&update](proto::QuotaKind kind) {
+    return update.kind == proto::kQuotaKindNames[static_cast<size_t>(kind)];
+  };
+  Status known;
+  if (is_kind(proto::QuotaKind::kTopic)) known = CheckTopicIsKnown(cluster, masters, update.name);
+  if (is_kind(proto::QuotaKind::kGroup)) known = CheckGroupIsKnown(cluster, masters, update.name);
+  if (!known.ok()) cluster.observer().Warn(StrCat(known.text(), "; the quota applies once it exists"));
 }
 
 Status UpdateQuota(Cluster& cluster, const Endpoint& master, const proto::UpdateQuotaRequestHeader& update) {

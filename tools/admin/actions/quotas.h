@@ -31,6 +31,9 @@ std::vector<Endpoint> BrokersWithQuota(Cluster& cluster, const std::vector<Endpo
                                        const proto::UpdateQuotaRequestHeader& update);
 // Checks an update without contacting a broker. Errors: kInvalidArgument.
 Status CheckQuotaUpdate(const proto::UpdateQuotaRequestHeader& update);
+// Warns if none of the masters has the update's topic or group. Such a quota is valid, but often a typo.
+void WarnIfQuotaNameIsUnknown(Cluster& cluster, const std::vector<Endpoint>& masters,
+                              const proto::UpdateQuotaRequestHeader& update);
 // Idempotent.
 Status UpdateQuota(Cluster& cluster, const Endpoint& master, const proto::UpdateQuotaRequestHeader& update);
 

@@ -34,7 +34,7 @@ struct ResendPlan {
   int64_t already_resent = 0;
   std::set<std::string> ids_not_found{};
 };
-// Changes nothing. Errors: those of the NameServers, and InterruptedError.
+// Changes nothing. Errors: those of FindDeadLetterQueues, and InterruptedError.
 Result<ResendPlan> PlanResend(Cluster& cluster, const ResendOptions& options);
 
 struct ResendTotals {

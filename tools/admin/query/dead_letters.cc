@@ -16,6 +16,7 @@
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/operations/redelivery.h"
 #include "tools/admin/client/extension_call.h"
+#include "tools/admin/client/name_checks.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -109,7 +110,11 @@ Result<std::vector<DeadLetterQueue>> FindDeadLetterQueues(Cluster& cluster, cons
   ReportLostBrokers(cluster, *view, "dead letters");
   std::vector<DeadLetterQueue> queues;
   const auto route = cluster.Route(DlqTopic(group));
-  if (route.status().wire_code() == proto::ResponseCode::kTopicNotExist) return queues;
+  if (route.status().wire_code() == proto::ResponseCode::kTopicNotExist) {
+    if (Status known = CheckGroupIsKnown(cluster, BrokersToCheckNames(*view), group); !known.ok())
+      return known;
+    return queues;
+  }
   if (!route.ok()) return route.status();
   for (const proto::BrokerData& broker : route->broker_datas) {
     if (const auto address = SelectAddress(broker))

@@ -45,7 +45,7 @@ struct DeadLetter {
 };
 
 // Returns the queues in order of broker name, and reports brokers that are down to the observer. The result
-// is empty if the group has never had a dead letter, or does not exist.
+// is empty if the group has never had a dead letter. kNotFound if the group is known not to exist.
 Result<std::vector<DeadLetterQueue>> FindDeadLetterQueues(Cluster& cluster, const std::string& group);
 
 // Receives the selected messages of one page, oldest first: at least one, and no more than one resend request

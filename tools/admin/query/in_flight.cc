@@ -8,6 +8,7 @@
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "tools/admin/client/extension_call.h"
+#include "tools/admin/client/name_checks.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -53,6 +54,10 @@ Result<HeldMessages> FindInFlightMessages(Cluster& cluster, const InFlightSelect
   if (!group_may_exist) {
     return Status(StatusCode::kNotFound,
                   StrCat("no broker has the group ", Printable(selection.filter.consumer_group)));
+  }
+  if (const std::string& topic = selection.filter.topic; held.total == 0 && !topic.empty()) {
+    if (Status known = CheckTopicIsKnown(cluster, BrokersToCheckNames(*view), topic); !known.ok())
+      return known;
   }
   std::ranges::stable_sort(held.oldest, {},
                            [](const HeldMessage& message) { return message.delivery.pop_time; });

@@ -26,7 +26,7 @@ struct HeldMessages {
 };
 
 // Lists the messages that a pop group has received but not acknowledged. Reports the brokers that fail to the
-// observer. kNotFound if no broker has the group, or if there is no broker with the given name.
+// observer. kNotFound if no broker has the group or the topic, or if no broker has the given name.
 Result<HeldMessages> FindInFlightMessages(Cluster& cluster, const InFlightSelection& selection);
 
 }  // namespace orbitmq::tools

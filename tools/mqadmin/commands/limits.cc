@@ -144,7 +144,10 @@ Status RunUpdateQuota(Session& session) {
   }
   if (Status valid = CheckQuotaUpdate(update); !valid.ok()) return valid;
   const auto masters = session.Targets("brokerAddr", "clusterName");
-  return masters.ok() ? ApplyQuota(session, *masters, update, "update") : masters.status();
+  if (!masters.ok()) return masters.status();
+  const Status applied = ApplyQuota(session, *masters, update, "update");
+  if (applied.ok()) WarnIfQuotaNameIsUnknown(session.cluster(), *masters, update);
+  return applied;
 }
 
 Status RunDeleteQuota(Session& session) {

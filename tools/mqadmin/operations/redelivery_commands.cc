@@ -154,8 +154,7 @@ Status RunDeadLetters(Session& session) {
   if (count_max < 1) return UsageError("--count must be at least 1");
   const auto queues = FindDeadLetterQueues(session.cluster(), selection->group);
   if (!queues.ok()) return queues.status();
-  if (queues->empty())
-    session.Warn(StrCat("group ", selection->group, " has no dead letters yet, or the name is wrong"));
+  if (queues->empty()) session.Warn(StrCat("group ", selection->group, " has no dead letters"));
   const bool only_pending = session.args().Has("pending");
   return PrintDeadLetters(session, *queues, *selection, count_max, [only_pending](const DeadLetter& message) {
     return !only_pending || message.resent_ms.value_or(0) == 0;
@@ -266,7 +265,9 @@ Result<HeldMessages> ShowHeldMessages(Session& session) {
                      or_dash(delivery.client_id), or_dash(delivery.offset_msg_id), delivery.ordered});
   }
   session.out().Field("total", held->total,
-                      StrCat("showing the oldest ", held->oldest.size(), " of ", held->total));
+                      held->total == 0
+                          ? "no matching message is in flight"
+                          : StrCat("showing the oldest ", held->oldest.size(), " of ", held->total));
   return held;
 }
 
