@@ -213,7 +213,7 @@ def lists_exit_with_3_if_broker_is_unresponsive(fixture):
     with FakeBroker(fixture, "broker-hung", topics=("Hung1", "Hung2")) as hung:
         result = fixture.run("clusterList", "--rpc-timeout", "1000", code=3)
         assert fixture.broker in result.stdout and hung.address in result.stdout, result.stdout
-        assert result.stderr.startswith(f"mqadmin: clusterList: {hung.address}: "), result.stderr
+        assert result.stderr.startswith(f"mqadmin: clusterList: {hung.address} did not "), result.stderr
         fixture.run("clusterList", "--rpc-timeout", "1000", "--java-exit")
         result = fixture.run("statsAll", "--rpc-timeout", "1000", code=3)
         assert "\nHealthy " in result.stdout and hung.address in result.stderr, (
@@ -413,7 +413,7 @@ def query_cq_falls_back_to_responsive_broker(fixture):
     with FakeBroker(fixture, "broker-0", topics=(topic, "Mute")) as master:
         shown = fixture.run(*args)
         assert "ConsumeQueueData{" in shown.stdout, shown.stdout
-        warning = f"querying broker-a at {fixture.broker} because the topic's first master {master.address}: "
+        warning = f"querying broker-a at {fixture.broker} because the topic's first master {master.address} "
         assert warning in shown.stderr, shown.stderr
         with FakeBroker(fixture, "broker-0", broker_id=1) as slave:
             master.connection.close()

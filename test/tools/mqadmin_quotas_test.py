@@ -5,10 +5,13 @@
 usage: mqadmin_quotas_test.py BIN_DIR
 """
 
+import pathlib
 import sys
 
 sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
 
+import wire  # noqa: E402
 from mqadmin_program_test import CLUSTER, main  # noqa: E402
 
 CASES = []
@@ -75,6 +78,17 @@ def throttled_group_receives_everything_and_why_names_the_quota(fixture):
     assert fixture.run("consume", "-t", topic, "-g", "reports", "-e").stdout == "m\n" * 60
     assert quotas(fixture, "-g", "reports")["consumeMessages"]["delayed"] > 0
     assert "the quota of group reports" in fixture.json("why", "reports")["throttledBy"][0]
+
+
+@case
+def consume_names_the_connection_quota(fixture):
+    topic = fixture.topic("Crowded", 1)
+    fixture.run("updateQuota", "-c", CLUSTER, "--address", "127.0.0.1", "--connections", "1")
+    with wire.Connection(fixture.broker) as connection:
+        fixture.until(lambda: wire.send(connection, topic, b"m", {}).code == 0)
+        for group in ((), ("-g", "latecomer")):
+            error = fixture.run("consume", "-t", topic, "-e", *group, "--rpc-timeout", 1500, code=1).stderr
+            assert "quota of 1 connections" in error and error.count(fixture.broker) == 1, error
 
 
 if __name__ == "__main__":

@@ -27,8 +27,7 @@ bool IsByteQuota(const proto::QuotaLimit& limit) { return limit.name.ends_with("
 bool IsRateQuota(const proto::QuotaLimit& limit) { return limit.value != &proto::QuotaValues::connections; }
 
 Status QuotaCallError(const Endpoint& broker, const Status& error) {
-  if (error.wire_code() != proto::ResponseCode::kRequestCodeNotSupported)
-    return error.Annotate(broker.ToString());
+  if (error.wire_code() != proto::ResponseCode::kRequestCodeNotSupported) return AtServer(broker, error);
   return Status(StatusCode::kNotSupported,
                 StrCat(broker.ToString(), " does not support quotas; only OrbitMQ brokers do"))
       .WithWireCode(error.wire_code());

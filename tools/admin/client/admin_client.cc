@@ -7,6 +7,11 @@
 
 namespace orbitmq::tools {
 
+Status AtServer(const Endpoint& server, const Status& error) {
+  const std::string address = server.ToString();
+  return error.text().starts_with(address + " ") ? error : error.Annotate(address);
+}
+
 AdminClient::AdminClient(Env& env, Options options) : env_(env), options_(std::move(options)) {}
 
 AdminClient::~AdminClient() {

@@ -29,6 +29,9 @@ inline constexpr char kNoNameServer[] =
     "no NameServer specified; use -n host:port, set NAMESRV_ADDR, or create a context with: mqadmin context "
     "set NAME host:port";
 
+// Adds the server's address to an error, unless the error already begins with it.
+Status AtServer(const Endpoint& server, const Status& error);
+
 namespace admin_internal {
 // Deduces the stub class and the Completion's value type from a stub method.
 template <class Method>
@@ -233,7 +236,7 @@ class AdminClient final {
   template <class T>
   static Result<T> WithServer(const Endpoint& server, Result<T> result) {
     if (result.ok()) return result;
-    return result.status().Annotate(server.ToString());
+    return AtServer(server, result.status());
   }
 
   Env& env_;

@@ -45,7 +45,8 @@ class BusyRetryClient final : public net::RpcClient {
     void (net::RpcClient::*call)(const Endpoint&, Request, Duration, Completion<Reply>);
     Endpoint to;
     Request request;
-    MonoTime deadline;
+    Duration timeout;   // Of each attempt. With less, the last one would time out and hide the rejection.
+    MonoTime deadline;  // No attempt starts later.
     Completion<Reply> done;
     Timer timer{};
   };
@@ -55,17 +56,16 @@ class BusyRetryClient final : public net::RpcClient {
              const Endpoint& to, Request request, Duration timeout, Completion<Reply> done) {
     using Shape = Job<Request, Reply>;
     const MonoTime deadline = env_.clock().Monotonic() + timeout;
-    Attempt(std::make_shared<Shape>(Shape{call, to, std::move(request), deadline, std::move(done)}), timeout);
+    Attempt(std::make_shared<Shape>(Shape{call, to, std::move(request), timeout, deadline, std::move(done)}));
   }
   template <class Shape>
-  void Attempt(const std::shared_ptr<Shape>& job, Duration left) {
-    ((*client_).*(job->call))(job->to, job->request, left, [this, job](auto reply) {
+  void Attempt(const std::shared_ptr<Shape>& job) {
+    ((*client_).*(job->call))(job->to, job->request, job->timeout, [this, job](auto reply) {
       const MonoTime next = env_.clock().Monotonic() + kRetryInterval;
       const bool busy = reply.ok() && (reply->code == proto::ResponseCode::kSystemBusy ||
                                        reply->code == proto::ResponseCode::kFlowControl);
       if (!busy || next >= job->deadline) return job->done(std::move(reply));
-      job->timer =
-          loop_.PostAt(next, [this, job] { Attempt(job, job->deadline - env_.clock().Monotonic()); });
+      job->timer = loop_.PostAt(next, [this, job] { Attempt(job); });
     });
   }
 

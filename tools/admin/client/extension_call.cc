@@ -19,7 +19,7 @@ Result<proto::Command> CallExtension(AdminClient& admin, const Endpoint& broker,
     return Status(StatusCode::kNotSupported,
                   StrCat(broker.ToString(), ": ", feature, " needs a current OrbitMQ broker"));
   }
-  return status.Annotate(broker.ToString());
+  return AtServer(broker, status);
 }
 
 Status BrokerWait::Pause(const std::string& waiting_for) {

@@ -30,6 +30,7 @@ struct OpenQueue {
   QueueSpan span;          // `begin` is the next offset to read, `end` is where --until-end stops.
   int64_t committed = -1;  // The group's committed offset; -1 if there is none yet.
   bool exhausted = false;  // With --until-end: the end has been reached.
+  bool pull_failed = false;
 };
 
 struct ConsumeOptions {
@@ -171,6 +172,7 @@ class TopicReader final {
     Status failure;
     bool moved = false;
     const auto replies = session_.admin().CallEach(&net::BrokerStub::Pull, calls);
+    for (size_t i = 0; i < replies.size(); ++i) polled[i]->pull_failed = !replies[i].ok();
     for (size_t i = 0; i < replies.size() && options_.left > 0; ++i) {
       const int64_t before = polled[i]->span.begin;
       const Status handled = replies[i].ok() ? HandleReply(*polled[i], *replies[i]) : replies[i].status();
@@ -227,7 +229,8 @@ class TopicReader final {
     for (OpenQueue& queue : queues_) {
       // With --until-end, `begin` may be past messages that were not printed.
       const int64_t done = options_.until_end ? std::min(queue.span.begin, queue.span.end) : queue.span.begin;
-      if (done == queue.committed) continue;
+      // A failed pull has not created the group, so the commit would fail too and hide the cause.
+      if (done == queue.committed || queue.pull_failed) continue;
       proto::UpdateConsumerOffsetRequestHeader header;
       header.consumer_group = options_.group;
       header.topic = queue.span.queue.topic;
