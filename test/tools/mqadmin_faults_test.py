@@ -395,6 +395,16 @@ def clone_fails_if_source_has_no_offsets(fixture):
 
 
 @case
+def produce_names_the_lines_that_failed(fixture):
+    produce = ("produce", "-t", fixture.topic("Partial", queues=1), "-s", ":")
+    text = "k:a\n" + "k" * 40000 + ":the key is too long\nk:c\nk:d\n"
+    report = fixture.json(*produce, input=text, code=1)
+    assert report["failedLines"] == [2] and report["sent"] == report["lastLine"] - 1, report
+    report = fixture.json(*produce, "--in-flight", 1, input=text, code=1)
+    assert (report["failedLines"], report["lastLine"], report["sent"]) == ([2], 2, 1), report
+
+
+@case
 def unreadable_input_is_reported(fixture):
     topic = fixture.topic("Unread", queues=1)
     for redirection, message in (("< /", "Is a directory"), ("<&-", "Bad file descriptor")):

@@ -2,6 +2,7 @@
 // The produce command (an OrbitMQ extension): sends each line of standard input as a message.
 #include <functional>
 #include <mutex>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,7 @@ struct ProduceOptions {
   std::string separator;  // If not empty, each line begins with a key.
   bool by_key = false;
   int64_t rate = 0;  // Messages per second; 0 = no limit.
+  int64_t in_flight = kInFlightSendsMax;
 };
 
 double SecondsSince(Session& session, MonoTime begin) {
@@ -92,6 +94,10 @@ Result<ProduceOptions> ParseProduceOptions(const Arguments& args) {
   settings.rate = args.Number("rate", 0);
   if (args.Has("rate") && (settings.rate < 1 || settings.rate > kRateMax)) {
     return UsageError(StrCat("--rate must be between 1 and ", kRateMax, " messages per second"));
+  }
+  settings.in_flight = args.Number("in-flight", kInFlightSendsMax);
+  if (settings.in_flight < 1 || settings.in_flight > kInFlightSendsMax) {
+    return UsageError(StrCat("--in-flight must be between 1 and ", kInFlightSendsMax));
   }
   return settings;
 }
@@ -200,6 +206,36 @@ class RecallHandles final {
   bool begun_ = false;
 };
 
+// Collects the numbers of the lines whose sends failed. There are at most kInFlightSendsMax.
+// Threads: Add on any thread, Report on the main thread.
+class FailedLines final {
+ public:
+  void Add(int64_t line) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    lines_.insert(line);
+  }
+  // Tells the user which lines to send again. `last_line` is the last one whose send was started.
+  void Report(Session& session, int64_t last_line) {
+    std::vector<std::string> numbers;
+    for (const int64_t line : Take()) numbers.push_back(StrCat(line));
+    if (numbers.empty()) return;
+    session.out().JsonField("failedLines", StrCat("[", Join(numbers, ","), "]"));
+    session.out().JsonField("lastLine", StrCat(last_line));
+    if (numbers.front() == StrCat(last_line)) return;
+    session.Warn(StrCat("stopped after line ", last_line,
+                        ", which was already in flight; failed lines: ", Join(numbers, ", ")));
+  }
+
+ private:
+  std::set<int64_t> Take() {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return std::exchange(lines_, {});
+  }
+
+  std::mutex mutex_;
+  std::set<int64_t> lines_;
+};
+
 void PrintTotals(Session& session, const MessageTally::Metrics& totals, int64_t empty, double seconds) {
   Output& out = session.out();
   const double rate = seconds > 0 ? static_cast<double>(totals.count) / seconds : 0;
@@ -247,7 +283,9 @@ Status RunProduce(Session& session) {
   options.message_bytes_max = kBodyBytesMax;
   auto producer = Producer::Start(std::move(options));
   if (!producer.ok()) return producer.status();
-  MessageTally tally(kInFlightSendsMax);
+  MessageTally tally(settings->in_flight);
+  FailedLines failed_lines;
+  int64_t last_line = 0;
   RecallHandles handles;
   LineFeed feed(session, *settings, [&] { handles.Print(session); });
   const MonoTime begin = session.env().clock().Monotonic();
@@ -256,12 +294,14 @@ Status RunProduce(Session& session) {
       tally.EndSend();
       return false;
     }
+    last_line = number;
     SendOptions chosen;
     if (settings->by_key) chosen.sharding_key = message.keys.front();
     const size_t bytes = message.body.size();
     producer->SendAsync(std::move(message), std::move(chosen),
-                        [&tally, &handles, number, bytes](const Result<SendResult>& result) {
+                        [&tally, &handles, &failed_lines, number, bytes](const Result<SendResult>& result) {
                           if (!result.ok()) {
+                            failed_lines.Add(number);
                             return tally.Complete(result.status().Annotate(StrCat("line ", number)), bytes);
                           }
                           handles.Add(number, result->recall_handle);
@@ -281,6 +321,7 @@ Status RunProduce(Session& session) {
   session.ClearProgress();
   const MessageTally::Metrics totals = tally.Read();
   PrintTotals(session, totals, feed.empty(), SecondsSince(session, begin));
+  failed_lines.Report(session, last_line);
   return totals.failed == 0 ? read : AsLineFailure(totals.first_failure);
 }
 
@@ -296,6 +337,8 @@ constexpr OptionSpec kProduce[] = {
     {"d", "delay", ValueKind::kInt, Need::kOptional, "delay level, from 1 to 18 (default: no delay)"},
     kDeliverAtOption,
     kDeliverAfterOption,
+    {"", "in-flight", ValueKind::kLong, Need::kOptional,
+     "maximum number of in-flight sends; with 1, no line is sent after a failed one (default: 512)"},
     {"r", "rate", ValueKind::kLong, Need::kOptional,
      "maximum send rate in messages per second (default: unlimited)"}};
 
