@@ -42,6 +42,10 @@ def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
     fixture.start_broker(SETTINGS)
     audit, bulk = fixture.topic("audit"), fixture.topic("bulk")
     assert "messagesToHide" not in set_time(fixture, audit, 720)
+    assert [row["topic"] for row in fixture.json("topicRetention")["topics"]] == [audit]
+    assert "attributes={reserve.time=720}" in fixture.run("updateTopic", "-c", CLUSTER, "-t", audit).stdout
+    removed = fixture.run("updateTopic", "-c", CLUSTER, "-t", audit, "-a", "-reserve.time", "--dry-run")
+    assert "attributes={}" in removed.stdout, removed
     fixture.run("produce", "-t", audit, input="a\nb\n")
     # The producer compresses large bodies, so they must be random to fill segments.
     fixture.run("produce", "-t", bulk, input=(random.Random(1).randbytes(12_000).hex() + "\n") * 30)

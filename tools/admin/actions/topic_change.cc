@@ -16,7 +16,8 @@ namespace {
 // Apache's clients send this name as the template from which a new topic inherits its settings.
 constexpr char kTemplateTopic[] = "TBW102";
 
-Result<proto::CreateTopicRequestHeader> CreateTopicHeader(const proto::TopicConfig& topic) {
+Result<proto::CreateTopicRequestHeader> CreateTopicHeader(
+    const proto::TopicConfig& topic, const std::map<std::string, std::string>& attribute_changes) {
   if (topic.read_queue_nums < 0 || topic.write_queue_nums < 0) {
     return UsageError("the number of queues must not be negative");
   }
@@ -29,7 +30,7 @@ Result<proto::CreateTopicRequestHeader> CreateTopicHeader(const proto::TopicConf
   header.topic_filter_type = proto::EnumName(topic.topic_filter_type);
   header.topic_sys_flag = topic.topic_sys_flag;
   header.order = topic.order;
-  for (const auto& [key, value] : topic.attributes) {
+  for (const auto& [key, value] : attribute_changes) {
     StrAppend(header.attributes, header.attributes.empty() ? "" : ",", key, value.empty() ? "" : "=", value);
   }
   return header;
@@ -81,7 +82,14 @@ proto::TopicConfig WithTopicUpdate(const TopicUpdate& update, proto::TopicConfig
   };
   flag(update.unit, 1);
   flag(update.has_unit_sub, 2);
-  topic.attributes = update.attributes;  // A request carries only attribute changes.
+  if (update.from_defaults) {
+    topic.attributes = update.attributes;  // Apache's mqadmin prints the changes, not their result.
+    return topic;
+  }
+  for (const auto& [change, value] : update.attributes) {
+    topic.attributes.erase(change.substr(1));
+    if (change.starts_with('+')) topic.attributes.emplace(change.substr(1), value);
+  }
   return topic;
 }
 
@@ -148,8 +156,9 @@ Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, pro
   return topic;
 }
 
-Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic) {
-  const auto header = CreateTopicHeader(topic);
+Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic,
+                  const std::map<std::string, std::string>& attribute_changes) {
+  const auto header = CreateTopicHeader(topic, attribute_changes);
   if (!header.ok()) return header.status();
   return cluster
       .Change(StrCat("set topic ", TopicConfigText(topic)), &net::AdminStub::UpdateTopic, broker, *header)
@@ -157,7 +166,7 @@ Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicCo
 }
 
 Status CheckTopicUpdate(const TopicUpdate& update) {
-  return CreateTopicHeader(WithTopicUpdate(update, NewTopic(update.topic))).status();
+  return CreateTopicHeader(WithTopicUpdate(update, NewTopic(update.topic)), update.attributes).status();
 }
 
 Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpoint>& brokers,
@@ -173,7 +182,7 @@ Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpo
                                                         : TopicAt(cluster, broker, defaults);
                 if (!known.ok()) return known.status();
                 const proto::TopicConfig topic = WithTopicUpdate(update, *known);
-                if (Status set = SetTopicAt(cluster, broker, topic); !set.ok()) return set;
+                if (Status set = SetTopicAt(cluster, broker, topic, update.attributes); !set.ok()) return set;
                 cluster.observer().ReportSuccess(StrCat("create topic to ", broker.ToString(), " success."));
                 changed[broker] = topic;
                 return {};

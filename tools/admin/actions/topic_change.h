@@ -42,8 +42,10 @@ std::string UnreadText(const std::map<std::string, int64_t>& unread);
 // Returns the topic's configuration on `broker`, or `fallback` if the topic does not exist there.
 Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, proto::TopicConfig fallback);
 
-// Creates the topic on `broker`, or replaces its configuration.
-Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic);
+// Creates the topic on `broker`, or replaces its configuration. The broker keeps the topic's attributes and
+// applies `attribute_changes` to them; topic.attributes appears only in the description of a dry run.
+Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic,
+                  const std::map<std::string, std::string>& attribute_changes = {});
 
 // Returns a usage error for invalid settings. Does no I/O.
 Status CheckTopicUpdate(const TopicUpdate& update);

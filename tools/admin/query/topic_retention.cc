@@ -2,9 +2,11 @@
 #include "tools/admin/query/topic_retention.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::tools {
@@ -54,6 +56,34 @@ Result<proto::TopicRetentionBody> QueryTopicRetention(Cluster& cluster, const En
     }
     if (page->topics.empty() || topics.back().topic <= after || topics.size() > kTopicsMax)
       return Status(StatusCode::kCorrupt, StrCat(broker.ToString(), ": the list of topics does not end"));
+  }
+}
+
+Result<proto::TopicRetentionBody> QueryCurrentTopicRetention(Cluster& cluster, const Endpoint& broker) {
+  AdminClient& admin = cluster.admin();
+  const auto topics = admin.Call(&net::AdminStub::GetAllTopics, broker);
+  if (!topics.ok()) {
+    if (AdminClient::Unreachable(topics.status())) return topics.status();
+    return QueryTopicRetention(cluster, broker);
+  }
+  std::map<std::string, int64_t> configured;
+  for (const auto& [topic, config] : topics->topic_config_table) {
+    const auto time = proto::ReserveTimeOf(config);
+    if (time && !IsSystemTopic(topic)) configured[topic] = time->count();
+  }
+  const Clock& clock = cluster.env().clock();
+  for (const MonoTime deadline = clock.Monotonic() + admin.timeout();; admin.Pause(Millis(100))) {
+    auto retention = QueryTopicRetention(cluster, broker);
+    if (!retention.ok()) return retention;
+    std::map<std::string, int64_t> scanned;
+    for (const proto::TopicRetentionEntry& entry : retention->topics)
+      scanned[entry.topic] = entry.reserve_hours;
+    if (scanned == configured) return retention;
+    if (clock.Monotonic() >= deadline) {
+      cluster.observer().ReportIncomplete(
+          StrCat(broker.ToString(), " has not yet applied the latest change of a reserve.time"));
+      return retention;
+    }
   }
 }
 

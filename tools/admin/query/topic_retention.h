@@ -16,6 +16,10 @@ namespace orbitmq::tools {
 // the wire code REQUEST_CODE_NOT_SUPPORTED.
 Result<proto::TopicRetentionBody> QueryTopicRetention(Cluster& cluster, const Endpoint& broker);
 
+// Like QueryTopicRetention, but first waits until the broker, which scans its topics in the background, has
+// caught up with their attributes. If that takes longer than the timeout, reports the result as incomplete.
+Result<proto::TopicRetentionBody> QueryCurrentTopicRetention(Cluster& cluster, const Endpoint& broker);
+
 struct ReserveTimeChange {
   std::vector<Endpoint> brokers;
   std::string topic;

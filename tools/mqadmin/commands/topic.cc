@@ -170,7 +170,7 @@ Status RunTopicRetention(Session& session) {
   const std::string only = session.args().Text("topic");
   session.out().TableHeader(kRetention);
   for (const Endpoint& broker : *brokers) {
-    const auto retention = QueryTopicRetention(session.cluster(), broker);
+    const auto retention = QueryCurrentTopicRetention(session.cluster(), broker);
     if (!retention.ok()) {
       session.ReportServerFailure(retention.status());
       continue;

@@ -146,7 +146,6 @@ Status RunUpdateTopicPerm(Session& session) {
   return session.ApplyToEach(*targets, [&](const Endpoint& broker) -> Status {
     auto topic = session.args().Has("java-defaults") ? routed : TopicAt(session.cluster(), broker, *routed);
     if (!topic.ok()) return topic.status();
-    topic->attributes.clear();
     const int32_t old_perm =
         std::exchange(topic->perm, static_cast<int32_t>(session.args().Number("perm", 0)));
     if (!broker_name.empty() && topic->perm == old_perm) {
@@ -202,7 +201,10 @@ constexpr OptionSpec kUpdateTopic[] = {
     kOneBroker,
     kOneCluster,
     {"a", "attributes", ValueKind::kText, Need::kOptional,
-     "comma-separated attribute changes: +key=value sets, -key removes"},
+     "comma-separated attribute changes: +key=value sets, -key removes. Keys include message.type, "
+     "reserve.time (hours to keep the messages) and dedup.window (seconds, from 0 to 86400, within which a "
+     "send "
+     "with the unique id of a stored message is not stored again; 0 = off)"},
     kTopicOption,
     {"r", "readQueueNums", ValueKind::kInt, Need::kOptional,
      "number of readable queues (default for a new topic: 8)"},
