@@ -48,7 +48,7 @@ class UnsavedFixture(ControllerFixture):
             del os.environ[VARIABLE]
 
     def update_broker(self, key, value):
-        self.run("updateBrokerConfig", "-b", self.addresses[1], "-k", key, "-v", value)
+        return self.run("updateBrokerConfig", "-b", self.addresses[1], "-k", key, "-v", value).stderr
 
     def warnings(self):
         """Returns the findings about restarts, as lines of text."""
@@ -83,10 +83,10 @@ def server_without_a_file_is_reported_until_the_change_is_undone(fixture):
 def overrides_are_named(fixture):
     for key, value, before, origin in (("deleteWhen", "05", "03", VARIABLE),
                                        ("traceOn", "false", "true", "--set")):
-        fixture.update_broker(key, value)
+        assert f"change the value in {origin} " in fixture.update_broker(key, value)
         fixture.expect_warning(fixture.addresses[1], f"{key}={value}", f"sets it to '{before}'",
                                f"change the value in {origin} ")
-        fixture.update_broker(key, before)
+        assert fixture.update_broker(key, before) == ""
     fixture.run("updateControllerConfig", "-k", "notifyBrokerRoleChanged", "-v", "false")
     fixture.expect_warning(fixture.controller, "notifyBrokerRoleChanged=false", "change the value in --set ")
     fixture.run("updateControllerConfig", "-k", "notifyBrokerRoleChanged", "-v", "true")

@@ -6,6 +6,7 @@
 
 #include "common/base/strings.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/admin/diagnose/unsaved_settings.h"
 #include "tools/admin/query/properties_view.h"
 
 namespace orbitmq::tools {
@@ -26,12 +27,14 @@ template <class Method, class OnUpdated>
 ConfigChange ChangeConfig(Cluster& cluster, Method update, const std::vector<Endpoint>& servers,
                           const ConfigSetting& setting, OnUpdated on_updated) {
   ConfigChange change;
+  std::vector<Endpoint> updated;
   const auto done = [&](const Endpoint& server, const net::ConfigReply& reply) {
     on_updated(server, reply);
-    if (reply.unknown_key) change.servers_without_key.push_back(server);
+    (reply.unknown_key ? change.servers_without_key : updated).push_back(server);
   };
   change.outcomes = cluster.ChangeAll(StrCat("set ", setting.key, " to ", setting.value), servers, done,
                                       update, PropertyLine(setting.key, setting.value));
+  if (!cluster.dry_run()) WarnIfOverridden(cluster, updated, setting.key);
   return change;
 }
 

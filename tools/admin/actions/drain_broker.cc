@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "tools/admin/diagnose/unsaved_settings.h"
 #include "tools/admin/query/pending_timers.h"
 #include "tools/admin/query/topic_view.h"
 
@@ -121,6 +122,7 @@ Status SetWritePermission(Cluster& cluster, const DrainTarget& target, WritePerm
         cluster.admin().Call(&net::AdminStub::UpdateConfig, replica, StrCat("brokerPermission=", mask, "\n"));
     if (reply.ok() && !reply->remark.empty())
       cluster.observer().Warn(StrCat(replica.ToString(), ": brokerPermission=", mask, ": ", reply->remark));
+    if (reply.ok()) WarnIfOverridden(cluster, {replica}, "brokerPermission");
     return reply.status();
   };
   Status first_failure;

@@ -19,6 +19,7 @@ UnsavedSettingWarning DescribeUnsaved(size_t server, const std::string& file,
                                 {}};
   const std::string path = Printable(file, kUnsavedTextBytesMax);
   if (!setting.overridden_by.empty()) {
+    warning.overridden_key = setting.key;
     warning.remedy = StrCat("change the value in ", Printable(setting.overridden_by),
                             " where the server is started; it overrides the configuration file");
   } else if (file.empty()) {
@@ -57,6 +58,14 @@ std::vector<UnsavedSettingWarning> FindUnsavedSettings(Cluster& cluster,
     }
   }
   return warnings;
+}
+
+void WarnIfOverridden(Cluster& cluster, const std::vector<Endpoint>& servers, std::string_view key) {
+  for (const UnsavedSettingWarning& warning : FindUnsavedSettings(cluster, servers)) {
+    if (warning.overridden_key.empty() || warning.overridden_key != key) continue;
+    cluster.observer().Warn(
+        StrCat(servers[warning.server].ToString(), ": ", warning.what, "; ", warning.remedy));
+  }
 }
 
 }  // namespace orbitmq::tools

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tools/admin/client/cluster.h"
@@ -12,6 +13,7 @@ struct UnsavedSettingWarning {
   size_t server = 0;  // An index into the list that was queried.
   std::string what;
   std::string remedy;
+  std::string overridden_key{};  // Set if the command line or the environment overrides this option.
 };
 
 // Returns a warning for each option that was changed at run time on one of these brokers, NameServers or
@@ -19,5 +21,9 @@ struct UnsavedSettingWarning {
 // servers do not support it.
 std::vector<UnsavedSettingWarning> FindUnsavedSettings(Cluster& cluster,
                                                        const std::vector<Endpoint>& servers);
+
+// Call after changing `key` on `servers`. Warns where the command line or the environment sets another value,
+// which a server's response to the change does not mention.
+void WarnIfOverridden(Cluster& cluster, const std::vector<Endpoint>& servers, std::string_view key);
 
 }  // namespace orbitmq::tools
