@@ -29,8 +29,9 @@ Result<FilterRef> NewFilter(SubscriptionData subscription) {
   if (subscription.expression_type == kExpressionTypeSql92) {
     auto condition = ParseSql(subscription.sub_string);
     if (condition.ok()) return FilterRef(std::make_shared<const SqlFilter>(*std::move(condition)));
-    return condition.status().Annotate(StrCat("SQL92 condition \"", Printable(subscription.sub_string),
-                                              "\" of topic ", Printable(subscription.topic)));
+    return condition.status().Annotate(StrCat("SQL92 condition \"", Printable(subscription.sub_string), "\"",
+                                              subscription.topic.empty() ? "" : " of topic ",
+                                              Printable(subscription.topic)));
   }
   auto filter = std::make_shared<const TagFilter>(std::move(subscription));
   return filter->matches_all() ? FilterRef() : FilterRef(std::move(filter));

@@ -11,8 +11,9 @@ namespace {
 constexpr std::string_view kTagSeparator = "||";
 
 Status InvalidSubscription(std::string_view topic, std::string_view expression, std::string_view why) {
-  return {StatusCode::kInvalidArgument, StrCat("subscription of topic ", Printable(topic), ", expression \"",
-                                               Printable(expression), "\": ", why)};
+  return {StatusCode::kInvalidArgument,
+          StrCat(topic.empty() ? "subscription" : "subscription of topic ", Printable(topic),
+                 ", expression \"", Printable(expression), "\": ", why)};
 }
 
 }  // namespace

@@ -67,6 +67,7 @@ def dead_letters_are_exported_and_resent_once(fixture):
     assert resend() == {"resent": 18, "alreadyResent": 22, "failed": 0}
     assert resend("-i", "id1", "--again", "now")["resent"] == 1
     fixture.run("resendDeadLetters", "-g", "billing", "-i", "", code=2)
+    assert 'condition "n <": ' in fixture.run("deadLetters", "-g", "billing", "--sql", "n <", code=2).stderr
 
     with wire.Connection(fixture.broker) as connection:
         pulled = connection.call(11, wire.pull_header("%RETRY%billing", "reader"))
@@ -101,6 +102,8 @@ def in_flight_messages_are_listed_and_released(fixture):
         assert [row["offset"] for row in first] == [0], first
         assert held("--holder", first[0]["holder"])["total"] == 2
         assert held("--holder", "other")["total"] == held("--older-than", 3600)["total"] == 0
+        assert [held("--older-than", age)["total"] for age in ("0s", "10m")] == [2, 0]
+        fixture.run("inFlight", "-g", "workers", "--older-than=-1", code=2)
         assert "would release 2" in fixture.run("releaseInFlight", "-g", "workers", "--dry-run").stdout
         results = fixture.json("releaseInFlight", "-g", "workers", "-o", 1)["results"]
         assert [row["outcome"] for row in results] == ["released"], results

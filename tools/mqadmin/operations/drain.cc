@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The drainBroker command (an OrbitMQ extension): prepares a replica group to be taken out of service.
 #include "common/base/strings.h"
-#include "common/message/delay_levels.h"
 #include "tools/admin/actions/drain_broker.h"
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/session/session.h"
+#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -15,10 +15,10 @@ constexpr TableFormat kDrainItems = {"remaining", kDrainItemFormat, kDrainItemFo
 
 Result<Duration> ReadDrainSpan(const Arguments& args, std::string_view name, Duration fallback) {
   if (!args.Has(name)) return fallback;
-  const auto spans = ParseDelayLevels(args.Text(name));
-  if (!spans.ok() || spans->size() != 1 || spans->front() > std::chrono::hours(24 * 3650))
+  const auto span = ParseToolDuration(args.Text(name));
+  if (!span || *span > std::chrono::hours(24 * 3650))
     return UsageError(StrCat("--", name, " must be an integer followed by s, m, h or d, such as 90s"));
-  return Duration(spans->front());
+  return Duration(*span);
 }
 
 Result<DrainOptions> ReadDrainOptions(const Arguments& args) {

@@ -79,7 +79,7 @@ Result<DeadLetterSelection> ParseDeadLetterSelection(Session& session) {
   if (args.Has("msgId") && selection.ids.empty()) return UsageError("--msgId must name at least one id");
   const bool sql = args.Has("sql");
   if (sql && args.Has("subExpression")) return UsageError("use either --subExpression or --sql");
-  auto filter = NewFilter("deadLetters", sql ? args.Text("sql") : args.Text("subExpression", "*"),
+  auto filter = NewFilter("", sql ? args.Text("sql") : args.Text("subExpression", "*"),
                           sql ? kExpressionTypeSql92 : kExpressionTypeTag);
   if (!filter.ok()) return UsageError(StrCat("invalid filter: ", filter.status().text()));
   selection.filter = *std::move(filter);
@@ -244,11 +244,14 @@ Result<HeldMessages> ShowHeldMessages(Session& session) {
   const int64_t count = args.Number("count", 100);
   if (count < 1 || count > proto::kInFlightPerRequestMax)
     return UsageError(StrCat("--count must be between 1 and ", proto::kInFlightPerRequestMax));
-  if (args.Number("older-than", 0) < 0) return UsageError("--older-than must not be negative");
+  const std::string age_text = args.Text("older-than", "0");
+  const auto age = ParseToolDuration(ParseInt<int64_t>(age_text) ? age_text + "s" : age_text);
+  if (!age)
+    return UsageError("--older-than must be a number of seconds, or a duration such as 90s, 10m or 2h");
   InFlightSelection selection{.filter = {.consumer_group = args.Text("consumerGroup"),
                                          .topic = args.Text("topic"),
                                          .holder = args.Text("holder"),
-                                         .min_age_millis = args.Number("older-than", 0) * 1000,
+                                         .min_age_millis = age->count(),
                                          .max_count = static_cast<int32_t>(count)},
                               .broker_name = args.Text("brokerName")};
   if (args.Has("queueId")) selection.filter.queue_id = static_cast<int32_t>(args.Number("queueId", 0));
@@ -346,8 +349,8 @@ constexpr OptionSpec kInFlightOptions[] = {
     {"o", "offset", ValueKind::kLong, Need::kOptional, "only messages at this queue offset"},
     {"", "holder", ValueKind::kText, Need::kOptional,
      "only messages held by this client id or connection (host:port)"},
-    {"", "older-than", ValueKind::kInt, Need::kOptional,
-     "only messages popped at least this many seconds ago"},
+    {"", "older-than", ValueKind::kText, Need::kOptional,
+     "only messages popped at least this long ago, such as 10m; the default unit is seconds"},
     {"c", "count", ValueKind::kInt, Need::kOptional,
      "select this many of the oldest messages, up to 1000 (default: 100)"}};
 
@@ -361,7 +364,7 @@ constexpr CommandSpec kRedeliveryCommands[] = {
     {"inFlight", "Messages", "List a pop group's oldest in-flight messages and their holders",
      kInFlightOptions, "mqadmin inFlight -g billing", ServerRequirement::kNameServer, RunInFlight},
     {"releaseInFlight", "Messages", "Make a pop group's in-flight messages available again now",
-     kInFlightOptions, "mqadmin releaseInFlight -g billing --older-than 600", ServerRequirement::kNameServer,
+     kInFlightOptions, "mqadmin releaseInFlight -g billing --older-than 10m", ServerRequirement::kNameServer,
      RunReleaseInFlight},
 };
 

@@ -1,31 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqadmin/print/send_report.h"
 
-#include <optional>
-#include <string_view>
-
 #include "common/base/strings.h"
-#include "common/message/delay_levels.h"
 #include "tools/admin/text/java_text.h"
+#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
-namespace {
-
-std::optional<Millis> ParseDelay(std::string_view text) {
-  if (text.ends_with("ms")) {
-    const auto count = ParseInt<int64_t>(text.substr(0, text.size() - 2));
-    return count && *count >= 0 ? std::optional(Millis(*count)) : std::nullopt;
-  }
-  const auto levels = ParseDelayLevels(text);
-  return levels.ok() && levels->size() == 1 ? std::optional(levels->front()) : std::nullopt;
-}
-
-}  // namespace
 
 Result<DeliveryTime> ReadDeliveryTime(const Arguments& args) {
   if (!args.Has("deliver-after")) return DeliveryTime{.at = FromEpochMillis(args.Time("deliver-at", 0))};
   if (args.Has("deliver-at")) return UsageError("--deliver-at and --deliver-after are mutually exclusive");
-  const auto after = ParseDelay(args.Text("deliver-after"));
+  const auto after = ParseToolDuration(args.Text("deliver-after"));
   if (!after)
     return UsageError("--deliver-after must be an integer followed by ms, s, m, h or d, such as 90s");
   return DeliveryTime{.after = *after};

@@ -7,6 +7,7 @@
 
 #include "common/base/strings.h"
 #include "common/base/time_text.h"
+#include "common/message/delay_levels.h"
 
 namespace orbitmq::tools {
 
@@ -34,6 +35,15 @@ Result<int64_t> ParseToolTime(std::string_view text) {
   local.tm_mon -= 1;
   local.tm_isdst = -1;
   return static_cast<int64_t>(std::mktime(&local)) * 1000 + millis;
+}
+
+std::optional<Millis> ParseToolDuration(std::string_view text) {
+  if (text.ends_with("ms")) {
+    const auto count = ParseInt<int64_t>(text.substr(0, text.size() - 2));
+    return count && *count >= 0 ? std::optional(Millis(*count)) : std::nullopt;
+  }
+  const auto levels = ParseDelayLevels(text);
+  return levels.ok() && levels->size() == 1 ? std::optional(levels->front()) : std::nullopt;
 }
 
 }  // namespace orbitmq::tools
