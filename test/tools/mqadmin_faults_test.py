@@ -405,6 +405,15 @@ def produce_names_the_lines_that_failed(fixture):
 
 
 @case
+def remedy_depends_on_the_unreachable_server(fixture):
+    with FakeBroker(fixture, "broker-unmapped") as unmapped:
+        update = ("updateTopic", "-t", "Mapped", "--rpc-timeout", "500")
+        error = fixture.run(*update, "-b", unmapped.address, code=3).stderr
+        assert "advertisedPort" in error and "NAMESRV_ADDR" not in error, error
+        assert "NAMESRV_ADDR" in fixture.run(*update, "-c", CLUSTER, "-n", unmapped.address, code=3).stderr
+
+
+@case
 def unreadable_input_is_reported(fixture):
     topic = fixture.topic("Unread", queues=1)
     for redirection, message in (("< /", "Is a directory"), ("<&-", "Bad file descriptor")):

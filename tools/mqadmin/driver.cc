@@ -22,13 +22,27 @@ namespace {
 
 constexpr int kJavaExitUsage = 1;
 
+// An error identifies its server only by the address in its text.
+bool NamesServer(std::string_view text, const Endpoint& server) {
+  const std::string address = server.ToString();
+  const size_t at = text.find(address);
+  return at != std::string_view::npos &&
+         text.find_first_of("0123456789", at + address.size()) != at + address.size();
+}
+
 // Returns a remedy to append to the error text, or an empty string. `tls` is true if the connections used
 // TLS.
-std::string Remedy(const Status& status, bool tls) {
+std::string Remedy(const Status& status, bool tls, const std::vector<Endpoint>& name_servers) {
   if (AdminClient::Unreachable(status)) {
     if (std::string tls_remedy = TlsRemedy(status, tls); !tls_remedy.empty()) return tls_remedy;
     if (status.reason() == Reason::kNoController)
       return "; check that the controller is running and its address is correct (-a, controllerAddr)";
+    const auto is_named = [&status](const Endpoint& server) { return NamesServer(status.text(), server); };
+    if (std::ranges::none_of(name_servers, is_named)) {
+      return "; check that the server is running and reachable at this address; a broker advertises its "
+             "brokerIP1 "
+             "and advertisedPort (see mqadmin doctor)";
+    }
     return "; check that the server is running and its address is correct (-n, NAMESRV_ADDR, mqadmin context "
            "list)";
   }
@@ -274,6 +288,7 @@ int Driver::RunCommand(const CommandSpec& command, const Arguments& arguments) {
   }
   options->timeout = Millis(timeout);
   options->on_notice = [this, &command](std::string_view text) { Error(StrCat(command.name, ": ", text)); };
+  name_servers_ = options->name_servers;
   tls_ = options->tls.enabled;
   signed_ = !options->credentials.access_key.empty();
   AdminClient admin(deps_.env, *std::move(options));
@@ -326,7 +341,7 @@ int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, Admi
 std::string Driver::WithRemedy(const Status& why) const {
   if (client::IsAccessDenial(why)) return StrCat(why.text(), DenialRemedy(signed_));
   const bool may_need_tls = !tls_ && why.reason() == Reason::kClosedByPeer;
-  return StrCat(why.text(), Remedy(why, tls_),
+  return StrCat(why.text(), Remedy(why, tls_, name_servers_),
                 may_need_tls ? UnusedContextRemedy(deps_.env.files(), deps_.process.contexts_path) : "");
 }
 

@@ -4,6 +4,7 @@
 #include <iosfwd>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "common/env/env.h"
 #include "tools/mqadmin/session/session.h"
@@ -58,6 +59,7 @@ class Driver final {
   bool java_exit_ = false;  // True if --java-exit occurs anywhere in the command line.
   bool tls_ = false;        // Whether this run's connections use TLS.
   bool signed_ = false;     // Whether this run's requests are signed.
+  std::vector<Endpoint> name_servers_;
 };
 
 // Maps the final status of a command to the exit code.
