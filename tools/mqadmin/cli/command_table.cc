@@ -11,7 +11,8 @@ constexpr OptionSpec kGlobal[] = {
      "context)"},
     {"", "context", ValueKind::kContext, Need::kOptional, "use the NameServers of this context"},
     {"", "json", ValueKind::kFlag, Need::kOptional,
-     "print one JSON object instead of text; message bodies that are not UTF-8 appear as bodyBase64"},
+     "print JSON instead of text: one object, or one per line if the command streams its results; message "
+     "bodies that are not UTF-8 appear as bodyBase64"},
     {"", "watch", ValueKind::kInt, Need::kOptional,
      "repeat the command at this interval, in seconds, until interrupted"},
     {"", "yes", ValueKind::kFlag, Need::kOptional,
