@@ -254,6 +254,12 @@ void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
                                   "the next message is not confirmed: too few replicas are in sync",
                                   {}});
     }
+    // A slave redirects the consumer to the master instead.
+    if (deps_.options.Get()->broker_id == kMasterId) {
+      return Reject(job.request, {ResponseCode::kServiceNotAvailable,
+                                  "the next message cannot be read now; see the broker's log",
+                                  {}});
+    }
   }
   Decision decision = DecideResponse(job, *deps_.options.Get(), slice);
   const MonoTime now = deps_.env.clock().Monotonic();

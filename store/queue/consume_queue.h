@@ -79,7 +79,7 @@ class ConsumeQueue final {
 
   // Up to `count` units starting at `from`; empty if they cannot be read.
   std::vector<QueueUnit> Read(QueueOffset from, size_t count) const;
-  // Like Read, but returns an error if descriptors or memory have run out, because a reader would skip units
+  // Like Read, but returns an error if a file cannot be opened or read, because a reader would skip units
   // that appear to be missing.
   Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
   QueueOffset NextFileBegin(QueueOffset at) const;

@@ -5,7 +5,6 @@
 #include <span>
 
 #include "common/base/strings.h"
-#include "common/env/exhausted_resource.h"
 #include "store/log/segment_file.h"
 
 namespace orbitmq::store {
@@ -32,11 +31,6 @@ Result<std::shared_ptr<File>> QueueDirectory::FileAt(int64_t file_begin) const {
   return files_.cache.Open(key, Path(file_begin));
 }
 
-std::vector<QueueUnit> QueueDirectory::ReadFiles(int64_t from, int64_t count) const {
-  auto units = TryReadFiles(from, count);
-  return units.ok() ? *std::move(units) : std::vector<QueueUnit>();
-}
-
 Result<std::vector<QueueUnit>> QueueDirectory::TryReadFiles(int64_t from, int64_t count) const {
   std::vector<QueueUnit> units;
   units.reserve(static_cast<size_t>(count));
@@ -45,16 +39,13 @@ Result<std::vector<QueueUnit>> QueueDirectory::TryReadFiles(int64_t from, int64_
     const int64_t begin = FileBegin(from);
     const int64_t here = std::min(count, begin + files_.file_units - from);
     auto file = FileAt(begin);
-    if (!file.ok()) {
-      if (units.empty() && ExhaustedResourceOf(file.status()) != ExhaustedResource::kNone)
-        return file.status();
-      break;
-    }
+    if (file.status().code() == StatusCode::kNotFound) break;
+    if (!file.ok()) return file.status();
     buffer.resize(static_cast<size_t>(here * files_.unit_bytes));
     auto read = (*file)->ReadAt(static_cast<uint64_t>((from - begin) * files_.unit_bytes), buffer);
     if (!read.ok()) {
       files_.log.Error("cannot read a consume queue file", {{"status", read.status().ToString()}});
-      break;
+      return read.status();
     }
     const auto unit_bytes = static_cast<size_t>(files_.unit_bytes);
     const size_t whole = *read / unit_bytes;
@@ -197,25 +188,28 @@ Result<QueueDirectory::Extent> QueueDirectory::Recover(LogOffset synced_below) c
   return ScanForEnd(*listed, first, synced_below);
 }
 
-QueueDirectory::Extent QueueDirectory::ScanForEnd(const std::vector<FileEntry>& listed, size_t first,
-                                                  LogOffset synced_below) const {
+Result<QueueDirectory::Extent> QueueDirectory::ScanForEnd(const std::vector<FileEntry>& listed, size_t first,
+                                                          LogOffset synced_below) const {
   int64_t end = listed.empty() ? 0 : listed[first].begin;
   int64_t end_log_offset = 0;
   const int64_t min = end;
   if (!listed.empty()) {
     size_t at = std::max(first, listed.size() - std::min(listed.size(), kFilesScanned));
     for (; at > first; --at) {
-      const auto oldest = ReadFiles(listed[at].begin, 1);
-      if (!oldest.empty() && oldest[0].record_bytes > 0 && oldest[0].log_offset < synced_below) break;
+      const auto oldest = TryReadFiles(listed[at].begin, 1);
+      if (!oldest.ok()) return oldest.status();
+      if (!oldest->empty() && oldest->front().record_bytes > 0 && oldest->front().log_offset < synced_below)
+        break;
     }
     end = listed[at].begin;
   }
   const int64_t last = listed.empty() ? 0 : listed.back().begin + files_.file_units;
   bool more = true;
   while (more && end < last) {
-    const auto units = ReadFiles(end, std::min(kScanUnits, last - end));
-    more = !units.empty();
-    for (const QueueUnit& unit : units) {
+    const auto units = TryReadFiles(end, std::min(kScanUnits, last - end));
+    if (!units.ok()) return units.status();
+    more = !units->empty();
+    for (const QueueUnit& unit : *units) {
       if (unit.log_offset.value < 0 || unit.record_bytes <= 0) {
         more = false;
         break;
@@ -224,7 +218,7 @@ QueueDirectory::Extent QueueDirectory::ScanForEnd(const std::vector<FileEntry>& 
       ++end;
     }
   }
-  return {min, end, end_log_offset};
+  return Extent{min, end, end_log_offset};
 }
 
 // Whether the file contains only zeros from unit `end` on. Uses SeekData to avoid reading megabytes of

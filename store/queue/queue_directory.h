@@ -50,7 +50,7 @@ class QueueDirectory final {
   bool HasFileFor(int64_t unit) const { return files_.cache.files().Exists(Path(FileBegin(unit))); }
   Result<std::shared_ptr<File>> FileAt(int64_t file_begin) const;
 
-  // Returns fewer units if a file ends or cannot be read. Fails only if descriptors or memory have run out.
+  // Returns fewer units if a file is short or missing, and an error if one cannot be opened or read.
   Result<std::vector<QueueUnit>> TryReadFiles(int64_t from, int64_t count) const;
   Status WriteUnits(int64_t from, std::string_view units, UnsyncedFiles& unsynced) const;
 
@@ -80,9 +80,8 @@ class QueueDirectory final {
   std::string Path(int64_t file_begin) const;
   FileCache::Key CacheKey(int64_t file_begin) const { return {number_, file_begin}; }
   Result<std::vector<FileEntry>> ListFiles() const;
-  std::vector<QueueUnit> ReadFiles(int64_t from, int64_t count) const;
   Status CreateQueueFile(int64_t file_begin, UnsyncedFiles& unsynced) const;
-  Extent ScanForEnd(const std::vector<FileEntry>& listed, size_t first, LogOffset synced_below) const;
+  Result<Extent> ScanForEnd(const std::vector<FileEntry>& listed, size_t first, LogOffset synced_below) const;
   Result<bool> IsZeroFrom(const FileEntry& entry, int64_t end) const;
 
   QueueFiles& files_;

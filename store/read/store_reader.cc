@@ -246,7 +246,13 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
     return true;
   }
   auto record = RecordOf(units, scan.view);
-  if (!record.ok() && ExhaustedResourceOf(record.status()) != ExhaustedResource::kNone) {
+  // These errors may be transient, so the consumer retries at the same offset.
+  const bool io_error = record.status().code() == StatusCode::kIoError;
+  if (io_error || (!record.ok() && ExhaustedResourceOf(record.status()) != ExhaustedResource::kNone)) {
+    if (io_error) {
+      deps_.log.Error("cannot read a queued record; consumers will retry",
+                      {{"queue_offset", scan.at.value}, {"status", record.status().ToString()}});
+    }
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     scan.full = true;
     return false;

@@ -62,5 +62,54 @@ TEST_F(DescriptorExhaustionTest, Reads_NoDescriptors_SkipNoMessages) {
   EXPECT_EQ(live_.Bodies("T", 0), NumberedBodies(100));
 }
 
+// A single EIO, for example from a network disk, must be as harmless as a lack of descriptors.
+class ReadErrorTest : public DescriptorExhaustionTest {
+ protected:
+  void SetUp() override {
+    live_.Open();
+    live_.AppendMany(10, {.keys = "key"});
+    // Recovery dispatches only the last segments again.
+    for (int i = 0; i < 10; ++i) live_.Append({.topic = "Other", .body = std::string(7000, 'x')});
+    ASSERT_TRUE(live_.Close().ok());
+    closed_.CloneFrom(live_.disk());
+  }
+  void RestartProcess() {
+    live_.Crash(sim::SimEnv::Loss::kProcess);
+    live_.ResetWrappers();
+    live_.disk().CloneFrom(closed_);
+    live_.StartProcess();
+    plan_->first_failure.clear();
+  }
+
+  sim::SimDisk closed_{0};
+};
+
+TEST_F(ReadErrorTest, Read_AnyCallFails_SkipsNoMessages) {
+  // Opening the queue file, reading it, and reading the log.
+  for (uint64_t call = 1; call <= 3; ++call) {
+    RestartProcess();
+    live_.Open();
+    plan_->fault = {.at = plan_->calls + call};
+    const QueueSlice slice = live_.store().Read({"T", 0}, {0}, {}, nullptr);
+    End();
+    EXPECT_EQ(slice.next_begin.value, slice.record_count) << plan_->first_failure;
+    EXPECT_EQ(live_.Bodies("T", 0), NumberedBodies(10));
+  }
+}
+
+TEST_F(ReadErrorTest, Open_QueueFileIsUnreadable_DoesNotShortenTheQueue) {
+  for (uint64_t call = 1;; ++call) {
+    RestartProcess();
+    // Without the exact checkpoint, recovery finds the end of each queue in its files.
+    live_.RemoveTree(live_.options.root + "/orbitmq");
+    plan_->fault = {.at = plan_->calls + call};
+    const Status opened = live_.TryOpen();
+    End();
+    if (plan_->first_failure.empty()) break;
+    if (!opened.ok() || plan_->first_failure.find("consumequeue/T") == std::string::npos) continue;
+    EXPECT_EQ(live_.Bodies("T", 0), NumberedBodies(10)) << plan_->first_failure;
+  }
+}
+
 }  // namespace
 }  // namespace orbitmq::store

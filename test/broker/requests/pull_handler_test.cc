@@ -320,6 +320,17 @@ TEST_F(PullHandlerTest, ParkedPull_PermissionRevoked_IsRejected) {
   EXPECT_EQ((*response)->code, ResponseCode::kNoPermission);
 }
 
+TEST_F(PullHandlerTest, Pull_ReadError_FailsWithoutMovingTheConsumer) {
+  Start();
+  ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  Stop();
+  Start();
+  broker_host_.disk.FailReads(true);
+  EXPECT_EQ(Pull().code, ResponseCode::kServiceNotAvailable);
+  broker_host_.disk.FailReads(false);
+  EXPECT_EQ(Decode(Pull()).size(), 1u);
+}
+
 TEST_F(PullHandlerTest, Shutdown_ParkedPulls_GetAResponse) {
   Start();
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
