@@ -55,6 +55,7 @@ orbitmq_module(NAME broker
     message/record_resolver.cc
     message/put_hooks.cc
     message/put_message.cc
+    message/queue_scan.cc
     message/timer_messages.cc
     metadata/consumer_offsets.cc
     metadata/derived_topics.cc

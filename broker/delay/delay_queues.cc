@@ -179,6 +179,11 @@ bool DelayQueues::CollectDueMessages(Level& level) {
   const auto units = store_->ReadUnits(LevelQueue(level.number), QueueOffset{from},
                                        kDeliveriesMax - level.deliveries.size());
   if (units.empty() && level.deliveries.empty() && SkipExpired(level)) return true;
+  if (units.empty() &&
+      from < store_->Range(LevelQueue(level.number)).value_or(store::OffsetRange{}).max.value) {
+    WakeLevelAt(level, kRetryDelay);  // The read failed, and no further message may arrive to wake the level.
+    return false;
+  }
   const int64_t now = deps_.env.clock().WallMillis();
   const int64_t delay = delays_[static_cast<size_t>(level.number) - 1].count();
   if (units.empty()) level.clock_setback_ms = 0;  // The correction does not apply to future messages.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/message/put_message.h"
+#include "broker/message/queue_scan.h"
 #include "broker/message/timer_messages.h"
 #include "broker/pop/limits.h"
 #include "common/base/java_hash.h"
@@ -67,17 +68,15 @@ struct ReviveCursor {
   int64_t revived_through = -1;                // The committed offset of kReviveGroup.
   std::vector<store::QueueUnit> prefetched{};  // In reverse order: back() is the entry at `next`.
 
-  // Returns false at the end of the queue.
-  bool Prefetch(store::MessageStore& store) {
-    while (prefetched.empty() && next < end) {
-      prefetched =
-          store.ReadUnits(queue, QueueOffset{next}, static_cast<size_t>(std::min<int64_t>(1024, end - next)));
-      std::reverse(prefetched.begin(), prefetched.end());
-      // Retention deleted the segment during the scan.
-      if (prefetched.empty())
-        next = std::max(next + 1, store.Range(queue).value_or(store::OffsetRange{}).min.value);
-    }
-    return !prefetched.empty();
+  // Leaves `prefetched` empty only at the end of the queue.
+  Status Prefetch(store::MessageStore& store) {
+    if (!prefetched.empty() || next >= end) return {};
+    const auto scanned = ScanQueue(store, queue, next, 1024);
+    if (!scanned.ok()) return scanned.status();
+    next = scanned->first;
+    const int64_t count = std::clamp<int64_t>(end - next, 0, std::ssize(scanned->units));
+    prefetched.assign(scanned->units.rend() - count, scanned->units.rend());
+    return {};
   }
 };
 
@@ -136,7 +135,8 @@ class ReviveLogReader final {
     while (keep_running_.load()) {
       ReviveCursor* first = nullptr;
       for (ReviveCursor& cursor : cursors) {
-        if (!cursor.Prefetch(store_)) continue;
+        if (Status read = cursor.Prefetch(store_); !read.ok()) return read;
+        if (cursor.prefetched.empty()) continue;
         if (first == nullptr || cursor.prefetched.back().log_offset < first->prefetched.back().log_offset)
           first = &cursor;
       }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "broker/message/put_message.h"
+#include "broker/message/queue_scan.h"
 #include "broker/transaction/transaction_messages.h"
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
@@ -35,7 +37,9 @@ class Recovery final {
     const store::OffsetRange ops = store_.Range(op_queue_).value_or(store::OffsetRange{});
     TransactionScanStart scan_start{apache_.half.value_or(halves.min.value),
                                     apache_.op.value_or(ops.min.value)};
-    if (const auto recorded = LastScanStart(ops)) scan_start = *recorded;
+    const auto recorded = LastScanStart(ops);
+    if (!recorded.ok()) return recorded.status();
+    scan_start = recorded->value_or(scan_start);
     scan_start.half = std::clamp(scan_start.half, halves.min.value, halves.max.value);
     scan_start.op = std::clamp(scan_start.op, ops.min.value, ops.max.value);
     open_.Reset(scan_start);
@@ -52,26 +56,30 @@ class Recovery final {
   }
 
  private:
-  std::optional<TransactionScanStart> LastScanStart(const store::OffsetRange& ops) {
+  Result<std::optional<TransactionScanStart>> LastScanStart(const store::OffsetRange& ops) {
     const int64_t until = std::max(ops.min.value, ops.max.value - kOpSearchMax);
     for (int64_t offset = ops.max.value - 1; offset >= until && keep_running_.load(); --offset) {
-      const auto units = store_.ReadUnits(op_queue_, QueueOffset{offset}, 1);
-      if (units.empty()) return std::nullopt;
-      const auto op = ReadMessage(store_, units.front().log_offset);
-      if (!op.ok()) return std::nullopt;
+      const auto scanned = ScanQueue(store_, op_queue_, offset, 1);
+      if (!scanned.ok()) return scanned.status();
+      if (scanned->units.empty() || scanned->first != offset) break;
+      const auto op = ReadMessage(store_, scanned->units.front().log_offset);
+      if (!op.ok() && !IsPermanentReadError(op.status())) return op.status();
+      if (!op.ok()) break;
       const auto text = FindProperty(op->view.properties, kScanStartProperty);
       if (text) return DecodeScanStart(*text);
     }
-    return std::nullopt;
+    return std::optional<TransactionScanStart>();
   }
 
   // Calls `fn` for each message, skipping those that are deleted or corrupt.
   template <class Fn>
   Status ForEachMessage(const QueueKey& queue, int64_t from, int64_t end, Fn fn) {
     while (from < end && keep_running_.load()) {
-      const auto units = store_.ReadUnits(queue, QueueOffset{from}, kUnitsPerScan);
-      if (units.empty()) break;
-      for (const store::QueueUnit& unit : units) {
+      const auto scanned = ScanQueue(store_, queue, from, kUnitsPerScan);
+      if (!scanned.ok()) return scanned.status();
+      if (scanned->units.empty()) break;
+      from = scanned->first;
+      for (const store::QueueUnit& unit : scanned->units) {
         const int64_t offset = from++;
         if (queue.topic == names::kTransHalfTopic && ended_.contains(offset)) {
           open_.Skip(offset);

@@ -280,6 +280,10 @@ void TransactionRequests::Reopen(const MessageView& message, net::ServerRequest 
 void TransactionRequests::List(net::ServerRequest request) {
   const auto header = net::HeaderOrReply<proto::OpenTransactionsRequestHeader>(request);
   if (!header) return;
+  if (deps_.terms.active() && !tracker_.recovered()) {
+    return net::ReplyError(request, ResponseCode::kSystemError,
+                           "the open transactions have not been recovered yet; see the broker's log");
+  }
   // The key index finds a message that is not among the oldest, without reading all that are open.
   std::set<int64_t> with_id;
   const BytesChain records = header->msg_id.empty()

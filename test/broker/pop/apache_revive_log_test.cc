@@ -89,6 +89,14 @@ TEST_F(ApacheReviveLogTest, Checkpoint_PendingTimer_UnackedMessagesAreRedelivere
   EXPECT_EQ(CommittedOffset("T"), 6);
 }
 
+TEST_F(ApacheReviveLogTest, Checkpoint_UnreadableAtStartup_IsImportedLater) {
+  Write("ck", R"("so":0,"d":[0,1],"it":5000)", 60'000);
+  broker_host_.disk.FailReads(true);
+  EXPECT_EQ(PoppedWithin(1), "");
+  broker_host_.disk.FailReads(false);
+  EXPECT_EQ(PoppedWithin(8), "01");
+}
+
 TEST_F(ApacheReviveLogTest, Checkpoint_AlreadyRevived_IsRedeliveredOnlyIfRewritten) {
   Write("ck", R"("so":0,"d":[0,1],"it":2000)", 1000);
   Write("ck", R"("so":2,"d":[0],"it":2000)", 1000);

@@ -49,6 +49,18 @@ TEST_F(RetryDelayTest, DelayLevel_BeyondTheLast_IsCapped) {
   EXPECT_EQ(PullAll("T").size(), 1u);
 }
 
+TEST_F(RetryDelayTest, Delayed_QueueIsUnreadableWhenDue_IsDeliveredAfterwards) {
+  Start();
+  ASSERT_EQ(Send({.properties = "DELAY\0012\002"}).code, ResponseCode::kSuccess);
+  Stop();
+  Start();
+  broker_host_.disk.FailReads(true);
+  Run(seconds(6));
+  broker_host_.disk.FailReads(false);
+  Run(seconds(1));
+  EXPECT_EQ(PullAll("T").size(), 1u);
+}
+
 TEST_F(RetryDelayTest, Delayed_RestartBeforeDue_IsDeliveredOnce) {
   Start();
   ASSERT_EQ(Send({.properties = "DELAY\x01"

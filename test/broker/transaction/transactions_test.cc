@@ -218,6 +218,23 @@ TEST_F(TransactionsTest, Restart_RecoversOpenTransactionsAndCheckCounts) {
   EXPECT_EQ(Bodies("T"), (Texts{"committed", "open"}));
 }
 
+TEST_F(TransactionsTest, Restart_QueuesAreUnreadable_OpenTransactionsAreNotForgotten) {
+  Start();
+  SendHalf("open");
+  EndTransaction(SendHalf("rolled back"), kRollback);
+  Stop();
+  Start();
+  broker_host_.disk.FailReads(true);
+  Run(seconds(3));
+  EXPECT_EQ(caller_->CallWithoutHeader(RequestCode::kGetOpenTransactions).code, ResponseCode::kSystemError)
+      << "an empty list would let drainBroker report that the broker is safe to stop";
+  broker_host_.disk.FailReads(false);
+  Run(seconds(2));
+  const auto list = ListOpenTransactions();
+  ASSERT_EQ(list.count, 1);
+  EXPECT_EQ(list.transactions[0].msg_id, "open");
+}
+
 TEST_F(TransactionsTest, CrashRightAfterTheCommit_NoCheckAndNoDuplicate) {
   Start();
   auto producer = NewCaller("producer", "10.0.0.7");
