@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/message/put_message.h"
+#include "broker/message/queue_scan.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
@@ -29,9 +30,11 @@ struct ChangeRecord {
 };
 
 Result<ChangeRecord> ReadChange(store::MessageStore& store, const QueueKey& queue, int64_t offset) {
-  const auto units = store.ReadUnits(queue, QueueOffset{offset}, 1);
-  if (units.empty()) return Status(StatusCode::kIoError, "cannot read the metadata queue");
-  auto message = ReadMessage(store, units[0].log_offset);
+  const auto scanned = ScanQueue(store, queue, offset, 1);
+  if (!scanned.ok()) return scanned.status();
+  if (scanned->units.empty() || scanned->first != offset)
+    return Status(StatusCode::kNotFound, "the record is no longer in the log");
+  auto message = ReadMessage(store, scanned->units[0].log_offset);
   if (!message.ok()) return message.status();
   const auto numbers = Split(FindProperty(message->view.properties, kVersionProperty).value_or(""), '.');
   const auto state = numbers.size() == 2 ? ParseInt<int64_t>(numbers[0]) : std::nullopt;
@@ -58,7 +61,9 @@ MetadataLog::MetadataLog(Dependencies deps)
         // A master's tables are the source of the records, so only slaves apply them.
         if (deps_.store.replication().role() == store::LogRole::kFollower &&
             deps_.options.Get()->broker_role == BrokerRole::kSlave) {
-          ApplyNewRecords();
+          // The next record or snapshot causes another attempt.
+          if (const Status applied = ApplyNewRecords(); !applied.ok())
+            deps_.env.log().Error("cannot read the metadata records", {{"error", applied.ToString()}});
         }
         return Progress::kIdle;
       }) {
@@ -72,23 +77,28 @@ void MetadataLog::SnapshotInstalled() {
   }));
 }
 
-int64_t MetadataLog::Replay() {
+Result<int64_t> MetadataLog::Replay() {
   generation_ = 0;
-  ApplyNewRecords();
+  const Status applied = ApplyNewRecords();
   generation_ = 0;  // Force a rescan when this broker next becomes a slave.
+  if (!applied.ok()) return applied;
   return newest_state_version_ + (newest_state_version_ < INT64_MAX ? 1 : 0);
 }
 
-void MetadataLog::ApplyNewRecords() {
-  if (BugInjected(Bug::kSkipMetadataRecords)) return;
+Status MetadataLog::ApplyNewRecords() {
+  if (BugInjected(Bug::kSkipMetadataRecords)) return {};
   if (const uint64_t now = deps_.store.replication().generation(); std::exchange(generation_, now) != now) {
     std::ranges::fill(next_apply_offsets_, 0);
   }
-  for (size_t i = 0; i < next_apply_offsets_.size(); ++i)
-    next_apply_offsets_[i] = Apply(deps_.tables[i], next_apply_offsets_[i]);
+  for (size_t i = 0; i < next_apply_offsets_.size(); ++i) {
+    const Result<int64_t> next = Apply(deps_.tables[i], next_apply_offsets_[i]);
+    if (!next.ok()) return next.status();
+    next_apply_offsets_[i] = *next;
+  }
+  return {};
 }
 
-int64_t MetadataLog::Apply(const Table& table, int64_t from) {
+Result<int64_t> MetadataLog::Apply(const Table& table, int64_t from) {
   const QueueKey queue{std::string(names::kMetadataTopic), table.queue_id};
   const auto range = deps_.store.Range(queue).value_or(store::OffsetRange{});
   const proto::DataVersion version = table.table.version();
@@ -97,10 +107,12 @@ int64_t MetadataLog::Apply(const Table& table, int64_t from) {
   int64_t first = range.max.value;
   for (; first > std::max(from, range.min.value); --first) {
     const auto record = ReadChange(deps_.store, queue, first - 1);
+    if (!record.ok() && !IsPermanentReadError(record.status())) return record.status();
     if (record.ok() && record->version <= snapshot) break;
   }
   for (int64_t offset = first; offset < range.max.value; ++offset) {
     const auto record = ReadChange(deps_.store, queue, offset);
+    if (!record.ok() && !IsPermanentReadError(record.status())) return record.status();
     Status status = record.status();
     if (record.ok()) {
       const MessageView& view = record->message.view;

@@ -48,8 +48,9 @@ class MetadataLog final {
   // Called after installing a snapshot, which may be older than records that were already applied.
   void SnapshotInstalled();
   // Applies all records that the tables may be missing. Call it during promotion, while the tables are still
-  // in slave mode. Returns the lowest stateVersion that is greater than those of the records.
-  int64_t Replay();
+  // in slave mode. Returns the lowest stateVersion that is greater than those of the records, or an error
+  // if they cannot be read now.
+  Result<int64_t> Replay();
 
   // --- as master
   void Begin();
@@ -71,10 +72,10 @@ class MetadataLog final {
   void Append(const PendingChange& pending, store::AppendCompletion done);
   void OnWritten(size_t count, const Status& status);
   void CompleteWaiters(const Status& status);
-  void ApplyNewRecords();
+  Status ApplyNewRecords();
   // Applies the table's records that are newer than its snapshot, starting at queue offset `from`. Returns
-  // the offset at which to resume.
-  int64_t Apply(const Table& table, int64_t from);
+  // the offset at which to resume. Skips corrupt records, but stops at a transient read error.
+  Result<int64_t> Apply(const Table& table, int64_t from);
 
   Dependencies deps_;
   Mutex mutex_;

@@ -96,6 +96,8 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
                        watermarks.confirmed,
                        {.resigned_epoch = resigned_epoch_.load()}};
   proto::BrokerStatusHeader& details = state.details;
+  if (metadata_replay_failed_.exchange(false))
+    health_.MarkUnfit("the changes to topics, groups and users cannot be read from the disk", now);
   details.ineligible_reason = health_.Evaluate(
       {.time = now,
        .writable = deps_.store.writable(),
@@ -232,23 +234,30 @@ Async<Done> ElectedRole::Promote() {
   steps.after_store_promoted = [&](Completion<Done> done) {
     deps_.ha.BeginEpoch(view.epoch, std::move(done));
   };
-  steps.before_tables_promoted = [&] { ReplayMetadata(view.epoch); };
+  steps.before_tables_promoted = [&] { return ReplayMetadata(view.epoch); };
   steps.after_tables_promoted = [&] { return ReplayOffsets(view.epoch); };
   const Result<Done> promoted = co_await role_.Promote(BrokerRole::kSyncMaster, steps);
   if (promoted.ok()) ServeSlaves(view);
   co_return promoted;
 }
 
-// Runs on the worker, after the last tables from the old master have been applied.
-void ElectedRole::ReplayMetadata(int32_t epoch) {
+// Runs on the worker, after the last tables from the old master have been applied. After an error the
+// broker resigns, because as master it would undo acknowledged changes, such as the deletion of a user.
+Status ElectedRole::ReplayMetadata(int32_t epoch) {
   CHECK_ON(deps_.worker);
+  const Result<int64_t> replayed = durable_.metadata.Replay();
+  if (!replayed.ok()) {
+    metadata_replay_failed_.store(true);  // Otherwise the controller might elect this broker again and again.
+    return replayed.status();
+  }
   // NameServers and slaves use the state version to detect that an older master's tables are stale. Raise it
   // before the tables start recording changes, so that the versions in the log keep increasing.
-  const int64_t state_version = std::max<int64_t>(epoch, durable_.metadata.Replay());
+  const int64_t state_version = std::max<int64_t>(epoch, *replayed);
   deps_.topics.BeginEpoch(state_version);
   deps_.groups.BeginEpoch(state_version);
   deps_.users.BeginEpoch(state_version);
   deps_.quotas.BeginEpoch(state_version);
+  return {};
 }
 
 // Runs on the worker, after the tables have switched to the leader role.

@@ -57,7 +57,7 @@ class ElectedRole final : public RolePolicy {
   void RegisterWithNameservers();
 
   Async<Done> Promote();
-  void ReplayMetadata(int32_t epoch);
+  Status ReplayMetadata(int32_t epoch);
   Status ReplayOffsets(int32_t epoch);
   void RestoreTopics();
   void ServeSlaves(const ControllerView& view);
@@ -86,6 +86,7 @@ class ElectedRole final : public RolePolicy {
   // Read by BuildHeartbeatState on the link's executor, which also owns health_ and unfit_logged_.
   std::atomic<int32_t> leading_epoch_{0};  // The epoch in which slaves are served; 0 = none.
   std::atomic<int32_t> resigned_epoch_;
+  std::atomic<bool> metadata_replay_failed_{false};
   std::atomic<uint64_t> last_led_log_generation_{0};  // The log generation when this broker last led.
   std::atomic<MonoTime> loop_alive_at_;
   std::atomic<int64_t> retention_log_start_{

@@ -27,10 +27,10 @@ class MasterHealth final {
   // Processes a sample; expects about ten per second. Returns the reason why the broker is unfit, or an empty
   // string if it is fit.
   std::string Evaluate(const Sample& sample);
-
- private:
+  // Makes Evaluate report this reason for a while.
   void MarkUnfit(std::string why, MonoTime now);
 
+ private:
   Sample last_sample_;
   // Grows while appends are pending and the log does not advance; otherwise decays slowly.
   Duration stall_time_{0};

@@ -88,14 +88,17 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
     leads = co_await Await<Done>([&](auto done) { steps.after_store_promoted(std::move(done)); });
   }
   if (!leads.ok()) co_return leads;
+  Status prepared;
   const Result<Done> updated = co_await RunOn(deps_.worker, [&] {
-    if (steps.before_tables_promoted) steps.before_tables_promoted();
+    if (steps.before_tables_promoted) prepared = steps.before_tables_promoted();
+    if (!prepared.ok()) return prepared;
     ApplyRole(role, kMasterId);
     const Status after = steps.after_tables_promoted ? steps.after_tables_promoted() : Status();
     // Otherwise consumers would skip the new messages that are assigned these offsets.
     const Result<size_t> lowered = deps_.offsets.ClampToQueueEnds(deps_.store);
     return after.ok() ? lowered.status() : after;
   });
+  if (!prepared.ok()) co_return prepared;
   // Continue despite an error: redelivering some messages is better than having no master.
   if (!updated.ok()) {
     deps_.env.log().Error("failed to update consumer offsets during promotion",

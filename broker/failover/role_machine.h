@@ -55,8 +55,9 @@ class RoleMachine final {
   // Policy-specific steps of a promotion. Each step may be null.
   struct PromotionSteps {
     std::function<void(Completion<Done>)>
-        after_store_promoted{};                       // On the loop. An error aborts the promotion.
-    std::function<void()> before_tables_promoted{};   // On the worker, while the tables still follow.
+        after_store_promoted{};  // On the loop. An error aborts the promotion.
+    // On the worker, while the tables still follow. An error aborts the promotion.
+    std::function<Status()> before_tables_promoted{};
     std::function<Status()> after_tables_promoted{};  // On the worker. An error is only logged.
   };
   // Enters kPromoting, switches the store and the tables to the leader role, and clamps consumer offsets to

@@ -137,6 +137,20 @@ TEST_F(MetadataLogTest, AllBrokersLosePower_MetadataIsRestoredFromTheLog) {
   EXPECT_EQ(Queues(*master_, "new"), 7);
 }
 
+TEST_F(MetadataLogTest, ElectedReplica_CannotReadTheChanges_Resigns) {
+  CreateTopic("new", 7);
+  RunSeconds(12);  // The slaves write the metadata queue to its file.
+  const proto::ReplicaIdentity slave = Slave();
+  sim::BrokerNode& faulty = At(slave.broker_address);
+  faulty.host().disk.FailReads(true);
+  ASSERT_EQ(Call(at_controller_, ElectMasterRequest(slave.broker_id)).code, 0);
+  RunSeconds(8);
+  Refresh();
+  EXPECT_NE(master_, &faulty);
+  EXPECT_EQ(Queues(*master_, "new"), 7);
+  EXPECT_EQ(Send(*master_, 1), 1);
+}
+
 // The consumer has not pulled since the reset, so it commits its old offset to the new master.
 TEST_F(MetadataLogTest, OffsetReset_IsStillPendingAtTheNextMaster) {
   Send(*master_, 5);
