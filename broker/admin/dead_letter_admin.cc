@@ -160,6 +160,8 @@ Status DeadLetterAdmin::Prepare(Batch& batch, size_t index) {
   const QueueKey queue{DlqTopic(batch.group), 0};
   const store::QueueSlice slice =
       deps_.store.Read(queue, QueueOffset{std::max<int64_t>(ref.offset, 0)}, {.messages_max = 1}, nullptr);
+  if (slice.status == store::ReadStatus::kMessageWasRemoving && slice.next_begin.value == ref.offset)
+    return CannotResend("the dead letter cannot be read now; see the broker's log");
   if (slice.records.empty() || slice.offsets[0].value != ref.offset)
     return CannotResend("the dead letter has expired or was deleted");
   const auto dead_letter = DecodeMessage(slice.records[0].view(), BodyCheck::kVerifyCrc);

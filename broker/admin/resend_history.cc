@@ -5,6 +5,8 @@
 #include <bit>
 #include <utility>
 
+#include "broker/message/put_message.h"
+#include "broker/message/queue_scan.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
 
@@ -83,8 +85,9 @@ Status ResendHistory::Search(Window& window, const std::string& retry_topic) {
     for (const Bytes& record : slice.records) {
       const auto copy = DecodeMessage(record.view(), BodyCheck::kTrust);
       if (!copy.ok()) continue;
+      const auto marker = FindProperty(copy->properties, kResentProperty);
+      if (Status added = marker ? AddMarker(window, *marker) : Status(); !added.ok()) return added;
       searched_to = copy->log_offset + 1;
-      if (const auto marker = FindProperty(copy->properties, kResentProperty)) AddMarker(window, *marker);
     }
   }
   return {};
@@ -92,23 +95,30 @@ Status ResendHistory::Search(Window& window, const std::string& retry_topic) {
 
 // Producers can set the property too, and retries carry it to other brokers. A marker therefore counts only
 // if it has the position and the store time of a dead letter, which only that queue's readers know.
-void ResendHistory::AddMarker(Window& window, std::string_view marker) {
+Status ResendHistory::AddMarker(Window& window, std::string_view marker) {
   std::vector<int64_t> fields;
   for (const std::string_view field : Split(marker, ' '))
     fields.push_back(ParseInt<int64_t>(field).value_or(-1));
   if (fields.size() != 4 || fields[0] < window.begin || fields[0] - window.begin >= kResendWindowOffsets)
-    return;
+    return {};
   const QueueOffset offset{fields[0]};
   const Resend resend{LogOffset{fields[1]}, fields[3]};
-  if (resend.time_ms <= 0 || resend.time_ms > INT64_MAX / 2) return;
-  const auto units = store_.ReadUnits(window.queue, offset, 1);
-  if (units.empty() || units[0].log_offset != resend.dead_letter) return;
+  if (resend.time_ms <= 0 || resend.time_ms > INT64_MAX / 2) return {};
+  const auto scanned = ScanQueue(store_, window.queue, offset.value, 1);
+  if (!scanned.ok()) return scanned.status();
+  if (scanned->units.empty() || scanned->first != offset.value ||
+      scanned->units[0].log_offset != resend.dead_letter) {
+    return {};
+  }
   const auto stored = store_.StoreTimeAt(window.queue, offset);
-  if (!stored || ToEpochMillis(*stored) != fields[2]) return;
+  if (!stored && !IsPermanentReadError(store_.ReadAt(resend.dead_letter).status()))
+    return {StatusCode::kIoError, StrCat("cannot read offset ", offset.value, " of ", window.queue.topic)};
+  if (!stored || ToEpochMillis(*stored) != fields[2]) return {};
   const auto index = static_cast<size_t>(offset.value - window.begin);
   if (index >= window.resends.size()) window.resends.resize(std::bit_ceil(index + 1));
   Resend& known = window.resends[index];
   if (known.dead_letter != resend.dead_letter || known.time_ms < resend.time_ms) known = resend;
+  return {};
 }
 
 int64_t ResendHistory::FirstOffsetFrom(const QueueKey& queue, store::OffsetRange range, LogOffset from) {

@@ -31,7 +31,7 @@ class ResendHistory final {
   void BeginRequest();
   // Returns when `dead_letter` was last resent to queue 0 of one of `retry_topics`, or 0 if never. Only
   // dispatched copies count. Errors: kBusy if the search must continue in another request (the text names the
-  // remaining work), kIoError if a retry topic cannot be read.
+  // remaining work), kIoError if a copy or its dead letter cannot be read.
   Result<int64_t> LastResent(const MessageView& dead_letter, std::span<const std::string> retry_topics);
 
  private:
@@ -49,7 +49,7 @@ class ResendHistory final {
   };
   Window& WindowOf(const MessageView& dead_letter);
   Status Search(Window& window, const std::string& retry_topic);
-  void AddMarker(Window& window, std::string_view marker);
+  Status AddMarker(Window& window, std::string_view marker);
   int64_t FirstOffsetFrom(const QueueKey& queue, store::OffsetRange range, LogOffset from);
 
   store::MessageStore& store_;

@@ -85,6 +85,24 @@ TEST_F(RedeliveryTest, Resend_RepeatedAfterACrash_StoresOneCopy) {
   EXPECT_EQ(PullAll("T").size(), 3u);
 }
 
+TEST_F(RedeliveryTest, Resend_RepeatedAfterAReadError_StoresOneCopy) {
+  StartWith("ab");
+  const auto messages = PullAll("T");
+  ASSERT_EQ(SendBack(messages.at(0).log_offset, -1).code, ResponseCode::kSuccess);
+  Stop();
+  Start(Options());
+  ASSERT_EQ(SendBack(messages.at(1).log_offset, -1).code, ResponseCode::kSuccess);
+  Run(milliseconds(50));
+  const Refs refs = ListDeadLetters();
+  EXPECT_EQ(Resend({refs.at(0)}), "resent");
+  // Only the first dead letter is read from the disk, which happens when the search finds its copy.
+  broker_host_.disk.FailReads(true);
+  EXPECT_EQ(Resend({refs.at(1)}), "failed");
+  broker_host_.disk.FailReads(false);
+  EXPECT_EQ(Resend(refs), "alreadyResent resent");
+  EXPECT_EQ(Retries(), "a0 b0");
+}
+
 TEST_F(RedeliveryTest, Resend_RepeatedAfterAFailover_StoresOneCopy) {
   StartWith("ab", Master());
   StartSlave();
