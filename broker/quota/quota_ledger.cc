@@ -47,6 +47,11 @@ struct QuotaLedger::Account {
   }
   void SetLimits(const proto::QuotaValues& values, MonoTime now) {
     Refill(now);
+    // Traffic that a higher limit allowed must not take longer to repay under a lower one.
+    for (size_t i = 0; i < spent.size(); ++i) {
+      if (const int64_t lowered = values.*kQuotaLimits[i].value; lowered < limit(i))
+        spent[i] *= static_cast<double>(lowered) / static_cast<double>(limit(i));
+    }
     status.quota.limits = values;
   }
 };

@@ -88,6 +88,14 @@ TEST_F(QuotaTest, MessageLargerThanTheQuota_IsStored_AndItsDebtIsRepaid) {
   EXPECT_LT(TimeOf(*caller_, SendRequest({})), kUndelayed);
 }
 
+TEST_F(QuotaTest, LoweredQuota_DoesNotTurnEarlierTrafficIntoDebt) {
+  Admin(SetQuota({.kind = "topic", .name = "T", .send_bytes = 100'000}));
+  ASSERT_EQ(Send({.body = std::string(90'000, 'x')}).code, 0);
+  Admin(SetQuota({.kind = "topic", .name = "T", .send_bytes = 100}));
+  Run(seconds(1));
+  EXPECT_LT(TimeOf(*caller_, SendRequest({})), kUndelayed);
+}
+
 TEST_F(QuotaTest, BatchesCountByMessage_AndOnewaySendsAreDropped) {
   Admin(SetQuota({.kind = "topic", .name = "T", .send_messages = 5}));
   std::string batch;
