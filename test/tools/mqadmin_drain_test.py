@@ -7,13 +7,16 @@ The cases build on each other.
 usage: mqadmin_drain_test.py BIN_DIR
 """
 
+import pathlib
 import signal
 import sys
 import tempfile
 import time
 
 sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
 
+import wire  # noqa: E402
 from mqadmin_program_test import Fixture, Server, run_cases  # noqa: E402
 
 CASES = []
@@ -159,6 +162,16 @@ def group_is_safe_to_stop_once_nothing_is_left(fixture):
     fixture.until(lambda: "unread" in fixture.run("consume", "-t", "orders", "-g", "billing", "-e").stdout)
     fixture.run("purgeTopic", "-b", fixture.broker, "-t", "local")
     assert fixture.run(*DRAIN, "--wait").stdout.endswith("broker-a is safe to stop\n")
+
+
+@case
+def connected_group_without_committed_offsets_blocks(fixture):
+    code, ext, clustering = wire.heartbeat_request("client", ["stuck"], "orders")
+    broadcasting = clustering.replace(b"stuck", b"broadcast").replace(b"CLUSTERING", b"BROADCASTING")
+    with wire.Connection(fixture.broker) as consumer:
+        for body in (clustering, broadcasting):
+            assert consumer.call(code, ext, body).code == 0
+        assert remaining(fixture.json(*DRAIN, code=NOT_SAFE)) == {("unread", "orders", "stuck"): 2}
 
 
 @case

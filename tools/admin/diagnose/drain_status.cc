@@ -25,6 +25,10 @@ int64_t CountMessagesFrom(const proto::TopicStatsTable& stats, const proto::Queu
   return count;
 }
 
+bool IsApplicationGroup(const std::string& group) {
+  return !IsSystemGroup(group) && group != names::kToolsConsumerGroup;
+}
+
 class DrainInspection final {
  public:
   DrainInspection(Cluster& cluster, Endpoint master, DrainStatus& status)
@@ -99,8 +103,7 @@ class DrainInspection final {
     for (const auto& [key, queues] : offsets->offset_table) {
       const size_t at = key.find('@');
       const std::string group = key.substr(at + 1);
-      if (!IsSystemGroup(group) && group != names::kToolsConsumerGroup)
-        readers[key.substr(0, at)][group] = queues;
+      if (IsApplicationGroup(group)) readers[key.substr(0, at)][group] = queues;
     }
     std::vector<std::pair<Endpoint, std::string>> calls;
     for (const auto& [topic, config] : topics->topic_config_table) {
@@ -108,14 +111,28 @@ class DrainInspection final {
         calls.emplace_back(master_, topic);
     }
     const auto all_stats = cluster_.admin().CallEach(&net::AdminStub::GetTopicStats, calls);
+    const auto all_groups = cluster_.admin().CallEach(&net::AdminStub::GetGroupsOfTopic, calls);
     int64_t stored = 0;
     for (size_t i = 0; i < calls.size(); ++i) {
       const std::string& topic = calls[i].second;
       if (!all_stats[i].ok()) return Unknown(StrCat("the offsets of ", topic), all_stats[i].status());
       for (const auto& [queue, range] : all_stats[i]->offset_table) stored += range.max_offset;
+      if (!all_groups[i].ok()) return Unknown(StrCat("the groups of ", topic), all_groups[i].status());
+      // A group that is still processing its first message has not committed an offset.
+      for (const std::string& group : all_groups[i]->group_list) {
+        if (IsApplicationGroup(group) && !readers[topic].contains(group) && CommitsOffsets(group))
+          readers[topic][group] = {};
+      }
       AddTopic(topic, *all_stats[i], readers[topic]);
     }
     StrAppend(status_.write_marker, " stored ", stored);
+  }
+
+  bool CommitsOffsets(const std::string& group) {
+    const auto members = cluster_.admin().Call(&net::AdminStub::GetConsumers, master_, group);
+    if (!members.ok() && members.status().code() != StatusCode::kNotFound)
+      Unknown(StrCat("the members of ", group), members.status());
+    return members.ok() && members->message_model != proto::MessageModel::kBroadcasting;
   }
 
   void AddTopic(const std::string& topic, const proto::TopicStatsTable& stats,
