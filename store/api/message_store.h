@@ -116,7 +116,9 @@ enum class IfTooManyQueues : uint8_t {
 
 struct AppendRequest {
   QueueKey queue;
-  RecordDraft draft;  // Encoded by AppendRecord. All records belong to `queue`.
+  // Encoded by AppendRecord. All records belong to `queue`. An empty draft writes nothing, and completes once
+  // all earlier appends have the requested durability.
+  RecordDraft draft;
   Durability durability = Durability::kStoreDefault;
   // Called on a store executor, or inside Append on rejection. Must not block: post longer work elsewhere.
   // Errors: kBusy (the append queue is full or stalled; nothing was stored), kUnknown (see AppendResult),

@@ -45,7 +45,7 @@ void AppendQueue::Push(AppendRequest&& request) {
     return;
   }
   const auto bytes = static_cast<int64_t>(request.draft.bytes.size());
-  if (request.draft.record_count <= 0 || bytes + kFillerHeaderBytes > deps_.options.segment_bytes) {
+  if (bytes + kFillerHeaderBytes > deps_.options.segment_bytes) {
     request.done(Status(StatusCode::kInvalidArgument,
                         StrCat("a record or batch of ", bytes, " bytes does not fit a log file of ",
                                deps_.options.segment_bytes, " bytes (mappedFileSizeCommitLog)")));

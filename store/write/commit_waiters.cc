@@ -89,7 +89,7 @@ void CommitWaiters::Expire(MonoTime now, Duration timeout) {
   const int64_t timeout_ms = std::chrono::duration_cast<Millis>(timeout).count();
   for (Waiter& waiter : expired) {
     waiter.Fail(Status(StatusCode::kUnknown,
-                       StrCat("the record at log offset ", waiter.receipt.log_offsets.front().value,
+                       StrCat("the log up to offset ", waiter.end.value,
                               " was written, but not synced within ", timeout_ms, " ms (syncFlushTimeout)"))
                     .WithPersisted(Persisted::kMaybe),
                 DurabilityFailure::kNotSynced);

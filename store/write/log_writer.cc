@@ -57,8 +57,14 @@ LogWriter::WriteResult LogWriter::WriteSome(std::span<AppendRequest> batch, Mono
       break;
     AppendRequest& request = batch[written.request_count];
     if (RejectIfNotWritable(request)) continue;
+    if (request.draft.bytes.empty()) {
+      StagedAppend& staged = write_batch_.staged.emplace_back();
+      staged.request = &request;
+      staged.end = write_batch_.end;
+      continue;
+    }
     if (write_batch_.end == active->end()) {
-      if (!write_batch_.pieces.empty()) break;
+      if (!write_batch_.pieces.empty() || !write_batch_.staged.empty()) break;
       if (!deps_.commit_log.Roll()) {
         written.outcome = Outcome::kNeedsSegment;
         return written;
@@ -78,7 +84,7 @@ LogWriter::WriteResult LogWriter::WriteSome(std::span<AppendRequest> batch, Mono
     AddFiller(write_batch_, left);
     break;
   }
-  if (!write_batch_.pieces.empty()) Commit(write_batch_, *active, now);
+  if (!write_batch_.pieces.empty() || !write_batch_.staged.empty()) Commit(write_batch_, *active, now);
   return written;
 }
 
@@ -166,7 +172,8 @@ Status LogWriter::ZeroRange(SegmentFile& active, LogOffset begin, LogOffset end)
 }
 
 void LogWriter::Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime before) {
-  if (Status s = active.Write(write_batch.begin, write_batch.pieces); !s.ok()) {
+  const bool writes = !write_batch.pieces.empty();
+  if (Status s = writes ? active.Write(write_batch.begin, write_batch.pieces) : Status(); !s.ok()) {
     // The result reports that nothing was stored, so recovery must not find any part of the batch.
     const Status zeroed = ZeroRange(active, write_batch.begin, write_batch.end);
     if (s.code() != StatusCode::kResourceExhausted || !zeroed.ok()) deps_.write_state.Fail(s);
@@ -193,7 +200,8 @@ void LogWriter::Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime be
 void LogWriter::FailBatch(WriteBatch& write_batch, const Status& why) {
   for (const DraftWithOffsets& reencoded : write_batch.reencoded) reencoded.RollBack(offsets_);
   for (StagedAppend& staged : write_batch.staged) {
-    offsets_.RollBack(staged.request->queue, staged.queue_offsets_allocated);
+    if (staged.queue_offsets_allocated > 0)
+      offsets_.RollBack(staged.request->queue, staged.queue_offsets_allocated);
   }
   for (StagedAppend& staged : write_batch.staged) staged.request->done(why.WithPersisted(Persisted::kNo));
 }
