@@ -15,6 +15,10 @@ namespace {
 
 constexpr size_t kEntryBytes = 20;
 constexpr size_t kWriteOutBytes = 16 * 1024;
+// The chain of a common tag has millions of entries, and a lookup for any key in the same slot must walk it.
+// Where consecutive entries of a chain are this close, they are read in blocks.
+constexpr int32_t kDenseChainStride = 256;
+constexpr int32_t kEntriesPerBlock = 2048;
 
 uint64_t MappedBytes(IndexShape shape) { return kIndexHeaderBytes + 4 * static_cast<uint64_t>(shape.slots); }
 uint64_t FileBytes(IndexShape shape) {
@@ -268,20 +272,28 @@ Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
     if (number == 0) number = LoadBigEndian<int32_t>(Slot(SlotOf(query.hash)));
     header = header_;
     written = written_;
-    pending = pending_;
+    if (number >= written) pending = pending_;
   }
   if (number >= header.next_entry) return true;
-  char raw[kEntryBytes];
+  std::string block;        // The entries that were last read from the file.
+  int32_t block_first = 0;  // The number of the first of them.
+  int32_t stride = INT32_MAX;
   // Entry numbers must decrease along a chain, so a corrupt file cannot cause an infinite loop.
   while (number > 0) {
+    const char* raw = nullptr;
     if (number >= written) {
       const size_t at = static_cast<size_t>(number - written) * kEntryBytes;
       if (at + kEntryBytes > pending.size()) return true;
-      std::memcpy(raw, pending.data() + at, kEntryBytes);
+      raw = pending.data() + at;
     } else {
-      const auto read = file_->ReadAt(EntryAt(number), raw);
-      if (!read.ok()) return read.status();
-      if (*read != kEntryBytes) return true;
+      if (block.empty() || number < block_first) {
+        block_first = stride <= kDenseChainStride ? std::max(1, number - kEntriesPerBlock + 1) : number;
+        block.resize(static_cast<size_t>(number - block_first + 1) * kEntryBytes);
+        const auto read = file_->ReadAt(EntryAt(block_first), block);
+        if (!read.ok()) return read.status();
+        if (*read != block.size()) return true;
+      }
+      raw = block.data() + static_cast<size_t>(number - block_first) * kEntryBytes;
     }
     // As in Apache's files, the time in the first entry is relative to the end of the previous file.
     const int32_t seconds = number == 1 ? 0 : LoadBigEndian<int32_t>(raw + 12);
@@ -296,6 +308,7 @@ Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
     }
     const auto previous = LoadBigEndian<int32_t>(raw + 16);
     if (previous >= number || from_ms + 999 + rollback_ms < query.begin_ms) return true;
+    stride = number - std::max(0, previous);
     number = previous;
   }
   return true;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "common/base/strings.h"
 #include "common/env/exhausted_resource.h"
@@ -304,21 +305,20 @@ Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {
   const auto wanted =
       static_cast<size_t>(std::clamp(request.messages_max, 1, static_cast<int32_t>(kQueryRecordsMax)));
   QueryReply reply;
-  std::vector<LogOffset> matched;  // A record has an index entry for each key, including repeated keys.
   size_t unmatched_bytes = 0;
+  LogOffset previous{-1};
   const Result<IndexHeader> last = deps_.index.Find(request, [&](LogOffset at) {
-    if (std::find(matched.begin(), matched.end(), at) != matched.end()) return true;
+    if (std::exchange(previous, at) == at) return true;  // The entries of a record's keys are adjacent.
     // Index entries may outlive their records; skip those.
     auto record = ReadAt(at);
     const auto view =
         record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : Result<MessageView>(record.status());
     if (view.ok() && KeyIndex::Matches(*view, request)) {
-      matched.push_back(at);
       reply.records.push_back(*std::move(record));
     } else {
       unmatched_bytes += kLookupCostBytes + (record.ok() ? record->size() : 0);
     }
-    return matched.size() < wanted && unmatched_bytes < kQueryUnmatchedBytesMax;
+    return reply.records.size() < wanted && unmatched_bytes < kQueryUnmatchedBytesMax;
   });
   if (!last.ok()) return last.status();
   if (reply.records.empty() && unmatched_bytes >= kQueryUnmatchedBytesMax) {

@@ -59,6 +59,20 @@ TEST_F(KeyQueryTest, RepeatedKey_ReturnsEachMessageOnce) {
             (std::vector<std::string>{"1", "2", "3"}));
 }
 
+TEST_F(KeyQueryTest, LongChain_IsFollowedAcrossBlocks) {
+  options.index_slots = 1;
+  options.index_entries = 10'000;
+  Open();
+  std::string keys;
+  for (int i = 0; i < 2500; ++i) StrAppend(keys, " ", i);
+  Append({.body = "first", .keys = "wanted"});
+  Append({.keys = keys});
+  Append({.body = "second", .keys = "wanted"});
+  Append({.keys = keys});
+  WaitForDispatch();
+  EXPECT_EQ(Query({.topic = "T", .key = "wanted"}), (std::vector<std::string>{"first", "second"}));
+}
+
 // A trace message of Apache's Java client has one key for every message that it describes.
 TEST_F(KeyQueryTest, ManyKeys_AllAreIndexed) {
   options.index_entries = 1000;
