@@ -52,6 +52,7 @@ orbitmq_module(NAME broker
     failover/role_machine.cc
     failover/split_brain_detector.cc
     failover/static_role.cc
+    message/deduplicator.cc
     message/record_resolver.cc
     message/put_hooks.cc
     message/put_message.cc

@@ -12,6 +12,7 @@
 #include "broker/access/access_control.h"
 #include "broker/admin/broker_metrics.h"
 #include "broker/admin/topic_retention_sync.h"
+#include "broker/broker_executors.h"
 #include "broker/broker_tables.h"
 #include "broker/clients/draining_queues.h"
 #include "broker/clients/parked_requests.h"
@@ -33,7 +34,6 @@
 namespace orbitmq::broker {
 namespace {
 
-constexpr size_t kReadExecutorCount = 2;
 constexpr Duration kSweepInterval = std::chrono::seconds(10);
 constexpr Duration kSampleInterval = std::chrono::seconds(1);
 constexpr Duration kUnregisterTimeout = std::chrono::seconds(2);
@@ -46,27 +46,6 @@ std::vector<Executor*> PointersTo(const std::vector<std::unique_ptr<Executor>>& 
   for (const auto& executor : executors) pointers.push_back(executor.get());
   return pointers;
 }
-
-// The executors owned by the broker. docs/internals/threading/executors.md lists what runs on each.
-struct BrokerExecutors {
-  BrokerExecutors(Env& env, int32_t io_count) {
-    for (int32_t i = 0; i < std::max(1, io_count); ++i) {
-      io.push_back(env.NewExecutor({StrCat("bk-io", i), ExecutorKind::kIo}));
-    }
-    for (size_t i = 0; i < kReadExecutorCount; ++i) {
-      read.push_back(env.NewExecutor({StrCat("bk-read", i), ExecutorKind::kMayBlock}));
-    }
-    housekeeping = env.NewExecutor({"bk-house", ExecutorKind::kCpu});
-    disk = env.NewExecutor({"bk-disk", ExecutorKind::kMayBlock, Urgency::kBackground});
-    admin = env.NewExecutor({"bk-admin", ExecutorKind::kMayBlock});
-  }
-
-  std::vector<std::unique_ptr<Executor>> io;
-  std::vector<std::unique_ptr<Executor>> read;
-  std::unique_ptr<Executor> housekeeping;
-  std::unique_ptr<Executor> disk;
-  std::unique_ptr<Executor> admin;
-};
 
 // The metrics endpoint and what it serves. The pointers are null unless the endpoint is configured.
 struct Monitoring {
@@ -179,6 +158,7 @@ BrokerProcess::~BrokerProcess() {
   for (auto& executor : executors_.read) executor->Stop();
   executors_.housekeeping->Stop();
   executors_.admin->Stop();
+  executors_.dedup->Stop();
   if (tables_.services != nullptr) tables_.services->Stop();
   executors_.disk->Stop();
   if (ha_ != nullptr) ha_->Stop();
@@ -303,6 +283,7 @@ void BrokerProcess::CreateHandlers(std::vector<ConfigEntry> overrides) {
                               .promotion_time = *promotion_time_,
                               .replica = *replica_,
                               .housekeeping = *executors_.housekeeping,
+                              .dedup_executor = *executors_.dedup,
                               .readers = PointersTo(executors_.read),
                               .offsets_lowered = offsets_lowered_,
                               .option_overrides = std::move(overrides)};

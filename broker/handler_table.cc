@@ -262,7 +262,8 @@ constexpr auto kRejectedCodes = [] {
 Handlers::Handlers(const Dependencies& p)
     : put(PutContextOf(p.options, p.env.clock())),
       reads(p.env.clock(), p.options, p.store, p.readers, p.limits[Limit::kQueuedRequests]),
-      send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.store, p.stats, p.limits, put}),
+      send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.store, p.stats, p.limits, put,
+            p.dedup_executor}),
       pull({p.env, p.options, p.topics, p.groups, p.clients, p.offsets, reads, p.parked_requests, p.store,
             p.stats, p.replica.replicas}),
       offsets({p.options, p.topics, p.groups, p.offsets, p.store,

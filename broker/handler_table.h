@@ -59,6 +59,7 @@ struct Handlers final {
     PromotionTime& promotion_time;
     ReplicaContext& replica;
     Executor& housekeeping;
+    Executor& dedup_executor;
     std::vector<Executor*> readers;               // The executors of QueueReads.
     size_t offsets_lowered = 0;                   // See BrokerAdmin::Dependencies.
     std::vector<ConfigEntry> option_overrides{};  // See Broker::Start.

@@ -97,6 +97,10 @@ void BrokerMetrics::AddTraffic(Exposition& scrape) const {
   add_incoming(
       "rocketmq_message_size", Type::kHistogram, "Stored size of a message, in bytes.",
       [&](const MetricLabels& labels, const PerType& per_type) { scrape.Sample(labels, per_type.sizes); });
+  scrape.Family("rocketmq_messages_deduplicated_total", Type::kCounter,
+                "Total number of messages that were not stored again because of the topic's dedup.window.");
+  for (const auto& [topic, sum] : deps_.stats.TotalsByKey("TOPIC_DEDUP_NUMS"))
+    scrape.Sample(Labels({{"topic", topic}}), sum);
   const auto by_group = [&](const char* name, const char* help, std::string_view stats_name) {
     scrape.Family(name, Type::kCounter, help);
     for (const auto& [key, sum] : deps_.stats.TotalsByKey(stats_name))

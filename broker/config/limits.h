@@ -27,6 +27,11 @@ inline constexpr size_t kPullMessagesMax = 1024;  // A higher maxMsgNums is redu
 // Epochs kept in a log's history, the most that an Apache master can send. Older epochs are dropped.
 inline constexpr size_t kEpochsMax = 1000;
 
+// Sends to topics with dedup.window get SYSTEM_BUSY while this many bytes of sends wait for their check, or
+// while this many ids are appended but not indexed yet.
+inline constexpr int64_t kDedupQueueBytesMax = int64_t{64} << 20;
+inline constexpr size_t kUnindexedDedupIdsMax = 100'000;
+
 // Access control. A change that exceeds one of the first three limits is rejected.
 inline constexpr size_t kUserNameBytesMax = 128;
 inline constexpr size_t kUserBytesMax = 30'000;  // A user and their ACL, as JSON. It fits into one record.

@@ -10,10 +10,32 @@
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/batch_topics.h"
+#include "remoting/protocol/operations/dedup_window.h"
 #include "remoting/rpc/replies.h"
 #include "store/queue/light_queues.h"
 
 namespace orbitmq::broker {
+namespace {
+
+Status CheckCanDeduplicate(std::string_view topic, const BrokerOptions& options) {
+  // Retries and dead letters repeat the id of their message on purpose.
+  if (IsRetryTopic(topic) || IsDlqTopic(topic) || IsSystemTopic(topic)) {
+    return {StatusCode::kInvalidArgument,
+            "dedup.window cannot be set on a retry, dead-letter or system topic"};
+  }
+  if (options.message_index_enable) return {};
+  return {StatusCode::kInvalidArgument, "dedup.window needs the key index; set messageIndexEnable=true"};
+}
+
+void WarnOfIneffectiveDedup(const TopicTable& topics, Logger& log) {
+  for (const TopicRef& topic : topics.List()) {
+    if (proto::DedupWindowOf(topic->config) == Duration::zero()) continue;
+    log.Warn("dedup.window has no effect without the key index; set messageIndexEnable=true",
+             {{"topic", topic->config.topic_name}});
+  }
+}
+
+}  // namespace
 
 int CompareVersions(const proto::DataVersion& a, const proto::DataVersion& b) {
   if (a.state_version != b.state_version) return a.state_version < b.state_version ? -1 : 1;
@@ -39,6 +61,8 @@ Result<std::unique_ptr<TopicTable>> TopicTable::Load(Dependencies deps) {
   if (!read.ok()) return read;
   if (Status replayed = table->ReplayJournal(); !replayed.ok()) return replayed;
   table->AddSystemTopics();
+  if (!table->deps_.options.Get()->message_index_enable)
+    WarnOfIneffectiveDedup(*table, table->deps_.env.log());
   table->Save({});
   return table;
 }
@@ -131,6 +155,11 @@ int32_t ReadWriteQueueCount(const proto::TopicConfig& topic) {
 
 int32_t QueuesAcceptingSends(const proto::TopicConfig& topic) {
   return std::max(topic.write_queue_nums, topic.kept_queue_nums.value_or(topic.read_queue_nums));
+}
+
+Duration DedupWindowInEffect(const proto::TopicConfig& topic, const BrokerOptions& options) {
+  if (topic.attributes.empty() || !options.message_index_enable) return Duration::zero();
+  return proto::DedupWindowOf(topic);
 }
 
 QueueId TopicTable::CurrentQueueId(std::string_view topic, QueueId requested) const {
@@ -244,6 +273,8 @@ Result<TopicRef> TopicTable::CreateWithoutTemplate(std::string_view topic, int32
 }
 
 Status TopicTable::Update(proto::TopicConfig config, std::string_view changes) {
+  const Status can_deduplicate = CheckCanDeduplicate(config.topic_name, *deps_.options.Get());
+  config.topic_sys_flag &= ~proto::kRouteFlagDeduplicates;  // Admin tools copy the flags from the route.
   {
     MutexLock lock(mutex_);
     const auto found = topics_.find(config.topic_name);
@@ -254,6 +285,10 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes) {
     if (!creating) config.attributes = found->second->config.attributes;
     if (Status applied = ApplyAttributeChanges(changes, creating, config.attributes); !applied.ok()) {
       return applied;
+    }
+    if (!can_deduplicate.ok() && proto::DedupWindowOf(config) > Duration::zero() &&
+        changes.find(proto::kDedupWindowAttribute) != changes.npos) {
+      return can_deduplicate;
     }
     if (LogsChanges()) {
       if (Status fits = CheckTableChange(proto::EncodeBody(config)); !fits.ok()) return fits;
@@ -429,7 +464,10 @@ namespace {
 struct AttributeRule {
   std::string_view name;
   bool changeable = true;
-  std::vector<std::string_view> values;  // Empty: a number of at least -1.
+  std::vector<std::string_view> values;  // Empty: an integer from `min` to `max`, described by `range`.
+  int64_t min = 0;
+  int64_t max = 0;
+  std::string_view range{};
 };
 
 const std::vector<AttributeRule>& AttributeRules() {
@@ -437,7 +475,13 @@ const std::vector<AttributeRule>& AttributeRules() {
       {"queue.type", false, {"SimpleCQ", "BatchCQ"}},
       {"cleanup.policy", false, {"DELETE", "COMPACTION"}},
       {"message.type", true, {"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"}},
-      {"reserve.time", true, {}},
+      {"reserve.time", true, {}, -1, INT64_MAX, "a whole number of hours, or -1 for the broker's default"},
+      {proto::kDedupWindowAttribute,
+       true,
+       {},
+       0,
+       proto::kDedupWindowMax.count(),
+       "a whole number of seconds from 0 (off) to 86400"},
   };
   return rules;
 }
@@ -449,8 +493,8 @@ Status BadAttribute(std::string_view item, std::string_view why) {
 Status CheckValue(const AttributeRule& rule, std::string_view item, std::string_view value) {
   if (rule.values.empty()) {
     const auto number = ParseJavaInt<int64_t>(value);
-    if (!number || *number < -1) return BadAttribute(item, "the value must be a number of at least -1");
-    return {};
+    if (number >= rule.min && number <= rule.max) return {};
+    return BadAttribute(item, StrCat("the value must be ", rule.range));
   }
   if (std::find(rule.values.begin(), rule.values.end(), value) != rule.values.end()) {
     if (value == "COMPACTION") return BadAttribute(item, "not supported yet");
@@ -475,9 +519,11 @@ Status ApplyAttributeChanges(std::string_view changes, bool creating,
     const std::string_view name = item.substr(1, equals == item.npos ? item.npos : equals - 1);
     const auto& rules = AttributeRules();
     const auto rule = std::find_if(rules.begin(), rules.end(), [&](const auto& r) { return r.name == name; });
-    if (rule == rules.end())
-      return BadAttribute(item,
-                          "unknown; expected one of queue.type, cleanup.policy, message.type, reserve.time");
+    if (rule == rules.end()) {
+      return BadAttribute(
+          item,
+          "unknown; expected one of queue.type, cleanup.policy, message.type, reserve.time, dedup.window");
+    }
     if (std::find(seen.begin(), seen.end(), name) != seen.end())
       return BadAttribute(item, "specified more than once");
     seen.push_back(name);

@@ -35,6 +35,9 @@ int32_t ReadWriteQueueCount(const proto::TopicConfig& topic);
 // The number of queues, starting at queue 0, that accept messages from producers.
 int32_t QueuesAcceptingSends(const proto::TopicConfig& topic);
 
+// The topic's dedup.window; zero on a broker without a key index, which cannot deduplicate.
+Duration DedupWindowInEffect(const proto::TopicConfig& topic, const BrokerOptions& options);
+
 struct StatsItem;
 struct TopicIngress;
 

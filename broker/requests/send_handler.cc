@@ -15,6 +15,7 @@
 #include "common/message/recall_handle.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/batch_topics.h"
+#include "remoting/protocol/operations/dedup_window.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 #include "store/api/inner_batch.h"
@@ -83,6 +84,7 @@ struct SendHandler::PendingResponse {
   std::shared_ptr<const BrokerOptions> options;
   bool has_client_key = false;  // Whether the producer supplied unique_key.
   size_t inner_count = 0;       // Number of messages in an inner batch.
+  Deduplicator::Originals originals{};
 };
 
 PutRejection RejectionOf(const Status& status, int32_t message_bytes_max) {
@@ -127,6 +129,7 @@ PutRejection RejectionOf(const Status& status, int32_t message_bytes_max) {
 
 SendHandler::SendHandler(Dependencies deps)
     : deps_(deps),
+      deduplicator_(deps_.env, deps_.dedup_executor, deps_.store),
       unique_ids_({.ip = deps_.identity.ip, .pid = deps_.env.identity().pid},
                   deps_.env.NewRandom("broker-unique-ids"), deps_.env.clock()),
       queue_seed_(deps_.env.NewRandom("broker-send-queue").Next()) {
@@ -423,29 +426,58 @@ void SendHandler::Append(net::ServerRequest request, QueueKey queue, RecordDraft
   append.draft = std::move(draft);
   if (durability == store::Durability::kAppended) request.SetReplyGate(nullptr);  // WAIT=false opts out.
   append.if_too_many_queues = store::IfTooManyQueues::kReject;
-  append.done = [this, request = std::move(request),
-                 pending = std::move(pending)](store::AppendResult receipt) mutable {
-    if (BugInjected(Bug::kAckRejected) && !receipt.ok()) receipt = store::AppendReceipt{};
-    if (receipt.ok()) return ReplyStored(request, *receipt, pending, ResponseCode::kSuccess);
-    // In controller mode the next master may not have the message, so do not return a status that clients
-    // treat as success.
-    if (const auto* stored = receipt.unconfirmed();
-        stored != nullptr && !pending.options->enable_controller_mode) {
-      return ReplyStored(request, stored->position, pending, CodeOf(stored->failure));
-    }
-    deps_.stats.RecordPutFailure();
-    Reject(request, RejectionOf(receipt.status(), deps_.options.Get()->max_message_size));
-  };
+  if (DedupWindowInEffect(pending.topic->config, *pending.options) > Duration::zero()) {
+    // Apache's Go client builds an id from the IP address, the pid, the second and a 16-bit counter. Ids
+    // repeat at 65,536 messages per second, and between containers that share an address.
+    const bool from_go = request.command().language == proto::Language::kGo;
+    Deduplicator::Send send{request.peer()->id(), pending.topic, std::move(append), from_go, {}};
+    send.done = [this, request = std::move(request), pending = std::move(pending)](
+                    store::AppendResult result, Deduplicator::Originals originals) mutable {
+      pending.originals = std::move(originals);
+      OnAppended(request, std::move(result), pending);
+    };
+    return deduplicator_.Append(std::move(send));
+  }
+  append.done = [this, request = std::move(request), pending = std::move(pending)](
+                    store::AppendResult result) mutable { OnAppended(request, std::move(result), pending); };
   deps_.store.Append(std::move(append));
+}
+
+void SendHandler::OnAppended(net::ServerRequest& request, store::AppendResult result,
+                             PendingResponse& pending) {
+  if (BugInjected(Bug::kAckRejected) && !result.ok()) result = store::AppendReceipt{};
+  if (result.ok()) return ReplyStored(request, *result, pending, ResponseCode::kSuccess);
+  // In controller mode the next master may not have the message, so do not return a status that clients treat
+  // as success.
+  if (const auto* stored = result.unconfirmed();
+      stored != nullptr && !pending.options->enable_controller_mode) {
+    return ReplyStored(request, stored->position, pending, CodeOf(stored->failure));
+  }
+  deps_.stats.RecordPutFailure();
+  Reject(request, RejectionOf(result.status(), deps_.options.Get()->max_message_size));
 }
 
 void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
                               PendingResponse& pending, int32_t code) {
-  pending.stored.messages = static_cast<int64_t>(std::max(pending.inner_count, receipt.log_offsets.size()));
-  deps_.stats.RecordPut(*pending.topic, pending.stored, deps_.env.clock().Monotonic() - pending.began);
+  const Deduplicator::Originals& originals = pending.originals;
+  const size_t stored_records = receipt.log_offsets.size();
+  const size_t records = std::max(stored_records, originals.size());
+  const auto messages_per_record = static_cast<int64_t>(std::max<size_t>(pending.inner_count, 1));
+  if (stored_records < records) {
+    deps_.stats.RecordDuplicates(pending.topic->config.topic_name,
+                                 static_cast<int64_t>(records - stored_records) * messages_per_record);
+    for (const auto& original : originals) pending.stored.bytes -= original ? original->duplicate_bytes : 0;
+  }
+  if (stored_records > 0) {
+    pending.stored.messages = static_cast<int64_t>(stored_records) * messages_per_record;
+    deps_.stats.RecordPut(*pending.topic, pending.stored, deps_.env.clock().Monotonic() - pending.began);
+  }
   proto::SendMessageResponseHeader header;
-  for (const LogOffset offset : receipt.log_offsets) {
-    std::string id = EncodeOffsetMessageId({deps_.identity.store_host, offset});
+  for (size_t i = 0, next_stored = 0; i < records; ++i) {
+    std::string id =
+        !originals.empty() && originals[i]
+            ? EncodeOffsetMessageId({originals[i]->store_host, originals[i]->log_offset})
+            : EncodeOffsetMessageId({deps_.identity.store_host, receipt.log_offsets[next_stored++]});
     if (header.msg_id.empty()) {
       header.msg_id = std::move(id);
     } else {
@@ -454,6 +486,11 @@ void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendRe
   }
   header.queue_id = pending.queue_id;
   header.queue_offset = receipt.queue_offset.value;
+  if (!originals.empty() && originals.front()) {
+    header.queue_id = originals.front()->queue_id;
+    header.queue_offset = originals.front()->queue_offset.value;
+    pending.due_ms = originals.front()->due_ms;
+  }
   if (const std::string& topic = pending.topic->config.topic_name;
       pending.due_ms > 0 && !IsRetryTopic(topic)) {
     header.recall_handle =

@@ -9,6 +9,7 @@
 #include "broker/clients/queue_locks.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
+#include "broker/message/deduplicator.h"
 #include "broker/message/put_hooks.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
@@ -40,6 +41,7 @@ class SendHandler final {
     BrokerStats& stats;
     LimitRegistry& limits;
     PutContext put;
+    Executor& dedup_executor;  // May block. Must be stopped before the handler is destroyed.
   };
   explicit SendHandler(Dependencies deps);
 
@@ -65,12 +67,14 @@ class SendHandler final {
                                           PendingResponse& pending, RecordDraft& draft) const;
   void Append(net::ServerRequest request, QueueKey queue, RecordDraft draft, PendingResponse pending,
               store::Durability durability);
+  void OnAppended(net::ServerRequest& request, store::AppendResult result, PendingResponse& pending);
   void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt, PendingResponse& pending,
                    int32_t code);
   void Reject(net::ServerRequest& request, PutRejection rejection) const;
   QueueId RandomQueue(int32_t queues);
 
   Dependencies deps_;
+  Deduplicator deduplicator_;
   UniqueIdGenerator unique_ids_;
   std::atomic<uint64_t> queue_seed_;
   std::string cluster_property_;  // The encoded CLUSTER property, added to every message.

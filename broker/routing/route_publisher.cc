@@ -12,6 +12,7 @@
 #include "remoting/protocol/bodies/register_broker.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/protocol/limits.h"
+#include "remoting/protocol/operations/dedup_window.h"
 #include "remoting/stubs/namesrv_stub.h"
 
 namespace orbitmq::broker {
@@ -151,6 +152,10 @@ RoutePublisher::Registration RoutePublisher::MakeRegistration(const Target& targ
   const auto options = deps_.options.Get();
   if ((options->broker_permission & perm::kReadWrite) != perm::kReadWrite) {
     for (auto& [name, topic] : all.topic_config_table) topic.perm &= options->broker_permission;
+  }
+  for (auto& [name, topic] : all.topic_config_table) {
+    if (DedupWindowInEffect(topic, *options) > Duration::zero())
+      topic.topic_sys_flag |= proto::kRouteFlagDeduplicates;
   }
   proto::RegisterBrokerRequestHeader header;
   header.broker_name = deps_.identity.name;

@@ -70,6 +70,10 @@ class BrokerStats final {
   // Records a stored send and its latency.
   void RecordPut(const TopicEntry& topic, const Stored& stored, Duration took);
   void RecordPutFailure() { put_failed_.Add(); }
+  // Records messages that were acknowledged but not stored again, because of the topic's dedup.window.
+  void RecordDuplicates(std::string_view topic, int64_t messages) {
+    Count("TOPIC_DEDUP_NUMS", topic, messages);
+  }
   void RecordGet(std::string_view topic, std::string_view group, int64_t messages, int64_t bytes);
   void RecordGetMiss() { get_miss_.Add(); }
   void RecordSendBack(std::string_view topic, std::string_view group);

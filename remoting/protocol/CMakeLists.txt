@@ -17,6 +17,7 @@ orbitmq_module(NAME protocol
     bodies/heartbeat.cc
     bodies/offset_bodies.cc
     bodies/pop_codec.cc
+    operations/dedup_window.cc
     operations/redelivery.cc
     bodies/register_broker.cc
     operations/quota_bodies.cc

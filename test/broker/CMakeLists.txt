@@ -47,13 +47,14 @@ orbitmq_test(NAME ha_test
     replication/log_chunker_test.cc replication/ha_test.cc requests/queue_kinds_test.cc
     replication/epochs_test.cc
     failover/controller_mode_test.cc replication/min_in_sync_test.cc
-    durability/ack_gate_test.cc durability/metadata_log_test.cc
+    durability/ack_gate_test.cc durability/metadata_log_test.cc message/dedup_failover_test.cc
   DEPS store_model sim_nodes broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME broker_features_test
   SRCS
     broker_fixture.cc
     clients/request_filters_test.cc
     clients/member_notifier_test.cc
+    message/deduplicator_test.cc
     metadata/derived_topics_test.cc
     metadata/reserve_time_test.cc
     metadata/table_journal_test.cc

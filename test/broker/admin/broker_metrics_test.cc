@@ -49,6 +49,18 @@ class BrokerMetricsTest : public BrokerFixture {
   std::unique_ptr<Executor> scraper_io_ = scraper_.NewExecutor({"io", ExecutorKind::kIo});
 };
 
+TEST_F(BrokerMetricsTest, Duplicates_AreCountedApartFromStoredMessages) {
+  Start(WithExporter());
+  ASSERT_EQ(CreateTopic("T", 1, 6, "+dedup.window=60").code, ResponseCode::kSuccess);
+  for (int i = 0; i < 3; ++i)
+    ASSERT_EQ(Send({.properties = "UNIQ_KEY\001u\002"}).code, ResponseCode::kSuccess);
+  const std::string page = Get();
+  EXPECT_EQ(Value(page, Series("rocketmq_messages_deduplicated_total", "topic=\"T\"")), "2");
+  EXPECT_EQ(Value(page, Series("rocketmq_messages_in_total",
+                               "topic=\"T\",message_type=\"normal\",is_system=\"false\"")),
+            "1");
+}
+
 TEST_F(BrokerMetricsTest, Scrape_ValuesMatchTheWorkload) {
   Start(WithExporter());
   for (int i = 0; i < 5; ++i) ASSERT_EQ(Send({.body = "12345"}).code, ResponseCode::kSuccess);

@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/message/deduplicator.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "broker/config/limits.h"
+#include "broker/message/put_message.h"
+#include "broker/message/timer_messages.h"
+#include "common/base/check.h"
+#include "common/base/reason.h"
+#include "common/base/strings.h"
+#include "common/message/message_properties.h"
+#include "common/message/names.h"
+#include "common/message/recall_handle.h"
+#include "common/message/sys_flag.h"
+#include "remoting/protocol/operations/dedup_window.h"
+
+namespace orbitmq::broker {
+namespace {
+
+// Below the clients' default send timeout of 3 s, so that they receive the reason.
+constexpr Duration kCheckTimeout = std::chrono::milliseconds(2500);
+// How long one batch may occupy the executor. Its check cannot be split, because it must be atomic with the
+// append.
+constexpr Duration kBatchCheckTimeMax = std::chrono::milliseconds(250);
+constexpr Duration kPollInterval = std::chrono::milliseconds(5);
+// What a queued send occupies besides its records, generously rounded up.
+constexpr int64_t kSendOverheadBytes = 2048;
+
+Status Busy(std::string_view why) {
+  return Status(StatusCode::kBusy, StrCat("cannot check the send for duplicates (dedup.window) because ", why,
+                                          "; retry the send"))
+      .WithReason(Reason::kFlowControl);
+}
+
+// Empty if the message has no id, or is a recall, which repeats the id of its timer message.
+std::string_view DedupIdOf(const MessageView& message) {
+  if (FindProperty(message.properties, property::kTimerDelUniqueKey)) return {};
+  return FindProperty(message.properties, property::kUniqueKey).value_or("");
+}
+
+uint64_t IdHashOf(std::string_view topic, std::string_view id) {
+  const std::hash<std::string_view> hash;
+  return hash(topic) * 31 + hash(id);
+}
+
+// The views point into the draft.
+std::vector<MessageView> MessagesOf(const RecordDraft& draft) {
+  std::vector<MessageView> messages;
+  for (std::string_view rest = draft.bytes; !rest.empty(); rest.remove_prefix(messages.back().total_bytes)) {
+    const auto message = DecodeMessage(rest, BodyCheck::kTrust);
+    ORBITMQ_CHECK(message.ok(), "a draft holds only valid records");
+    messages.push_back(*message);
+  }
+  return messages;
+}
+
+RecordDraft WithoutDuplicates(const RecordDraft& draft, const Deduplicator::Originals& originals) {
+  RecordDraft rest{.bytes = {}, .record_count = 0, .crc = draft.crc};
+  size_t at = 0;
+  auto original = originals.begin();
+  for (const MessageView& message : MessagesOf(draft)) {
+    if (!*original++) {
+      rest.bytes.append(draft.bytes, at, message.total_bytes);
+      ++rest.record_count;
+      rest.offsets_in_properties = draft.offsets_in_properties;
+    }
+    at += message.total_bytes;
+  }
+  return rest;
+}
+
+// Where an earlier attempt to send the message may be, in the order in which the message passes through.
+std::vector<std::string_view> TopicsToSearch(const MessageView& message, std::string_view destination) {
+  const SystemProperties system = ReadSystemProperties(message.properties);
+  if (system.delay_level > 0) return {names::kScheduleTopic, destination};
+  // An earlier attempt went to the timer queue even if the delivery time has passed by now.
+  if (system.timer) return {names::kWheelTimerTopic, destination};
+  return {destination};
+}
+
+// Returns the oldest of `records` that is an earlier attempt to send `message`.
+std::optional<MessageView> FirstAttempt(const BytesChain& records, const MessageView& message,
+                                        const Deduplicator::Send& send, const store::MessageStore& store) {
+  const std::string& destination = send.topic->config.topic_name;
+  for (const Bytes& bytes : records) {
+    const auto record = DecodeMessage(bytes.view(), BodyCheck::kTrust);
+    if (!record.ok() || DedupIdOf(*record).empty() || store.DeletedSince(destination, *record)) continue;
+    const bool same_topic =
+        record->topic == destination || FindProperty(record->properties, property::kRealTopic) == destination;
+    if (same_topic && (!send.ids_may_collide || record->body == message.body)) return *record;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+void Deduplicator::Append(Send send) {
+  const int64_t bytes = std::ssize(send.append.draft.bytes) + kSendOverheadBytes;
+  QueuedSend queued{std::move(send), env_.clock().Monotonic() + kCheckTimeout, bytes};
+  if (queued_bytes_.fetch_add(bytes, std::memory_order_relaxed) >= limits::kDedupQueueBytesMax)
+    return Reject(queued, Busy("too many sends are waiting for the check"));
+  Enqueue(std::move(queued));
+}
+
+void Deduplicator::Enqueue(QueuedSend queued) {
+  const uint64_t client = queued.send.client;
+  turns_.Post(client, [this, queued = std::move(queued)]() mutable { Check(std::move(queued)); });
+}
+
+void Deduplicator::Reject(QueuedSend& queued, const Status& error) {
+  queued_bytes_.fetch_sub(queued.charged_bytes, std::memory_order_relaxed);
+  queued.send.done(error, {});
+}
+
+void Deduplicator::Check(QueuedSend queued) {
+  CHECK_ON(executor_);
+  const MonoTime began = env_.clock().Monotonic();
+  if (began > queued.deadline) return Reject(queued, Busy("key index lookups are slow"));
+  ForgetIndexedAppends();
+  if (unindexed_ids_.size() >= limits::kUnindexedDedupIdsMax)
+    return Reject(queued, Busy("too many messages are waiting to be flushed, replicated or indexed"));
+  const TopicEntry& topic = *queued.send.topic;
+  const std::vector<MessageView> messages = MessagesOf(queued.send.append.draft);
+  Originals originals;
+  std::vector<uint64_t> new_id_hashes;
+  for (size_t i = 0; i < messages.size(); ++i) {
+    if (i > 0 && env_.clock().Monotonic() - began > kBatchCheckTimeMax)
+      return Reject(queued, Busy("the batch needs too many slow lookups"));
+    const std::string_view id = DedupIdOf(messages[i]);
+    if (id.empty()) continue;
+    const uint64_t hash = IdHashOf(topic.config.topic_name, id);
+    if (const auto unindexed = unindexed_ids_.find(hash); unindexed != unindexed_ids_.end()) {
+      waiting_.emplace(unindexed->second, std::move(queued));
+      return SchedulePoll();
+    }
+    auto original = FindOriginal(messages[i], queued.send);
+    if (!original.ok()) return Reject(queued, Busy(StrCat("the lookup failed: ", original.status().text())));
+    if (*original) {
+      originals.resize(messages.size());
+      originals[i] = *original;
+      originals[i]->duplicate_bytes = messages[i].total_bytes;
+    } else if (messages[i].topic != names::kTransHalfTopic) {
+      new_id_hashes.push_back(hash);
+    }
+  }
+  queued_bytes_.fetch_sub(queued.charged_bytes, std::memory_order_relaxed);
+  Store(std::move(queued.send), std::move(new_id_hashes), std::move(originals));
+}
+
+// The half topic is never searched: an open half message may still be rolled back, and the transaction
+// service already commits at most one of several attempts.
+Result<std::optional<Deduplicator::Original>> Deduplicator::FindOriginal(const MessageView& message,
+                                                                         const Send& send) {
+  const std::string& destination = send.topic->config.topic_name;
+  // The range has no end, because the original may come from a master whose clock is ahead.
+  store::QueryRequest query{.topic = {},
+                            .key = std::string(DedupIdOf(message)),
+                            .type = store::KeyType::kUnique,
+                            .begin = env_.clock().Wall() - proto::DedupWindowOf(send.topic->config),
+                            .end = WallTime::max()};
+  for (const std::string_view searched : TopicsToSearch(message, destination)) {
+    query.topic = searched;
+    const auto found = store_.Query(query);
+    if (!found.ok()) return found.status();
+    const auto stored = FirstAttempt(found->records, message, send, store_);
+    if (!stored) continue;
+    auto original = OriginalOf(*stored, message);
+    if (original.ok() && *original && stored->body != message.body && reused_id_log_.Allows(env_.clock())) {
+      env_.log().Warn(
+          "dropped a message that has the unique id of an earlier message but a different body; "
+          "the producer must not reuse message objects on a topic with dedup.window",
+          {{"topic", destination},
+           {"id", Printable(query.key, 64)},
+           {"producer", message.born_host.ToString()}});
+    }
+    return original;
+  }
+  return std::optional<Original>();
+}
+
+Result<std::optional<Deduplicator::Original>> Deduplicator::OriginalOf(const MessageView& stored,
+                                                                       const MessageView& message) {
+  const auto describe = [](const MessageView& record) {
+    Original original{record.store_host, record.log_offset, record.queue_id, record.queue_offset};
+    if (record.topic == names::kWheelTimerTopic)
+      original.due_ms = TimeProperty(record.properties, kTimerDueProperty).value_or(0);
+    // A producer can set REAL_QID on any message, so trust it only in the broker's own topics.
+    if (const auto to = DestinationOf(record); to.ok() && IsSendForbiddenTopic(record.topic))
+      original.queue_id = to->queue_id;
+    return std::optional(original);
+  };
+  if (message.topic != names::kTransHalfTopic) return describe(stored);
+  // The producer ends its transaction with the position that it receives, so it needs that of the half
+  // message.
+  if (TransactionTypeOf(stored.sys_flag) != TransactionType::kCommit) return std::optional<Original>();
+  const auto half = ReadMessage(store_, LogOffset{stored.prepared_transaction_offset});
+  if (!half.ok() && !IsPermanentReadError(half.status())) return half.status();
+  if (!half.ok() || half->view.topic != names::kTransHalfTopic || DedupIdOf(half->view) != DedupIdOf(message))
+    return std::optional<Original>();
+  return describe(half->view);
+}
+
+void Deduplicator::Store(Send send, std::vector<uint64_t> id_hashes, Originals originals) {
+  // If no record is left, the empty append still waits until the originals are durable.
+  if (!originals.empty()) send.append.draft = WithoutDuplicates(send.append.draft, originals);
+  auto indexed_at = std::make_shared<std::atomic<int64_t>>(UnindexedAppend::kInFlight);
+  if (!id_hashes.empty()) {
+    for (const uint64_t hash : id_hashes) unindexed_ids_[hash] = first_serial_ + unindexed_.size();
+    unindexed_.push_back({std::move(id_hashes), store_.replication().generation(), indexed_at});
+  }
+  send.append.done = [indexed_at = std::move(indexed_at), done = std::move(send.done),
+                      originals = std::move(originals)](store::AppendResult result) mutable {
+    if (result.ok() || result.unconfirmed() != nullptr) {
+      indexed_at->store((result.ok() ? *result : result.unconfirmed()->position).log_offsets.back().value +
+                        1);
+    } else {
+      indexed_at->store(result.status().persisted() == Persisted::kNo ? 0 : UnindexedAppend::kEndUnknown);
+    }
+    done(std::move(result), std::move(originals));
+  };
+  store_.Append(std::move(send.append));
+}
+
+void Deduplicator::ForgetIndexedAppends() {
+  for (; !unindexed_.empty(); unindexed_.pop_front(), ++first_serial_) {
+    const UnindexedAppend& oldest = unindexed_.front();
+    if (*oldest.indexed_at == UnindexedAppend::kEndUnknown) {
+      // Such failures come in bulk. Resolving them one by one would chase the growing end of the log.
+      for (const UnindexedAppend& append : unindexed_) {
+        if (*append.indexed_at == UnindexedAppend::kEndUnknown)
+          append.indexed_at->store(store_.watermarks().appended.value);
+      }
+    }
+    const int64_t indexed_at = *oldest.indexed_at;
+    if (indexed_at < 0) return;
+    // Only a slave truncates its log, and it indexes all that is left before it accepts sends again.
+    if (indexed_at > store_.watermarks().dispatched.value &&
+        oldest.log_generation == store_.replication().generation()) {
+      return;
+    }
+    for (const uint64_t hash : oldest.id_hashes) unindexed_ids_.erase(hash);
+  }
+}
+
+void Deduplicator::SchedulePoll() {
+  if (std::exchange(poll_scheduled_, true)) return;
+  poll_timer_ = executor_.PostAt(env_.clock().Monotonic() + kPollInterval, [this] { Poll(); });
+}
+
+void Deduplicator::Poll() {
+  poll_scheduled_ = false;
+  ForgetIndexedAppends();
+  const MonoTime now = env_.clock().Monotonic();
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    const auto entry = next++;
+    if (now <= entry->second.deadline) continue;
+    Reject(waiting_.extract(entry).mapped(),
+           Busy("an earlier attempt is still waiting to be flushed or replicated"));
+  }
+  while (!waiting_.empty() && waiting_.begin()->first < first_serial_)
+    Enqueue(std::move(waiting_.extract(waiting_.begin()).mapped()));
+  if (!waiting_.empty()) SchedulePoll();
+}
+
+}  // namespace orbitmq::broker
