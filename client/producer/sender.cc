@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/producer/send_errors.h"
+#include "client/producer/send_operation.h"
 #include "client/runtime/pending_dns.h"
 #include "client/runtime/user_code.h"
 #include "common/base/limits.h"
@@ -48,38 +49,6 @@ Duration BackoffAfter(int backoffs) {
 }
 
 }  // namespace
-
-struct Sender::Operation {
-  static constexpr size_t kNoIndex = SIZE_MAX;
-  size_t index = kNoIndex;  // Position in operations_, until the send completes.
-  uint64_t serial = 0;      // Increases in call order.
-  OutgoingMessage message;
-  SendTarget target;
-  Duration timeout{0};
-  MonoTime deadline;
-  MonoTime began;
-  Completion<SendResult> done;
-  int attempts = 0;
-  int failures = 0;  // Failed attempts that count against `retries`.
-  int backoffs = 0;
-  bool in_flight = false;
-  bool route_refreshed = false;  // Refreshed because the cached route had no writable queue.
-  Endpoint last_address;
-  std::string last_broker;
-  std::set<std::string> failed_brokers;        // All brokers that have failed.
-  std::set<std::string> failed_since_backoff;  // Brokers that have failed since the last backoff.
-  std::string awaited_broker;                  // The broker that this send is waiting for or probing, if any.
-  Status rejection;  // The broker error, possibly for another send, that made this send wait.
-  Persisted persisted = Persisted::kNo;
-  std::optional<SendResult> stored_result;  // A result other than kOk, kept while another broker is tried.
-  Timer timer;
-
-  bool completed() const { return index == kNoIndex; }
-  void RecordFailure() {
-    failed_brokers.insert(last_broker);
-    failed_since_backoff.insert(last_broker);
-  }
-};
 
 Sender::Sender(ClientInstance& instance, SenderSettings settings)
     : instance_(instance),
@@ -180,6 +149,8 @@ void Sender::OnRouteResolved(const OperationPtr& op, const Result<RoutePtr>& rou
         (unknown ? Status(StatusCode::kUnavailable, error.text()) : error).WithPersisted(Persisted::kNo);
     return no_route.retriable() ? AwaitRoute(op, no_route) : Fail(op, no_route);
   }
+  if (op->pinned) return Attempt(op, {op->message.topic, op->last_broker, op->last_queue_id});
+  if (!(*route)->deduplicating_brokers.empty()) op->route = *route;
   if ((*route)->masterless) return AwaitRoute(op, NoMasterError(*op));
   if ((*route)->publish_queues.empty()) {
     if (!std::exchange(op->route_refreshed, true)) return FetchRoute(op, StaleLookupOf(op->message.topic));
@@ -271,6 +242,7 @@ void Sender::Attempt(const OperationPtr& op, const MessageQueue& queue) {
   const Duration timeout = AttemptTimeout(*op, queue.broker_name);
   ++op->attempts;
   op->last_broker = queue.broker_name;
+  op->last_queue_id = queue.queue_id;
   op->last_address = *master;
   const auto header = HeaderOf(*op, queue);
   op->in_flight = true;
@@ -436,6 +408,7 @@ void Sender::OnRouteChanged() {
 }
 
 bool Sender::HasUntriedBroker(const Operation& op) const {
+  if (op.pinned) return false;
   const RoutePtr route = instance_.routes().Find(op.message.topic);
   return route && std::any_of(route->publish_queues.begin(), route->publish_queues.end(),
                               [this, &op](const MessageQueue& queue) {
@@ -462,7 +435,7 @@ Duration Sender::AttemptTimeout(const Operation& op, const std::string& broker) 
   if (retries_left <= 0) return left;
   if (settings_.attempt_timeout_max > Duration::zero()) return std::min(left, settings_.attempt_timeout_max);
   const RoutePtr route = instance_.routes().Find(op.message.topic);
-  if (!route || route->brokers.size() == 1) return left;
+  if (!route || route->brokers.size() == 1 || op.pinned) return left;
   std::set<std::string_view> untried;
   for (const MessageQueue& queue : route->publish_queues) {
     if (!op.failed_brokers.contains(queue.broker_name) && queue.broker_name != broker &&
@@ -510,7 +483,10 @@ void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoT
   result.trace_on = header.trace_on.value_or(true);
   const bool retry_for_ok_status =
       result.status != SendStatus::kOk && settings_.retry_when_not_stored_ok && !op->target.has_fixed_queue();
-  if (retry_for_ok_status) op->RecordFailure();
+  if (retry_for_ok_status) {
+    op->RecordFailure();
+    op->PinIfDeduplicated();
+  }
   if (retry_for_ok_status && HasUntriedBroker(*op) && TimeLeft(*op) > Duration::zero() &&
       ++op->failures <= settings_.retries) {
     op->stored_result = std::move(result);
@@ -522,6 +498,7 @@ void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoT
 void Sender::RetryOrFail(const OperationPtr& op, const Status& error) {
   if (op->completed()) return;
   op->persisted = std::max(op->persisted, error.persisted());
+  if (error.persisted() != Persisted::kNo) op->PinIfDeduplicated();
   op->RecordFailure();
   if (SuggestsStaleRoute(error)) instance_.RefreshRoute(StaleLookupOf(op->message.topic, op->last_address));
   const bool transient = IsTransientRejection(error) && !op->stored_result;

@@ -128,7 +128,7 @@ class Sender final {
   RouteLookup LookupOf(const std::string& topic) const;
   // Like LookupOf, for when the cached route may be stale.
   RouteLookup StaleLookupOf(const std::string& topic, std::optional<Endpoint> failed_broker = {}) const;
-  // Whether any broker with a master has not been tried since this send's last backoff.
+  // Whether the send may go to a broker with a master that it has not tried since its last backoff.
   bool HasUntriedBroker(const Operation& op) const;
   static Status NoMasterError(const Operation& op);
   Duration TimeLeft(const Operation& op);

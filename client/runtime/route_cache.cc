@@ -7,6 +7,7 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/operations/dedup_window.h"
 
 namespace orbitmq::client {
 namespace {
@@ -64,6 +65,8 @@ Result<TopicRoute> BuildTopicRoute(const std::string& topic, const proto::TopicR
   for (const proto::QueueData& queues : data.queue_datas) {
     const auto broker = route.brokers.find(queues.broker_name);
     const bool has_master = broker != route.brokers.end() && broker->second.contains(kMasterId);
+    if ((queues.topic_sys_flag & proto::kRouteFlagDeduplicates) != 0)
+      route.deduplicating_brokers.insert(queues.broker_name);
     // Ignore the permission of a replica group without a master: a NameServer may have cleared the write bit
     // until the next master registers.
     awaits_master |= queues.write_queue_nums > 0 && (!has_master || perm::Writable(queues.perm));

@@ -35,7 +35,8 @@ struct TopicRoute {
   std::vector<MessageQueue> subscribe_queues;  // Readable queues, sorted.
   bool masterless = false;  // No queue is writable now, but one may be once its broker has a master.
   std::map<std::string, BrokerAddresses> brokers;
-  std::set<std::string> clusters;  // The clusters that the brokers belong to.
+  std::set<std::string> clusters;               // The clusters that the brokers belong to.
+  std::set<std::string> deduplicating_brokers;  // The brokers on which the topic has a dedup.window.
   friend bool operator==(const TopicRoute&, const TopicRoute&) = default;
 };
 using RoutePtr = std::shared_ptr<const TopicRoute>;

@@ -123,6 +123,11 @@ void FakeBroker::RemoveRoute(const std::string& topic) {
   routes_.erase(topic);
 }
 
+void FakeBroker::SetSysFlag(const std::string& topic, int32_t sys_flag) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  for (proto::QueueData& queues : routes_[topic].queue_datas) queues.topic_sys_flag = sys_flag;
+}
+
 void FakeBroker::AdvertiseAsSlaves(const std::string& topic) { AdvertiseWithId(topic, 1); }
 void FakeBroker::AdvertiseAsMasters(const std::string& topic) { AdvertiseWithId(topic, kMasterId); }
 

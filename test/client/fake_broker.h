@@ -38,6 +38,7 @@ class FakeBroker final {
   void AdvertiseAsSlaves(const std::string& topic);
   void AdvertiseAsMasters(const std::string& topic);
   void SetPermission(const std::string& topic, int32_t perm);
+  void SetSysFlag(const std::string& topic, int32_t sys_flag);
 
   // Handles requests with this code. A script returns nullopt to fall back to the default handler.
   using Script = std::function<std::optional<net::Response>(const proto::CommandView&)>;

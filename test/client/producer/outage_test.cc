@@ -2,10 +2,14 @@
 // Sends during a brief broker or NameServer outage. An attempt that certainly stored nothing is retried until
 // the send times out.
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "remoting/protocol/codes.h"
+#include "remoting/protocol/header_codec.h"
+#include "remoting/protocol/headers/headers.h"
+#include "remoting/protocol/operations/dedup_window.h"
 #include "test/client/sim_client_fixture.h"
 
 namespace orbitmq::client {
@@ -389,6 +393,66 @@ TEST_F(OutageTest, OrderedTopic_OneOfTwoBrokersDown_KeysKeepTheirQueues) {
   route_to({&a_->fake, &b_->fake});
   EXPECT_EQ(broker_of("1"), "a");
   EXPECT_EQ(b_->fake.StoredBodies(kTopic), (std::vector<std::string>{"0", "0"}));
+}
+
+// A topic on the brokers a and b. Whichever receives the first attempt of a send fails it.
+class DedupRetryTest : public OutageTest {
+ protected:
+  ~DedupRetryTest() override {
+    for (SimServer* server : {a_.get(), b_.get()}) server->fake.ClearOverrides();
+  }
+  // Returns the broker and queue of each attempt.
+  std::vector<std::string> AttemptsAfter(int32_t first_response, int32_t sys_flag) {
+    ns_->fake.SetRoute(kTopic, {&a_->fake, &b_->fake}, 4);
+    ns_->fake.SetSysFlag(kTopic, sys_flag);
+    for (FakeBroker* broker : {&a_->fake, &b_->fake}) {
+      broker->Override(RequestCode::kSendMessageV2, [=, this](const proto::CommandView& request) {
+        const auto header =
+            proto::DecodeHeader<proto::SendMessageRequestHeader>(request, proto::NameForm::kShort);
+        attempts_.push_back(broker->name() + std::to_string(header->queue_id));
+        return attempts_.size() == 1 ? std::optional(FakeReply(first_response, "failed")) : std::nullopt;
+      });
+    }
+    StartProducer(Options());
+    EXPECT_TRUE(Send(NewMessage("x")).ok());
+    EXPECT_EQ(attempts_.size(), 2u);
+    attempts_.resize(2, "none");
+    return attempts_;
+  }
+
+  std::vector<std::string> attempts_;
+};
+
+TEST_F(DedupRetryTest, UnknownOutcome_IsRetriedAtTheSameQueue) {
+  const auto attempts = AttemptsAfter(ResponseCode::kSystemError, proto::kRouteFlagDeduplicates);
+  EXPECT_EQ(attempts[0], attempts[1]);
+}
+
+TEST_F(DedupRetryTest, DefiniteRejection_FailsOver) {
+  const auto attempts = AttemptsAfter(ResponseCode::kSystemBusy, proto::kRouteFlagDeduplicates);
+  EXPECT_NE(attempts[0].front(), attempts[1].front());
+}
+
+TEST_F(DedupRetryTest, TopicWithoutWindow_FailsOver) {
+  const auto attempts = AttemptsAfter(ResponseCode::kSystemError, 0);
+  EXPECT_NE(attempts[0].front(), attempts[1].front());
+}
+
+TEST_F(DedupRetryTest, BrokerDiesWithTheSendInFlight_WaitsForItsReturn) {
+  ns_->fake.SetRoute(kTopic, {&a_->fake}, 4);
+  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  StartProducer(Options());
+  a_->fake.NeverRespondTo(RequestCode::kSendMessageV2);
+  const auto sent = SendAsync(NewMessage("x"));
+  Run(milliseconds(100));
+  ns_->fake.SetRoute(kTopic, {&a_->fake, &b_->fake}, 4);
+  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  KillA();
+  Run(seconds(1));
+  RestartA();
+  ExpectStored(sent, seconds(1));
+  EXPECT_EQ(a_->fake.StoredBodies(kTopic), std::vector<std::string>{"x"});
+  EXPECT_EQ(b_->fake.RequestCount(RequestCode::kSendMessageV2), 0u);
 }
 
 TEST_F(OutageTest, Shutdown_WhileWaiting_CancelsSends) {

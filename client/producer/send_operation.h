@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "client/producer/sender.h"
+
+namespace orbitmq::client {
+
+// The state of one send across its attempts. Threads: owned by the client's loop.
+struct Sender::Operation {
+  static constexpr size_t kNoIndex = SIZE_MAX;
+  size_t index = kNoIndex;  // Position in operations_, until the send completes.
+  uint64_t serial = 0;      // Increases in call order.
+  OutgoingMessage message;
+  SendTarget target;
+  Duration timeout{0};
+  MonoTime deadline;
+  MonoTime began;
+  Completion<SendResult> done;
+  int attempts = 0;
+  int failures = 0;  // Failed attempts that count against `retries`.
+  int backoffs = 0;
+  bool in_flight = false;
+  bool route_refreshed = false;  // Refreshed because the cached route had no writable queue.
+  Endpoint last_address;
+  std::string last_broker;
+  int32_t last_queue_id = 0;
+  // For a topic with a dedup.window, the route that chose the queue. The cached route may have changed since.
+  RoutePtr route;
+  bool pinned = false;                         // Retries must go to the queue of the last attempt.
+  std::set<std::string> failed_brokers;        // All brokers that have failed.
+  std::set<std::string> failed_since_backoff;  // Brokers that have failed since the last backoff.
+  std::string awaited_broker;                  // The broker that this send is waiting for or probing, if any.
+  Status rejection;  // The broker error, possibly for another send, that made this send wait.
+  Persisted persisted = Persisted::kNo;
+  std::optional<SendResult> stored_result;  // A result other than kOk, kept while another broker is tried.
+  Timer timer;
+
+  bool completed() const { return index == kNoIndex; }
+  // Call when the last attempt may have stored the message.
+  void PinIfDeduplicated() {
+    pinned = pinned || (route && route->deduplicating_brokers.contains(last_broker));
+  }
+  void RecordFailure() {
+    failed_brokers.insert(last_broker);
+    failed_since_backoff.insert(last_broker);
+  }
+};
+
+}  // namespace orbitmq::client
