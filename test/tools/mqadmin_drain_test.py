@@ -66,6 +66,21 @@ def remaining(report):
 
 
 @case
+def dedup_window_on_one_group_is_reported_and_spares_resends(fixture):
+    fixture.run("updateTopic", "-b", fixture.broker, "-t", "once", "-a", "+dedup.window=600")
+    fixture.until(lambda: fixture.call("topicRoute", "-t", "once").returncode == 0)
+    fixture.run("sendMessage", "-t", "once", "-p", "body")
+    fixture.until(lambda: fixture.run("consume", "-t", "once", "-e").stdout)
+    sent = fixture.run("printMsg", "-t", "once").stdout.split("MSGID: ")[1].split()[0]
+    fixture.run("queryMsgById", "-t", "once", "-i", sent, "-s", "true")
+    fixture.until(lambda: fixture.run("consume", "-t", "once", "-e").stdout == "body\nbody\n")
+    assert "dedup.window" not in fixture.call("doctor").stdout
+    fixture.run("updateTopic", "-b", fixture.other, "-t", "once")
+    fixture.until(lambda: "the dedup.window of 1 topic: once\n" in fixture.call("doctor").stdout)
+    fixture.run("deleteTopic", "-c", "DefaultCluster", "-t", "once", "--yes")
+
+
+@case
 def timers_are_listed_by_due_time(fixture):
     fixture.topic("orders")
     fixture.topic("local")
@@ -88,7 +103,8 @@ def timers_are_listed_by_due_time(fixture):
 def dry_run_warns_and_changes_nothing(fixture):
     report = fixture.json(*DRAIN, "--dry-run")
     assert report["timersWithoutDestination"] == 3 and "move" not in report["messages"][0], report
-    fixture.run("updateTopic", "-b", fixture.other, "-t", "orders", "-r", 1, "-w", 1)
+    fixture.run("updateTopic", "-b", fixture.other, "-t", "orders", "-r", 1, "-w", 1,
+                "-a", "+dedup.window=600")
     fixture.until(lambda: fixture.writable("orders") == ["broker-a", "broker-b"])
     report = fixture.json(*DRAIN, "--dry-run")
     assert report["soleTopics"] == ["local"] and not report["safeToStop"], report

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/operations/dedup_window.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/retention_findings.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
@@ -220,6 +221,11 @@ Status FetchRoutes(Cluster& cluster, const Endpoint& server, std::vector<RouteSn
     };
     snapshot.rejects_producers = std::ranges::none_of(responses[i]->queue_datas, AcceptsSends) &&
                                  std::ranges::all_of(responses[i]->broker_datas, is_application_topic);
+    const auto deduplicates = [](const proto::QueueData& queues) {
+      return (queues.topic_sys_flag & proto::kRouteFlagDeduplicates) != 0;
+    };
+    snapshot.partly_deduplicates = std::ranges::any_of(responses[i]->queue_datas, deduplicates) &&
+                                   !std::ranges::all_of(responses[i]->queue_datas, deduplicates);
     routes.push_back(std::move(snapshot));
   }
   return {};

@@ -290,22 +290,32 @@ void ExamineDrained(const ClusterSnapshot& snapshot, Findings& findings) {
   }
 }
 
-// Not an error, because a topic can be read-only on purpose.
-void ExamineUnwritableTopics(const ClusterSnapshot& snapshot, Findings& findings) {
+// Counts the topics whose route has the flag and names a few, as in "1 topic: T". Empty if there are none.
+std::string TopicsWith(const ClusterSnapshot& snapshot, bool RouteSnapshot::*flag) {
   std::vector<std::string> topics;
   for (const RouteSnapshot& route : snapshot.routes) {
-    if (route.rejects_producers) topics.push_back(route.topic);
+    if (route.*flag) topics.push_back(route.topic);
   }
-  if (topics.empty()) return;
+  if (topics.empty()) return {};
   const int64_t count = std::ssize(topics);
   std::ranges::sort(topics);
   topics.resize(std::min<size_t>(topics.size(), 3));
-  Warning(findings, "topics",
-          StrCat("no broker accepts messages for ", Pluralize(count, "topic"),
-                 count > std::ssize(topics) ? ", including " : ": ", Join(topics, ", ")),
-          "unless this is intended, restore the write permission of the topic (mqadmin updateTopicPerm) or "
-          "of its "
-          "brokers, or create it on another replica group");
+  return StrCat(Pluralize(count, "topic"), count > std::ssize(topics) ? ", including " : ": ",
+                Join(topics, ", "));
+}
+
+void ExamineTopicSettings(const ClusterSnapshot& snapshot, Findings& findings) {
+  // Not an error, because a topic can be read-only on purpose.
+  if (const std::string topics = TopicsWith(snapshot, &RouteSnapshot::rejects_producers); !topics.empty()) {
+    Warning(findings, "topics", StrCat("no broker accepts messages for ", topics),
+            "unless this is intended, restore the write permission of the topic (mqadmin updateTopicPerm) or "
+            "of its brokers, or create it on another replica group");
+  }
+  if (const std::string topics = TopicsWith(snapshot, &RouteSnapshot::partly_deduplicates); !topics.empty()) {
+    Warning(findings, "topics", StrCat("only some brokers apply the dedup.window of ", topics),
+            "set the attribute on all of the topic's brokers (mqadmin updateTopic -c); they must run OrbitMQ "
+            "with messageIndexEnable=true");
+  }
 }
 
 // The acting-master feature must be enabled on both the brokers and the NameServers.
@@ -404,7 +414,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineLost(snapshot, findings);
   ExamineWiped(snapshot, findings);
   ExamineDrained(snapshot, findings);
-  ExamineUnwritableTopics(snapshot, findings);
+  ExamineTopicSettings(snapshot, findings);
   ExamineActingMasters(snapshot, findings);
   ExamineExternalAddresses(snapshot, findings);
   ExamineRoutes(snapshot, findings);

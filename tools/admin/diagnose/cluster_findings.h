@@ -59,7 +59,8 @@ struct BrokerSnapshot {
 struct RouteSnapshot {
   std::string topic;
   std::set<std::string> broker_names{};
-  bool rejects_producers = false;  // An application's topic without a writable queue.
+  bool rejects_producers = false;    // An application's topic without a writable queue.
+  bool partly_deduplicates = false;  // dedup.window is in effect on some of its brokers, but not on all.
 };
 
 // The controllers that form one Raft group.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/operations/dedup_window.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/query/message_lookup.h"
 #include "tools/admin/query/message_search.h"
@@ -39,13 +40,19 @@ bool WantsDirectConsumption(const Arguments& args) {
   return args.Has("consumerGroup") && args.Has("clientId");
 }
 
-// Sends the message again with the same id and properties.
+// Sends the message again with the same properties, and with the same id unless the broker would drop it.
 Status ResendMessage(Session& session, const ShownMessage& message) {
   const auto queues = WritableQueues(session.cluster(), std::string(message.view.topic));
   if (!queues.ok()) return queues.status();
   MessageToSend copy_to_send{
       .body = message.body, .properties = message.properties, .group = "ReSendMsgById"};
   copy_to_send.properties.erase(std::string(property::kCrc32));
+  const auto route = session.cluster().Route(std::string(message.view.topic));
+  if (!route.ok()) return route.status();
+  for (const proto::QueueData& broker : route->queue_datas) {
+    if ((broker.topic_sys_flag & proto::kRouteFlagDeduplicates) != 0)
+      copy_to_send.properties.erase(std::string(property::kUniqueKey));
+  }
   session.ReportSuccess(StrCat("prepare resend msg. originalMsgId=", message.Id()));
   const auto sent = SendOnce(session.cluster(), queues->front(), std::move(copy_to_send));
   if (!sent.ok()) return sent.status();
@@ -168,7 +175,8 @@ constexpr OptionSpec kById[] = {
     {"i", "msgId", ValueKind::kText, Need::kRequired, "comma-separated message ids"},
     kGroup,
     kClient,
-    {"s", "sendMessage", ValueKind::kBool, Need::kOptional, "resend the message (default: false)"},
+    {"s", "sendMessage", ValueKind::kBool, Need::kOptional,
+     "resend the message, with a new id if the topic has a dedup.window (default: false)"},
     {"u", "unitName", ValueKind::kText, Need::kOptional, "ignored; units are not supported"},
     kCluster,
     kBodyFormat};

@@ -295,6 +295,12 @@ TEST(Doctor, DrainedGroupAndUnwritableTopic_AreReported) {
             "W topics: no broker accepts messages for 1 topic: T\n");
 }
 
+TEST(Doctor, DedupWindowOnSomeBrokers_IsReported) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  snapshot.routes[0].partly_deduplicates = true;
+  EXPECT_EQ(FindingsText(snapshot), "W topics: only some brokers apply the dedup.window of 1 topic: T\n");
+}
+
 // A SYNC_MASTER without a slave.
 ClusterSnapshot WithoutSlave(std::map<std::string, std::string> config) {
   ClusterSnapshot snapshot = HealthyCluster();
