@@ -40,8 +40,7 @@ std::string Remedy(const Status& status, bool tls, const std::vector<Endpoint>& 
     const auto is_named = [&status](const Endpoint& server) { return NamesServer(status.text(), server); };
     if (std::ranges::none_of(name_servers, is_named)) {
       return "; check that the server is running and reachable at this address; a broker advertises its "
-             "brokerIP1 "
-             "and advertisedPort (see mqadmin doctor)";
+             "brokerIP1 and advertisedPort (see mqadmin doctor)";
     }
     return "; check that the server is running and its address is correct (-n, NAMESRV_ADDR, mqadmin context "
            "list)";

@@ -230,7 +230,7 @@ class TopicReader final {
       // With --until-end, `begin` may be past messages that were not printed.
       const int64_t done = options_.until_end ? std::min(queue.span.begin, queue.span.end) : queue.span.begin;
       // A failed pull has not created the group, so the commit would fail too and hide the cause.
-      if (done == queue.committed || queue.pull_failed) continue;
+      if (done == queue.committed || (queue.pull_failed && queue.committed < 0)) continue;
       proto::UpdateConsumerOffsetRequestHeader header;
       header.consumer_group = options_.group;
       header.topic = queue.span.queue.topic;

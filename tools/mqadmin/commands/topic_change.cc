@@ -203,8 +203,7 @@ constexpr OptionSpec kUpdateTopic[] = {
     {"a", "attributes", ValueKind::kText, Need::kOptional,
      "comma-separated attribute changes: +key=value sets, -key removes. Keys include message.type, "
      "reserve.time (hours to keep the messages) and dedup.window (seconds, from 0 to 86400, within which a "
-     "send "
-     "with the unique id of a stored message is not stored again; 0 = off)"},
+     "send with the unique id of a stored message is not stored again; 0 = off)"},
     kTopicOption,
     {"r", "readQueueNums", ValueKind::kInt, Need::kOptional,
      "number of readable queues (default for a new topic: 8)"},
