@@ -19,6 +19,7 @@ import collections
 import itertools
 
 DEAD_LETTERS = "%DLQ%push"
+DEDUPLICATED = "plain"  # The topic with a dedup.window.
 LATE_SEND = "late send"  # The kind of violation in which a failed send is stored behind a newer message.
 # Consumer group to its topic.
 CONSUMERS = {"push": "plain", "pull": "plain", "pop": "plain", "push-pop": "plain", "switching": "plain",
@@ -30,7 +31,7 @@ PRODUCERS = {"plain": "sent", "keyed": "sent", "timers": "sent", "transactions":
 Event = collections.namedtuple("Event", "time number details")  # The time is in seconds.
 Stored = collections.namedtuple("Stored", "number queue offset")
 # `time` is when the operation was acknowledged. `kind` is a key of acknowledged(), "delivery", "order",
-# LATE_SEND, or the kind of an admin change.
+# "duplicate", LATE_SEND, or the kind of an admin change.
 Violation = collections.namedtuple("Violation", "time kind text")
 
 
@@ -128,6 +129,14 @@ def check_sends(history, store):
             if (event.number, queue, offset) not in stored:
                 yield Violation(event.time, kind, f"{client} saw message {event.number} at queue {queue}, "
                                 f"offset {offset} of {topic}, but it is not there")
+
+
+def check_duplicates(history, store):
+    """A topic with a dedup.window stores no message twice, however often its producer retried."""
+    for number, count in copies(store, DEDUPLICATED).items():
+        if count > 1:
+            yield Violation(history.send_times[DEDUPLICATED].get(number, 0), "duplicate",
+                            f"message {number} of {DEDUPLICATED} is stored {count} times")
 
 
 def check_deliveries(history, _):
@@ -230,8 +239,8 @@ def check_order(history, store):
             due[queue] = max(due[queue], offset + 1)
 
 
-CHECKS = (check_sends, check_deliveries, check_retries, check_transactions, check_timers, check_pop_acks,
-          check_offsets, check_order)
+CHECKS = (check_sends, check_duplicates, check_deliveries, check_retries, check_transactions, check_timers,
+          check_pop_acks, check_offsets, check_order)
 
 
 def violations(history, store):

@@ -53,7 +53,7 @@ def journal_cases():
     yield "timer delivered twice", kinds(store={"timers": [0, 0]}), set()
     yield "ordered consumer repeats", kinds(more=["ordered got 1 0 1", "ordered got 3 0 2"]), set()
     yield "redelivery after a late ack", kinds(more=["fifo got 1 0 1"]), set()
-    yield "second copy arrives after ack", kinds(more=["pop got 0 0 2"], store={"plain": [0, 1, 0]}), set()
+    yield "send stored twice", kinds(more=["pop got 0 0 2"], store={"plain": [0, 1, 0]}), {"duplicate"}
     yield "send lost", kinds(store={"plain": [0]}), {"send", "delivery"}
     yield "send moved", kinds(store={"plain": [1, 0]}), {"send", "delivery"}
     yield "consumed message truncated", kinds(more=["pull got 2 0 2"]), {"delivery"}

@@ -14,7 +14,7 @@ import feature_checker  # noqa: E402
 import wire  # noqa: E402
 from admin_load import CLUSTER, LIFE_CYCLES, AdminLoad, Tables  # noqa: E402
 from elected_group import POLL_INTERVAL, eventually  # noqa: E402
-from feature_checker import CONSUMERS, DEAD_LETTERS, PRODUCERS, History, Stored  # noqa: E402
+from feature_checker import CONSUMERS, DEAD_LETTERS, DEDUPLICATED, PRODUCERS, History, Stored  # noqa: E402
 from processes import TIMEOUT  # noqa: E402
 
 QUEUE_COUNT = 2  # As in feature_clients.cc.
@@ -39,7 +39,7 @@ class FeatureLoad:
         self.tolerated = []
         self.admin = AdminLoad(mqadmin, group)
         commands = [f"updateTopic -c {CLUSTER} -t {topic} -r {QUEUE_COUNT} -w {QUEUE_COUNT}"
-                    for topic in PRODUCERS]
+                    + (" -a +dedup.window=3600" if topic == DEDUPLICATED else "") for topic in PRODUCERS]
         commands.append(f"setConsumeMode -c {CLUSTER} -g push-pop -t plain -m POP")
         environment = []
         if group.secured:

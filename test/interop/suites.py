@@ -10,6 +10,7 @@ from suite_cluster import cluster
 from suite_compression import compression
 from suite_controller import controller
 from suite_crossed import crossed
+from suite_dedup import dedup
 from suite_filters import filters
 from suite_go_consumers import go_consumers
 from suite_later import later
@@ -47,6 +48,7 @@ SUITES = {
     'batches': batches,
     'light-queues': light_queues,
     'namespaces': namespaces,
+    'dedup': dedup,
     'filters': filters,
     'polling': polling,
     'sdk-admin': sdk_admin,
