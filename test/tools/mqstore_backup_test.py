@@ -140,6 +140,7 @@ def restore_after_kill_under_load_has_all_acknowledged_messages(group):
     for count in (600, 1200):
         group.until(lambda: len(acknowledged) >= count)
         expected = list(acknowledged)
+        older_files = set(group.workdir.glob("backups/chunks/*/*"))
         (backup,) = group.mqstore("backup", "data1", "backups", log_flag)
     assert backup["id"] == 2 and backup["writtenBytes"] < backup["bytes"], backup
     assert "stop it first" in group.mqstore("restore", "backups", "data1", log_flag, "--yes", code=3)
@@ -151,6 +152,10 @@ def restore_after_kill_under_load_has_all_acknowledged_messages(group):
     assert not [path for path in (backups, *backups.rglob("*")) if path.stat().st_mode & 0o077]
     assert [row["id"] for row in group.mqstore("verify-backups", "backups")] == [1, 2]
     assert "remove backup 1, freeing " in group.mqstore("prune-backups", "backups", "--keep=1", code=2)
+    chunk = min(set(backups.glob("chunks/*/*")) - older_files)
+    chunk.rename(group.workdir / "hidden")
+    assert "nothing was removed" in group.mqstore("prune-backups", "backups", "--keep=1", "--yes", code=1)
+    (group.workdir / "hidden").rename(chunk)
     assert group.mqstore("prune-backups", "backups", "--keep=1", "--yes")[0]["removed"] == [1]
     assert [row["id"] for row in group.mqstore("list-backups", "backups")] == [2]
     assert "--commit-log" in group.mqstore("restore", "backups", "data1", "--yes", code=2)

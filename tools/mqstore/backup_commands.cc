@@ -207,7 +207,10 @@ Status PruneBackupsCommand(Env& env, const BackupCommand& command) {
   if (!command.dry_run) {
     if (Status s = plan->ids.empty() ? Status() : ConfirmBackupChange(command, "remove " + what); !s.ok())
       return s;
-    if (Status s = (*backups)->Prune(*plan); !s.ok()) return s;
+    BackupStageBars bars;
+    const Status pruned = (*backups)->Prune(*plan, bars.Callback());
+    bars.Clear();
+    if (!pruned.ok()) return pruned;
   }
   report.Field("freedBytes").Int(plan->bytes);
   report.Field("dryRun").Bool(command.dry_run);

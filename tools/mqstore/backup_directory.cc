@@ -150,7 +150,7 @@ Result<BackupDirectory::PrunePlan> BackupDirectory::PlanPrune(int64_t keep) {
       plan.ids.insert(plan.ids.begin(), *id);
       continue;
     }
-    ++kept;
+    if (kept++ == 0) plan.newest_kept_id = *id;
     for (const auto& [path, file] : manifest->files) {
       for (const BackupExtent& extent : file.extents) needed.insert(extent.sha256);
     }
@@ -176,7 +176,14 @@ Result<BackupDirectory::PrunePlan> BackupDirectory::PlanPrune(int64_t keep) {
   return plan;
 }
 
-Status BackupDirectory::Prune(const PrunePlan& plan) {
+Status BackupDirectory::Prune(const PrunePlan& plan, const BackupProgress& progress) {
+  if (!plan.ids.empty()) {
+    const auto newest = Load(plan.newest_kept_id);
+    if (Status s = newest.ok() ? Verify(*newest, progress) : newest.status(); !s.ok()) {
+      return s.Annotate(StrCat("nothing was removed; take a backup with --full first, because backup ",
+                               plan.newest_kept_id, " cannot be restored"));
+    }
+  }
   for (const int64_t id : plan.ids) {
     if (Status s = files_.Remove(ManifestPath(id)); !s.ok()) return s;
   }

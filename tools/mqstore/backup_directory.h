@@ -52,10 +52,13 @@ class BackupDirectory final {
     std::vector<int64_t> ids{};
     std::vector<std::string> chunk_paths{};  // Includes the leftovers of interrupted backups.
     int64_t bytes = 0;
+    int64_t newest_kept_id = 0;
   };
   // Plans to remove everything except the `keep` newest backups whose manifests are intact.
   Result<PrunePlan> PlanPrune(int64_t keep);
-  Status Prune(const PrunePlan& plan);
+  // Removes nothing, and returns kCorrupt, if the plan removes a backup and the newest remaining one fails
+  // verification.
+  Status Prune(const PrunePlan& plan, const BackupProgress& progress);
 
  private:
   std::string ManifestPath(int64_t id) const;

@@ -297,7 +297,7 @@ TEST_F(BackupTest, Prune_KeepsSharedChunks_AndIsExcludedDuringABackup) {
     const auto plan = *backups->PlanPrune(1);
     EXPECT_EQ(plan.ids, (std::vector<int64_t>{1, 3}));
     EXPECT_GT(plan.bytes, 0);
-    ASSERT_TRUE(backups->Prune(plan).ok());
+    ASSERT_TRUE(backups->Prune(plan, [](auto...) {}).ok());
   }
   ASSERT_NO_FATAL_FAILURE(RestoreAndOpen());
   EXPECT_EQ(Fills("T").size(), 60U);
