@@ -101,18 +101,7 @@ void BrokerMetrics::AddTraffic(Exposition& scrape) const {
                 "Total number of messages that were not stored again because of the topic's dedup.window.");
   for (const auto& [topic, sum] : deps_.stats.TotalsByKey("TOPIC_DEDUP_NUMS"))
     scrape.Sample(Labels({{"topic", topic}}), sum);
-  const auto by_group = [&](const char* name, const char* help, std::string_view stats_name) {
-    scrape.Family(name, Type::kCounter, help);
-    for (const auto& [key, sum] : deps_.stats.TotalsByKey(stats_name))
-      scrape.Sample(Labels(LabelsOf(SplitKey(key))), sum);
-  };
-  by_group("rocketmq_messages_out_total", "Total number of messages delivered to consumers.",
-           "GROUP_GET_NUMS");
-  by_group("rocketmq_throughput_out_total", "Total size of the messages delivered to consumers, in bytes.",
-           "GROUP_GET_SIZE");
-  by_group("rocketmq_send_to_dlq_messages_total",
-           "Total number of messages moved to a dead-letter queue, by original topic and group.",
-           "DLQ_PUT_NUMS");
+  AddDeliveries(scrape);
   scrape.Family("rocketmq_broker_tps", Type::kGauge,
                 "Messages stored per second, averaged over the last 10 seconds.");
   scrape.Sample(Labels({}), deps_.stats.PerSecond(BrokerStats::Rate::kPut));
@@ -125,6 +114,32 @@ void BrokerMetrics::AddTraffic(Exposition& scrape) const {
   scrape.Family("rocketmq_broker_put_latency_us", Type::kSummary,
                 "Time from receiving a send request to responding, in microseconds.");
   scrape.Sample(Labels({}), deps_.stats.put_us());
+}
+
+// As in Apache, only the series of popped messages have the label is_retry (interop suite "metrics").
+void BrokerMetrics::AddDeliveries(Exposition& scrape) const {
+  const auto egress_by_key = deps_.stats.EgressByKey();
+  const auto add_outgoing = [&](const char* name, const char* help, Counter GroupEgress::PerKind::*counter) {
+    scrape.Family(name, Type::kCounter, help);
+    for (const auto& [key, egress] : egress_by_key) {
+      for (const DeliveryKind kind : {DeliveryKind::kPull, DeliveryKind::kPop, DeliveryKind::kPopRetry}) {
+        const uint64_t value = (egress->kinds[static_cast<size_t>(kind)].*counter).value();
+        if (value == 0) continue;
+        MetricLabels labels = LabelsOf(SplitKey(key));
+        if (kind != DeliveryKind::kPull)
+          labels.emplace_back("is_retry", BoolLabel(kind == DeliveryKind::kPopRetry));
+        scrape.Sample(Labels(std::move(labels)), static_cast<int64_t>(value));
+      }
+    }
+  };
+  add_outgoing("rocketmq_messages_out_total", "Total number of messages delivered to consumers.",
+               &GroupEgress::PerKind::messages);
+  add_outgoing("rocketmq_throughput_out_total",
+               "Total size of the messages delivered to consumers, in bytes.", &GroupEgress::PerKind::bytes);
+  scrape.Family("rocketmq_send_to_dlq_messages_total", Type::kCounter,
+                "Total number of messages moved to a dead-letter queue, by original topic and group.");
+  for (const auto& [key, sum] : deps_.stats.TotalsByKey("DLQ_PUT_NUMS"))
+    scrape.Sample(Labels(LabelsOf(SplitKey(key))), sum);
 }
 
 void BrokerMetrics::AddStore(Exposition& scrape) const {

@@ -55,6 +55,7 @@ class BrokerMetrics final {
   MetricLabels Labels(MetricLabels more) const;
   void AddTables(Exposition& scrape) const;
   void AddTraffic(Exposition& scrape) const;
+  void AddDeliveries(Exposition& scrape) const;
   void AddStore(Exposition& scrape) const;
   void AddCommitLog(Exposition& scrape);
   void AddReplication(Exposition& scrape) const;

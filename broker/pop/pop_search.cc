@@ -109,8 +109,12 @@ class Searcher final {
     result_.header.rest_num += std::max<int64_t>(0, range.max.value - queue->next);
     if (popped.offsets.empty()) return;
     proto::AddPoppedQueue(result_.header, popped);
-    search_.service.stats.RecordGet(key.topic, poll_.group, std::ssize(popped.offsets),
-                                    static_cast<int64_t>(result_.bytes - bytes_before));
+    const bool retry = key.topic != poll_.topic;
+    search_.service.stats.RecordGet(key.topic, poll_.group,
+                                    {.kind = retry ? DeliveryKind::kPopRetry : DeliveryKind::kPop,
+                                     .messages = std::ssize(popped.offsets),
+                                     .bytes = static_cast<int64_t>(result_.bytes - bytes_before),
+                                     .requested_topic = poll_.topic});
   }
 
   bool IsRepeatedAttempt(const PopQueue& queue) const {

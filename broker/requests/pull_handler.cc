@@ -373,8 +373,9 @@ void PullHandler::Respond(PullJob job, store::QueueSlice slice, const Decision& 
   deps_.offsets.RecordPull({job.group, job.read.queue.topic, job.read.queue.queue_id}, job.read.offset,
                            slice.next_begin.value, job.request.peer()->address());
   if (slice.record_count > 0) {
-    deps_.stats.RecordGet(job.read.queue.topic, job.group, slice.message_count,
-                          static_cast<int64_t>(ChainBytes(slice.records)));
+    deps_.stats.RecordGet(
+        job.read.queue.topic, job.group,
+        {.messages = slice.message_count, .bytes = static_cast<int64_t>(ChainBytes(slice.records))});
   } else {
     deps_.stats.RecordGetMiss();
   }

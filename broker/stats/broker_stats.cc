@@ -72,30 +72,46 @@ std::map<std::string, std::shared_ptr<const TopicIngress>> BrokerStats::IngressB
   return {ingress_.begin(), ingress_.end()};
 }
 
-void BrokerStats::RecordGet(std::string_view topic, std::string_view group, int64_t messages, int64_t bytes) {
+void BrokerStats::RecordGet(std::string_view topic, std::string_view group, const Delivered& delivered) {
+  const int64_t messages = delivered.messages;
   // Light message queues and groups are too numerous for individual statistics, so aggregate them.
   if (IsLightQueue(topic)) topic = names::kLmqPrefix;
   if (IsLightQueue(group)) group = names::kLmqPrefix;
   delivered_.Add(static_cast<uint64_t>(messages));
   get_found_.Add();
   transferred_.Add(static_cast<uint64_t>(messages));
-  const GroupTraffic traffic = TrafficOf(topic, group);
+  GroupTraffic traffic = TrafficOf(topic, group);
   traffic.messages->Count(messages);
-  traffic.bytes->Count(bytes);
+  traffic.bytes->Count(delivered.bytes);
+  if (delivered.kind == DeliveryKind::kPopRetry) {
+    const std::string_view requested = delivered.requested_topic;
+    traffic = TrafficOf(IsLightQueue(requested) ? names::kLmqPrefix : requested, group);
+  }
+  GroupEgress::PerKind& counters = traffic.egress->kinds[static_cast<size_t>(delivered.kind)];
+  counters.messages.Add(static_cast<uint64_t>(messages));
+  counters.bytes.Add(static_cast<uint64_t>(delivered.bytes));
   std::call_once(cluster_get_once_, [&] { cluster_get_ = FindOrCreate("BROKER_GET_NUMS", cluster_); });
   cluster_get_->Count(messages);
 }
 
 BrokerStats::GroupTraffic BrokerStats::TrafficOf(std::string_view topic, std::string_view group) {
-  const std::string key = StrCat(topic, '@', group);
+  std::string key = StrCat(topic, '@', group);
   {
     MutexLock lock(mutex_);
     if (const auto found = groups_.find(key); found != groups_.end()) return found->second;
+    if (groups_.size() >= kItemsMax) key = kOtherKey;
   }
-  GroupTraffic traffic{FindOrCreate("GROUP_GET_NUMS", key), FindOrCreate("GROUP_GET_SIZE", key)};
+  GroupTraffic traffic{FindOrCreate("GROUP_GET_NUMS", key), FindOrCreate("GROUP_GET_SIZE", key),
+                       std::make_shared<GroupEgress>()};
   MutexLock lock(mutex_);
-  if (groups_.size() < kItemsMax) groups_.emplace(key, traffic);
-  return traffic;
+  return groups_.try_emplace(std::move(key), std::move(traffic)).first->second;
+}
+
+std::map<std::string, std::shared_ptr<const GroupEgress>> BrokerStats::EgressByKey() const {
+  std::map<std::string, std::shared_ptr<const GroupEgress>> sorted;
+  MutexLock lock(mutex_);
+  for (const auto& [key, traffic] : groups_) sorted.emplace(key, traffic.egress);
+  return sorted;
 }
 
 void BrokerStats::RecordSendBack(std::string_view topic, std::string_view group) {

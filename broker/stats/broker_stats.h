@@ -55,6 +55,19 @@ struct TopicIngress {
   std::array<PerType, kMessageTypes> types;
 };
 
+// How a group received messages. Apache's metrics label these differently.
+enum class DeliveryKind : uint8_t { kPull, kPop, kPopRetry };
+inline constexpr size_t kDeliveryKinds = 3;
+
+// The traffic from a topic to a group since startup, by DeliveryKind. Threads: any, lock-free.
+struct GroupEgress {
+  struct PerKind {
+    Counter messages;
+    Counter bytes;
+  };
+  std::array<PerKind, kDeliveryKinds> kinds;
+};
+
 // The broker's statistics: the totals and rates returned by GET_BROKER_RUNTIME_INFO (28), and the named
 // statistics returned by VIEW_BROKER_STATS_DATA (315).
 // Threads: the Record methods from any thread; Sample on the housekeeping executor.
@@ -74,7 +87,14 @@ class BrokerStats final {
   void RecordDuplicates(std::string_view topic, int64_t messages) {
     Count("TOPIC_DEDUP_NUMS", topic, messages);
   }
-  void RecordGet(std::string_view topic, std::string_view group, int64_t messages, int64_t bytes);
+  struct Delivered {
+    DeliveryKind kind = DeliveryKind::kPull;
+    int64_t messages = 0;
+    int64_t bytes = 0;
+    std::string_view requested_topic{};  // For kPopRetry, the topic that the consumer named.
+  };
+  // `topic` is where the messages were read, which may be a retry topic.
+  void RecordGet(std::string_view topic, std::string_view group, const Delivered& delivered);
   void RecordGetMiss() { get_miss_.Add(); }
   void RecordSendBack(std::string_view topic, std::string_view group);
   // Records that a message of `topic` was moved to the dead-letter queue of `group`.
@@ -108,6 +128,8 @@ class BrokerStats final {
   std::map<std::string, int64_t> TotalsByKey(std::string_view name) const;
   // By topic, sorted.
   std::map<std::string, std::shared_ptr<const TopicIngress>> IngressByTopic() const;
+  // By topic@group, sorted. Pop retries count under the topic that the consumer named.
+  std::map<std::string, std::shared_ptr<const GroupEgress>> EgressByKey() const;
   const Histogram& put_us() const { return put_us_; }
 
   // Returns nullopt if nothing has been recorded for this name and key.
@@ -136,6 +158,7 @@ class BrokerStats final {
   struct GroupTraffic {
     std::shared_ptr<StatsItem> messages;
     std::shared_ptr<StatsItem> bytes;
+    std::shared_ptr<GroupEgress> egress;
   };
   GroupTraffic TrafficOf(std::string_view topic, std::string_view group);
   void Count(std::string_view name, std::string_view key, int64_t value);

@@ -6,7 +6,9 @@ import re
 import urllib.request
 
 import wire
+from popping import POP
 from report import check, wait_until
+from suite_pop_queries import Queue
 from timer_messages import now_ms
 
 TOPIC, GROUP, PRODUCER = 'MetricsTopic', 'MetricsGroup', 'MetricsProducer'
@@ -46,6 +48,7 @@ def metrics(context, report):
         for name, family in sorted(pages['apache'].items()):
             if not APACHE_ONLY.match(name):
                 report.case('metrics: ' + name, compare, name, family, pages['ours'].get(name))
+    report.case('metrics: popped messages and their retries', compare_pops, context)
 
 
 class Family:
@@ -68,6 +71,27 @@ def parse(page):
             pairs.pop(SCOPE, None)
             family.series[(name, *sorted(pairs.items()))] = float(value)
     return families
+
+
+def scrape(pair):
+    with urllib.request.urlopen('http://127.0.0.1:%d/metrics' % pair.metrics_port, timeout=10) as response:
+        return parse(response.read().decode())
+
+
+def compare_pops(context):
+    """Pops two messages, and one of them again after its invisible time."""
+    name, series = 'CountedPops', {}
+    for kind in ('apache', 'ours'):
+        queue = Queue(kind, context.servers(kind).broker, name)
+        queue.send('a', 'b')
+        for invisible_ms in (1000, 600000, 600000):
+            wait_until(lambda: queue.call(POP, maxMsgNums=1, pollTime=2000, invisibleTime=invisible_ms)[2],
+                       90, 'a message is popped')
+        families = scrape(context.servers(kind))
+        series[kind] = {key: value if 'messages' in key[0] else value > 0
+                        for family in ('rocketmq_messages_out_total', 'rocketmq_throughput_out_total')
+                        for key, value in families[family].series.items() if ('consumer_group', name) in key}
+    check(len(series['apache']) == 4 and series['apache'] == series['ours'], 'the series differ', series)
 
 
 def generate_traffic(context, kind, pages):
@@ -101,8 +125,7 @@ def generate_traffic(context, kind, pages):
             transact(client, number, end)
 
         def page():
-            with urllib.request.urlopen('http://127.0.0.1:%d/metrics' % pair.metrics_port, timeout=10) as got:
-                families = parse(got.read().decode())
+            families = scrape(pair)
             for name, count in TIMER_COUNTS.items():
                 if name not in families or sum(of_this_suite(families[name].series).values()) != count:
                     return None
