@@ -7,7 +7,7 @@ install(PROGRAMS bin/cluster.sh bin/mqbroker bin/mqcontroller bin/mqnamesrv bin/
 install(PROGRAMS bin/mqadmin DESTINATION "${home}/bin" COMPONENT tools)
 install(FILES bin/cluster_controllers.sh bin/cluster_members.sh bin/cluster_report.sh bin/cluster_security.sh
   bin/programs.sh DESTINATION "${home}/bin" COMPONENT server)
-install(DIRECTORY conf DESTINATION "${home}" COMPONENT server)
+install(DIRECTORY conf monitoring DESTINATION "${home}" COMPONENT server)
 install(FILES systemd/orbitmq-broker@.service systemd/orbitmq-controller.service
   systemd/orbitmq-namesrv.service DESTINATION lib/systemd/system COMPONENT server)
 foreach(pair IN ITEMS mqcluster:cluster.sh mqshutdown:mqshutdown)

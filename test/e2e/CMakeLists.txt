@@ -57,3 +57,10 @@ orbitmq_script_test(NAME e2e_failover_features LABEL e2e OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/failover.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> --features --secured
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
+
+# The dashboard and the alert rules (requires root). It downloads Prometheus, so it is not in the core suite.
+orbitmq_script_test(NAME monitoring LABEL install TIMEOUT 700
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py" $<TARGET_FILE:mqnamesrv>
+    $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
+    "${PROJECT_BINARY_DIR}/prometheus"
+  TARGETS mqnamesrv mqbroker e2e_client mqadmin)

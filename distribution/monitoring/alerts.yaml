@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+# Prometheus alert rules for OrbitMQ. They expect scrape jobs whose names begin with "orbitmq".
+# The annotation `runbook` is a path in OrbitMQ's documentation.
+groups:
+  - name: orbitmq-availability
+    rules:
+      - alert: OrbitMQServerDown
+        expr: up{job=~"orbitmq.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The server {{ $labels.instance }} does not respond."
+          runbook: docs/operating/alerts.md#orbitmqserverdown
+
+      # NameServers list a master under id 0. Controllers also know a group that has no registered broker.
+      - alert: OrbitMQNoMaster
+        expr: >
+          (count by (cluster, broker_name) (rocketmq_namesrv_broker_registered)
+           unless count by (cluster, broker_name) (rocketmq_namesrv_broker_registered{broker_id="0"}))
+          or max by (cluster, broker_name) (rocketmq_controller_master_alive) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The replica group {{ $labels.broker_name }} has no master and accepts no messages."
+          runbook: docs/operating/alerts.md#orbitmqnomaster
+
+      - alert: OrbitMQNoControllerLeader
+        expr: max by (job) (rocketmq_controller_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No controller of the job {{ $labels.job }} is the leader, so failover is not possible."
+          runbook: docs/operating/alerts.md#orbitmqnocontrollerleader
+
+      # One alert per replica group. Without controllers, only the brokers report the state of replication.
+      - alert: OrbitMQReplicaOutOfSync
+        expr: >
+          count by (cluster, broker_name) (
+            rocketmq_controller_in_sync_replicas < rocketmq_controller_replicas
+            or label_replace(
+              rocketmq_ha_slave_state{state="following"} == 0 or rocketmq_ha_replica_lag_ms / 1000 > 1 * 60,
+              "broker_name", "$1", "node_id", "(.*)"))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica of {{ $labels.broker_name }} is down, disconnected or lagging."
+          runbook: docs/operating/alerts.md#orbitmqreplicaoutofsync
+
+  - name: orbitmq-storage
+    rules:
+      # By default, brokers delete unexpired messages above 85% and reject sends above 90%.
+      - alert: OrbitMQDiskFilling
+        expr: >
+          rocketmq_store_disk_used_ratio > 0.8
+          or rocketmq_store_root_disk_used_ratio > 0.8
+          or (rocketmq_store_disk_used_ratio > 0.6
+              and predict_linear(rocketmq_store_disk_used_ratio[30m], 120 * 60) > 0.85)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is filling up: {{ $value | humanizePercentage }} used."
+          runbook: docs/operating/alerts.md#orbitmqdiskfilling
+
+      - alert: OrbitMQStoreNotWritable
+        expr: rocketmq_store_writable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The broker {{ $labels.instance }} cannot store messages."
+          runbook: docs/operating/alerts.md#orbitmqstorenotwritable
+
+      # A counter by topic and group appears with its first event, which increase() alone would miss. The
+      # condition on `up` keeps old counts from looking new after a gap in the scrapes.
+      - alert: OrbitMQUnreadMessagesDeleted
+        expr: >
+          increase(rocketmq_consumer_deleted_unread_messages_total[10m]) > 0
+          or (rocketmq_consumer_deleted_unread_messages_total > 0
+              unless rocketmq_consumer_deleted_unread_messages_total offset 10m
+              and on (job, instance) up offset 10m == 1)
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Retention deleted messages of {{ $labels.topic }} before {{ $labels.consumer_group }} read them.
+          runbook: docs/operating/alerts.md#orbitmqunreadmessagesdeleted
+
+  - name: orbitmq-applications
+    rules:
+      # Slaves report lag too. Only masters report rocketmq_ha_in_sync_brokers.
+      - alert: OrbitMQConsumerLagGrowing
+        expr: >
+          rocketmq_consumer_lag_messages{is_system="false"} > rocketmq_consumer_lag_messages offset 10m
+          and rocketmq_consumer_lag_latency_milliseconds / 1000 > 5 * 60
+          and on (job, instance) rocketmq_ha_in_sync_brokers
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The group {{ $labels.consumer_group }} is {{ $value | humanize }} messages behind on
+            {{ $labels.topic }} and falling further behind.
+          runbook: docs/operating/alerts.md#orbitmqconsumerlaggrowing
+
+      - alert: OrbitMQDeadLetters
+        expr: >
+          increase(rocketmq_send_to_dlq_messages_total[10m]) > 0
+          or (rocketmq_send_to_dlq_messages_total
+              unless rocketmq_send_to_dlq_messages_total offset 10m
+              and on (job, instance) up offset 10m == 1)
+        labels: {severity: warning}
+        annotations:
+          summary: "The group {{ $labels.consumer_group }} failed to process messages of {{ $labels.topic }}."
+          runbook: docs/operating/alerts.md#orbitmqdeadletters
+
+      - alert: OrbitMQLimitNearlyReached
+        expr: rocketmq_limit_used / rocketmq_limit_capacity > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}.
+          runbook: docs/operating/alerts.md#orbitmqlimitnearlyreached

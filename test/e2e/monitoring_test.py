@@ -1,0 +1,222 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Tests distribution/monitoring with Prometheus against a replica group under load. Requires root.
+
+Every query of the dashboard must return data, and every alert must fire when it is provoked. The rules run
+with seconds in place of minutes. The cases build on each other.
+
+usage: monitoring_test.py MQNAMESRV MQBROKER E2E_CLIENT MQADMIN PROMETHEUS_DIR
+"""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.dont_write_bytecode = True
+
+from cluster_partitions import execute  # noqa: E402
+from elected_group import Group, eventually  # noqa: E402
+from feature_load import BROKER_SETTINGS, FeatureLoad  # noqa: E402
+from processes import Sandbox  # noqa: E402
+from prometheus import Prometheus, unpack_prometheus  # noqa: E402
+import wire  # noqa: E402
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+RULES = ROOT / "distribution/monitoring/alerts.yaml"
+DASHBOARD = json.loads((ROOT / "distribution/monitoring/grafana-dashboard.json").read_text())
+# What Grafana substitutes by default.
+VARIABLES = {"$cluster": "DefaultCluster", "$broker": ".*", "$topic": ".*", "$group": ".*",
+             "$__rate_interval": "20s"}
+SMALL_STORE = ("mappedFileSizeCommitLog=1048576", "mappedFileSizeConsumeQueue=20000", "maxHashSlotNum=1000",
+               "maxIndexNum=4000", "maxMessageSize=500000")
+UPDATE_CONSUMER_OFFSET, UPDATE_BROKER_CONFIG = 15, 25
+
+
+class Monitored:
+    """A replica group whose brokers have small disks, and a Prometheus that scrapes all of its servers."""
+
+    def __init__(self, sandbox, mqadmin, programs):
+        self.mqadmin, self.programs, self.provoked = mqadmin, programs, set()
+        for name in ("n0", "n1", "n2"):
+            os.mkdir(f"{sandbox.workdir}/broker-{name}")
+            execute("mount", "-t", "tmpfs", "-o", "size=128m", "tmpfs", f"{sandbox.workdir}/broker-{name}")
+        os.environ["ORBITMQ_SET_metricsExporterType"] = "PROM"
+        self.group = Group(sandbox, broker_settings=(*BROKER_SETTINGS, *SMALL_STORE))
+        targets = [target for machine in self.group.machines
+                   for target in (f"{machine.broker_name}:5557", f"{machine.namesrv_name}:5558")]
+        rules = re.sub(r"\b(\d+)m\b", r"\1s", RULES.read_text()).replace(" * 60", "")
+        self.prometheus = Prometheus(sandbox, programs, targets, rules)
+
+    def await_alert(self, name, text, meanwhile=lambda: None):
+        def check():
+            meanwhile()
+            firing = self.prometheus.firing()
+            assert any(text in summary for summary in firing.get(name, [])), f"no {name}: {firing}"
+            assert not re.search(r"<no value>|<error|  ", str(firing)), f"a summary is incomplete: {firing}"
+            self.provoked.add(name)
+
+        eventually(check)
+
+    def await_no_alerts(self):
+        def check():
+            assert not self.prometheus.get("alerts")["alerts"], self.prometheus.get("alerts")
+
+        eventually(check)
+
+    def call_master(self, *request):
+        with wire.Connection(self.group.master.broker) as connection:
+            reply = connection.call(*request)
+        assert reply.code == 0, reply
+
+    def fill_disk(self, fraction):
+        """Fills the master's disk to this fraction with a file that the broker does not know."""
+        store = self.group.master.broker_store
+        with open(f"{store}/filler", "ab") as filler:
+            disk = os.statvfs(store)
+            missing = int((disk.f_bfree - (1 - fraction) * disk.f_blocks) * disk.f_frsize)
+            if missing > 0:
+                filler.write(bytes(missing))
+
+
+def substituted(expression):
+    for name, value in VARIABLES.items():
+        expression = expression.replace(name, value)
+    return expression
+
+
+def rules_are_valid_and_have_runbooks(cluster):
+    execute(cluster.programs / "promtool", "check", "rules", RULES)
+    links = re.findall(r"runbook: (\S+)#(\S+)", RULES.read_text())
+    names = re.findall(r"alert: (\w+)", RULES.read_text())
+    assert [anchor for _, anchor in links] == [name.lower() for name in names], links
+    for (page, _), name in zip(links, names):
+        assert f"\n### {name}\n" in (ROOT / page).read_text(), f"{page} has no section on {name}"
+
+
+def healthy_cluster_raises_no_alert(cluster):
+    def scraped_for_a_while():
+        assert len(cluster.prometheus.query("up offset 10s == 1")) == 6
+
+    eventually(scraped_for_a_while)
+    cluster.await_no_alerts()
+
+
+def dashboard_has_data_and_dead_letters_alert(cluster):
+    def check_queries():
+        queries = [target["expr"] for panel in DASHBOARD["panels"] for target in panel.get("targets", [])]
+        empty = [query for query in queries if not cluster.prometheus.query(substituted(query))]
+        assert queries and not empty, f"these queries return no data: {empty}"
+
+    load = FeatureLoad(cluster.group, cluster.mqadmin)
+    try:
+        cluster.await_alert("OrbitMQDeadLetters", "push failed to process messages of plain")
+        eventually(check_queries)
+        for variable in DASHBOARD["templating"]["list"][1:]:
+            selector, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups()
+            matching = {"match[]": substituted(selector)}
+            assert cluster.prometheus.get(f"label/{label}/values", **matching), variable
+    finally:
+        load.close()
+        load.clients.kill()
+
+
+def growing_lag_alerts_once(cluster):
+    def send():
+        cluster.call_master(*wire.send_request("plain", b"0", {}))
+
+    cluster.call_master(UPDATE_CONSUMER_OFFSET,
+                        {"consumerGroup": "pull", "topic": "plain", "queueId": 0, "commitOffset": 0})
+    cluster.await_alert("OrbitMQConsumerLagGrowing", "The group pull is", meanwhile=send)
+    instances = {labels["instance"] for labels, _ in
+                 cluster.prometheus.query('ALERTS{alertname="OrbitMQConsumerLagGrowing"}')}
+    assert len(instances) == 1, f"slaves raise the alert too: {instances}"
+
+
+def nearly_reached_limit_alerts(cluster):
+    cluster.call_master(UPDATE_BROKER_CONFIG, {}, b"maxTopics=100")
+    with wire.Connection(cluster.group.master.broker) as connection:
+        for number in range(80):
+            wire.create_topic(connection, f"filler{number}", 1)
+    cluster.await_alert("OrbitMQLimitNearlyReached", "of its limit on topics")
+    cluster.call_master(UPDATE_BROKER_CONFIG, {}, b"maxTopics=1000")
+
+
+def dead_slave_alerts(cluster):
+    cluster.group.await_healthy()
+    slave = cluster.group.others(cluster.group.master)[0]
+    slave.broker_process.kill()
+    cluster.await_alert("OrbitMQServerDown", f"{slave.broker_name}:5557")
+    cluster.await_alert("OrbitMQReplicaOutOfSync", "broker-a")
+    cluster.group.start_broker(slave)
+    cluster.await_no_alerts()
+
+
+def lost_quorum_alerts(cluster):
+    """From here on the master cannot change, as it otherwise would when its disk is full."""
+    cluster.group.await_healthy()
+    for machine in cluster.group.machines[1:]:
+        machine.namesrv_process.kill()
+    cluster.await_alert("OrbitMQNoControllerLeader", "orbitmq")
+
+
+def filling_disk_alerts(cluster):
+    for _ in range(8):
+        cluster.call_master(*wire.send_request("plain", bytes(400_000), {}))
+    address = cluster.group.master.broker_name
+    cluster.fill_disk(0.82)
+    cluster.await_alert("OrbitMQDiskFilling", f"The disk of {address}:5557 is filling up: 8")
+    cluster.fill_disk(0.88)
+    cluster.await_alert("OrbitMQUnreadMessagesDeleted", "messages of plain before pull")
+    cluster.await_alert("OrbitMQStoreNotWritable", address, meanwhile=lambda: cluster.fill_disk(0.95))
+
+
+def dead_master_alerts(cluster):
+    cluster.group.master.broker_process.kill()
+    cluster.await_alert("OrbitMQNoMaster", "broker-a")
+
+
+def every_alert_was_provoked(cluster):
+    assert cluster.provoked == set(re.findall(r"alert: (\w+)", RULES.read_text())), cluster.provoked
+
+
+CASES = (rules_are_valid_and_have_runbooks, healthy_cluster_raises_no_alert,
+         dashboard_has_data_and_dead_letters_alert, growing_lag_alerts_once, nearly_reached_limit_alerts,
+         dead_slave_alerts, lost_quorum_alerts, filling_disk_alerts, dead_master_alerts,
+         every_alert_was_provoked)
+
+
+def run(cluster):
+    failed = 0
+    for case in CASES:
+        began = time.monotonic()
+        try:
+            case(cluster)
+            print(f"ok      {case.__name__} ({time.monotonic() - began:.1f} s)", flush=True)
+        except (AssertionError, subprocess.SubprocessError, OSError, EOFError) as error:
+            failed += 1
+            print(f"FAILED  {case.__name__}: {error}", flush=True)
+    print(f"{len(CASES) - failed} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+def main():
+    *servers, mqadmin, directory = sys.argv[1:6]
+    programs = unpack_prometheus(pathlib.Path(directory))  # Before this process loses its network.
+    if sys.argv[6:] != ["--inside"]:
+        with tempfile.TemporaryDirectory() as workdir:  # Removed outside, where nothing is mounted in it.
+            return subprocess.call(["unshare", "-n", "-m", sys.executable, *sys.argv, "--inside"],
+                                   env={**os.environ, "TMPDIR": workdir})
+    sandbox = Sandbox(servers, tempfile.mkdtemp())
+    try:
+        return run(Monitored(sandbox, mqadmin, programs))
+    finally:
+        sandbox.close()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
