@@ -51,6 +51,7 @@ class FeatureLoad:
             eventually(lambda command=command: self._require(command))
         self._journal = pathlib.Path(group.sandbox.workdir, "features.journal")
         self._read_to = 0
+        self._repeated_to = [0] * QUEUE_COUNT  # The queue offsets up to which sends have been repeated.
         self.clients = group.sandbox.client("features", environment, namesrv=group.namesrv,
                                             file=self._journal, log=f"{group.sandbox.workdir}/clients.log")
         self.clients.wait_for("^started")
@@ -97,7 +98,21 @@ class FeatureLoad:
         for client in [*PRODUCERS, *CONSUMERS]:
             gaps[client] = self.history.gap(client, fault_began, now)
         self.admin.verify()
+        eventually(self._repeat_sends)
         return gaps
+
+    def _repeat_sends(self):
+        """Sends the messages from before and during the fault again, to the current master.
+
+        The producer itself rarely retries a stored message, because few faults strike between the replication
+        of a send and its response."""
+        with wire.Connection(self.group.master.broker) as connection:
+            for queue, offset in enumerate(self._repeated_to):
+                for record in wire.read_queue(connection, DEDUPLICATED, "checker", queue, offset):
+                    unique_id = {"UNIQ_KEY": record["properties"]["UNIQ_KEY"]}
+                    reply = wire.send(connection, DEDUPLICATED, record["body"], unique_id)
+                    assert reply.code == 0, f"a repeated send failed: {reply}"
+                    self._repeated_to[queue] = record["queueOffset"] + 1
 
     def _read_store(self):
         store = {}

@@ -280,9 +280,9 @@ def heartbeat_request(client_id, groups, topic):
     return 34, {}, json.dumps({'clientID': client_id, 'consumerDataSet': consumers}).encode()
 
 
-def read_queue(connection, topic, group, queue=0):
-    """Returns all records of a queue."""
-    records, at = [], 0
+def read_queue(connection, topic, group, queue=0, at=0):
+    """Returns all records of a queue from the offset `at`."""
+    records = []
     while True:
         reply = connection.call(11, pull_header(topic, group, queue, at))
         if reply.code != 0 and int(reply.ext['nextBeginOffset']) <= at:
