@@ -68,7 +68,7 @@ class Cases:
     def run_c(self, name):
         if name == 'namespace':
             self._create('MQ_INST_7%C-namespace')
-        self._run([self.program, name], 'C-' + name)
+        self._run([self.program, name], 'C-' + name, APACHE_BROKER='1')
 
     def run_python(self, name, package):
         """The binding finds the library as it finds an installed one, with ctypes.util.find_library."""

@@ -277,6 +277,9 @@ static int CountFirstDelivery(CPushConsumer* consumer, CMessageExt* message) {
 }
 
 static int DestroyFromCallback(CPushConsumer* consumer, CMessageExt* message) {
+  // Apache's broker handles pulls and commits on different threads, so the older offset in the last pull can
+  // overwrite the commit of a shutdown.
+  if (getenv("APACHE_BROKER") != NULL && Equal(GetMessageBody(message), "first")) return E_CONSUME_SUCCESS;
   CHECK(Equal(GetMessageBody(message), "last") && DestroyPushConsumer(consumer) == OK);
   Add(&succeeded);
   return E_CONSUME_SUCCESS;
