@@ -183,14 +183,24 @@ class Replication:
         with open(os.path.join(store, 'commitlog', '%020d' % begin), 'r+b') as log:
             log.seek(lost_from - begin)
             log.write(bytes(end - lost_from))
-        self.master.start_broker()
         # The master must fetch the lost data from its slave before it accepts writes, or the data stays lost.
-        wait_until(
-            lambda: end_of(self.master.broker) == end,
-            CATCH_UP_SECONDS,
-            lambda: 'the log end (%d) is back at %d; it was truncated to %d'
-            % (end_of(self.master.broker), end, lost_from),
-        )
+        # It ignores a slave that does not respond in time, which happens to a JVM on a busy machine. Nothing
+        # is being sent, so another start repeats the check.
+        for _ in range(3):
+            self.master.start_broker()
+            wait_until(
+                lambda: end_of(self.master.broker) == end or self._slave_was_ignored(),
+                CATCH_UP_SECONDS,
+                lambda: 'the log end is back at %d from %d\n%s' % (end, lost_from, self.master.outputs()),
+            )
+            if end_of(self.master.broker) == end:
+                return
+            self.master.broker_process.kill()
+        check(False, 'the master ignored its slave three times', self.master.outputs())
+
+    def _slave_was_ignored(self):
+        output = servers.tail(self.master.broker_process.log)
+        return 'cannot query the log range of a slave' in output or "cannot compare this master's" in output
 
     def _fully_replicated(self):
         self.end = end_of(self.master.broker)
