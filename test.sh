@@ -16,6 +16,7 @@ Usage: ./test.sh [--list] [--junit DIR] [SUITE | STAGE]...
 
   ./test.sh                  the core suite: build, lint, unit, simulation and end-to-end tests
   ./test.sh extended         Apache's clients and servers, sanitizers, fuzzers, installation
+  ./test.sh nightly          the slower checks that CI runs once a day: mixed replica groups, ThreadSanitizer
   ./test.sh release          long campaigns and line coverage; takes hours
   ./test.sh lint unit        only these stages; --list shows all stages
   --junit DIR                also write the results to DIR as JUnit XML

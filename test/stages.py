@@ -52,20 +52,20 @@ class Stage:
 
 SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
-    "extended": ("shells", "install", "bare", "golden", "interop", "dropin", "bench-smoke", "clang", "asan",
-                 "fuzz", "injected", "tsan"),
+    "extended": ("shells", "install", "bare", "interop", "dropin", "bench-smoke", "asan", "fuzz"),
+    "nightly": ("golden", "mixed-groups", "clang", "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "election", "services", "pop", "long-fuzz", "clang-tests"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
-KIND_OF_CASES = {"lint": "lint checks", "asan": "sanitizer reruns", "tsan": "sanitizer reruns"}
+KIND_OF_CASES = {"lint": "lint checks", **dict.fromkeys(("asan", "asan-sim", "tsan"), "sanitizer reruns")}
 CAMPAIGNS = {"disk-errors": "errors", "long-fuzz": "fuzz"}  # Their names in campaign.sh.
 
 PRODUCT_DIRECTORIES = ("bench/", "broker/", "client/", "common/", "example/", "namesrv/", "remoting/",
                        "store/", "tools/")
 
 # Stages that leave the CPUs mostly idle, because they wait for servers, JVMs and timers.
-IDLE_STAGES = ("e2e", "golden", "interop", "dropin")
+IDLE_STAGES = ("e2e", "interop", "dropin", "golden", "mixed-groups")
 
 
 def build(preset, *targets):
@@ -85,12 +85,19 @@ def has_tests(tree):
 
 def stages():
     """Returns every stage in run order. Stages that fail quickly and often come first."""
-    in_release = [("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 20), ("shells", 1, 5),
-                  ("install", 1, 15), ("bare", 1, 35), ("golden", 1, 10), ("interop", 1, 30),
-                  ("dropin", 1, 10), ("bench-smoke", 1, 5)]
+    def in_release(*rows):
+        return [Stage(label, labels=[label], jobs=jobs, limit=limit * MINUTE) for label, jobs, limit in rows]
+
+    def sanitized(*rows):
+        return [Stage(name, build(tree, "tests_" + label), labels=[label], tree=tree, jobs=2)
+                for name, label, tree in rows]
+
     result = [Stage("build", build("release"))]
-    for label, jobs, minutes in in_release:
-        result.append(Stage(label, labels=[label], jobs=jobs, limit=minutes * MINUTE))
+    result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 20), ("shells", 1, 5),
+                         ("install", 1, 15), ("bare", 1, 35), ("interop", 1, 30), ("dropin", 1, 10),
+                         ("bench-smoke", 1, 5))
+    result += sanitized(("asan", "unit", "asan"), ("fuzz", "fuzz", "asan"))
+    result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
     configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
     check_syntax = [sys.executable, "cmake/clang_syntax.py", "build/dev"]
@@ -98,10 +105,8 @@ def stages():
                                   Command([sys.executable, "test/lint/counts_test.py", "--clang"], MINUTE),
                                   Command([*check_syntax, *PRODUCT_DIRECTORIES], 20 * MINUTE)]))
     # The injected bugs are compiled into the "asan" tree.
-    for name, labels, tree in [("asan", ["unit", "sim"], "asan"), ("fuzz", ["fuzz"], "asan"),
-                               ("injected", ["injected"], "asan"), ("tsan", ["tsan"], "tsan")]:
-        result.append(Stage(name, build(tree, *("tests_" + label for label in labels)), labels=labels,
-                            tree=tree, jobs=2))
+    result += sanitized(("asan-sim", "sim", "asan"), ("injected", "injected", "asan"),
+                        ("tsan", "tsan", "tsan"))
     result.append(Stage("workflow", [Command(["actionlint"], MINUTE)], tree=None))
     result.append(Stage("site", [Command([sys.executable, "docs/build_site.py"], 15 * MINUTE)], tree=None))
     result.append(Stage("coverage", [Command([sys.executable, "test/coverage.py"], 60 * MINUTE)], tree=None))

@@ -5,18 +5,20 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 180
     container:
       image: debian:12
       # The end-to-end tests create network namespaces, and the stage `bare` mounts and chroots.
@@ -33,7 +35,7 @@ jobs:
           path: ~/.cache/ccache
           key: ccache-${{ github.sha }}
           restore-keys: ccache-
-      - run: .ci/run --junit build/junit
+      - run: .ci/run --junit build/junit ${{ github.event_name == 'schedule' && 'nightly' || '' }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -20,8 +20,10 @@ set(_peers "${PROJECT_BINARY_DIR}/peers")
 if(DEFINED ENV{ORBITMQ_PEERS})
   set(_peers "$ENV{ORBITMQ_PEERS}")
 endif()
-# A single ctest test, so that servers and JVMs start only once. run.py counts the cases.
-add_test(NAME interop
-  COMMAND "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
-    --build "${PROJECT_BINARY_DIR}" --peers "${_peers}")
-set_tests_properties(interop PROPERTIES LABELS interop TIMEOUT 1800 RUN_SERIAL TRUE)
+# One ctest test per stage, so that servers and JVMs start only once. run.py counts the cases.
+foreach(stage IN ITEMS interop mixed-groups)
+  add_test(NAME ${stage}
+    COMMAND "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
+      --build "${PROJECT_BINARY_DIR}" --peers "${_peers}" --stage ${stage})
+  set_tests_properties(${stage} PROPERTIES LABELS ${stage} TIMEOUT 1800 RUN_SERIAL TRUE)
+endforeach()

@@ -16,14 +16,17 @@ import peers  # noqa: E402
 import servers  # noqa: E402
 from context import Context  # noqa: E402
 from report import Report  # noqa: E402
-from suites import SUITES  # noqa: E402
+from suites import STAGES, SUITES  # noqa: E402
 
 
 def main():
     parser = command_line.parser(__doc__, 'suite', SUITES)
     parser.add_argument('--servers', choices=('ours', 'apache'), default='ours')
     parser.add_argument('--sdk', choices=('ours', 'java'), default='ours')
+    parser.add_argument('--stage', choices=STAGES, help='run only the suites of this stage of ./test.sh')
     options = command_line.read(parser)
+    if options.stage:
+        options.parts = [name for name in options.parts if name in STAGES[options.stage]]
     report = Report()
     if not report.case("Apache's servers and clients are installed", peers.install, options.peers):
         return report.finish()

@@ -69,3 +69,7 @@ SUITES = {
     'migration': migration,
     'controller': controller,
 }
+
+# These suites restart Apache's servers many times, which is too slow for every commit.
+MIXED_GROUPS = ('cluster', 'switch', 'migration')
+STAGES = {'interop': [name for name in SUITES if name not in MIXED_GROUPS], 'mixed-groups': MIXED_GROUPS}

@@ -62,8 +62,9 @@ foreach(flush sync async)
     COMMAND store_campaign power-loss --flush ${flush} --images ${power_loss_images})
 endforeach()
 
-# Injects an error at every file system call of a run. Each kind of error counts as one case.
-set(error_stride 1)
+# Injects an error at every few file system calls of a run; the disk-errors campaign covers all calls. Each
+# kind of error counts as one case.
+set(error_stride 3)
 if(ORBITMQ_SANITIZE)
   set(error_stride 7)
 endif()
