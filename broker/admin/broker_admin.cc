@@ -243,9 +243,9 @@ void BrokerAdmin::AddTraffic(Table& table) const {
       totals.put == 0 ? 0.0 : static_cast<double>(totals.put_bytes) / static_cast<double>(totals.put));
   table["putMessageDistributeTime"] = "";
   char text[32];
-  std::snprintf(text, sizeof(text), "%.2f", deps_.stats.put_ms_quantile(0.99));
+  std::snprintf(text, sizeof(text), "%.2f", deps_.stats.RecentPutMillis(0.99));
   table["putLatency99"] = text;
-  std::snprintf(text, sizeof(text), "%.2f", deps_.stats.put_ms_quantile(0.999));
+  std::snprintf(text, sizeof(text), "%.2f", deps_.stats.RecentPutMillis(0.999));
   table["putLatency999"] = text;
   table["getMessageEntireTimeMax"] = "0";
   // OrbitMQ has no such thread pools, but tools expect these keys.

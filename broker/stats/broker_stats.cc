@@ -13,6 +13,7 @@ namespace {
 
 constexpr Duration kHistory = std::chrono::seconds(601);
 constexpr Duration kSnapshotInterval = std::chrono::seconds(10);
+constexpr Duration kLatencyCopyInterval = std::chrono::seconds(30);
 constexpr Duration kHour = std::chrono::hours(1);
 constexpr Duration kDay = std::chrono::hours(24);
 
@@ -149,6 +150,13 @@ BrokerStats::RateSample BrokerStats::TakeRateSample() const {
   return sample;
 }
 
+double BrokerStats::RecentPutMillis(double quantile) const {
+  MutexLock lock(mutex_);
+  const auto recent = std::make_unique<Histogram>(put_us_);
+  recent->Subtract(put_us_copies_[0]);
+  return static_cast<double>(recent->Quantile(quantile)) / 1000;
+}
+
 void BrokerStats::Sample() {
   const RateSample sample = TakeRateSample();
   // The day rolls over at midnight UTC. Any fixed time of day would do.
@@ -156,6 +164,11 @@ void BrokerStats::Sample() {
   MutexLock lock(mutex_);
   rate_samples_.push_back(sample);
   while (sample.at - rate_samples_.front().at > kHistory) rate_samples_.pop_front();
+  if (sample.at >= next_put_us_copy_) {
+    put_us_copies_[0] = put_us_copies_[1];
+    put_us_copies_[1] = put_us_;
+    next_put_us_copy_ = sample.at + kLatencyCopyInterval;
+  }
   if (day != day_) {
     if (day_ >= 0) {
       day_start_totals_.put_at_yesterday_start = day_start_totals_.put_at_today_start;

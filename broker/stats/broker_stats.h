@@ -116,7 +116,8 @@ class BrokerStats final {
   };
   Totals totals() const;
   uint64_t put_count() const { return put_.value(); }
-  double put_ms_quantile(double q) const { return static_cast<double>(put_us_.Quantile(q)) / 1000.0; }
+  // Over the last 30 to 60 s, or 0 without sends. Apache's putLatency99 also covers only a minute.
+  double RecentPutMillis(double quantile) const;
 
   // Rates over the last 10 s, 1 min and 10 min, in Apache's format: Java doubles separated by spaces. A
   // window without enough history is omitted, except the first, which is reported as 0.0.
@@ -189,6 +190,8 @@ class BrokerStats final {
   NameMap<std::shared_ptr<StatsItem>> items_ ORBITMQ_GUARDED_BY(mutex_);
   NameMap<std::shared_ptr<TopicIngress>> ingress_ ORBITMQ_GUARDED_BY(mutex_);  // At most kItemsMax.
   NameMap<GroupTraffic> groups_ ORBITMQ_GUARDED_BY(mutex_);  // By topic@group; its items are in items_, too.
+  std::array<Histogram, 2> put_us_copies_ ORBITMQ_GUARDED_BY(mutex_);  // The older one first.
+  MonoTime next_put_us_copy_ ORBITMQ_GUARDED_BY(mutex_){};
   int64_t day_ ORBITMQ_GUARDED_BY(mutex_) = -1;
   Totals day_start_totals_ ORBITMQ_GUARDED_BY(mutex_);
 };

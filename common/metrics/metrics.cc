@@ -50,6 +50,12 @@ void Histogram::Merge(const Histogram& other) noexcept {
   RaiseMax(other.max());
 }
 
+void Histogram::Subtract(const Histogram& earlier) noexcept {
+  for (size_t i = 0; i < kBuckets; ++i)
+    buckets_[i].fetch_sub(earlier.buckets_[i].load(std::memory_order_relaxed), std::memory_order_relaxed);
+  sum_.fetch_sub(earlier.sum(), std::memory_order_relaxed);
+}
+
 Histogram& Histogram::operator=(const Histogram& other) noexcept {
   if (this == &other) return *this;
   for (auto& bucket : buckets_) bucket.store(0, std::memory_order_relaxed);

@@ -28,6 +28,8 @@ class Histogram final {
   Histogram& operator=(const Histogram& other) noexcept;
   void Record(int64_t value) noexcept;  // Negative values are recorded as 0.
   void Merge(const Histogram& other) noexcept;
+  // Removes the values in `earlier`, which must be an earlier copy of this histogram. Does not lower max().
+  void Subtract(const Histogram& earlier) noexcept;
   uint64_t count() const noexcept;
   int64_t sum() const noexcept { return sum_.load(std::memory_order_relaxed); }
   int64_t max() const noexcept { return max_.load(std::memory_order_relaxed); }

@@ -8,6 +8,7 @@ orbitmq_test(NAME broker_test
     in_process_test.cc
     admin/admin_requests_test.cc
     admin/broker_metrics_test.cc
+    admin/broker_stats_test.cc
     admin/cleaning_test.cc
     admin/config_update_test.cc
     admin/relay_test.cc
