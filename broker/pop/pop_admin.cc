@@ -31,8 +31,9 @@ class DeliveryLister final {
   void AddQueue(const PopQueue& queue) {
     if (queue.group != query_.consumer_group) return;
     const QueueKey& key = queue.queue;
+    // The same offset in the retry topic is an unrelated message.
     const bool topic_matches = query_.topic.empty() || key.topic == query_.topic ||
-                               proto::PoppedTopic(key.topic, queue.group) == query_.topic;
+                               (!query_.offset && proto::PoppedTopic(key.topic, queue.group) == query_.topic);
     if (!topic_matches || query_.queue_id.value_or(key.queue_id) != key.queue_id) return;
     for (const auto& [end, run] : queue.in_flight) {
       OffsetRun offsets = run.offsets;

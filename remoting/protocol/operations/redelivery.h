@@ -73,7 +73,7 @@ struct ResendResultList {
 // GET_IN_FLIGHT_MESSAGES (900225). An absent or empty filter matches every message.
 struct GetInFlightRequestHeader {
   std::string consumer_group{};
-  std::string topic{};   // Includes the group's retries of this topic.
+  std::string topic{};   // Includes the group's retries of this topic, unless `offset` is set.
   std::string holder{};  // A client id or a connection's address.
   std::optional<int32_t> queue_id{};
   std::optional<int64_t> offset{};

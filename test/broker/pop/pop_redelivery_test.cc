@@ -55,10 +55,10 @@ class RedeliveryTest : public PopServiceTest {
   }
   std::string Retries() { return FormatDeliveries(MessagesAt(leader_, RetryTopic("G"))); }
 
-  std::vector<proto::InFlightDelivery> InFlight() {
+  std::vector<proto::InFlightDelivery> InFlight(const proto::GetInFlightRequestHeader& filter = {
+                                                    .consumer_group = "G"}) {
     return BodyOf<proto::InFlightDeliveryList>(
-               CallLeader(proto::MakeRequest(RequestCode::kGetInFlightMessages,
-                                             proto::GetInFlightRequestHeader{.consumer_group = "G"})))
+               CallLeader(proto::MakeRequest(RequestCode::kGetInFlightMessages, filter)))
         .messages;
   }
   Command CallRelease(const proto::InFlightDelivery& delivery, const std::string& topic = "T") {
@@ -204,6 +204,17 @@ TEST_F(RedeliveryTest, Release_RedeliversWithoutARetryAndIgnoresTheOldDelivery) 
   ASSERT_EQ(rest.size(), 1u);
   EXPECT_EQ(rest[0].offset, 1);
   EXPECT_EQ(rest[0].address, "");
+}
+
+TEST_F(RedeliveryTest, InFlight_TopicAndOffset_ExcludesTheSameOffsetOfTheRetryTopic) {
+  StartWith("a");
+  ASSERT_EQ(PopAsText({.invisible = seconds(1)}), "a0");
+  Run(seconds(2));
+  ASSERT_EQ(PopAsText({.invisible = hours(1)}), "a1");
+  EXPECT_EQ(InFlight({.consumer_group = "G", .topic = "T"}).size(), 1u);
+  const proto::InFlightDelivery retry = InFlight().at(0);
+  EXPECT_EQ(InFlight({.consumer_group = "G", .topic = retry.topic, .offset = retry.offset}).size(), 1u);
+  EXPECT_TRUE(InFlight({.consumer_group = "G", .topic = "T", .offset = retry.offset}).empty());
 }
 
 TEST_F(RedeliveryTest, Release_OrderedQueue_RedeliversTheWholeBatchInOrder) {
