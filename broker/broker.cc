@@ -306,10 +306,8 @@ void BrokerProcess::Register(const HandlerRow& row, size_t& reader) {
 
 Status BrokerProcess::StartAccessControl() {
   const auto options = options_.Get();
-  std::string path = options->access.audit_log_file;
-  if (path.empty() && !tables_.users->enabled()) return {};
-  if (path.empty()) path = StrCat(options->store_path_root_dir, "/audit/audit.jsonl");
-  auto audit = net::AuditLog::Open(env_, *executors_.disk, std::move(path));
+  if (options->access.audit_log_file.empty() && !tables_.users->enabled()) return {};
+  auto audit = net::AuditLog::Open(env_, *executors_.disk, AuditLogPath(*options));
   if (!audit.ok()) return audit.status().Annotate("auditLogFile");
   access_ = std::make_unique<AccessControl>(
       AccessControl::Dependencies{env_, options_, *tables_.users, *tables_.groups, *tables_.offsets,

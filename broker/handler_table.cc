@@ -210,6 +210,8 @@ constexpr std::array kRows = {
     ROW(kUpdateQuota, kUpdate, kNoSubjects, kAdmin, kTableChange, kFenced, quota_admin, Update),
     ROW(kGetQuotas, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, quota_admin, Get),
     ROW(kGetUnsavedConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetUnsavedConfig),
+    ROW(kDescribeBrokerConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, DescribeConfig),
+    ROW(kGetAuditLog, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
 };
 #undef ROW
 
@@ -297,7 +299,7 @@ Handlers::Handlers(const Dependencies& p)
       dead_letters({p.env.clock(), p.options, p.identity, p.topics, p.groups, p.offsets, p.clients, p.store}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
                 p.split_brain, p.elected_role}),
-      user_admin({p.env.clock(), p.options, p.users}),
+      user_admin({p.env.clock(), p.env.files(), p.options, p.users}),
       quota_admin({p.env.log(), p.options, p.replica.deps.quotas, p.quota_ledger}),
       services(p.services) {}
 

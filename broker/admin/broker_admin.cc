@@ -10,6 +10,7 @@
 #include "common/config/config_file.h"
 #include "remoting/protocol/bodies/admin_bodies.h"
 #include "remoting/protocol/json/json.h"
+#include "remoting/protocol/operations/broker_inspection.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/unsaved_config_reply.h"
@@ -206,6 +207,24 @@ void BrokerAdmin::GetUnsavedConfig(net::ServerRequest request) {
   request.Reply(net::UnsavedConfigResponse(
       deps_.env.files(), deps_.option_changes,
       {running.config_file, BindBrokerOptions(running), BindBrokerOptions(restart), resolve}));
+}
+
+void BrokerAdmin::DescribeConfig(net::ServerRequest request) {
+  BrokerOptions defaults;
+  // Defaults that depend on the machine would otherwise look like changes.
+  defaults.machine_memory_bytes = deps_.options.Get()->machine_memory_bytes;
+  defaults.processor_count = deps_.options.Get()->processor_count;
+  (void)ResolveDefaults(deps_.env.identity(), defaults);
+  proto::OptionDescriptionList body;
+  for (const OptionBinding& binding : BindBrokerOptions(defaults)) {
+    for (const OptionSpec& spec : binding.rows->options) {
+      body.options.push_back({.default_value = RenderOption(spec, binding.object),
+                              .description = std::string(spec.doc),
+                              .name = std::string(spec.name),
+                              .reloadable = spec.reload == Reload::kYes});
+    }
+  }
+  ReplyBody(request, proto::EncodeBody(body));
 }
 
 void BrokerAdmin::AddIdentity(Table& table) const {

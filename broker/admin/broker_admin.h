@@ -22,7 +22,7 @@
 
 namespace orbitmq::broker {
 
-// Handles admin requests about the broker itself: configuration (25, 26, 900233), runtime info (28),
+// Handles admin requests about the broker itself: configuration (25, 26, 900233, 900234), runtime info (28),
 // statistics (315), consume queue entries (321), shared limits (900221), and cleanup (306, 329). Threads: the
 // admin executor.
 class BrokerAdmin final {
@@ -50,6 +50,7 @@ class BrokerAdmin final {
   void UpdateConfig(net::ServerRequest request);
   void GetConfig(net::ServerRequest request);
   void GetUnsavedConfig(net::ServerRequest request);
+  void DescribeConfig(net::ServerRequest request);
   void RuntimeInfo(net::ServerRequest request);
   void GetLimits(net::ServerRequest request);
   void ViewStats(net::ServerRequest request);

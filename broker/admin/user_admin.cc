@@ -7,6 +7,7 @@
 
 #include "broker/config/limits.h"
 #include "common/base/strings.h"
+#include "remoting/access/audit_log.h"
 #include "remoting/protocol/bodies/stored_users.h"
 #include "remoting/rpc/replies.h"
 
@@ -73,6 +74,8 @@ void UserAdmin::Serve(net::ServerRequest request) {
       Result<std::string> body = Query(request.command());
       return body.ok() ? ReplyBody(request, *std::move(body)) : ReplyUserError(request, body.status());
     }
+    case proto::RequestCode::kGetAuditLog:
+      return ServeAuditLog(std::move(request));
     default:
       break;
   }
@@ -82,6 +85,17 @@ void UserAdmin::Serve(net::ServerRequest request) {
     ReplyError(request, proto::ResponseCode::kSystemError,
                StrCat("the change is in effect, but has not been saved yet: ", saved.status().text()));
   });
+}
+
+void UserAdmin::ServeAuditLog(net::ServerRequest request) const {
+  const auto header = net::HeaderOrReply<proto::AuditLogRequestHeader>(request);
+  if (!header) return;
+  const int64_t before = header->before.value_or(INT64_MAX);
+  if (before < 0) return ReplyBadRequest(request, {StatusCode::kInvalidArgument, "before is negative"});
+  const auto page =
+      net::ReadAuditLog(deps_.files, AuditLogPath(*deps_.options.Get()), static_cast<uint64_t>(before));
+  if (!page.ok()) return ReplyError(request, proto::ResponseCode::kSystemError, page.status().ToString());
+  ReplyBody(request, proto::EncodeBody(*page));
 }
 
 Status UserAdmin::ApplyChange(const proto::CommandView& request) {

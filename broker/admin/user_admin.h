@@ -9,7 +9,7 @@
 namespace orbitmq::broker {
 
 // Handles the requests that manage users and ACLs (3001 to 3010), with Apache's response codes and remarks.
-// AccessControl admits only super users to them.
+// Also serves the audit log (900235). AccessControl admits only super users to all of them.
 //
 // Apache's tools send each change to the master and to every slave, and a slave forwards it. Therefore
 // creating an identical user again and deleting something that is gone both succeed, unlike on Apache's
@@ -20,6 +20,7 @@ class UserAdmin final {
  public:
   struct Dependencies {
     const Clock& clock;
+    FileSystem& files;
     const SnapshotCell<BrokerOptions>& options;
     UserTable& users;
   };
@@ -37,6 +38,7 @@ class UserAdmin final {
   Status DeleteAcl(const proto::CommandView& request);
   // Returns the response body, which is empty if nothing was found.
   Result<std::string> Query(const proto::CommandView& request) const;
+  void ServeAuditLog(net::ServerRequest request) const;
   Result<UserRef> FindSubject(std::string_view subject) const;
   proto::UserInfo InfoOf(const User& user) const;
 

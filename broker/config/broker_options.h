@@ -224,6 +224,7 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options);
 
 // The directory that holds the commit log segments.
 std::string CommitLogDirectory(const BrokerOptions& options);
+std::string AuditLogPath(const BrokerOptions& options);
 
 // The CRC setting for every RecordDraft of this broker.
 inline RecordCrc RecordCrcOf(const BrokerOptions& options) {

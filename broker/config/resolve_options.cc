@@ -205,6 +205,11 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   return store;
 }
 
+std::string AuditLogPath(const BrokerOptions& options) {
+  if (!options.access.audit_log_file.empty()) return options.access.audit_log_file;
+  return StrCat(options.store_path_root_dir, "/audit/audit.jsonl");
+}
+
 std::string CommitLogDirectory(const BrokerOptions& options) {
   if (!options.store_path_commit_log.empty()) return options.store_path_commit_log;
   return StrCat(options.store_path_root_dir, "/commitlog");

@@ -119,4 +119,27 @@ Status AuditLog::Append(std::string_view lines) {
   return {};
 }
 
+Result<proto::AuditLogPage> ReadAuditLog(FileSystem& files, const std::string& path, uint64_t before) {
+  const auto file = files.Open(path, OpenMode::kReadOnly);
+  // After a rotation, the file is missing until the next event.
+  if (file.status().code() == StatusCode::kNotFound) return proto::AuditLogPage();
+  if (!file.ok()) return file.status();
+  const Result<uint64_t> size = (*file)->Size();
+  if (!size.ok()) return size.status();
+  const uint64_t end = std::min(before, *size);
+  const uint64_t begin = end - std::min(end, limits::kAuditPageBytesMax);
+  std::string text(end - begin, '\0');
+  const Result<size_t> read = (*file)->ReadAt(begin, text);
+  if (!read.ok()) return read.status();
+  text.resize(*read);
+  const std::vector<std::string_view> pieces = Split(text, '\n');
+  // The last piece is an incomplete line or empty, and so may be the first.
+  const size_t first = begin == 0 ? 0 : 1;
+  proto::AuditLogPage page{.begin = static_cast<int64_t>(begin)};
+  if (pieces.size() <= first + 1) return page;
+  page.begin += pieces[first].data() - text.data();
+  page.lines.assign(pieces.begin() + static_cast<std::ptrdiff_t>(first), pieces.end() - 1);
+  return page;
+}
+
 }  // namespace orbitmq::net

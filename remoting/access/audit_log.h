@@ -10,6 +10,7 @@
 #include "common/env/env.h"
 #include "common/env/log_throttle.h"
 #include "remoting/access/change_description.h"
+#include "remoting/protocol/operations/broker_inspection.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::net {
@@ -56,5 +57,9 @@ class AuditLog final {
   LogThrottle error_log_throttle_;  // Owned by the disk executor.
   CoalescedTask write_task_;
 };
+
+// Returns the last complete lines of the audit log at `path` that end at or before the byte offset `before`.
+// Blocks.
+Result<proto::AuditLogPage> ReadAuditLog(FileSystem& files, const std::string& path, uint64_t before);
 
 }  // namespace orbitmq::net

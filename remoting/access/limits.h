@@ -18,6 +18,8 @@ inline constexpr size_t kAuditPendingBytesMax = size_t{8} << 20;
 inline constexpr size_t kAuditFieldBytesMax = 32 * 1024;
 // The sender chooses a request's header fields, so less of them is kept.
 inline constexpr size_t kAuditHeaderBytesMax = 1024;
+// One response reads at most this much of the audit log. A longer line is skipped.
+inline constexpr uint64_t kAuditPageBytesMax = 256 * 1024;
 // The audit log is rotated at this size. One previous file is kept.
 inline constexpr uint64_t kAuditFileBytesMax = uint64_t{256} << 20;
 

@@ -17,6 +17,7 @@ orbitmq_module(NAME protocol
     bodies/heartbeat.cc
     bodies/offset_bodies.cc
     bodies/pop_codec.cc
+    operations/broker_inspection.cc
     operations/dedup_window.cc
     operations/redelivery.cc
     bodies/register_broker.cc

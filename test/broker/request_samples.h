@@ -192,6 +192,8 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetTopicRetention, SampleWithoutHeader},
     {Code::kGetLimits, SampleWithoutHeader},
     {Code::kGetUnsavedConfig, SampleWithoutHeader},
+    {Code::kDescribeBrokerConfig, SampleWithoutHeader},
+    {Code::kGetAuditLog, SampleWithoutHeader},
     {Code::kAuthCreateUser, Sample<proto::UserRequestHeader>},
     {Code::kAuthUpdateUser, Sample<proto::UserRequestHeader>},
     {Code::kAuthDeleteUser, Sample<proto::UserRequestHeader>},

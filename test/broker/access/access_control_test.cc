@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/message/timer_messages.h"
+#include "remoting/access/audit_log.h"
 #include "remoting/access/failure_limiter.h"
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/stored_users.h"
@@ -325,6 +326,27 @@ TEST_F(AccessControlTest, AuditLog_RecordsChangesAndLimitsDenials_WithoutSecrets
   EXPECT_FALSE(Logged("s3cret"));
   EXPECT_EQ(caller_->CallWithoutHeader(RequestCode::kGetBrokerConfig).JoinedBody().view().find("s3cret"),
             std::string::npos);
+}
+
+TEST_F(AccessControlTest, AuditLog_ReadInPages_ReturnsEachCompleteLineOnce) {
+  Run(seconds(1));
+  std::vector<std::string> written;
+  std::string file;
+  for (int i = 0; i < 3000; ++i) {
+    written.push_back(StrCat(i, std::string(300, 'x')));
+    StrAppend(file, written.back(), "\n");
+    if (i == 1000) StrAppend(file, std::string(600'000, 'y'), "\n");
+  }
+  ASSERT_TRUE(WriteFileAtomically(broker_env_->files(), "/data/audit/audit.jsonl", file + "torn").ok());
+  std::vector<std::string> read;
+  for (proto::AuditLogRequestHeader header; header.before != 0;) {
+    const auto page = BodyOf<proto::AuditLogPage>(caller_->Call(RequestCode::kGetAuditLog, header));
+    ASSERT_LT(page.begin, header.before.value_or(INT64_MAX));
+    read.insert(read.begin(), page.lines.begin(), page.lines.end());
+    header.before = page.begin;
+  }
+  EXPECT_TRUE(read == written) << read.size();
+  EXPECT_NE(caller_->Call(RequestCode::kGetAuditLog, proto::AuditLogRequestHeader{-1}).code, 0);
 }
 
 using AccessModesTest = AccessFixture;

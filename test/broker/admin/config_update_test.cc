@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // How UPDATE_BROKER_CONFIG updates the broker's configuration file (decision 0026).
+#include <algorithm>
+
+#include "remoting/protocol/operations/broker_inspection.h"
 #include "remoting/protocol/operations/unsaved_config.h"
 #include "test/broker/broker_fixture.h"
 
@@ -41,6 +44,18 @@ TEST_F(ConfigUpdateTest, Update_RewritesOnlyTheAffectedLines) {
   EXPECT_NE(full.remark.find("nothing was changed: /etc/broker.conf"), std::string::npos) << full.remark;
   broker_host_.disk.SetQuota(uint64_t{1} << 40);
   EXPECT_EQ(Send({.topic = "New"}).code, ResponseCode::kTopicNotExist);
+}
+
+TEST_F(ConfigUpdateTest, Describe_AfterAChange_StillGivesTheDefault) {
+  Start();
+  ASSERT_EQ(caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "fileReservedTime=5\n").code, 0);
+  const auto list =
+      BodyOf<proto::OptionDescriptionList>(caller_->CallWithoutHeader(RequestCode::kDescribeBrokerConfig));
+  const auto option = std::ranges::find(list.options, "fileReservedTime", &proto::OptionDescription::name);
+  ASSERT_NE(option, list.options.end());
+  EXPECT_EQ(option->default_value, "72");
+  EXPECT_TRUE(option->reloadable);
+  EXPECT_FALSE(option->description.empty());
 }
 
 TEST_F(ConfigUpdateTest, Update_NoConfigFile_WarnsThatItIsTemporary) {
