@@ -38,6 +38,7 @@ class Broker:
         started = time.monotonic()
         self.process = subprocess.Popen(
             [str(binaries / "mqbroker"), "--standalone", "--data-dir", str(directory), "--namesrv-port", "0",
+             "--console", "off",
              "--set", "listenPort=0,diskMaxUsedSpaceRatio=95", "--log", str(directory) + ".log"],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         output = b""

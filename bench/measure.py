@@ -60,7 +60,8 @@ def server(args):
 def standalone(build, directory, flush="ASYNC_FLUSH", arguments=()):
     """Runs a standalone broker and yields (process, seconds until ready, NameServer address)."""
     args = [str(pathlib.Path(build) / "bin" / "mqbroker"), "--standalone", "--data-dir", str(directory),
-             "--namesrv-port", "0", "--set", f"listenPort=0,flushDiskType={flush}", *arguments]
+             "--namesrv-port", "0", "--console", "off", "--set", f"listenPort=0,flushDiskType={flush}",
+             *arguments]
     with server(args) as (process, ready, output):
         yield process, ready, re.search(r"Name Server boot success.* address (\S+)", output).group(1)
 

@@ -100,7 +100,7 @@ def measure(options, fill, size, directory):
     """Returns the cells of one row."""
     port = servers.free_ports(5) + 2
     command = [str(options.build / "bin" / "mqbroker"), "--standalone", "--data-dir", directory,
-               "--namesrv-port", "0", "--set",
+               "--namesrv-port", "0", "--console", "off", "--set",
                f"listenPort={port},metricsExporterType=PROM,metricsPromExporterPort={port + 2}"]
     additions, settle_seconds = (5, 0) if options.smoke else (1000, 6)  # Offsets are saved every 5 s.
     with server(command) as (process, _, _), contextlib.ExitStack() as connections:

@@ -137,6 +137,7 @@ orbitmq_module(NAME broker
     transaction/transactions.cc
     transaction/transactions_ended_on_slave.cc
   DEPS stubs remoting protocol store common)
-orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags INSTALL COMPONENT server)
+orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv console process LIBS gflags
+  INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_server_allocator(mqbroker)

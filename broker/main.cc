@@ -23,6 +23,7 @@
 #include "common/process/signals.h"
 #include "namesrv/namesrv.h"
 #include "remoting/transport/real_env.h"
+#include "tools/console/console.h"
 
 DEFINE_string(c, "", "configuration file; an Apache broker.conf works unchanged");
 DEFINE_string(n, "", "NameServer addresses as host:port, separated by ';' (overrides namesrvAddr)");
@@ -37,6 +38,10 @@ DEFINE_bool(standalone, false,
 DEFINE_int32(namesrv_port, 9876, "NameServer port for --standalone; 0 picks any free port");
 DEFINE_int32(namesrv_external_port, 0,
              "second NameServer port for --standalone, on which clients get externalAddress; 0 means none");
+DEFINE_string(console, "127.0.0.1:8080",
+              "host:port of the web console of --standalone, or off; port 0 picks any free port");
+DEFINE_bool(console_allow_anonymous, false,
+            "let the web console listen beyond loopback although the broker does not enforce access control");
 DEFINE_string(data_dir, "", "data directory (overrides storePathRootDir); ./data if neither is set");
 DEFINE_bool(
     accept_missing, false,
@@ -187,6 +192,12 @@ Status CheckDataDirectory(FileSystem& files, const std::string& root) {
       StrCat(context, ": in use by another broker; stop that broker or choose another directory"));
 }
 
+Endpoint OwnAddress(const namesrv::Namesrv& nameserver) {
+  Endpoint own = nameserver.local();
+  if (IsWildcard(own.host)) own.host = kLoopback;
+  return own;
+}
+
 Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& options) {
   namesrv::NamesrvOptions settings;
   settings.bind_address = options.bind_address;
@@ -201,17 +212,68 @@ Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& 
   settings.access.audit_log_file.clear();  // The broker writes that file.
   auto started = namesrv::Namesrv::Start(env, std::move(settings));
   if (!started.ok()) return started.status();
-  Endpoint own = (*started)->local();
-  if (IsWildcard(own.host)) own.host = kLoopback;
-  const std::string address = own.ToString();
+  const std::string address = OwnAddress(**started).ToString();
   options.namesrv_addr = options.namesrv_addr.empty() ? address : StrCat(address, ";", options.namesrv_addr);
   return started;
+}
+
+// Returns nullopt if this process serves no console.
+Result<std::optional<tools::console::ConsoleOptions>> ReadConsoleFlags(const BrokerOptions& broker) {
+  std::optional<tools::console::ConsoleOptions> options;
+  if (FLAGS_console == "off") return options;
+  if (!FLAGS_standalone) {
+    if (gflags::GetCommandLineFlagInfoOrDie("console").is_default && !FLAGS_console_allow_anonymous)
+      return options;
+    return Status(StatusCode::kInvalidArgument,
+                  "--console requires --standalone; use mqadmin console instead");
+  }
+  const auto address = tools::console::ParseListenAddress(FLAGS_console);
+  if (!address.ok()) return address.status().Annotate("--console");
+  const bool loopback =
+      address->host == "localhost" || address->host == "::1" || address->host.starts_with("127.");
+  if (!loopback && !broker.access.enforced() && !FLAGS_console_allow_anonymous) {
+    return Status(
+        StatusCode::kInvalidArgument,
+        "--console: without access control, anyone who reaches this address could change the broker; "
+        "listen on 127.0.0.1, or add --console-allow-anonymous");
+  }
+  options = {.listen = *address,
+             .allow_anonymous = FLAGS_console_allow_anonymous,
+             .require_login = broker.access.enforced()};
+  if (broker.tls.mode == net::TlsMode::kEnforcing) {
+    // The peer is this process. The server's certificate is not presented, because it may carry rights.
+    auto tls = net::TlsContext::NewClient({.certificate_path = "",
+                                           .private_key_path = "",
+                                           .private_key_password = "",
+                                           .trusted_ca_path = "",
+                                           .verify_peer = false});
+    if (!tls.ok()) return tls.status();
+    options->cluster.tls_context = *std::move(tls);
+  }
+  return options;
+}
+
+// The broker is useful without its console, so a failure is only a warning. Returns null in that case.
+std::unique_ptr<tools::console::Console> StartConsole(Env& env, tools::console::ConsoleOptions options,
+                                                      const namesrv::Namesrv& nameserver) {
+  options.cluster.name_servers = {OwnAddress(nameserver)};
+  auto console = tools::console::Console::Start(env, std::move(options));
+  if (!console.ok()) {
+    env.log().Warn("the web console is not available; choose another address with --console host:port",
+                   {{"error", console.status().text()}});
+    return nullptr;
+  }
+  // Scripts rely on the two lines of standard output.
+  std::fprintf(stderr, "The web console is at %s\n", (*console)->url().c_str());
+  return *std::move(console);
 }
 
 // Serves until a termination signal arrives. A second signal (process::kDuplicateSignalWindow) terminates the
 // process immediately.
 int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEntry> overrides) {
   const std::unique_ptr<Env> env = net::NewRealEnv(log);
+  const auto console_options = ReadConsoleFlags(options);
+  if (!console_options.ok()) return Fail(log, console_options.status());
   std::unique_ptr<namesrv::Namesrv> nameserver;
   if (FLAGS_standalone) {
     auto started = StartNamesrv(*env, options);
@@ -224,6 +286,7 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
   // Scripts wait for "boot success" and then start sending. Print both lines only after both servers are
   // serving and registration with the NameServers has succeeded or failed.
   (*broker)->AwaitRegistration(kStartupRegistrationTimeout);
+  auto console = *console_options ? StartConsole(*env, **console_options, *nameserver) : nullptr;
   if (nameserver != nullptr) {
     std::printf("The Name Server boot success. serializeType=JSON, address %s\n",
                 nameserver->local().ToString().c_str());
@@ -233,6 +296,18 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
 
   process::WaitForStop(log);
   log.Info("stopping on a signal");
+  // In parallel, because the console may be waiting for an unresponsive client or for an unreachable
+  // brokerIP1.
+  const auto console_stopper =
+      console == nullptr ? nullptr
+                         : env->NewExecutor({.name = "console-stop", .kind = ExecutorKind::kMayBlock});
+  std::atomic<bool> console_stopped{console == nullptr};
+  if (console != nullptr) {
+    console_stopper->Post([&] {
+      console.reset();
+      console_stopped = true;
+    });
+  }
   const std::optional<Status> stopped = process::StopAndWait(
       env->clock(), kShutdownTimeout + std::chrono::seconds(1),
       [&](Completion<Done> done) { (*broker)->Shutdown(kShutdownTimeout, std::move(done)); });
@@ -249,7 +324,16 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
     (void)process::StopAndWait(env->clock(), std::chrono::seconds(2),
                                [&](Completion<Done> done) { nameserver->Shutdown(std::move(done)); });
   }
-  return stopped->ok() ? 0 : process::kExitFailed;
+  const int exit_code = stopped->ok() ? 0 : process::kExitFailed;
+  const auto after_console = [&](Completion<Done> done) {
+    console_stopper->Post([own = std::move(done)]() mutable { own(Done{}); });
+  };
+  if (!console_stopped && !process::StopAndWait(env->clock(), std::chrono::seconds(2), after_console)) {
+    // The console has no data to lose either.
+    log.Flush();
+    std::_Exit(exit_code);
+  }
+  return exit_code;
 }
 
 int Run() {

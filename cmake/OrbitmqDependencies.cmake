@@ -20,6 +20,14 @@ endif()
 find_package(gflags REQUIRED)
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft)
 pkg_check_modules(YAML_CPP REQUIRED IMPORTED_TARGET yaml-cpp)
+pkg_check_modules(ORBITMQ_LIBEVENT_OPENSSL REQUIRED IMPORTED_TARGET libevent_openssl)
+# A script is the same for every architecture, so a cross build uses the host's.
+find_file(ORBITMQ_CHART_JS NAMES chart.min.js chart.umd.js PATHS /usr/share/javascript/chart.js
+  NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH DOC "The UMD build of Chart.js 3 or 4, for the web console")
+if(NOT ORBITMQ_CHART_JS)
+  message(FATAL_ERROR "The web console needs Chart.js. Install libjs-chart.js, or set ORBITMQ_CHART_JS to "
+    "the path of its UMD build.")
+endif()
 # Do not pass a version: mimalloc's package config would accept only that major version.
 find_package(mimalloc REQUIRED)
 if(mimalloc_VERSION VERSION_LESS 2)

@@ -27,7 +27,7 @@ orbitmq_program(NAME mqstore
   LIBS gflags INSTALL)
 target_compile_definitions(mqstore PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 
-# The queries, diagnoses and actions behind mqadmin. This library prints nothing.
+# The queries, diagnoses and actions behind mqadmin and the console. This library prints nothing.
 orbitmq_module(NAME admin COLD
   SRCS
     admin/actions/drain_broker.cc
@@ -43,6 +43,10 @@ orbitmq_module(NAME admin COLD
     admin/actions/timer_recall.cc
     admin/actions/topic_change.cc
     admin/actions/transactions.cc
+    admin/browse/broker_details.cc
+    admin/browse/delivery_state.cc
+    admin/browse/inventory.cc
+    admin/browse/message_browser.cc
     admin/client/admin_client.cc
     admin/client/busy_retry_client.cc
     admin/client/cluster.cc
@@ -84,9 +88,12 @@ orbitmq_module(NAME admin COLD
     admin/query/user_access.cc
     admin/text/java_format.cc
     admin/text/java_text.cc
+    admin/text/json_value.cc
     admin/text/running_info_text.cc
     admin/text/trace_record.cc
   DEPS client stubs remoting protocol common)
+
+add_subdirectory(console)
 
 orbitmq_module(NAME mqadmin_parts COLD
   SRCS
@@ -133,6 +140,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/commands/user.cc
     mqadmin/commands/why.cc
     mqadmin/driver.cc
+    mqadmin/operations/console_command.cc
     mqadmin/operations/drain.cc
     mqadmin/operations/redelivery_commands.cc
     mqadmin/print/access_tables.cc
@@ -152,7 +160,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/text/line_source.cc
     mqadmin/text/output.cc
     mqadmin/text/tool_time.cc
-  DEPS admin load client stubs remoting protocol common
+  DEPS console admin load client stubs remoting protocol common
   LIBS OpenSSL::Crypto PkgConfig::YAML_CPP)
 target_compile_definitions(orbitmq_mqadmin_parts PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_program(NAME mqadmin SRCS mqadmin/main.cc DEPS mqadmin_parts INSTALL)

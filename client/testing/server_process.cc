@@ -128,8 +128,12 @@ std::string PortOf(const std::string& address) { return address.substr(address.r
 
 }  // namespace
 
-ServerProcess::ServerProcess(std::string program, Log log, Millis start_timeout)
-    : program_(std::move(program)), log_(std::move(log)), start_timeout_(start_timeout), owner_(getpid()) {}
+ServerProcess::ServerProcess(std::string program, const TestBrokerOptions& options)
+    : program_(std::move(program)),
+      log_(options.log),
+      start_timeout_(options.start_timeout),
+      console_(options.console),
+      owner_(getpid()) {}
 
 ServerProcess::~ServerProcess() {
   (void)Kill();
@@ -181,6 +185,9 @@ Status ServerProcess::Start() {
   const bool restart = !namesrv_addr_.empty();
   arguments.push_back("--namesrv-port=" + (restart ? PortOf(namesrv_addr_) : "0"));
   arguments.push_back("--set=listenPort=" + (restart ? PortOf(broker_addr_) : "0"));
+  arguments.push_back(!console_              ? "--console=off"
+                      : console_url_.empty() ? "--console=127.0.0.1:0"
+                                             : "--console=127.0.0.1:" + PortOf(console_url_));
   if (Status launched = Launch(arguments); !launched.ok()) return launched;
   return AwaitReady();
 }
@@ -236,6 +243,7 @@ Status ServerProcess::AwaitReady() {
     if (ready && namesrv_addr_.empty()) {
       namesrv_addr_ = seen_namesrv_;
       broker_addr_ = seen_broker_;
+      console_url_ = seen_console_;
     }
   }
   if (ready) return {};
@@ -337,6 +345,7 @@ void ServerProcess::OnOutputLine(std::string_view line) {
   lines_.emplace_back(line);
   // These lines are documented in docs/sdk/testing.md. The broker's line is printed last.
   if (line.starts_with("The Name Server boot success.")) seen_namesrv_ = Between(line, "address ", " ");
+  if (line.starts_with("The web console is at ")) seen_console_ = Between(line, " at ", " ");
   if (line.starts_with("The broker[") && line.find("] boot success.") != std::string_view::npos) {
     seen_broker_ = Between(line, ", ", "]");
     changed_.notify_all();

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "orbitmq/result.h"
+#include "orbitmq/testing.h"
 #include "orbitmq/time.h"
 
 namespace orbitmq::client {
@@ -26,7 +27,7 @@ class ServerProcess final {
  public:
   using Log = std::function<void(std::string_view line)>;
 
-  ServerProcess(std::string program, Log log, Millis start_timeout);
+  ServerProcess(std::string program, const TestBrokerOptions& options);
   ~ServerProcess();
   ServerProcess(const ServerProcess&) = delete;
   ServerProcess& operator=(const ServerProcess&) = delete;
@@ -45,6 +46,8 @@ class ServerProcess final {
   bool owned_by_this_process() const;
   // The NameServer address. Constant after the first successful Start.
   const std::string& namesrv_addr() const { return namesrv_addr_; }
+  // Empty without a console. Constant after the first successful Start.
+  const std::string& console_url() const { return console_url_; }
   std::string output() const;
 
  private:
@@ -62,10 +65,12 @@ class ServerProcess final {
   const std::string program_;
   const Log log_;
   const Millis start_timeout_;
+  const bool console_;
   const pid_t owner_;
   std::string directory_;
   std::string namesrv_addr_;
   std::string broker_addr_;
+  std::string console_url_;
   pid_t watchdog_ = 0;
   int watchdog_socket_ = -1;
 
@@ -78,7 +83,8 @@ class ServerProcess final {
   std::condition_variable changed_;
   std::deque<std::string> lines_;
   std::string seen_namesrv_, seen_broker_;  // Addresses of the running server, once it is ready.
-  bool output_closed_ = true;               // The server has closed its end of the output socket.
+  std::string seen_console_;
+  bool output_closed_ = true;  // The server has closed its end of the output socket.
 };
 
 }  // namespace orbitmq::client

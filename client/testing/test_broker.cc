@@ -167,7 +167,7 @@ Result<TestBroker> TestBroker::Start(TestBrokerOptions options) {
   }
   auto program = FindProgram(options.program);
   if (!program.ok()) return program.status();
-  auto server = std::make_unique<ServerProcess>(*program, options.log, options.start_timeout);
+  auto server = std::make_unique<ServerProcess>(*program, options);
   if (Status created = server->CreateDirectory(); !created.ok()) return created;
   if (Status prepared = Prepare(*server, options); !prepared.ok()) return prepared;
   if (Status started = server->Start(); !started.ok()) return started;
@@ -192,6 +192,10 @@ TestBroker::~TestBroker() {
 const std::string& TestBroker::namesrv_addr() const {
   static const std::string none;
   return server_ != nullptr ? server_->namesrv_addr() : none;
+}
+const std::string& TestBroker::console_url() const {
+  static const std::string none;
+  return server_ != nullptr ? server_->console_url() : none;
 }
 Status TestBroker::Stop() {
   const Status usable = CheckUsable(server_);

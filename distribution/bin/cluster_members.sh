@@ -208,7 +208,7 @@ command_of() {
       [ ! -e "$home/namesrv.conf" ] || words+=(-c "$home/namesrv.conf")
       ;;
     standalone)
-      words=("$mqbroker" --standalone --namesrv-port "$(member_file "$1" namesrv-port)")
+      words=("$mqbroker" --standalone --console off --namesrv-port "$(member_file "$1" namesrv-port)")
       words+=(-c "$home/broker.conf" --data-dir "$home/data" --set "$broker" --log "$home/log")
       ;;
     *)

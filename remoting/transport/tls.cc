@@ -227,6 +227,10 @@ Result<std::shared_ptr<TlsContext>> TlsContext::NewClient(const TlsOptions& opti
   return OpenSslContext::New(&LoadClientContext, options);
 }
 
+SSL* NewOpenSslSession(const TlsContext& context) {
+  return static_cast<const OpenSslContext&>(context).NewSession().release();
+}
+
 namespace {
 
 // Translates between ciphertext (the underlying connection) and plaintext (the consumer). The OpenSSL session

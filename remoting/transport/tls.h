@@ -6,6 +6,8 @@
 
 #include "common/env/network.h"
 
+struct ssl_st;
+
 namespace orbitmq::net {
 
 // Files are in PEM format; empty = not used. The server's defaults are those of Apache's TlsSystemConfig.
@@ -34,6 +36,10 @@ class TlsContext {
   // connections use the result; after an error they use the previous files. Blocks. Calls must not overlap.
   virtual Result<bool> ReloadIfChanged() = 0;
 };
+
+// Returns a new OpenSSL session for a library that does its own I/O, or null if memory is exhausted. The
+// caller owns it.
+ssl_st* NewOpenSslSession(const TlsContext& context);
 
 // The first byte of a TLS ClientHello. A plain frame starts with 0x00.
 inline constexpr unsigned char kTlsHandshakeByte = 0x16;

@@ -30,7 +30,8 @@ class Broker:
 
     def __init__(self, program, directory, *arguments, env=None):
         self.process = subprocess.Popen(
-            [program, '--data-dir=' + directory, '--set=listenPort=0,brokerIP1=127.0.0.1', *arguments],
+            [program, '--data-dir=' + directory, '--set=listenPort=0,brokerIP1=127.0.0.1', '--console=off',
+             *arguments],
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -190,7 +191,7 @@ def standalone_port_in_use(program, directory):
     """If the broker's port is in use, neither server prints a boot line."""
     broker = Broker(program, directory + '/a')
     result = subprocess.run(
-        [program, '--standalone', '--namesrv-port=0', '--data-dir=' + directory + '/b',
+        [program, '--standalone', '--console=off', '--namesrv-port=0', '--data-dir=' + directory + '/b',
          '--set=listenPort=%d' % broker.port],
         capture_output=True, text=True, timeout=WAIT, check=False,
     )

@@ -79,7 +79,7 @@ start_broker() {
   settings+=",tls.server.certPath=$scratch/ca.pem,tls.server.keyPath=$scratch/key.pem"
   settings+=",messageDelayLevel=1s 1s 1s,transactionTimeOut=3000,transactionCheckInterval=500"
   settings+=",traceTopicEnable=true,enableLmq=true,enableMultiDispatch=true"
-  exec 3< <(exec "$prefix/bin/mqbroker" --standalone --namesrv-port=0 --set "$settings" \
+  exec 3< <(exec "$prefix/bin/mqbroker" --standalone --console=off --namesrv-port=0 --set "$settings" \
     --data-dir "$scratch/data")
   broker=$!
   while read -r line <&3; do

@@ -430,7 +430,7 @@ def spdx_line(tree):
         if is_code(path):
             head = text.split("\n", 2)
             line = head[1] if head[0].startswith("#!") and len(head) > 1 else head[0]
-            if not re.fullmatch(r"(//|#) SPDX-License-Identifier: Apache-2\.0", line):
+            if not re.fullmatch(r"(//|#|/\*) SPDX-License-Identifier: Apache-2\.0( \*/)?", line):
                 yield path, 1, "missing SPDX line"
 
 

@@ -10,7 +10,7 @@ import cxx_text
 
 MODULES = ("common", "remoting", "store", "namesrv", "broker", "client", "tools", "bench", "example", "test")
 PRODUCT_MODULES = MODULES[:7]
-CODE_ENDINGS = (".h", ".cc", ".py", ".sh", ".java", ".go", ".cmake")
+CODE_ENDINGS = (".h", ".cc", ".py", ".sh", ".java", ".go", ".cmake", ".js", ".css")
 
 
 def matches(path, patterns):
@@ -118,7 +118,8 @@ def read_tree(root, lint_folder):
     files = {}
     for path in sorted(paths):
         try:
-            files[path] = (root / path).read_text(encoding="utf-8")
+            # Documents link to screenshots, so the rules must know that they exist.
+            files[path] = "" if path.endswith(".png") else (root / path).read_text(encoding="utf-8")
         except (UnicodeDecodeError, FileNotFoundError, IsADirectoryError):
             continue  # A binary file, or a deletion that is not yet committed.
     lint_folder = pathlib.Path(lint_folder)

@@ -50,6 +50,9 @@ struct TestBrokerOptions {
 
   // How long to wait for the broker to become ready. Range: 1 ms to 1 day.
   Millis start_timeout{10'000};
+
+  // Whether the broker also serves the web console, on a free port. See TestBroker::console_url().
+  bool console = false;
 };
 
 // Runs a real standalone server (broker and NameServer) for application tests, as a child process on free
@@ -98,6 +101,10 @@ class ORBITMQ_EXPORT TestBroker final {
   // Returns the address for ClientOptions::namesrv_addr, such as "127.0.0.1:41183". It does not change across
   // restarts.
   const std::string& namesrv_addr() const;
+
+  // Returns the URL of the web console, such as "http://127.0.0.1:41185", or an empty string unless
+  // TestBrokerOptions::console is set. It does not change across restarts.
+  const std::string& console_url() const;
 
   // Stops the broker gracefully, as for an upgrade. If that takes more than 12 s, kills it and returns
   // kTimeout. Returns OK if the broker is not running. Connections are refused while it is stopped.

@@ -199,6 +199,19 @@ TEST_F(TestBrokerTest, Destructor_ForkedChildAlive_DoesNotWaitForIt) {
 }
 
 // A start takes 45 ms on two idle cores. Waiting for any timer or poll interval would far exceed the limit.
+TEST(TestBrokerConsoleTest, Console_IsServedOnlyOnRequest_AndKeepsItsPort) {
+  EXPECT_EQ(TestBroker::Start().value().console_url(), "");
+  std::vector<std::string> announced;
+  const auto log = [&announced](std::string_view line) {
+    if (line.starts_with("The web console is at ")) announced.emplace_back(line.substr(line.rfind(' ') + 1));
+  };
+  TestBroker broker = TestBroker::Start({.log = log, .console = true}).value();
+  ASSERT_TRUE(broker.Restart().ok());
+  ASSERT_TRUE(broker.Stop().ok());
+  EXPECT_TRUE(broker.console_url().starts_with("http://127.0.0.1:"));
+  EXPECT_EQ(announced, std::vector<std::string>(2, broker.console_url()));
+}
+
 TEST(TestBrokerSpeedTest, Start_IsQuick) {
   std::vector<double> milliseconds(5);
   for (double& each : milliseconds) {

@@ -9,6 +9,7 @@
 #include "tools/admin/diagnose/unsaved_settings.h"
 #include "tools/admin/query/pending_timers.h"
 #include "tools/admin/query/topic_view.h"
+#include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -112,7 +113,36 @@ Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
   return plan;
 }
 
+std::string DescribeDrain(const DrainPlan& plan) {
+  std::string what = StrCat("revoke the write permission of ", plan.target.name, " on ",
+                            Pluralize(std::ssize(plan.target.replicas), "replica"));
+  if (plan.timers_to_move > 0) {
+    StrAppend(what, " and move ", Pluralize(plan.timers_to_move, "timer message"),
+              " to other replica groups, which changes their recall handles");
+  }
+  return what;
+}
+
+std::vector<std::string> DrainWarnings(const DrainPlan& plan) {
+  std::vector<std::string> warnings;
+  for (const std::string& topic : plan.sole_topics) {
+    warnings.push_back(StrCat("no other replica group accepts messages for ", topic,
+                              ", so sends to it will fail; create it on another group with updateTopic"));
+  }
+  for (const std::string& topic : plan.ordered_topics) {
+    warnings.push_back(StrCat(topic,
+                              " is ordered: its sharding keys will map to other queues, so new messages can ",
+                              "overtake older ones"));
+  }
+  if (plan.timers_without_destination > 0) {
+    warnings.push_back(StrCat(Pluralize(plan.timers_without_destination, "timer message"), " will stay on ",
+                              plan.target.name, ", because no other replica group can take them"));
+  }
+  return warnings;
+}
+
 Status SetWritePermission(Cluster& cluster, const DrainTarget& target, WritePermission permission) {
+  if (cluster.dry_run()) return {};
   const auto set = [&](const Endpoint& replica) -> Status {
     const auto old = FetchBrokerPermission(cluster, replica);
     if (!old.ok()) return old.status();

@@ -30,6 +30,11 @@ struct DrainPlan {
 // Changes nothing. Fails if the replica group has no reachable master.
 Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options);
 
+// Completes the sentence "This will ...".
+std::string DescribeDrain(const DrainPlan& plan);
+// The consequences that an operator should know before confirming.
+std::vector<std::string> DrainWarnings(const DrainPlan& plan);
+
 enum class WritePermission : uint8_t { kRevoked, kGranted };
 // Sets the write bit of brokerPermission on every registered replica, continuing after failures, and returns
 // the first failure. Warns if a replica could not save the change.

@@ -283,6 +283,7 @@ Result<std::vector<TimerDestination>> FindTimerDestinations(Cluster& cluster, co
 MovedTimers MoveTimers(Cluster& cluster, const DrainTarget& source, Duration after) {
   if (!source.master)
     return {.error = Status(StatusCode::kUnavailable, StrCat(source.name, " has no master"))};
+  if (cluster.dry_run()) return {};
   TimerMover mover(cluster, source);
   const int64_t from_ms =
       cluster.env().clock().WallMillis() + std::max(after, kMoveTimersAfterMin) / Millis(1);

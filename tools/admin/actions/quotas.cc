@@ -117,6 +117,7 @@ void WarnIfQuotaNameIsUnknown(Cluster& cluster, const std::vector<Endpoint>& mas
 }
 
 Status UpdateQuota(Cluster& cluster, const Endpoint& master, const proto::UpdateQuotaRequestHeader& update) {
+  if (cluster.dry_run()) return {};
   client::BlockingWait<Done> wait;
   net::Invoke<Done>(cluster.admin().rpc(), master,
                     proto::MakeRequest(proto::RequestCode::kUpdateQuota, update), cluster.admin().timeout(),

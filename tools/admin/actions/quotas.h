@@ -34,7 +34,7 @@ Status CheckQuotaUpdate(const proto::UpdateQuotaRequestHeader& update);
 // Warns if none of the masters has the update's topic or group. Such a quota is valid, but often a typo.
 void WarnIfQuotaNameIsUnknown(Cluster& cluster, const std::vector<Endpoint>& masters,
                               const proto::UpdateQuotaRequestHeader& update);
-// Idempotent.
+// Idempotent. A dry run does nothing.
 Status UpdateQuota(Cluster& cluster, const Endpoint& master, const proto::UpdateQuotaRequestHeader& update);
 
 // Parses "500", "2.5k", "10MB", "1MiB/s" or "unlimited", which is 0. Errors: kInvalidArgument.

@@ -174,6 +174,7 @@ Result<ResendPlan> PlanResend(Cluster& cluster, const ResendOptions& options) {
 }
 
 ResendTotals ApplyResend(Cluster& cluster, const ResendPlan& plan, const ResendListener& on_result) {
+  if (cluster.dry_run()) return {};
   DeadLetterResender resender(cluster, plan.options, on_result);
   for (const DeadLetterQueue& queue : plan.queues) {
     const Status status = resender.ResendQueue(queue);
@@ -195,6 +196,7 @@ std::vector<ReleaseOutcome> ReleaseInFlightMessages(Cluster& cluster, const std:
     by_broker_and_topic[{messages[i].broker, topic}].push_back(i);
   }
   std::vector<ReleaseOutcome> outcomes(messages.size(), ReleaseOutcome::kUnknown);
+  if (cluster.dry_run()) return outcomes;
   for (const auto& [target, indexes] : by_broker_and_topic) {
     proto::InFlightDeliveryList body;
     for (const size_t i : indexes) body.messages.push_back(messages[i].delivery);
@@ -217,6 +219,14 @@ std::vector<ReleaseOutcome> ReleaseInFlightMessages(Cluster& cluster, const std:
     }
   }
   return outcomes;
+}
+
+Json ResendResultJson(const DeadLetter& message, const proto::ResendResult& result) {
+  return Json::Object({{"msgId", message.id},
+                       {"brokerName", message.broker_name},
+                       {"queueOffset", message.view.queue_offset.value},
+                       {"outcome", result.outcome},
+                       {"detail", result.detail}});
 }
 
 }  // namespace orbitmq::tools

@@ -48,6 +48,8 @@ using ResendListener = std::function<void(const DeadLetter& message, const proto
 // the brokers reject a second resend.
 ResendTotals ApplyResend(Cluster& cluster, const ResendPlan& plan, const ResendListener& on_result);
 
+Json ResendResultJson(const DeadLetter& message, const proto::ResendResult& result);
+
 enum class ReleaseOutcome : uint8_t {
   kReleased,
   kNotInFlight,  // The delivery has been acknowledged or has expired since it was listed.

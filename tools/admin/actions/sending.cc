@@ -49,6 +49,20 @@ Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::strin
   return queues;
 }
 
+Status AddUserProperties(proto::JsonRef object, MessageToSend& message) {
+  if (!object.is_object())
+    return UsageError(R"(the properties must be a JSON object such as {"region":"eu"})");
+  for (const auto& [key, value] : object.members()) {
+    const std::string name(key.Text().value_or(""));
+    if (value.kind() != proto::JsonKind::kString)
+      return UsageError(StrCat("the value of the property '", Printable(name), "' is not a string"));
+    if (Status valid = CheckProperty(name, *value.Text()); !valid.ok()) return valid;
+    if (IsReservedProperty(name)) return UsageError(StrCat("the property name ", name, " is reserved"));
+    message.properties[name] = *value.Text();
+  }
+  return {};
+}
+
 Result<SentMessage> SendOnce(Cluster& cluster, const QueueSpan& to, MessageToSend message) {
   std::string& key = message.properties[std::string(property::kUniqueKey)];
   if (key.empty()) key = NewUniqueKey(cluster);

@@ -10,6 +10,7 @@
 #include "common/metrics/metrics.h"
 #include "orbitmq/producer.h"
 #include "orbitmq/send_result.h"
+#include "remoting/protocol/json/json.h"
 #include "tools/admin/client/cluster.h"
 #include "tools/admin/query/queue_reading.h"
 
@@ -27,6 +28,10 @@ struct MessageToSend {
   PropertyMap properties{};  // A unique key is added if there is none.
   std::string group = "CLI_PRODUCER";
 };
+// Adds the members of a JSON object to the message. Returns a usage error unless all values are strings and
+// no name is reserved.
+Status AddUserProperties(proto::JsonRef object, MessageToSend& message);
+
 struct SentMessage {
   std::string id;  // The unique key.
   net::SendReply reply;

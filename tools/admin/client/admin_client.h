@@ -178,6 +178,10 @@ class AdminClient final {
     cache_failures_ = true;
     unreachable_.clear();
   }
+  void StopCachingUnreachableServers() {
+    cache_failures_ = false;
+    unreachable_.clear();
+  }
   void ClearUnreachable() { unreachable_.clear(); }
   bool unreachable(const Endpoint& server) const { return unreachable_.contains(server); }
 

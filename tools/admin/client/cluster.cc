@@ -35,6 +35,14 @@ Result<proto::TopicRouteData> Cluster::Route(const std::string& topic) {
   return admin_.CallNamesrv(&net::NamesrvStub::GetRoute, topic);
 }
 
+Endpoint Cluster::ResponsiveNameServer() {
+  const std::vector<Endpoint> servers = admin_.PreferredNameServers();
+  for (const Endpoint& server : servers) {
+    if (servers.size() == 1 || admin_.Call(&net::NamesrvStub::GetClusterInfo, server).ok()) return server;
+  }
+  return servers.front();
+}
+
 Result<std::vector<Endpoint>> Cluster::BrokersOf(const std::string& cluster, bool masters_only) {
   const auto view = View();
   if (!view.ok()) return view.status();

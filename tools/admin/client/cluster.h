@@ -27,6 +27,7 @@ struct ChangeOutcomes {
   Status status() const;
 };
 
+// In a dry run, no function of the admin library changes the cluster.
 enum class ChangeMode : uint8_t { kApply, kDryRun };
 
 // Receives what an administrative operation has to say besides its result. The admin library never prints;
@@ -72,6 +73,8 @@ class Cluster final {
 
   Result<proto::ClusterInfo> View();
   Result<proto::TopicRouteData> Route(const std::string& topic);
+  // For many lookups in a row. Returns the first NameServer if none responds.
+  Endpoint ResponsiveNameServer();
   // Returns the masters of a cluster, sorted by address, or kNotFound with Apache's text for an unknown
   // cluster.
   Result<std::vector<Endpoint>> MastersOf(const std::string& cluster);

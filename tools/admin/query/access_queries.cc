@@ -2,6 +2,8 @@
 #include "tools/admin/query/access_queries.h"
 
 #include "common/base/strings.h"
+#include "common/message/names.h"
+#include "remoting/access/acl.h"
 
 namespace orbitmq::tools {
 
@@ -36,6 +38,25 @@ Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker)
     table[user.username] = AccessOf(user, acl == acls->end() ? proto::AclInfo() : *acl);
   }
   return table;
+}
+
+Status CheckGrantable(const std::string& resource) {
+  const auto pattern = net::ResourcePattern::Parse(resource);
+  if (!pattern.ok()) return UsageError(pattern.status().text());
+  // The names of light message queues are not restricted like those of topics.
+  if (pattern->name.empty() || IsLightQueue(pattern->name)) return {};
+  Status valid;
+  if (pattern->type == net::ResourceType::kTopic) valid = CheckTopicName(pattern->name);
+  if (pattern->type == net::ResourceType::kGroup) valid = CheckGroupName(pattern->name);
+  return valid.ok() ? valid : UsageError(valid.text());
+}
+
+Result<bool> AcceptsCredentials(AdminClient& admin, const Endpoint& broker) {
+  // This request needs a valid signature but no right, and does nothing without a group.
+  const proto::UnregisterClientRequestHeader header{.client_id = "credentials-check"};
+  const auto reply = admin.Call(&net::BrokerStub::UnregisterClient, broker, header);
+  if (reply.ok() || reply.status().code() == StatusCode::kPermissionDenied) return reply.ok();
+  return reply.status();
 }
 
 }  // namespace orbitmq::tools

@@ -20,6 +20,13 @@ Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name);
 // Returns all users of a broker with their ACLs. Only a super user can.
 Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker);
 
+// Returns a usage error for a resource that can never match. Brokers accept any name, even a mistyped one.
+Status CheckGrantable(const std::string& resource);
+
+// Whether the broker serves requests signed with the client's credentials, regardless of the user's rights. A
+// broker without access control accepts all credentials.
+Result<bool> AcceptsCredentials(AdminClient& admin, const Endpoint& broker);
+
 // Queries `brokers` and returns the first reply. Reports each broker for which same(first, reply) is false.
 template <class Same, class Method, class Arg>
 Result<AdminClient::ValueOf<Method>> QueryAccess(Cluster& cluster, const std::vector<Endpoint>& brokers,

@@ -5,8 +5,9 @@
 #include <string_view>
 #include <utility>
 
+#include "common/base/base64.h"
 #include "common/base/strings.h"
-#include "common/message/compression.h"
+#include "common/base/utf8.h"
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
@@ -17,11 +18,10 @@
 #include "remoting/protocol/operations/redelivery.h"
 #include "tools/admin/client/extension_call.h"
 #include "tools/admin/client/name_checks.h"
+#include "tools/admin/query/message_view.h"
 
 namespace orbitmq::tools {
 namespace {
-
-constexpr size_t kDeadLetterBodyBytesMax = size_t{256} << 20;
 
 struct DeadLetterPage {
   proto::DeadLetterPageHeader header{};
@@ -152,11 +152,32 @@ Result<int64_t> ScanDeadLetters(Cluster& cluster, const DeadLetterQueue& queue,
   return std::min(rest.begin, rest.end);
 }
 
-Result<std::string> UncompressedBodyOf(const DeadLetter& message) {
-  if ((message.view.sys_flag & sys_flag::kCompressed) == 0) return std::string(message.view.body);
-  const auto compression = CompressionOf(message.view.sys_flag);
-  if (!compression.ok()) return compression.status();
-  return Decompress(message.view.body, *compression, kDeadLetterBodyBytesMax);
+Json DeadLetterJson(const DeadLetter& message, size_t body_bytes_max) {
+  const MessageView& view = message.view;
+  PropertyMap properties = PropertiesToMap(view.properties);
+  std::erase_if(properties, [](const auto& property) { return !IsUtf8(property.first); });
+  Json::Members members = {{"msgId", message.id},
+                           {"offsetMsgId", message.offset_id},
+                           {"topic", message.topic},
+                           {"brokerName", message.broker_name},
+                           {"queueOffset", view.queue_offset.value},
+                           {"bornTimestamp", ToEpochMillis(view.born_time)},
+                           {"bornHost", view.born_host.ToString()},
+                           {"storeTimestamp", ToEpochMillis(view.store_time)},
+                           {"resentTimestamp", Json::Time(message.resent_ms.value_or(0))},
+                           {"reconsumeTimes", view.reconsume_times},
+                           {"flag", view.flag},
+                           {"sysFlag", view.sys_flag},
+                           {"properties", Json::ObjectOf(properties)}};
+  if (!IsUtf8(view.properties)) members.emplace_back("propertiesBase64", Base64(view.properties));
+  if (const auto body = PlainBody(view, body_bytes_max); !body) {
+    members.emplace_back("compressedBodyBase64", Base64(view.body));
+  } else if (IsUtf8(*body)) {
+    members.emplace_back("body", *body);
+  } else {
+    members.emplace_back("bodyBase64", Base64(*body));
+  }
+  return Json::Object(members);
 }
 
 }  // namespace orbitmq::tools

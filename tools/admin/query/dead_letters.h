@@ -11,6 +11,7 @@
 #include "common/filter/message_filter.h"
 #include "common/message/message_codec.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/admin/text/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -56,7 +57,8 @@ using DeadLetterVisitor = std::function<bool(const std::vector<DeadLetter>& page
 Result<int64_t> ScanDeadLetters(Cluster& cluster, const DeadLetterQueue& queue,
                                 const DeadLetterSelection& selection, const DeadLetterVisitor& visit);
 
-// Returns the body as the producer's application wrote it. Errors: those of Decompress.
-Result<std::string> UncompressedBodyOf(const DeadLetter& message);
+// One line of an export. It preserves every byte of the body and the properties. A body that would exceed
+// `body_bytes_max` stays compressed.
+Json DeadLetterJson(const DeadLetter& message, size_t body_bytes_max = size_t{256} << 20);
 
 }  // namespace orbitmq::tools

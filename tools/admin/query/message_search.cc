@@ -52,7 +52,7 @@ Result<std::vector<ShownMessage>> FindByKey(Cluster& cluster, const KeyQuery& qu
       cluster.observer().ReportServerFailure(replies[i].status());
       continue;
     }
-    auto messages = DecodeMessages(replies[i]->view(), names[i]);
+    auto messages = DecodeMessages(replies[i]->view(), names[i], query.body_bytes_max);
     if (!messages.ok()) return messages.status().Annotate(brokers[i].ToString());
     if (std::ssize(*messages) >= kBrokerResultsMax && !query.unique) {
       cluster.observer().ReportIncomplete(StrCat("broker ", Printable(names[i]), " returned only the newest ",

@@ -20,6 +20,7 @@ struct KeyQuery {
   int32_t count = 64;
   int64_t begin = 0;  // The range of store times, in epoch milliseconds.
   int64_t end = std::numeric_limits<int64_t>::max();
+  size_t body_bytes_max = kPlainBodyBytesMax;  // A larger body stays compressed.
 };
 
 // Returns the matching messages, grouped by broker. Broker failures are reported through

@@ -12,16 +12,6 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr size_t kPlainBodyBytesMax = size_t{64} << 20;
-
-std::string PlainBody(const MessageView& view) {
-  if ((view.sys_flag & sys_flag::kCompressed) == 0) return std::string(view.body);
-  const auto compression = CompressionOf(view.sys_flag);
-  if (!compression.ok()) return std::string(view.body);
-  auto plain = Decompress(view.body, *compression, kPlainBodyBytesMax);
-  return plain.ok() ? *std::move(plain) : std::string(view.body);
-}
-
 // Returns false, and adds nothing, if the body is not a batch.
 bool AddMessagesOf(const ShownMessage& batch, int64_t from, std::vector<ShownMessage>& messages) {
   const auto entries = DecodeBatch(batch.body, limits::kBatchEntriesMax);
@@ -41,6 +31,14 @@ bool AddMessagesOf(const ShownMessage& batch, int64_t from, std::vector<ShownMes
 
 }  // namespace
 
+std::optional<std::string> PlainBody(const MessageView& view, size_t bytes_max) {
+  if ((view.sys_flag & sys_flag::kCompressed) == 0) return std::string(view.body);
+  const auto compression = CompressionOf(view.sys_flag);
+  if (!compression.ok()) return std::nullopt;
+  auto plain = Decompress(view.body, *compression, bytes_max);
+  return plain.ok() ? std::optional(*std::move(plain)) : std::nullopt;
+}
+
 std::string ShownMessage::OffsetId() const {
   return EncodeOffsetMessageId({view.store_host, view.log_offset});
 }
@@ -54,7 +52,8 @@ std::string ShownMessage::Property(std::string_view name, std::string_view fallb
   return at == properties.end() ? std::string(fallback) : at->second;
 }
 
-Result<std::vector<ShownMessage>> DecodeMessages(std::string_view records, std::string_view broker_name) {
+Result<std::vector<ShownMessage>> DecodeMessages(std::string_view records, std::string_view broker_name,
+                                                 size_t body_bytes_max) {
   std::vector<ShownMessage> messages;
   while (!records.empty()) {
     const auto peek = PeekRecord(records);
@@ -70,7 +69,9 @@ Result<std::vector<ShownMessage>> DecodeMessages(std::string_view records, std::
     if (!view.ok()) return view.status();
     message.view = *view;
     message.properties = PropertiesToMap(view->properties);
-    message.body = PlainBody(*view);
+    std::optional<std::string> plain = PlainBody(*view, body_bytes_max);
+    message.still_compressed = !plain;
+    message.body = plain ? *std::move(plain) : std::string(view->body);
     message.broker_name = broker_name;
     messages.push_back(std::move(message));
     records.remove_prefix(bytes);
@@ -88,8 +89,9 @@ std::vector<ShownMessage> SplitBatches(std::vector<ShownMessage> records, int64_
   return messages;
 }
 
-Result<std::vector<ShownMessage>> DecodePulled(const net::PullReply& reply, std::string_view broker_name) {
-  auto records = DecodeMessages(reply.body.view(), broker_name);
+Result<std::vector<ShownMessage>> DecodePulled(const net::PullReply& reply, std::string_view broker_name,
+                                               size_t body_bytes_max) {
+  auto records = DecodeMessages(reply.body.view(), broker_name, body_bytes_max);
   if (!records.ok()) return records.status();
   std::vector<ShownMessage> messages = SplitBatches(*std::move(records));
   for (ShownMessage& message : messages) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,12 @@
 
 namespace orbitmq::tools {
 
+// By default, a body that would be larger than this stays compressed.
+inline constexpr size_t kPlainBodyBytesMax = size_t{64} << 20;
+
+// Returns the body as the application wrote it, or nullopt if it does not decompress to at most `bytes_max`.
+std::optional<std::string> PlainBody(const MessageView& view, size_t bytes_max);
+
 // A decoded message, prepared for display.
 struct ShownMessage {
   std::shared_ptr<const std::string> record;  // The bytes to which `view` refers.
@@ -20,6 +27,7 @@ struct ShownMessage {
   PropertyMap properties;
   std::string body;         // Decompressed. If that fails, the stored bytes.
   std::string broker_name;  // Empty if unknown.
+  bool still_compressed = false;
 
   std::string OffsetId() const;
   std::string UniqueKey() const;  // Empty if the message has none.
@@ -29,7 +37,8 @@ struct ShownMessage {
 };
 
 // Decodes consecutive records. Returns kCorrupt if any of them is invalid.
-Result<std::vector<ShownMessage>> DecodeMessages(std::string_view records, std::string_view broker_name);
+Result<std::vector<ShownMessage>> DecodeMessages(std::string_view records, std::string_view broker_name,
+                                                 size_t body_bytes_max = kPlainBodyBytesMax);
 
 // Expands each record of a BatchCQ topic into its messages, starting at queue offset `from`. Apache's broker
 // returns the entire batch, wherever the pull starts. The views still refer to the record's body and
@@ -38,7 +47,8 @@ std::vector<ShownMessage> SplitBatches(std::vector<ShownMessage> records, int64_
 
 // Decodes a pull response and splits its batches. Like the Java client, adds the queue's minimum and maximum
 // offsets to each message's properties.
-Result<std::vector<ShownMessage>> DecodePulled(const net::PullReply& reply, std::string_view broker_name);
+Result<std::vector<ShownMessage>> DecodePulled(const net::PullReply& reply, std::string_view broker_name,
+                                               size_t body_bytes_max = kPlainBodyBytesMax);
 
 // The consumer group that Apache's tools use.
 inline constexpr char kToolsGroup[] = "TOOLS_CONSUMER";

@@ -29,7 +29,7 @@ std::map<std::string, TopicUsage> UsageOfTopics(Cluster& cluster, const proto::C
   std::map<std::string, TopicUsage> usages;
   if (topics.empty()) return usages;
   std::vector<std::pair<Endpoint, std::string>> route_requests;
-  const Endpoint name_server = cluster.admin().PreferredNameServers().front();
+  const Endpoint name_server = cluster.ResponsiveNameServer();
   for (const std::string& topic : topics) route_requests.emplace_back(name_server, topic);
   const auto routes = cluster.admin().CallEach(&net::NamesrvStub::GetRoute, route_requests);
   std::vector<std::pair<Endpoint, std::string>> group_requests;

@@ -41,6 +41,8 @@ int64_t LagOf(Cluster& cluster, const std::string& group, const std::string& top
   for (const auto& stats : cluster.admin().CallAll(&net::AdminStub::GetConsumeStats, *brokers, header)) {
     if (stats.ok()) lag += TotalDiff(*stats);
     if (!stats.ok()) ReportIfUnreachable(cluster, stats.status());
+    if (stats.status().code() == StatusCode::kPermissionDenied)
+      cluster.observer().Warn(StrCat("the lag of group ", Printable(group), " is unknown: access is denied"));
   }
   return std::max<int64_t>(lag, 0);
 }

@@ -26,18 +26,6 @@ Result<std::string> PolicyTypeOption(const Arguments& args) {
   return CanonicalChoice("policyType", args.Text("policyType", kCustomPolicy), {kCustomPolicy, "Default"});
 }
 
-// Brokers accept any name, so a mistyped one would become an entry that never matches.
-Status CheckGrantable(const std::string& resource) {
-  const auto pattern = net::ResourcePattern::Parse(resource);
-  if (!pattern.ok()) return UsageError(pattern.status().text());
-  // The names of light message queues are not restricted like those of topics.
-  if (pattern->name.empty() || IsLightQueue(pattern->name)) return {};
-  Status valid;
-  if (pattern->type == net::ResourceType::kTopic) valid = CheckTopicName(pattern->name);
-  if (pattern->type == net::ResourceType::kGroup) valid = CheckGroupName(pattern->name);
-  return valid.ok() ? valid : UsageError(valid.text());
-}
-
 // Returns the subject's ACLs on all `brokers`, or nullopt if one of them does not provide it. The change that
 // follows reports that broker's error. Fails if no broker knows the user.
 Result<std::optional<proto::AclInfoList>> CurrentAcls(Session& session, const std::vector<Endpoint>& brokers,

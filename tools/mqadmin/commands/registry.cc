@@ -21,7 +21,7 @@ const std::vector<const CommandSpec*>& AllCommands() {
           ConsumeCommands(),    BenchCommands(),         StatsCommands(),         TopCommands(),
           ExportCommands(),     ExportMetricsCommands(), NamesrvCommands(),       InitSecurityCommands(),
           UserCommands(),       AclCommands(),           ExplainAccessCommands(), ImportAclCommands(),
-          RedeliveryCommands(), DrainCommands(),         MetaCommands()}) {
+          RedeliveryCommands(), DrainCommands(),         ConsoleCommands(),       MetaCommands()}) {
       for (const CommandSpec& command : table) joined.push_back(&command);
     }
     // A category can span several tables, but its heading must appear only once.

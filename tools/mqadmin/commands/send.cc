@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Commands that send messages.
+#include "common/base/base64.h"
 #include "common/base/strings.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/text/java_format.h"
@@ -76,7 +77,14 @@ Status RunSendMessage(Session& session) {
   if (!time.ok()) return time.status();
   const auto queue = ChosenQueue(session, args.Text("topic"));
   if (!queue.ok()) return queue.status();
-  MessageToSend message{.body = args.Text("body")};
+  auto body = args.Has("base64") ? FromBase64(args.Text("body")) : args.Text("body");
+  if (!body) return UsageError("with --base64, the body must be in Base64");
+  MessageToSend message{.body = *std::move(body)};
+  const std::string properties = args.Text("user-properties", "{}");
+  const auto document = proto::JsonDocument::Parse(properties);
+  if (Status added = AddUserProperties(document.ok() ? document->root() : proto::JsonRef(), message);
+      !added.ok())
+    return added.Annotate("--user-properties");
   for (const auto& [option, name] : {std::pair{"key", property::kKeys}, std::pair{"tags", property::kTags}}) {
     if (!args.Has(option)) continue;
     if (Status valid = CheckProperty(name, args.Text(option)); !valid.ok()) return valid;
@@ -208,6 +216,9 @@ constexpr OptionSpec kSize = {"s", "size", ValueKind::kLong, Need::kOptional,
 constexpr OptionSpec kSendMessage[] = {
     kTopic,
     {"p", "body", ValueKind::kText, Need::kRequired, "message body (UTF-8)"},
+    {"", "base64", ValueKind::kFlag, Need::kOptional, "decode the body from Base64"},
+    {"", "user-properties", ValueKind::kText, Need::kOptional,
+     R"(user properties as JSON, such as {"region":"eu"})"},
     {"k", "key", ValueKind::kText, Need::kOptional, "space-separated message keys"},
     {"c", "tags", ValueKind::kText, Need::kOptional, "message tag"},
     {"b", "broker", ValueKind::kBroker, Need::kOptional, "with -i, send to the broker with this name"},

@@ -14,6 +14,7 @@ std::span<const CommandSpec> BenchCommands();
 std::span<const CommandSpec> BrokerCommands();
 std::span<const CommandSpec> ClusterCommands();
 std::span<const CommandSpec> ConnectionCommands();
+std::span<const CommandSpec> ConsoleCommands();
 std::span<const CommandSpec> ConsumeCommands();
 std::span<const CommandSpec> CompactionCommands();
 std::span<const CommandSpec> ControllerCommands();

@@ -36,22 +36,11 @@ Result<DrainOptions> ReadDrainOptions(const Arguments& args) {
 }
 
 void WarnAboutDrainedTopics(Session& session, const DrainPlan& plan) {
-  for (const std::string& topic : plan.sole_topics) {
-    session.Warn(StrCat("no other replica group accepts messages for ", topic,
-                        ", so sends to it will fail; create it on another group with updateTopic"));
-    session.out().Append("soleTopics", JsonText(topic));
-  }
-  for (const std::string& topic : plan.ordered_topics) {
-    session.Warn(StrCat(topic,
-                        " is ordered: its sharding keys will map to other queues, so new messages can ",
-                        "overtake older ones"));
-    session.out().Append("orderedTopics", JsonText(topic));
-  }
-  if (plan.timers_without_destination > 0) {
-    session.Warn(StrCat(Pluralize(plan.timers_without_destination, "timer message"), " will stay on ",
-                        plan.target.name, ", because no other replica group can take them"));
+  for (const std::string& warning : DrainWarnings(plan)) session.Warn(warning);
+  for (const std::string& topic : plan.sole_topics) session.out().Append("soleTopics", JsonText(topic));
+  for (const std::string& topic : plan.ordered_topics) session.out().Append("orderedTopics", JsonText(topic));
+  if (plan.timers_without_destination > 0)
     session.out().JsonField("timersWithoutDestination", Cell(plan.timers_without_destination).json);
-  }
 }
 
 void PrintDrainResult(Session& session, const std::string& name, const DrainResult& result) {
@@ -91,10 +80,7 @@ Status UndoDrain(Session& session) {
   if (!target.ok()) return target.status();
   const std::string what = StrCat("the write permission of ", target->name, " on ",
                                   Pluralize(std::ssize(target->replicas), "replica"));
-  if (!session.dry_run()) {
-    if (Status s = SetWritePermission(session.cluster(), *target, WritePermission::kGranted); !s.ok())
-      return s;
-  }
+  if (Status s = SetWritePermission(session.cluster(), *target, WritePermission::kGranted); !s.ok()) return s;
   session.out().Message(StrCat(session.dry_run() ? "would restore " : "restored ", what));
   return {};
 }
@@ -113,11 +99,7 @@ Status RunDrainBroker(Session& session) {
   const std::string& name = options->broker_name;
   const std::string permission = StrCat("the write permission of ", name, " on ",
                                         Pluralize(std::ssize(plan->target.replicas), "replica"));
-  std::string what = StrCat("revoke ", permission);
-  if (plan->timers_to_move > 0) {
-    StrAppend(what, " and move ", Pluralize(plan->timers_to_move, "timer message"),
-              " to other replica groups, which changes their recall handles");
-  }
+  const std::string what = DescribeDrain(*plan);
   if (session.dry_run()) {
     session.out().Message(StrCat("would ", what));
     PrintDrainResult(session, name, {.status = InspectDrain(session.cluster(), name)});

@@ -5,11 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/base/base64.h"
 #include "common/base/strings.h"
-#include "common/base/utf8.h"
 #include "common/message/message_properties.h"
-#include "remoting/protocol/json/json.h"
 #include "tools/admin/actions/redelivery.h"
 #include "tools/admin/client/extension_call.h"
 #include "tools/admin/text/java_format.h"
@@ -33,24 +30,6 @@ constexpr TableFormat kHeldTable = {
 constexpr char kReleaseFormat[] = "%-16s %-24s %-6s %-8s %s%n";
 constexpr TableFormat kReleaseTable = {"results", kReleaseFormat, kReleaseFormat,
                                        "#Broker|#Topic|#Queue=queueId|#Offset|#Outcome"};
-
-// Builds one JSON object.
-class JsonLineBuilder final {
- public:
-  JsonLineBuilder() { json_.BeginObject(); }
-  JsonLineBuilder& Add(std::string_view name, const Cell& value) {
-    json_.Key(name);
-    json_.Raw(value.json);
-    return *this;
-  }
-  std::string Take() {
-    json_.EndObject();
-    return json_.Take();
-  }
-
- private:
-  proto::JsonWriter json_;
-};
 
 // An unset shell variable must not widen a selection to all messages.
 Status RejectEmptyOptions(Session& session) {
@@ -86,33 +65,8 @@ Result<DeadLetterSelection> ParseDeadLetterSelection(Session& session) {
   return selection;
 }
 
-std::string DeadLetterJson(const DeadLetter& message) {
-  const MessageView& view = message.view;
-  JsonLineBuilder properties;
-  for (const auto& [name, value] : PropertiesToMap(view.properties)) {
-    if (IsUtf8(name)) properties.Add(name, value);
-  }
-  JsonLineBuilder json;
-  json.Add("msgId", message.id).Add("offsetMsgId", message.offset_id).Add("topic", message.topic);
-  json.Add("brokerName", message.broker_name).Add("queueOffset", view.queue_offset.value);
-  json.Add("bornTimestamp", ToEpochMillis(view.born_time)).Add("bornHost", view.born_host.ToString());
-  json.Add("storeTimestamp", ToEpochMillis(view.store_time));
-  json.Add("resentTimestamp", Cell::Time(message.resent_ms.value_or(0)));
-  json.Add("reconsumeTimes", view.reconsume_times).Add("flag", view.flag).Add("sysFlag", view.sys_flag);
-  json.Add("properties", Cell("", properties.Take()));
-  if (!IsUtf8(view.properties)) json.Add("propertiesBase64", Base64(view.properties));
-  if (const auto body = UncompressedBodyOf(message); !body.ok()) {
-    json.Add("compressedBodyBase64", Base64(view.body));
-  } else if (IsUtf8(*body)) {
-    json.Add("body", *body);
-  } else {
-    json.Add("bodyBase64", Base64(*body));
-  }
-  return json.Take();
-}
-
 void PrintDeadLetter(Output& out, const DeadLetter& message) {
-  if (out.json()) return out.JsonLine(DeadLetterJson(message));
+  if (out.json()) return out.JsonLine(DeadLetterJson(message).text());
   const std::string_view properties = message.view.properties;
   const int64_t resent_ms = message.resent_ms.value_or(0);
   out.Row(kDeadLetterTable,
@@ -165,9 +119,7 @@ void PrintResendResult(Session& session, const DeadLetter& message, const proto:
   session.ClearProgress();
   const int64_t offset = message.view.queue_offset.value;
   if (session.out().json()) {
-    JsonLineBuilder json;
-    json.Add("msgId", message.id).Add("brokerName", message.broker_name).Add("queueOffset", offset);
-    session.out().JsonLine(json.Add("outcome", result.outcome).Add("detail", result.detail).Take());
+    session.out().JsonLine(ResendResultJson(message, result).text());
   } else {
     session.out().Row(kResendTable, {message.id, message.broker_name, offset, result.outcome, result.detail});
   }
@@ -180,10 +132,8 @@ Status PreviewResend(Session& session, const ResendPlan& plan) {
   if (!printed.ok()) return printed;
   session.out().Line(StrCat("would resend ", plan.to_resend, "; already resent ", plan.already_resent));
   if (session.out().json()) {
-    session.out().JsonLine(JsonLineBuilder()
-                               .Add("wouldResend", plan.to_resend)
-                               .Add("alreadyResent", plan.already_resent)
-                               .Take());
+    session.out().JsonLine(
+        Json::Object({{"wouldResend", plan.to_resend}, {"alreadyResent", plan.already_resent}}).text());
   }
   return {};
 }
@@ -204,9 +154,10 @@ Status ConfirmAndResend(Session& session, const ResendPlan& plan) {
   out.Line(StrCat("resent ", totals.resent, "; already resent ", totals.already_resent, "; failed ",
                   totals.failed));
   if (out.json()) {
-    JsonLineBuilder json;
-    json.Add("resent", totals.resent).Add("alreadyResent", totals.already_resent);
-    out.JsonLine(json.Add("failed", totals.failed).Take());
+    out.JsonLine(
+        Json::Object(
+            {{"resent", totals.resent}, {"alreadyResent", totals.already_resent}, {"failed", totals.failed}})
+            .text());
   }
   if (totals.interrupted) return InterruptedError();
   if (totals.failed == 0 || !session.server_failure().ok()) return {};

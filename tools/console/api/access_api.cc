@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+// Users, ACLs and the audit log.
+#include <algorithm>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "tools/admin/browse/broker_details.h"
+#include "tools/admin/query/access_queries.h"
+#include "tools/console/api/paging.h"
+
+namespace orbitmq::tools::console {
+namespace {
+
+// A search of the audit log ends its page after this many reads.
+constexpr int kAuditReadsPerPageMax = 16;
+
+// Returns the rows of the first master's reply, and warns about masters whose rows differ.
+template <class Method, class Argument, class RowsOf>
+ApiResult ListAccess(ApiCall& call, Method method, const Argument& argument, RowsOf rows_of) {
+  const auto cluster = call.ClusterName();
+  if (!cluster.ok()) return cluster.status();
+  const auto masters = call.cluster().MastersOf(*cluster);
+  if (!masters.ok()) return masters.status();
+  const auto sorted_rows = [&rows_of](const auto& reply) {
+    std::vector<Row> rows = rows_of(reply);
+    std::ranges::sort(rows, {}, [](const Row& row) { return Json::Object(row).text(); });
+    return rows;
+  };
+  const auto same = [&sorted_rows](const auto& a, const auto& b) {
+    return Json::ArrayOf(sorted_rows(a), Json::Object).text() ==
+           Json::ArrayOf(sorted_rows(b), Json::Object).text();
+  };
+  const auto reply = QueryAccess(call.cluster(), *masters, same, method, argument);
+  if (!reply.ok()) return reply.status();
+  return PageOf(call.parameters(), sorted_rows(*reply));
+}
+
+ApiResult GetUsers(ApiCall& call) {
+  return ListAccess(call, &net::AuthStub::ListUsers, std::string(), [](const proto::UserInfoList& users) {
+    std::vector<Row> rows;
+    for (const proto::UserInfo& user : users) {
+      rows.push_back({{"name", user.username},
+                      {"type", user.user_type.value_or("Normal")},
+                      {"status", user.user_status.value_or("enable")}});
+    }
+    return rows;
+  });
+}
+
+ApiResult GetAcls(ApiCall& call) {
+  return ListAccess(
+      call, &net::AuthStub::ListAcls, proto::ListAclsRequestHeader(), [](const proto::AclInfoList& acls) {
+        std::vector<Row> rows;
+        for (const proto::AclInfo& acl : acls) {
+          for (const proto::PolicyInfo& policy : acl.policies) {
+            for (const proto::PolicyEntryInfo& entry : policy.entries) {
+              rows.push_back(
+                  {{"user", acl.subject.substr(acl.subject.find(':') + 1)},
+                   {"resource", entry.resource},
+                   {"actions", Json::ArrayOf(entry.actions)},
+                   {"decision", entry.decision},
+                   {"sourceIps", Json::ArrayOf(entry.source_ips.value_or(std::vector<std::string>()))},
+                   {"policyType", policy.policy_type.value_or("Custom")}});
+            }
+          }
+        }
+        return rows;
+      });
+}
+
+template <class Method, class Argument>
+ApiResult ChangeOnAllBrokers(ApiCall& call, std::string_view command, CommandOptions options, Method method,
+                             const Argument& argument) {
+  const auto cluster = call.ClusterName();
+  if (!cluster.ok()) return cluster.status();
+  const auto brokers = AccessBrokers(call.cluster(), *cluster);
+  if (!brokers.ok()) return brokers.status();
+  options.emplace_back("clusterName", *cluster);
+  call.AddCommand(command, options);
+  const Status changed = call.cluster()
+                             .ChangeAll(
+                                 call.description(), *brokers, [](const Endpoint&) {}, method, argument)
+                             .status();
+  if (!changed.ok()) return changed;
+  return Json::Members();
+}
+
+// The command reads the password from standard input, so that it never appears in a response.
+ApiResult SaveUser(ApiCall& call, std::string_view command, decltype(&net::AuthStub::CreateUser) method) {
+  const proto::UserInfo user{.password = call.Given("password"),
+                             .user_status = call.Given("status"),
+                             .user_type = call.Given("type"),
+                             .username = call.parameters().Text("user")};
+  // Brokers and mqadmin trim a password, so it could not be used as it was typed.
+  if (user.password && Trim(*user.password) != *user.password)
+    return UsageError("a password must not begin or end with a space");
+  return ChangeOnAllBrokers(
+      call, command,
+      {{"username", user.username},
+       {"userType", user.user_type},
+       {"userStatus", user.user_status},
+       {"password-file", user.password ? std::optional<std::string>("-") : std::nullopt}},
+      method, user);
+}
+
+ApiResult CreateUser(ApiCall& call) {
+  const bool super_user = call.parameters().Text("type") == "Super";
+  call.Describe(StrCat("create the ", super_user ? "super " : "", "user ", call.parameters().Text("user")));
+  return SaveUser(call, "createUser", &net::AuthStub::CreateUser);
+}
+
+ApiResult UpdateUser(ApiCall& call) {
+  std::vector<std::string_view> changed;
+  for (const std::string_view name : {"password", "type", "status"}) {
+    if (call.parameters().Has(name)) changed.push_back(name);
+  }
+  if (changed.empty()) return UsageError("give a new password, type or status");
+  call.Describe(StrCat("change the ", Join(changed, " and "), " of user ", call.parameters().Text("user")));
+  return SaveUser(call, "updateUser", &net::AuthStub::UpdateUser);
+}
+
+ApiResult DeleteUser(ApiCall& call) {
+  const std::string user = call.parameters().Text("user");
+  call.Describe(StrCat("delete user ", user, " and its ACL"));
+  return ChangeOnAllBrokers(call, "deleteUser", {{"username", user}}, &net::AuthStub::DeleteUser, user);
+}
+
+ApiResult PutAclEntry(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  proto::PolicyEntryInfo entry{parameters.TextList("actions"), parameters.Text("decision"),
+                               parameters.Text("resource")};
+  if (Status valid = CheckGrantable(entry.resource); !valid.ok()) return valid;
+  if (parameters.Has("sourceIps")) entry.source_ips = parameters.TextList("sourceIps");
+  const proto::AclInfo acl{{{{entry}, parameters.Text("policyType", "Custom")}},
+                           "User:" + parameters.Text("user")};
+  call.Describe(StrCat(AsciiLower(entry.decision), " ", parameters.Text("user"), " the actions ",
+                       Join(entry.actions, ", "), " on ", entry.resource,
+                       ", replacing any entry for this resource"));
+  return ChangeOnAllBrokers(
+      call, "createAcl",
+      {{"subject", acl.subject},
+       {"resources", entry.resource},
+       {"actions", Join(entry.actions, ",")},
+       {"decision", entry.decision},
+       {"sourceIp", entry.source_ips ? std::optional(Join(*entry.source_ips, ",")) : std::nullopt},
+       {"policyType", call.Given("policyType")}},
+      &net::AuthStub::CreateAcl, acl);
+}
+
+ApiResult DeleteAclEntry(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  const proto::AclRequestHeader header{"User:" + parameters.Text("user"),
+                                       parameters.Text("policyType", "Custom"), parameters.Text("resource")};
+  call.Describe(
+      StrCat("delete the entry for ", header.resource, " from the ACL of ", parameters.Text("user")));
+  return ChangeOnAllBrokers(
+      call, "deleteAcl",
+      {{"subject", header.subject}, {"resources", header.resource}, {"policyType", call.Given("policyType")}},
+      &net::AuthStub::DeleteAcl, header);
+}
+
+std::optional<Json> AuditEventToJson(const std::string& line) {
+  const auto event = proto::JsonDocument::Parse(line);
+  if (!event.ok() || !event->root().is_object()) return std::nullopt;
+  Json::Members members = {{"timeMs", event->root()["time"].Int64()},
+                           {"droppedBefore", event->root()["droppedBefore"].Int64()}};
+  for (const char* name : {"user", "address", "request", "action", "resource", "result", "detail"})
+    members.emplace_back(name, event->root()[name].Text().value_or(""));
+  return Json::Object(members);
+}
+
+ApiResult GetAuditEvents(ApiCall& call) {
+  const auto broker = call.RegisteredBroker();
+  if (!broker.ok()) return broker.status();
+  const std::string wanted = AsciiLower(call.parameters().Text("q"));
+  const auto count_max = static_cast<size_t>(call.parameters().Integer("limit").value_or(50));
+  std::optional<int64_t> before = call.parameters().Integer("cursor");
+  std::vector<Json> events;
+  for (int reads = 0; reads < kAuditReadsPerPageMax && events.size() < count_max && before != 0; ++reads) {
+    auto page = FetchAuditLog(call.cluster(), *broker, before);
+    if (!page.ok()) return page.status();
+    for (; !page->lines.empty() && events.size() < count_max; page->lines.pop_back()) {
+      if (AsciiLower(page->lines.back()).find(wanted) == std::string::npos) continue;
+      if (auto event = AuditEventToJson(page->lines.back())) events.push_back(*std::move(event));
+    }
+    before = page->begin;
+    for (const std::string& unread : page->lines) *before += std::ssize(unread) + 1;
+  }
+  return Json::Members{{"items", Json::Array(events)},
+                       {"cursor", before == 0 ? Json() : Json(StrCat(before.value_or(0)))}};
+}
+
+}  // namespace
+
+std::vector<Route> AccessRoutes() {
+  using enum Route::Kind;
+  const Parameter cluster = TextParameter("cluster"), password = TextParameter("password");
+  const Parameter type = ChoiceParameter("type", "Normal|Super"),
+                  policy = ChoiceParameter("policyType", "Custom|Default");
+  const Parameter resource = Required(TextParameter("resource"));
+  return {{"GET", "/users", kQuery, GetUsers, ListParameters("name|type|status", {cluster})},
+          {"POST",
+           "/users",
+           kChange,
+           CreateUser,
+           {cluster, Required(TextParameter("user")), Required(password), type}},
+          {"PUT",
+           "/users/{user}",
+           kChange,
+           UpdateUser,
+           {cluster, password, type, ChoiceParameter("status", "enable|disable")}},
+          {"DELETE", "/users/{user}", kChange, DeleteUser, {cluster}},
+          {"GET", "/acls", kQuery, GetAcls, ListParameters("user|resource|decision", {cluster})},
+          {"PUT",
+           "/users/{user}/acl",
+           kChange,
+           PutAclEntry,
+           {cluster,
+            resource,
+            policy,
+            Required({"actions", Parameter::Type::kTextList}),
+            Required(ChoiceParameter("decision", "Allow|Deny")),
+            {"sourceIps", Parameter::Type::kTextList}}},
+          {"DELETE", "/users/{user}/acl", kChange, DeleteAclEntry, {cluster, resource, policy}},
+          {"GET",
+           "/brokers/{broker}/audit",
+           kQuery,
+           GetAuditEvents,
+           {TextParameter("q"), IntParameter("cursor"), IntParameter("limit", 1, 500)},
+           "Reading the audit log"}};
+}
+
+}  // namespace orbitmq::tools::console

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+// Lists and configures brokers, and hands over or drains their replica groups.
+#include "common/base/strings.h"
+#include "remoting/protocol/codes.h"
+#include "remoting/protocol/command_codec.h"
+#include "tools/admin/actions/config_change.h"
+#include "tools/admin/actions/drain_broker.h"
+#include "tools/admin/actions/election.h"
+#include "tools/admin/actions/switch_master.h"
+#include "tools/admin/browse/broker_details.h"
+#include "tools/admin/query/broker_stats.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/admin/text/plural.h"
+#include "tools/console/api/paging.h"
+
+namespace orbitmq::tools::console {
+namespace {
+
+ApiResult GetBrokers(ApiCall& call) {
+  const auto brokers = FetchBrokerStats(call.cluster(), "");
+  if (!brokers.ok()) return brokers.status();
+  call.WarnOfLostBrokers("messages");
+  std::vector<Row> rows;
+  for (const BrokerStats& broker : *brokers) {
+    const auto known = [&broker](Json value) { return broker.stats ? value : Json(); };
+    rows.push_back({{"address", broker.address},
+                    {"brokerName", broker.broker},
+                    {"cluster", broker.cluster},
+                    {"role", broker.id == 0 ? "master" : "slave"},
+                    {"inPerSecond", known(broker.FirstTps("putTps"))},
+                    {"outPerSecond", known(broker.FirstTps("getTransferredTps"))},
+                    {"diskUsedRatio", known(broker.Real("commitLogDiskRatio"))},
+                    {"startedMs", Json::Time(broker.Number("bootTimestamp"))},
+                    {"problem", broker.stats ? Json() : broker.status.text()}});
+  }
+  return PageOf(call.parameters(), rows);
+}
+
+ApiResult GetSettings(ApiCall& call) {
+  const auto broker = call.RegisteredBroker();
+  if (!broker.ok()) return broker.status();
+  const auto settings = FetchBrokerSettings(call.cluster(), *broker);
+  if (!settings.ok()) return settings.status();
+  std::vector<Row> rows;
+  for (const auto& [key, value, about] : *settings) {
+    const bool changed = about && about->default_value != value;
+    if (changed != call.parameters().Bool("changed").value_or(changed)) continue;
+    rows.push_back({{"key", key},
+                    {"value", value},
+                    {"changed", changed},
+                    {"default", about ? about->default_value : Json()},
+                    {"description", about ? about->description : Json()},
+                    {"reloadable", about ? about->reloadable : Json()}});
+  }
+  return PageOf(call.parameters(), rows);
+}
+
+ApiResult PutSetting(ApiCall& call) {
+  const auto broker = call.RegisteredBroker();
+  if (!broker.ok()) return broker.status();
+  const ConfigSetting setting{call.parameters().Text("key"), call.parameters().Text("value")};
+  const auto before = call.admin().Call(&net::AdminStub::GetConfig, *broker);
+  if (!before.ok()) return before.status();
+  const auto settings = ParseProperties(*before);
+  const auto old = settings.find(setting.key);
+  if (old == settings.end())
+    return Status(StatusCode::kNotFound, StrCat("the broker has no setting ", Printable(setting.key)));
+  call.Describe(StrCat("change ", setting.key, " on ", broker->ToString(), " from '", old->second, "' to '",
+                       setting.value, "'"));
+  call.AddCommand("updateBrokerConfig",
+                  {{"brokerAddr", broker->ToString()}, {"key", setting.key}, {"value", setting.value}});
+  const ConfigChange change = ChangeConfig(call.cluster(), &net::AdminStub::UpdateConfig, {*broker}, setting,
+                                           [&call](const Endpoint&, const net::ConfigReply& reply) {
+                                             if (!reply.remark.empty()) call.report().Warn(reply.remark);
+                                           });
+  if (Status changed = change.outcomes.status(); !changed.ok()) return changed;
+  return Json::Members();
+}
+
+ApiResult GetConnections(ApiCall& call) {
+  const auto broker = call.RegisteredBroker();
+  if (!broker.ok()) return broker.status();
+  const auto clients = call.workspace().Cached<std::vector<BrokerClient>>(
+      "clients/" + broker->ToString(), call.report(),
+      [&] { return FetchBrokerClients(call.cluster(), *broker); });
+  if (!clients.ok()) return clients.status();
+  std::vector<Row> rows;
+  for (const auto& [producer, group, connection] : **clients) {
+    rows.push_back({{"clientId", connection.client_id},
+                    {"address", connection.client_addr},
+                    {"role", producer ? "producer" : "consumer"},
+                    {"group", group},
+                    {"language", proto::LanguageName(connection.language)},
+                    {"version", proto::VersionName(connection.version)}});
+  }
+  return PageOf(call.parameters(), rows);
+}
+
+Status HandOverByElection(ApiCall& call, const std::string& name, const std::string& target) {
+  const ReplicaGroupFilter group{.broker_name = name};
+  const auto controllers = ControllerAddresses(call.cluster(), group);
+  if (!controllers.ok()) return controllers.status();
+  const auto plan = PlanElection(call.cluster(), *controllers, group, target);
+  if (!plan.ok()) return plan.status();
+  // A hand-over is planned work. Accepting a loss is a decision for the command line.
+  if (!plan->data_loss.empty()) return {StatusCode::kFailedPrecondition, plan->data_loss};
+  call.Describe(plan->description);
+  call.AddCommand("electMaster", {{"brokerName", name}, {"brokerId", target}});
+  return ApplyElection(call.cluster(), *plan).status();
+}
+
+Status HandOverBySwitch(ApiCall& call, const std::string& name, const std::string& target) {
+  const auto prepared = PrepareSwitch(call.cluster(), name, {.target = target});
+  if (!prepared.ok()) return prepared.status();
+  if (!prepared->plan.data_loss.empty()) return {StatusCode::kFailedPrecondition, prepared->plan.data_loss};
+  call.Describe(prepared->description);
+  call.AddCommand("switchMaster", {{"brokerName", name}, {"target", target}});
+  return ApplySwitch(call.cluster(), *prepared).status;
+}
+
+ApiResult HandOver(ApiCall& call) {
+  const auto target = call.RegisteredBroker();
+  if (!target.ok()) return target.status();
+  const auto config = call.admin().Call(&net::AdminStub::GetConfig, *target);
+  if (!config.ok()) return config.status();
+  const auto hand_over = InControllerMode(ParseProperties(*config)) ? HandOverByElection : HandOverBySwitch;
+  if (Status done = hand_over(call, call.parameters().Text("brokerName"), target->ToString()); !done.ok())
+    return done;
+  return Json::Members();
+}
+
+Json::Members DrainMembers(const DrainStatus& status) {
+  const auto to_json = [](const DrainItem& item) {
+    return Json::Object({{"kind", item.kind},
+                         {"topic", item.topic},
+                         {"group", item.group},
+                         {"messages", item.count},
+                         {"blocks", item.blocks}});
+  };
+  return {{"remaining", Json::ArrayOf(status.items, to_json)},
+          {"obstacles", Json::ArrayOf(status.obstacles)}};
+}
+
+ApiResult Drain(ApiCall& call) {
+  const bool wait = call.parameters().Bool("wait").value_or(false);
+  DrainOptions options{.broker_name = call.parameters().Text("brokerName"), .wait = wait};
+  const auto quiet_seconds = call.parameters().Integer("quietSeconds");
+  if (quiet_seconds) options.quiet_period = std::chrono::seconds(*quiet_seconds);
+  const auto plan = PlanDrain(call.cluster(), options);
+  if (!plan.ok()) return plan.status();
+  for (const std::string& warning : DrainWarnings(*plan)) call.report().Warn(warning);
+  call.Describe(DescribeDrain(*plan));
+  call.AddCommand("drainBroker", {{"brokerName", options.broker_name},
+                                  {"quiet-period",
+                                   quiet_seconds ? std::optional(StrCat(*quiet_seconds, "s")) : std::nullopt},
+                                  {"", wait ? std::optional<std::string>("wait") : std::nullopt}});
+  if (call.dry_run()) return DrainMembers(InspectDrain(call.cluster(), options.broker_name));
+  if (Status revoked = SetWritePermission(call.cluster(), plan->target, WritePermission::kRevoked);
+      !revoked.ok())
+    return revoked.Annotate("not all replicas have stopped accepting writes; drain again, or resume writes");
+  const DrainResult result = AwaitDrained(call.cluster(), options);
+  for (const auto& [destination, count] : result.moved.by_destination)
+    call.report().ReportStep(StrCat("moved ", Pluralize(count, "timer message"), " to ", destination));
+  Json::Members members = DrainMembers(result.status);
+  members.emplace_back("safeToStop", result.safe_to_stop);
+  return members;
+}
+
+ApiResult ResumeWrites(ApiCall& call) {
+  const auto target = FindDrainTarget(call.cluster(), call.parameters().Text("brokerName"));
+  if (!target.ok()) return target.status();
+  call.Describe(StrCat("restore the write permission of ", target->name, " on ",
+                       Pluralize(std::ssize(target->replicas), "replica")));
+  call.AddCommand("drainBroker", {{"brokerName", target->name}, {"", "undo"}});
+  if (Status granted = SetWritePermission(call.cluster(), *target, WritePermission::kGranted); !granted.ok())
+    return granted;
+  return Json::Members();
+}
+
+}  // namespace
+
+std::vector<Route> BrokerRoutes() {
+  using enum Route::Kind;
+  return {{"GET", "/brokers", kQuery, GetBrokers,
+           ListParameters("address|brokerName|role|inPerSecond|outPerSecond|diskUsedRatio|startedMs")},
+          {"GET", "/brokers/{broker}/settings", kQuery, GetSettings,
+           ListParameters("key", {BoolParameter("changed")})},
+          {"PUT",
+           "/brokers/{broker}/settings/{key}",
+           kChange,
+           PutSetting,
+           {Required({"value", Parameter::Type::kTextOrEmpty})}},
+          {"GET", "/brokers/{broker}/connections", kQuery, GetConnections,
+           ListParameters("clientId|address|role|group")},
+          {"POST",
+           "/replica-groups/{brokerName}/hand-over",
+           kChange,
+           HandOver,
+           {Required(TextParameter("broker"))}},
+          {"POST",
+           "/replica-groups/{brokerName}/drain",
+           kJob,
+           Drain,
+           {BoolParameter("wait"), IntParameter("quietSeconds", 1, 86'400)},
+           "Draining a replica group"},
+          {"DELETE",
+           "/replica-groups/{brokerName}/drain",
+           kChange,
+           ResumeWrites,
+           {},
+           "Draining a replica group"}};
+}
+
+}  // namespace orbitmq::tools::console

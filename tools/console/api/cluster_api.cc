@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+// The overview of a cluster, its history, quotas and jobs.
+#include <algorithm>
+#include <map>
+
+#include "common/base/strings.h"
+#include "tools/admin/actions/quotas.h"
+#include "tools/admin/client/name_checks.h"
+#include "tools/admin/diagnose/cluster_collector.h"
+#include "tools/admin/diagnose/limit_findings.h"
+#include "tools/console/api/api_call.h"
+
+namespace orbitmq::tools::console {
+namespace {
+
+Json ProblemOf(const Status& status) { return status.ok() ? Json() : Json(status.text()); }
+
+std::string ValueIn(const std::map<std::string, std::string>& table, const std::string& key) {
+  const auto found = table.find(key);
+  return found == table.end() ? std::string() : found->second;
+}
+
+Json FindingToJson(const Finding& finding) {
+  constexpr const char* kSeverities[] = {"hint", "warning", "error"};
+  return Json::Object({{"severity", kSeverities[static_cast<size_t>(finding.severity)]},
+                       {"where", finding.where},
+                       {"finding", finding.what},
+                       {"remedy", finding.remedy}});
+}
+
+Json ControllersToJson(const ClusterSnapshot& snapshot) {
+  std::vector<Json> controllers;
+  for (const QuorumSnapshot& quorum : snapshot.quorums) {
+    const ControllerState* leader = LeaderOf(quorum.controllers);
+    for (const ControllerState& controller : quorum.controllers) {
+      const std::string& problem = controller.metadata.problem;
+      controllers.push_back(
+          Json::Object({{"name", controller.name},
+                        {"address", controller.address.ToString()},
+                        {"leader", &controller == leader},
+                        {"term", controller.metadata.term},
+                        {"problem", problem.empty() ? ProblemOf(controller.probe_status) : problem}}));
+    }
+  }
+  return Json::Array(controllers);
+}
+
+struct ShownReplica {
+  bool up = false;
+  bool master = false;
+  std::optional<bool> in_sync{};
+  std::optional<int64_t> lag_bytes{};
+  std::string problem = "not registered with the NameServers";
+};
+struct ShownReplicaGroup {
+  std::string cluster{};
+  std::optional<int32_t> epoch{};
+  bool read_only = false;
+  std::map<std::string, ShownReplica> replicas{};  // By address.
+};
+
+// Without controllers, a slave's own report is the only one that can be matched to its address.
+void AddStaticReplication(const ClusterSnapshot& snapshot, const BrokerSnapshot& slave,
+                          ShownReplica& replica) {
+  const auto log_end = [](const BrokerSnapshot& broker) {
+    return ParseInt<int64_t>(ValueIn(broker.runtime, "commitLogMaxOffset"));
+  };
+  for (const BrokerSnapshot& master : snapshot.brokers) {
+    if (master.name != slave.name || master.id != 0 || !log_end(master) || !log_end(slave)) continue;
+    replica.lag_bytes = std::max<int64_t>(0, *log_end(master) - *log_end(slave));
+    const std::string state = ValueIn(slave.runtime, "haState");
+    replica.in_sync =
+        *replica.lag_bytes <= proto::kCaughtUpBytesMax && (state.empty() || state == "following");
+  }
+}
+
+std::map<std::string, ShownReplicaGroup> ReplicaGroupsOf(const ClusterSnapshot& snapshot) {
+  std::map<std::string, ShownReplicaGroup> groups;
+  for (const auto& [name, address] : snapshot.lost) groups[name].replicas[address];
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    groups[broker.name].cluster = broker.cluster;
+    ShownReplica& replica = groups[broker.name].replicas[broker.address];
+    replica.master = replica.master || broker.id == 0;
+    replica.up = !AdminClient::Unreachable(broker.probe_status);
+    replica.problem = broker.probe_status.text();
+    if (const auto permission = ParseInt<int32_t>(ValueIn(broker.config, "brokerPermission"));
+        permission && broker.id == 0)
+      groups[broker.name].read_only = (*permission & proto::kPermWrite) == 0;
+    if (broker.id != 0) AddStaticReplication(snapshot, broker, replica);
+  }
+  for (const QuorumSnapshot& quorum : snapshot.quorums) {
+    for (const auto& [name, record] : quorum.groups) {
+      groups[name].epoch = record.master_epoch;
+      for (const ReplicaState& state : ReplicasOf(record)) {
+        ShownReplica& replica = groups[name].replicas[state.address];
+        replica = {replica.up, state.master, state.in_sync, state.lag_bytes,
+                   replica.problem.empty() ? state.reason : replica.problem};
+      }
+    }
+  }
+  return groups;
+}
+
+Json ReplicaGroupToJson(const std::pair<const std::string, ShownReplicaGroup>& named) {
+  const auto& [name, group] = named;
+  const auto replica_to_json = [](const auto& entry) {
+    const auto& [address, replica] = entry;
+    return Json::Object({{"address", address},
+                         {"up", replica.up},
+                         {"master", replica.master},
+                         {"inSync", replica.in_sync},
+                         {"lagBytes", replica.lag_bytes},
+                         {"problem", replica.problem.empty() ? Json() : replica.problem}});
+  };
+  return Json::Object({{"name", name},
+                       {"cluster", group.cluster},
+                       {"epoch", group.epoch},
+                       {"readOnly", group.read_only},
+                       {"replicas", Json::ArrayOf(group.replicas, replica_to_json)}});
+}
+
+Json DisksToJson(const ClusterSnapshot& snapshot) {
+  std::vector<Json> disks;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (const auto ratio = ParseDouble(ValueIn(broker.runtime, "commitLogDiskRatio"))) {
+      disks.push_back(Json::Object({{"brokerName", broker.name},
+                                    {"address", broker.address},
+                                    {"usedRatio", *ratio},
+                                    {"capacity", ValueIn(broker.runtime, "commitLogDirCapacity")}}));
+    }
+  }
+  return Json::Array(disks);
+}
+
+// For each limit, the server that is closest to it.
+Json LimitsToJson(const ClusterSnapshot& snapshot) {
+  std::map<std::string, std::pair<const std::string*, const proto::LimitStatus*>> fullest;
+  const auto fraction = [](const proto::LimitStatus& limit) {
+    return static_cast<double>(limit.used) / static_cast<double>(std::max<int64_t>(limit.capacity, 1));
+  };
+  for (const auto& [where, list] : snapshot.limits) {
+    for (const proto::LimitStatus& limit : list.limits) {
+      auto& known = fullest[limit.name];
+      if (known.second == nullptr || fraction(limit) > fraction(*known.second)) known = {&where, &limit};
+    }
+  }
+  return Json::ArrayOf(fullest, [](const auto& entry) {
+    const proto::LimitStatus& limit = *entry.second.second;
+    return Json::Object({{"name", limit.name},
+                         {"where", *entry.second.first},
+                         {"used", limit.used},
+                         {"capacity", limit.capacity},
+                         {"warning", limit.warning},
+                         {"largestHolders", LargestHoldersText(limit)}});
+  });
+}
+
+ApiResult LoadOverview(Cluster& cluster) {
+  const auto snapshot = CollectSnapshot(cluster);
+  if (!snapshot.ok()) return snapshot.status();
+  const auto name_server_to_json = [](const NameServerSnapshot& server) {
+    return Json::Object({{"address", server.address}, {"problem", ProblemOf(server.probe_status)}});
+  };
+  return Json::Members{{"checkedMs", cluster.env().clock().WallMillis()},
+                       {"findings", Json::ArrayOf(ExamineCluster(*snapshot), FindingToJson)},
+                       {"nameServers", Json::ArrayOf(snapshot->name_servers, name_server_to_json)},
+                       {"controllers", ControllersToJson(*snapshot)},
+                       {"replicaGroups", Json::ArrayOf(ReplicaGroupsOf(*snapshot), ReplicaGroupToJson)},
+                       {"disks", DisksToJson(*snapshot)},
+                       {"limits", LimitsToJson(*snapshot)}};
+}
+
+ApiResult GetOverview(ApiCall& call) {
+  const auto overview = call.workspace().Cached<Json::Members>("overview", call.report(),
+                                                               [&] { return LoadOverview(call.cluster()); });
+  if (!overview.ok()) return overview.status();
+  return **overview;
+}
+
+ApiResult GetClusterNames(ApiCall& call) {
+  const auto view = call.cluster().View();
+  if (!view.ok()) return view.status();
+  const Parameters& parameters = call.parameters();
+  const bool several = view->cluster_addr_table.size() > 1;
+  std::vector<std::string> names;
+  for (const auto& [name, brokers] : view->cluster_addr_table) {
+    if (several && (parameters.Has("topic") || parameters.Has("group"))) {
+      const auto masters = call.cluster().MastersOf(name);
+      const auto check = parameters.Has("topic") ? CheckTopicIsKnown : CheckGroupIsKnown;
+      if (masters.ok() &&
+          !check(call.cluster(), *masters, parameters.Text("topic", parameters.Text("group"))).ok())
+        continue;
+    }
+    names.push_back(name);
+  }
+  return Json::Members{{"items", Json::ArrayOf(names)}, {"total", view->cluster_addr_table.size()}};
+}
+
+ApiResult GetHistory(ApiCall& call) {
+  const History& history = call.workspace().history();
+  if (const std::string denial = history.denial(); !denial.empty())
+    return Status(StatusCode::kPermissionDenied, denial);
+  return Json::Members{{"samples", history.ClusterSamples(call.parameters().Integer("since").value_or(0))}};
+}
+
+ApiResult GetQuota(ApiCall& call) {
+  const auto masters = call.cluster().AllMasters();
+  if (!masters.ok()) return masters.status();
+  std::vector<Json> items;
+  for (const auto& [broker, list] : ListQuotas(call.cluster(), *masters)) {
+    if (!list.ok() && !AdminClient::Unreachable(list.status())) return list.status();
+    if (!list.ok()) call.report().ReportServerFailure(list.status());
+    for (const proto::QuotaStatus& status : list.ok() ? list->quotas : std::vector<proto::QuotaStatus>()) {
+      if (status.quota.kind != call.parameters().Text("kind") ||
+          status.quota.name != call.parameters().Text("name"))
+        continue;
+      for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
+        if (status.quota.limits.*limit.value == 0) continue;
+        items.push_back(Json::Object({{"broker", broker.ToString()},
+                                      {"limit", limit.name},
+                                      {"capacity", status.quota.limits.*limit.value},
+                                      {"used", status.used.*limit.value}}));
+      }
+    }
+  }
+  return Json::Members{{"items", Json::Array(items)}};
+}
+
+ApiResult PutQuota(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  proto::UpdateQuotaRequestHeader update{.kind = parameters.Text("kind"), .name = parameters.Text("name")};
+  const auto cluster = call.ClusterName();
+  if (!cluster.ok()) return cluster.status();
+  CommandOptions options = {{"clusterName", *cluster}, {update.kind, update.name}};
+  for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
+    if (!parameters.Has(limit.name)) continue;
+    const auto value = ParseQuotaValue(limit, parameters.Text(limit.name));
+    if (!value.ok()) return value.status();
+    update.*limit.update = *value;
+    options.emplace_back(limit.name, parameters.Text(limit.name));
+  }
+  if (Status valid = CheckQuotaUpdate(update); !valid.ok()) return valid;
+  const auto masters = call.cluster().MastersOf(*cluster);
+  if (!masters.ok()) return masters.status();
+  call.WarnOfLostBrokers("quotas, which this change does not reach");
+  call.Describe(StrCat("change the quota of ", update.kind, " ", update.name, " on each broker"));
+  call.AddCommand("updateQuota", options);
+  const auto apply = [&](const Endpoint& master) { return UpdateQuota(call.cluster(), master, update); };
+  if (Status changed = call.cluster().ApplyToEach(*masters, apply).status(); !changed.ok()) return changed;
+  return Json::Members();
+}
+
+Result<std::shared_ptr<Report>> JobOf(ApiCall& call) {
+  auto job = call.workspace().FindJob(call.parameters().Integer("job").value_or(0));
+  if (job == nullptr)
+    return Status(StatusCode::kNotFound, "there is no such job; the console keeps only recent ones");
+  return job;
+}
+
+ApiResult GetJob(ApiCall& call) {
+  const auto job = JobOf(call);
+  if (!job.ok()) return job.status();
+  return (*job)->JobState(static_cast<size_t>(call.parameters().Integer("offset").value_or(0)));
+}
+
+ApiResult CancelJob(ApiCall& call) {
+  const auto job = JobOf(call);
+  if (!job.ok()) return job.status();
+  (*job)->Cancel();
+  return Json::Members();
+}
+
+}  // namespace
+
+std::vector<Route> ClusterRoutes() {
+  using enum Route::Kind;
+  std::vector<Parameter> quota = {TextParameter("cluster")};
+  for (const proto::QuotaLimit& limit : proto::kQuotaLimits) quota.push_back(TextParameter(limit.name));
+  return {{"GET", "/overview", kQuery, GetOverview},
+          {"GET", "/clusters", kQuery, GetClusterNames, {TextParameter("topic"), TextParameter("group")}},
+          {"GET", "/history", kLocal, GetHistory, {IntParameter("since")}},
+          {"GET", "/quotas/{kind}/{name}", kQuery, GetQuota, {}, "Quotas"},
+          {"PUT", "/quotas/{kind}/{name}", kChange, PutQuota, quota, "Quotas"},
+          {"GET", "/jobs/{job}", kLocal, GetJob, {IntParameter("offset")}},
+          {"DELETE", "/jobs/{job}", kLocal, CancelJob}};
+}
+
+}  // namespace orbitmq::tools::console

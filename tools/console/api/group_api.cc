@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: Apache-2.0
+// Lists, diagnoses and changes consumer groups, their offsets and their in-flight messages.
+#include <algorithm>
+#include <cstdlib>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "remoting/protocol/codes.h"
+#include "remoting/protocol/command_codec.h"
+#include "tools/admin/actions/group_change.h"
+#include "tools/admin/actions/offset_reset.h"
+#include "tools/admin/actions/quotas.h"
+#include "tools/admin/actions/redelivery.h"
+#include "tools/admin/browse/inventory.h"
+#include "tools/admin/client/name_checks.h"
+#include "tools/admin/diagnose/group_report.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/admin/query/in_flight.h"
+#include "tools/admin/text/plural.h"
+#include "tools/console/api/paging.h"
+
+namespace orbitmq::tools::console {
+namespace {
+
+Result<std::shared_ptr<const GroupTable>> CachedGroups(ApiCall& call) {
+  return call.workspace().Cached<GroupTable>("groups", call.report(),
+                                             [&] { return ListGroups(call.cluster()); });
+}
+
+Status UnknownGroup(const std::string& group) {
+  return {StatusCode::kNotFound, StrCat("there is no consumer group ", Printable(group))};
+}
+
+std::vector<Row> GroupRows(Cluster& cluster, const std::vector<std::string>& names) {
+  const std::vector<std::optional<GroupTotals>> totals = SumUpGroups(cluster, names);
+  std::vector<Row> rows;
+  for (size_t i = 0; i < names.size(); ++i) {
+    const std::optional<GroupTotals>& sum = totals[i];
+    rows.push_back({{"name", names[i]},
+                    {"members", sum ? sum->members : Json()},
+                    {"topics", sum ? sum->topics : Json()},
+                    {"outPerSecond", sum ? sum->out_per_second : Json()},
+                    {"lag", sum ? sum->lag : Json()}});
+  }
+  return rows;
+}
+
+ApiResult GetGroups(ApiCall& call) {
+  const auto groups = CachedGroups(call);
+  if (!groups.ok()) return groups.status();
+  std::vector<std::string> names;
+  for (const auto& [name, config] : **groups) names.push_back(name);
+  return PageOfNames(call, "groups/totals", names,
+                     [&](const auto& page) { return GroupRows(call.cluster(), page); });
+}
+
+Json QueueProgressToJson(const QueueProgress& progress) {
+  return Json::Object({{"topic", progress.queue.topic},
+                       {"brokerName", progress.queue.broker_name},
+                       {"queueId", progress.queue.queue_id},
+                       {"maxOffset", progress.end},
+                       {"lag", progress.lag},
+                       {"inFlight", progress.in_flight},
+                       {"oldestAgeMs", progress.lag > 0 ? progress.waited_ms : Json()},
+                       {"popped", progress.popped},
+                       {"owner", progress.owner.empty() ? Json() : progress.owner}});
+}
+
+Json MembersToJson(Cluster& cluster, const std::string& group) {
+  const auto members = ConsumersOfGroup(cluster, group);
+  if (!members.ok()) return Json::Array({});
+  return Json::ArrayOf(members->connection_set, [](const proto::Connection& member) {
+    return Json::Object({{"clientId", member.client_id},
+                         {"address", member.client_addr},
+                         {"language", proto::LanguageName(member.language)},
+                         {"version", proto::VersionName(member.version)}});
+  });
+}
+
+ApiResult GetGroup(ApiCall& call) {
+  const std::string group = call.parameters().Text("group");
+  auto report = ExplainGroup(call.cluster(), group);
+  if (report.status().code() == StatusCode::kNotFound) {
+    const auto groups = CachedGroups(call);
+    if (!groups.ok()) return report.status();
+    if (!(*groups)->contains(group)) return UnknownGroup(group);
+    report = GroupReport{
+        .snapshot = {},
+        .invisible = {},
+        .diagnosis = {GroupState::kOffline, "the group has no members and has committed no offset",
+                      "start a consumer in this group"}};
+  }
+  if (!report.ok()) return report.status();
+  call.workspace().history().Watch(group, call.cluster().env().clock().WallMillis());
+  const GroupSnapshot& snapshot = report->snapshot;
+  int64_t ready = 0, in_flight = 0, retrying = snapshot.scheduled_retries;
+  for (const QueueProgress& queue : snapshot.queues) {
+    in_flight += queue.in_flight;
+    (IsRetryTopic(queue.queue.topic) ? retrying : ready) += std::max<int64_t>(0, queue.lag - queue.in_flight);
+  }
+  return Json::Members{{"name", group},
+                       {"state", GroupStateName(report->diagnosis.state)},
+                       {"diagnosis", report->diagnosis.text},
+                       {"remedy", report->diagnosis.remedy},
+                       {"throttledBy", Json::ArrayOf(FindThrottling(call.cluster(), group))},
+                       {"filters", Json::ArrayOf(snapshot.filters)},
+                       {"ready", ready},
+                       {"inFlight", in_flight},
+                       {"retrying", retrying},
+                       {"deadLetters", snapshot.dead_letters},
+                       {"queues", Json::ArrayOf(snapshot.queues, QueueProgressToJson)},
+                       {"members", MembersToJson(call.cluster(), group)}};
+}
+
+ApiResult GetGroupHistory(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  return Json::Members{{"samples", call.workspace().history().GroupSamples(
+                                       parameters.Text("group"), parameters.Integer("since").value_or(0))}};
+}
+
+ApiResult GetGroupSettings(ApiCall& call) {
+  const auto groups = CachedGroups(call);
+  if (!groups.ok()) return groups.status();
+  const auto found = (*groups)->find(call.parameters().Text("group"));
+  if (found == (*groups)->end()) return UnknownGroup(call.parameters().Text("group"));
+  return Json::Members{{"consumeEnable", found->second.consume_enable},
+                       {"consumeMessageOrderly", found->second.consume_message_orderly},
+                       {"retryMaxTimes", found->second.retry_max_times}};
+}
+
+ApiResult PutGroupSettings(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  const GroupUpdate update{.group = parameters.Text("group"),
+                           .consume_enable = parameters.Bool("consumeEnable"),
+                           .consume_message_orderly = parameters.Bool("consumeMessageOrderly"),
+                           .retry_max_times = parameters.Int32("retryMaxTimes")};
+  if (Status valid = CheckGroupName(update.group); !valid.ok()) return valid;
+  const auto cluster = call.ClusterName();
+  if (!cluster.ok()) return cluster.status();
+  const auto masters = call.cluster().MastersOf(*cluster);
+  if (!masters.ok()) return masters.status();
+  if (parameters.Bool("onlyCreate").value_or(false) &&
+      CheckGroupIsKnown(call.cluster(), *masters, update.group).ok())
+    return Status(StatusCode::kAlreadyExists,
+                  StrCat("the group ", update.group, " already exists, or a broker did not list its groups"));
+  call.WarnOfLostBrokers("settings, which this change does not reach");
+  call.Describe(
+      StrCat("create or change the group ", update.group, " on ", Pluralize(std::ssize(*masters), "broker")));
+  CommandOptions options = {{"groupName", update.group}, {"clusterName", *cluster}};
+  for (const char* name : {"consumeEnable", "consumeMessageOrderly", "retryMaxTimes"})
+    options.emplace_back(name, call.Given(name));
+  call.AddCommand("updateSubGroup", options);
+  if (const auto changed = ApplyGroupUpdate(call.cluster(), *masters, update); !changed.ok())
+    return changed.status();
+  return Json::Members();
+}
+
+ApiResult DeleteGroup(ApiCall& call) {
+  const auto cluster = call.ClusterName();
+  if (!cluster.ok()) return cluster.status();
+  const auto masters = call.cluster().MastersOf(*cluster);
+  if (!masters.ok()) return masters.status();
+  const GroupDeletion deletion{call.parameters().Text("group"),
+                               call.parameters().Bool("removeOffset").value_or(false), *cluster};
+  call.WarnOfLostBrokers("offsets, which this change does not reach");
+  call.Describe(DescribeGroupDeletion(deletion));
+  call.AddCommand("deleteSubGroup", {{"groupName", deletion.group},
+                                     {"clusterName", *cluster},
+                                     {"removeOffset", call.Given("removeOffset")}});
+  if (Status deleted = ApplyGroupDeletion(call.cluster(), *masters, deletion); !deleted.ok()) return deleted;
+  return Json::Members();
+}
+
+ApiResult ResetOffsets(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  const std::string to = parameters.Text("to");
+  if (parameters.Has("time") != (to == "time")) return UsageError("to=time and time need each other");
+  const OffsetReset reset{.group = parameters.Text("group"),
+                          .topic = parameters.Text("topic"),
+                          .cluster = "",
+                          .timestamp = to == "newest" ? kResetToEnd : parameters.Integer("time").value_or(0)};
+  const auto route = call.cluster().Route(reset.topic);
+  if (!route.ok()) return route.status();
+  call.WarnOfLostBrokers("offsets, which this change does not reach");
+  std::vector<Json> queues;
+  int64_t skipped = 0, repeated = 0;
+  for (const Endpoint& master : call.cluster().MastersOfRoute(*route)) {
+    const auto plan = PlanOffsetReset(call.cluster(), reset, master);
+    if (!plan.ok()) return plan.status();
+    for (const QueueReset& queue : *plan) {
+      (queue.target > queue.committed ? skipped : repeated) += std::abs(queue.target - queue.committed);
+      queues.push_back(Json::Object({{"brokerName", queue.queue.broker_name},
+                                     {"queueId", queue.queue.queue_id},
+                                     {"maxOffset", queue.broker_offset},
+                                     {"before", queue.committed},
+                                     {"after", queue.target}}));
+    }
+  }
+  std::vector<std::string> effects;
+  if (skipped > 0) effects.push_back(StrCat("skips ", Pluralize(skipped, "message")));
+  if (repeated > 0) effects.push_back(StrCat("receives ", Pluralize(repeated, "message"), " again"));
+  call.Describe(StrCat("reset the offsets in topic ", reset.topic, ", so that group ", reset.group, " ",
+                       effects.empty() ? "continues where it is now" : Join(effects, " and ")));
+  const bool skips = to == "newest";
+  call.AddCommand(skips ? "skipAccumulatedMessage" : "resetOffsetByTime",
+                  {{"group", reset.group},
+                   {"topic", reset.topic},
+                   {"timestamp", skips ? std::nullopt : std::optional(StrCat(reset.timestamp))}});
+  OffsetResetResult moved;
+  if (Status done = ApplyOffsetReset(call.cluster(), reset, moved); !done.ok()) return done;
+  return Json::Members{{"queues", Json::Array(queues)}};
+}
+
+Result<HeldMessages> SelectInFlight(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  return FindInFlightMessages(call.cluster(),
+                              {{.consumer_group = parameters.Text("group"),
+                                .topic = parameters.Text("topic"),
+                                .holder = parameters.Text("holder"),
+                                .queue_id = parameters.Int32("queueId"),
+                                .offset = parameters.Integer("offset"),
+                                .min_age_millis = parameters.Integer("olderThanSeconds").value_or(0) * 1000,
+                                .max_count = parameters.Int32("limit").value_or(100)},
+                               parameters.Text("brokerName")});
+}
+
+ApiResult GetInFlight(ApiCall& call) {
+  const auto held = SelectInFlight(call);
+  if (!held.ok()) return held.status();
+  const auto to_json = [](const HeldMessage& message) {
+    const proto::InFlightDelivery& delivery = message.delivery;
+    return Json::Object({{"topic", delivery.topic},
+                         {"brokerName", message.broker_name},
+                         {"queueId", delivery.queue_id},
+                         {"offset", delivery.offset},
+                         {"poppedMs", delivery.pop_time},
+                         {"deadlineMs", delivery.deadline},
+                         {"holder", delivery.client_id.empty() ? delivery.address : delivery.client_id}});
+  };
+  return Json::Members{{"items", Json::ArrayOf(held->oldest, to_json)}, {"total", held->total}};
+}
+
+ApiResult ReleaseInFlight(ApiCall& call) {
+  const auto held = SelectInFlight(call);
+  if (!held.ok()) return held.status();
+  if (held->oldest.empty()) return Status(StatusCode::kNotFound, "no matching message is in flight");
+  const std::string group = call.parameters().Text("group");
+  const bool ordered =
+      std::ranges::any_of(held->oldest, [](const HeldMessage& one) { return one.delivery.ordered; });
+  call.Describe(StrCat("make ", Pluralize(std::ssize(held->oldest), "in-flight message"), " of group ", group,
+                       " available again", ordered ? ", and the others of their ordered queues" : ""));
+  CommandOptions options = {{"consumerGroup", group},
+                            {"count", call.Given("limit")},
+                            {"older-than", call.Given("olderThanSeconds")}};
+  for (const char* name : {"topic", "brokerName", "queueId", "offset", "holder"})
+    options.emplace_back(name, call.Given(name));
+  call.AddCommand("releaseInFlight", options);
+  if (call.dry_run()) return Json::Members();
+  const std::vector<ReleaseOutcome> outcomes = ReleaseInFlightMessages(call.cluster(), group, held->oldest);
+  if (const int64_t unknown = std::ranges::count(outcomes, ReleaseOutcome::kUnknown); unknown > 0)
+    return Status(StatusCode::kUnknown, StrCat(Pluralize(unknown, "message"), " may not have been released"));
+  return Json::Members{{"released", std::ranges::count(outcomes, ReleaseOutcome::kReleased)}};
+}
+
+}  // namespace
+
+std::vector<Route> GroupRoutes() {
+  using enum Route::Kind;
+  const Parameter cluster = TextParameter("cluster");
+  const std::vector<Parameter> in_flight = {TextParameter("topic"),
+                                            TextParameter("brokerName"),
+                                            IntParameter("queueId", 0, INT32_MAX),
+                                            IntParameter("offset"),
+                                            TextParameter("holder"),
+                                            IntParameter("olderThanSeconds", 0, INT32_MAX),
+                                            IntParameter("limit", 1, proto::kInFlightPerRequestMax)};
+  return {{"GET", "/groups", kQuery, GetGroups, ListParameters("name|members|topics|outPerSecond|lag")},
+          {"GET", "/groups/{group}", kQuery, GetGroup},
+          {"DELETE", "/groups/{group}", kChange, DeleteGroup, {cluster, BoolParameter("removeOffset")}},
+          {"GET", "/groups/{group}/history", kLocal, GetGroupHistory, {IntParameter("since")}},
+          {"GET", "/groups/{group}/settings", kQuery, GetGroupSettings},
+          {"PUT",
+           "/groups/{group}/settings",
+           kChange,
+           PutGroupSettings,
+           {cluster, BoolParameter("consumeEnable"), BoolParameter("consumeMessageOrderly"),
+            IntParameter("retryMaxTimes", 0, INT32_MAX), BoolParameter("onlyCreate")}},
+          {"POST",
+           "/groups/{group}/reset",
+           kChange,
+           ResetOffsets,
+           {Required(TextParameter("topic")), Required(ChoiceParameter("to", "oldest|newest|time")),
+            IntParameter("time")}},
+          {"GET", "/groups/{group}/in-flight", kQuery, GetInFlight, in_flight, "Listing in-flight messages"},
+          {"POST", "/groups/{group}/in-flight/release", kChange, ReleaseInFlight, in_flight,
+           "Releasing in-flight messages"}};
+}
+
+}  // namespace orbitmq::tools::console

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+// Lists, shows and changes topics.
+#include <algorithm>
+#include <set>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "remoting/protocol/codes.h"
+#include "remoting/protocol/operations/topic_retention.h"
+#include "tools/admin/actions/topic_change.h"
+#include "tools/admin/browse/inventory.h"
+#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/topic_retention.h"
+#include "tools/admin/query/topic_view.h"
+#include "tools/admin/query/traffic.h"
+#include "tools/admin/text/java_text.h"
+#include "tools/admin/text/plural.h"
+#include "tools/console/api/paging.h"
+
+namespace orbitmq::tools::console {
+namespace {
+
+std::vector<Row> TopicRows(Cluster& cluster, const std::vector<std::string>& names) {
+  const std::vector<std::optional<TopicTotals>> totals = SumUpTopics(cluster, names);
+  std::vector<Row> rows;
+  for (size_t i = 0; i < names.size(); ++i) {
+    const std::optional<TopicTotals>& sum = totals[i];
+    rows.push_back({{"name", names[i]},
+                    {"queues", sum ? sum->queues : Json()},
+                    {"messages", sum ? sum->messages : Json()},
+                    {"inPerSecond", sum ? sum->in_per_second : Json()},
+                    {"lastWriteMs", Json::Time(sum ? sum->last_write_ms : 0)}});
+  }
+  return rows;
+}
+
+Result<std::vector<ListedTopic>> LoadTopics(ApiCall& call) {
+  std::atomic<bool>& denied = call.workspace().denied_by_name_servers();
+  if (!denied) {
+    auto topics = ListTopics(call.cluster(), TopicSource::kNameServers);
+    if (topics.status().code() != StatusCode::kPermissionDenied) return topics;
+    denied = true;
+  }
+  return ListTopics(call.cluster(), TopicSource::kBrokers);
+}
+
+ApiResult GetTopics(ApiCall& call) {
+  constexpr std::string_view kKindNames[] = {"application", "retry", "deadLetter", "system"};
+  const auto topics = call.workspace().Cached<std::vector<ListedTopic>>("topics", call.report(),
+                                                                        [&] { return LoadTopics(call); });
+  if (!topics.ok()) return topics.status();
+  const std::string kind = call.parameters().Text("kind", "application");
+  std::vector<std::string> names;
+  for (const ListedTopic& topic : **topics) {
+    if (kind == "all" || kind == kKindNames[static_cast<size_t>(topic.kind)]) names.push_back(topic.name);
+  }
+  return PageOfNames(call, "topics/" + kind, names,
+                     [&](const auto& page) { return TopicRows(call.cluster(), page); });
+}
+
+// The broker's retention time applies to a topic without its own. Reading it needs a right on the cluster.
+Json RetentionHours(ApiCall& call, const Endpoint& broker, const proto::TopicConfig& config) {
+  if (const auto own = proto::ReserveTimeOf(config)) return own->count();
+  const auto text = call.workspace().Cached<std::string>("config/" + broker.ToString(), call.report(), [&] {
+    auto settings = call.admin().Call(&net::AdminStub::GetConfig, broker);
+    return settings.ok() ? *std::move(settings) : std::string();
+  });
+  return ParseInt<int64_t>(ParseProperties(**text)["fileReservedTime"]);
+}
+
+ApiResult GetTopic(ApiCall& call) {
+  Cluster& cluster = call.cluster();
+  const std::string topic = call.parameters().Text("topic");
+  const auto route = cluster.Route(topic);
+  if (!route.ok()) return route.status();
+  const auto stats = FetchTopicStats(cluster, topic, topic);
+  if (!stats.ok()) return stats.status();
+  call.WarnOfLostBrokers("queues");
+  std::vector<Json> brokers;
+  for (const proto::BrokerData& broker : route->broker_datas) {
+    const auto address = SelectAddress(broker);
+    if (!address) continue;
+    const auto config = TopicAt(cluster, *address, {.topic_name = topic});
+    if (!config.ok()) {
+      call.report().ReportServerFailure(config.status());
+      continue;
+    }
+    brokers.push_back(Json::Object({{"brokerName", broker.broker_name},
+                                    {"cluster", broker.cluster},
+                                    {"readQueues", config->read_queue_nums},
+                                    {"writeQueues", config->write_queue_nums},
+                                    {"perm", config->perm},
+                                    {"order", config->order},
+                                    {"retentionHours", RetentionHours(call, *address, *config)},
+                                    {"attributes", Json::ObjectOf(config->attributes)}}));
+  }
+  const auto traffic = TrafficOfTopic(cluster, topic);
+  if (!traffic.ok()) return traffic.status();
+  const auto group_to_json = [](const GroupTraffic& group) {
+    return Json::Object({{"name", group.name}, {"outPerSecond", group.out.tps}, {"lag", group.lag}});
+  };
+  const auto queue_to_json = [](const auto& entry) {
+    return Json::Object({{"brokerName", entry.first.broker_name},
+                         {"queueId", entry.first.queue_id},
+                         {"minOffset", entry.second.min_offset},
+                         {"maxOffset", entry.second.max_offset},
+                         {"lastWriteMs", Json::Time(entry.second.last_update_timestamp)}});
+  };
+  return Json::Members{{"name", topic},
+                       {"inPerSecond", traffic->in.tps},
+                       {"brokers", Json::Array(brokers)},
+                       {"queues", Json::ArrayOf(stats->offset_table, queue_to_json)},
+                       {"groups", Json::ArrayOf(traffic->groups, group_to_json)}};
+}
+
+struct TopicMasters {
+  std::string cluster{};
+  std::vector<Endpoint> addresses{};
+  bool exists = false;
+  bool entire_cluster = true;
+};
+
+// A change to an existing topic must not spread it to the other masters of its cluster.
+Result<TopicMasters> MastersOfTopic(ApiCall& call, const std::string& topic) {
+  auto route = call.cluster().Route(topic);
+  if (route.status().wire_code() == proto::ResponseCode::kTopicNotExist) route = proto::TopicRouteData();
+  if (!route.ok()) return route.status();
+  call.WarnOfLostBrokers("queues, which this change does not reach");
+  std::set<std::string> clusters;
+  for (const proto::BrokerData& broker : route->broker_datas) clusters.insert(broker.cluster);
+  const auto name =
+      clusters.size() == 1 ? call.parameters().Text("cluster", *clusters.begin()) : call.ClusterName();
+  if (!name.ok()) return name.status();
+  auto all = call.cluster().MastersOf(*name);
+  if (!all.ok()) return all.status();
+  if (!clusters.contains(*name)) return TopicMasters{*name, *std::move(all)};
+  std::erase_if(route->broker_datas,
+                [&name](const proto::BrokerData& broker) { return broker.cluster != *name; });
+  const std::vector<Endpoint> own = call.cluster().MastersOfRoute(*route);
+  return TopicMasters{*name, own, true, own.empty() || own.size() == all->size()};
+}
+
+Result<TopicMasters> MastersOfExistingTopic(ApiCall& call, const std::string& topic) {
+  auto masters = MastersOfTopic(call, topic);
+  if (!masters.ok() || masters->exists) return masters;
+  return Status(StatusCode::kNotFound,
+                StrCat("cluster ", masters->cluster, " has no topic ", Printable(topic)));
+}
+
+void AddTopicCommands(ApiCall& call, std::string_view command, const TopicMasters& masters,
+                      CommandOptions options) {
+  options.emplace_back("clusterName", masters.cluster);
+  if (masters.entire_cluster) return call.AddCommand(command, options);
+  for (const Endpoint& master : masters.addresses) {
+    options.back() = {"brokerAddr", master.ToString()};
+    call.AddCommand(command, options);
+  }
+}
+
+Status WarnOfHiddenMessages(ApiCall& call, const TopicMasters& masters, const TopicUpdate& update) {
+  const auto value = update.attributes.find("+reserve.time");
+  const auto time = value == update.attributes.end() ? std::nullopt : proto::ParseReserveTime(value->second);
+  if (!time || !masters.exists) return {};
+  const auto count = CountMessagesToHide(call.cluster(), {masters.addresses, update.topic, *time});
+  if (count.ok() && *count > 0) {
+    call.report().Warn(StrCat("this retention time permanently hides ", Pluralize(*count, "message"),
+                              " older than ", Pluralize(time->count(), "hour")));
+  }
+  return count.status();
+}
+
+ApiResult PutTopic(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  TopicUpdate update{.topic = parameters.Text("topic"),
+                     .read_queues = parameters.Int32("queues"),
+                     .write_queues = parameters.Int32("queues"),
+                     .perm = parameters.Int32("perm"),
+                     .order = parameters.Bool("order")};
+  if (parameters.Has("attributes")) {
+    auto attributes = ParseAttributes(parameters.Text("attributes"));
+    if (!attributes.ok()) return attributes.status();
+    update.attributes = *std::move(attributes);
+  }
+  if (Status valid = CheckTopicName(update.topic); !valid.ok()) return valid;
+  if (Status valid = CheckTopicUpdate(update); !valid.ok()) return valid;
+  const auto masters = MastersOfTopic(call, update.topic);
+  if (!masters.ok()) return masters.status();
+  if (masters->exists && parameters.Bool("onlyCreate").value_or(false))
+    return Status(StatusCode::kAlreadyExists, StrCat("the topic ", update.topic, " already exists"));
+  call.Describe(StrCat(masters->exists ? "change the existing topic " : "create the topic ", update.topic,
+                       " on ", Pluralize(std::ssize(masters->addresses), "broker")));
+  AddTopicCommands(call, "updateTopic", *masters,
+                   {{"topic", update.topic},
+                    {"readQueueNums", call.Given("queues")},
+                    {"writeQueueNums", call.Given("queues")},
+                    {"perm", call.Given("perm")},
+                    {"order", call.Given("order")},
+                    {"attributes", call.Given("attributes")}});
+  if (Status counted = WarnOfHiddenMessages(call, *masters, update); !counted.ok()) return counted;
+  Status changed;
+  if (masters->entire_cluster) {
+    update.cluster_name = masters->cluster;
+    changed = ApplyTopicUpdate(call.cluster(), masters->addresses, update).status();
+  }
+  for (size_t i = 0; !masters->entire_cluster && changed.ok() && i < masters->addresses.size(); ++i) {
+    update.broker_address = masters->addresses[i].ToString();
+    changed = ApplyTopicUpdate(call.cluster(), {masters->addresses[i]}, update).status();
+  }
+  if (!changed.ok()) return changed;
+  return Json::Members();
+}
+
+ApiResult PurgeTopic(ApiCall& call) {
+  const std::string topic = call.parameters().Text("topic");
+  const auto masters = MastersOfExistingTopic(call, topic);
+  if (!masters.ok()) return masters.status();
+  const auto unread = UnreadIn(call.cluster(), masters->addresses, topic, 0);
+  if (!unread.ok()) return unread.status().Annotate("nothing was purged");
+  call.Describe(StrCat("delete all messages in topic ", topic, "; ", UnreadText(*unread)));
+  AddTopicCommands(call, "purgeTopic", *masters, {{"topic", topic}});
+  if (Status purged = ApplyTopicPurge(call.cluster(), masters->addresses, topic); !purged.ok()) return purged;
+  return Json::Members();
+}
+
+ApiResult DeleteTopic(ApiCall& call) {
+  const std::string topic = call.parameters().Text("topic");
+  const auto own = MastersOfExistingTopic(call, topic);
+  if (!own.ok()) return own.status();
+  const auto unread = UnreadIn(call.cluster(), own->addresses, topic, 0);
+  call.Describe(StrCat("delete topic ", topic, " and its messages from cluster ", own->cluster,
+                       unread.ok() ? "; " + UnreadText(*unread) : ""));
+  call.AddCommand("deleteTopic", {{"topic", topic}, {"clusterName", own->cluster}});
+  const auto masters = call.cluster().MastersOf(own->cluster);
+  if (!masters.ok()) return masters.status();
+  if (Status deleted = ApplyTopicDeletion(call.cluster(), *masters, {topic, own->cluster}); !deleted.ok())
+    return deleted;
+  return Json::Members();
+}
+
+}  // namespace
+
+std::vector<Route> TopicRoutes() {
+  using enum Route::Kind;
+  const Parameter cluster = TextParameter("cluster");
+  return {{"GET", "/topics", kQuery, GetTopics,
+           ListParameters("name|queues|messages|inPerSecond|lastWriteMs",
+                          {ChoiceParameter("kind", "application|retry|deadLetter|system|all")})},
+          {"GET", "/topics/{topic}", kQuery, GetTopic},
+          {"PUT",
+           "/topics/{topic}",
+           kChange,
+           PutTopic,
+           {cluster, IntParameter("queues", 1, INT32_MAX), IntParameter("perm", 0, 7), BoolParameter("order"),
+            TextParameter("attributes"), BoolParameter("onlyCreate")}},
+          {"DELETE", "/topics/{topic}", kChange, DeleteTopic, {cluster}},
+          {"POST", "/topics/{topic}/purge", kChange, PurgeTopic, {cluster}, "Purging a topic"}};
+}
+
+}  // namespace orbitmq::tools::console

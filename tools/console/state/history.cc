@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/console/state/history.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "tools/admin/query/broker_stats.h"
+#include "tools/admin/query/group_view.h"
+#include "tools/console/http/limits.h"
+
+namespace orbitmq::tools::console {
+namespace {
+
+constexpr int64_t kHourMs = 3'600'000;
+// Each denied request adds a line to the broker's audit log.
+constexpr Duration kPauseAfterDenial = std::chrono::minutes(10);
+
+}  // namespace
+
+void History::Append(std::deque<TimedJson>& samples, TimedJson sample) {
+  // The second condition handles a clock that was set back.
+  std::erase_if(samples, [&sample](const TimedJson& old) {
+    return old.time_ms < sample.time_ms - kHourMs || old.time_ms >= sample.time_ms;
+  });
+  samples.push_back(std::move(sample));
+}
+
+Json History::Since(const std::deque<TimedJson>& samples, int64_t since_ms) {
+  std::vector<Json> selected;
+  for (const TimedJson& timed : samples) {
+    if (timed.time_ms > since_ms) selected.push_back(timed.sample);
+  }
+  return Json::Array(selected);
+}
+
+void History::Sample(Cluster& cluster) {
+  const int64_t now_ms = cluster.env().clock().WallMillis();
+  if (cluster.env().clock().Monotonic() >= next_broker_query_) SampleBrokers(cluster, now_ms);
+  std::vector<std::string> watched;
+  {
+    const MutexLock lock(mutex_);
+    std::erase_if(groups_, [now_ms](const auto& group) { return group.second.until_ms < now_ms; });
+    for (const auto& [name, group] : groups_) {
+      if (!group.denied) watched.push_back(name);
+    }
+  }
+  for (const std::string& group : watched) {
+    if (!cluster.observer().Interrupted()) SampleGroup(cluster, group, now_ms);
+  }
+}
+
+void History::SampleBrokers(Cluster& cluster, int64_t now_ms) {
+  const auto brokers = FetchBrokerStats(cluster, "");
+  std::optional<double> in, out, latency;
+  std::string denial;
+  bool extensions = false;
+  for (const BrokerStats& broker : brokers.ok() ? *brokers : std::vector<BrokerStats>()) {
+    if (broker.status.code() == StatusCode::kPermissionDenied) denial = broker.status.text();
+    if (!broker.stats) continue;
+    extensions = extensions || broker.stats->contains("haRole");
+    out = out.value_or(0) + broker.FirstTps("getTransferredTps");
+    if (broker.id != 0) continue;
+    in = in.value_or(0) + broker.FirstTps("putTps");
+    latency = std::max(latency.value_or(0), broker.Real("putLatency99"));
+  }
+  if (out) {
+    denial.clear();
+    SampleTotalLag(cluster, now_ms);
+  } else if (!denial.empty()) {
+    next_broker_query_ = cluster.env().clock().Monotonic() + kPauseAfterDenial;
+  }
+  const MutexLock lock(mutex_);
+  if (out) has_extensions_ = extensions;
+  denial_ = denial;
+  Append(samples_, {now_ms, Json::Object({{"timeMs", now_ms},
+                                          {"inPerSecond", in},
+                                          {"outPerSecond", out},
+                                          {"storeLatencyP99Ms", latency},
+                                          {"lag", out ? total_lag_ : std::nullopt}})});
+}
+
+void History::SampleTotalLag(Cluster& cluster, int64_t now_ms) {
+  const MonoTime start = cluster.env().clock().Monotonic();
+  if (start < next_lag_query_) return;
+  const auto masters = cluster.AllMasters();
+  if (!masters.ok()) return total_lag_.reset();
+  const auto view = cluster.View();
+  // A sum without a broker would look as if the lag had dropped.
+  bool complete = view.ok() && (!view->lost_broker_table || view->lost_broker_table->empty());
+  const auto lists = cluster.admin().CallAll(&net::AdminStub::GetAllConsumeStats, *masters,
+                                             proto::GetConsumeStatsInBrokerHeader());
+  std::map<std::string, int64_t> lag_by_group;
+  for (const auto& list : lists) {
+    complete = complete && list.ok();
+    if (!list.ok()) continue;
+    for (const auto& groups : list->consume_stats_list) {
+      for (const auto& [group, topics] : groups) {
+        if (IsSystemGroup(group) || IsPredefinedGroup(group)) continue;
+        for (const proto::ConsumeStats& topic : topics) lag_by_group[group] += TotalDiff(topic);
+      }
+    }
+  }
+  const MonoTime end = cluster.env().clock().Monotonic();
+  next_lag_query_ = end + 50 * (end - start);
+
+  // Operators open the page of a group after it has started to lag, and want to see since when.
+  std::multimap<int64_t, std::string, std::greater<>> by_lag;
+  int64_t total = 0;
+  for (const auto& [group, lag] : lag_by_group) {
+    if (lag <= 0) continue;
+    by_lag.emplace(lag, group);
+    total += lag;
+  }
+  total_lag_ = complete ? std::optional(total) : std::nullopt;
+  const MutexLock lock(mutex_);
+  for (const auto& [lag, group] : by_lag) {
+    if (groups_.contains(group) || groups_.size() < limits::kConsoleWatchedGroupsMax)
+      groups_[group].until_ms = now_ms + kHourMs;
+  }
+}
+
+void History::SampleGroup(Cluster& cluster, const std::string& group, int64_t now_ms) {
+  const auto stats = ConsumeStatsOfGroup(cluster, {.group = group});
+  Json::Members queues;
+  if (stats.ok()) {
+    std::multimap<int64_t, const MessageQueue*, std::greater<>> by_lag;
+    for (const auto& [queue, offset] : stats->offset_table)
+      by_lag.emplace(offset.broker_offset - offset.consumer_offset, &queue);
+    for (const auto& [lag, queue] : by_lag) {
+      if (lag > 0 && queues.size() < limits::kConsoleWatchedQueuesMax)
+        queues.emplace_back(StrCat(queue->topic, "/", queue->broker_name, "/", queue->queue_id), lag);
+    }
+  }
+  const Json lag = stats.ok() ? Json(std::max<int64_t>(0, TotalDiff(*stats))) : Json();
+  const MutexLock lock(mutex_);
+  const auto watched = groups_.find(group);
+  if (watched == groups_.end()) return;
+  watched->second.denied = stats.status().code() == StatusCode::kPermissionDenied;
+  Append(watched->second.samples,
+         {now_ms, Json::Object({{"timeMs", now_ms}, {"lag", lag}, {"queues", Json::Object(queues)}})});
+}
+
+void History::Watch(const std::string& group, int64_t now_ms) {
+  const MutexLock lock(mutex_);
+  if (!groups_.contains(group) && groups_.size() >= limits::kConsoleWatchedGroupsMax)
+    groups_.erase(
+        std::ranges::min_element(groups_, {}, [](const auto& other) { return other.second.viewed_ms; }));
+  groups_[group].denied = false;
+  groups_[group].viewed_ms = now_ms;
+  groups_[group].until_ms = now_ms + kHourMs;
+}
+
+Json History::ClusterSamples(int64_t since_ms) const {
+  const MutexLock lock(mutex_);
+  return Since(samples_, since_ms);
+}
+
+Json History::GroupSamples(const std::string& group, int64_t since_ms) const {
+  const MutexLock lock(mutex_);
+  const auto watched = groups_.find(group);
+  return watched == groups_.end() ? Json::Array({}) : Since(watched->second.samples, since_ms);
+}
+
+bool History::has_extensions() const {
+  const MutexLock lock(mutex_);
+  return has_extensions_;
+}
+
+std::string History::denial() const {
+  const MutexLock lock(mutex_);
+  return denial_;
+}
+
+}  // namespace orbitmq::tools::console

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/console/state/logins.h"
+
+#include <algorithm>
+#include <set>
+
+#include <openssl/rand.h>
+
+#include "client/runtime/client_credentials.h"
+#include "common/base/check.h"
+#include "common/base/strings.h"
+#include "tools/admin/query/access_queries.h"
+#include "tools/console/http/limits.h"
+
+namespace orbitmq::tools::console {
+namespace {
+
+constexpr Duration kSessionIdleTimeout = std::chrono::hours(1);
+// Stricter than the brokers' own limit, which sees all of the console's visitors as one address.
+constexpr int kLoginBurst = 10;
+constexpr Duration kLoginInterval = std::chrono::seconds(6);
+
+std::string RandomToken() {
+  std::string bytes(32, '\0');
+  ORBITMQ_CHECK(
+      RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(bytes.size())) == 1,
+      "OpenSSL has no random numbers");
+  return ToHex(bytes);
+}
+
+bool AnyAccepts(const std::map<std::string, bool>& verdicts) {
+  return std::ranges::any_of(verdicts, [](const auto& verdict) { return verdict.second; });
+}
+
+}  // namespace
+
+Logins::Logins(Env& env, AdminClient::Options cluster, const std::atomic<bool>& stopping)
+    : env_(env), cluster_(std::move(cluster)), stopping_(stopping), anonymous_(NewWorkspace({})) {}
+
+std::shared_ptr<Workspace> Logins::NewWorkspace(ClientCredentials credentials) const {
+  AdminClient::Options options = cluster_;
+  options.credentials = std::move(credentials);
+  options.on_notice = nullptr;
+  return std::make_shared<Workspace>(env_, std::move(options));
+}
+
+Result<Logins::Verdicts> Logins::Ask(Workspace& workspace, const std::set<std::string>* only) {
+  Workspace::Lease lease(workspace);
+  Report report(stopping_);
+  const auto view = Cluster(lease.admin(), report).View();
+  if (!view.ok()) return view.status();
+  Verdicts verdicts;
+  Status failure(StatusCode::kUnavailable, "no broker is registered with the NameServers");
+  for (const auto& [name, broker] : view->broker_addr_table) {
+    const auto address = SelectAddress(broker);
+    if (!address || (only != nullptr && !only->contains(name))) continue;
+    const auto accepted = AcceptsCredentials(lease.admin(), *address);
+    if (accepted.ok()) verdicts[name] = *accepted;
+    if (!accepted.ok()) failure = accepted.status();
+  }
+  if (verdicts.empty()) return failure;
+  return verdicts;
+}
+
+Result<std::set<std::string>> Logins::EnforcingGroups() {
+  // An unsigned request would prove nothing, because a client certificate or a whitelist can admit it.
+  const auto verdicts = Ask(*NewWorkspace({.access_key = "console-probe", .secret_key = RandomToken()}));
+  if (!verdicts.ok()) return verdicts.status();
+  std::set<std::string> enforcing;
+  for (const auto& [name, accepted] : *verdicts) {
+    if (!accepted) enforcing.insert(name);
+  }
+  probed_ = true;
+  if (!enforcing.empty()) login_required_ = true;
+  return enforcing;
+}
+
+Result<bool> Logins::Probe() {
+  const auto enforcing = EnforcingGroups();
+  if (!enforcing.ok()) return enforcing.status();
+  return !enforcing->empty();
+}
+
+bool Logins::ChargeAttempt(const Attempter& attempter) {
+  const MonoTime now = env_.clock().Monotonic();
+  const MutexLock lock(mutex_);
+  if (!failures_.contains(attempter) && failures_.size() >= limits::kConsoleFailingLoginsMax)
+    failures_.erase(std::ranges::min_element(failures_, {}, [](const auto& other) { return other.second; }));
+  MonoTime& forgotten = failures_[attempter];
+  const MonoTime next = std::max(forgotten, now) + kLoginInterval;
+  if (next > now + kLoginBurst * kLoginInterval) return false;
+  forgotten = next;
+  return true;
+}
+
+Result<std::string> Logins::LogIn(const ClientCredentials& credentials, const std::string& peer) {
+  if (Status valid = client::CheckCredentials(credentials); !valid.ok()) return valid;
+  // Charged in advance, so that concurrent attempts count too.
+  const Attempter attempter{peer, credentials.access_key.substr(0, 64)};
+  if (!ChargeAttempt(attempter))
+    return Status(StatusCode::kBusy, "too many failed logins; wait a few seconds and try again");
+  std::shared_ptr<Workspace> workspace = NewWorkspace(credentials);
+  const auto verdicts = Ask(*workspace);
+  if (!verdicts.ok()) return verdicts.status().Annotate("cannot verify the password");
+  const Status wrong(StatusCode::kPermissionDenied, "the user name or the password is wrong");
+  if (!AnyAccepts(*verdicts)) return wrong;
+  // A broker without access control accepts anyone, and each cluster has its own users.
+  auto verifiers = EnforcingGroups();
+  if (!verifiers.ok()) return verifiers.status().Annotate("cannot verify the password");
+  if (verifiers->empty()) {
+    return Status(StatusCode::kFailedPrecondition,
+                  "no broker that responds verifies passwords; if access control is off, restart the console "
+                  "on a loopback address or with --allow-anonymous");
+  }
+  std::erase_if(*verifiers,
+                [&](const std::string& name) { return !verdicts->contains(name) || !verdicts->at(name); });
+  if (verifiers->empty()) return wrong;
+  {
+    const MutexLock lock(mutex_);
+    failures_.erase(attempter);
+  }
+  return StartSession(std::move(workspace), *std::move(verifiers));
+}
+
+Result<std::string> Logins::StartSession(std::shared_ptr<Workspace> workspace,
+                                         std::set<std::string> verifiers) {
+  const MonoTime now = env_.clock().Monotonic();
+  std::string token = RandomToken();
+  const MutexLock lock(mutex_);
+  std::set<const Workspace*> workspaces;
+  std::multimap<MonoTime, std::string> own_tokens;
+  std::shared_ptr<Workspace> existing;
+  for (const auto& [other_token, session] : sessions_) {
+    workspaces.insert(session.workspace.get());
+    if (session.workspace->options().credentials != workspace->options().credentials) continue;
+    existing = session.workspace;
+    own_tokens.emplace(session.last_used, other_token);
+  }
+  if (existing == nullptr && workspaces.size() >= limits::kConsoleUsersMax)
+    return Status(StatusCode::kBusy, "too many users are logged in to this console; try again later");
+  if (own_tokens.size() >= limits::kConsoleSessionsPerUserMax) sessions_.erase(own_tokens.begin()->second);
+  sessions_[token] = {existing != nullptr ? existing : workspace, now, now, std::move(verifiers)};
+  return token;
+}
+
+void Logins::LogOut(const std::string& token) {
+  decltype(sessions_)::node_type ended;  // Its workspace is destroyed without the lock.
+  const MutexLock lock(mutex_);
+  ended = sessions_.extract(token);
+}
+
+std::shared_ptr<Workspace> Logins::Find(const std::string& token) {
+  const MutexLock lock(mutex_);
+  const auto session = sessions_.find(token);
+  if (session == sessions_.end()) return login_required() ? nullptr : anonymous_;
+  session->second.last_used = env_.clock().Monotonic();
+  return session->second.workspace;
+}
+
+void Logins::Maintain() {
+  // A denial means that access control has been enabled since the last probe.
+  if (!login_required() && (!probed_ || !anonymous_->history().denial().empty())) (void)Probe();
+  std::map<std::shared_ptr<Workspace>, std::set<std::string>> workspaces;  // With their verifiers.
+  if (!login_required()) workspaces[anonymous_];
+  const MonoTime now = env_.clock().Monotonic();
+  {
+    const MutexLock lock(mutex_);
+    for (const auto& [token, session] : sessions_)
+      workspaces[session.workspace].insert(session.verifiers.begin(), session.verifiers.end());
+    std::erase_if(sessions_, [now](const auto& entry) {
+      return now - entry.second.last_used > kSessionIdleTimeout ||
+             now - entry.second.started > kSessionLifetime;
+    });
+  }
+  for (const auto& entry : workspaces) {
+    if (stopping_) return;
+    const std::shared_ptr<Workspace>& workspace = entry.first;
+    if (const auto verdicts = Ask(*workspace, &entry.second); verdicts.ok() && !AnyAccepts(*verdicts)) {
+      const MutexLock lock(mutex_);
+      std::erase_if(sessions_,
+                    [&workspace](const auto& session) { return session.second.workspace == workspace; });
+      continue;
+    }
+    workspace->DropExpiredCacheEntries();
+    Workspace::Lease lease(*workspace);
+    Report report(stopping_);
+    Cluster cluster(lease.admin(), report);
+    workspace->history().Sample(cluster);
+  }
+}
+
+}  // namespace orbitmq::tools::console

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+import {url} from '../api.js';
+import {changeButton, rowButton} from '../change.js';
+import {h} from '../dom.js';
+import * as format from '../format.js';
+import {page} from '../layout.js';
+import {once} from '../live.js';
+import {get} from '../router.js';
+import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
+import {badge, brokerLink, clipped, empty, groupLink, mono, muted, notice, since} from '../widgets.js';
+
+export function brokersPage() {
+  const role = ({role: name, problem}) => [
+    name === 'master' ? badge('info', 'Master') : badge('plain', 'Slave'),
+    problem && h('small.problem', {}, problem),
+  ];
+  return page(
+    {title: 'Brokers'},
+    pagedList({
+      label: 'Brokers',
+      path: '/brokers',
+      key: ({address, role: name}) => address + name,
+      defaults: {sort: 'brokerName'},
+      whenEmpty: empty(
+        'No broker is registered',
+        'Start one with mqbroker -n and the address of a NameServer.',
+      ),
+      columns: [
+        column('Address', ({address}) => brokerLink(address), {sort: 'address'}),
+        column('Replica group', ({brokerName, cluster}) => [brokerName, ' ', muted(cluster)], {
+          sort: 'brokerName',
+        }),
+        column('Role', role, {sort: 'role'}),
+        numberColumn('In per second', 'inPerSecond', format.rate, {sort: 'inPerSecond'}),
+        numberColumn('Out per second', 'outPerSecond', format.rate, {sort: 'outPerSecond'}),
+        numberColumn('Disk', 'diskUsedRatio', format.percent, {sort: 'diskUsedRatio'}),
+        numberColumn('Started', 'startedMs', since, {sort: 'startedMs'}),
+      ],
+    }),
+  );
+}
+
+function drainDetails({remaining, obstacles, safeToStop, steps}) {
+  return [
+    safeToStop !== undefined && [
+      safeToStop
+        ? notice('good', 'The replica group is safe to stop')
+        : notice(
+            'warning',
+            'The replica group is not safe to stop yet',
+            h('p', {}, 'Drain it again to check.'),
+          ),
+      steps.map((step) => h('p', {}, step)),
+    ],
+    obstacles.map((obstacle) => h('p', {}, format.sentence(obstacle))),
+    remaining.length > 0 &&
+      h(
+        'div.card.bounded',
+        {},
+        table(
+          'What remains',
+          [
+            column('What remains', ({kind, blocks}) => [kind, !blocks && muted(' (does not block)')]),
+            column('Topic', ({topic}) => clipped(topic)),
+            column('Group', ({group}) => clipped(group)),
+            numberColumn('Messages', 'messages'),
+          ],
+          remaining,
+        ),
+      ),
+  ];
+}
+
+async function replicasOf(address) {
+  const own = (await get('/brokers', {q: address, limit: 500})).items.find(
+    (broker) => broker.address === address,
+  );
+  const {items} = own ? await get('/brokers', {q: own.brokerName, limit: 500}) : {items: []};
+  return {
+    own,
+    slaves: items.filter(({brokerName, role}) => brokerName === own.brokerName && role === 'slave'),
+  };
+}
+
+function replicaGroupActions({own, slaves}) {
+  if (!own) return null;
+  const name = own.brokerName;
+  const path = url`/replica-groups/${name}`;
+  return h(
+    'div.actions',
+    {},
+    badge(
+      own.role === 'master' ? 'info' : 'plain',
+      `${own.role === 'master' ? 'Master' : 'Slave'} of ${name}`,
+    ),
+    changeButton(
+      'Hand over',
+      {
+        title: `Hand over the master role of ${name}`,
+        action: 'Hand over',
+        done: 'The master has changed',
+        fields: [
+          {
+            name: 'broker',
+            label: 'New master',
+            type: 'select',
+            options: slaves.map(({address}) => address),
+            value: own.address,
+          },
+        ],
+        request: (values) => ['POST', `${path}/hand-over`, values],
+      },
+      {disabled: slaves.length === 0},
+    ),
+    changeButton('Drain', {
+      title: `Drain ${name}`,
+      action: 'Drain',
+      done: 'The replica group accepts no more messages',
+      danger: true,
+      extension: true,
+      details: drainDetails,
+      fields: [{name: 'wait', label: 'Keep checking until it is safe to stop', type: 'checkbox'}],
+      request: (values) => ['POST', `${path}/drain`, values],
+    }),
+    changeButton('Resume writes', {
+      title: `Resume writes to ${name}`,
+      action: 'Resume',
+      extension: true,
+      done: 'The replica group accepts messages again',
+      request: () => ['DELETE', `${path}/drain`],
+    }),
+  );
+}
+
+function brokerFrame(broker, content) {
+  const path = url`/brokers/${broker}`;
+  // The list below reports any error.
+  const actions = once(() => replicasOf(broker).catch(() => ({})), replicaGroupActions);
+  return page(
+    {
+      title: broker,
+      parents: [['/brokers', 'Brokers']],
+      actions,
+      tabs: [
+        [path, 'Configuration'],
+        [`${path}/connections`, 'Connections'],
+      ],
+    },
+    content,
+  );
+}
+
+export function settingsPage({broker}) {
+  const path = url`/brokers/${broker}/settings`;
+  const edit = ({key, value, description, reloadable}) =>
+    reloadable === false
+      ? muted('Needs a restart')
+      : rowButton('Edit', key, {
+          title: `Change ${key}`,
+          action: 'Save',
+          done: 'The setting is changed',
+          fields: [{name: 'value', label: 'Value', value, help: description}],
+          request: (values) => ['PUT', path + url`/${key}`, {value: values.value ?? ''}],
+        });
+  const shown = (text) => (text === '' ? muted('empty') : mono(text));
+  return brokerFrame(
+    broker,
+    pagedList({
+      label: 'Configuration',
+      path,
+      key: ({key}) => key,
+      defaults: {sort: 'key'},
+      intervalMs: 0,
+      filters: [{name: 'changed', label: 'Only changed values', type: 'checkbox'}],
+      whenEmpty: empty('No changed values'),
+      columns: [
+        column(
+          'Setting',
+          ({key, description}) => [h('strong', {}, key), description && h('small', {}, description)],
+          {sort: 'key'},
+        ),
+        column('Value', (setting) =>
+          h(
+            'div.setting',
+            {},
+            shown(setting.value),
+            setting.changed && [
+              ' ',
+              badge('info', 'Changed'),
+              h('small', {}, 'Default: ', shown(setting.default)),
+            ],
+          ),
+        ),
+        actionColumn(edit),
+      ],
+    }),
+  );
+}
+
+export function connectionsPage({broker}) {
+  return brokerFrame(
+    broker,
+    pagedList({
+      label: 'Connections',
+      path: url`/brokers/${broker}/connections`,
+      defaults: {sort: 'group'},
+      whenEmpty: empty('No clients', 'No producer or consumer has sent a heartbeat to this broker.'),
+      columns: [
+        column('Group', ({role, group}) => (role === 'consumer' ? groupLink(group) : clipped(group)), {
+          sort: 'group',
+        }),
+        column('Role', ({role}) => badge('plain', role === 'consumer' ? 'Consumer' : 'Producer'), {
+          sort: 'role',
+        }),
+        column('Client id', ({clientId}) => h('code.clipped.long', {title: clientId}, clientId), {
+          sort: 'clientId',
+        }),
+        column('Address', ({address}) => h('span.nowrap', {}, address), {sort: 'address'}),
+        column('Client', ({language, version}) => h('span.nowrap', {}, `${language} ${version}`)),
+      ],
+    }),
+  );
+}

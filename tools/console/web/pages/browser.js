@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+// The message browser of a topic. It reads without consuming.
+import {queryString, url} from '../api.js';
+import {h} from '../dom.js';
+import * as format from '../format.js';
+import {form} from '../forms.js';
+import {live} from '../live.js';
+import {get, navigate, query} from '../router.js';
+import {growingList} from '../tables.js';
+import {badge, card, empty, muted} from '../widgets.js';
+import {messageTable} from './message.js';
+import {topicFrame} from './topics.js';
+
+const TAIL_LENGTH = 200;
+
+function controls(state) {
+  const fields = [
+    {
+      name: 'start',
+      label: 'Start',
+      type: 'select',
+      options: [
+        ['newest', 'Newest first'],
+        ['oldest', 'Oldest first'],
+        ['time', 'From a time'],
+        ['offset', 'From an offset'],
+        ['tail', 'Live tail'],
+      ],
+    },
+    {
+      name: 'time',
+      label: 'Time',
+      type: 'datetime-local',
+      required: true,
+      when: ({start}) => start === 'time',
+    },
+    {
+      name: 'offset',
+      label: 'Offset',
+      type: 'number',
+      min: 0,
+      required: true,
+      when: ({start}) => start === 'offset',
+    },
+    {name: 'brokerName', label: 'Replica group', placeholder: 'All'},
+    {name: 'queueId', label: 'Queue', type: 'number', min: 0, placeholder: 'All'},
+    {name: 'tag', label: 'Tags', placeholder: 'a || b'},
+    {name: 'sql', label: 'SQL92 filter', placeholder: "amount > 100 AND region = 'eu'", wide: true},
+  ];
+  const shown = {...state, time: format.time(Number(state.time ?? Date.now() - 600000)).replace(' ', 'T')};
+  const submit = (values) => navigate(location.pathname + queryString(values));
+  return form(
+    'form.toolbar',
+    fields.map((one) => ({...one, value: shown[one.name]})),
+    submit,
+    h('button', {}, 'Show'),
+  );
+}
+
+function tail(path, state) {
+  let cursor, skipped;
+  let messages = [];
+  const load = async () => {
+    const from = cursor;
+    const page = await get(path, {...state, cursor, limit: TAIL_LENGTH});
+    if (from !== cursor) return page; // A concurrent refresh has already added these messages.
+    messages = [...page.items.reverse(), ...messages].slice(0, TAIL_LENGTH);
+    // Jumps to the end if the topic is faster than the page, which would otherwise fall further and further
+    // behind.
+    const behind = page.more && page.warnings.length === 0;
+    skipped ||= behind;
+    cursor = behind ? undefined : page.cursor || undefined;
+    return page;
+  };
+  return live(
+    load,
+    () => [
+      h(
+        'div.pager',
+        {},
+        badge('good', 'Live'),
+        muted(skipped ? 'Messages arrive too fast to show them all' : 'New messages appear at the top'),
+      ),
+      messageTable(messages, empty('Waiting for messages')),
+    ],
+    {intervalMs: 1000},
+  );
+}
+
+export function browserPage({topic}) {
+  const path = url`/topics/${topic}/messages`;
+  const {start, time, offset, brokerName, queueId, tag, sql} = query();
+  const state = {start, time, offset, brokerName, queueId, tag, sql};
+  const load = async (cursor) => {
+    const page = await get(path, {...state, cursor});
+    return {...page, cursor: page.more ? page.cursor : null};
+  };
+  const none = empty(
+    'No messages',
+    Object.values(state).some(Boolean) ? 'Nothing matches this selection.' : 'The topic is empty.',
+  );
+  return topicFrame(
+    topic,
+    card(null, [
+      controls(state),
+      start === 'tail' ? tail(path, state) : growingList(load, (items) => messageTable(items), none),
+    ]),
+  );
+}

@@ -1,0 +1,334 @@
+// SPDX-License-Identifier: Apache-2.0
+import {url} from '../api.js';
+import {changeButton, rowButton} from '../change.js';
+import {historyLoader, timeChart} from '../chart.js';
+import {h} from '../dom.js';
+import * as format from '../format.js';
+import {changedValues} from '../forms.js';
+import {page} from '../layout.js';
+import {live, liveInTwoParts} from '../live.js';
+import {get, navigate} from '../router.js';
+import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
+import {
+  badge,
+  card,
+  clipped,
+  empty,
+  groupLink,
+  link,
+  messagePath,
+  mono,
+  muted,
+  notice,
+  since,
+  statistics,
+  topicLink,
+} from '../widgets.js';
+import {quotaCard} from './quotas.js';
+
+function settingFields(current) {
+  return [
+    {
+      name: 'retryMaxTimes',
+      label: 'Retries before a message becomes a dead letter',
+      type: 'number',
+      min: 0,
+      required: true,
+    },
+    {name: 'consumeEnable', label: 'Deliver messages to this group', type: 'checkbox'},
+    {name: 'consumeMessageOrderly', label: 'Consume in order', type: 'checkbox'},
+  ].map((description) => ({...description, value: current[description.name]}));
+}
+
+export function groupsPage() {
+  const defaults = {retryMaxTimes: 16, consumeEnable: true, consumeMessageOrderly: false};
+  const create = changeButton(
+    'Create group',
+    {
+      title: 'Create a consumer group',
+      action: 'Create',
+      done: 'The group is created',
+      perCluster: {},
+      fields: [{name: 'name', label: 'Name', required: true}, ...settingFields(defaults)],
+      request: ({name, ...values}) => [
+        'PUT',
+        url`/groups/${name}/settings`,
+        {...changedValues(values, defaults), onlyCreate: true},
+      ],
+    },
+    {style: 'primary'},
+  );
+  const members = (count) => (count === 0 ? badge('plain', 'None') : format.count(count));
+  return page(
+    {title: 'Consumer groups', actions: create},
+    pagedList({
+      label: 'Consumer groups',
+      path: '/groups',
+      linkTo: groupLink,
+      key: ({name}) => name,
+      defaults: {sort: 'name'},
+      whenEmpty: empty('No consumer groups yet', 'A group appears when its first consumer starts.'),
+      columns: [
+        column('Group', ({name}) => groupLink(name), {sort: 'name'}),
+        numberColumn('Members', 'members', members, {sort: 'members'}),
+        numberColumn('Topics', 'topics', format.count, {sort: 'topics'}),
+        numberColumn('Out per second', 'outPerSecond', format.rate, {sort: 'outPerSecond'}),
+        numberColumn('Lag', 'lag', format.count, {sort: 'lag'}),
+      ],
+    }),
+  );
+}
+
+function resetPreview({queues}) {
+  return h(
+    'div.card.bounded',
+    {},
+    table(
+      'Offsets',
+      [
+        column('Queue', ({brokerName, queueId}) => `${brokerName} / ${queueId}`),
+        numberColumn('Offset now', 'before'),
+        numberColumn('Offset after', 'after'),
+        column('Lag now', ({maxOffset, before}) => format.count(maxOffset - before), {numeric: true}),
+        column('Lag after', ({maxOffset, after}) => format.count(maxOffset - after), {numeric: true}),
+      ],
+      queues,
+    ),
+  );
+}
+
+function groupActions(group) {
+  const path = url`/groups/${group}`;
+  const resetFields = async () => {
+    const names = new Set((await get(path)).queues.map(({topic}) => topic));
+    const topics = [...names].sort((a, b) => a.startsWith('%') - b.startsWith('%'));
+    return [
+      {
+        name: 'topic',
+        label: 'Topic',
+        required: true,
+        ...(topics.length > 0 && {type: 'select', options: topics}),
+      },
+      {
+        name: 'to',
+        label: 'Reset to',
+        type: 'select',
+        options: [
+          ['time', 'A point in time'],
+          ['oldest', 'The oldest message'],
+          ['newest', 'The end, skipping the backlog'],
+        ],
+      },
+      {
+        name: 'time',
+        label: 'Time',
+        type: 'datetime-local',
+        required: true,
+        when: ({to}) => to === 'time',
+        value: format.time(Date.now() - 3600000).replace(' ', 'T'),
+      },
+    ];
+  };
+  let before;
+  return [
+    changeButton('Reset offsets', {
+      title: `Reset the offsets of ${group}`,
+      action: 'Reset',
+      done: 'The offsets are reset',
+      danger: true,
+      fields: resetFields,
+      details: resetPreview,
+      request: (values) => ['POST', `${path}/reset`, values],
+    }),
+    changeButton('Edit', {
+      title: `Edit ${group}`,
+      action: 'Save',
+      done: 'The group is saved',
+      perCluster: {group},
+      fields: async () => settingFields((before = await get(`${path}/settings`))),
+      request: (values) => ['PUT', `${path}/settings`, changedValues(values, before)],
+    }),
+    changeButton('Delete', {
+      title: `Delete ${group}`,
+      action: 'Delete',
+      done: 'The group is deleted',
+      perCluster: {group},
+      danger: true,
+      fields: [{name: 'removeOffset', label: 'Also delete its offsets', type: 'checkbox'}],
+      request: (values) => ['DELETE', path, values],
+      after: () => navigate('/groups'),
+    }),
+  ];
+}
+
+function summary({
+  name,
+  state,
+  diagnosis,
+  remedy,
+  throttledBy,
+  filters,
+  ready,
+  inFlight,
+  retrying,
+  deadLetters,
+}) {
+  const tone = {healthy: 'good', slow: 'warning', offline: 'warning', unknown: 'warning'}[state] ?? 'bad';
+  return [
+    notice(
+      tone,
+      diagnosis[0].toUpperCase() + diagnosis.slice(1),
+      remedy && h('p', {}, h('strong', {}, 'Remedy: '), remedy),
+      throttledBy.map((quota) => h('p', {}, `Throttled in the last minute by ${quota}.`)),
+      filters.length > 0 &&
+        h('p', {}, 'The lag includes messages that these filters drop: ', mono(filters.join(', '))),
+    ),
+    statistics([
+      ['Ready', format.count(ready), 'Waiting for a consumer'],
+      ['In flight', format.count(inFlight), 'Delivered, not committed'],
+      ['Retrying', format.count(retrying), 'Failed at least once'],
+      ['Dead letters', format.count(deadLetters), link(url`/dead-letters/${name}`, 'Browse and resend')],
+    ]),
+  ];
+}
+
+function lagChart({samples}) {
+  const names = [...new Set(samples.toReversed().flatMap(({queues}) => Object.keys(queues)))]
+    .slice(0, 8)
+    .sort();
+  const series = names.map((label) => ({
+    label,
+    value: ({lag, queues}) => (lag === null ? null : (queues[label] ?? 0)),
+  }));
+  return timeChart('Lag per queue', {
+    samples,
+    unit: 'messages',
+    series: series.length > 0 ? series : [{label: 'Lag', value: ({lag}) => lag}],
+  });
+}
+
+function queuesAndMembers({queues, members}) {
+  const oldest = (queue) =>
+    queue.lag === 0
+      ? muted('–')
+      : queue.popped
+        ? format.duration(queue.oldestAgeMs)
+        : link(
+            messagePath({...queue, offset: queue.maxOffset - queue.lag}),
+            format.duration(queue.oldestAgeMs),
+          );
+  const queuesOf = ({clientId}) =>
+    queues
+      .filter(({owner}) => owner === clientId)
+      .map(({topic, brokerName, queueId}) => `${topic}/${brokerName}/${queueId}`)
+      .join(', ');
+  return [
+    card(
+      'Queues',
+      h(
+        'div.bounded',
+        {},
+        table(
+          'Queues',
+          [
+            column('Topic', ({topic}) => topicLink(topic)),
+            column('Queue', ({brokerName, queueId}) => h('span.nowrap', {}, `${brokerName} / ${queueId}`)),
+            numberColumn('Lag', 'lag'),
+            numberColumn('In flight', 'inFlight'),
+            column('Oldest open message', oldest, {numeric: true}),
+            column('Held by', ({owner, popped}) => (popped ? muted('Any pop consumer') : clipped(owner))),
+          ],
+          [...queues].sort((a, b) => a.topic.startsWith('%') - b.topic.startsWith('%')),
+          {whenEmpty: empty('No queues', 'The group has not consumed anything yet.')},
+        ),
+      ),
+    ),
+    card(
+      'Members',
+      h(
+        'div.bounded',
+        {},
+        table(
+          'Members',
+          [
+            column('Client id', ({clientId}) => mono(clientId)),
+            column('Address', ({address}) => h('span.nowrap', {}, address)),
+            column('Client', ({language, version}) => h('span.nowrap', {}, `${language} ${version}`)),
+            column('Queues', (member) => queuesOf(member) || muted('–')),
+          ],
+          members,
+          {whenEmpty: empty('No members', 'No consumer of this group has sent a heartbeat.')},
+        ),
+      ),
+    ),
+  ];
+}
+
+function inFlightCard(group) {
+  const path = url`/groups/${group}/in-flight`;
+  const release = {action: 'Release', done: 'The messages are available again', extension: true};
+  const releaseOne = ({topic, brokerName, queueId, offset}) =>
+    rowButton('Release', `message ${queueId}:${offset}`, {
+      ...release,
+      title: 'Release this message',
+      request: () => ['POST', `${path}/release`, {topic, brokerName, queueId, offset}],
+    });
+  const render = ({items, total}) => [
+    table(
+      'Popped messages',
+      [
+        column('Message', (held) =>
+          link(messagePath(held), `${held.topic} / ${held.queueId} / ${held.offset}`),
+        ),
+        column('Held by', ({holder}) => clipped(holder)),
+        numberColumn('Popped', 'poppedMs', since),
+        numberColumn('Redelivered', 'deadlineMs', since),
+        actionColumn(releaseOne),
+      ],
+      items,
+      {key: messagePath, whenEmpty: empty('None', 'No consumer holds an unacknowledged message.')},
+    ),
+    total > items.length && h('div.pager', {}, muted(`The oldest ${items.length} of ${format.count(total)}`)),
+  ];
+  return card(
+    'Oldest popped messages',
+    live(() => get(path, {limit: 10}), render),
+    changeButton(
+      'Release many',
+      {
+        ...release,
+        title: 'Release popped messages',
+        fields: [
+          {
+            name: 'olderThanSeconds',
+            label: 'Popped at least this many seconds ago',
+            type: 'number',
+            min: 0,
+            value: 60,
+          },
+          {name: 'holder', label: 'Held by', placeholder: 'Any client'},
+        ],
+        request: (values) => ['POST', `${path}/release`, {...values, limit: 1000}],
+      },
+      {style: 'small'},
+    ),
+  );
+}
+
+export function groupPage({group}) {
+  const path = url`/groups/${group}`;
+  const popped = h('div', {hidden: true}, inFlightCard(group));
+  const details = (report) => {
+    popped.hidden = !report.queues.some((queue) => queue.popped);
+    return queuesAndMembers(report);
+  };
+  const [top, bottom] = liveInTwoParts(() => get(path), summary, details);
+  return page(
+    {title: group, parents: [['/groups', 'Consumer groups']], actions: groupActions(group)},
+    top,
+    card('Lag per queue', live(historyLoader(`${path}/history`), lagChart)),
+    bottom,
+    popped,
+    quotaCard('group', group),
+  );
+}

@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds, shows and sends single messages.
+import {ApiError, queryString, url} from '../api.js';
+import {changeButton} from '../change.js';
+import {h, replace} from '../dom.js';
+import * as format from '../format.js';
+import {form} from '../forms.js';
+import {page} from '../layout.js';
+import {live, once} from '../live.js';
+import {get, navigate, query} from '../router.js';
+import {column, numberColumn, table} from '../tables.js';
+import {
+  badge,
+  card,
+  clipped,
+  empty,
+  errorNotice,
+  facts,
+  groupLink,
+  link,
+  loading,
+  messagePath,
+  mono,
+  muted,
+  topicLink,
+} from '../widgets.js';
+import {bodyCard, decodeBase64, strictText} from './body.js';
+import {PREFIX, resendButton} from './dead_letters.js';
+
+const STATES = {
+  waiting: ['plain', 'Waiting', 'The group has not fetched it yet'],
+  inFlight: ['info', 'In flight', 'Delivered, but not committed yet'],
+  committed: ['good', 'Committed', 'Consumed, filtered out, or sent back for a retry'],
+  deadLetter: ['bad', 'Dead letter', 'Moved to the dead-letter queue'],
+  unknown: ['warning', 'Unknown', "The broker did not report the group's offset"],
+};
+
+export function messageTable(messages, whenEmpty) {
+  return table(
+    'Messages',
+    [
+      column('Stored', (message) =>
+        link(messagePath(message), h('span.nowrap', {}, format.preciseTime(message.storeMs))),
+      ),
+      column('Queue', ({brokerName, queueId}) => h('span.nowrap', {}, `${brokerName} / ${queueId}`)),
+      numberColumn('Offset', 'offset'),
+      column('Tag', ({tag}) => clipped(tag)),
+      column('Keys', ({keys}) => clipped(keys)),
+      column('Body', ({bodyStart, compressed}) =>
+        bodyStart === null
+          ? muted(compressed ? 'Compressed' : 'Binary')
+          : h('code.clipped.long', {}, bodyStart),
+      ),
+      numberColumn('Size', 'bodyBytes', format.bytes),
+    ],
+    messages,
+    {whenEmpty, key: messagePath},
+  );
+}
+
+function parseProperties(text = '{}') {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw new ApiError(400, {error: `The properties are not JSON: ${error.message}`});
+  }
+}
+
+export function sendButton(topic, draft = {}, {text = 'Send a message', ...options} = {style: 'primary'}) {
+  const fields = [
+    {name: 'body', label: 'Body', type: 'textarea', required: true},
+    {name: 'base64', label: 'The body is in Base64', type: 'checkbox'},
+    {name: 'tag', label: 'Tag'},
+    {name: 'keys', label: 'Keys', help: 'Separated by spaces'},
+    {name: 'properties', label: 'Properties', type: 'textarea', min: 2, placeholder: '{"region": "eu"}'},
+    {name: 'delay', label: 'Delay in seconds', type: 'number', min: 1},
+  ];
+  return changeButton(
+    text,
+    {
+      title: `Send a message to ${topic}`,
+      action: 'Send',
+      done: 'The message is sent',
+      fields: fields.map((one) => ({...one, value: draft[one.name]})),
+      request: ({properties, delay, ...values}) => [
+        'POST',
+        url`/topics/${topic}/messages`,
+        {...values, properties: parseProperties(properties), delayMs: delay && delay * 1000},
+      ],
+    },
+    options,
+  );
+}
+
+function messageActions(message) {
+  if (message.topic.startsWith(PREFIX)) {
+    const group = message.topic.slice(PREFIX.length);
+    return resendButton('Resend', {group, selection: () => ({ids: [message.offsetId]})});
+  }
+  if (message.compressed || message.topic.startsWith('%RETRY%')) return null;
+  const bytes = decodeBase64(message.bodyBase64);
+  const text = strictText(bytes);
+  // A text area would change carriage returns and NUL characters.
+  const base64 = text === null || /[\r\0]/.test(text);
+  const draft = {
+    ...message,
+    base64,
+    body: base64 ? message.bodyBase64 : text,
+    properties: JSON.stringify(message.userProperties),
+  };
+  return [
+    changeButton('Resend', {
+      title: 'Resend this message',
+      action: 'Send',
+      done: 'The copy is sent',
+      request: () => ['POST', `${messagePath(message)}/resend`],
+    }),
+    sendButton(message.topic, draft, {text: 'Edit and send', disabled: bytes.length < message.bodyBytes}),
+  ];
+}
+
+function deliveries({items}) {
+  return table(
+    'Consumer groups',
+    [
+      column('Group', ({group}) => groupLink(group)),
+      column('State', ({state}) => badge(...STATES[state])),
+      column('Meaning', ({state}) => muted(STATES[state][2])),
+    ],
+    items,
+    {whenEmpty: empty('No consumers', 'No group has committed an offset in this topic.')},
+  );
+}
+
+function timeline(message, {items}) {
+  const titles = {
+    sent: 'Sent by',
+    received: 'Received by',
+    consumed: 'Consumed by',
+    transactionEnded: 'Transaction ended by',
+    recalled: 'Recalled by',
+  };
+  const events = [
+    {timeMs: message.bornMs, title: 'Created', detail: message.bornHost, success: true},
+    ...items.map(({kind, group, host, timeMs, durationMs, success}) => ({
+      // The Java client starts timing a send before it sets the message's time of birth.
+      timeMs: kind === 'sent' ? timeMs && Math.max(timeMs, message.bornMs) : timeMs,
+      success,
+      title: `${kind === 'consumed' && !success ? 'Failed in' : titles[kind]} ${group}`,
+      detail: ['sent', 'consumed'].includes(kind) ? `${host} · took ${format.duration(durationMs)}` : host,
+    })),
+    {
+      timeMs: message.storeMs,
+      title: `Stored by ${message.brokerName}`,
+      detail: `queue ${message.queueId}`,
+      success: true,
+    },
+  ];
+  const stage = ({title}) => ['Created', 'Sent', 'Stored'].findIndex((word) => title.startsWith(word)) >>> 0;
+  events.sort(
+    (a, b) => (a.timeMs ?? Number.MAX_VALUE) - (b.timeMs ?? Number.MAX_VALUE) || stage(a) - stage(b),
+  );
+  return h(
+    'div.padded.stack',
+    {},
+    h(
+      'ol.timeline',
+      {},
+      events.map(({timeMs, title, detail, success}) =>
+        h(
+          'li',
+          {class: !success && 'bad'},
+          h('span', {}, h('strong', {}, title), ' ', muted(detail)),
+          h(
+            'span.muted.nowrap',
+            {title: format.preciseTime(timeMs)},
+            timeMs && `${timeMs < message.bornMs ? '' : '+'}${format.duration(timeMs - message.bornMs)}`,
+          ),
+        ),
+      ),
+    ),
+    items.length === 0 &&
+      muted('No client has written a trace of this message. Enable tracing to see its consumers here.'),
+  );
+}
+
+function messageCards(message) {
+  return [
+    h(
+      'div.grid.two',
+      {},
+      card(
+        'Message',
+        facts([
+          ['Id', mono(message.id)],
+          ['Topic', topicLink(message.topic)],
+          [
+            'Position',
+            `${message.brokerName}, queue ${message.queueId}, offset ${format.count(message.offset)}`,
+          ],
+          ['Offset id', mono(message.offsetId)],
+          ['Stored', format.preciseTime(message.storeMs)],
+          ['Producer', message.bornHost],
+          ['Size', format.bytes(message.bodyBytes)],
+          ['Retries', message.reconsumeTimes],
+        ]),
+      ),
+      card(
+        'Properties',
+        facts(Object.entries(message.properties).map(([name, value]) => [mono(name), value])),
+      ),
+    ),
+    bodyCard(message),
+    h(
+      'div.grid.two',
+      {},
+      card(
+        'State in each group',
+        live(() => get(`${messagePath(message)}/deliveries`), deliveries),
+      ),
+      card(
+        'Trace',
+        live(
+          () => get('/trace', {id: message.id}),
+          (trace) => timeline(message, trace),
+        ),
+      ),
+    ),
+  ];
+}
+
+export function messagePage(position) {
+  const {topic} = position;
+  const [actions, content] = [h('div.actions'), h('div.stack', {'aria-busy': 'true'}, loading())];
+  // A message never changes, so only the cards inside it refresh.
+  get(messagePath(position))
+    .then(
+      (message) => {
+        replace(actions, messageActions(message));
+        replace(content, messageCards(message));
+      },
+      (error) => replace(content, errorNotice(error)),
+    )
+    .finally(() => content.removeAttribute('aria-busy'));
+  return page(
+    {
+      title: `Message ${position.queueId}:${position.offset}`,
+      actions,
+      parents: [
+        ['/topics', 'Topics'],
+        [url`/topics/${topic}/messages`, topic],
+      ],
+    },
+    content,
+  );
+}
+
+export function searchPage() {
+  const {topic, q} = query();
+  const search = form(
+    'form.toolbar',
+    [
+      {name: 'topic', label: 'Topic', required: true, value: topic},
+      {name: 'q', label: 'Message id or key', required: true, value: q, wide: true},
+    ],
+    (values) => navigate(`/search${queryString({topic: values.topic.trim(), q: values.q.trim()})}`),
+    h('button.primary', {}, 'Find'),
+  );
+  const none = empty('No message has this id or key', 'It may have expired, or belong to another topic.');
+  return page(
+    {title: 'Find a message'},
+    card(null, [
+      search,
+      topic && q
+        ? once(
+            () => get(url`/topics/${topic}/search`, {q}),
+            ({items}) => messageTable(items, none),
+          )
+        : empty(
+            'Enter a topic, and an id or a key',
+            'To look through a topic instead, open its Messages tab.',
+          ),
+    ]),
+  );
+}

@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+import {request, url} from '../api.js';
+import {changeButton} from '../change.js';
+import {h} from '../dom.js';
+import * as format from '../format.js';
+import {changedValues} from '../forms.js';
+import {page} from '../layout.js';
+import {live, once} from '../live.js';
+import {get, navigate} from '../router.js';
+import {column, numberColumn, pagedList, table} from '../tables.js';
+import {card, empty, facts, groupLink, link, mono, since, statistics, topicLink} from '../widgets.js';
+import {sendButton} from './message.js';
+import {quotaCard} from './quotas.js';
+
+const PERMISSIONS = [
+  [6, 'Read and write'],
+  [4, 'Read only'],
+  [2, 'Write only'],
+  [0, 'No access'],
+];
+const ATTRIBUTES = {retention: 'reserve.time', dedup: 'dedup.window'};
+
+function topicFields(current) {
+  const keep = !PERMISSIONS.some(([perm]) => perm === current.perm);
+  return [
+    {name: 'queues', label: 'Queues per broker', type: 'number', min: 1, required: true},
+    {
+      name: 'perm',
+      label: 'Permission',
+      type: 'select',
+      options: keep ? [['', 'Unchanged'], ...PERMISSIONS] : PERMISSIONS,
+    },
+    {
+      name: 'retention',
+      label: 'Retention in hours',
+      type: 'number',
+      min: -1,
+      help: "Empty uses the broker's setting",
+    },
+    {
+      name: 'dedup',
+      label: 'Deduplication window in seconds',
+      type: 'number',
+      min: 0,
+      help: 'A send that repeats a message id within this time is not stored again',
+    },
+    {name: 'order', label: 'Ordered topic', type: 'checkbox'},
+  ].map((description) => ({...description, value: current[description.name]}));
+}
+
+/** Sends only what differs, because the other settings can vary between brokers. */
+function topicParameters(values, before) {
+  const {queues, perm, order} = changedValues(values, before);
+  const attributes = Object.entries(ATTRIBUTES)
+    .filter(([name]) => String(values[name]) !== String(before[name]))
+    .map(([name, key]) => (values[name] === undefined ? `-${key}` : `+${key}=${values[name]}`));
+  return {queues, perm: perm && Number(perm), order, attributes: attributes.join(',') || undefined};
+}
+
+/** A topic appears in the routes shortly after its brokers have created it. */
+async function openWhenRouted(name) {
+  for (let attempt = 0; attempt < 10; attempt++) {
+    const listed = await request('GET', '/topics', {q: name, kind: 'all', limit: 500}).catch(() => null);
+    if (!listed || listed.items.some((topic) => topic.name === name)) break;
+    await new Promise((resolve) => setTimeout(resolve, 300));
+  }
+  navigate(url`/topics/${name}`);
+}
+
+export function topicsPage() {
+  const create = changeButton(
+    'Create topic',
+    {
+      title: 'Create a topic',
+      action: 'Create',
+      done: 'The topic is created',
+      perCluster: {},
+      fields: [{name: 'name', label: 'Name', required: true}, ...topicFields({queues: 8, perm: 6})],
+      request: (values) => [
+        'PUT',
+        url`/topics/${values.name}`,
+        {...topicParameters(values, {perm: 6, order: false}), onlyCreate: true},
+      ],
+      after: ({name}) => openWhenRouted(name),
+    },
+    {style: 'primary'},
+  );
+  return page(
+    {title: 'Topics', actions: create},
+    pagedList({
+      label: 'Topics',
+      path: '/topics',
+      linkTo: topicLink,
+      key: ({name}) => name,
+      defaults: {sort: 'name'},
+      filters: [
+        {
+          name: 'kind',
+          label: 'Kind',
+          type: 'select',
+          options: [
+            ['application', 'Application topics'],
+            ['retry', 'Retry topics'],
+            ['deadLetter', 'Dead-letter topics'],
+            ['system', 'System topics'],
+            ['all', 'All'],
+          ],
+        },
+      ],
+      whenEmpty: empty('No topics yet', 'Create one here, or let a producer send its first message.'),
+      columns: [
+        column('Topic', ({name}) => topicLink(name), {sort: 'name'}),
+        numberColumn('Queues', 'queues', format.count, {sort: 'queues'}),
+        numberColumn('Messages', 'messages', format.count, {sort: 'messages'}),
+        numberColumn('In per second', 'inPerSecond', format.rate, {sort: 'inPerSecond'}),
+        numberColumn('Last write', 'lastWriteMs', since, {sort: 'lastWriteMs'}),
+      ],
+    }),
+  );
+}
+
+function topicActions(topic) {
+  const path = url`/topics/${topic}`;
+  let before;
+  const fields = async () => {
+    const [{writeQueues, perm, order, attributes}] = (await get(path)).brokers;
+    before = {
+      queues: writeQueues,
+      perm,
+      order,
+      retention: attributes[ATTRIBUTES.retention],
+      dedup: attributes[ATTRIBUTES.dedup],
+    };
+    return topicFields(before);
+  };
+  return [
+    sendButton(topic),
+    changeButton('Edit', {
+      title: `Edit ${topic}`,
+      action: 'Save',
+      done: 'The topic is saved',
+      perCluster: {topic},
+      fields,
+      request: (values) => ['PUT', path, topicParameters(values, before)],
+    }),
+    changeButton('Purge', {
+      title: `Purge ${topic}`,
+      action: 'Purge',
+      done: 'The topic is purged',
+      perCluster: {topic},
+      danger: true,
+      extension: true,
+      request: () => ['POST', `${path}/purge`],
+    }),
+    changeButton('Delete', {
+      title: `Delete ${topic}`,
+      action: 'Delete',
+      done: 'The topic is deleted',
+      perCluster: {topic},
+      danger: true,
+      request: () => ['DELETE', path],
+      after: () => navigate('/topics'),
+    }),
+  ];
+}
+
+export function topicFrame(topic, ...content) {
+  const path = url`/topics/${topic}`;
+  return page(
+    {
+      title: topic,
+      parents: [['/topics', 'Topics']],
+      actions: topicActions(topic),
+      tabs: [
+        [path, 'Summary'],
+        [`${path}/messages`, 'Messages'],
+      ],
+    },
+    content,
+  );
+}
+
+function brokerSettings({brokerName, readQueues, writeQueues, perm, order, retentionHours, attributes}) {
+  return facts([
+    ['Replica group', brokerName],
+    ['Queues', readQueues === writeQueues ? writeQueues : `${writeQueues} writable, ${readQueues} readable`],
+    ['Permission', PERMISSIONS.find(([bits]) => bits === (perm & 6))[1]],
+    ['Retention', retentionHours === null ? "The broker's setting" : format.plural(retentionHours, 'hour')],
+    ['Ordered', order ? 'Yes' : 'No'],
+    ...Object.entries(attributes)
+      .filter(([name]) => name !== ATTRIBUTES.retention)
+      .map(([name, value]) => [mono(name), value]),
+  ]);
+}
+
+function topicSummary({name, inPerSecond, brokers, queues, groups}) {
+  const stored = ({minOffset, maxOffset}) => maxOffset - minOffset;
+  const sum = (rows, value) => rows.reduce((total, row) => total + value(row), 0);
+  const browse = ({brokerName, queueId}) =>
+    link(
+      url`/topics/${name}/messages?brokerName=${brokerName}&queueId=${queueId}`,
+      `${brokerName} / ${queueId}`,
+    );
+  return [
+    statistics([
+      ['In per second', format.rate(inPerSecond)],
+      ['Out per second', format.rate(sum(groups, (group) => group.outPerSecond))],
+      ['Stored messages', format.count(sum(queues, stored))],
+      ['Queues', format.count(queues.length)],
+    ]),
+    h(
+      'div.grid.two',
+      {},
+      card(
+        'Consumer groups',
+        table(
+          'Consumer groups',
+          [
+            column('Group', (group) => groupLink(group.name)),
+            numberColumn('Out per second', 'outPerSecond', format.rate),
+            numberColumn('Lag', 'lag'),
+          ],
+          groups,
+          {whenEmpty: empty('No consumers', 'No group has committed an offset in this topic.')},
+        ),
+      ),
+      card('Settings', brokers.map(brokerSettings)),
+    ),
+    card(
+      'Queues',
+      h(
+        'div.bounded',
+        {},
+        table(
+          'Queues',
+          [
+            column('Queue', browse),
+            column('Messages', (queue) => format.count(stored(queue)), {numeric: true}),
+            numberColumn('First offset', 'minOffset'),
+            numberColumn('Next offset', 'maxOffset'),
+            numberColumn('Last write', 'lastWriteMs', since),
+          ],
+          queues,
+        ),
+      ),
+    ),
+  ];
+}
+
+export function topicPage({topic}) {
+  const producers = once(
+    () => get(url`/topics/${topic}/producers`),
+    ({items, scanned}) =>
+      table(
+        'Producers',
+        [
+          column('Address', ({address}) => mono(address)),
+          numberColumn(`Of the last ${format.plural(scanned, 'message')}`, 'messages'),
+          numberColumn('Last send', 'lastSendMs', format.time),
+        ],
+        items,
+        {whenEmpty: empty('No producers', 'The topic has no messages.')},
+      ),
+  );
+  return topicFrame(
+    topic,
+    live(() => get(url`/topics/${topic}`), topicSummary),
+    h('div.grid.two', {}, card('Recent producers', producers), quotaCard('topic', topic)),
+  );
+}
