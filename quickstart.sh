@@ -1,20 +1,26 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Builds OrbitMQ and sends messages from a producer through a broker to a consumer group:
-#   ./quickstart.sh [FILE]
+#   ./quickstart.sh [FILE | --demo]
 # Installs missing packages (Debian 12 or 13; needs root), builds, and starts a standalone server on free
 # loopback ports. It then sends each line of FILE (default: this machine's dpkg status file) as a message,
 # verifies that every line arrived, and stops the server.
+# With --demo, it instead serves the web console with sample traffic until you press Ctrl-C.
 set -euo pipefail
 
 file=${1-/var/lib/dpkg/status}
+demo=
 case "$file" in
   -h | --help)
-    sed -n '3,7s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
+    sed -n '3,8s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
     exit 0
     ;;
+  --demo)
+    demo=yes
+    file=${BASH_SOURCE[0]} # Any file passes the checks below.
+    ;;
   -*)
-    echo "error: unknown option '$file'; usage: ./quickstart.sh [FILE]" >&2
+    echo "error: unknown option '$file'; usage: ./quickstart.sh [FILE | --demo]" >&2
     exit 2
     ;;
 esac
@@ -24,8 +30,8 @@ fail() {
   exit 1
 }
 
-[ "$#" -le 1 ] || fail "expected at most one FILE, got $# arguments; usage: ./quickstart.sh [FILE]"
-[ -e "$file" ] || fail "'$file' does not exist; usage: ./quickstart.sh [FILE]"
+[ "$#" -le 1 ] || fail "expected at most one argument, got $#; usage: ./quickstart.sh [FILE | --demo]"
+[ -e "$file" ] || fail "'$file' does not exist; usage: ./quickstart.sh [FILE | --demo]"
 [ -f "$file" ] || fail "'$file' is not a regular file"
 [ -r "$file" ] || fail "'$file' cannot be read by $(id -un)"
 [ -s "$file" ] || fail "'$file' is empty, so there is nothing to send"
@@ -79,12 +85,13 @@ configure() {
   return "$status"
 }
 
+# build_programs CLIENT: builds the server and one client program.
 build_programs() {
   mkdir -p build/logs
   if [ ! -e "$build/build.ninja" ]; then
     configure || { tail -n 30 "$log" >&2; fail "cannot configure; see $log"; }
   fi
-  if ! NINJA_STATUS='[%f/%t] ' cmake --build "$build" --target mqbroker orbitmq_quickstart 2>&1 |
+  if ! NINJA_STATUS='[%f/%t] ' cmake --build "$build" --target mqbroker "$1" 2>&1 |
     tee "$log" | show_progress; then
     grep -E -A 8 'error:|FAILED' "$log" | tail -n 40 >&2 || tail -n 40 "$log" >&2
     fail "the build failed; see $log"
@@ -122,7 +129,7 @@ server_failed() {
   fail "$1"
 }
 
-# Starts the server, waits for both boot lines, and sets `namesrv` to the NameServer's address.
+# start_server FLAG...: starts the server, waits for it, and sets `namesrv` to the NameServer's address.
 start_server() {
   local attempt
   mkdir -p "$(dirname "$data")"
@@ -137,7 +144,7 @@ start_server() {
   if ! { mkdir -p "$data" && : >"$marker"; }; then
     fail "cannot write to '$data'; is the disk full or read-only?"
   fi
-  "$build/bin/mqbroker" --standalone --data-dir "$data" --namesrv-port 0 --set listenPort=0 \
+  "$build/bin/mqbroker" --standalone --data-dir "$data" --namesrv-port 0 --set listenPort=0 "$@" \
     >"$data.out" 2>&1 </dev/null 9>&- &
   server_pid=$!
   for ((attempt = 0; attempt < 600; attempt++)); do
@@ -152,13 +159,35 @@ start_server() {
   server_failed "the server was not ready within 30 s"
 }
 
+run_demo() {
+  local console=127.0.0.1:8080 url
+  build_programs orbitmq_demo
+  if (: <"/dev/tcp/${console/://}") 2>/dev/null; then
+    console=127.0.0.1:0
+  fi
+  start_server --console "$console" --set brokerName=broker-a,traceTopicEnable=true
+  url=$(sed -n 's/^The web console is at //p' "$data.out")
+  [ -n "$url" ] || server_failed "the server did not start its web console"
+  trap 'exit 0' INT TERM
+  "$build/bin/orbitmq_demo" "$namesrv" </dev/null 9>&- &
+  client_pid=$!
+  cat <<END
+
+The web console is at $url
+The NameServer is at $namesrv. Press Ctrl-C to stop.
+END
+  wait -n "$client_pid" "$server_pid" || true
+  server_failed "the server or the sample application has exited"
+}
+
 trap 'stop_client; stop_server' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
 orbitmq_install_packages build
-build_programs
-start_server
+[ -z "$demo" ] || run_demo
+build_programs orbitmq_quickstart
+start_server --console off
 echo "Server: process $server_pid, NameServer at $namesrv"
 status=0
 # Run in the background so that this script handles signals immediately.
@@ -173,6 +202,7 @@ cat <<END
 
 The results depend on this machine's load; for representative numbers, run this when it is idle.
 The server has stopped; its data is in $data (the next run replaces it).
+To explore the web console with sample traffic, run ./quickstart.sh --demo.
 Three commands to try next:
   $build/bin/mqbroker --standalone --data-dir data/mine --namesrv-port ${namesrv##*:} --set listenPort=0 &
   $build/bin/orbitmq_quickstart --namesrv $namesrv --file $(printf '%q' "$file"); kill %1
