@@ -35,6 +35,9 @@ if(ORBITMQ_BUILD_TESTS)
   orbitmq_script_test(NAME security_smoke LABEL bench-smoke TARGETS mqbroker mqadmin mqperf
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/security.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)
+  orbitmq_script_test(NAME console_smoke LABEL bench-smoke TARGETS mqbroker mqadmin mqperf
+    COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/console.py"
+            --build "${PROJECT_BINARY_DIR}" --smoke)
   orbitmq_script_test(NAME timers_smoke LABEL bench-smoke TARGETS mqbroker mqperf
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/timers.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)

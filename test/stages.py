@@ -52,7 +52,7 @@ class Stage:
 
 SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
-    "extended": ("shells", "install", "bare", "interop", "dropin", "bench-smoke", "asan", "fuzz"),
+    "extended": ("console", "shells", "install", "bare", "interop", "dropin", "bench-smoke", "asan", "fuzz"),
     "nightly": ("golden", "mixed-groups", "clang", "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "election", "services", "pop", "long-fuzz", "clang-tests"),
@@ -65,7 +65,7 @@ PRODUCT_DIRECTORIES = ("bench/", "broker/", "client/", "common/", "example/", "n
                        "store/", "tools/")
 
 # Stages that leave the CPUs mostly idle, because they wait for servers, JVMs and timers.
-IDLE_STAGES = ("e2e", "interop", "dropin", "golden", "mixed-groups")
+IDLE_STAGES = ("e2e", "console", "interop", "dropin", "golden", "mixed-groups")
 
 
 def build(preset, *targets):
@@ -93,9 +93,9 @@ def stages():
                 for name, label, tree in rows]
 
     result = [Stage("build", build("release"))]
-    result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 20), ("shells", 1, 5),
-                         ("install", 1, 15), ("bare", 1, 35), ("interop", 1, 30), ("dropin", 1, 10),
-                         ("bench-smoke", 1, 5))
+    result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 20), ("console", 2, 15),
+                         ("shells", 1, 5), ("install", 1, 15), ("bare", 1, 35), ("interop", 1, 30),
+                         ("dropin", 1, 10), ("bench-smoke", 1, 5))
     result += sanitized(("asan", "unit", "asan"), ("fuzz", "fuzz", "asan"))
     result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.

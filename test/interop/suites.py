@@ -8,6 +8,7 @@ from suite_c_api import c_api
 from suite_clients import clients, sdk
 from suite_cluster import cluster
 from suite_compression import compression
+from suite_console import console
 from suite_controller import controller
 from suite_crossed import crossed
 from suite_dedup import dedup
@@ -40,6 +41,7 @@ SUITES = {
     'admin': admin,
     'mqadmin': mqadmin,
     'metrics': metrics,
+    'console': console,
     'mixed': mixed,
     'tls': tls,
     'access-control': access_control,

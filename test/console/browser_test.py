@@ -1,0 +1,514 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Uses the console in Chromium, against a secured replica group of three under load. Requires root.
+
+It opens every page, makes every change, and verifies each change with mqadmin. The cases build on each other.
+With --screenshots, it also saves every page in both themes and at the size of a phone.
+"""
+
+import argparse
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.dont_write_bytecode = True
+
+from cases import run_in_order  # noqa: E402
+from browser import Browser, eventually, fetch_axe  # noqa: E402
+from elected_group import Group  # noqa: E402
+from processes import Sandbox  # noqa: E402
+from selenium.webdriver import ActionChains, Keys  # noqa: E402
+import wire  # noqa: E402
+
+SETTINGS = ("traceTopicEnable=true", "transactionCheckMax=100000")
+ATTACK = "<img src=x onerror=window.hacked=1><script>window.hacked=1</script>"
+HEART_BEAT = 34
+
+
+class Site:
+    """The cluster, its console, and a browser."""
+
+    def __init__(self, sandbox, options, axe):
+        self.bin, self.screenshots = options.bin, options.screenshots
+        self.group = Group(sandbox, broker_settings=SETTINGS, secured=True)
+        os.environ["NAMESRV_ADDR"] = self.group.namesrv
+        sandbox.start(self.bin / "orbitmq_demo", self.group.namesrv).wait_for("Sending")
+        console = sandbox.start(self.bin / "mqadmin", "console", "--listen=127.0.0.1:0")
+        self.browser = Browser(console.wait_for(r"console is at (\S+)").group(1), sandbox.workdir, axe)
+
+    def mqadmin(self, *arguments):
+        result = subprocess.run(
+            [self.bin / "mqadmin", *arguments], capture_output=True, text=True, timeout=60, check=False
+        )
+        return result.stdout + result.stderr
+
+    def json(self, *arguments):
+        """Returns the objects that a command prints."""
+        return [
+            json.loads(line)
+            for line in self.mqadmin(*arguments, "--json").splitlines()
+            if line.startswith("{")
+        ]
+
+    def expect(self, pattern, *arguments, present=True):
+        def check():
+            output = self.mqadmin(*arguments)
+            assert (
+                bool(re.search(pattern, output)) == present
+            ), f"/{pattern}/ in {arguments}:\n{output[:2000]}"
+
+        eventually(check)
+
+    def first(self, table, *arguments):
+        def check():
+            rows = self.json(*arguments)[0].get(table)
+            assert rows, arguments
+            return rows[0]
+
+        return eventually(check)
+
+    def inspect(self, name):
+        """Checks the current view in both themes and on a phone."""
+        browser = self.browser
+        browser.await_loaded()
+        for theme, rules in (("light", None), ("dark", ["color-contrast"])):
+            browser.set_theme(theme)
+            violations = browser.accessibility_violations(rules)
+            assert not violations, f"{name}, {theme}: {violations}"
+            if self.screenshots:
+                browser.screenshot(self.screenshots / f"{name}-{theme}.png")
+        browser.set_theme("light")
+        browser.resize(390, 800)
+
+        def fits():
+            assert browser.run("return document.documentElement.scrollWidth") <= 390, f"{name} is too wide"
+
+        eventually(fits)
+        if self.screenshots:
+            browser.screenshot(self.screenshots / f"{name}-phone.png")
+        browser.resize(1360, 900)
+
+
+def without_browser_errors(case):
+    """A case can return the HTTP statuses that it provokes, which Chromium logs as errors."""
+
+    def run(site):
+        site.browser.errors()
+        provoked = case(site) or ()
+        errors = [
+            text
+            for text in site.browser.errors()
+            if not any(f"status of {code}" in text for code in provoked)
+        ]
+        assert not errors, errors
+
+    run.__name__ = case.__name__
+    return run
+
+
+def login_needs_the_right_password(site):
+    browser = site.browser
+    browser.open("/topics")
+    site.inspect("login")
+    for password, expected in (("wrong", "the password is wrong"), (wire.credentials[1], "reminders")):
+        browser.fill({"User": "root", "Password": password})
+        browser.click("Log in")
+        browser.expect(expected)
+    return [403]
+
+
+def topic_is_created_edited_and_limited(site):
+    browser = site.browser
+    browser.open("/topics")
+    command = browser.preview("Create topic", {"Name": "scratch", "Queues per broker": "2"})
+    assert "updateTopic --topic scratch --readQueueNums 2" in command, command
+    site.expect("scratch", "topicList", present=False)
+    browser.confirm()
+    browser.expect("Recent producers")
+    site.expect(r'"writeQueueNums":\s*2', "topicRoute", "-t", "scratch")
+    browser.change("Edit", {"Queues per broker": "3", "Retention in hours": "5"})
+    browser.expect("5 hours")
+    site.expect(r'"writeQueueNums":\s*3', "topicRoute", "-t", "scratch")
+    browser.change("Edit quota", {"Messages sent per second": "1234"})
+    browser.expect("of 1,234")
+    site.expect("1234", "quotas", "-c", "DefaultCluster", "--json")
+
+
+def messages_are_sent_tailed_filtered_and_resent(site):
+    browser = site.browser
+    browser.open("/topics/scratch/messages?start=tail")
+    browser.expect("Waiting for messages")
+    browser.change(
+        "Send a message",
+        {
+            "Body": '{"id":12345678901234567890}',
+            "Tag": "gold",
+            "Keys": "key-1",
+            "Properties": '{"weight":"31"}',
+        },
+    )
+    browser.expect("12345678901234567890")
+    site.expect("weight=31", "printMsg", "-t", "scratch")
+    for condition, expected in (("weight > 40", "Nothing matches"), ("weight > 30", "key-1")):
+        browser.fill({"Start": "Oldest first", "SQL92 filter": condition})
+        browser.click("Show")
+        browser.expect(expected)
+    browser.click("Find a message")
+    browser.fill({"Topic": "scratch", "Message id or key": "key-1"})
+    browser.click("Find", selector="form button")
+    browser.click("", "key-1")
+    browser.expect('"id": 12345678901234567890')
+    browser.click("Hex")
+    browser.expect("7b 22 69 64")
+    browser.change("Resend")
+    browser.change("Edit and send", {"Body": "edited"})
+    site.expect(r"(?s)(weight=31.*){3}", "printMsg", "-t", "scratch")
+    site.expect("edited", "printMsg", "-t", "scratch")
+
+
+def offsets_are_reset_after_a_preview(site):
+    browser = site.browser
+    site.mqadmin("consume", "-t", "scratch", "-g", "reader", "-s", "first", "--count", "3")
+    site.expect('"lag":0', "why", "reader", "--json")
+    browser.open("/groups/reader")
+    browser.preview("Reset offsets", {"Topic": "scratch", "Reset to": "The oldest message"})
+    browser.expect("receives 3 messages again", "Offset after")
+    site.inspect("reset-preview")
+    browser.confirm()
+    site.expect('"lag":3', "why", "reader", "--json")
+    browser.change("Reset offsets", {"Topic": "scratch", "Reset to": "The end, skipping the backlog"})
+    site.expect('"lag":0', "why", "reader", "--json")
+    browser.change("Reset offsets", {"Topic": "scratch"})
+    site.expect('"lag":3', "why", "reader", "--json")
+
+
+def groups_are_created_edited_and_deleted(site):
+    browser = site.browser
+    browser.open("/groups")
+    browser.change("Create group", {"Name": "temporary", "Retries before": "7"})
+    site.expect(r"retryMaxTimes\W+7", "getConsumerConfig", "-g", "temporary")
+    browser.click("temporary")
+    browser.expect("has no members")
+    browser.change("Edit", {"Deliver messages": False})
+    site.expect(r"consumeEnable\W+false", "getConsumerConfig", "-g", "temporary")
+    browser.change("Edit quota", {"Messages consumed per second": "4321"})
+    site.expect("4321", "quotas", "-c", "DefaultCluster", "--json")
+    browser.change("Delete", {"Also delete its offsets": True})
+    browser.expect("billing", absent=["temporary"])
+    site.expect("retryMaxTimes", "getConsumerConfig", "-g", "temporary", present=False)
+    return [404]  # The group's page may refresh just after the deletion.
+
+
+def markup_in_messages_and_names_stays_text(site):
+    browser = site.browser
+    for body in (ATTACK, json.dumps({ATTACK: ATTACK})):
+        site.mqadmin(
+            "sendMessage",
+            "-t",
+            "scratch",
+            "-p",
+            body,
+            "-c",
+            ATTACK,
+            "-k",
+            ATTACK,
+            "--user-properties",
+            json.dumps({ATTACK: ATTACK, "__proto__": "x"}),
+        )
+    site.mqadmin(
+        "sendMessage", "-t", "scratch", "-p", "x", "-c", ATTACK, "-k", ATTACK, "--deliver-after", "1h"
+    )
+    site.mqadmin("createUser", "-c", "DefaultCluster", "-u", ATTACK, "-p", "secret-password")
+    master = site.group.master.broker
+    with wire.Connection(master) as client:
+        consumer = {
+            "groupName": "reader",
+            "consumeType": "CONSUME_PASSIVELY",
+            "messageModel": "CLUSTERING",
+            "subscriptionDataSet": [{"topic": "scratch", "subString": ATTACK, "tagsSet": [ATTACK]}],
+        }
+        heartbeat = {
+            "clientID": ATTACK,
+            "producerDataSet": [{"groupName": "shop"}],
+            "consumerDataSet": [consumer],
+        }
+        assert client.call(HEART_BEAT, body=json.dumps(heartbeat).encode()).code == 0
+        for path in (
+            "/timers/scratch",
+            "/security",
+            "/security/audit",
+            f"/brokers/{master}/connections",
+            "/groups/reader",
+            "/topics/" + ATTACK.replace("/", "%2F"),
+            f"/search?topic={ATTACK}&q=x",
+            "/topics/scratch/messages",
+        ):
+            browser.open(path)
+            browser.expect(ATTACK)
+            assert not browser.run(
+                "return window.hacked || document.querySelector('main img, main script')"
+            ), path
+    for row in ("<img", '{"<img'):
+        browser.open("/topics/scratch/messages")
+        browser.click("", row)
+        browser.expect("Properties", ATTACK, "__proto__")
+        browser.preview("Edit and send", {})
+        assert not browser.run(
+            "return window.hacked || document.querySelector(':is(main, dialog) :is(img, script)')"
+        )
+    return [404]
+
+
+def timer_is_recalled_and_topic_is_purged_and_deleted(site):
+    browser = site.browser
+    site.expect("onerror", "timers", "-t", "scratch", "--list")
+    browser.open("/timers")
+    browser.click("scratch")
+    browser.change("Recall")
+    browser.expect("No pending timers")
+    site.expect("onerror", "timers", "-t", "scratch", "--list", present=False)
+    browser.open("/topics/scratch/messages")
+    browser.change("Purge")
+    browser.expect("The topic is empty")
+    site.expect("edited", "printMsg", "-t", "scratch", present=False)
+    browser.change("Delete")
+    browser.expect("reminders", absent=["scratch"])
+    site.expect(r"(?m)^scratch", "topicList", present=False)
+
+
+def transactions_are_committed_and_rolled_back(site):
+    browser = site.browser
+    browser.open("/transactions")
+    for button, delivered in (("Commit", True), ("Roll back", False)):
+
+        def oldest():
+            transaction = site.first("transactions", "transactions")
+            assert transaction["age"] >= 2, transaction
+            return transaction["messageId"]
+
+        message_id = eventually(oldest)
+        browser.change(button, row=message_id)
+        site.expect(message_id, "transactions", present=False)
+        site.expect(message_id, "printMsg", "-t", "payments", present=delivered)
+
+
+def popped_messages_are_released(site):
+    browser = site.browser
+    browser.open("/groups/warehouse")
+    for many in (False, True):
+        held = site.first("inFlight", "inFlight", "-g", "warehouse", "--older-than", "2")
+        if many:
+            browser.change("Release many", {"Popped at least": "2"})
+        else:
+            browser.change("Release", row=f"orders / {held['queueId']} / {held['offset']}")
+        site.expect(f'"poppedMs":{held["poppedMs"]},', "inFlight", "-g", "warehouse", "--json", present=False)
+
+
+def dead_letters_are_exported_and_resent(site):
+    browser = site.browser
+
+    def letters():
+        return site.json("deadLetters", "-g", "shipping")
+
+    before = letters()
+    assert len(before) >= 2, before
+    browser.open("/dead-letters")
+    browser.click("shipping")
+    browser.click("Export")
+
+    def exported():
+        file = browser.downloads / "shipping-dead-letters.jsonl"
+        assert (
+            file.exists()
+            and [json.loads(line) for line in file.read_text().splitlines()][: len(before)] == before
+        )
+
+    eventually(exported)
+    browser.click("", before[1]["msgId"], "input")
+    browser.change("Resend selected", {}, result=["are resent", before[1]["msgId"]])
+    assert [letter["msgId"] for letter in letters() if letter["resentTimestamp"]] == [before[1]["msgId"]]
+    browser.preview("Resend all", {})
+    browser.expect("skip 1 already resent")
+    browser.confirm("are resent", "Already resent")
+    assert all(letter["resentTimestamp"] for letter in letters()[: len(before)])
+    browser.open(f"/topics/%25DLQ%25shipping/messages/broker-a/0/{before[0]['queueOffset']}")
+    assert before[0]["offsetMsgId"] in browser.preview("Resend", {})
+
+
+def users_and_acls_are_managed(site):
+    browser = site.browser
+    cluster = ("-c", "DefaultCluster")
+    browser.open("/security")
+    browser.change("Delete", row="onerror")
+    site.expect("onerror", "listUser", *cluster, present=False)
+    for name in ("billing-service", "intern"):
+        assert "hunter2" not in browser.preview("Create user", {"Name": name, "Password": "hunter2-hunter2"})
+        browser.confirm()
+    browser.change("Edit", {"Status": "Disabled"}, row="intern")
+    site.expect(r"intern +Normal +disable", "listUser", *cluster)
+    browser.click("ACLs")
+    for resource in ("Topic:orders", "Group:billing", "Topic:payments"):
+        browser.change("Add entry", {"User": "billing-service", "Resource": resource, "Actions": "Sub, Get"})
+    site.expect(r"Topic:payments +Sub,Get", "listAcl", *cluster)
+    browser.change("Delete", row="Topic:payments")
+    site.expect("Topic:payments", "listAcl", *cluster, present=False)
+    browser.click("Audit log")
+    browser.expect("AUTH_DELETE_ACL", "root")
+
+
+def keyboard_alone_can_make_a_change(site):
+    browser = site.browser
+    browser.open("/topics")
+
+    def press(*keys):
+        ActionChains(browser.driver).send_keys(*keys).perform()
+
+    press(Keys.TAB, Keys.ENTER, Keys.TAB, Keys.ENTER)
+    browser.expect("Queues per broker")
+    press("by-keyboard", Keys.ENTER)
+    browser.expect("This will create")
+    press(Keys.TAB, Keys.ENTER)
+    site.expect("by-keyboard", "topicList")
+    browser.expect("Recent producers")
+
+
+def setting_is_changed_and_marked(site):
+    browser = site.browser
+    master = site.group.master.broker
+    browser.open(f"/brokers/{master}")
+    browser.fill({"Search": "fileReservedTime"})
+    browser.change("Edit", {"Value": "48"}, row="fileReservedTime")
+    browser.expect("Changed", "Default: 72")
+    site.expect(r"fileReservedTime\W+48", "getBrokerConfig", "-b", master)
+    assert "q=fileReservedTime" in browser.driver.current_url
+
+
+def every_page_is_accessible_and_fits_a_phone(site):
+    browser = site.browser
+    master = site.group.master.broker
+    if site.screenshots:
+        time.sleep(120)  # Lets the charts fill, and the slow group fall behind.
+    pages = {
+        "overview": ("/", "Leader", "epoch 1", "In sync", "Shared limits"),
+        "topics": ("/topics", "payments"),
+        "topic": ("/topics/orders", "analytics", "Recent producers"),
+        "messages": ("/topics/orders/messages", "currency"),
+        "groups": ("/groups?sort=lag&order=desc", "analytics"),
+        "group": ("/groups/analytics", "Lag per queue", "Members"),
+        "pop-group": ("/groups/warehouse", "Any pop consumer"),
+        "dead-letter-groups": ("/dead-letters", "shipping"),
+        "dead-letters": ("/dead-letters/shipping", "order-"),
+        "timer-topics": ("/timers", "reminders"),
+        "timers": ("/timers/reminders", "cart-"),
+        "transactions": ("/transactions", "checkout"),
+        "brokers": ("/brokers", "Master", "Slave"),
+        "configuration": (f"/brokers/{master}?changed=true", "Changed", "Hand over"),
+        "connections": (f"/brokers/{master}/connections", "Producer", "billing"),
+        "users": ("/security", "Super user"),
+        "acls": ("/security/acls", "Topic:orders"),
+        "audit": ("/security/audit", "root"),
+        "not-found": ("/nowhere", "leads nowhere"),
+        "search": ("/search?topic=orders&q=order-90", "currency"),
+    }
+    for name, (path, *texts) in pages.items():
+        browser.run("history.pushState(null, '', arguments[0]); dispatchEvent(new Event('popstate'))", path)
+        browser.expect(*texts)
+        site.inspect(name)
+    browser.click("", "order-90")
+    browser.expect("Dead letter", "Consumed by billing", "Failed in shipping")
+    site.inspect("message")
+    browser.click("Edit and send")
+    browser.expect("Delay in seconds")
+    site.inspect("send-form")
+
+
+def master_is_handed_over_and_drained(site):
+    browser, group = site.browser, site.group
+    successor = group.others(group.master)[0]
+    browser.open(f"/brokers/{group.master.broker}")
+    browser.change("Hand over", {"New master": successor.broker})
+    group.await_healthy(group.epoch + 1)
+    site.expect(rf"MasterAddr\s+{successor.broker}", "getSyncStateSet", "-b", "broker-a")
+    browser.preview("Drain", {})
+    browser.expect("What remains", "sends to it will fail")
+    browser.confirm("not safe to stop yet")
+    site.expect(r"brokerPermission\W+4", "getBrokerConfig", "-b", successor.broker)
+    browser.change("Resume writes")
+    site.expect(r"brokerPermission\W+6", "getBrokerConfig", "-b", successor.broker)
+
+
+def overview_follows_a_failover(site):
+    browser, group = site.browser, site.group
+    browser.open("/")
+    group.master.broker_process.kill()
+    browser.expect(f"epoch {group.epoch + 1}", "Down", "Remedy")
+    site.inspect("overview-failover")
+    browser.click("Log out")
+    browser.expect("Log in as a user")
+    browser.open("/topics")
+    browser.expect("Log in as a user")
+    return [401, 502, 503]
+
+
+CASES = (
+    login_needs_the_right_password,
+    topic_is_created_edited_and_limited,
+    messages_are_sent_tailed_filtered_and_resent,
+    offsets_are_reset_after_a_preview,
+    groups_are_created_edited_and_deleted,
+    markup_in_messages_and_names_stays_text,
+    timer_is_recalled_and_topic_is_purged_and_deleted,
+    transactions_are_committed_and_rolled_back,
+    popped_messages_are_released,
+    dead_letters_are_exported_and_resent,
+    users_and_acls_are_managed,
+    keyboard_alone_can_make_a_change,
+    every_page_is_accessible_and_fits_a_phone,
+    setting_is_changed_and_marked,
+    master_is_handed_over_and_drained,
+    overview_follows_a_failover,
+)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument(
+        "bin", type=lambda text: pathlib.Path(text).resolve(), help="the directory with the programs"
+    )
+    parser.add_argument("--screenshots", type=pathlib.Path, metavar="DIR")
+    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    axe = fetch_axe(options.bin.parent / "axe")  # Before this process loses its network.
+    if not options.inside:
+        # The process namespace ends Chromium's helpers, which detach from their parent.
+        with tempfile.TemporaryDirectory() as workdir:
+            return subprocess.call(
+                [
+                    "unshare",
+                    "--net",
+                    "--pid",
+                    "--kill-child",
+                    "--mount-proc",
+                    sys.executable,
+                    *sys.argv,
+                    "--inside",
+                ],
+                env={**os.environ, "TMPDIR": workdir},
+            )
+    sandbox = Sandbox((options.bin / "mqnamesrv", options.bin / "mqbroker", None), tempfile.mkdtemp())
+    try:
+        site = Site(sandbox, options, axe)
+        code = run_in_order([without_browser_errors(case) for case in CASES], site)
+        site.browser.close()
+        return code
+    finally:
+        sandbox.close()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
