@@ -55,12 +55,15 @@ def stage_page(page, staged):
     staged.add(page)
     copy = WORK / "pages" / page.relative_to(ROOT)
     copy.parent.mkdir(parents=True, exist_ok=True)
+    if page.suffix == ".png":
+        copy.write_bytes(page.read_bytes())
+        return
 
     def follow(link):
         target = (page.parent / link[2]).resolve()
         if not target.exists():
             return link[0]  # Not a link but code, or a broken link that MkDocs reports.
-        if target.suffix in (".md", ".svg"):
+        if target.suffix in (".md", ".svg", ".png"):
             stage_page(target, staged)
             return link[0]
         wrapper = WORK / "pages" / "source" / f"{target.relative_to(ROOT)}.md"
