@@ -57,7 +57,7 @@ def console(build, namesrv):
 def fill(namesrv, topic_count, group_count):
     """Each group lags by one message in a topic of its own."""
     with wire.Connection(namesrv) as connection:
-        address = "127.0.0.1:" + call(connection, 106).body.decode().split('"127.0.0.1:')[1].split('"')[0]
+        address = "127.0.0.1:" + connection.call(106).body.decode().split('"127.0.0.1:')[1].split('"')[0]
     topics, groups = [f"topic-{n}" for n in range(topic_count)], [f"group-{n}" for n in range(group_count)]
     with wire.Connection(address) as broker:
         create_topics(broker, topics)
