@@ -106,11 +106,13 @@ def main():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--build", type=pathlib.Path, required=True)
+    parser.add_argument("--topics", type=int, default=30_000, help="there is a group for every third topic")
     parser.add_argument("--smoke", action="store_true")
     options = parser.parse_args()
     runs, results = 1 if options.smoke else 5, collections.defaultdict(list)
     with tempfile.TemporaryDirectory() as directory, standalone(options.build, directory) as (_, _, namesrv):
-        fill(namesrv, *((300, 100) if options.smoke else (30_000, 10_000)))
+        topics = 300 if options.smoke else options.topics
+        fill(namesrv, topics, topics // 3)
         time.sleep(1 if options.smoke else 10)  # The broker registers and saves its tables.
         for run in range(runs):
             print(f"run {run + 1} of {runs}", file=sys.stderr, flush=True)
