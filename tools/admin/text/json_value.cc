@@ -7,6 +7,7 @@
 #include "common/base/utf8.h"
 #include "remoting/protocol/json/json.h"
 #include "tools/admin/text/java_format.h"
+#include "tools/admin/text/java_text.h"
 
 namespace orbitmq::tools {
 
