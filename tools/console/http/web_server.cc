@@ -74,8 +74,8 @@ WebRequest ReadRequest(evhttp_request* from) {
   return request;
 }
 
-// evhttp limits neither pipelined requests nor the line with the size of a chunk. A watermark is no remedy,
-// because libevent spins while the input stays above it.
+// evhttp buffers pipelined requests and chunk-size lines without limit. A read watermark does not work here,
+// because libevent busy-loops while the input buffer stays above it.
 void DisconnectIfFlooded(evbuffer* input, const evbuffer_cb_info* change, void* owner) {
   if (change->n_added == 0 ||
       evbuffer_get_length(input) <= limits::kConsoleHeadBytesMax + limits::kConsoleBodyBytesMax)
