@@ -6,6 +6,7 @@
 #include "broker/durability/ack_gate.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
+#include "remoting/protocol/bodies/batch_topics.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
@@ -118,7 +119,14 @@ void OffsetHandler::GetMinOffset(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetMinOffsetRequestHeader>(request);
   if (!header) return;
   const auto range = deps_.store.Range(QueueKey{header->topic, header->queue_id});
-  ReplyHeader(request, proto::GetMinOffsetResponseHeader{.offset = range ? range->min.value : 0});
+  int64_t offset = range ? range->min.value : 0;
+  // Apache's broker returns -1 for a BatchCQ queue that has never held a message
+  // (test/interop/suite_batches.py).
+  if (!range || range->max.value == 0) {
+    const TopicRef topic = deps_.topics.Find(header->topic);
+    if (topic != nullptr && proto::IsBatchTopic(topic->config)) offset = -1;
+  }
+  ReplyHeader(request, proto::GetMinOffsetResponseHeader{.offset = offset});
 }
 
 void OffsetHandler::EarliestStoreTime(net::ServerRequest request) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/stubs/broker_stub.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "remoting/protocol/bodies/lock_epochs.h"
@@ -200,8 +201,13 @@ void BrokerStub::GetMinOffset(const Endpoint& to, const std::string& topic, int3
   proto::GetMinOffsetRequestHeader header;
   header.topic = topic;
   header.queue_id = queue_id;
+  // Brokers return -1 for a BatchCQ queue that has never held a message. Its first offset will be 0.
+  Completion<int64_t> clamp = [done = std::move(done)](Result<int64_t> offset) mutable {
+    if (offset.ok()) *offset = std::max<int64_t>(*offset, 0);
+    done(std::move(offset));
+  };
   rpc_.Call(to, MakeRequest(RequestCode::kGetMinOffset, header), timeout,
-            ExpectField(&proto::GetMinOffsetResponseHeader::offset, std::move(done)));
+            ExpectField(&proto::GetMinOffsetResponseHeader::offset, std::move(clamp)));
 }
 
 void BrokerStub::SearchOffset(const Endpoint& to, const proto::SearchOffsetRequestHeader& header,

@@ -28,6 +28,8 @@ def fill(context, pair, senders=NAMES):
             wire.create_topic(broker, TOPIC, 1, attributes='+queue.type=BatchCQ').code == 0,
             'cannot create the topic',
         )
+        empty = broker.call(31, {'topic': TOPIC, 'queueId': 0})
+        check(empty.ext.get('offset') == '-1', 'wrong minimum offset of an empty queue', empty)
         wait_until(lambda: namesrv.call(105, {'topic': TOPIC}).code == 0, 60, 'the topic has a route')
         where = {'namesrv': pair.namesrv, 'group': 'P-batches', 'topic': TOPIC}
         for name in senders:

@@ -221,6 +221,18 @@ TEST(OffsetPropertiesTest, FailedWrite_LeavesNoGapInALightQueue) {
   EXPECT_EQ(harness.store().Range({"%LMQ%a", 0}).value().max.value, 2);
 }
 
+TEST_F(QueueKindsTest, Batch_QueueWithoutMessages_HasMinOffsetMinusOne) {
+  StartWithBatchTopic();
+  const auto min_offset = [this] {
+    const proto::GetMinOffsetRequestHeader header{.topic = "B", .queue_id = 0};
+    return IntField(caller_->Call(RequestCode::kGetMinOffset, header), "offset");
+  };
+  EXPECT_EQ(min_offset(), -1);
+  SendBatch({"a"});
+  Run(std::chrono::milliseconds(50));
+  EXPECT_EQ(min_offset(), 0);
+}
+
 TEST_F(QueueKindsTest, Batch_IsOneRecord_ThatIsSplitWhenNeeded) {
   StartWithBatchTopic();
   SendOne("a", {}, "B");
