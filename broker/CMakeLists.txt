@@ -58,6 +58,7 @@ orbitmq_module(NAME broker
     message/put_message.cc
     message/queue_scan.cc
     message/timer_messages.cc
+    metadata/attributes.cc
     metadata/consumer_offsets.cc
     metadata/derived_topics.cc
     metadata/group_table.cc

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/admin/table_page.h"
+#include "broker/metadata/attributes.h"
 #include "broker/metadata/derived_topics.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
@@ -40,6 +41,11 @@ Status GroupAdmin::UpdateGroup(proto::SubscriptionGroupConfig config) {
   const std::string name = config.group_name;
   const int32_t retry_queues = config.retry_queue_nums;
   const GroupRef before = deps_.groups.Find(name);
+  const std::string changes = AttributeChangesOf(config.attributes);
+  config.attributes = before != nullptr ? before->attributes : Attributes();
+  if (Status applied = ApplyGroupAttributeChanges(changes, before == nullptr, config.attributes);
+      !applied.ok())
+    return applied;
   if (Status updated = deps_.groups.Update(std::move(config)); !updated.ok()) return updated;
   // Resize the retry topic, which still has the old number of queues.
   const TopicRef retry = deps_.topics.Find(RetryTopic(name));

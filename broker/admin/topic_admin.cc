@@ -8,6 +8,7 @@
 
 #include "broker/admin/offset_admin.h"
 #include "broker/admin/table_page.h"
+#include "broker/metadata/attributes.h"
 #include "broker/metadata/derived_topics.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
@@ -102,12 +103,7 @@ void TopicAdmin::UpdateList(net::ServerRequest request) {
     }
   }
   for (proto::TopicConfig& config : body->topic_config_list) {
-    std::string changes;
-    for (const auto& [name, value] : config.attributes) {
-      if (!changes.empty()) changes.push_back(',');
-      StrAppend(changes,
-                name.starts_with('-') ? name : StrCat(name.starts_with('+') ? "" : "+", name, '=', value));
-    }
+    const std::string changes = AttributeChangesOf(config.attributes);
     if (Status updated = deps_.topics.Update(std::move(config), changes); !updated.ok()) {
       return ReplyError(request, ResponseCode::kInvalidParameter, std::string(updated.text()));
     }

@@ -297,7 +297,20 @@ void AddTopics(Rows& rows) {
        IntOption<&B::pop_in_flight_per_group_max>(
            "popInFlightPerGroupMax", {1, 1'000'000}, Reload::kYes,
            "Maximum number of popped but unacknowledged messages per group. A group at the limit receives no "
-           "further messages.")});
+           "further messages."),
+       IntOption<&B::pop_from_retry_probability>(
+           "popFromRetryProbability", {0, 100}, Reload::kYes,
+           "Percentage of pops that read retries before new messages. The other pops read retries last."),
+       IntOption<&B::pop_from_retry_probability_for_priority>(
+           "popFromRetryProbabilityForPriority", {0, 100}, Reload::kYes,
+           "Replaces popFromRetryProbability for pops that read a priority topic in priority order."),
+       BoolOption<&B::priority_order_asc>(
+           "priorityOrderAsc", Reload::kYes,
+           "Whether a larger number means a higher priority. If false, priority 0 is delivered first."),
+       BoolOption<&B::use_separate_retry_queue>(
+           "useSeparateRetryQueue", Reload::kYes,
+           "Whether a pop retry topic has one queue for each queue of its topic, so that retries keep their "
+           "priority.")});
 }
 
 void AddTransactions(Rows& rows) {

@@ -118,6 +118,10 @@ struct BrokerOptions {
   bool enable_retry_topic_v2 = false;
   bool retrieve_message_from_pop_retry_topic_v1 = true;
   int32_t pop_in_flight_per_group_max = 250'000;
+  int32_t pop_from_retry_probability = 20;
+  int32_t pop_from_retry_probability_for_priority = 0;
+  bool priority_order_asc = true;
+  bool use_separate_retry_queue = false;
   bool reject_transaction_message = false;
   Millis transaction_timeout{6000};
   Millis transaction_check_interval{30'000};

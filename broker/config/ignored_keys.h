@@ -139,7 +139,6 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
     "popCkStayBufferTime",
     "popCkStayBufferTimeOut",
     "popConsumerFSServiceInit",
-    "popFromRetryProbability",
     "popInflightMessageThreshold",
     "popLongPollingForceNotifyInterval",
     "popPollingMapExpireTimeSeconds",

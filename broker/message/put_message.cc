@@ -9,6 +9,7 @@
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "common/message/priority.h"
 
 namespace orbitmq::broker {
 
@@ -48,6 +49,7 @@ SystemProperties ReadSystemProperties(std::string_view properties) {
         break;
       case '_':
         found.has_broker_only |= name == property::kCrc32;
+        if (name == kPriorityProperty) found.priority = ParsePriority(entry->value);
         if (name == property::kShardingKey) raise_type(MessageType::kFifo);
         if (name == property::kStartDeliverTime) raise_type(MessageType::kDelay);
         break;

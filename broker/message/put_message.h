@@ -24,7 +24,8 @@ inline constexpr std::string_view kBrokerOnlyProperties[] = {
 struct SystemProperties {
   std::string_view unique_key;              // UNIQ_KEY; empty if absent.
   std::optional<int32_t> delay_level = 0;   // DELAY; 0 if absent, nullopt if not a number.
-  MessageType type = MessageType::kNormal;  // For statistics.
+  std::optional<int32_t> priority;          // _SYS_MSG_PRIORITY_; nullopt if absent or invalid.
+  MessageType type = MessageType::kNormal;  // For statistics. Only kNormal messages keep their priority.
   bool timer = false;                       // TIMER_...: has a delivery time, or is a recall.
   bool prepared = false;                    // TRAN_MSG=true: a half message.
   bool inner_batch = false;                 // INNER_NUM: many messages in one record.

@@ -217,11 +217,6 @@ Result<GroupRef> GroupTable::FindOrCreate(std::string_view group, std::string_vi
 
 Status GroupTable::Update(proto::SubscriptionGroupConfig config) {
   if (Status valid = CheckGroupName(config.group_name); !valid.ok()) return valid;
-  if (!config.attributes.empty()) {
-    return Status(StatusCode::kInvalidArgument,
-                  StrCat("group attribute '", Printable(config.attributes.begin()->first),
-                         "': unknown; groups have no attributes"));
-  }
   if (LogsChanges()) {
     if (Status fits = CheckTableChange(proto::EncodeBody(config)); !fits.ok()) return fits;
   }

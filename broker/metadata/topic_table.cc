@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/java_int.h"
+#include "broker/metadata/attributes.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
@@ -272,6 +272,28 @@ Result<TopicRef> TopicTable::CreateWithoutTemplate(std::string_view topic, int32
   return created;
 }
 
+Result<TopicRef> TopicTable::CreateOrGrow(std::string_view topic, int32_t queue_nums) {
+  if (auto created = CreateWithoutTemplate(topic, queue_nums, perm::kReadWrite, 0); !created.ok())
+    return created;
+  TopicRef grown;
+  {
+    MutexLock lock(mutex_);
+    const auto found = topics_.find(topic);
+    if (found == topics_.end()) return Status(StatusCode::kUnavailable, "the topic is being deleted");
+    const proto::TopicConfig& before = found->second->config;
+    if (std::min(before.write_queue_nums, before.kept_queue_nums.value_or(before.read_queue_nums)) >=
+        queue_nums)
+      return found->second;
+    proto::TopicConfig config = before;
+    config.read_queue_nums = std::max(config.read_queue_nums, queue_nums);
+    config.write_queue_nums = std::max(config.write_queue_nums, queue_nums);
+    config.kept_queue_nums.reset();
+    grown = Insert(std::move(config));
+  }
+  SaveAndNotify();
+  return grown;
+}
+
 Status TopicTable::Update(proto::TopicConfig config, std::string_view changes) {
   const Status can_deduplicate = CheckCanDeduplicate(config.topic_name, *deps_.options.Get());
   config.topic_sys_flag &= ~proto::kRouteFlagDeduplicates;  // Admin tools copy the flags from the route.
@@ -283,7 +305,7 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes) {
     config.attributes.clear();
     config.kept_queue_nums.reset();
     if (!creating) config.attributes = found->second->config.attributes;
-    if (Status applied = ApplyAttributeChanges(changes, creating, config.attributes); !applied.ok()) {
+    if (Status applied = ApplyTopicAttributeChanges(changes, creating, config.attributes); !applied.ok()) {
       return applied;
     }
     if (!can_deduplicate.ok() && proto::DedupWindowOf(config) > Duration::zero() &&
@@ -457,88 +479,6 @@ proto::DataVersion TopicTable::version() const {
 size_t TopicTable::size() const {
   MutexLock lock(mutex_);
   return topics_.size();
-}
-
-namespace {
-
-struct AttributeRule {
-  std::string_view name;
-  bool changeable = true;
-  std::vector<std::string_view> values;  // Empty: an integer from `min` to `max`, described by `range`.
-  int64_t min = 0;
-  int64_t max = 0;
-  std::string_view range{};
-};
-
-const std::vector<AttributeRule>& AttributeRules() {
-  static const std::vector<AttributeRule> rules = {
-      {"queue.type", false, {"SimpleCQ", "BatchCQ"}},
-      {"cleanup.policy", false, {"DELETE", "COMPACTION"}},
-      {"message.type", true, {"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"}},
-      {"reserve.time", true, {}, -1, INT64_MAX, "a whole number of hours, or -1 for the broker's default"},
-      {proto::kDedupWindowAttribute,
-       true,
-       {},
-       0,
-       proto::kDedupWindowMax.count(),
-       "a whole number of seconds from 0 (off) to 86400"},
-  };
-  return rules;
-}
-
-Status BadAttribute(std::string_view item, std::string_view why) {
-  return Status(StatusCode::kInvalidArgument, StrCat("attribute '", Printable(item), "': ", why));
-}
-
-Status CheckValue(const AttributeRule& rule, std::string_view item, std::string_view value) {
-  if (rule.values.empty()) {
-    const auto number = ParseJavaInt<int64_t>(value);
-    if (number >= rule.min && number <= rule.max) return {};
-    return BadAttribute(item, StrCat("the value must be ", rule.range));
-  }
-  if (std::find(rule.values.begin(), rule.values.end(), value) != rule.values.end()) {
-    if (value == "COMPACTION") return BadAttribute(item, "not supported yet");
-    return {};
-  }
-  return BadAttribute(item, StrCat("the value must be one of ", Join(rule.values, ", ")));
-}
-
-}  // namespace
-
-Status ApplyAttributeChanges(std::string_view changes, bool creating,
-                             std::map<std::string, std::string>& attributes) {
-  if (changes.empty()) return {};
-  auto result = attributes;
-  std::vector<std::string_view> seen;
-  for (std::string_view item : Split(changes, ',')) {
-    if (item.empty()) continue;
-    const bool add = item.front() == '+';
-    if (!add && item.front() != '-') return BadAttribute(item, "must start with + or -");
-    if (creating && !add) return BadAttribute(item, "a new topic has nothing to remove");
-    const size_t equals = item.find('=');
-    const std::string_view name = item.substr(1, equals == item.npos ? item.npos : equals - 1);
-    const auto& rules = AttributeRules();
-    const auto rule = std::find_if(rules.begin(), rules.end(), [&](const auto& r) { return r.name == name; });
-    if (rule == rules.end()) {
-      return BadAttribute(
-          item,
-          "unknown; expected one of queue.type, cleanup.policy, message.type, reserve.time, dedup.window");
-    }
-    if (std::find(seen.begin(), seen.end(), name) != seen.end())
-      return BadAttribute(item, "specified more than once");
-    seen.push_back(name);
-    if (!creating && !rule->changeable) return BadAttribute(item, "cannot be changed once the topic exists");
-    if (!add) {
-      if (result.erase(std::string(name)) == 0) return BadAttribute(item, "not set on this topic");
-      continue;
-    }
-    if (equals == item.npos) return BadAttribute(item, "must be +name=value");
-    const std::string_view value = item.substr(equals + 1);
-    if (Status valid = CheckValue(*rule, item, value); !valid.ok()) return valid;
-    result[std::string(name)] = value;
-  }
-  attributes = std::move(result);
-  return {};
 }
 
 std::string WithLimitReason(std::string remark, const Status& creation) {

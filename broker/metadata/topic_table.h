@@ -120,6 +120,9 @@ class TopicTable final : public ReplicatedTable {
   // long, or the limit's kResourceExhausted.
   Result<TopicRef> CreateWithoutTemplate(std::string_view topic, int32_t queue_nums, int32_t perm,
                                          int32_t sys_flag, std::string_view creator = kPrivileged);
+  // Like CreateWithoutTemplate, but also adds queues to an existing topic that has fewer than `queue_nums`,
+  // which cancels a pending removal of queues.
+  Result<TopicRef> CreateOrGrow(std::string_view topic, int32_t queue_nums);
 
   // For DrainingQueues. DrainingTopics returns the topics that have queues pending removal. FinishDraining
   // removes those queues from one topic, and returns false if the topic has changed in the meantime.
@@ -195,11 +198,6 @@ class TopicTable final : public ReplicatedTable {
   mutable std::atomic<bool> any_draining_{false};
   PersistedFile file_;
 };
-
-// Applies "+key=value,-key" to a topic's attributes: + sets an attribute, - removes it. If any item is
-// invalid, nothing changes and the kInvalidArgument error names that item.
-Status ApplyAttributeChanges(std::string_view changes, bool creating,
-                             std::map<std::string, std::string>& attributes);
 
 // Returns `remark`, followed by the reason if a limit prevented the creation of a topic or group.
 std::string WithLimitReason(std::string remark, const Status& creation);

@@ -27,10 +27,27 @@ constexpr int32_t kBacklogRetriesMax = 8;
 constexpr std::string_view kPropertiesNotCopied[] = {property::kInnerMultiDispatch,
                                                      property::kInnerMultiQueueOffset, kPopOriginProperty};
 
+PopCopyTarget RetryTargetOf(const PopQueue& queue, const BrokerOptions& options) {
+  const bool separate = options.use_separate_retry_queue;
+  if (IsRetryTopic(queue.queue.topic))
+    return separate ? PopCopyTarget::kSameQueue : PopCopyTarget::kSameTopic;
+  // Receipt handles distinguish V1 from V2 by the '+', which LMQ topic and group names may also contain.
+  const bool has_plus =
+      queue.queue.topic.find('+') != std::string::npos || queue.group.find('+') != std::string::npos;
+  if (options.enable_retry_topic_v2 || has_plus)
+    return separate ? PopCopyTarget::kRetryV2SameQueue : PopCopyTarget::kRetryV2;
+  return separate ? PopCopyTarget::kRetryV1SameQueue : PopCopyTarget::kRetryV1;
+}
+
+bool KeepsQueueId(PopCopyTarget copy) { return copy >= PopCopyTarget::kRetryV1SameQueue; }
+
 QueueKey CopyQueueOf(const PopQueue& queue, PopCopyTarget copy) {
-  if (copy == PopCopyTarget::kRetryV1) return {PopRetryTopic(queue.queue.topic, queue.group), 0};
-  if (copy == PopCopyTarget::kRetryV2) return {PopRetryTopicV2(queue.queue.topic, queue.group), 0};
-  return {copy == PopCopyTarget::kDeadLetters ? DlqTopic(queue.group) : queue.queue.topic, 0};
+  const QueueId id = KeepsQueueId(copy) ? queue.queue.queue_id : 0;
+  if (copy == PopCopyTarget::kRetryV1 || copy == PopCopyTarget::kRetryV1SameQueue)
+    return {PopRetryTopic(queue.queue.topic, queue.group), id};
+  if (copy == PopCopyTarget::kRetryV2 || copy == PopCopyTarget::kRetryV2SameQueue)
+    return {PopRetryTopicV2(queue.queue.topic, queue.group), id};
+  return {copy == PopCopyTarget::kDeadLetters ? DlqTopic(queue.group) : queue.queue.topic, id};
 }
 
 std::string OriginText(const PopQueue& queue, int64_t offset, const InFlightMessage& message) {
@@ -90,7 +107,25 @@ Status PopRetries::Recover() {
     }
     for (const auto& [origin, ref] : search.origins) ScheduleRetry(ref, {});
   }
+  RestoreRetryQueues();
   return {};
+}
+
+// A promoted slave may have the messages of a separate retry queue but not yet the topic configuration that
+// added the queue. Pops would never read them.
+void PopRetries::RestoreRetryQueues() {
+  for (const auto& [id, queue] : deps_.tracker.queues()) {
+    const QueueKey& key = queue.queue;
+    if (key.queue_id == 0 || proto::PoppedTopic(key.topic, queue.group) == key.topic) continue;
+    if (queue.oldest() >= deps_.store.Range(key).value_or(store::OffsetRange{}).max.value) continue;
+    const TopicRef topic = deps_.service.topics.Find(key.topic);
+    if (topic != nullptr && key.queue_id < topic->config.read_queue_nums) continue;
+    if (const auto grown = deps_.service.topics.CreateOrGrow(key.topic, key.queue_id + 1); !grown.ok()) {
+      deps_.service.env.log().Error(
+          "cannot restore a pop retry topic; create it with mqadmin updateTopic",
+          {{"topic", key.topic}, {"queue", key.queue_id}, {"error", grown.status().ToString()}});
+    }
+  }
 }
 
 std::vector<int64_t> PopRetries::Ack(PopQueue& queue, std::span<const int64_t> offsets, int64_t handle_ms) {
@@ -216,12 +251,7 @@ Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_
   if (!original.ok()) return original.status();
   const auto options = deps_.service.options.Get();
   const int64_t retries = int64_t{std::max(0, original->view.reconsume_times)} + message.redeliveries;
-  // Receipt handles distinguish V1 from V2 by the '+', which LMQ topic and group names may also contain.
-  const bool has_plus =
-      queue.queue.topic.find('+') != std::string::npos || queue.group.find('+') != std::string::npos;
-  message.copy_target =
-      options->enable_retry_topic_v2 || has_plus ? PopCopyTarget::kRetryV2 : PopCopyTarget::kRetryV1;
-  if (IsRetryTopic(queue.queue.topic)) message.copy_target = PopCopyTarget::kSameTopic;
+  message.copy_target = RetryTargetOf(queue, *options);
   if (message.consumer != nullptr && message.consumer->IsStillInLocalQueue({message.batch, offset})) {
     deps_.counters.expired_in_backlog.Add(queue.group, deps_.service.env.clock().Monotonic());
     if (retries >= std::min(RetriesMax(queue) / 2, kBacklogRetriesMax)) message.skip_retry_count = true;
@@ -229,12 +259,10 @@ Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_
   const bool last_attempt = !message.skip_retry_count && retries >= RetriesMax(queue);
   if (last_attempt || queue.ordered) message.copy_target = PopCopyTarget::kDeadLetters;
   const QueueKey target = CopyQueueOf(queue, message.copy_target);
-  const auto topic = deps_.service.topics.CreateWithoutTemplate(target.topic, 1, perm::kReadWrite, 0);
-  if (!topic.ok()) {
+  if (const Status prepared = PrepareTopic(queue, message.copy_target); !prepared.ok()) {
     return Status(StatusCode::kResourceExhausted,
-                  StrCat("cannot create topic ", target.topic, ": ", topic.status().text()));
+                  StrCat("cannot create topic ", target.topic, ": ", prepared.text()));
   }
-  has_unsaved_topics_ = has_unsaved_topics_ || !deps_.service.topics.IsDurable(**topic);
   message.copy_offset_min = deps_.store.Range(target).value_or(store::OffsetRange{}).max.value;
 
   PutMessage copy = CopyStoredMessage(original->view, target);
@@ -249,6 +277,20 @@ Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_
   if (options->broker_role != BrokerRole::kSyncMaster) append->durability = store::Durability::kFlushed;
   if (segment_expiring) append->disk_budget = store::DiskBudget::kIncludeReserve;
   return append;
+}
+
+// Ensures that the destination queue exists. A retry topic with separate queues grows with its topic. It
+// never shrinks, because the removed queues may still hold retries.
+Status PopRetries::PrepareTopic(const PopQueue& queue, PopCopyTarget copy) {
+  TopicTable& topics = deps_.service.topics;
+  const QueueKey target = CopyQueueOf(queue, copy);
+  const TopicRef source = topics.Find(queue.queue.topic);
+  const int32_t queues =
+      std::max(target.queue_id + 1, source != nullptr ? ReadWriteQueueCount(source->config) : 1);
+  const auto topic = KeepsQueueId(copy) ? topics.CreateOrGrow(target.topic, queues)
+                                        : topics.CreateWithoutTemplate(target.topic, 1, perm::kReadWrite, 0);
+  if (topic.ok() && !topics.IsDurable(**topic)) has_unsaved_topics_ = true;
+  return topic.status();
 }
 
 void PopRetries::AppendCopies(std::vector<Copy> copies, const Status& journaled) {

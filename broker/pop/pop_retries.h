@@ -77,6 +77,8 @@ class PopRetries final {
   std::optional<Copy> ExpireOne(PopQueue& queue, int64_t offset);
   void ExemptLaterMessages(PopQueue& queue);
   Result<store::AppendRequest> BuildCopy(const PopQueue& queue, int64_t offset, InFlightMessage& message);
+  Status PrepareTopic(const PopQueue& queue, PopCopyTarget copy);
+  void RestoreRetryQueues();
   int32_t RetriesMax(const PopQueue& queue) const;
   void AppendCopies(std::vector<Copy> copies, const Status& journaled);
   void OnCopyStored(const PopMessageRef& ref, int64_t copy_offset);

@@ -2,10 +2,13 @@
 #include "broker/pop/pop_search.h"
 
 #include <algorithm>
+#include <numeric>
 #include <span>
 #include <utility>
 
+#include "broker/metadata/attributes.h"
 #include "common/base/injected_bug.h"
+#include "common/base/random.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
@@ -14,8 +17,6 @@
 namespace orbitmq::broker {
 namespace {
 
-// One in this many pops reads the retry topics first, as in Apache's broker, so neither source starves.
-constexpr uint64_t kRetriesFirstOneIn = 5;
 // A reply of this size accepts no more messages. This size plus the largest message fits in a frame.
 constexpr size_t kPopReplyBytes = 512 << 10;
 // Empty reads allowed per search before it yields to other requests.
@@ -26,7 +27,7 @@ constexpr int64_t kNotificationScanMax = 64;
 
 class Searcher final {
  public:
-  explicit Searcher(const PopSearch& search) : search_(search), poll_(search.poll) {
+  explicit Searcher(const PopSearch& search) : search_(search), poll_(search.poll), random_(search.random) {
     result_.header.pop_time = search_.service.env.clock().WallMillis();
     result_.header.invisible_time = poll_.invisible.count();
     result_.header.revive_qid = poll_.ordered ? proto::kOrderedReviveQueue : 0;
@@ -36,57 +37,75 @@ class Searcher final {
   }
 
   PopSearchResult Run() && {
-    bool retries_first = search_.random % kRetriesFirstOneIn == 0;
+    const auto options = search_.service.options.Get();
+    by_priority_ = ChoosesPriorityOrder();
+    bool retries_first = Percent(by_priority_ ? options->pop_from_retry_probability_for_priority
+                                              : options->pop_from_retry_probability);
+    const std::vector<TopicRef> retry_topics = FindRetryTopics(*options);
     // A repeated pop must return the messages of its first attempt before any others.
-    std::vector<QueueId> ids = QueueIds();
     if (!poll_.attempt_id.empty()) {
-      const auto repeats = [this](std::string_view topic, QueueId id) {
-        const PopQueue* queue = search_.tracker.Find(OffsetKey{poll_.group, topic, id});
-        return queue != nullptr && IsRepeatedAttempt(*queue);
-      };
-      const auto others =
-          std::stable_partition(ids.begin(), ids.end(), [&](QueueId id) { return repeats(poll_.topic, id); });
-      retries_first = (retries_first && others == ids.begin()) ||
-                      std::ranges::any_of(RetryTopicsOf(poll_),
-                                          [&](const std::string& topic) { return repeats(topic, 0); });
+      const auto repeats = [this](const TopicRef& topic) { return HasRepeatedAttempt(topic->config); };
+      retries_first = (retries_first && !HasRepeatedAttempt(search_.topic.config)) ||
+                      std::ranges::any_of(retry_topics, repeats);
     }
-    if (retries_first) SearchRetryTopics();
-    QueueKey key{poll_.topic, 0};
-    for (const QueueId id : ids) {
-      key.queue_id = id;
-      SearchQueue(key);
+    const auto search_retries = [&] {
+      for (const TopicRef& topic : retry_topics) SearchTopic(topic->config, *options);
+    };
+    if (retries_first) search_retries();
+    if (poll_.queue_id >= 0) {
+      SearchQueue({poll_.topic, poll_.queue_id});
+    } else {
+      SearchTopic(search_.topic.config, *options);
     }
-    if (!retries_first) SearchRetryTopics();
+    if (!retries_first) search_retries();
     if (poll_.kind != PopPoll::Kind::kPeek)
       search_.service.offsets.RecordPopRequest(poll_.group, poll_.topic);
     return std::move(result_);
   }
 
  private:
-  std::vector<QueueId> QueueIds() const {
-    if (poll_.queue_id >= 0) return {poll_.queue_id};
-    std::vector<QueueId> ids(static_cast<size_t>(std::max(0, search_.topic.config.read_queue_nums)));
-    for (size_t i = 0; i < ids.size(); ++i) {
-      ids[i] = static_cast<QueueId>((search_.random / kRetriesFirstOneIn + i) % ids.size());
-    }
-    return ids;
+  bool Percent(int32_t probability) { return random_.Chance(static_cast<uint64_t>(probability), 100); }
+
+  bool ChoosesPriorityOrder() {
+    if (poll_.ordered || !IsPriorityTopic(search_.topic.config)) return false;
+    const GroupRef group = search_.service.groups.Find(poll_.group);
+    return group == nullptr || Percent(PriorityFactorOf(*group));
   }
 
   // An ordered pop retries in place, but resent dead letters reach it through the retry topics.
-  void SearchRetryTopics() {
-    const auto options = search_.service.options.Get();
-    const bool only_v2 = options->enable_retry_topic_v2 && !options->retrieve_message_from_pop_retry_topic_v1;
+  std::vector<TopicRef> FindRetryTopics(const BrokerOptions& options) const {
+    const bool only_v2 = options.enable_retry_topic_v2 && !options.retrieve_message_from_pop_retry_topic_v1;
+    std::vector<TopicRef> topics;
     for (std::string& name : RetryTopicsOf(poll_)) {
       if (only_v2 && proto::PopSourceOf(name) == proto::PopSource::kRetryV1) continue;
-      QueueKey key{std::move(name), 0};
+      const QueueKey key{std::move(name), 0};
       TopicRef topic = search_.service.topics.Find(key.topic);
       // A promoted slave may have the messages of a new topic but not its configuration.
       if (topic == nullptr && search_.store.Range(key)) {
         auto created = search_.service.topics.CreateWithoutTemplate(key.topic, 1, perm::kReadWrite, 0);
         if (created.ok()) topic = *std::move(created);
       }
-      for (; topic != nullptr && key.queue_id < topic->config.read_queue_nums; ++key.queue_id)
-        SearchQueue(key);
+      if (topic != nullptr) topics.push_back(std::move(topic));
+    }
+    return topics;
+  }
+
+  // Without priorities the search starts at a random queue, so that no queue starves.
+  void SearchTopic(const proto::TopicConfig& topic, const BrokerOptions& options) {
+    if (topic.read_queue_nums <= 0) return;
+    std::vector<QueueId> ids(static_cast<size_t>(topic.read_queue_nums));
+    std::iota(ids.begin(), ids.end(), 0);
+    if (!by_priority_) {
+      std::rotate(ids.begin(), ids.begin() + random_.Between(0, topic.read_queue_nums - 1), ids.end());
+    } else if (options.priority_order_asc) {
+      std::ranges::reverse(ids);
+    }
+    if (!poll_.attempt_id.empty())
+      std::stable_partition(ids.begin(), ids.end(), [&](QueueId id) { return IsRepeatedAttempt(topic, id); });
+    QueueKey key{topic.topic_name, 0};
+    for (const QueueId id : ids) {
+      key.queue_id = id;
+      SearchQueue(key);
     }
   }
 
@@ -108,6 +127,9 @@ class Searcher final {
     if (!poll_.ordered || Redeliver(*queue, popped)) DeliverNew(*queue, range, popped);
     result_.header.rest_num += std::max<int64_t>(0, range.max.value - queue->next);
     if (popped.offsets.empty()) return;
+    // A read may end early, for example on cold storage. Lower priorities must not fill the rest of the
+    // reply.
+    if (by_priority_ && queue->next < range.max.value) reply_closed_ = true;
     proto::AddPoppedQueue(result_.header, popped);
     const bool retry = key.topic != poll_.topic;
     search_.service.stats.RecordGet(key.topic, poll_.group,
@@ -121,6 +143,18 @@ class Searcher final {
     return !poll_.attempt_id.empty() && poll_.attempt_id == queue.attempt_id;
   }
 
+  bool IsRepeatedAttempt(const proto::TopicConfig& topic, QueueId id) const {
+    const PopQueue* queue = search_.tracker.Find(OffsetKey{poll_.group, topic.topic_name, id});
+    return queue != nullptr && IsRepeatedAttempt(*queue);
+  }
+
+  bool HasRepeatedAttempt(const proto::TopicConfig& topic) const {
+    for (QueueId id = 0; id < topic.read_queue_nums; ++id) {
+      if (IsRepeatedAttempt(topic, id)) return true;
+    }
+    return false;
+  }
+
   bool IsOrderedQueueBlocked(const PopQueue& queue) const {
     return poll_.ordered && std::ranges::any_of(queue.in_flight, [&](const auto& run) {
              const InFlightMessage& message = run.second.message;
@@ -130,8 +164,8 @@ class Searcher final {
   }
 
   size_t RemainingCount() const {
-    return result_.bytes >= kPopReplyBytes ? 0
-                                           : static_cast<size_t>(poll_.messages_max) - result_.records.size();
+    if (reply_closed_ || result_.bytes >= kPopReplyBytes) return 0;
+    return static_cast<size_t>(poll_.messages_max) - result_.records.size();
   }
 
   store::QueueSlice Read(const QueueKey& key, int64_t offset, size_t count) const {
@@ -269,6 +303,9 @@ class Searcher final {
 
   const PopSearch& search_;
   const PopPoll& poll_;
+  Random random_;
+  bool by_priority_ = false;
+  bool reply_closed_ = false;
   PopSearchResult result_;
   InFlightMessage new_delivery_;
   int empty_reads_ = 0;

@@ -28,7 +28,7 @@ struct PopSearch : PopContext {
   PopCounters& counters;
   const PopPoll& poll;
   const TopicEntry& topic;
-  uint64_t random;  // A random number that selects the first queue to read.
+  uint64_t random;  // Seeds the choice of the order in which the queues are read.
   const net::Peer& peer;
 };
 

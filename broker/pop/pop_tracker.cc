@@ -390,7 +390,7 @@ bool PopTracker::ApplyRecord(const MessageView& record, std::string_view entries
       queue->attempt_id = ReadShortText(in);
     } else if (entry == Entry::kInFlight || entry == Entry::kSameAsPrevious) {
       if (entry == Entry::kInFlight) message = ReadInFlight(in, now, age);
-      if (message.copy_target > PopCopyTarget::kDeadLetters) return false;
+      if (message.copy_target > PopCopyTarget::kLast) return false;
       PutUnlogged(*queue, offset, message);
       if (BugInjected(Bug::kPopForgetInFlight)) Erase(*queue, {offset, offset + 1});
     } else if (entry == Entry::kDone) {

@@ -19,13 +19,19 @@
 
 namespace orbitmq::broker {
 
-// The topic that an expired message is being copied to. The values are persisted in the journal.
+// The queue that an expired message is being copied to. The values are persisted in the journal.
 enum class PopCopyTarget : uint8_t {
   kNone = 0,
+  // Queue 0 of a topic.
   kRetryV1 = 1,
   kRetryV2 = 2,
   kSameTopic = 3,
-  kDeadLetters = 4
+  kDeadLetters = 4,
+  // The queue with the same id as the message's own (useSeparateRetryQueue).
+  kRetryV1SameQueue = 5,
+  kRetryV2SameQueue = 6,
+  kSameQueue = 7,
+  kLast = kSameQueue
 };
 
 // A message that has been delivered to a consumer but not acknowledged.

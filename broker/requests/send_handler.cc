@@ -12,6 +12,7 @@
 #include "common/message/limits.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
+#include "common/message/priority.h"
 #include "common/message/recall_handle.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/batch_topics.h"
@@ -70,6 +71,18 @@ Status CheckRequester(const net::ServerRequest& request, std::string_view topic,
   if (request.principal() == nullptr || IsRetryTopic(topic)) return {};
   const auto client_id = FindProperty(properties, property::kReplyToClient);
   return client_id ? request.principal()->CheckClientId(request.command().code, *client_id) : Status();
+}
+
+// A priority overrides the producer's choice of queue, on a topic of any type. Transactional, delayed and
+// FIFO messages lose their priority instead. Both rules are Apache's (test/interop/suite_priority.py).
+void ApplyPriority(PutMessage& message, const proto::TopicConfig& topic) {
+  if (!message.system.priority) return;
+  if (message.system.type == MessageType::kNormal) {
+    message.queue_id = std::min(*message.system.priority, ReadWriteQueueCount(topic) - 1);
+  } else {
+    RemoveProperty(message.properties, kPriorityProperty);
+    message.system.priority.reset();
+  }
 }
 
 }  // namespace
@@ -265,6 +278,8 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   std::string unique_key(message.system.unique_key);
   if (unique_key.empty()) unique_key = unique_ids_.Next();
   message.properties = StoredProperties(header.properties, message.system, unique_key, *options);
+  const bool batch = header.batch.value_or(false);
+  if (!batch) ApplyPriority(message, *config);
   if (auto rejection = RedirectRetry(header, request, message, topic)) {
     return Reject(request, *std::move(rejection));
   }
@@ -284,7 +299,6 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   // message as soon as this send succeeds.
   const bool wait = message.system.wait || IsRetryTopic(header.topic);
   const auto durability = wait ? store::Durability::kStoreDefault : store::Durability::kAppended;
-  const bool batch = header.batch.value_or(false);
   std::span<const PutHook> hooks = kSendHooks;
   if (batch) hooks = kBatchHooks;
   if (auto rejection = RunPutHooks(hooks, message, deps_.put)) return Reject(request, *std::move(rejection));

@@ -11,6 +11,7 @@
 #include "client/message/received_rep.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
+#include "common/message/priority.h"
 
 CMessageExt::CMessageExt(const orbitmq::ReceivedMessage& message)
     : topic(message.topic()),
@@ -40,9 +41,11 @@ Status ApplyProperty(const std::string& name, const std::string& value, Message&
     const auto wait = ParseBool(value);
     if (!wait) return InvalidValue(name, value, "true or false");
     out.wait_store_ok = *wait;
-  } else if (name == property::kDelayTimeLevel || name == property::kTimerDelaySec) {
+  } else if (name == property::kDelayTimeLevel || name == property::kTimerDelaySec ||
+             name == kPriorityProperty) {
     const auto number = ParseInt<int32_t>(value);
     if (!number) return InvalidValue(name, value, "a 32-bit integer");
+    if (name == kPriorityProperty) out.priority = *number;
     if (name == property::kDelayTimeLevel) out.delay_level = *number;
     if (name == property::kTimerDelaySec) out.deliver_after = Millis(int64_t{*number} * 1000);
   } else if (name == property::kTimerDelayMs || name == property::kTimerDeliverMs) {

@@ -10,6 +10,7 @@
 #include "common/message/message_codec.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
+#include "common/message/priority.h"
 #include "common/message/sys_flag.h"
 
 namespace orbitmq::client {
@@ -82,6 +83,15 @@ Status CheckDelay(const Message& message) {
   return {};
 }
 
+// Brokers would silently drop the priority of a delayed message.
+Status CheckPriority(const Message& message) {
+  if (!message.priority) return {};
+  if (*message.priority < 0)
+    return Invalid("priority", StrCat("is ", *message.priority, "; it must be 0 or more"));
+  if (!IsDelayed(message)) return {};
+  return Invalid("priority", StrCat("cannot be combined with Message::", DelayingField(message)));
+}
+
 std::string BuildProperties(const Message& message, std::string_view unique_id) {
   std::string out;
   for (const auto& [name, value] : message.properties) AppendProperty(out, name, value);
@@ -94,6 +104,7 @@ std::string BuildProperties(const Message& message, std::string_view unique_id) 
   if (message.deliver_after != Millis(0)) {
     AppendProperty(out, property::kTimerDelayMs, StrCat(message.deliver_after.count()));
   }
+  if (message.priority) AppendProperty(out, kPriorityProperty, StrCat(*message.priority));
   AppendProperty(out, property::kUniqueKey, unique_id);
   AppendProperty(out, property::kWaitStoreMsgOk, message.wait_store_ok ? "true" : "false");
   return out;
@@ -126,6 +137,7 @@ Status CheckBatchMember(const Message& first, const Message& message) {
   if (message.wait_store_ok != first.wait_store_ok)
     return Invalid("wait_store_ok", "differs within the batch");
   if (IsDelayed(message)) return Invalid(DelayingField(message), "is not supported in a batch");
+  if (message.priority) return Invalid("priority", "is not supported in a batch");
   if (IsRetryTopic(message.topic)) return Invalid("topic", "must not be a retry topic in a batch");
   return {};
 }
@@ -146,6 +158,7 @@ Status CheckMessage(const Message& message, const EncodingRules& rules) {
     const Status valid = CheckUserProperty(name, value);
     if (!valid.ok()) return valid.Annotate("Message::properties");
   }
+  if (Status priority = CheckPriority(message); !priority.ok()) return priority;
   return CheckDelay(message);
 }
 
@@ -176,6 +189,7 @@ Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& gr
                                           const EncodingRules& rules, UniqueIdGenerator& ids) {
   const std::string_view delayed = DelayingField(message);
   if (!delayed.empty()) return Invalid(delayed, "is not supported in a transaction");
+  if (message.priority) return Invalid("priority", "is not supported in a transaction");
   auto out = EncodeMessage(std::move(message), rules, ids);
   if (!out.ok()) return out;
   AppendProperty(out->properties, property::kTransactionPrepared, "true");
@@ -211,6 +225,7 @@ Result<OutgoingMessage> EncodeReply(Message reply, const ReceivedMessage& reques
   if (!reply.topic.empty())
     return Invalid("topic", "must be empty in a reply, which is routed to the requester");
   if (IsDelayed(reply)) return Invalid(DelayingField(reply), "is not supported in a reply");
+  if (reply.priority) return Invalid("priority", "is not supported in a reply");
   reply.topic = ReplyTopic(request.Property(property::kCluster).value_or(""));
   auto out = EncodeMessage(std::move(reply), rules, ids);
   if (!out.ok()) return out;

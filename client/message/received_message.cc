@@ -12,6 +12,7 @@
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
+#include "common/message/priority.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/pop_codec.h"
 #include "remoting/protocol/headers/headers.h"
@@ -206,6 +207,9 @@ Properties ReceivedMessage::properties() const {
   return PropertiesToMap(ReceivedRep::Of(*this).view.properties);
 }
 int32_t ReceivedMessage::flag() const { return ReceivedRep::Of(*this).view.flag; }
+std::optional<int32_t> ReceivedMessage::priority() const {
+  return ParsePriority(Property(kPriorityProperty).value_or(""));
+}
 std::string_view ReceivedMessage::message_id() const {
   const ReceivedRep& rep = ReceivedRep::Of(*this);
   return rep.unique_id.empty() ? std::string_view(rep.offset_message_id) : rep.unique_id;

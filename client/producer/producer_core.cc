@@ -125,6 +125,11 @@ Result<SendTarget> ProducerCore::TargetOf(SendOptions& options, const Message* m
     return NotStored({StatusCode::kInvalidArgument,
                       "SendOptions: at most one of queue, sharding_key and selector may be set"});
   }
+  if (!options.sharding_key.empty() && message != nullptr && message->priority) {
+    return NotStored(
+        {StatusCode::kInvalidArgument,
+         "Message::priority cannot be combined with SendOptions::sharding_key: both select the queue"});
+  }
   if (options.timeout < Millis(0)) {
     return NotStored({StatusCode::kInvalidArgument, "SendOptions::timeout is negative"});
   }
@@ -218,8 +223,10 @@ void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendOptions&& opt
 }
 
 bool ProducerCore::CanBatch(const Message& message, const SendOptions& options) const {
-  return collector_ && !IsDelayed(message) && !options.selector && !IsRetryTopic(message.topic) &&
-         message.body.size() < options_.batch_bytes_max && TimeoutOf(options) > options_.batch_linger;
+  // Brokers ignore the priorities of the messages in a batch.
+  return collector_ && !IsDelayed(message) && !message.priority && !options.selector &&
+         !IsRetryTopic(message.topic) && message.body.size() < options_.batch_bytes_max &&
+         TimeoutOf(options) > options_.batch_linger;
 }
 
 void ProducerCore::FlushBatches(const std::string& topic) {

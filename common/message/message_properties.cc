@@ -8,6 +8,7 @@
 
 #include "common/base/byte_block.h"
 #include "common/base/strings.h"
+#include "common/message/priority.h"
 
 namespace orbitmq {
 namespace {
@@ -65,6 +66,7 @@ constexpr auto kReserved = std::to_array<std::string_view>({
     property::kWaitStoreMsgOk,
     property::kBornHost,
     property::kCrc32,
+    kPriorityProperty,
 });
 
 // Returns the first occurrence of `wanted` in [at, end), or `end`.

@@ -31,6 +31,7 @@ BROKER_SUBJECTS = [
     ("Reading from slaves and acting masters", "operating/master-slave.md",
      "[sS]lave|RemoteEscape|accessMessageInMemory|brokerHeartbeat|brokerNotActive"),
     ("Topics and groups", "concepts/model.md", "^autoCreate|defaultTopic|(cluster|broker)TopicEnable"),
+    ("Priority messages", "features/priority.md", "^priorityOrder|ForPriority|SeparateRetryQueue"),
     ("Pop", "features/pop.md", "[pP]op|RequestMode|LoadBalancer|RetryTopicV2"),
     ("Transactions", "features/transactions.md", "[tT]ransaction"),
     ("Delayed and timer messages", "features/delayed-messages.md", "[tT]imer|Delay|^recall"),

@@ -27,6 +27,7 @@ void Report(const Command& command, const ReceivedMessage& message) {
                              {"queue", int64_t{message.queue().queue_id}},
                              {"offset", message.queue_offset()},
                              {"reconsume", int64_t{message.reconsume_times()}},
+                             {"priority", int64_t{message.priority().value_or(-1)}},
                              {"at_ns", std::chrono::steady_clock::now().time_since_epoch().count()},
                              {"size", static_cast<int64_t>(body.size())},
                              {"crc", static_cast<int64_t>(crc)}});

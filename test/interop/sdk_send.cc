@@ -40,6 +40,8 @@ Message MakeMessage(const Command& command, const std::string& key) {
   message.body = "body of " + key;
   message.deliver_at = FromEpochMillis(command.Number("at_ms", 0));
   message.deliver_after = Millis(command.Number("after_ms", 0));
+  if (!command.Text("priority").empty())
+    message.priority = static_cast<int32_t>(command.Number("priority", 0));
   if (const std::string queues = command.Text("light"); !queues.empty()) {
     message.properties = {{"INNER_MULTI_DISPATCH", queues}};
   }

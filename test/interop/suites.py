@@ -23,6 +23,7 @@ from suite_mqadmin import mqadmin
 from suite_namespaces import namespaces
 from suite_ordered import ordered
 from suite_pop_queries import pop_queries
+from suite_priority import priority
 from suite_proxy import pop_mode, proxy
 from suite_replication import replication
 from suite_replies import replies
@@ -56,6 +57,7 @@ SUITES = {
     'sdk-admin': sdk_admin,
     'sdk-pop': sdk_pop,
     'pop-queries': pop_queries,
+    'priority': priority,
     'later': later,
     'ordered': ordered,
     'replies': replies,

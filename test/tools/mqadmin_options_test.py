@@ -54,6 +54,22 @@ def topic_permissions_can_be_revoked(fixture):
 
 
 @case
+def priorities_are_configured_and_sent(fixture):
+    topic, group = "Jobs", "job-workers"
+    fixture.topic(topic, queues=4)
+    fixture.run("updateTopic", "-c", CLUSTER, "-t", topic, "-a", "+message.type=PRIORITY")
+    send = ("sendMessage", "-t", topic, "-p", "job", "--priority")
+    assert fixture.run(*send, "9").stdout.splitlines()[1].split()[1] == "3"
+    assert "0 or more" in fixture.run(*send, "-1", code=2).stderr
+    assert "delivery time" in fixture.run(*send, "1", "--deliver-after", "1h", code=2).stderr
+    update = ("updateSubGroup", "-c", CLUSTER, "-g", group)
+    fixture.run(*update, "--attributes", "+priority.factor=80")
+    assert "0 to 100" in fixture.run(*update, "--attributes", "+priority.factor=101", code=1).stderr
+    fixture.run(*update, "-r", "3")
+    assert "priority.factor=80" in fixture.run("getConsumerConfig", "-g", group).stdout
+
+
+@case
 def produce_respects_rate_limit(fixture):
     topic = fixture.topic("Slowly", queues=1)
     began = time.monotonic()

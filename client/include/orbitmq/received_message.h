@@ -52,6 +52,9 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   // Returns the Message::flag that the producer set.
   int32_t flag() const;
 
+  // Returns the Message::priority that the producer set, or std::nullopt if the message has none.
+  std::optional<int32_t> priority() const;
+
   // Returns the producer-assigned id (SendResult::message_id), which is the same for every redelivery.
   std::string_view message_id() const;
 
@@ -88,8 +91,8 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   int32_t sys_flag() const;
 
   // Returns a copy that can be sent again, usually after changing its topic. The copy has the topic, body,
-  // tag, keys, flag and user properties of this message. It has no delay and none of the system properties,
-  // so it gets a new message id and starts with no retries.
+  // tag, keys, flag and user properties of this message. It has no delay, no priority and none of the system
+  // properties, so it gets a new message id and starts with no retries.
   Message ToMessage() const;
 
  private:

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,14 @@ struct Message {
 
   // If false, the broker may respond before a synchronous flush or synchronous replication completes.
   bool wait_store_ok = true;
+
+  // Priority, from 0. The broker stores the message in the queue with this id, or in the topic's last queue
+  // if there is no such queue, whichever queue the send selected. On a topic with `message.type=PRIORITY`,
+  // pop consumers receive larger numbers first, unless the broker has `priorityOrderAsc=false`.
+  //
+  // It cannot be combined with a delay or SendOptions::sharding_key, or set in a batch, a transaction or a
+  // reply. The behaviour is that of Apache RocketMQ 5.5; brokers without priority support ignore the field.
+  std::optional<int32_t> priority{};
 
   // Compares all fields.
   friend bool operator==(const Message&, const Message&) = default;

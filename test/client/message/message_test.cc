@@ -123,6 +123,26 @@ TEST_F(OutgoingTest, Encode_BadDeliveryTimes_NameFieldAndLimit) {
   }
 }
 
+TEST_F(OutgoingTest, Encode_Priority_IsRejectedWhereBrokersWouldIgnoreIt) {
+  Message message = Valid();
+  message.priority = 0;
+  EXPECT_EQ(FindProperty(EncodeMessage(message, rules_, ids_).value().properties, "_SYS_MSG_PRIORITY_"), "0");
+  EXPECT_EQ(EncodeHalfMessage(message, "p", rules_, ids_).status().text(),
+            "Message::priority is not supported in a transaction");
+  EXPECT_TRUE(EncodeMessages({Valid(), message}, rules_, ids_)
+                  .status()
+                  .text()
+                  .ends_with("Message::priority is not supported in a batch"));
+  message.delay_level = 1;
+  EXPECT_NE(Rejection(message).find("cannot be combined with Message::delay_level"), std::string::npos);
+  message = Valid();
+  message.priority = -1;
+  EXPECT_NE(Rejection(message).find("Message::priority is -1"), std::string::npos);
+  message = Valid();
+  message.properties = {{"_SYS_MSG_PRIORITY_", "1"}};
+  EXPECT_NE(Rejection(message).find("reserved"), std::string::npos);
+}
+
 TEST_F(OutgoingTest, Encode_SeveralDelays_AreRejected) {
   for (int fields = 0; fields < 8; ++fields) {
     Message message = Valid();

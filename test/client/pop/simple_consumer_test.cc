@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // SimpleConsumer with real threads and a real broker.
+#include <algorithm>
 #include <atomic>
 #include <latch>
 #include <mutex>
@@ -11,6 +12,7 @@
 
 #include <gtest/gtest.h>
 
+#include "orbitmq/admin_client.h"
 #include "orbitmq/producer.h"
 #include "orbitmq/push_consumer.h"
 #include "orbitmq/simple_consumer.h"
@@ -85,6 +87,40 @@ TEST(SimpleConsumerTest, Threads_ShareAConsumer_GetEachMessageOnceUntilShutdown)
   SimpleConsumer moved = std::move(consumer);
   EXPECT_EQ(consumer.Receive().status().code(), StatusCode::kFailedPrecondition);
   EXPECT_TRUE(moved.Shutdown(kLong).ok());
+}
+
+TEST(SimpleConsumerTest, Priorities_FromABatchingProducer_AreReceivedAndRetriedInOrder) {
+  const TestBroker broker =
+      TestBroker::Start({.settings = {{"useSeparateRetryQueue", "true"}}, .start_timeout = kLong}).value();
+  ClientOptions client;
+  client.namesrv_addr = broker.namesrv_addr();
+  client.request_timeout = kLong;
+  AdminClient admin = AdminClient::Start({.client = client}).value();
+  ASSERT_TRUE(admin.CreateTopic("T", {.queues = 4, .attributes = {{"message.type", "PRIORITY"}}}).ok());
+  Producer producer =
+      Producer::Start({.client = client, .group = "p", .send_timeout = kLong, .batch_linger = Millis(10'000)})
+          .value();
+  for (const int32_t priority : {1, 3, 0, 2})
+    producer.SendAsync({.topic = "T", .body = "x", .priority = priority}, {}, [](const SendOutcome&) {});
+  ASSERT_TRUE(producer.Flush(kLong).ok());
+  EXPECT_EQ(producer.Send({.topic = "T", .body = "x", .priority = 1}, {.sharding_key = "k"}).status().code(),
+            StatusCode::kInvalidArgument);
+
+  SimpleConsumer consumer =
+      SimpleConsumer::Start(OptionsFor<SimpleConsumerOptions>(broker.namesrv_addr())).value();
+  for (int received = 0; received < 8;) {
+    const auto messages = consumer.Receive({4, kLong, kLong}).value();
+    for (const ReceivedMessage& message : messages) {
+      ++received;
+      EXPECT_EQ(message.priority(), message.queue().queue_id);
+      EXPECT_FALSE(message.ToMessage().priority);
+      EXPECT_TRUE(message.reconsume_times() == 0 ? consumer.ChangeInvisibleTime(message, Millis(0)).ok()
+                                                 : consumer.Ack(message).ok());
+    }
+    EXPECT_TRUE(std::ranges::is_sorted(messages, {}, [](const ReceivedMessage& message) {
+      return std::pair(message.reconsume_times(), -message.priority().value_or(0));
+    }));
+  }
 }
 
 TEST(SimpleConsumerTest, Threads_PrefetchFromABacklog_GetEachMessageOnce) {

@@ -148,7 +148,8 @@ constexpr OptionSpec kUpdateSubGroup[] = {
     {"a", "notifyConsumerIdsChanged", ValueKind::kBool, Need::kOptional,
      "notify the members immediately when a member joins or leaves"},
     {"", "attributes", ValueKind::kText, Need::kOptional,
-     "comma-separated attribute changes: +key=value sets, -key removes"}};
+     "comma-separated attribute changes: +key=value sets, -key removes. The key priority.factor is the "
+     "percentage of pops that read a priority topic in priority order"}};
 constexpr OptionSpec kDeleteSubGroup[] = {kThisBroker,
                                           kThisCluster,
                                           kGroup,

@@ -2,6 +2,7 @@
 // Commands that send messages.
 #include "common/base/base64.h"
 #include "common/base/strings.h"
+#include "common/message/priority.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
@@ -75,6 +76,9 @@ Status RunSendMessage(Session& session) {
   const Arguments& args = session.args();
   const auto time = ReadDeliveryTime(args);
   if (!time.ok()) return time.status();
+  if (args.Number("priority", 0) < 0) return UsageError("--priority must be 0 or more");
+  if (args.Has("priority") && (args.Has("deliver-at") || args.Has("deliver-after")))
+    return UsageError("--priority cannot be combined with a delivery time");
   const auto queue = ChosenQueue(session, args.Text("topic"));
   if (!queue.ok()) return queue.status();
   auto body = args.Has("base64") ? FromBase64(args.Text("body")) : args.Text("body");
@@ -90,6 +94,7 @@ Status RunSendMessage(Session& session) {
     if (Status valid = CheckProperty(name, args.Text(option)); !valid.ok()) return valid;
     message.properties[std::string(name)] = args.Text(option);
   }
+  if (args.Has("priority")) message.properties.emplace(kPriorityProperty, StrCat(args.Number("priority", 0)));
   if (time->at != WallTime{}) {
     message.properties.emplace(property::kTimerDeliverMs, StrCat(ToEpochMillis(time->at)));
   } else if (time->after != Millis(0)) {
@@ -225,6 +230,8 @@ constexpr OptionSpec kSendMessage[] = {
     {"i", "qid", ValueKind::kInt, Need::kOptional, "with -b, send to the queue with this id"},
     kDeliverAtOption,
     kDeliverAfterOption,
+    {"", "priority", ValueKind::kInt, Need::kOptional,
+     "message priority, from 0; it selects the queue and overrides -i"},
     {"m", "msgTraceEnable", ValueKind::kBool, Need::kOptional, "ignored; no message trace is written"}};
 constexpr OptionSpec kCheckMsgSendRt[] = {kTopic, kAmount, kSize};
 constexpr OptionSpec kSendMsgStatus[] = {

@@ -31,7 +31,7 @@ ROCKETMQCLIENT_API int SetMessageBody(CMessage* message, const char* body);
 ROCKETMQCLIENT_API int SetByteMessageBody(CMessage* message, const char* body, int length);
 
 // Sets a property, or removes it if `value` is empty. Of the names that the protocol reserves, only TAGS,
-// KEYS, DELAY, WAIT, TIMER_DELIVER_MS, TIMER_DELAY_MS and TIMER_DELAY_SEC are accepted.
+// KEYS, DELAY, WAIT, TIMER_DELIVER_MS, TIMER_DELAY_MS, TIMER_DELAY_SEC and _SYS_MSG_PRIORITY_ are accepted.
 ROCKETMQCLIENT_API int SetMessageProperty(CMessage* message, const char* name, const char* value);
 
 // Delays delivery by entry 1 to 18 of the broker's delay table (`1s 5s 10s 30s 1m ... 2h`). 0 means no delay.

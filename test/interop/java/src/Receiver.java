@@ -185,6 +185,7 @@ final class Receiver {
         Output.event(command.id, "received", "topic", message.getTopic(), "key", message.getKeys(),
             "tag", message.getTags(), "msgId", message.getMsgId(), "queue", message.getQueueId(),
             "offset", message.getQueueOffset(), "reconsume", message.getReconsumeTimes(),
+            "priority", command.has("assign") ? message.getPriority() : -1,  // 4.9.7 lacks the method.
             "size", message.getBody().length, "crc", crc.getValue(), "at_ns", System.nanoTime());
     }
 }

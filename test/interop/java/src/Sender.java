@@ -15,13 +15,13 @@ import org.apache.rocketmq.common.message.Message;
 /**
  * send namesrv= group= topic= prefix= [mode=sync|async|oneway|batch|compressed] [compression=ZLIB|LZ4|ZSTD]
  * [count=] [tag=] [tls=on] [after_s=|after_ms=|at_ms=] [trace=TOPIC|default] [light=QUEUE,...]
- * [user= password=]
+ * [priority=] [user= password=]
  *
  * <p>mode=steady sends until "stop", and prints "sent" or "failed" with each completion time (at_ms).
  *
  * <p>recall namesrv= group= topic= handle=
  *
- * <p>Timer messages and recalls need 5.5.0.
+ * <p>Timer messages, recalls and priorities need 5.5.0.
  */
 final class Sender {
     /** The only way to select the algorithm in both versions. The producer's constructor reads it. */
@@ -109,6 +109,9 @@ final class Sender {
         Message message = new Message(command.text("topic"), command.text("tag", "TagA"), key, bytes);
         if (command.has("light")) {
             message.putUserProperty("INNER_MULTI_DISPATCH", command.text("light"));
+        }
+        if (command.has("priority")) {
+            message.setPriority(command.number("priority", 0));
         }
         if (command.has("after_s")) {
             message.setDelayTimeSec(Long.parseLong(command.text("after_s")));

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "orbitmq/status.h"
+#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/topic_config.h"
+
+// The attributes of topics and groups. Administrators send changes, and the tables store the result.
+namespace orbitmq::broker {
+
+using Attributes = std::map<std::string, std::string>;
+
+// Applies "+key=value,-key" to the attributes of a topic or group: + sets an attribute, - removes it. If any
+// item is invalid, nothing changes and the kInvalidArgument error names that item.
+Status ApplyTopicAttributeChanges(std::string_view changes, bool creating, Attributes& attributes);
+Status ApplyGroupAttributeChanges(std::string_view changes, bool creating, Attributes& attributes);
+
+// Converts the changes in a request body, such as {"+key": "value", "-key": ""}, to the form above. A key
+// without a sign is set, so that an exported configuration can be imported.
+std::string AttributeChangesOf(const Attributes& requested);
+
+// Whether the topic has message.type=PRIORITY.
+bool IsPriorityTopic(const proto::TopicConfig& topic);
+// The group's priority.factor: the percentage of its pops that read a priority topic in priority order.
+int32_t PriorityFactorOf(const proto::SubscriptionGroupConfig& group);
+
+}  // namespace orbitmq::broker
