@@ -25,13 +25,14 @@ struct State {
 };
 
 uint32_t LoadLittleEndian(const char* from) {
-  uint32_t value = 0;
-  for (int i = 3; i >= 0; --i) value = (value << 8) | static_cast<uint8_t>(from[i]);
-  return value;
+  const auto byte = [from](int i) { return uint32_t{static_cast<uint8_t>(from[i])} << (8 * i); };
+  return byte(0) | byte(1) | byte(2) | byte(3);
 }
 
 void ProcessBlock(State& state, const char* block) {
   auto [a, b, c, d] = state;
+  // Unrolling turns the switch and the table lookups into constants.
+#pragma GCC unroll 64
   for (uint32_t i = 0; i < 64; ++i) {
     uint32_t mixed = 0;
     uint32_t word = 0;
@@ -68,12 +69,14 @@ void ProcessBlock(State& state, const char* block) {
 }  // namespace
 
 std::array<uint8_t, 16> Md5(std::string_view text) {
-  std::string padded(text);
+  State state;
+  const size_t whole_bytes = text.size() - text.size() % 64;
+  for (size_t at = 0; at < whole_bytes; at += 64) ProcessBlock(state, text.data() + at);
+  std::string padded(text.substr(whole_bytes));
   padded.push_back('\x80');
   padded.append((120 - padded.size() % 64) % 64, '\0');
   const uint64_t bits = uint64_t{text.size()} * 8;
   for (int i = 0; i < 8; ++i) padded.push_back(static_cast<char>(bits >> (8 * i)));
-  State state;
   for (size_t at = 0; at < padded.size(); at += 64) ProcessBlock(state, padded.data() + at);
   std::array<uint8_t, 16> digest{};
   const uint32_t words[4] = {state.a, state.b, state.c, state.d};
