@@ -21,6 +21,9 @@ find_package(gflags REQUIRED)
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft)
 pkg_check_modules(YAML_CPP REQUIRED IMPORTED_TARGET yaml-cpp)
 pkg_check_modules(ORBITMQ_LIBEVENT_OPENSSL REQUIRED IMPORTED_TARGET libevent_openssl)
+pkg_check_modules(ORBITMQ_NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
+find_path(ORBITMQ_PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED
+  DOC "The directory that contains the protozero headers (libprotozero-dev)")
 # A script is the same for every architecture, so a cross build uses the host's.
 find_file(ORBITMQ_CHART_JS NAMES chart.min.js chart.umd.js PATHS /usr/share/javascript/chart.js
   NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH DOC "The UMD build of Chart.js 3 or 4, for the web console")

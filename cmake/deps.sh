@@ -20,16 +20,17 @@ ORBITMQ_EXTENDED_TOOLS=(
   "clang++ clang" "llvm-cov llvm" "javac openjdk-17-jdk-headless" "mvn maven" "go golang-go"
   "dpkg-shlibdeps dpkg-dev" "systemd-analyze systemd" "zsh zsh" "fish fish" "debootstrap debootstrap"
   "pip3 python3-pip" "buildah buildah" "chromium chromium" "chromedriver chromium-driver"
+  "node nodejs" "npm npm"
 )
 ORBITMQ_RELEASE_TOOLS=("patchelf patchelf")
 ORBITMQ_ARM64_TOOLS=("aarch64-linux-gnu-g++ g++-aarch64-linux-gnu" "qemu-aarch64 qemu-user")
 # Libraries are checked by package name.
 ORBITMQ_BUILD_LIBRARIES=(
   libevent-dev rapidjson-dev libssl-dev zlib1g-dev liblz4-dev libzstd-dev libdeflate-dev libgflags-dev
-  libspdlog-dev libmimalloc-dev libraft-dev libyaml-cpp-dev libjs-chart.js
+  libspdlog-dev libmimalloc-dev libraft-dev libyaml-cpp-dev libjs-chart.js libnghttp2-dev libprotozero-dev
 )
 ORBITMQ_TEST_LIBRARIES=(libgtest-dev)
-# ca-certificates: Maven Central, the Go module proxy and PyPI use TLS.
+# ca-certificates: Maven Central, the Go module proxy, PyPI and the npm registry use TLS.
 ORBITMQ_EXTENDED_LIBRARIES=(
   libclang-rt-dev libsqlite3-dev libasio-dev ca-certificates python3-yaml python3-jsonschema
   python3-selenium

@@ -49,3 +49,6 @@ orbitmq_module(NAME remoting
   LIBS PkgConfig::ORBITMQ_LIBEVENT OpenSSL::SSL OpenSSL::Crypto)
 
 add_subdirectory(stubs)
+if(NOT ORBITMQ_SDK_ONLY)
+  add_subdirectory(grpc)
+endif()

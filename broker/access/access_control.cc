@@ -18,6 +18,9 @@ namespace {
 constexpr Duration kDeferredCloseDelay = std::chrono::seconds(5);
 
 Status NotAuthenticated(std::string_view text) { return {StatusCode::kPermissionDenied, text}; }
+Status DisabledUser(const User& user) {
+  return NotAuthenticated(StrCat("User:", user.name, " is disabled."));
+}
 
 }  // namespace
 
@@ -135,8 +138,9 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
     if (status.ok()) {
       status = Authorize(kind, command, static_cast<const Sender&>(*principal));
     } else {
-      status = Deny({kind.code, authenticator_.ClaimedUser(request), peer.remote_host()}, nullptr,
-                    std::string(status.text()));
+      status = Deny(
+          {kind.code, authenticator_.ClaimedUser(net::Authenticator::ClaimOf(request)), peer.remote_host()},
+          nullptr, std::string(status.text()));
     }
   } else {
     principal = nullptr;
@@ -152,6 +156,34 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
   return std::nullopt;
 }
 
+Result<net::PrincipalRef> AccessControl::AuthenticateCall(const net::Authenticator::Claim& claim,
+                                                          int32_t code, const net::PrincipalRef& previous) {
+  if (!options_.authentication_enabled) return net::PrincipalRef();
+  const HostAddress& host = claim.peer.remote_host();
+  Result<UserRef> user = VerifySender(claim, previous.get());
+  if (user.ok() && !(*user)->enabled) user = DisabledUser(**user);
+  if (!user.ok()) {
+    const Status denied =
+        Deny({code, authenticator_.ClaimedUser(claim), host}, nullptr, std::string(user.status().text()));
+    if (!denied.ok()) return denied;
+    return net::PrincipalRef();
+  }
+  if (previous != nullptr && static_cast<const Sender&>(*previous).entry() == *user) return previous;
+  return net::PrincipalRef(std::make_shared<const Sender>(*this, *std::move(user), host, claim.peer.id()));
+}
+
+Status AccessControl::AuthorizeCall(const net::Principal& caller, const net::RequestKind& kind,
+                                    const proto::Command& request) const {
+  std::vector<proto::ExtEntry> fields;
+  for (const auto& [key, value] : request.ext.entries()) fields.push_back({key, value});
+  const Bytes body = request.JoinedBody();
+  proto::CommandView view;
+  view.code = request.code;
+  view.ext = fields;
+  view.body = body.view();
+  return Authorize(kind, view, static_cast<const Sender&>(caller));
+}
+
 bool AccessControl::NeedsSignature(const net::RequestKind& kind, const net::Peer& peer) const {
   // Without a user table, the handlers explain how to enable it.
   if (kind.scope == net::Scope::kSuperUser) return users_.enabled();
@@ -164,7 +196,7 @@ bool AccessControl::NeedsSignature(const net::RequestKind& kind, const net::Peer
 
 Status AccessControl::Authenticate(const net::ServerRequest& request, net::PrincipalRef& principal) {
   net::PrincipalRef previous = std::exchange(principal, nullptr);
-  Result<UserRef> signer = VerifySender(request, previous.get());
+  Result<UserRef> signer = VerifySender(net::Authenticator::ClaimOf(request), previous.get());
   if (!signer.ok()) return signer.status();
   const net::Peer& peer = *request.peer();
   UserRef user = *std::move(signer);
@@ -180,7 +212,7 @@ Status AccessControl::Authenticate(const net::ServerRequest& request, net::Princ
     if (user == nullptr || !address.ok()) return net::Authenticator::WrongCredentials();
     host = *address;
   }
-  if (!user->enabled) return NotAuthenticated(StrCat("User:", user->name, " is disabled."));
+  if (!user->enabled) return DisabledUser(*user);
   if (previous != nullptr && static_cast<const Sender&>(*previous).entry() == user &&
       previous->host() == host) {
     principal = std::move(previous);
@@ -197,9 +229,9 @@ Status AccessControl::Authenticate(const net::ServerRequest& request, net::Princ
   return {};
 }
 
-Result<UserRef> AccessControl::VerifySender(const net::ServerRequest& request,
+Result<UserRef> AccessControl::VerifySender(const net::Authenticator::Claim& claim,
                                             const net::Principal* previous) {
-  const std::string_view name = authenticator_.ClaimedUser(request);
+  const std::string_view name = authenticator_.ClaimedUser(claim);
   UserRef user = name == net::kServerAccessKey ? server_user_ : users_.Find(name);
   net::Authenticator::Passwords passwords;
   if (user != nullptr) {
@@ -208,7 +240,7 @@ Result<UserRef> AccessControl::VerifySender(const net::ServerRequest& request,
       passwords.previous = user->previous_password;
   }
   const bool proven = previous != nullptr && previous->user() == name;
-  if (Status verified = authenticator_.Verify(request, passwords, proven); !verified.ok()) return verified;
+  if (Status verified = authenticator_.Verify(claim, passwords, proven); !verified.ok()) return verified;
   return user;
 }
 

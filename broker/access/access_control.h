@@ -42,6 +42,18 @@ class AccessControl final {
   // The server's net::RequestCheck.
   std::optional<net::Response> Check(const net::RequestKind& kind, net::ServerRequest& request,
                                      net::PrincipalRef& principal);
+
+  // For the gRPC endpoint, which authenticates calls itself and must authorize what it forwards to other
+  // brokers. Both audit a denial and return kPermissionDenied with a text for the client.
+  //
+  // Returns the caller, or null if authentication is off or has failed in dry-run mode. `code` names the call
+  // in the audit log, and `previous` is the result for the connection's previous call.
+  Result<net::PrincipalRef> AuthenticateCall(const net::Authenticator::Claim& claim, int32_t code,
+                                             const net::PrincipalRef& previous);
+  // `caller` must be a result of AuthenticateCall.
+  Status AuthorizeCall(const net::Principal& caller, const net::RequestKind& kind,
+                       const proto::Command& request) const;
+
   // Call once per second.
   void CloseOverdueConnections();
   void PeerClosed(const net::Peer& peer) { connections_.Remove(peer.id()); }
@@ -58,7 +70,7 @@ class AccessControl final {
   // Sets `principal` to the sender, or to null on failure. `principal` is that of the connection's previous
   // request on entry.
   Status Authenticate(const net::ServerRequest& request, net::PrincipalRef& principal);
-  Result<UserRef> VerifySender(const net::ServerRequest& request, const net::Principal* previous);
+  Result<UserRef> VerifySender(const net::Authenticator::Claim& claim, const net::Principal* previous);
   Status Authorize(const net::RequestKind& kind, const proto::CommandView& request,
                    const Sender& sender) const;
   // Audits a denial. Returns kPermissionDenied with `text`, or OK in dry-run mode.

@@ -92,7 +92,9 @@ Result<std::string> CompressZstd(std::string_view plain, int level) {
 
 Result<std::string> DecompressZlib(std::string_view packed, size_t bytes_max) {
   z_stream stream = {};
-  if (::inflateInit(&stream) != Z_OK) return Failed("ZLIB", "out of memory");
+  // gRPC clients label zlib and gzip streams alike, so let zlib tell them apart by their header.
+  constexpr int kDetectFormat = 32;
+  if (::inflateInit2(&stream, MAX_WBITS + kDetectFormat) != Z_OK) return Failed("ZLIB", "out of memory");
   const std::unique_ptr<z_stream, int (*)(z_stream*)> guard(&stream, ::inflateEnd);
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
   stream.avail_in = static_cast<uInt>(packed.size());

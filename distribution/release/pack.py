@@ -23,6 +23,8 @@ PROGRAMS = ("mqadmin", "mqbroker", "mqcontroller", "mqnamesrv", "mqperf", "mqsto
 # A process must have one C++ runtime, so these keep their names, and only the programs use the bundled copy.
 CXX_RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
 DOCUMENTS = "share/doc/OrbitMQ"
+# Libraries that are compiled into the programs, and whose licences must ship with them too.
+HEADER_ONLY_PACKAGES = {"libprotozero-dev", "rapidjson-dev"}
 IMAGE_FILES = {
     "etc/passwd": "root:x:0:0::/:/sbin/nologin\norbitmq:x:10001:10001::/var/lib/orbitmq:/sbin/nologin\n",
     "etc/group": "root:x:0:\norbitmq:x:10001:\n",
@@ -84,7 +86,7 @@ class Sysroot:
 
     def write_licences(self, sonames, target):
         lines = []
-        for package in sorted({self.owner(soname) for soname in sonames}):
+        for package in sorted({self.owner(soname) for soname in sonames} | HEADER_ONLY_PACKAGES):
             copy(self.root / "usr/share/doc" / package / "copyright", target / package / "copyright")
             record = self.packages[package]
             lines.append(f"{package}\t{record['Version']}\t{record.get('Source', package)}\n")

@@ -10,38 +10,38 @@ namespace {
 // The texts start with Apache's, which users search for.
 Status NotAuthenticated(std::string_view text) { return {StatusCode::kPermissionDenied, text}; }
 
-// The C++ client sends an empty access key if it has no credentials.
-std::string_view AccessKeyOf(const ServerRequest& request) {
-  return request.command().Ext(kAccessKeyField).value_or("");
-}
-
 }  // namespace
 
 Status Authenticator::WrongCredentials() {
   return NotAuthenticated("check signature failed. The user or the password is wrong.");
 }
 
-std::string_view Authenticator::ClaimedUser(const ServerRequest& request) const {
-  const std::string_view access_key = AccessKeyOf(request);
-  if (!access_key.empty() || !options_.certificate_authentication) return access_key;
-  return request.peer()->certificate_name();
+Authenticator::Claim Authenticator::ClaimOf(const ServerRequest& request) {
+  // The C++ client sends an empty access key if it has no credentials.
+  return {*request.peer(), request.command().Ext(kAccessKeyField).value_or(""), &request.command()};
 }
 
-Status Authenticator::Verify(const ServerRequest& request, const Passwords& passwords, bool proven) {
-  const proto::CommandView& command = request.command();
-  const std::string_view name = ClaimedUser(request);
+std::string_view Authenticator::ClaimedUser(const Claim& claim) const {
+  if (!claim.peer.verified_user().empty()) return claim.peer.verified_user();
+  if (!claim.access_key.empty() || !options_.certificate_authentication) return claim.access_key;
+  return claim.peer.certificate_name();
+}
+
+Status Authenticator::Verify(const Claim& claim, const Passwords& passwords, bool proven) {
+  const std::string_view name = ClaimedUser(claim);
   if (name.empty())
     return NotAuthenticated("username cannot be null. This server requires an access key and a secret key.");
   // The cluster key cannot be guessed, and a limit would let a local client interrupt replication.
   if (name == kServerAccessKey) {
-    if (options_.cluster_key->HasSigned(command)) return {};
+    if (claim.command != nullptr && options_.cluster_key->HasSigned(*claim.command)) return {};
     return NotAuthenticated("check signature failed. All servers must have the same clusterKeyFile.");
   }
-  if (AccessKeyOf(request).empty()) {
+  if (!claim.peer.verified_user().empty()) return passwords.current.empty() ? WrongCredentials() : Status();
+  if (claim.access_key.empty()) {
     if (!passwords.current.empty()) return {};
     return NotAuthenticated(StrCat("User:", Printable(name), " of the client certificate is not found."));
   }
-  const HostAddress& host = request.peer()->remote_host();
+  const HostAddress& host = claim.peer.remote_host();
   if (!proven && !failures_.AllowsAttempt(host, name)) {
     return NotAuthenticated(
         "check signature failed too often for this user from this address. Correct the credentials and "
@@ -49,7 +49,10 @@ Status Authenticator::Verify(const ServerRequest& request, const Passwords& pass
   }
   // Every failure costs two verifications, so that the response time does not reveal whether the user exists.
   for (const std::string_view password : {passwords.current, passwords.previous}) {
-    if (HasValidSignature(command, password) && !password.empty()) return {};
+    const bool valid = claim.command != nullptr
+                           ? HasValidSignature(*claim.command, password)
+                           : IsHexSignatureOf(claim.signed_text, password, claim.hex_signature);
+    if (valid && !password.empty()) return {};
   }
   failures_.RecordFailure(host, name);
   return WrongCredentials();

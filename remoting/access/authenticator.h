@@ -23,13 +23,24 @@ class Authenticator final {
   // `options` must have been resolved, have a cluster key, and outlive this object.
   Authenticator(const Clock& clock, const AccessOptions& options) : options_(options), failures_(clock) {}
 
-  // The request's access key, or else the name in the client certificate if that is enabled, or else empty.
-  // The result is unverified, and is valid as long as the request's command.
-  std::string_view ClaimedUser(const ServerRequest& request) const;
+  // What a request says about its sender. The views must outlive the call to which it is passed.
+  struct Claim {
+    const Peer& peer;
+    std::string_view access_key{};
+    // A remoting request carries its own signature. Null for a gRPC call, which has the two fields below.
+    const proto::CommandView* command = nullptr;
+    std::string_view signed_text{};
+    std::string_view hex_signature{};
+  };
+  static Claim ClaimOf(const ServerRequest& request);
+
+  // The user of an in-process connection, or else the access key, or else the name in the client certificate
+  // if that is enabled, or else empty. The result is unverified.
+  std::string_view ClaimedUser(const Claim& claim) const;
   // Returns kPermissionDenied, with a text for the client, unless the ClaimedUser sent the request.
   // kServerAccessKey needs no `passwords`. `proven` says that this connection has authenticated as the same
   // user before, which exempts it from the limit on failures.
-  Status Verify(const ServerRequest& request, const Passwords& passwords, bool proven);
+  Status Verify(const Claim& claim, const Passwords& passwords, bool proven);
 
   // One error covers an unknown user and a wrong password, so that it does not reveal which users exist.
   static Status WrongCredentials();

@@ -52,7 +52,7 @@ std::optional<Response> ClusterAccess::Check(const RequestKind& kind, ServerRequ
     std::string text = StrCat(status.text(),
                               " A NameServer or controller knows only the super users in its own "
                               "initAuthenticationUser and innerClientAuthenticationCredentials.");
-    audit_->RecordDenial({.user = Printable(authenticator_.ClaimedUser(request)),
+    audit_->RecordDenial({.user = Printable(authenticator_.ClaimedUser(Authenticator::ClaimOf(request))),
                           .address = peer.remote_host().IpText(),
                           .code = kind.code,
                           .action = ActionsText(SetOf(kind.action)),
@@ -73,13 +73,13 @@ std::optional<Response> ClusterAccess::Check(const RequestKind& kind, ServerRequ
 }
 
 Status ClusterAccess::Authenticate(const ServerRequest& request, PrincipalRef& principal) {
-  const std::string_view name = authenticator_.ClaimedUser(request);
+  const std::string_view name = authenticator_.ClaimedUser(Authenticator::ClaimOf(request));
   Authenticator::Passwords passwords;
   for (const auto* user : {&options_.initial_user, &options_.inner_credentials}) {
     if (*user && (*user)->access_key == name) passwords.current = (*user)->secret_key;
   }
   const bool proven = principal != nullptr && principal->user() == name;
-  const Status verified = authenticator_.Verify(request, passwords, proven);
+  const Status verified = authenticator_.Verify(Authenticator::ClaimOf(request), passwords, proven);
   if (!verified.ok()) {
     principal = nullptr;
   } else if (!proven) {

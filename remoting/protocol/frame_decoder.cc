@@ -18,7 +18,9 @@ Status BadFrame(std::string text) { return {StatusCode::kCorrupt, text}; }
 
 // Guesses the peer's actual protocol from a length word that exceeds the frame limit.
 std::string ProtocolHint(std::string_view word) {
-  constexpr std::string_view kHttp[] = {"HTTP", "GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PRI "};
+  constexpr std::string_view kHttp[] = {"HTTP", "GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI"};
+  if (word == "PRI ")
+    return "; this looks like a gRPC client, which must connect to a broker's grpcServerPort";
   if (std::ranges::find(kHttp, word) != std::end(kHttp)) return "; this looks like HTTP";
   // The type of a TLS record (handshake or alert), then the major version.
   const bool tls = (word[0] == 0x16 || word[0] == 0x15) && word[1] == 0x03;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/rpc/local_client.h"
 
+#include <algorithm>
+#include <chrono>
 #include <map>
 #include <string>
 #include <utility>
@@ -23,11 +25,9 @@ class LocalClient::Pipe final : public std::enable_shared_from_this<Pipe> {
     const Opaque opaque = request.opaque = last_opaque_ = last_opaque_ == INT32_MAX ? 1 : last_opaque_ + 1;
     request.flag = 0;
     if (const Status queued = Submit(request); !queued.ok()) return done(queued);
-    Timer deadline = io.PostAt(clock_.Monotonic() + timeout, [self = weak_from_this(), opaque] {
-      const auto pipe = self.lock();
-      if (pipe) pipe->Complete(opaque, Status(StatusCode::kUnknown, "the server did not respond in time"));
-    });
-    calls_.insert_or_assign(opaque, PendingCall{std::move(done), std::move(deadline)});
+    const MonoTime deadline = clock_.Monotonic() + timeout;
+    calls_.insert_or_assign(opaque, PendingCall{std::move(done), deadline});
+    ExpireAt(deadline);
   }
 
   // Responses are delivered in a later task, so the caller can register its pending call after submitting.
@@ -35,7 +35,7 @@ class LocalClient::Pipe final : public std::enable_shared_from_this<Pipe> {
     CHECK_ON(io);
     if (server_ == nullptr) return {StatusCode::kUnavailable, "the in-process connection is closed"};
     if (input_.size() > queued_bytes_max_) return {StatusCode::kBusy, "too many requests are queued"};
-    const auto frame = proto::EncodeFrame(command, proto::SerializeType::kJson);
+    const auto frame = proto::EncodeFrame(command, proto::SerializeType::kBinary);
     if (!frame.ok()) return frame.status();
     for (const Bytes& piece : *frame) input_.append(piece.view());
     DeliverToServer();
@@ -51,8 +51,32 @@ class LocalClient::Pipe final : public std::enable_shared_from_this<Pipe> {
  private:
   struct PendingCall {
     Completion<proto::Command> done;
-    Timer deadline;
+    MonoTime deadline;
   };
+
+  // All calls share one timer, because a cancelled timer keeps its memory until it is due.
+  void ExpireAt(MonoTime deadline) {
+    if (deadline >= timer_due_) return;
+    // The slack bounds how often Expire scans the calls.
+    timer_due_ = deadline;
+    timer_ = io.PostAt(deadline + std::chrono::milliseconds(10), [self = weak_from_this()] {
+      if (const auto pipe = self.lock()) pipe->Expire();
+    });
+  }
+
+  void Expire() {
+    const MonoTime now = clock_.Monotonic();
+    MonoTime next = timer_due_ = kNever;
+    for (auto call = calls_.begin(); call != calls_.end();) {
+      const auto& [opaque, pending] = *call++;
+      if (pending.deadline > now) {
+        next = std::min(next, pending.deadline);
+      } else {
+        Complete(opaque, Status(StatusCode::kUnknown, "the server did not respond in time"));
+      }
+    }
+    ExpireAt(next);
+  }
 
   void DeliverToServer() {
     if (server_ != nullptr && !paused_ && !input_.empty()) input_.erase(0, server_->OnInput(input_));
@@ -93,6 +117,8 @@ class LocalClient::Pipe final : public std::enable_shared_from_this<Pipe> {
   std::string input_;  // Frames that the server has not consumed yet.
   Opaque last_opaque_ = 0;
   std::map<Opaque, PendingCall> calls_;
+  Timer timer_;
+  MonoTime timer_due_ = kNever;
   proto::CommandDecoder decoder_;
 };
 

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 
 #include "common/base/completion.h"
 #include "common/env/network.h"
@@ -13,6 +14,11 @@ namespace orbitmq::net {
 struct LocalClientOptions {
   // The peer address that handlers and the access check see, such as the address of a front end's own client.
   Endpoint remote{};
+  // The user whom the front end has authenticated, or empty. The server accepts this connection's requests as
+  // that user's, without a signature.
+  std::string user{};
+  // The server's I/O executor on which the connection runs. If null, the server chooses one.
+  Executor* io = nullptr;
   // Receives the requests that the server sends to this peer, such as transaction checks and rebalance
   // notifications. Reply to a two-way request with LocalClient::Respond. If null, such requests time out at
   // the server.
@@ -24,7 +30,8 @@ struct LocalClientOptions {
 // A connection to an RpcServer of this process that needs no socket; see RpcServer::NewLocalClient. It lets
 // another front end, such as a protocol translator, act for one of its own clients. The server treats it like
 // any other connection: the same handlers, access check, acknowledgement rules and memory budgets apply, and
-// closing it unregisters its producers and consumers.
+// closing it unregisters its producers and consumers. Its requests count against the server's request memory
+// but never wait for it, so the front end must apply that limit to its own clients.
 //
 // Threads: any. All callbacks run on one io executor of the server, never inside a call of this class, and
 // must not block. Destroy the client before that executor; destroying it closes the connection.

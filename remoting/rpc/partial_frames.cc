@@ -6,13 +6,10 @@
 #include <vector>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/frame_decoder.h"
 
 namespace orbitmq::net {
 namespace {
 
-// Smaller requests are not tracked, so they never wait for large ones.
-constexpr size_t kUntrackedBytes = size_t{16} << 10;
 // A sender must deliver this much per stall timeout, so an occasional byte does not count as progress.
 constexpr size_t kProgressBytes = size_t{128} << 10;
 constexpr Duration kNewFramePeriod = std::chrono::seconds(1);
@@ -25,20 +22,19 @@ constexpr Duration kPauseTimeout = std::chrono::seconds(10);
 
 }  // namespace
 
-bool PartialFrames::Update(Reader& reader, FrameId& id, std::string_view partial) {
-  if (partial.size() <= kUntrackedBytes) return true;
+bool PartialFrames::Update(Reader& reader, FrameId& id, Extent extent) {
   const MonoTime now = clock_.Monotonic();
   if (id == kNoFrame) {
     id = ++last_id_;
     frames_[id] = {
-        .reader = &reader, .total_bytes = proto::FrameBytes(partial), .started_at = now, .progress_at = now};
+        .reader = &reader, .total_bytes = extent.total_bytes, .started_at = now, .progress_at = now};
     if (unreserved_.empty()) last_turnover_ = now;
     unreserved_.insert(id);
     GrantReservations(now);
   }
   Frame& frame = frames_.at(id);
-  if (!frame.reserved) unreserved_bytes_ += partial.size() - frame.received_bytes;
-  frame.received_bytes = partial.size();
+  if (!frame.reserved) unreserved_bytes_ += extent.received_bytes - frame.received_bytes;
+  frame.received_bytes = extent.received_bytes;
   if (frame.received_bytes >= frame.progress_bytes + kProgressBytes) {
     frame.progress_bytes = frame.received_bytes;
     frame.progress_at = now;

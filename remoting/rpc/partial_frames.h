@@ -8,7 +8,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <string_view>
 
 #include "common/base/clock.h"
 #include "orbitmq/status.h"
@@ -27,12 +26,12 @@ namespace orbitmq::net {
 // Threads: the I/O executor, except for unreserved_bytes.
 class PartialFrames final {
  public:
-  // The connection that receives a frame.
+  // The connection that receives a frame, or the stream that receives a gRPC message.
   class Reader {
    public:
     virtual bool paused() const = 0;  // For any reason.
     virtual void ResumeAfterMemoryAvailable() = 0;
-    // Closes the connection and calls Remove.
+    // Closes the connection or stream, and calls Remove.
     virtual void DropForBacklog(const Status& why) = 0;
 
    protected:
@@ -45,9 +44,16 @@ class PartialFrames final {
   PartialFrames(const Clock& clock, size_t bytes_max, Duration stall_timeout)
       : clock_(clock), bytes_max_(bytes_max), stall_timeout_(stall_timeout) {}
 
-  // Records that `reader` has received the incomplete frame `partial`, and sets `id` if it is kNoFrame and
-  // the frame is large enough to be tracked. Returns false if the reader must pause. May drop other readers.
-  bool Update(Reader& reader, FrameId& id, std::string_view partial);
+  // Connections do not report unfinished requests up to this size, so these never wait for large ones.
+  static constexpr size_t kUntrackedBytes = size_t{16} << 10;
+  struct Extent {
+    size_t received_bytes = 0;
+    size_t total_bytes = 0;
+  };
+  // Records the progress of an incomplete frame, and sets `id` if it is kNoFrame. Returns false if the reader
+  // must pause. May drop other readers.
+  bool Update(Reader& reader, FrameId& id, Extent extent);
+  bool IsReserved(FrameId id) const { return id != kNoFrame && frames_.at(id).reserved; }
   // Called when the frame is complete or its connection has closed. Resets `id`.
   enum class Outcome : uint8_t { kCompleted, kAbandoned };
   void Remove(FrameId& id, Outcome outcome);
@@ -57,6 +63,8 @@ class PartialFrames final {
   // Drops the stalled readers, and resumes the paused ones that may continue.
   void Check();
 
+  // Whether readers that cannot pause immediately have received far more than the budget allows.
+  bool overcommitted() const { return unreserved_bytes() > 2 * bytes_max_; }
   size_t unreserved_bytes() const { return unreserved_bytes_.load(std::memory_order_relaxed); }
 
  private:

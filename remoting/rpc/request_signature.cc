@@ -12,6 +12,7 @@
 #include <openssl/sha.h>
 
 #include "common/base/base64.h"
+#include "common/base/strings.h"
 
 namespace orbitmq::net {
 namespace {
@@ -38,12 +39,12 @@ class HmacSha1 final {
 
   void Update(std::string_view bytes) { SHA1_Update(&inner_, bytes.data(), bytes.size()); }
 
-  std::string FinishAsBase64() {
+  std::string Finish() {
     std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
     SHA1_Final(digest.data(), &inner_);
     SHA1_Update(&outer_, digest.data(), digest.size());
     SHA1_Final(digest.data(), &outer_);
-    return Base64({reinterpret_cast<const char*>(digest.data()), digest.size()});
+    return {digest.begin(), digest.end()};
   }
 
  private:
@@ -70,6 +71,10 @@ uint32_t UnsignedFieldBit(std::string_view key) {
   return key == "_UNIQUE_KEY_QUERY" ? kUniqueKeyField : 0;
 }
 
+bool EqualInConstantTime(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
 HmacSha1 HashFields(std::string_view secret_key, std::span<const proto::ExtEntry> sorted, uint32_t omitted) {
   HmacSha1 hmac(secret_key);
   for (const auto& [key, value] : sorted) {
@@ -90,7 +95,13 @@ void SignRequest(proto::Command& request, std::string_view access_key, std::stri
   std::ranges::sort(fields, {}, &proto::ExtEntry::first);
   HmacSha1 hmac = HashFields(secret_key, fields, 0);
   for (const Bytes& piece : request.body) hmac.Update(piece.view());
-  request.ext.Set(kSignatureField, hmac.FinishAsBase64());
+  request.ext.Set(kSignatureField, Base64(hmac.Finish()));
+}
+
+bool IsHexSignatureOf(std::string_view text, std::string_view secret_key, std::string_view hex) {
+  HmacSha1 hmac(secret_key);
+  hmac.Update(text);
+  return EqualInConstantTime(FromHex(hex).value_or(""), hmac.Finish());
 }
 
 bool HasValidSignature(const proto::CommandView& request, std::string_view secret_key) {
@@ -102,9 +113,7 @@ bool HasValidSignature(const proto::CommandView& request, std::string_view secre
   const auto matches = [&](uint32_t omitted) {
     HmacSha1 hmac = HashFields(secret_key, fields, omitted);
     hmac.Update(request.body);
-    const std::string expected = hmac.FinishAsBase64();
-    return claimed.size() == expected.size() &&
-           CRYPTO_memcmp(claimed.data(), expected.data(), expected.size()) == 0;
+    return EqualInConstantTime(claimed, Base64(hmac.Finish()));
   };
   if (matches(0)) return true;
   uint32_t present = 0;

@@ -29,4 +29,8 @@ void SignRequest(proto::Command& request, std::string_view access_key, std::stri
 // could disagree about the value.
 bool HasValidSignature(const proto::CommandView& request, std::string_view secret_key);
 
+// Returns whether `hex` is HMAC-SHA1(secret_key, text) in either case, which is how gRPC clients sign. The
+// comparison takes constant time.
+bool IsHexSignatureOf(std::string_view text, std::string_view secret_key, std::string_view hex);
+
 }  // namespace orbitmq::net

@@ -10,6 +10,26 @@
 namespace orbitmq::net {
 namespace {
 
+// The listener of another protocol.
+class ProtocolListener final : public Listener {
+ public:
+  ProtocolListener(std::unique_ptr<Listener> listener, std::shared_ptr<ServerCore> core)
+      : listener_(std::move(listener)), core_(std::move(core)) {}
+  ~ProtocolListener() override {
+    listener_.reset();
+    for (const auto& shard : core_->shards) {
+      (void)shard->io.Post([core = core_, shard = shard.get()] {
+        for (const auto& [id, connection] : shard->connections) connection->GoAway();
+      });
+    }
+  }
+  const Endpoint& local() const override { return listener_->local(); }
+
+ private:
+  std::unique_ptr<Listener> listener_;
+  const std::shared_ptr<ServerCore> core_;
+};
+
 class RemotingServer final : public RpcServer {
  public:
   RemotingServer(Env& env, RpcServerOptions options, const std::vector<Executor*>& io)
@@ -59,16 +79,26 @@ class RemotingServer final : public RpcServer {
     }
     return Status::Ok();
   }
+  Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, ProtocolFactory protocol) override {
+    ORBITMQ_CHECK(started_, "other protocols must listen after Start");
+    auto listener = NewListener(at, std::move(protocol));
+    if (!listener.ok()) return listener;
+    return std::unique_ptr<Listener>(std::make_unique<ProtocolListener>(*std::move(listener), core_));
+  }
   const std::vector<Endpoint>& local_endpoints() const override { return local_endpoints_; }
   size_t connection_count() const override { return core_->connection_count.load(std::memory_order_relaxed); }
 
   std::unique_ptr<LocalClient> NewLocalClient(LocalClientOptions options) override {
     ORBITMQ_CHECK(started_, "local clients must connect after Start");
-    ServerShard& shard = *core_->shards[next_local_shard_++ % core_->shards.size()];
+    const size_t index = options.io == nullptr
+                             ? next_local_shard_++ % io_.size()
+                             : static_cast<size_t>(std::ranges::find(io_, options.io) - io_.begin());
+    ServerShard& shard = *core_->shards.at(index);
+    ServerConnection::Origin origin{.in_process = true, .user = options.user};
     return std::make_unique<LocalClient>(
         core_->env.clock(), shard.io, core_->options.connection_bytes_max, std::move(options),
-        [core = core_, &shard](std::unique_ptr<Connection> connection) {
-          ServerConnection::Accept(core, shard, std::move(connection), ServerConnection::Origin::kInProcess);
+        [core = core_, &shard, origin = std::move(origin)](std::unique_ptr<Connection> connection) {
+          ServerConnection::Accept(core, shard, std::move(connection), origin);
         });
   }
 
@@ -116,16 +146,20 @@ class RemotingServer final : public RpcServer {
                                                   })});
   }
 
-  Status ListenOn(const Endpoint& endpoint) {
+  Result<std::unique_ptr<Listener>> NewListener(const Endpoint& endpoint, ProtocolFactory protocol) {
     auto on_accept = std::make_shared<UniqueFunction<void(std::unique_ptr<Connection>)>>(
-        [core = core_](std::unique_ptr<Connection> connection) {
+        [core = core_, protocol = std::move(protocol)](std::unique_ptr<Connection> connection) {
           for (const auto& shard : core->shards) {
             if (&shard->io != &connection->executor()) continue;
-            ServerConnection::Accept(core, *shard, std::move(connection), ServerConnection::Origin::kNetwork);
+            ServerConnection::Accept(core, *shard, std::move(connection), {}, protocol);
             return;
           }
         });
-    auto listener = core_->env.network().Listen({endpoint, io_}, std::move(on_accept));
+    return core_->env.network().Listen({endpoint, io_}, std::move(on_accept));
+  }
+
+  Status ListenOn(const Endpoint& endpoint) {
+    auto listener = NewListener(endpoint, nullptr);
     if (!listener.ok()) return listener.status();
     SharedLimit& connections = (*core_->limits)[Limit::kConnections];
     connections.set_capacity(std::min(connections.capacity(), (*listener)->connections_max()));

@@ -17,6 +17,7 @@
 #include "remoting/rpc/limits.h"
 #include "remoting/rpc/local_client.h"
 #include "remoting/rpc/principal.h"
+#include "remoting/rpc/protocol_session.h"
 #include "remoting/rpc/request_kind.h"
 #include "remoting/transport/tls.h"
 #include "remoting/transport/tls_mode.h"
@@ -37,6 +38,8 @@ class Peer {
   virtual const Endpoint& local() const = 0;
   // The common name in the peer's verified TLS certificate, or empty.
   virtual std::string_view certificate_name() const { return {}; }
+  // LocalClientOptions::user of an in-process connection, or empty.
+  virtual std::string_view verified_user() const { return {}; }
   virtual bool closed() const = 0;
   // Sends a request to the peer. `done` runs on the connection's io executor with the peer's response,
   // kTimeout, or kUnavailable when the connection is closed.
@@ -174,6 +177,10 @@ class RpcServer {
   // Starts listening. Fails with kAlreadyExists, naming the port, if a port is in use. Afterwards
   // local_endpoints() returns the bound ports.
   virtual Status Start() = 0;
+  // Serves another protocol on one more port, with this server's TLS settings, limits and executors. Call it
+  // after Start. Destroying the result stops accepting and calls GoAway on the sessions; do that before the
+  // executors stop. Errors: those of Network::Listen.
+  virtual Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, ProtocolFactory protocol) = 0;
   virtual const std::vector<Endpoint>& local_endpoints() const = 0;
   virtual size_t connection_count() const = 0;
   // Opens an in-process connection. Call it after Start, from any thread.

@@ -43,14 +43,14 @@ ServerConnection::ServerConnection(std::shared_ptr<ServerCore> core, ServerShard
     : core_(std::move(core)),
       shard_(shard),
       id_(core_->next_id.fetch_add(1, std::memory_order_relaxed)),
-      origin_(origin),
+      origin_(std::move(origin)),
       connection_(std::move(connection)),
       remote_(connection_->remote()),
       local_(connection_->local()),
       remote_host_(HostOf(remote_)),
       address_(remote_.ToString()),
       authenticated_(!core_->options.check),
-      first_byte_received_(origin == Origin::kInProcess),
+      first_byte_received_(origin_.in_process),
       backlog_(core_->env.clock(), shard.unsent_output_budget) {
   const MutexLock lock(core_->mutex);
   core_->all_connections.emplace(id_, this);
@@ -66,7 +66,8 @@ ServerConnection::~ServerConnection() {
 }
 
 void ServerConnection::Accept(const std::shared_ptr<ServerCore>& core, ServerShard& shard,
-                              std::unique_ptr<Connection> connection, Origin origin) {
+                              std::unique_ptr<Connection> connection, Origin origin,
+                              const ProtocolFactory& protocol) {
   CHECK_ON(shard.io);
   if (shard.closing) return;
   auto slot = (*core->limits)[Limit::kConnections].Reserve(connection->remote().host);
@@ -78,10 +79,10 @@ void ServerConnection::Accept(const std::shared_ptr<ServerCore>& core, ServerSha
     return;
   }
   core->connection_count.fetch_add(1, std::memory_order_relaxed);
-  if (origin == Origin::kNetwork && core->options.tls != nullptr &&
-      core->options.tls_mode != TlsMode::kDisabled)
+  if (!origin.in_process && core->options.tls != nullptr && core->options.tls_mode != TlsMode::kDisabled)
     connection = NewConnectionRouter(std::move(connection));
-  auto accepted = std::make_shared<ServerConnection>(core, shard, std::move(connection), origin);
+  auto accepted = std::make_shared<ServerConnection>(core, shard, std::move(connection), std::move(origin));
+  if (protocol) accepted->protocol_ = protocol(*accepted);
   accepted->connection_slot_ = *std::move(slot);
   shard.connections.emplace(accepted->id_, accepted);
   accepted->connection_->Start(accepted.get());
@@ -99,7 +100,7 @@ size_t ServerConnection::OnInput(std::string_view input) {
   }
   if (std::exchange(certificate_pending_, false)) certificate_name_ = connection_->certificate_name();
   const WakeBatch wakes;  // Batch the wake-ups for requests that arrived together.
-  const size_t consumed = ReadFrames(input);
+  const size_t consumed = protocol_ == nullptr ? ReadFrames(input) : ReadOtherProtocol(input);
   return closed() ? input.size() : consumed;
 }
 
@@ -111,7 +112,8 @@ ServerConnection::SniffResult ServerConnection::SniffFirstByte(char first) {
       Drop(Status(StatusCode::kNotSupported, "the peer uses TLS, but TLS is disabled on this server"));
       return SniffResult::kRejected;
     }
-    connection_ = WrapServerTls(options.tls, std::move(connection_));
+    connection_ =
+        WrapServerTls(options.tls, std::move(connection_), protocol_ == nullptr ? Alpn::kNone : Alpn::kHttp2);
     certificate_pending_ = true;
     connection_->Start(this);
     return SniffResult::kRedirected;
@@ -152,6 +154,40 @@ size_t ServerConnection::ReadFrames(std::string_view input) {
   return consumed;
 }
 
+size_t ServerConnection::ReadOtherProtocol(std::string_view input) {
+  size_t consumed = 0;
+  const MonoTime slice_end = clock().Monotonic() + kReadTimeSlice;
+  while (!closed() && !paused_ && consumed < input.size()) {
+    if (consumed > 0 && clock().Monotonic() >= slice_end) {
+      Yield();
+      break;
+    }
+    const std::string_view piece = input.substr(consumed, ProtocolSession::kInputBytesMax);
+    // Only a check: the session charges each request once it is complete.
+    if (MemoryBudget::Units units; !Admit(piece.size(), units)) break;
+    consumed += piece.size();
+    protocol_->OnInput(piece);
+  }
+  partial_bytes_.store(protocol_->unfinished_bytes(), std::memory_order_relaxed);
+  return consumed;
+}
+
+RequestCharge::RequestCharge(std::shared_ptr<ServerConnection> connection, size_t bytes)
+    : connection_(std::move(connection)),
+      bytes_(bytes),
+      units_(connection_->request_memory().ForceTake(bytes)) {
+  connection_->in_flight_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+}
+
+RequestCharge::~RequestCharge() {
+  units_.Release();
+  if (connection_ != nullptr) connection_->OnFrameFreed(bytes_);
+}
+
+void ServerConnection::GoAway() {
+  if (protocol_ != nullptr && first_byte_received_) protocol_->GoAway();
+}
+
 void ServerConnection::Yield() {
   paused_ = true;
   connection_->PauseReading();
@@ -161,6 +197,7 @@ void ServerConnection::Yield() {
 // Whether the frame would fit only into the part of the server's budget that is reserved for other
 // connections.
 bool ServerConnection::ExceedsFairShare(size_t frame_bytes) const {
+  if (origin_.in_process) return false;
   const auto used = static_cast<int64_t>(core_->budget->bytes_in_use());
   const auto amount = static_cast<int64_t>(frame_bytes);
   const SharedLimit& limit = (*core_->limits)[Limit::kRequestMemory];
@@ -181,8 +218,10 @@ bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& units) {
     return false;
   }
   auto taken = core_->budget->TryTake(frame_bytes);
-  // A frame larger than the entire budget must be admitted when nothing else is in flight.
-  if (!taken && core_->budget->bytes_in_use() == 0) taken = core_->budget->ForceTake(frame_bytes);
+  // A frame larger than the entire budget must be admitted when nothing else is in flight. An in-process
+  // request must not wait either: the request that it translates holds part of the budget until it is done.
+  if (!taken && (origin_.in_process || core_->budget->bytes_in_use() == 0))
+    taken = core_->budget->ForceTake(frame_bytes);
   if (!taken) {
     PauseForServerBudget();
     return false;
@@ -193,11 +232,12 @@ bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& units) {
 
 void ServerConnection::OnPartialFrame(std::string_view partial) {
   partial_bytes_.store(partial.size(), std::memory_order_relaxed);
-  if (!partial_frames().Update(*this, partial_frame_, partial)) {
+  if (partial.size() > PartialFrames::kUntrackedBytes &&
+      !partial_frames().Update(*this, partial_frame_, {partial.size(), proto::FrameBytes(partial)})) {
     paused_ = true;
     connection_->PauseReading();
   }
-  if (partial_frames().contended()) shard_.ScheduleBacklogCheck(core_);
+  if (partial_frames().contended()) ScheduleBacklogCheck();
 }
 
 void ServerConnection::ReleasePartialFrame(PartialFrames::Outcome outcome) {
@@ -206,7 +246,7 @@ void ServerConnection::ReleasePartialFrame(PartialFrames::Outcome outcome) {
 }
 
 void ServerConnection::TrackUnsentOutput() {
-  const size_t pending = connection_->PendingBytes();
+  const size_t pending = UnsentBytes();
   unsent_bytes_.store(pending, std::memory_order_relaxed);
   backlog_.TrackUnsentOutput(pending);
 }
@@ -217,11 +257,13 @@ size_t ServerConnection::backlog_bytes() const {
                   partial_bytes_.load(std::memory_order_relaxed));
 }
 
-void ServerConnection::DropForBacklog(const Status& why) {
+void ServerConnection::DropForBacklog(const Status& why) { Drop(CountBacklogRejection(why)); }
+
+Status ServerConnection::CountBacklogRejection(const Status& why) {
   SharedLimit& limit = (*core_->limits)[Limit::kPeerBacklog];
   limit.CountRejection();
-  Drop({why.code(), StrCat(why.text(), ", and the limit ", limit.spec().name, " is reached (",
-                           limit.spec().option, ")")});
+  return {why.code(), StrCat(why.text(), ", and the limit ", limit.spec().name, " is reached (",
+                             limit.spec().option, ")")};
 }
 
 void ServerConnection::PauseForConnectionLimit() {
@@ -414,7 +456,7 @@ void ServerConnection::Send(BytesChain frame) {
   active_ = true;
   // The server paused reading requests long before this limit, yet the peer is still not reading while more
   // data is sent to it.
-  const size_t pending = connection_->PendingBytes();
+  const size_t pending = UnsentBytes();
   if (pending > 2 * core_->options.connection_bytes_max + limits::kFrameBytesMax) {
     return Drop(Status(StatusCode::kResourceExhausted, StrCat("the peer left ", pending, " bytes unread")));
   }
@@ -422,7 +464,7 @@ void ServerConnection::Send(BytesChain frame) {
   connection_->Write(std::move(frame));
   TrackUnsentOutput();
   if (shard_.unsent_output_budget.bytes_in_use() > shard_.unsent_output_budget.bytes_max())
-    shard_.ScheduleBacklogCheck(core_);
+    ScheduleBacklogCheck();
 }
 
 void ServerConnection::OnDrained() {
@@ -437,12 +479,13 @@ void ServerConnection::Close() {
 }
 
 void ServerConnection::CloseAfterFlush() {
+  if (protocol_ != nullptr && first_byte_received_) protocol_->Flush();
   if (!closed()) connection_->CloseAfterFlush();
 }
 
 void ServerConnection::Tick() {
   idle_ticks_ = std::exchange(active_, false) ? 0 : std::min(idle_ticks_ + 1, kIdleTicksMax);
-  if (idle_ticks_ < kIdleTicksMax || origin_ == Origin::kInProcess) return;
+  if (idle_ticks_ < kIdleTicksMax || origin_.in_process) return;
   core_->env.log().Debug("closing an idle connection", {{"peer", remote_.ToString()}});
   Drop(Status::Ok());
 }
@@ -468,6 +511,7 @@ void ServerConnection::Detach() {
   const auto self = shared_from_this();
   closed_.store(true, std::memory_order_release);
   ReleasePartialFrame(PartialFrames::Outcome::kAbandoned);
+  if (protocol_ != nullptr) protocol_->OnClosed();
   backlog_.ReleaseUnsentOutput();
   connection_slot_.Release();
   // Destroyed in a later task, because one of the connection's own functions may be running now.

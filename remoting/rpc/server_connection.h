@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "common/base/memory_budget.h"
@@ -18,17 +19,21 @@
 
 namespace orbitmq::net {
 
-// One accepted connection. Threads: the methods of Peer, SendFromAnyThread, OnFrameFreed, in_flight_bytes and
-// backlog_bytes from any thread, the rest on the shard's executor.
+// One accepted connection. Threads: the methods of Peer, SendFromAnyThread, OnFrameFreed, in_flight_bytes,
+// unsent_bytes and backlog_bytes from any thread, the rest on the shard's executor.
 class ServerConnection final : public Peer,
                                public ConnectionEvents,
                                public PartialFrames::Reader,
                                public std::enable_shared_from_this<ServerConnection> {
  public:
-  // An in-process connection needs no TLS and is never closed for being idle.
-  enum class Origin : uint8_t { kNetwork, kInProcess };
+  struct Origin {
+    bool in_process = false;  // Such a connection needs no TLS and is never closed for being idle.
+    std::string user{};       // LocalClientOptions::user.
+  };
+  // The connection speaks remoting unless `protocol` is set.
   static void Accept(const std::shared_ptr<ServerCore>& core, ServerShard& shard,
-                     std::unique_ptr<Connection> connection, Origin origin);
+                     std::unique_ptr<Connection> connection, Origin origin,
+                     const ProtocolFactory& protocol = nullptr);
   static void OnCallExpired(DeadlineWheel::Entry& entry);
   ServerConnection(std::shared_ptr<ServerCore> core, ServerShard& shard,
                    std::unique_ptr<Connection> connection, Origin origin);
@@ -40,6 +45,7 @@ class ServerConnection final : public Peer,
   const HostAddress& remote_host() const override { return remote_host_; }
   const Endpoint& local() const override { return local_; }
   std::string_view certificate_name() const override { return certificate_name_; }
+  std::string_view verified_user() const override { return origin_.user; }
   bool closed() const override { return closed_.load(std::memory_order_acquire); }
   void Call(proto::Command request, Duration timeout, Completion<proto::Command> done) override;
   void Oneway(proto::Command request) override;
@@ -68,29 +74,48 @@ class ServerConnection final : public Peer,
   // One step of the idle check. Closes the connection after four steps without traffic.
   void Tick();
 
-  PeerBacklog::Usage UnsentOutputUsage() { return backlog_.UnsentOutputUsage(connection_->PendingBytes()); }
+  PeerBacklog::Usage UnsentOutputUsage() { return backlog_.UnsentOutputUsage(UnsentBytes()); }
   // Resumes reading if it was paused for this connection's own limit and its usage has since dropped.
   void MaybeResume();
   // Closes the connection immediately. Logs `why` unless it is OK.
   void Drop(const Status& why);
 
+  // For a ProtocolSession.
+  const Clock& clock() const { return core_->env.clock(); }
+  PrincipalRef TakePrincipal() { return std::move(principal_); }
+  void SetAuthenticated(PrincipalRef principal) {
+    authenticated_ = true;
+    principal_ = std::move(principal);
+  }
+  PartialFrames& partial_frames() const {
+    return authenticated_ ? shard_.partial_frames : shard_.unauthenticated_frames;
+  }
+  void ScheduleBacklogCheck() { shard_.ScheduleBacklogCheck(core_); }
+  // Counts a rejection by Limit::kPeerBacklog, and returns `why` with the name of that limit.
+  Status CountBacklogRejection(const Status& why);
+  void GoAway();
+  // Updates unsent_bytes() and the backlog budget.
+  void TrackUnsentOutput();
+  size_t unsent_bytes() const { return unsent_bytes_.load(std::memory_order_relaxed); }
+
  private:
+  friend class RequestCharge;
   struct PendingCall;
   enum class SniffResult : uint8_t { kPlain, kRedirected, kRejected };
   void FlushOutbox();
   SniffResult SniffFirstByte(char first);
   size_t ReadFrames(std::string_view input);
+  size_t ReadOtherProtocol(std::string_view input);
+  size_t UnsentBytes() const {
+    return connection_->PendingBytes() + (protocol_ == nullptr ? 0 : protocol_->unsent_bytes());
+  }
   bool Admit(size_t frame_bytes, MemoryBudget::Units& units);
   bool ExceedsFairShare(size_t frame_bytes) const;
   size_t bytes_in_flight_max() const {
     return authenticated_ ? core_->options.connection_bytes_max : limits::kUnauthenticatedBytesInFlightMax;
   }
-  PartialFrames& partial_frames() const {
-    return authenticated_ ? shard_.partial_frames : shard_.unauthenticated_frames;
-  }
   void OnPartialFrame(std::string_view partial);
   void ReleasePartialFrame(PartialFrames::Outcome outcome);
-  void TrackUnsentOutput();
   void Yield();
   void PauseForConnectionLimit();
   void PauseForServerBudget();
@@ -130,6 +155,7 @@ class ServerConnection final : public Peer,
   std::atomic<size_t> partial_bytes_{0};
   Opaque next_opaque_ = 1;
   std::unordered_map<Opaque, std::unique_ptr<PendingCall>> calls_;
+  std::shared_ptr<ProtocolSession> protocol_;  // Null for remoting.
 };
 
 // The state of an in-flight request; see rpc_server.h.

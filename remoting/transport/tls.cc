@@ -126,10 +126,23 @@ Result<SslContextPtr> NewContext(const SSL_METHOD* method) {
   return context;
 }
 
+// Ports with different protocols share a context, so a session's application data says whether it is HTTP/2.
+constexpr unsigned char kHttp2Protocol[] = {2, 'h', '2'};
+
+int SelectProtocol(SSL* ssl, const unsigned char** selected, unsigned char* selected_bytes,
+                   const unsigned char* offered, unsigned offered_bytes, void*) {
+  const bool agreed =
+      SSL_get_app_data(ssl) == kHttp2Protocol &&
+      SSL_select_next_proto(const_cast<unsigned char**>(selected), selected_bytes, kHttp2Protocol,
+                            sizeof(kHttp2Protocol), offered, offered_bytes) == OPENSSL_NPN_NEGOTIATED;
+  return agreed ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
 Result<SslContextPtr> LoadServerContext(const TlsOptions& options) {
   ERR_clear_error();
   auto context = NewContext(TLS_server_method());
   if (!context.ok()) return context;
+  SSL_CTX_set_alpn_select_cb(context->get(), &SelectProtocol, nullptr);
   Status status = LoadIdentity(context->get(), options);
   if (status.ok() && options.certificate_path.empty()) {
     if (!options.test_mode_self_signed)
@@ -246,7 +259,10 @@ class TlsConnection final : public Connection, public ConnectionEvents {
     SSL_set_bio(ssl_.get(), from_peer_, to_peer_);
   }
 
-  void Accept() { SSL_set_accept_state(ssl_.get()); }
+  void Accept(Alpn alpn) {
+    if (alpn == Alpn::kHttp2) SSL_set_app_data(ssl_.get(), const_cast<unsigned char*>(kHttp2Protocol));
+    SSL_set_accept_state(ssl_.get());
+  }
   void ConnectTo(const std::string& host) {
     SSL_set_connect_state(ssl_.get());
     X509_VERIFY_PARAM* verify = SSL_get0_param(ssl_.get());
@@ -510,9 +526,9 @@ std::shared_ptr<const OpenSslContext> OpenSslOf(const std::shared_ptr<TlsContext
 }  // namespace
 
 std::unique_ptr<Connection> WrapServerTls(std::shared_ptr<TlsContext> context,
-                                          std::unique_ptr<Connection> raw) {
+                                          std::unique_ptr<Connection> raw, Alpn alpn) {
   auto connection = std::make_unique<TlsConnection>(OpenSslOf(context), std::move(raw));
-  connection->Accept();
+  connection->Accept(alpn);
   return connection;
 }
 

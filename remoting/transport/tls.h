@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -44,10 +45,13 @@ ssl_st* NewOpenSslSession(const TlsContext& context);
 // The first byte of a TLS ClientHello. A plain frame starts with 0x00.
 inline constexpr unsigned char kTlsHandshakeByte = 0x16;
 
+// The application protocol that a server selects if the client offers it. gRPC clients require "h2".
+enum class Alpn : uint8_t { kNone, kHttp2 };
+
 // Adds TLS to any Connection. Uses OpenSSL's memory BIOs so that TLS also runs in the simulator. The returned
 // connection delivers plaintext. A failed handshake calls OnClosed with OpenSSL's reason.
 std::unique_ptr<Connection> WrapServerTls(std::shared_ptr<TlsContext> context,
-                                          std::unique_ptr<Connection> raw);
+                                          std::unique_ptr<Connection> raw, Alpn alpn = Alpn::kNone);
 // `host_name` must match the certificate.
 std::unique_ptr<Connection> WrapClientTls(std::shared_ptr<TlsContext> context,
                                           std::unique_ptr<Connection> raw, const std::string& host_name);

@@ -28,6 +28,9 @@ class RecordingServer final : public net::RpcServer {
   }
   void OnPeerClosed(UniqueFunction<void(const std::shared_ptr<net::Peer>&)>) override {}
   Status Start() override { return {}; }
+  Result<std::unique_ptr<Listener>> Listen(const Endpoint&, net::ProtocolFactory) override {
+    return Status(StatusCode::kNotSupported, "a NameServer speaks only remoting");
+  }
   const std::vector<Endpoint>& local_endpoints() const override { return endpoints_; }
   size_t connection_count() const override { return 0; }
   std::unique_ptr<net::LocalClient> NewLocalClient(net::LocalClientOptions) override { return nullptr; }

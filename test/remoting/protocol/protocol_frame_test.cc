@@ -40,11 +40,9 @@ TEST(FrameTest, NextFrame_NoBodyAndNoHeader_AreEmptyViews) {
 
 TEST(FrameTest, NextFrame_OtherProtocol_ErrorNamesIt) {
   const std::pair<std::string_view, std::string_view> cases[] = {
-      {"HTTP/1.1 400 Bad Request", "looks like HTTP"},
-      {"GET / HTTP/1.1", "looks like HTTP"},
-      {"\x16\x03\x01\x02", "looks like TLS"},
-      {"\x15\x03\x03\x01", "looks like TLS"},
-      {"SSH-2.0-x", "\"SSH-\""},
+      {"HTTP/1.1 400 Bad Request", "looks like HTTP"}, {"GET / HTTP/1.1", "looks like HTTP"},
+      {"PRI * HTTP/2.0", "looks like a gRPC client"},  {"\x16\x03\x01\x02", "looks like TLS"},
+      {"\x15\x03\x03\x01", "looks like TLS"},          {"SSH-2.0-x", "\"SSH-\""},
   };
   for (const auto& [input, hint] : cases) {
     const auto next = NextFrame(input);

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "remoting/rpc/protocol_session.h"
+#include "remoting/rpc/rpc_server.h"
+
+namespace orbitmq::net {
+
+class Http2Session;
+
+// The values of the trailer grpc-status that this server sends.
+enum class GrpcStatus : uint8_t {
+  kOk = 0,
+  kInvalidArgument = 3,
+  kPermissionDenied = 7,
+  kResourceExhausted = 8,
+  kUnimplemented = 12,
+  kInternal = 13,
+  kUnavailable = 14,
+};
+
+// One gRPC call, from the server's side. If the last reference is dropped before Finish, the call ends with
+// UNAVAILABLE.
+//
+// Threads: any. Writes from one thread stay in order.
+class GrpcCall final {
+ public:
+  struct Head {
+    size_t method = 0;  // An index into GrpcService::methods.
+    // One value for each of GrpcService::metadata_keys; empty if the client sent none.
+    std::vector<std::string> metadata{};
+    std::optional<MonoTime> deadline{};  // From grpc-timeout.
+  };
+  GrpcCall(std::shared_ptr<ServerConnection> connection, const std::shared_ptr<Http2Session>& session,
+           int32_t stream_id, Head head);
+  ~GrpcCall();
+  GrpcCall(const GrpcCall&) = delete;
+  GrpcCall& operator=(const GrpcCall&) = delete;
+
+  const Head& head() const { return head_; }
+  std::shared_ptr<Peer> peer() const;
+  Executor& io() const;
+  // Whether the stream has ended, for example because the client reset it or the connection closed.
+  bool closed() const { return closed_.load(std::memory_order_acquire); }
+  // Whether the whole response has been passed to the socket.
+  bool completed() const { return completed_.load(std::memory_order_acquire); }
+  // Whether the connection has so much unsent output that large responses should wait.
+  bool congested() const;
+  // Accounts for the data of a response that is not written yet. Returns nullopt if the connection already
+  // has too much.
+  std::optional<MemoryBudget::Units> TryHold(size_t bytes) { return held_responses_->TryTake(bytes); }
+
+  // Lifts the small limits for unauthenticated peers from the connection, and remembers `principal`, which
+  // may be null, until the connection's next call takes it. Threads of both: io().
+  void SetAuthenticated(PrincipalRef principal);
+  PrincipalRef TakePrincipal();
+  // Sends an encoded message. Does nothing if the call has ended.
+  void Write(std::string message);
+  // Ends the call after the messages written so far. Later calls do nothing.
+  void Finish(GrpcStatus status, std::string text = {});
+
+ private:
+  friend class Http2Session;
+  template <class Step>
+  void RunOnSession(Step step);
+
+  const std::shared_ptr<ServerConnection> connection_;
+  const std::weak_ptr<Http2Session> session_;
+  const std::shared_ptr<MemoryBudget> held_responses_;
+  const int32_t stream_id_;
+  const Head head_;
+  std::atomic<bool> finished_{false};
+  std::atomic<bool> closed_{false};
+  std::atomic<bool> completed_{false};
+};
+
+// One request message of a call. Move-only.
+struct GrpcRequest {
+  std::shared_ptr<GrpcCall> call;
+  Bytes message;
+  RequestCharge charge;
+};
+
+struct GrpcMethod {
+  std::string_view path;  // "/package.Service/Method".
+  // Whether the client sends a stream of messages. Such a call ends with OK when the client ends its stream.
+  bool client_streams = false;
+};
+
+struct GrpcService {
+  std::vector<GrpcMethod> methods;              // Other paths get UNIMPLEMENTED.
+  std::vector<std::string_view> metadata_keys;  // In lower case. Other metadata is discarded.
+  // Called for each request message on the connection's I/O executor. Must not block.
+  std::function<void(GrpcRequest)> handle;
+};
+
+// Returns the protocol to pass to RpcServer::Listen.
+ProtocolFactory GrpcProtocol(GrpcService service);
+
+}  // namespace orbitmq::net
