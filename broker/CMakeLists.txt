@@ -4,6 +4,17 @@ orbitmq_module(NAME broker
     body_subjects.cc
     broker.cc
     broker_tables.cc
+    grpc/broker_links.cc
+    grpc/client_session.cc
+    grpc/cluster_view.cc
+    grpc/consumer_calls.cc
+    grpc/deliveries.cc
+    grpc/grpc_endpoint.cc
+    grpc/grpc_errors.cc
+    grpc/message_conversion.cc
+    grpc/producer_calls.cc
+    grpc/route_calls.cc
+    grpc/telemetry.cc
     handler_table.cc
     limit_probes.cc
     request_dispatcher.cc
@@ -137,7 +148,8 @@ orbitmq_module(NAME broker
     transaction/transaction_requests.cc
     transaction/transactions.cc
     transaction/transactions_ended_on_slave.cc
-  DEPS stubs remoting protocol store common)
+  DEPS grpc stubs remoting protocol store common)
+set_property(TARGET orbitmq_broker PROPERTY FREE_COROUTINES ON)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv console process LIBS gflags
   INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

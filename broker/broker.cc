@@ -21,6 +21,7 @@
 #include "broker/failover/elected_role.h"
 #include "broker/failover/readiness.h"
 #include "broker/failover/static_role.h"
+#include "broker/grpc/grpc_endpoint.h"
 #include "broker/handler_table.h"
 #include "broker/limit_probes.h"
 #include "broker/metadata/saves.h"
@@ -74,6 +75,9 @@ class BrokerProcess final : public Broker {
   Status Serve(std::vector<ConfigEntry> overrides);
 
   const Endpoint& local() const override { return local_; }
+  std::optional<Endpoint> grpc_address() const override {
+    return grpc_ == nullptr ? std::nullopt : std::optional(grpc_->address());
+  }
   const BrokerIdentity& identity() const override { return identity_; }
   std::string boot_line() const override;
   std::unique_ptr<net::LocalClient> NewLocalClient(net::LocalClientOptions options) override {
@@ -90,6 +94,7 @@ class BrokerProcess final : public Broker {
   void Register(const HandlerRow& row, size_t& reader);
   Status StartAccessControl();
   Status Listen();
+  Status StartGrpcEndpoint();
   Status StartReplication();
   void SyncTablesIfTopicUnknown(const store::Arrival& arrival);
   void OnLogTruncated();
@@ -137,6 +142,7 @@ class BrokerProcess final : public Broker {
       first_registration_done_;  // Set once registration has been attempted on every NameServer.
   std::unique_ptr<RequestDispatcher> dispatcher_;
   std::unique_ptr<net::RpcServer> server_;
+  std::unique_ptr<grpc::GrpcEndpoint> grpc_;  // Null unless it is listening.
   Monitoring monitoring_;
   struct PeriodicTask {
     Duration period{};
@@ -152,9 +158,12 @@ BrokerProcess::~BrokerProcess() {
   // Stop accepting requests, then stop the executors, then destroy the components. The store is destroyed
   // before the objects that its listener and completions call.
   monitoring_.server.reset();
-  server_.reset();
+  if (grpc_ != nullptr) grpc_->BeginStop();
+  if (server_ != nullptr) server_->Shutdown({});
   if (replica_ != nullptr) replica_->policy->StopExecutors();
   for (auto& executor : executors_.io) executor->Stop();
+  grpc_.reset();
+  server_.reset();
   for (auto& executor : executors_.read) executor->Stop();
   executors_.housekeeping->Stop();
   executors_.admin->Stop();
@@ -345,7 +354,16 @@ Status BrokerProcess::Listen() {
   // The port differs only if listenPort is 0. Updating identity_ cannot race with requests, because no client
   // knows the port yet.
   if (local_.port != port) FillIdentity(local_.port);
-  return {};
+  return StartGrpcEndpoint();
+}
+
+Status BrokerProcess::StartGrpcEndpoint() {
+  auto endpoint = grpc::GrpcEndpoint::Start(
+      {env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_, replica_->routes,
+       *replica_->rpc, replica_->deps.tls, *server_, access_.get(), KindOfRequest},
+      PointersTo(executors_.io));
+  if (endpoint.ok()) grpc_ = *std::move(endpoint);
+  return endpoint.status();
 }
 
 // Runs before recovery, so that liveness probes succeed however long that takes.
@@ -518,6 +536,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
     return std::max<Duration>(deadline - clock.Monotonic(), std::chrono::milliseconds(1));
   };
   env_.log().Info("shutting down the broker");
+  if (grpc_ != nullptr) grpc_->BeginStop();
   // A producer would send a message again if its delayed response were lost.
   const MonoTime responses_due = std::min(tables_.quota_ledger->StopDelaying() + Millis(1), deadline);
   while (replica_->role.changing() && time_left() > kUnregisterTimeout) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ class Broker {
 
   // The address that the broker listens on. If listenPort is 0, this holds the port that was assigned.
   virtual const Endpoint& local() const = 0;
+  // The address of the gRPC endpoint, or nullopt if this broker has none.
+  virtual std::optional<Endpoint> grpc_address() const = 0;
   virtual const BrokerIdentity& identity() const = 0;
   // The line that Apache's broker prints when it is ready, and that scripts wait for: "The broker[name,
   // ip:port] boot success. serializeType=JSON and name server is ...".

@@ -140,6 +140,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (const char* from_environment = std::getenv("NAMESRV_ADDR")) options.namesrv_addr = from_environment;
   if (FLAGS_standalone) {
     options.bind_address = kLoopback;
+    options.grpc_server_port = kStandardGrpcPort;
     options.namesrv_addr.clear();
   }
   if (FLAGS_namesrv_port < 0 || FLAGS_namesrv_port > 65535) {
@@ -288,6 +289,8 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
   (*broker)->AwaitRegistration(kStartupRegistrationTimeout);
   auto console = *console_options ? StartConsole(*env, **console_options, *nameserver) : nullptr;
   if (nameserver != nullptr) {
+    if (const auto grpc = (*broker)->grpc_address())
+      std::fprintf(stderr, "gRPC clients can connect to %s\n", grpc->ToString().c_str());
     std::printf("The Name Server boot success. serializeType=JSON, address %s\n",
                 nameserver->local().ToString().c_str());
   }
@@ -386,7 +389,7 @@ int main(int argc, char** argv) {
       {"printConfigItem", "p", ""},
       {"printImportantConfig", "m", ""},
       {"d", "data_dir", ""},
-      {"enable_proxy", "", "this broker has no proxy; clients must use the remoting protocol"},
+      {"enable_proxy", "", "this broker serves gRPC clients itself; use --set grpcServerPort=8081"},
   };
   const auto exit_code = orbitmq::process::ReadFlags(
       {.name = "mqbroker",

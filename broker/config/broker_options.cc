@@ -41,6 +41,9 @@ void AddNetwork(Rows& rows) {
        IntOption<&B::ha_listen_port>(
            "haListenPort", {0, 65535}, Reload::kNo,
            "TCP port for replication connections from slaves; 0 means listenPort+1."),
+       IntOption<&B::grpc_server_port>("grpcServerPort", {0, 65535}, Reload::kNo,
+                                       "TCP port for gRPC clients; 0 is off. The default with --standalone "
+                                       "is 8081, which is skipped with a warning if it is in use."),
        IntOption<&B::advertised_port>("advertisedPort", {0, 65535}, Reload::kNo,
                                       "Port advertised with brokerIP1, for a port mapping or NAT; 0 means "
                                       "the port that the broker listens on."),

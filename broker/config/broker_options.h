@@ -29,6 +29,9 @@ enum class BrokerRole : uint8_t { kAsyncMaster, kSyncMaster, kSlave };
 inline constexpr std::string_view kBrokerRoleNames[] = {"ASYNC_MASTER", "SYNC_MASTER", "SLAVE"};
 enum class ConsumeMode : uint8_t { kPull, kPop };
 
+// The port of Apache's proxy, and the default of grpcServerPort with --standalone.
+inline constexpr int32_t kStandardGrpcPort = 8081;
+
 // All options of broker.conf. Defaults match Apache's unless the option table notes a difference. A value
 // type: the running broker reads snapshots, which UPDATE_BROKER_CONFIG replaces atomically.
 struct BrokerOptions {
@@ -42,6 +45,7 @@ struct BrokerOptions {
   std::string bind_address = "0.0.0.0";
   int32_t listen_port = 10911;
   int32_t ha_listen_port = 0;
+  int32_t grpc_server_port = 0;
   int32_t advertised_port = 0;
   int32_t ha_advertised_port = 0;
   std::string external_address;

@@ -25,6 +25,8 @@ Status CheckBrokerPorts(Network& network, Executor& io, const BrokerOptions& opt
   for (const RequiredPort& required :
        {RequiredPort{"--set listenPort=N", options.bind_address, options.listen_port},
         RequiredPort{"--set haListenPort=N", options.bind_address, ha},
+        RequiredPort{"--set grpcServerPort=N", options.bind_address,
+                     options.grpc_server_port == kStandardGrpcPort ? 0 : options.grpc_server_port},
         RequiredPort{"--set metricsPromExporterPort=N",
                      metrics.host.empty() ? options.bind_address : metrics.host,
                      exports_metrics ? metrics.port : 0}}) {

@@ -116,6 +116,7 @@ Result<std::string> Configuration(std::map<std::string, std::string> settings) {
     }
   }
   settings.emplace("brokerName", "test-broker");
+  settings.emplace("grpcServerPort", "0");
   settings.emplace("mappedFileSizeCommitLog", "67108864");
   settings.emplace("diskMaxUsedSpaceRatio", "95");
   settings.emplace("diskSpaceCleanForciblyRatio", "100");

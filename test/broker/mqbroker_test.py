@@ -31,7 +31,7 @@ class Broker:
     def __init__(self, program, directory, *arguments, env=None):
         self.process = subprocess.Popen(
             [program, '--data-dir=' + directory, '--set=listenPort=0,brokerIP1=127.0.0.1', '--console=off',
-             *arguments],
+             '--set=grpcServerPort=0', *arguments],
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -232,7 +232,7 @@ def bad_flags(program, directory):
     for arguments, text in (
         (['--no_such_flag=1'], "unknown flag '--no_such_flag'"),
         (['-x'], "unknown flag '-x'"),
-        (['--enable-proxy'], "'--enable-proxy': this broker has no proxy"),
+        (['--enable-proxy'], "'--enable-proxy': this broker serves gRPC clients itself"),
         (['--set=aclEnable=true', data],
          '--set: aclEnable: true is not supported: the broker does not read plain_acl.yml'),
         (['--set=authenticationEnabled=true', data], 'authenticationEnabled: needs clusterKeyFile'),

@@ -417,6 +417,7 @@ def busy_port_is_only_a_warning_for_the_broker(plain, _):
 
     first = start("first")
     first.wait_for("web console is at http://127.0.0.1:8080$")
+    first.wait_for("gRPC clients can connect to 127.0.0.1:8081$")
     first.wait_for("broker.* boot success")
     second = start("second")
     second.wait_for("broker.* boot success")

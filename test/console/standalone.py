@@ -23,7 +23,7 @@ class Standalone:
             "--namesrv-port=0",
             "--console=127.0.0.1:0",
             f"--data-dir={sandbox.workdir}/{name}",
-            "--set=listenPort=0,brokerName=a,traceTopicEnable=true",
+            "--set=listenPort=0,grpcServerPort=0,brokerName=a,traceTopicEnable=true",
             *flags,
         )
         self.url = self.process.wait_for(r"web console is at (\S+)").group(1)

@@ -24,6 +24,7 @@ BROKER_SUBJECTS = [
      "brokerName|brokerClusterName|brokerId$|namesrvAddr|brokerPermission|regionId|^register|^startAccept"),
     ("Network", "operating/addresses.md",
      "brokerIP|bindAddress|externalAddress|([lL]isten|[aA]dvertised)Port|^server(Selector|Channel)"),
+    ("gRPC", "features/grpc.md", "^grpc"),
     ("Automatic failover", "operating/failover.md",
      "[cC]ontroller|Election|syncBrokerMetadata|asyncLearner|syncFromLastFile|EpochFile|BrokerIdentity"),
     ("Replication", "concepts/replication.md",

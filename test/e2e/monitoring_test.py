@@ -122,7 +122,8 @@ def dashboard_has_data_and_dead_letters_alert(cluster):
             assert cluster.prometheus.get(f"label/{label}/values", **matching), variable
     finally:
         load.close()
-        load.clients.kill()
+        for process in load.processes:
+            process.kill()
 
 
 def growing_lag_alerts_once(cluster):

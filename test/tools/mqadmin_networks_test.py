@@ -186,7 +186,7 @@ def standalone_broker_serves_both_networks(fixture):
     port, namesrv = free_ports(2, LISTENING), free_ports(2, LISTENING)
     broker, outside = Mapping(EXTERNAL, port), Mapping(EXTERNAL, namesrv + 1)
     settings = f"brokerName=alone,bindAddress={LISTENING},listenPort={port},externalAddress={broker.address}"
-    fixture.launch("alone", "mqbroker", "--standalone", "--console=off",
+    fixture.launch("alone", "mqbroker", "--standalone", "--console=off", "--set=grpcServerPort=0",
                    f"--data-dir={fixture.workdir}/alone",
                    "--set=" + settings, f"--namesrv-port={namesrv}",
                    f"--namesrv-external-port={namesrv + 1}").wait_for("(The broker)")

@@ -37,6 +37,7 @@ struct TestBrokerOptions {
   //     {"flushDiskType", "SYNC_FLUSH"}          // The default is ASYNC_FLUSH.
   //     {"messageDelayLevel", "1s 1s 1s 1s 1s"}  // Retry failed messages after 1 s instead of 10 s.
   //     {"autoCreateTopicEnable", "false"}       // Do not create topics on the first send.
+  //     {"grpcServerPort", "18081"}              // Serve gRPC clients on this port. The default is off.
   std::map<std::string, std::string> settings = {};
 
   // Path of the `mqbroker` binary. If empty, the binary in the directory `$ORBITMQ_BIN` is used. If that

@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/grpc/grpc_endpoint.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <iterator>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "broker/grpc/client_session.h"
+#include "broker/grpc/consumer_calls.h"
+#include "broker/grpc/grpc_errors.h"
+#include "broker/grpc/limits.h"
+#include "broker/grpc/producer_calls.h"
+#include "broker/grpc/route_calls.h"
+#include "common/base/utf8.h"
+#include "common/message/limits.h"
+#include "remoting/grpc/protobuf.h"
+#include "remoting/protocol/codes.h"
+
+namespace orbitmq::broker::grpc {
+namespace {
+
+using net::GrpcStatus;
+using proto::RequestCode;
+
+// Indexes into GrpcCall::Head::metadata.
+enum MetadataKey : size_t { kClientIdKey, kLanguageKey, kVersionKey, kAuthorizationKey, kDateTimeKey };
+constexpr std::string_view kMetadataKeys[] = {"x-mq-client-id", "x-mq-language", "x-mq-client-version",
+                                              "authorization", "x-mq-date-time"};
+constexpr size_t kDescriptionBytesMax = 64;
+
+enum class CallShape : uint8_t { kUnary, kReceive, kTelemetry };
+
+// Ends a call whose response has not begun, or that of ReceiveMessage after its messages. Errors travel
+// inside a response, and all responses have their status in field 1.
+void EndCall(net::GrpcCall& call, CallShape shape, const Status& status, const Clock& clock) {
+  if (!status.ok()) call.Write(pb::Encode(pb::StatusResponse{ToClientStatus(status)}));
+  if (shape == CallShape::kReceive)
+    call.Write(
+        pb::Encode(pb::ReceiveMessageResponse{.delivery_timestamp = pb::TimestampOf(clock.WallMillis())}));
+  if (shape != CallShape::kTelemetry) return call.Finish(GrpcStatus::kOk);
+  // Clients ignore a command that has only a status, but they report why a stream has ended.
+  const pb::Code code = ToClientStatus(status).code;
+  call.Finish(code == pb::Code::kUnauthorized         ? GrpcStatus::kPermissionDenied
+              : code == pb::Code::kNotImplemented     ? GrpcStatus::kUnimplemented
+              : code < pb::Code::kInternalServerError ? GrpcStatus::kInvalidArgument
+                                                      : GrpcStatus::kUnavailable,
+              std::string(status.text()));
+}
+
+template <class Request, class Response>
+using CallHandler = Async<Response> (*)(ClientSession&, net::GrpcRequest&, Request);
+
+// The coroutine owns `rpc`, so the request counts against the budgets until the handler has finished.
+template <class Request, class Response>
+Async<Done> ServeCall(ClientSession& session, net::GrpcRequest rpc, CallShape shape,
+                      CallHandler<Request, Response> handler) {
+  Result<Request> request = pb::Decode<Request>(rpc.message);
+  if (!request.ok()) {
+    const bool too_large = request.status().code() == StatusCode::kResourceExhausted;
+    rpc.call->Finish(too_large ? GrpcStatus::kResourceExhausted : GrpcStatus::kInvalidArgument,
+                     std::string(request.status().text()));
+    co_return Done{};
+  }
+  rpc.message = {};
+  auto handle = handler(session, rpc, *std::move(request));
+  const Result<Response> response = co_await handle;
+  if constexpr (!std::is_same_v<Response, Done>) {
+    if (response.ok()) rpc.call->Write(pb::Encode(*response));
+  }
+  if (shape != CallShape::kTelemetry || !response.ok())
+    EndCall(*rpc.call, shape, response.status(), session.context().env.clock());
+  co_return Done{};
+}
+
+// Every call keeps its session alive, so a heartbeat has nothing else to do.
+Async<pb::StatusResponse> Heartbeat(ClientSession& session, net::GrpcRequest&, pb::HeartbeatRequest request) {
+  const bool has_group = request.group && !request.group->name.empty();
+  co_return pb::StatusResponse{ToClientStatus(
+      session.Check({.code = RequestCode::kHeartBeat, .group = has_group ? &*request.group : nullptr}))};
+}
+
+Async<pb::StatusResponse> NotifyClientTermination(ClientSession& session, net::GrpcRequest&,
+                                                  pb::NotifyClientTerminationRequest request) {
+  const bool has_group = request.group && !request.group->name.empty();
+  const Status allowed =
+      session.Check({.code = RequestCode::kUnregisterClient, .group = has_group ? &*request.group : nullptr});
+  if (!allowed.ok()) co_return allowed;
+  auto terminate = session.Terminate();
+  (void)co_await terminate;
+  co_return pb::StatusResponse{ToClientStatus({})};
+}
+
+Async<Done> ServeTelemetry(ClientSession& session, net::GrpcRequest& rpc, pb::TelemetryCommand command) {
+  return session.telemetry().OnCommand(rpc.call, std::move(command));
+}
+
+struct MethodRow {
+  std::string_view path;
+  int32_t audit_code;  // The remoting request that stands for the call when authentication fails.
+  CallShape shape;
+  void (*serve)(ClientSession& session, net::GrpcRequest rpc, CallShape shape);
+};
+
+template <auto Handler>
+void Serve(ClientSession& session, net::GrpcRequest rpc, CallShape shape) {
+  session.Run(ServeCall(session, std::move(rpc), shape, Handler));
+}
+
+void RejectLiteSubscription(ClientSession& session, net::GrpcRequest rpc, CallShape shape) {
+  EndCall(*rpc.call, shape, LiteTopicsNotImplemented(), session.context().env.clock());
+}
+
+// PullMessage, UpdateOffset, GetOffset and QueryOffset are absent: Apache's proxy does not implement them.
+#define METHOD(name, code, shape, serve) \
+  MethodRow { "/apache.rocketmq.v2.MessagingService/" name, RequestCode::code, CallShape::shape, serve }
+constexpr std::array kMethodRows = {
+    METHOD("SendMessage", kSendMessageV2, kUnary, Serve<SendMessage>),
+    METHOD("AckMessage", kAckMessage, kUnary, Serve<AckMessage>),
+    METHOD("ReceiveMessage", kPopMessage, kReceive, Serve<ReceiveMessage>),
+    METHOD("ChangeInvisibleDuration", kChangeMessageInvisibletime, kUnary, Serve<ChangeInvisibleDuration>),
+    METHOD("ForwardMessageToDeadLetterQueue", kConsumerSendMsgBack, kUnary,
+           Serve<ForwardMessageToDeadLetterQueue>),
+    METHOD("EndTransaction", kEndTransaction, kUnary, Serve<EndTransaction>),
+    METHOD("RecallMessage", kRecallMessage, kUnary, Serve<RecallMessage>),
+    METHOD("QueryRoute", kGetTopicConfig, kUnary, Serve<QueryRoute>),
+    METHOD("QueryAssignment", kQueryAssignment, kUnary, Serve<QueryAssignment>),
+    METHOD("Heartbeat", kHeartBeat, kUnary, Serve<Heartbeat>),
+    METHOD("NotifyClientTermination", kUnregisterClient, kUnary, Serve<NotifyClientTermination>),
+    METHOD("Telemetry", kHeartBeat, kTelemetry, Serve<ServeTelemetry>),
+    METHOD("SyncLiteSubscription", kHeartBeat, kUnary, RejectLiteSubscription),
+};
+#undef METHOD
+
+// Returns the value of `name` in "MQv2-HMAC-SHA1 Credential=user, SignedHeaders=..., Signature=hex".
+std::string_view AuthorizationField(std::string_view header, std::string_view name) {
+  header.remove_prefix(std::min(header.size(), header.find(' ')));
+  for (const std::string_view field : Split(header, ',')) {
+    if (const std::string_view trimmed = Trim(field); trimmed.starts_with(name))
+      return trimmed.substr(name.size());
+  }
+  return {};
+}
+
+// Clients write the time in several formats and time zones, so its value is not checked. Its form is: with
+// free text, the signature of an intercepted remoting request would pass as a gRPC credential.
+bool LooksLikeDateTime(std::string_view text) {
+  return text.size() >= 15 && text.size() <= 40 && text.find('T') != std::string_view::npos &&
+         text.find_first_not_of("0123456789TZ:+-.") == std::string_view::npos;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<GrpcEndpoint>> GrpcEndpoint::Start(GrpcContext context,
+                                                          const std::vector<Executor*>& io) {
+  const auto options = context.options.Get();
+  if (options->grpc_server_port == 0) return std::unique_ptr<GrpcEndpoint>();
+  auto endpoint = std::make_unique<GrpcEndpoint>(context, io);
+  net::GrpcService service{.methods = Methods(),
+                           .metadata_keys = {std::begin(kMetadataKeys), std::end(kMetadataKeys)},
+                           .handle = std::bind_front(&GrpcEndpoint::OnRequest, endpoint.get())};
+  auto listener =
+      context.server.Listen({options->bind_address, static_cast<uint16_t>(options->grpc_server_port)},
+                            net::GrpcProtocol(std::move(service)));
+  if (!listener.ok()) {
+    if (options->grpc_server_port != kStandardGrpcPort) return listener.status().Annotate("grpcServerPort");
+    context.env.log().Warn("the gRPC endpoint is not available; choose another port with grpcServerPort",
+                           {{"error", listener.status().text()}});
+    return std::unique_ptr<GrpcEndpoint>();
+  }
+  endpoint->listener_ = *std::move(listener);
+  endpoint->address_ = endpoint->listener_->local();
+  context.env.log().Info("serving gRPC", {{"address", endpoint->address_.ToString()}});
+  return endpoint;
+}
+
+GrpcEndpoint::GrpcEndpoint(GrpcContext context, const std::vector<Executor*>& io)
+    : context_(std::move(context)) {
+  for (Executor* executor : io) shards_[executor] = std::make_unique<SessionShard>(context_, *executor);
+}
+
+GrpcEndpoint::~GrpcEndpoint() = default;
+
+std::vector<net::GrpcMethod> GrpcEndpoint::Methods() {
+  std::vector<net::GrpcMethod> methods;
+  for (const MethodRow& row : kMethodRows) methods.push_back({row.path, row.shape == CallShape::kTelemetry});
+  return methods;
+}
+
+void GrpcEndpoint::BeginStop() {
+  if (listener_ == nullptr) return;
+  listener_.reset();
+  const MutexLock lock(mutex_);
+  for (const auto& [key, session] : sessions_)
+    session->io().Post([client = session] { client->telemetry().RequestReconnect(); });
+}
+
+void GrpcEndpoint::OnRequest(net::GrpcRequest request) {
+  net::GrpcCall& call = *request.call;
+  const MethodRow& row = kMethodRows[call.head().method];
+  Result<net::PrincipalRef> principal = Authenticate(call);
+  if (const std::string& id = call.head().metadata[kClientIdKey];
+      principal.ok() && (id.empty() || id.size() > limits::kClientIdBytesMax || !IsUtf8(id))) {
+    principal = GrpcError(pb::Code::kClientIdRequired, "the metadata x-mq-client-id must have 1 to ",
+                          limits::kClientIdBytesMax, " bytes of text");
+  }
+  if (!principal.ok()) return EndCall(call, row.shape, principal.status(), context_.env.clock());
+  Result<std::shared_ptr<ClientSession>> session = SessionOf(call, *principal);
+  if (!session.ok()) return EndCall(call, row.shape, session.status(), context_.env.clock());
+  Executor& io = (*session)->io();
+  io.Post([&row, client = *std::move(session), caller = *std::move(principal),
+           rpc = std::move(request)]() mutable {
+    // Also for a cancelled call, because this starts the timer that ends the session.
+    client->OnRequest(*rpc.call, std::move(caller));
+    if (!rpc.call->closed()) row.serve(*client, std::move(rpc), row.shape);
+  });
+}
+
+Result<net::PrincipalRef> GrpcEndpoint::Authenticate(net::GrpcCall& call) const {
+  if (context_.access == nullptr) return net::PrincipalRef();
+  const std::vector<std::string>& metadata = call.head().metadata;
+  const std::string_view credential = AuthorizationField(metadata[kAuthorizationKey], "Credential=");
+  const std::string& time = metadata[kDateTimeKey];
+  const net::Authenticator::Claim claim{
+      .peer = *call.peer(),
+      // The Go and C++ clients append a region and a service.
+      .access_key = credential.substr(0, credential.find('/')),
+      .signed_text = time,
+      .hex_signature =
+          LooksLikeDateTime(time) ? AuthorizationField(metadata[kAuthorizationKey], "Signature=") : ""};
+  Result<net::PrincipalRef> principal = context_.access->AuthenticateCall(
+      claim, kMethodRows[call.head().method].audit_code, call.TakePrincipal());
+  if (principal.ok()) call.SetAuthenticated(*principal);
+  return principal;
+}
+
+// A new session runs on the executor of its first connection.
+Result<std::shared_ptr<ClientSession>> GrpcEndpoint::SessionOf(const net::GrpcCall& call,
+                                                               const net::PrincipalRef& principal) {
+  const std::vector<std::string>& metadata = call.head().metadata;
+  const Endpoint& address = call.peer()->remote();
+  // HTTP/2 forbids a newline in the client id.
+  std::string key =
+      StrCat(address.host, '\n', principal ? principal->user() : "", '\n', metadata[kClientIdKey]);
+  const MutexLock lock(mutex_);
+  if (const auto found = sessions_.find(key); found != sessions_.end()) return found->second;
+  const uint64_t connection_id = call.peer()->id();
+  if (session_counts_[connection_id] == limits::kGrpcClientsPerConnectionMax) {
+    return GrpcError(pb::Code::kTooManyRequests, "at most ", limits::kGrpcClientsPerConnectionMax,
+                     " clients can share a connection; reuse clients, or shut down those that are done");
+  }
+  ++session_counts_[connection_id];
+  std::shared_ptr<ClientSession>& session = sessions_[key];
+  // The constructor takes no lock except that of a task queue.
+  ClientSession::Options options{
+      .client = {metadata[kClientIdKey], Printable(metadata[kLanguageKey], kDescriptionBytesMax),
+                 Printable(metadata[kVersionKey], kDescriptionBytesMax)},
+      .address = address,
+      .connection_id = connection_id,
+      .principal = principal,
+      .on_end = std::bind_front(&GrpcEndpoint::Release, this, std::move(key), connection_id)};
+  session = std::make_shared<ClientSession>(context_, *shards_.at(&call.io()), std::move(options));
+  return session;
+}
+
+void GrpcEndpoint::Release(const std::string& key, uint64_t connection_id, const ClientSession& session) {
+  std::shared_ptr<ClientSession> ended;
+  {
+    const MutexLock lock(mutex_);
+    const auto found = sessions_.find(key);
+    if (found == sessions_.end() || found->second.get() != &session) return;
+    if (--session_counts_[connection_id] == 0) session_counts_.erase(connection_id);
+    ended = std::move(found->second);
+    sessions_.erase(found);
+  }
+  // The session is the caller, so destroy it in a later task.
+  ended->io().Post([ended] {});
+}
+
+}  // namespace orbitmq::broker::grpc

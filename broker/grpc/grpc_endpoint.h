@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/grpc/grpc_context.h"
+#include "common/base/mutex.h"
+#include "remoting/grpc/grpc_call.h"
+
+namespace orbitmq::broker::grpc {
+
+class ClientSession;
+struct SessionShard;
+
+// Serves apache.rocketmq.v2.MessagingService, the protocol of RocketMQ's 5.x clients, on grpcServerPort
+// (decision 0143). It authenticates each call and passes it to the session of its client, which translates it
+// into remoting requests.
+//
+// Threads: calls arrive on all I/O executors, and a leaf lock guards the table of sessions. Call BeginStop
+// before those executors stop, and destroy the endpoint afterwards.
+class GrpcEndpoint final {
+ public:
+  // Returns null if grpcServerPort is 0, or if it is the standard port and in use. `context.server` must have
+  // started. Errors: those of Network::Listen.
+  static Result<std::unique_ptr<GrpcEndpoint>> Start(GrpcContext context, const std::vector<Executor*>& io);
+  GrpcEndpoint(GrpcContext context, const std::vector<Executor*>& io);
+  ~GrpcEndpoint();
+
+  // The paths of all calls, in the order of GrpcCall::Head::method.
+  static std::vector<net::GrpcMethod> Methods();
+
+  const Endpoint& address() const { return address_; }
+  // Stops accepting connections and tells the clients to reconnect. Calls in flight continue. Threads: one at
+  // a time.
+  void BeginStop();
+
+ private:
+  void OnRequest(net::GrpcRequest request);
+  Result<net::PrincipalRef> Authenticate(net::GrpcCall& call) const;
+  Result<std::shared_ptr<ClientSession>> SessionOf(const net::GrpcCall& call,
+                                                   const net::PrincipalRef& principal);
+  void Release(const std::string& key, uint64_t connection_id, const ClientSession& session);
+
+  const GrpcContext context_;
+  std::map<const Executor*, std::unique_ptr<SessionShard>> shards_;
+  std::unique_ptr<Listener> listener_;
+  Endpoint address_;
+  Mutex mutex_;
+  // By host, user and client id, so that a client cannot take over another's session by using its id.
+  std::map<std::string, std::shared_ptr<ClientSession>> sessions_ ORBITMQ_GUARDED_BY(mutex_);
+  // By the id of the connection that introduced them.
+  std::map<uint64_t, size_t> session_counts_ ORBITMQ_GUARDED_BY(mutex_);
+};
+
+}  // namespace orbitmq::broker::grpc

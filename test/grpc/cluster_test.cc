@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+// Tests an endpoint that forwards to other brokers.
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "broker/grpc/limits.h"
+#include "broker/grpc/refreshing_cache.h"
+#include "test/grpc/grpc_fixture.h"
+
+namespace orbitmq::broker::grpc {
+namespace {
+
+class GrpcClusterTest : public GrpcFixture {
+ protected:
+  // Only b1 has the topic; clients connect to b0 unless they say otherwise.
+  void StartWithTopicAtSecond(const std::string& attributes = {}) {
+    Start(WithGrpc());
+    StartSlave(SecondBroker());
+    CreateTopicAtSecond(1, attributes);
+  }
+};
+
+TEST_F(GrpcClusterTest, TopicOfAnotherBroker_UsesThatBrokersTypeAndGroupSettings) {
+  StartWithTopicAtSecond("+message.type=FIFO");
+  PutGroup({.consume_message_orderly = true}, kSlave);
+  const auto app = NewApp();
+  EXPECT_EQ(app->Announce(ConsumerSettings()).commands->at(0).settings->subscription->fifo, true);
+  EXPECT_EQ(Members(kSlave).size(), 1u);
+  const auto assigned = app->Call<pb::QueryAssignmentResponse>(
+      "QueryAssignment", pb::QueryAssignmentRequest{Named("T"), Named("G")});
+  EXPECT_EQ(assigned.assignments.at(0).message_queue.id, 0);
+  EXPECT_EQ(app->Send(NewMessage("m")), Code::kMessagePropertyConflictWithType);
+  EXPECT_EQ(app->Send(NewMessage("1", {.message_group = "g"})), Code::kOk);
+  const pb::Message first = app->Receive(PushReceiveRequest("b1")).messages.at(0);
+  EXPECT_EQ(app->Send(NewMessage("2", {.message_group = "g"})), Code::kOk);
+  app->Idle(seconds(100));
+  EXPECT_TRUE(app->Receive(ReceiveRequest("b1")).messages.empty());
+  EXPECT_EQ(NewApp({kSecondEndpoint})->Ack(first), Code::kOk);
+  EXPECT_EQ(app->Receive(ReceiveRequest("b1")).messages.at(0).body.view(), "2");
+}
+
+TEST_F(GrpcClusterTest, Transaction_IsCheckedThroughOneEndpoint_AndCommittedAtAnother) {
+  StartWithTopicAtSecond();
+  const auto app = NewApp();
+  // The settings do not name the topic, so the send must register the producer.
+  const App::Stream telemetry = app->Announce({.publishing = pb::Publishing()});
+  const auto half =
+      app->SendAll({NewMessage("m", {.message_type = pb::MessageType::kTransaction})}).entries.at(0);
+  app->Idle(seconds(45));
+  EXPECT_EQ(telemetry.commands->back().recover_orphaned_transaction_command.value().transaction_id,
+            half.transaction_id);
+  EXPECT_EQ(NewApp({kSecondEndpoint})->End(half, pb::TransactionResolution::kCommit), Code::kOk);
+  EXPECT_EQ(app->Receive(ReceiveRequest("b1")).messages.size(), 1u);
+}
+
+TEST_F(GrpcClusterTest, EndpointOfASlave_ServesTheMastersTopics) {
+  StartWithTopic();
+  StartSlave(WithGrpc(Slave()));
+  const auto app = NewApp({kSecondEndpoint});
+  EXPECT_EQ(app->Send(NewMessage("m")), Code::kOk);
+  EXPECT_EQ(app->Ack(app->Receive().messages.at(0)), Code::kOk);
+}
+
+TEST_F(GrpcClusterTest, Sends_SpreadOverAllBrokers_AndAvoidOneThatHangs) {
+  StartWithTopic();
+  StartSlave(SecondBroker());
+  CreateTopicAtSecond();
+  const auto app = NewApp();
+  for (int i = 0; i < 8; ++i) ASSERT_EQ(app->Send(NewMessage("m")), Code::kOk);
+  EXPECT_EQ(app->Receive(ReceiveRequest("b0")).messages.size(), 4u);
+  EXPECT_EQ(app->Receive(ReceiveRequest("b1")).messages.size(), 4u);
+  network_.Block(kSlaveIp, kBrokerIp);
+  int failures = 0;
+  for (int i = 0; i < 20; ++i) {
+    const auto response =
+        app->Finish(app->Begin("SendMessage", pb::Encode(pb::SendMessageRequest{{NewMessage("m")}})));
+    failures += response.status != 0 ||
+                pb::Decode<pb::StatusResponse>(response.messages.at(0))->status.code != Code::kOk;
+  }
+  EXPECT_EQ(failures, 1);
+  network_.RemoveAllFaults();
+}
+
+TEST_F(GrpcClusterTest, NameServerHangs_KnownTopicsKeepWorking) {
+  StartWithTopic();
+  const auto app = NewApp();
+  ASSERT_EQ(app->Send(NewMessage("m")), Code::kOk);
+  network_.Block(kNamesrvIp, kBrokerIp);
+  for (int i = 0; i < 5; ++i) {
+    Run(seconds(11));
+    const MonoTime start = scheduler_.now();
+    EXPECT_EQ(app->Send(NewMessage("m")), Code::kOk);
+    EXPECT_LT(scheduler_.now() - start, seconds(1));
+  }
+  EXPECT_EQ(app->Route().status.code, Code::kOk);
+  EXPECT_EQ(app->Route("other").status.code, Code::kInternalServerError);
+  network_.RemoveAllFaults();
+}
+
+TEST_F(GrpcClusterTest, NameServerRestarts_TopicKeepsItsQueuesAndItsType) {
+  StartWithTopic(WithGrpc(), 8, "+message.type=FIFO");
+  const auto app = NewApp();
+  ASSERT_EQ(app->Route().message_queues.size(), 8u);
+  namesrv_.Kill();
+  namesrv_.Start();
+  for (int i = 0; i < 10; ++i) {
+    Run(milliseconds(200));
+    EXPECT_EQ(app->Route().message_queues.size(), 8u);
+    EXPECT_EQ(app->Send(NewMessage("m")), Code::kMessagePropertyConflictWithType);
+  }
+}
+
+TEST_F(GrpcClusterTest, NameServerRestarts_AndOneBrokerRegistersLater_MessageGroupsDoNotMove) {
+  StartWithTopic();
+  StartSlave(SecondBroker());
+  CreateTopicAtSecond();
+  const auto app = NewApp();
+  ASSERT_EQ(app->Route().message_queues.size(), 8u);
+  network_.Block(kSlaveIp, kNamesrvIp);
+  namesrv_.Kill();
+  namesrv_.Start();
+  Run(seconds(5));
+  ASSERT_EQ(RouteOf("T").size(), 1u);
+  EXPECT_EQ(app->Route().message_queues.size(), 8u);
+  Run(seconds(11));
+  EXPECT_EQ(app->Route().message_queues.size(), 4u);
+  network_.RemoveAllFaults();
+}
+
+TEST_F(GrpcClusterTest, Ack_AfterTheTopicWasDeleted_Gets40013) {
+  StartWithTopicAtSecond();
+  const auto app = NewApp();
+  ASSERT_EQ(app->Send(NewMessage("m")), Code::kOk);
+  const pb::Message message = app->Receive(PushReceiveRequest("b1")).messages.at(0);
+  ASSERT_EQ(CallSlave(RequestCode::kDeleteTopicInBroker, proto::DeleteTopicRequestHeader{"T"}).code, 0);
+  namesrv_.Kill();
+  namesrv_.Start();
+  for (int i = 0; i < 4; ++i) {
+    Run(seconds(4));
+    EXPECT_EQ(app->Ack(message), Code::kInvalidReceiptHandle);
+  }
+}
+
+TEST_F(GrpcClusterTest, FullCache_KeepsWhatExists) {
+  const auto app = NewApp();
+  int fetches_of_existing = 0;
+  app->With([&](GrpcClient*) {
+    RefreshingCache<bool> cache(
+        app->env().clock(), app->io(), [](const bool& exists) { return exists; },
+        [&](const std::string& key, Completion<std::shared_ptr<const bool>> done) {
+          fetches_of_existing += key == "T";
+          done(std::make_shared<const bool>(key == "T"));
+        });
+    const auto find = [&cache](const std::string& key) {
+      cache.Find(key, [](const Result<std::shared_ptr<const bool>>&) {});
+    };
+    find("T");
+    for (size_t i = 0; i < limits::kGrpcCacheEntriesMax; ++i) find(StrCat(i));
+    EXPECT_EQ(cache.Peek("0"), nullptr);
+    find("T");
+  });
+  EXPECT_EQ(fetches_of_existing, 1);
+}
+
+TEST_F(GrpcClusterTest, LookupsOfManyUnknownTopics_AreLimited_AndDoNotAffectKnownOnes) {
+  StartWithTopic();
+  const auto app = NewApp();
+  ASSERT_EQ(app->Send(NewMessage("m")), Code::kOk);
+  network_.Block(kNamesrvIp, kBrokerIp);
+  for (size_t i = 0; i < limits::kGrpcLookupsMax; ++i)
+    app->Begin("QueryRoute", pb::Encode(pb::QueryRouteRequest{Named(StrCat("t", i))}));
+  EXPECT_EQ(app->Route("another").status.code, Code::kTooManyRequests);
+  EXPECT_EQ(app->Send(NewMessage("m")), Code::kOk);
+  network_.RemoveAllFaults();
+}
+
+TEST_F(GrpcClusterTest, Crash_WithCallsInFlight_ReleasesEverything) {
+  StartWithTopicAtSecond();
+  const auto app = NewApp();
+  const App::Stream telemetry = app->Announce(ConsumerSettings());
+  pb::ReceiveMessageRequest request = PushReceiveRequest("b1");
+  request.long_polling_timeout = pb::DurationOf(20'000);
+  const App::Stream poll = app->Begin("ReceiveMessage", pb::Encode(request));
+  Run(seconds(1));
+  Crash();
+  EXPECT_NE(app->Finish(poll).status, 0);
+  Run(seconds(1));
+  EXPECT_TRUE(Members(kSlave).empty());
+}
+
+}  // namespace
+}  // namespace orbitmq::broker::grpc
