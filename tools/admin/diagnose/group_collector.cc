@@ -204,6 +204,7 @@ void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapsh
         if (!PopCovers(queue, group, progress.queue)) continue;
         progress.owner = client;
         progress.popped = true;
+        progress.last_pull_ms = std::max(progress.last_pull_ms, state.last_pop_timestamp);
       }
     }
     for (const auto& [topic, status] : info.status_table) {

@@ -84,12 +84,13 @@ GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
   // acknowledgements.
   if (slowest->popped &&
       slowest->in_flight + slowest->acknowledged_later > slowest->lag - slowest->in_flight) {
-    return {GroupState::kStuck,
-            StrCat("not acknowledged: a delivered message in ", Name(slowest->queue), " is ",
-                   Seconds(slowest->waited_ms),
-                   " s old; not yet delivered: ", std::max<int64_t>(slowest->lag - slowest->in_flight, 0)),
-            "the message is redelivered when its invisible time expires; check the members' logs for why it "
-            "was not acknowledged"};
+    return {
+        GroupState::kStuck,
+        StrCat("not acknowledged: a delivered message in ", Name(slowest->queue), " is ",
+               Seconds(slowest->waited_ms),
+               " s old; not yet delivered: ", std::max<int64_t>(slowest->lag - slowest->in_flight, 0)),
+        "the message is waiting for a retry, or a listener still holds it; mqadmin inFlight shows when it "
+        "will be redelivered, and the members' logs show why it was not acknowledged"};
   }
   return {GroupState::kSlow,
           StrCat("slow consumer: ", LagPhrase(TotalLag(snapshot)), "; the slowest queue is ",
