@@ -2,6 +2,7 @@
 # A small SDK application, and the script that runs it against real processes on loopback.
 orbitmq_test_program(NAME e2e_client SRCS e2e_client.cc journal_sender.cc feature_clients.cc
   LIBS OrbitMQ::client)
+add_dependencies(e2e_client grpc_load)  # feature_load.py finds it in the same directory.
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME e2e_processes LABEL e2e OWN_NETWORK TIMEOUT 500

@@ -4,13 +4,16 @@
 A journal line is `MICROSECONDS CLIENT EVENT NUMBER [DETAILS]`, on the monotonic clock. A producer is named
 after its topic and a consumer after its group. NUMBER is the body of the message, unique within its topic.
 
+`grpc_load` writes a second journal in the same format; its "sent" has no details.
+
   producers      try; sent QUEUE OFFSET; failed EVENT (any client: the operation ended with an error)
   requests       answered
   timers         recalling (before the call); recalled
-  transactions   begun; committing, rolling-back (the application's decision); committed, rolled-back
+  transactions,  begun; committing, rolling-back (the application's decision); committed, rolled-back
+    grpc-tx
   consumers      got QUEUE OFFSET (QUEUE is -1 for a retry topic)
   push           accepted; rejected (must be retried); poisoned (must become a dead letter)
-  pop, fifo      acked INVISIBLE_MS; pop also has accepted
+  all that pop   acked INVISIBLE_MS; pop also has accepted
   pull           offset-committed QUEUE, offset-read QUEUE (NUMBER is the offset)
 """
 
@@ -23,10 +26,11 @@ DEDUPLICATED = "plain"  # The topic with a dedup.window.
 LATE_SEND = "late send"  # The kind of violation in which a failed send is stored behind a newer message.
 # Consumer group to its topic.
 CONSUMERS = {"push": "plain", "pull": "plain", "pop": "plain", "push-pop": "plain", "switching": "plain",
-             "ordered": "keyed", "fifo": "keyed", "responder": "requests"}
+             "ordered": "keyed", "fifo": "keyed", "responder": "requests", "grpc-pop": "grpc",
+             "grpc-tx-pop": "grpc-tx"}
 # Producer to the event that reports its success.
 PRODUCERS = {"plain": "sent", "keyed": "sent", "timers": "sent", "transactions": "begun",
-             "requests": "answered"}
+             "requests": "answered", "grpc": "sent", "grpc-tx": "begun"}
 
 Event = collections.namedtuple("Event", "time number details")  # The time is in seconds.
 Stored = collections.namedtuple("Stored", "number queue offset")
@@ -99,6 +103,9 @@ def acknowledged(history):
 
     committed = history.numbers("transactions", "committed")
     return {
+        "grpc send": times(("grpc", "sent")),
+        "grpc commit": times(("grpc-tx", "committed")),
+        "grpc ack": times(("grpc-pop", "acked"), ("grpc-tx-pop", "acked")),
         "send": times(("plain", "sent"), ("keyed", "sent")),
         "retry": times_per_message("push", "rejected"),
         "dead letter": times_per_message("push", "poisoned"),
@@ -129,6 +136,14 @@ def check_sends(history, store):
             if (event.number, queue, offset) not in stored:
                 yield Violation(event.time, kind, f"{client} saw message {event.number} at queue {queue}, "
                                 f"offset {offset} of {topic}, but it is not there")
+
+
+def check_grpc_sends(history, store):
+    """A gRPC producer does not learn the queue, so its message only has to be somewhere in the topic."""
+    stored = copies(store, "grpc")
+    for event in history.events("grpc", "sent"):
+        if not stored[event.number]:
+            yield Violation(event.time, "grpc send", f"message {event.number} of grpc is not stored")
 
 
 def check_duplicates(history, store):
@@ -167,16 +182,17 @@ def check_retries(history, store):
 
 def check_transactions(history, store):
     """A transaction's message is stored once if the application decided to commit, and never otherwise."""
-    stored = copies(store, "transactions")
-    commits = {event.number: event.time for event in history.events("transactions", "committing")}
-    committed = history.numbers("transactions", "committed")
-    for number, time in commits.items():
-        if stored[number] != 1:
-            yield Violation(time, "commit" if number in committed else "checked commit",
-                            f"transaction {number} was committed, but is stored {stored[number]} times")
-    for number in stored.keys() - commits.keys():
-        yield Violation(history.send_times["transactions"].get(number, 0), "rollback",
-                        f"transaction {number} was not committed, but its message is stored")
+    for topic in ("transactions", "grpc-tx"):
+        stored = copies(store, topic)
+        commits = {event.number: event.time for event in history.events(topic, "committing")}
+        committed = history.numbers(topic, "committed")
+        for number, time in commits.items():
+            if stored[number] != 1:
+                yield Violation(time, "commit" if number in committed else "checked commit",
+                                f"{topic} {number} was committed, but is stored {stored[number]} times")
+        for number in stored.keys() - commits.keys():
+            yield Violation(history.send_times[topic].get(number, 0), "rollback",
+                            f"{topic} {number} was not committed, but its message is stored")
 
 
 def check_timers(history, store):
@@ -195,7 +211,7 @@ def check_pop_acks(history, store):
 
     The invisible time cannot have begun before the send call, so that call bounds it from below. Messages
     that a send retry stored twice are exempt."""
-    for group in ("pop", "fifo"):
+    for group in ("pop", "fifo", "grpc-pop", "grpc-tx-pop"):
         topic = CONSUMERS[group]
         stored = copies(store, topic)
         last_delivery = {event.number: event.time for event in history.events(group, "got")}
@@ -240,7 +256,7 @@ def check_order(history, store):
 
 
 CHECKS = (check_sends, check_duplicates, check_deliveries, check_retries, check_transactions, check_timers,
-          check_pop_acks, check_offsets, check_order)
+          check_pop_acks, check_offsets, check_order, check_grpc_sends)
 
 
 def violations(history, store):

@@ -24,9 +24,12 @@ transactions try 2, transactions failed 2 begun
 transactions try 3, transactions begun 3, transactions committing 3
 timers try 0, timers sent 0 0 0, timers try 1, timers sent 1 0 1, timers recalling 1, timers recalled 1
 timers try 2, timers failed 2 sent, timers try 3, timers sent 3 0 2, timers recalling 3
+grpc try 0, grpc sent 0, grpc-pop got 0 0 0, grpc-pop acked 0 4000
+grpc-tx try 1, grpc-tx begun 1, grpc-tx committing 1, grpc-tx committed 1, grpc-tx-pop got 1 0 0
 """.strip().replace("\n", ", ").split(", ")
 # The numbers in queue 0 of each topic.
-STORE = {"plain": [0, 1], "keyed": [0, 1, 3], "transactions": [0, 3], "timers": [0], DEAD_LETTERS: [1]}
+STORE = {"plain": [0, 1], "keyed": [0, 1, 3], "transactions": [0, 3], "timers": [0], DEAD_LETTERS: [1],
+         "grpc": [0], "grpc-tx": [1]}
 
 
 def history_of(lines):
@@ -63,6 +66,10 @@ def journal_cases():
     yield "pop retry lost", kinds(without=["pop got 1 -1 0", "pop accepted 1"]), {"retry"}
     yield "dead letter lost", kinds(store={DEAD_LETTERS: []}), {"dead letter"}
     yield "dead letter without cause", kinds(store={DEAD_LETTERS: [1, 0]}), {"dead letter"}
+    yield "gRPC send lost", kinds(store={"grpc": []}), {"grpc send"}
+    yield "gRPC delivery lost", kinds(without=["grpc-pop got 0 0 0", "grpc-pop acked 0 4000"]), {"delivery"}
+    yield "gRPC ack lost", kinds(more=["grpc-pop got 0 -1 0"]), {"pop ack"}
+    yield "gRPC commit lost", kinds(store={"grpc-tx": []}), {"commit"}
     yield "commit lost", kinds(store={"transactions": [3]}), {"commit"}
     yield "commit stored twice", kinds(store={"transactions": [0, 3, 0]}), {"commit"}
     yield "checked commit lost", kinds(store={"transactions": [0]}), {"checked commit"}

@@ -13,14 +13,15 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop
 import feature_checker  # noqa: E402
 import wire  # noqa: E402
 from admin_load import CLUSTER, LIFE_CYCLES, AdminLoad, Tables  # noqa: E402
-from elected_group import POLL_INTERVAL, eventually  # noqa: E402
+from elected_group import NAME, POLL_INTERVAL, eventually  # noqa: E402
 from feature_checker import CONSUMERS, DEAD_LETTERS, DEDUPLICATED, PRODUCERS, History, Stored  # noqa: E402
 from processes import TIMEOUT  # noqa: E402
 
 QUEUE_COUNT = 2  # As in feature_clients.cc.
+GRPC_PORT = 8081  # Each broker has a network namespace of its own.
 # Transactions are checked soon and never discarded. A lost topic is not recreated by the next send.
 BROKER_SETTINGS = ("transactionTimeOut=2000", "transactionCheckInterval=1000", "transactionCheckMax=1000000",
-                   "autoCreateTopicEnable=false")
+                   "autoCreateTopicEnable=false", f"grpcServerPort={GRPC_PORT}")
 NO_FAULT = "no fault"
 VIOLATIONS_SHOWN_PER_KIND = 5
 
@@ -41,20 +42,26 @@ class FeatureLoad:
         commands = [f"updateTopic -c {CLUSTER} -t {topic} -r {QUEUE_COUNT} -w {QUEUE_COUNT}"
                     + (" -a +dedup.window=3600" if topic == DEDUPLICATED else "") for topic in PRODUCERS]
         commands.append(f"setConsumeMode -c {CLUSTER} -g push-pop -t plain -m POP")
-        environment = []
+        environment, credentials = [], []
         if group.secured:
             # The applications are a normal user, who exists only in the replicated user table.
             commands += [f"createUser -c {CLUSTER} -u app -p app-password",
                          f"createAcl -c {CLUSTER} -s User:app -r Topic:*,Group:* -a Pub,Sub,Get -d Allow"]
             environment = ["ORBITMQ_ACCESS_KEY=app", "ORBITMQ_SECRET_KEY=app-password"]
+            credentials = ["app", "app-password"]
         for command in commands:
             eventually(lambda command=command: self._require(command))
-        self._journal = pathlib.Path(group.sandbox.workdir, "features.journal")
-        self._read_to = 0
+        journal, grpc_journal = (f"{group.sandbox.workdir}/{name}.journal" for name in ("features", "grpc"))
+        self._read_to = {journal: 0, grpc_journal: 0}
         self._repeated_to = [0] * QUEUE_COUNT  # The queue offsets up to which sends have been repeated.
         self.clients = group.sandbox.client("features", environment, namesrv=group.namesrv,
-                                            file=self._journal, log=f"{group.sandbox.workdir}/clients.log")
-        self.clients.wait_for("^started")
+                                            file=journal, log=f"{group.sandbox.workdir}/clients.log")
+        endpoints = ";".join(f"{machine.broker_name}:{GRPC_PORT}" for machine in group.machines)
+        grpc_clients = group.sandbox.start(pathlib.Path(group.sandbox.client_program).with_name("grpc_load"),
+                                           grpc_journal, NAME, endpoints, *credentials)
+        self.processes = (self.clients, grpc_clients)
+        for process in self.processes:
+            process.wait_for("^started")
         self.await_clients()
         self.admin.start()
 
@@ -62,14 +69,16 @@ class FeatureLoad:
         assert self.admin.run(command) == 0, f"mqadmin {command} failed"
 
     def _catch_up(self):
-        assert self.clients.child.poll() is None, f"the clients have exited: {self.clients.drain()[-8:]}"
-        with open(self._journal, "rb") as file:
-            file.seek(self._read_to)
-            text = file.read()
-        text = text[:text.rfind(b"\n") + 1]
-        self._read_to += len(text)
-        for line in text.decode().splitlines():
-            self.history.add(line)
+        for process in self.processes:
+            assert process.child.poll() is None, f"the clients have exited: {process.drain()[-8:]}"
+        for journal, position in self._read_to.items():
+            with open(journal, "rb") as file:
+                file.seek(position)
+                text = file.read()
+            text = text[:text.rfind(b"\n") + 1]
+            self._read_to[journal] += len(text)
+            for line in text.decode().splitlines():
+                self.history.add(line)
 
     def stalled_after(self, since, timeout):
         """Waits until all clients succeed with messages sent after `since`; returns those that did not."""
@@ -133,8 +142,9 @@ class FeatureLoad:
         """Stops the producers, waits for pending retries, timers and checks, and asserts no violations."""
         self.begin_period(NO_FAULT)
         self.admin.stop()
-        print(file=self.clients.child.stdin, flush=True)
-        self.clients.wait_for("^stopped")
+        for process in self.processes:
+            print(file=process.child.stdin, flush=True)
+            process.wait_for("^stopped")
         deadline = time.monotonic() + TIMEOUT
         while True:
             # The journal is read first: the store then has everything that the journal says it should.
@@ -147,8 +157,9 @@ class FeatureLoad:
             time.sleep(1)
         self.admin.verify(everything=True)
         self.violations = sorted(found + self.admin.violations)
-        self.clients.child.stdin.close()
-        assert self.clients.wait() == 0, f"the clients failed to shut down: {self.clients.drain()[-8:]}"
+        for process in self.processes:
+            process.child.stdin.close()
+            assert process.wait() == 0, f"the clients failed to shut down: {process.drain()[-8:]}"
         assert not self.violations, f"{len(self.violations)} violations; the report below lists them"
         idle = [kind for kind, times in feature_checker.acknowledged(self.history).items() if not times]
         idle += {change.kind for life in LIFE_CYCLES.values() for change in life}.difference(

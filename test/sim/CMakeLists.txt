@@ -48,7 +48,7 @@ orbitmq_program(NAME orbitmq_sim_run
     checkers/queue_order.cc
     checkers/replica.cc
     checkers/route.cc
-  DEPS sim_nodes sim broker client namesrv store stubs remoting protocol common)
+  DEPS grpc_client sim_nodes sim broker client namesrv store stubs remoting protocol common)
 # A separate source file, so that a new commit recompiles nothing else.
 file(CONFIGURE OUTPUT commit.cc CONTENT "extern const char kSimulatedCommit[] = \"${ORBITMQ_COMMIT}\";\n")
 target_sources(orbitmq_sim_run PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/commit.cc")

@@ -111,6 +111,7 @@ class FailoverRun final {
       options.access = world_.access;
       if (all_features_) {
         options.broker_ip2 = spec.name;
+        options.grpc_server_port = broker::kStandardGrpcPort;
         options.transaction_timeout = options.transaction_check_interval = seconds(2);
         options.transaction_check_max = 1000;  // Otherwise a long fault would discard transactions.
       }
@@ -130,7 +131,9 @@ class FailoverRun final {
     }
     time_.RunFor(seconds(1));
     const ClientCredentials user = world_.access.enforced() ? CreateApplicationUser() : ClientCredentials();
-    features_.emplace(FeatureLoad::Dependencies{world_, time_, random_, namesrvs_, user}).Start();
+    std::vector<Endpoint> grpc;
+    for (const auto& node : brokers_) grpc.push_back({node->address().host, broker::kStandardGrpcPort});
+    features_.emplace(FeatureLoad::Dependencies{world_, time_, random_, namesrvs_, user, grpc}).Start();
     admin_.emplace(AdminLoad::Dependencies{world_, time_, random_, [this] { return Master().address(); }})
         .Start();
   }

@@ -45,13 +45,32 @@ class TransactionNode final : public ClientNode {
   std::shared_ptr<client::TransactionCore> core_;
 };
 
+struct FeatureLoad::GrpcMachine {
+  GrpcMachine(World& world, test::GrpcLoad::Options options)
+      : env(world.scheduler, world.network, host, world.log),
+        io(env.NewExecutor({"grpc", ExecutorKind::kIo})),
+        load(env, *io, std::move(options)) {}
+  ~GrpcMachine() { env.MarkKilled(); }
+
+  SimHost host{"grpc-clients", "10.0.4.1", 0, {}};
+  SimEnv env;
+  std::unique_ptr<Executor> io;
+  test::GrpcLoad load;
+};
+
 FeatureLoad::~FeatureLoad() {
   lifetime_.Renew();
   for (const auto& node : nodes_) node->Kill(SimEnv::Loss::kProcess);
 }
 
 std::vector<std::string> FeatureLoad::Topics() {
-  return {kRetryTopic, kEventTopic, kPopTopic, kOrderedTopic, DlqTopic(kRetryGroup)};
+  return {kRetryTopic,
+          kEventTopic,
+          kPopTopic,
+          kOrderedTopic,
+          DlqTopic(kRetryGroup),
+          std::string(test::GrpcLoad::kPlainTopic),
+          std::string(test::GrpcLoad::kTransactionTopic)};
 }
 
 template <class Kind, class... Args>
@@ -84,6 +103,12 @@ void FeatureLoad::Start() {
   }
   for (int key = 0; key < kOrderedKeys; ++key) SendOrdered(key, 0);
   Receive();
+  StartGrpcClients();
+}
+
+void FeatureLoad::StopProducing() {
+  producing_ = false;
+  grpc_->load.StopProducing();
 }
 
 void FeatureLoad::StartConsumers() {
@@ -294,17 +319,45 @@ ConsumeResult FeatureLoad::CheckOrder(const ReceivedMessage& message, ConsumeCon
   return ConsumeResult::kSuccess;
 }
 
+// --- gRPC
+
+void FeatureLoad::StartGrpcClients() {
+  grpc_ = std::make_shared<GrpcMachine>(
+      deps_.world,
+      test::GrpcLoad::Options{
+          .brokers = deps_.grpc_endpoints,
+          .broker_name = "b0",
+          .credentials = test::SignedMetadata(deps_.credentials.access_key, deps_.credentials.secret_key),
+          .record = [this](const test::GrpcLoad::Event& event) { OnGrpcEvent(event); }});
+  grpc_->io->Post([this] { grpc_->load.Start(); });
+}
+
+void FeatureLoad::OnGrpcEvent(const test::GrpcLoad::Event& event) {
+  const std::string body = StrCat("grpc ", event.number);
+  if (event.what == "try" && event.client == test::GrpcLoad::kTransactionTopic) {
+    forbidden_[body] = "grpc";
+  } else if (event.what == "sent" || event.what == "committing") {
+    forbidden_.erase(body);
+    Require(body, "grpc");
+  } else if (event.what == "got") {
+    arrived_.insert(body);
+  }
+}
+
 // --- final checks
 
 bool FeatureLoad::AllRequiredDelivered() const {
-  return in_progress_ == 0 &&
+  return in_progress_ == 0 && grpc_->load.producers_done() &&
          std::ranges::all_of(required_, [this](const auto& entry) { return arrived_.contains(entry.first); });
 }
 
 void FeatureLoad::Finish() {
   lifetime_.Renew();
   for (const auto& node : nodes_) node->Kill(SimEnv::Loss::kProcess);
+  grpc_.reset();
   Findings& findings = deps_.world.history.findings;
+  if (std::ranges::none_of(required_, [](const auto& entry) { return entry.second == "grpc"; }))
+    findings.Add("liveness", "no gRPC call was acknowledged");
   for (const auto& [body, checker] : required_) {
     if (!arrived_.contains(body)) findings.Add(checker, StrCat("'", body, "' was acknowledged but lost"));
   }

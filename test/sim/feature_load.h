@@ -11,6 +11,7 @@
 
 #include "common/env/lifetime.h"
 #include "orbitmq/transaction_producer.h"
+#include "test/grpc/grpc_load.h"
 #include "test/sim/pop_cluster.h"
 #include "test/sim/virtual_time.h"
 
@@ -18,7 +19,7 @@ namespace orbitmq::sim {
 
 class TransactionNode;
 
-// Applications that use every messaging feature of the SDK concurrently, and a checker for their results.
+// Applications that use every feature of the SDK and gRPC concurrently, and a checker for their results.
 // Their machines never fail and can reach every server, including a deposed master.
 //
 // Each message has a unique body, such as "timer 17". An acknowledgement makes the delivery of a body either
@@ -33,6 +34,7 @@ class FeatureLoad final {
     Random& random;
     std::string namesrvs;
     ClientCredentials credentials;
+    std::vector<Endpoint> grpc_endpoints;
   };
   explicit FeatureLoad(Dependencies deps) : deps_(std::move(deps)) {}
   ~FeatureLoad();
@@ -41,7 +43,7 @@ class FeatureLoad final {
   static std::vector<std::string> Topics();
   void Start();
   // Stops sending new messages. The consumers continue.
-  void StopProducing() { producing_ = false; }
+  void StopProducing();
   // Whether every required message has arrived.
   bool AllRequiredDelivered() const;
   // Stops the applications and reports missing and forbidden deliveries.
@@ -69,8 +71,12 @@ class FeatureLoad final {
   void OnPopped(const ReceivedMessage& message);
   void SendOrdered(int key, int64_t number);
   ConsumeResult CheckOrder(const ReceivedMessage& message, ConsumeContext& context);
+  void StartGrpcClients();
+  void OnGrpcEvent(const test::GrpcLoad::Event& event);
 
+  struct GrpcMachine;
   Dependencies deps_;
+  std::shared_ptr<GrpcMachine> grpc_;
   bool producing_ = false;
   std::vector<std::unique_ptr<Node>> nodes_;
   ProducerNode* producer_ = nullptr;
