@@ -13,6 +13,7 @@ import servers
 
 COMPRESSED_BODY_SIZE = 8192
 HERE = os.path.dirname(os.path.abspath(__file__))
+GRPC_PEERS = {'java': 'Peer', 'python': HERE + '/grpc/peer.py', 'nodejs': HERE + '/grpc/peer.js'}
 
 
 class PeerError(Exception):
@@ -159,10 +160,25 @@ def java(version, peers, work, flags=(), jars=None):
     return Peer(name, ['java', *servers.JVM, *options, *flags, '-cp', classpath, 'Peer'], work)
 
 
-def grpc(peers, work):
-    """Starts the gRPC peer, which supports only the commands of java/src/Grpc.java."""
-    options = ['-Duser.home=.', '-Drocketmq.log.level=WARN', '-cp', '%s/java-peer:%s/grpc/*' % (peers, peers)]
-    return Peer('grpc', ['java', *servers.JVM, *options, 'Peer'], work)
+def grpc_launcher(language, peers, work, flags=()):
+    """Returns the start of a command line that runs a program with a gRPC client. The client logs in `work`.
+
+    `language` is one of GRPC_PEERS, and `flags` are for the JVM. With TLS, Python and Node.js trust
+    certificates/ca.pem in `work`.
+    """
+    if language == 'java':
+        options = ['-Duser.home=' + work, '-Drocketmq.log.level=WARN', *flags]
+        return ['java', *servers.JVM, *options, '-cp', '%s/java-peer:%s/grpc/*' % (peers, peers)]
+    environment = ['env', 'HOME=' + work, 'GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=%s/certificates/ca.pem' % work]
+    if language == 'python':
+        return [*environment, 'PYTHONPATH=%s/grpc-python' % peers, 'python3']
+    return [*environment, 'NODE_PATH=%s/grpc-nodejs/node_modules' % peers, 'node']
+
+
+def grpc(language, peers, work, flags=()):
+    """Starts a gRPC peer, which supports only the commands of java/src/Grpc.java."""
+    command = grpc_launcher(language, peers, work, flags) + [GRPC_PEERS[language]]
+    return Peer('grpc-' + language, command, work)
 
 
 def go(peers, work):

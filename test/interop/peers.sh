@@ -3,10 +3,10 @@
 # Downloads and builds the Apache servers and clients that the interop and golden tests run. Skips everything
 # that is up to date.
 #   peers.sh [DIRECTORY]   default: $ORBITMQ_PEERS, or build/peers in the repository
-# Requires JDK 17, Maven, Go >= 1.19 and pip (Debian 12: openjdk-17-jdk-headless maven golang-go python3-pip),
-# and access to Maven Central, the Go module proxy and PyPI. Creates java-5.5.0/, java-4.9.7/, server-4.9.7/,
-# proxy/ and grpc/ (official jars), java-peer/ (classes built from java/src), loopback.so, go-peer and python/
-# (rocketmq-client-python).
+# Requires JDK 17, Maven, Go >= 1.19, pip and Node.js >= 18 with npm, and access to Maven Central, the Go
+# module proxy, PyPI and the npm registry. Creates java-5.5.0/, java-4.9.7/, server-4.9.7/, proxy/ and grpc/
+# (official jars), java-peer/ (classes built from java/src), loopback.so, go-peer, python/
+# (rocketmq-client-python), and grpc-python/ and grpc-nodejs/ (the gRPC clients for these languages).
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -22,9 +22,9 @@ fail() {
   exit 1
 }
 
-for tool in java javac mvn go cc flock sha256sum; do
+for tool in java javac mvn go cc node npm flock sha256sum; do
   command -v "$tool" >/dev/null ||
-    fail "$tool is missing; Debian 12: apt-get install openjdk-17-jdk-headless maven golang-go gcc"
+    fail "$tool is missing; Debian 12: apt-get install openjdk-17-jdk-headless maven golang-go gcc npm"
 done
 python3 -c "import pip" || fail "pip is missing; Debian 12: apt-get install python3-pip"
 
@@ -61,7 +61,7 @@ attempt() {
 jars() {
   local name=$1 pom=$here/$2/pom.xml version=$3
   shift 3
-  if stamp "$name" "$pom"; then
+  if stamp "$name" "$pom" <(echo "$version"); then
     return
   fi
   rm -rf "${target:?}/$name"
@@ -75,7 +75,7 @@ jars java-4.9.7 java 4.9.7
 # Separate from the client's jars, because the server's jars would change the client's logging.
 jars server-4.9.7 java 4.9.7 -P servers
 jars proxy grpc 5.5.0 -Drocketmq.artifact=rocketmq-proxy
-jars grpc grpc 5.2.0 -Drocketmq.artifact=rocketmq-client-java
+jars grpc grpc 5.2.2 -Drocketmq.artifact=rocketmq-client-java
 
 if ! stamp loopback "$here/grpc/loopback.c"; then
   cc -Wall -Werror -shared -fPIC -o "$target/loopback.so" "$here/grpc/loopback.c"
@@ -104,5 +104,20 @@ if ! stamp python "$here/python_requirements.txt"; then
     --dest "$target/python"
   tar -xzf "$target"/python/*.tar.gz -C "$target/python" --strip-components=1
   stamped python
+fi
+# The wheels are specific to the version of Python.
+if ! stamp grpc-python "$here/grpc/requirements.txt" <(python3 --version); then
+  rm -rf "$target/grpc-python"
+  attempt python3 -m pip install --quiet --no-deps --only-binary :all: --root-user-action ignore \
+    -r "$here/grpc/requirements.txt" --target "$target/grpc-python"
+  stamped grpc-python
+fi
+
+if ! stamp grpc-nodejs "$here"/grpc/package*.json; then
+  mkdir -p "$target/grpc-nodejs"
+  cp "$here"/grpc/package*.json "$target/grpc-nodejs"
+  cd "$target/grpc-nodejs"
+  attempt npm ci --ignore-scripts --no-audit --no-fund --loglevel error
+  stamped grpc-nodejs
 fi
 echo "peers are in $target"

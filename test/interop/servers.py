@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Starts a NameServer and a broker, Apache or OrbitMQ, from the same configuration files."""
 
+import json
 import os
 import signal
 import subprocess
@@ -100,6 +101,30 @@ def write_properties(path, pairs):
     with open(path, 'w') as file:
         file.writelines('%s=%s\n' % pair for pair in pairs.items())
     return path
+
+
+def start_proxy(peer_directory, work, namesrv, port, jvm=(), **more_settings):
+    """Starts Apache's proxy in cluster mode on `port` and the next port. `jvm` adds flags for the JVM."""
+    os.makedirs(work, exist_ok=True)
+    settings = {
+        'namesrvAddr': namesrv,
+        'localServeAddr': '127.0.0.1',
+        'grpcServerPort': port,
+        'remotingListenPort': port + 1,
+        'rocketmqMQClientNum': 1,
+        'enablePrintJstack': False,
+        'minInvisibleTimeMillsForRecv': 1000,
+        'grpcClientConsumerMinLongPollingTimeoutMillis': 1000,
+        'grpcClientConsumerMaxLongPollingTimeoutMillis': 2000,
+        'transactionHeartbeatPeriodSecond': 1,
+        **more_settings,
+    }
+    with open(os.path.join(work, 'proxy.json'), 'w') as file:
+        json.dump(settings, file)
+    command = ['env', 'LD_PRELOAD=%s/loopback.so' % peer_directory, 'java', *JVM, *EXPORTS, *jvm]
+    command += ['-Djava.net.preferIPv4Stack=true', '-Drocketmq.home.dir=.', '-Duser.home=.']
+    command += ['-cp', peer_directory + '/proxy/*', 'org.apache.rocketmq.proxy.ProxyStartup']
+    return Program('proxy', command + ['-pm', 'cluster', '-pc', 'proxy.json'], work)
 
 
 class Servers:

@@ -2,7 +2,6 @@
 """Access control: the SDK, the tools and Apache's clients against a broker that enforces it."""
 
 import concurrent.futures
-import contextlib
 import json
 import os
 import subprocess
@@ -15,14 +14,12 @@ from report import check, wait_until
 from suite_c_api import run_concurrently
 from suite_clients import SERVERS
 from suite_mqadmin import HELP_OPTION
-from suite_proxy import await_events, start_proxy
 
 KINDS = ('apache', 'ours')
 JAVA = 'java-5.5.0'
 # Every password starts with this, so that one search finds any of them in an output.
 SECRET = 'hush-'
 PROVIDER = 'org.apache.rocketmq.auth.{0}.provider.Local{1}MetadataProvider'
-PROXY_PROVIDER = 'org.apache.rocketmq.proxy.auth.Proxy{0}MetadataProvider'
 INNER = json.dumps({'accessKey': 'inner', 'secretKey': SECRET + 'inner'})
 NAMESRV_KEYS = ('authenticationEnabled', 'initAuthenticationUser', 'innerClientAuthenticationCredentials')
 COMMANDS = [verb + noun for noun in ('User', 'Acl')
@@ -103,8 +100,6 @@ class Secured:
             ('mqperf signs its requests', self.mqperf),
             ('doctor finds no fault with access control', self.doctor),
         ]
-        if self.pair.kind == 'ours':
-            cases.insert(0, ("Apache's proxy applies the broker's users and ACLs", self.proxy))
         title = 'access control, %s: ' % SERVERS[self.pair.kind]
         run_concurrently(report, [(title + case[0], *case[1:]) for case in cases])
 
@@ -165,38 +160,6 @@ class Secured:
         check(job.of('error'), command + ' was not denied', job.events)
         check(SECRET not in job.of('error')[0]['text'], 'a password was printed', job.events)
         return job.of('error')[0]['text']
-
-    def proxy(self):
-        where, user = self.topic('Proxied'), self.user('proxied')
-        self.admin('updateTopic', *self.on, '-t', 'Proxied', '-a', '+message.type=NORMAL')
-        self.admin('grant', '-u', 'proxied', '--producer', '--consumer', '-g', 'Proxied', '-t', 'Proxied')
-        port, work = servers.free_ports(2), os.path.join(self.work, 'proxy')
-        where['proxy'] = '127.0.0.1:%d' % port
-        with contextlib.ExitStack() as running:
-            program = start_proxy(
-                self.context.peer_directory, work, self.pair.namesrv, port,
-                rocketMQClusterName='DefaultCluster', authenticationEnabled=True, authorizationEnabled=True,
-                authenticationMetadataProvider=PROXY_PROVIDER.format('Authentication'),
-                authorizationMetadataProvider=PROXY_PROVIDER.format('Authorization'),
-                enableAclRpcHookForClusterMode=True, innerClientAuthenticationCredentials=INNER)
-            running.callback(program.kill)
-            client = peers.grpc(self.context.peer_directory, work)
-            running.callback(client.kill)
-            program.wait_for('startup successfully')
-            client.ready()
-
-            def sends():
-                job = client.begin('grpc-send', **where, **user, prefix='proxied', count=1)
-                job.until(lambda job: job.of('error') or job.of('done'), 90, 'completion')
-                return not job.of('error')
-
-            # The proxy's internal calls time out after 3 s, which a cold JVM on a busy machine can exceed.
-            wait_until(sends, 120, 'a send through the proxy succeeds')
-            consumer = client.begin('grpc-push', **where, **user)
-            await_events(consumer, 'received', 1)
-            consumer.stop(60)
-            for who in (dict(user, password=SECRET + 'wrong'), self.user('unproxied')):
-                self.denied(client, 'grpc-send', **where, **who, prefix='denied', count=1)
 
     def other_sdk_clients(self):
         sdk, where, user = self.context.peer('sdk'), self.topic('Others'), self.user('others')

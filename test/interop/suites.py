@@ -14,6 +14,7 @@ from suite_crossed import crossed
 from suite_dedup import dedup
 from suite_filters import filters
 from suite_go_consumers import go_consumers
+from suite_grpc import grpc, grpc_proxy, proxy
 from suite_later import later
 from suite_light_queues import light_queues
 from suite_metrics import metrics
@@ -22,9 +23,9 @@ from suite_mixed import mixed, polling
 from suite_mqadmin import mqadmin
 from suite_namespaces import namespaces
 from suite_ordered import ordered
+from suite_pop_mode import pop_mode
 from suite_pop_queries import pop_queries
 from suite_priority import priority
-from suite_proxy import pop_mode, proxy
 from suite_replication import replication
 from suite_replies import replies
 from suite_sdk_admin import sdk_admin
@@ -65,6 +66,8 @@ SUITES = {
     'go-consumers': go_consumers,
     'timers': timers,
     'pop-mode': pop_mode,
+    'grpc': grpc,
+    'grpc-proxy': grpc_proxy,
     'proxy': proxy,
     'crossed': crossed,
     'replication': replication,
@@ -74,6 +77,6 @@ SUITES = {
     'controller': controller,
 }
 
-# These suites restart Apache's servers many times, which is too slow for every commit.
-MIXED_GROUPS = ('cluster', 'switch', 'migration')
+# These suites run Apache's proxy or restart Apache's servers many times, which is too slow for every commit.
+MIXED_GROUPS = ('grpc-proxy', 'proxy', 'cluster', 'switch', 'migration')
 STAGES = {'interop': [name for name in SUITES if name not in MIXED_GROUPS], 'mixed-groups': MIXED_GROUPS}

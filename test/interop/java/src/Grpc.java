@@ -3,6 +3,9 @@
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.zip.CRC32;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientConfigurationBuilder;
@@ -22,16 +25,21 @@ import org.apache.rocketmq.client.apis.producer.Transaction;
 import org.apache.rocketmq.client.apis.producer.TransactionResolution;
 
 /**
- * The official gRPC client, which reaches a broker through Apache's proxy. Each command needs proxy= topic=.
+ * The official gRPC client for Java. grpc/peer.py and grpc/peer.js implement the same commands.
  *
- * <p>grpc-send prefix= count= [tag=] [fifo=MESSAGE GROUP] [at_ms= [recall=on]] [end=commit|rollback|open].
- * With end=open it runs until "stop", and commits its transactions when the broker checks them.
+ * <p>Each command takes endpoint= topic= [user= password=] [timeout_s=] [tls=on|off]. All other settings
+ * keep the client's defaults.
  *
- * <p>grpc-push group= [tags=|sql=] [fail=KEY] and grpc-simple, which also has [change_ms=] [invisible_ms=],
- * run until "stop". The message KEY always fails; change_ms is then its new invisible time.
+ * <p>grpc-send prefix= count= [tag=] [note=] [fifo=GROUP,...] [priority=N,...] [at_ms= [recall=on]]
+ * [end=commit|rollback|open]. The messages take the elements of a list in turn. note= adds that property and
+ * the key "second". With end=open it runs until "stop", and commits each transaction that the server checks.
+ *
+ * <p>grpc-push group= [tags=|sql=] [fail=KEY] and grpc-simple, which also has [invisible_ms=] [change_ms=]
+ * [extend=on], run until "stop". The message KEY always fails; change_ms is then its new invisible time.
+ * extend=on changes the invisible time before each ack, which therefore needs the new receipt handle.
  */
 final class Grpc {
-    private static final ClientServiceProvider CLIENTS = ClientServiceProvider.loadService();
+    static final ClientServiceProvider CLIENTS = ClientServiceProvider.loadService();
     private final Command command;
     private final String topic;
     private final ClientConfiguration configuration;
@@ -39,13 +47,23 @@ final class Grpc {
     Grpc(Command command) {
         this.command = command;
         topic = command.text("topic");
-        ClientConfigurationBuilder builder = ClientConfiguration.newBuilder()
-            .setEndpoints(command.text("proxy")).enableSsl(false).setRequestTimeout(Duration.ofSeconds(30));
-        if (!command.text("user", "").isEmpty()) {
+        configuration = configurationOf(command);
+    }
+
+    static ClientConfiguration configurationOf(Command command) {
+        ClientConfigurationBuilder builder =
+            ClientConfiguration.newBuilder().setEndpoints(command.text("endpoint"));
+        if (command.has("tls")) {
+            builder.enableSsl(command.text("tls").equals("on"));
+        }
+        if (command.has("timeout_s")) {
+            builder.setRequestTimeout(Duration.ofSeconds(command.number("timeout_s", 0)));
+        }
+        if (command.has("user")) {
             builder.setCredentialProvider(
                 new StaticSessionCredentialsProvider(command.text("user"), command.text("password")));
         }
-        configuration = builder.build();
+        return builder.build();
     }
 
     void run() throws Exception {
@@ -60,7 +78,7 @@ final class Grpc {
     private void produce() throws Exception {
         String end = command.text("end", "");
         try (Producer producer = CLIENTS.newProducerBuilder().setClientConfiguration(configuration)
-            .setTopics(topic).setMaxAttempts(1).setTransactionChecker(this::check).build()) {
+            .setTopics(topic).setTransactionChecker(this::check).build()) {
             for (int i = 0; i < command.number("count", 1); i++) {
                 Message message = message(i);
                 Transaction transaction = end.isEmpty() ? null : producer.beginTransaction();
@@ -73,8 +91,7 @@ final class Grpc {
                 } else if (command.has("recall")) {
                     producer.recallMessage(topic, sent.getRecallHandle());
                 }
-                Output.event(command.id, "sent", "key", String.join(" ", message.getKeys()),
-                    "msgId", sent.getMessageId());
+                Output.event(command.id, "sent", "key", keyOf(i), "msgId", sent.getMessageId());
             }
             if (end.equals("open")) {
                 command.stopped.await();
@@ -83,18 +100,36 @@ final class Grpc {
     }
 
     private TransactionResolution check(MessageView message) {
-        boolean own = keyOf(message).startsWith(command.text("prefix"));
-        return own && command.text("end").equals("open") ? TransactionResolution.COMMIT
-            : TransactionResolution.UNKNOWN;
+        if (!command.text("end").equals("open")) {
+            return TransactionResolution.UNKNOWN;
+        }
+        report("checked", message);
+        return TransactionResolution.COMMIT;
+    }
+
+    private String keyOf(int number) {
+        return command.text("prefix") + "-" + number;
+    }
+
+    /** Returns the element of a comma-separated list for the message with this number. */
+    private String inTurn(String name, int number) {
+        String[] values = command.text(name).split(",");
+        return values[number % values.length];
     }
 
     private Message message(int number) {
-        String key = command.text("prefix") + "-" + number;
+        String key = keyOf(number);
         MessageBuilder message = CLIENTS.newMessageBuilder().setTopic(topic).setKeys(key)
             .setTag(command.text("tag", "TagA")).addProperty("number", Integer.toString(number))
             .setBody(("body of " + key).getBytes(StandardCharsets.UTF_8));
+        if (command.has("note")) {
+            message.setKeys(key, "second").addProperty("note", command.text("note"));
+        }
         if (command.has("fifo")) {
-            message.setMessageGroup(command.text("fifo"));
+            message.setMessageGroup(inTurn("fifo", number));
+        }
+        if (command.has("priority")) {
+            message.setPriority(Integer.parseInt(inTurn("priority", number)));
         }
         if (command.has("at_ms")) {
             message.setDeliveryTimestamp(Long.parseLong(command.text("at_ms")));
@@ -111,7 +146,6 @@ final class Grpc {
     private void listen() throws Exception {
         PushConsumer consumer = CLIENTS.newPushConsumerBuilder().setClientConfiguration(configuration)
             .setConsumerGroup(command.text("group")).setSubscriptionExpressions(subscription())
-            .setConsumptionThreadCount(4)
             .setMessageListener(message -> handle(message) ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE)
             .build();
         command.stopped.await();
@@ -123,13 +157,13 @@ final class Grpc {
         try (SimpleConsumer consumer = CLIENTS.newSimpleConsumerBuilder()
             .setClientConfiguration(configuration)
             .setConsumerGroup(command.text("group")).setSubscriptionExpressions(subscription())
-            .setAwaitDuration(Duration.ofSeconds(2)).build()) {
+            .setAwaitDuration(Duration.ofSeconds(1)).build()) {
             while (command.stopped.getCount() > 0) {
                 for (MessageView message : consumer.receive(3, invisible)) {
                     if (handle(message)) {
-                        // The ack then uses the receipt handle that the proxy built from the broker's
-                        // response.
-                        consumer.changeInvisibleDuration(message, invisible);
+                        if (command.has("extend")) {
+                            consumer.changeInvisibleDuration(message, invisible);
+                        }
                         consumer.ack(message);
                     } else if (command.has("change_ms")) {
                         Duration changed = Duration.ofMillis(command.number("change_ms", 0));
@@ -142,15 +176,21 @@ final class Grpc {
 
     /** Reports a delivery and returns whether it succeeds. */
     private boolean handle(MessageView message) {
-        CRC32 crc = new CRC32();
-        crc.update(message.getBody());
-        Output.event(command.id, "received", "topic", message.getTopic(), "key", keyOf(message),
-            "msgId", message.getMessageId(), "attempt", message.getDeliveryAttempt(), "crc", crc.getValue(),
-            "at_ms", System.currentTimeMillis());
-        return !keyOf(message).equals(command.text("fail", ""));
+        report("received", message);
+        return !message.getKeys().contains(command.text("fail", ""));
     }
 
-    private static String keyOf(MessageView message) {
-        return String.join(" ", message.getKeys());
+    private void report(String event, MessageView message) {
+        CRC32 crc = new CRC32();
+        crc.update(message.getBody());
+        String properties = new TreeMap<>(message.getProperties()).entrySet().stream().map(Object::toString)
+            .collect(Collectors.joining(" "));
+        Output.event(command.id, event, "topic", message.getTopic(),
+            "key", String.join(" ", new TreeSet<>(message.getKeys())), "tag", message.getTag().orElse(""),
+            "properties", properties, "fifo", message.getMessageGroup().orElse(""),
+            "priority", message.getPriority().orElse(0), "due_ms", message.getDeliveryTimestamp().orElse(0L),
+            "born_ms", message.getBornTimestamp(), "born_host", message.getBornHost(),
+            "msgId", message.getMessageId(), "attempt", message.getDeliveryAttempt(), "crc", crc.getValue(),
+            "at_ms", System.currentTimeMillis());
     }
 }

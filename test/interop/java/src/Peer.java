@@ -11,7 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
  *
  * <p>Each input line is "ID COMMAND KEY=VALUE ...", and commands run concurrently. Each output line is a JSON
  * object with "id" and "event". A command's last event is "done" or "error". "ID stop of=OTHER" stops the
- * running command OTHER. The process exits at end of input. The Go and C++ peers use the same protocol.
+ * running command OTHER. The process exits at end of input. The other peers use the same protocol.
  */
 public final class Peer {
     private static final Map<String, Command> RUNNING = new ConcurrentHashMap<>();
@@ -49,6 +49,7 @@ public final class Peer {
                 case "allocate" -> Allocator.run(command);
                 case "request", "respond" -> Replies.run(command);
                 case "grpc-send", "grpc-push", "grpc-simple" -> new Grpc(command).run();
+                case "grpc-load" -> new GrpcLoad(command).run();
                 case "admin" -> Admin.run(command);
                 case "stop" -> {
                     Command other = RUNNING.get(command.text("of"));
@@ -59,9 +60,13 @@ public final class Peer {
                 default -> throw new IllegalArgumentException("unknown command " + command.name);
             }
         } catch (Throwable error) {
-            Output.event(command.id, "error", "text", error.toString());
+            Output.event(command.id, "error", "text", describe(error));
         } finally {
             command.ended.countDown();
         }
+    }
+
+    private static String describe(Throwable error) {
+        return error.getCause() == null ? error.toString() : error + "; cause: " + describe(error.getCause());
     }
 }
