@@ -144,8 +144,8 @@ start_server() {
   if ! { mkdir -p "$data" && : >"$marker"; }; then
     fail "cannot write to '$data'; is the disk full or read-only?"
   fi
-  "$build/bin/mqbroker" --standalone --data-dir "$data" --namesrv-port 0 --set listenPort=0 "$@" \
-    >"$data.out" 2>&1 </dev/null 9>&- &
+  "$build/bin/mqbroker" --standalone --data-dir "$data" --namesrv-port 0 --set listenPort=0,grpcServerPort=0 \
+    "$@" >"$data.out" 2>&1 </dev/null 9>&- &
   server_pid=$!
   for ((attempt = 0; attempt < 600; attempt++)); do
     if grep -qs '^The broker\[.*boot success' "$data.out"; then

@@ -83,13 +83,14 @@ ports_of_broker() {
   printf '%s\n' $(($1 - 2)) "$1" $(($1 + 1))
 }
 
-# choose_port namesrv|broker|metrics|controller WANTED: sets `port` to WANTED if it is free, otherwise to the
-# first free port from Apache's default upwards. Controller ports start at a hash of the cluster directory, so
-# that another cluster is unlikely to take over a stopped controller's port, and with it its brokers.
+# choose_port namesrv|broker|grpc|metrics|controller WANTED: sets `port` to WANTED if it is free, otherwise to
+# the first free port from Apache's default upwards. Controller ports start at a hash of the cluster
+# directory, so that another cluster is unlikely to take over a stopped controller's port, and its brokers.
 choose_port() {
   local kind=$1 wanted=$2 step=1 first=9876 set candidate
   case "$kind" in
     broker) step=10 first=10911 ;;
+    grpc) first=8081 ;;
     metrics) first=5557 ;;
     controller) first=$((20008 + $(cksum <<<"$dir" | cut -d' ' -f1) % 1000 * 10)) ;;
   esac
@@ -106,11 +107,11 @@ choose_port() {
   fail "no free port at or above $first; stop other clusters first"
 }
 
-# keep_port MEMBER FILE KIND: assigns a port, reusing the previous one if it is still free.
+# keep_port MEMBER FILE KIND [PREFERRED]: assigns a port, reusing the previous one if it is still free.
 keep_port() {
   local before
   before=$(member_file "$1" "$2")
-  choose_port "$3" "$before"
+  choose_port "$3" "${before:-${4:-}}"
   if [ -n "$before" ] && [ "$before" != "$port" ]; then
     log "$1: port $before is now in use by another process; using $port instead"
   fi
@@ -160,9 +161,23 @@ metrics_address() {
   ! exports_metrics "$1" || printf '%s:%s\n' "$HOST" "$(member_file "$1" metrics-port)"
 }
 
+# configured_grpc_port MEMBER: prints the grpcServerPort in its configuration file, unless that is 0.
+configured_grpc_port() {
+  [ -f "$dir/$1/broker.conf" ] || return 0
+  option_of "$dir/$1/broker.conf" grpcServerPort | sed -n '/^[1-9][0-9]\{0,4\}$/p'
+}
+
+# grpc_address MEMBER: prints its gRPC endpoint, if any.
+grpc_address() {
+  [ -z "$(configured_grpc_port "$1")" ] || printf '%s:%s\n' "$HOST" "$(member_file "$1" grpc-port)"
+}
+
 # assign_ports MEMBER: chooses all of the member's ports.
 assign_ports() {
-  # By default, and in files written for separate machines, all members share one metrics port.
+  local grpc
+  # By default, and in files written for separate machines, all members share one metrics and one gRPC port.
+  grpc=$(configured_grpc_port "$1")
+  [ -z "$grpc" ] || keep_port "$1" grpc-port grpc "$grpc"
   ! exports_metrics "$1" || keep_port "$1" metrics-port metrics
   case "$(member_file "$1" role)" in
     NameServer) keep_port "$1" port namesrv ;;
@@ -190,11 +205,13 @@ role_of() {
 
 # command_of MEMBER: sets `words` to its command line.
 command_of() {
-  local home=$dir/$1 at broker
+  local home=$dir/$1 at broker grpc
   at="listenPort=$(member_file "$1" port),bindAddress=$HOST"
   # Override settings that files written for separate machines may share: log directory, HA port and master.
   broker="$at,brokerIP1=$HOST,brokerIP2=$HOST,storePathCommitLog=,haListenPort=0,haMasterAddress="
-  broker+=",advertisedPort=0,haAdvertisedPort=0"
+  grpc=$(grpc_address "$1")
+  grpc=${grpc##*:}
+  broker+=",advertisedPort=0,haAdvertisedPort=0,grpcServerPort=${grpc:-0}"
   ! exports_metrics "$1" ||
     broker+=",metricsPromExporterHost=$HOST,metricsPromExporterPort=$(member_file "$1" metrics-port)"
   if runs_controller "$1"; then

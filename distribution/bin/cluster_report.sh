@@ -32,11 +32,13 @@ json_text() {
   printf '"%s"' "${text//\"/\\\"}"
 }
 
-# json_metrics MEMBER: prints the "metrics" field, if the member exports metrics.
-json_metrics() {
+# json_endpoints MEMBER: prints the "metrics" and "grpc" fields, if the member has those endpoints.
+json_endpoints() {
   local at
   at=$(metrics_address "$1")
   [ -z "$at" ] || printf ',"metrics":"%s"' "$at"
+  at=$(grpc_address "$1")
+  [ -z "$at" ] || printf ',"grpc":"%s"' "$at"
 }
 
 # json_controller MEMBER: prints the controller fields, if the member runs a controller.
@@ -55,7 +57,7 @@ print_json() {
   for member in "${members[@]}"; do
     printf '%s{"name":"%s","role":"%s","state":"%s","address":"%s","pid":%s%s}' "$separator" "$member" \
       "$(role_of "$member")" "${state[$member]}" "$(address_of "$member")" \
-      "$(member_pid "$member" || echo null)" "$(json_metrics "$member")$(json_controller "$member")"
+      "$(member_pid "$member" || echo null)" "$(json_endpoints "$member")$(json_controller "$member")"
     separator=,
   done
   printf ']}\n'
@@ -73,7 +75,7 @@ paint() {
 }
 
 print_table() {
-  local member format='%-14s %-10s %s %-21s %s\n'
+  local member grpc format='%-14s %-10s %s %-21s %s\n'
   printf 'Cluster %s in %s\n\n' "$cluster" "$dir"
   # shellcheck disable=SC2059 # The header and the rows share one format.
   printf "$format" MEMBER ROLE "$(printf %-9s STATE)" "LISTENS ON" PID
@@ -88,6 +90,8 @@ print_table() {
       printf '%-14s %-10s %-9s %s\n' '' controller "$([ "$member" != "$leader" ] || echo leader)" \
         "$(controller_address "$member")"
     fi
+    grpc=$(grpc_address "$member")
+    [ -z "$grpc" ] || printf '%-14s %-10s %-9s %s\n' '' gRPC '' "$grpc"
     if exports_metrics "$member"; then
       printf '%-14s %-10s %-9s %s\n' '' metrics '' "http://$(metrics_address "$member")/metrics"
     fi

@@ -15,7 +15,7 @@ USER 10001:10001
 # By default, the servers keep their data under the working directory.
 WORKDIR /var/lib/orbitmq
 VOLUME /var/lib/orbitmq
-EXPOSE 5557 9876 9878 10911 10912
+EXPOSE 5557 8081 9876 9878 10911 10912
 HEALTHCHECK --interval=10s --start-period=5m CMD ["mqadmin", "health", "--ready", "127.0.0.1:5557"]
 # The default broker name is the host name, which changes when a container is recreated.
 CMD ["mqbroker", "--standalone", "--set", "bindAddress=0.0.0.0,brokerName=broker-a"]

@@ -23,6 +23,7 @@ x-broker-environment: &broker-environment
   ORBITMQ_SET_ENABLE_CONTROLLER_MODE: "true"
   ORBITMQ_SET_CONTROLLER_ADDR: namesrv-0:9878;namesrv-1:9878;namesrv-2:9878
   ORBITMQ_SET_MIN_IN_SYNC_REPLICAS: "2"
+  ORBITMQ_SET_GRPC_SERVER_PORT: "8081"
 
 services:
   namesrv-0:
@@ -61,7 +62,7 @@ services:
       <<: *broker-environment
       ORBITMQ_SET_ADVERTISED_PORT: "10911"
       ORBITMQ_SET_BROKER_IP2: broker-0
-    ports: ["${ORBITMQ_HOST}:10911:10911"]
+    ports: ["${ORBITMQ_HOST}:10911:10911", "${ORBITMQ_HOST}:8081:8081"]
     volumes: ["broker-0:/var/lib/orbitmq"]
 
   broker-1:
@@ -72,7 +73,7 @@ services:
       <<: *broker-environment
       ORBITMQ_SET_ADVERTISED_PORT: "10921"
       ORBITMQ_SET_BROKER_IP2: broker-1
-    ports: ["${ORBITMQ_HOST}:10921:10911"]
+    ports: ["${ORBITMQ_HOST}:10921:10911", "${ORBITMQ_HOST}:8082:8081"]
     volumes: ["broker-1:/var/lib/orbitmq"]
 
   broker-2:
@@ -83,7 +84,7 @@ services:
       <<: *broker-environment
       ORBITMQ_SET_ADVERTISED_PORT: "10931"
       ORBITMQ_SET_BROKER_IP2: broker-2
-    ports: ["${ORBITMQ_HOST}:10931:10911"]
+    ports: ["${ORBITMQ_HOST}:10931:10911", "${ORBITMQ_HOST}:8083:8081"]
     volumes: ["broker-2:/var/lib/orbitmq"]
 
 volumes:

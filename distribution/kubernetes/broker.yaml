@@ -16,6 +16,18 @@ spec:
     - {name: replication, port: 10912}
     - {name: metrics, port: 5557}
 ---
+# gRPC clients need only this address, because every broker serves every topic.
+apiVersion: v1
+kind: Service
+metadata:
+  name: orbitmq-grpc
+spec:
+  selector:
+    app.kubernetes.io/name: orbitmq
+    app.kubernetes.io/component: broker
+  ports:
+    - {name: grpc, port: 8081}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -94,6 +106,8 @@ spec:
                 orbitmq-namesrv-2.orbitmq-namesrv.$(POD_NAMESPACE).svc:9878"
             - name: ORBITMQ_SET_MIN_IN_SYNC_REPLICAS
               value: "2"
+            - name: ORBITMQ_SET_GRPC_SERVER_PORT
+              value: "8081"
             - name: ORBITMQ_SET_FLUSH_DISK_TYPE
               value: SYNC_FLUSH
             - name: ORBITMQ_SET_AUTO_CREATE_TOPIC_ENABLE
@@ -101,6 +115,7 @@ spec:
           ports:
             - {name: broker, containerPort: 10911}
             - {name: replication, containerPort: 10912}
+            - {name: grpc, containerPort: 8081}
             - {name: metrics, containerPort: 5557}
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}

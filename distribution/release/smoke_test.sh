@@ -9,7 +9,7 @@ data=$2
 runner=("${@:3}")
 
 exec 3< <(exec "${runner[@]}" "$bin/mqbroker" --standalone --console=off --namesrv-port=0 \
-  --set listenPort=0 --data-dir "$data" --log-level warn)
+  --set listenPort=0,grpcServerPort=0 --data-dir "$data" --log-level warn)
 broker=$!
 trap 'kill -KILL "$broker" 2>/dev/null || true' EXIT
 line=

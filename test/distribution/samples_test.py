@@ -69,6 +69,9 @@ def three_replicas_survive_master_loss(site):
     assert column(status, "role", REPLICAS) == ["master", "slave", "slave"], status
     assert sorted(column(status, "leader", NAMESRVS)) == [False, False, True], status
     assert status["controllerAddr"] == ";".join(column(status, "controller", NAMESRVS)), status
+    assert len(set(column(status, "grpc", REPLICAS))) == table.count(" gRPC ") == 3, table
+    for address in column(status, "grpc", REPLICAS):
+        socket.create_connection(("127.0.0.1", int(address.rpartition(":")[2]))).close()
     assert table.count(" controller ") == 3 and f"-a '{status['controllerAddr']}'" in table, table
     assert sorted(site.running().values()) == 3 * ["mqbroker"] + 3 * ["mqnamesrv"], site.running()
     site.send(status, range(20))

@@ -73,7 +73,7 @@ build_with_pkg_config() {
 # Starts a standalone broker, and sets `namesrv` to its NameServer address and `broker` to its pid. Failed
 # messages are retried after 1 s, and open transactions are checked after 3 s.
 start_broker() {
-  local line settings=listenPort=0
+  local line settings=listenPort=0,grpcServerPort=0
   openssl req -x509 -newkey rsa:2048 -nodes -keyout "$scratch/key.pem" -out "$scratch/ca.pem" -days 2 \
     -subj /CN=localhost -addext subjectAltName=IP:127.0.0.1 || return 1
   settings+=",tls.server.certPath=$scratch/ca.pem,tls.server.keyPath=$scratch/key.pem"
