@@ -3,7 +3,8 @@
 """Keeps the C++ excerpts in the user manual identical to the programs in example/, which the tests run.
 
 Each `c` or `cpp` block must occur in an example that its page links to. Each example must be linked from some
-page and have at most 80 lines. The last line is `N passed, N failed`.
+page and have at most 80 lines. A page that links to a program in example/grpc must quote all of it, except
+for the opening comment. The last line is `N passed, N failed`.
 """
 
 import pathlib
@@ -43,6 +44,17 @@ def find_errors(pages, examples):
             yield f"{name}: {length} lines, at most {LINES_MAX}"
 
 
+def find_grpc_errors(pages):
+    for example in sorted((PROJECT / "example" / "grpc").glob("*.*")):
+        program = "".join(example.read_text("utf-8").splitlines(keepends=True)[2:])
+        linking = [page for page in pages if f"example/grpc/{example.name})" in page.read_text("utf-8")]
+        if not linking:
+            yield f"no page links to {example.name}"
+        for page in linking:
+            if program not in page.read_text("utf-8"):
+                yield f"{page.relative_to(PROJECT)}: the program differs from {example.name}"
+
+
 def main():
     failed = 0
     for text, examples, expected in FIXTURES:
@@ -54,6 +66,7 @@ def main():
              for section in SECTIONS for path in (PROJECT / "docs" / section).glob("*.md")}
     examples = {path.name: path.read_text("utf-8") for path in (PROJECT / "example").glob("*.c*")}
     errors = list(find_errors(pages, examples))
+    errors += find_grpc_errors([PROJECT / "README.md", *(PROJECT / "docs/getting-started").glob("*.md")])
     for error in errors:
         print(f"FAILED: {error}")
     failed += bool(errors)
