@@ -57,8 +57,8 @@ class GrpcCall final {
   bool completed() const { return completed_.load(std::memory_order_acquire); }
   // Whether the connection has so much unsent output that large responses should wait.
   bool congested() const;
-  // Accounts for the data of a response that is not written yet. Returns nullopt if the connection already
-  // has too much.
+  // Accounts for the data of a response that is not written yet. From the connection's next output on, that
+  // data counts against Limit::kPeerBacklog. Returns nullopt if the connection already has too much.
   std::optional<MemoryBudget::Units> TryHold(size_t bytes) { return held_responses_->TryTake(bytes); }
 
   // Lifts the small limits for unauthenticated peers from the connection, and remembers `principal`, which

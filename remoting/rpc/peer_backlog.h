@@ -10,7 +10,7 @@
 namespace orbitmq::net {
 
 // Tracks the responses that one connection's peer has not read; only the peer can free this memory. `pending`
-// is always the connection's PendingBytes().
+// is the connection's PendingBytes(), plus any responses that its ProtocolSession is holding back.
 //
 // Threads: the connection's executor.
 class PeerBacklog final {

@@ -27,6 +27,8 @@ class ProtocolSession {
   virtual size_t unfinished_bytes() const = 0;
   // The memory of responses that the protocol's flow control is holding back.
   virtual size_t unsent_bytes() const = 0;
+  // The memory that handlers hold for responses that they write once the peer has read earlier ones.
+  virtual size_t held_bytes() const = 0;
   // The server is about to stop. Tells the peer to finish its requests and to connect again.
   virtual void GoAway() = 0;
   // Passes any batched output to the connection.

@@ -6,6 +6,7 @@
 
 #include "broker/grpc/limits.h"
 #include "common/message/compression.h"
+#include "remoting/grpc/limits.h"
 #include "test/grpc/grpc_fixture.h"
 #include "test/grpc/http2_frames.h"
 #include "test/sim/raw_client.h"
@@ -222,6 +223,54 @@ TEST_F(GrpcHostilePeerTest, LargeConcurrentSends_BeyondTheBudgets_AllComplete) {
     ASSERT_EQ(response.status, 0) << response.text;
     EXPECT_EQ(pb::Decode<pb::StatusResponse>(response.messages.at(0))->status.code, Code::kOk);
   }
+}
+
+class GrpcSlowConsumerTest : public GrpcFixture {
+ protected:
+  static constexpr size_t kBodyBytes = 1'000'000;
+
+  // Parks `count` receives of a client that never reads, and then sends a large message for each.
+  void FillReceives(int64_t peer_backlog_bytes, int count) {
+    BrokerOptions options = WithGrpc();
+    options.server_selector_threads = 1;
+    options.limits[Limit::kPeerBacklog] = peer_backlog_bytes;
+    StartWithTopic(options, 1);
+    slow_ = NewApp({.reads_responses = false});
+    for (int i = 0; i < count; ++i) slow_->Begin("ReceiveMessage", pb::Encode(ReceiveOne(20'000)));
+    Run(seconds(1));
+    for (int i = 0; i < count; ++i) ASSERT_EQ(Send({.body = std::string(kBodyBytes, 'x')}).code, 0);
+  }
+  static pb::ReceiveMessageRequest ReceiveOne(int64_t wait_ms) {
+    pb::ReceiveMessageRequest request = ReceiveRequest();
+    request.batch_size = 1;
+    request.invisible_duration = pb::DurationOf(300'000);
+    request.long_polling_timeout = pb::DurationOf(wait_ms);
+    return request;
+  }
+  int ReceiveWithAnotherClient() {
+    const auto reader = NewApp();
+    int received = 0;
+    while (!reader->Receive(ReceiveOne(2000)).messages.empty()) ++received;
+    return received;
+  }
+
+  std::unique_ptr<App> slow_;
+};
+
+// The endpoint writes five of the messages, which alone would fit into the limit.
+TEST_F(GrpcSlowConsumerTest, MessagesThatWaitForTheConnection_CountAgainstThePeerBacklog) {
+  FillReceives(8 << 20, 12);
+  Run(seconds(5));
+  EXPECT_TRUE(slow_->client().closed());
+  EXPECT_TRUE(Logged("bytes of replies unread"));
+  EXPECT_EQ(ReceiveWithAnotherClient(), 7);
+}
+
+TEST_F(GrpcSlowConsumerTest, MessagesBeyondTheLimitOfOneConnection_GoToOtherConsumers) {
+  constexpr int kWrittenOrHeld = 5 + limits::kGrpcHeldResponseBytesMax / kBodyBytes;
+  FillReceives(256 << 20, kWrittenOrHeld + 1);
+  EXPECT_EQ(ReceiveWithAnotherClient(), 1);
+  EXPECT_FALSE(slow_->client().closed());
 }
 
 }  // namespace
