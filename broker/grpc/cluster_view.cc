@@ -184,12 +184,13 @@ TopicLayout ClusterView::LayoutOf(const proto::TopicRouteData& route) const {
   return layout;
 }
 
-// A broker without NameServers serves its own topics.
+// The route that this broker would register.
 proto::TopicRouteData ClusterView::LocalRoute(std::string_view topic) const {
   const TopicRef entry = context_.topics.Find(topic);
   if (entry == nullptr) return {};
   const BrokerIdentity& self = context_.identity;
-  return {.broker_datas = {{.broker_addrs = {{kMasterId, self.address}}, .broker_name = self.name}},
+  const int64_t broker_id = context_.options.Get()->broker_id;
+  return {.broker_datas = {{.broker_addrs = {{broker_id, self.address}}, .broker_name = self.name}},
           .queue_datas = {{.broker_name = self.name,
                            .perm = entry->config.perm,
                            .read_queue_nums = entry->config.read_queue_nums,
@@ -214,6 +215,8 @@ Async<TopicLayoutRef> ClusterView::FetchTopic(std::string topic) {
     if (!layout->exists) co_return previous;
     KeepUnlistedMasters(*previous, *layout);
   }
+  // Clients can connect before this broker has registered its topics.
+  if (!layout->exists) layout = LayoutOf(LocalRoute(topic));
   if (layout->exists) {
     const Result<pb::MessageType> type = co_await FetchType(topic, layout->masters);
     // The type only guards against mistakes, so an unreachable broker must not make the topic unusable.

@@ -128,6 +128,28 @@ TEST_F(GrpcClusterTest, NameServerRestarts_AndOneBrokerRegistersLater_MessageGro
   network_.RemoveAllFaults();
 }
 
+TEST_F(GrpcClusterTest, BrokerThatIsNotRegisteredYet_ServesItsOwnTopics) {
+  StartWithTopic(WithGrpc(), 8);
+  namesrv_.Kill();
+  namesrv_.Start();
+  const auto app = NewApp();
+  const pb::QueryRouteResponse route = app->Route();
+  ASSERT_TRUE(RouteOf("T").empty());
+  EXPECT_EQ(route.message_queues.size(), 8u);
+}
+
+TEST_F(GrpcClusterTest, SlaveOfAnUnregisteredMaster_DoesNotReportItsTopicsAsMissing) {
+  StartWithTopic();
+  StartSlave(WithGrpc(Slave()));
+  Run(seconds(15));
+  network_.Block(kBrokerIp, kNamesrvIp);
+  namesrv_.Kill();
+  namesrv_.Start();
+  EXPECT_EQ(NewApp({kSecondEndpoint})->Send(NewMessage("m")), Code::kHaNotAvailable);
+  EXPECT_TRUE(RouteOf("T").empty());
+  network_.RemoveAllFaults();
+}
+
 TEST_F(GrpcClusterTest, Ack_AfterTheTopicWasDeleted_Gets40013) {
   StartWithTopicAtSecond();
   const auto app = NewApp();
