@@ -136,9 +136,9 @@ std::vector<Delivery> Renewals::TakeAll() {
 // A client never acknowledges a message that it has not received. HTTP/2 does not confirm a response, but a
 // later request on the same connection shows that the connection outlived it.
 bool Renewals::HasArrived(const Entry& entry) const {
-  return entry.call == nullptr ||
-         (entry.call->completed() &&
-          session_.UsedConnectionAfter(*entry.call, entry.delivered_at + kTransitTime));
+  if (entry.call == nullptr) return true;
+  const MonoTime sent_at = entry.call->completed_at();
+  return sent_at != kNever && session_.UsedConnectionAfter(*entry.call, sent_at + kTransitTime);
 }
 
 void Renewals::RenewDue() {

@@ -53,8 +53,8 @@ class GrpcCall final {
   Executor& io() const;
   // Whether the stream has ended, for example because the client reset it or the connection closed.
   bool closed() const { return closed_.load(std::memory_order_acquire); }
-  // Whether the whole response has been passed to the socket.
-  bool completed() const { return completed_.load(std::memory_order_acquire); }
+  // When the end of the response was passed to the connection, or kNever.
+  MonoTime completed_at() const { return completed_at_.load(std::memory_order_acquire); }
   // Whether the connection has so much unsent output that large responses should wait.
   bool congested() const;
   // Accounts for the data of a response that is not written yet. From the connection's next output on, that
@@ -82,7 +82,7 @@ class GrpcCall final {
   const Head head_;
   std::atomic<bool> finished_{false};
   std::atomic<bool> closed_{false};
-  std::atomic<bool> completed_{false};
+  std::atomic<MonoTime> completed_at_{kNever};
 };
 
 // One request message of a call. Move-only.

@@ -159,7 +159,7 @@ struct Http2Session::Callbacks {
     const int32_t id = frame->hd.stream_id;
     const Stream* stream = Of(session).Find(id);
     if (const auto call = stream == nullptr ? nullptr : stream->call.lock())
-      call->completed_.store(true, std::memory_order_release);
+      call->completed_at_.store(Of(session).connection_.clock().Monotonic(), std::memory_order_release);
     // Stop a client that is still sending its request.
     if (nghttp2_session_get_stream_remote_close(http2, id) == 0)
       (void)nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);

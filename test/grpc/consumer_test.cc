@@ -223,6 +223,22 @@ TEST_F(GrpcConsumerTest, PushConsumer_WhoseConnectionBreaksDuringADelivery_GetsT
   EXPECT_EQ(app_->Receive().messages.size(), 1u);
 }
 
+TEST_F(GrpcConsumerTest, PushConsumer_WhoseConnectionBreaksDuringADelayedDelivery_GetsTheMessageAgain) {
+  Send();
+  app_ = NewApp({.reads_responses = false});
+  const App::Stream receive = app_->Begin("ReceiveMessage", pb::Encode(PushReceiveRequest()));
+  Run(seconds(6));
+  // This request precedes the delivery, so it proves nothing about it.
+  app_->Begin("Heartbeat", "");
+  Run(seconds(1));
+  app_->With([](GrpcClient* client) { client->StartReading(); });
+  ASSERT_EQ(app_->FinishReceive(receive).messages.size(), 1u);
+  app_->Reconnect();
+  app_->With([](GrpcClient* client) { client->StartReading(); });
+  app_->Idle(seconds(62));
+  EXPECT_EQ(app_->Receive().messages.size(), 1u);
+}
+
 TEST_F(GrpcConsumerTest, ConcurrentLargeReceives_AreSentAsFastAsTheClientReads) {
   for (int i = 0; i < 8; ++i) SendCompressed(std::string(10 << 20, 'x'), Compression::kZstd);
   pb::ReceiveMessageRequest request = ReceiveRequest();
@@ -302,7 +318,7 @@ TEST_F(GrpcConsumerTest, Consumer_IsVisibleToAdminTools_WhileItIsConnected) {
   EXPECT_EQ(info.mq_pop_table.size(), 1u);
   EXPECT_EQ(info.subscription_set.at(0).topic, "T");
   app_->Disconnect();
-  Run(seconds(3));
+  Run(seconds(5));
   EXPECT_TRUE(Members().empty());
 }
 

@@ -9,6 +9,8 @@
 #include "common/base/strings.h"
 
 namespace orbitmq::test {
+
+constexpr uint32_t kStreamWindowBytes = 1 << 20;
 namespace {
 
 constexpr size_t kMessagePrefixBytes = 5;
@@ -105,7 +107,7 @@ GrpcClient::GrpcClient(Env& env, Executor& io, Options options)
   nghttp2_session_client_new(&session_, callbacks, this);
   nghttp2_session_callbacks_del(callbacks);
   const nghttp2_settings_entry window{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
-                                      options_.reads_responses ? 1U << 20 : 0};
+                                      options_.reads_responses ? kStreamWindowBytes : 0};
   nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &window, 1);
   env.network().Connect(options_.server, io, std::chrono::seconds(1),
                         lifetime_.Guard([this](Result<std::unique_ptr<Connection>> connected) {
@@ -114,6 +116,12 @@ GrpcClient::GrpcClient(Env& env, Executor& io, Options options)
                           connection_->Start(this);
                           Flush();
                         }));
+}
+
+void GrpcClient::StartReading() {
+  const nghttp2_settings_entry window{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes};
+  nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &window, 1);
+  Flush();
 }
 
 GrpcClient::~GrpcClient() { nghttp2_session_del(session_); }

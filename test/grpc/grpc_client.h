@@ -32,7 +32,7 @@ class GrpcClient final : public ConnectionEvents {
   struct Options {
     Endpoint server{};
     GrpcMetadata metadata = {{"x-mq-client-id", "client"}};
-    bool reads_responses = true;  // If false, no stream's flow control window ever opens.
+    bool reads_responses = true;  // If false, the streams' flow control windows are closed.
   };
   struct Response {
     int status = -1;  // grpc-status, or -1 if the call timed out, was reset or lost its connection.
@@ -56,6 +56,8 @@ class GrpcClient final : public ConnectionEvents {
   void SendRaw(int32_t stream, std::string_view bytes);
   void EndRequest(int32_t stream);
   void Cancel(int32_t stream);
+  // Opens the flow control windows of a client that was created without `reads_responses`.
+  void StartReading();
   bool closed() const { return closed_; }
   bool told_to_go_away() const { return told_to_go_away_; }
 
