@@ -68,10 +68,11 @@ void ClientSession::ScheduleTick() {
 
 void ClientSession::Tick() {
   renewals_.RenewDue();  // Needs the last requests of connections that have closed.
-  std::erase_if(connections_, [](const auto& connection) { return !IsOpen(connection.second.peer); });
-  if (!connections_.empty()) last_connected_ = now();
+  // The calls of a connection that has just closed get until the next tick to return their messages.
   const bool gone =
       connections_.empty() && (renewals_.size() == 0 || now() - last_connected_ > kReconnectTimeout);
+  std::erase_if(connections_, [](const auto& connection) { return !IsOpen(connection.second.peer); });
+  if (!connections_.empty()) last_connected_ = now();
   // A terminating client still waits for the response to that call.
   const Duration silence_max = terminated_ ? kSessionTickInterval : kSilenceTimeout;
   if (gone || now() - last_request_ > silence_max) return on_end_(*this);

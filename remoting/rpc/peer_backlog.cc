@@ -22,29 +22,29 @@ uint64_t BytesIn(Duration time, uint64_t per_second) {
 
 }  // namespace
 
-PeerBacklog::Usage PeerBacklog::UnsentOutputUsage(size_t pending) {
-  TrackUnsentOutput(pending);
+PeerBacklog::Usage PeerBacklog::UnsentOutputUsage(Unsent unsent) {
+  TrackUnsentOutput(unsent);
   if (reply_units_.bytes() == 0) return {};
   const Duration age = clock_.Monotonic() - unsent_since_;
-  const uint64_t read = written_bytes_ - std::min<uint64_t>(written_bytes_, reply_units_.bytes());
-  // TLS adds bytes, so more may be pending than was sent.
+  const uint64_t read = ReadPosition(unsent);
   const uint64_t since = read - std::min(read, age_start_position_);
   if (since >= BytesIn(age, kMinReadBytesPerSecond)) return {};
   return {reply_units_.bytes(), age};
 }
 
-void PeerBacklog::TrackUnsentOutput(size_t pending) {
+void PeerBacklog::TrackUnsentOutput(Unsent unsent) {
   const size_t counted = reply_units_.bytes();
-  if (pending <= kUnsentOutputExemptBytes) return reply_units_.Release();
-  const uint64_t read = written_bytes_ - std::min<uint64_t>(written_bytes_, pending);
+  const size_t total = unsent.pending + unsent.withheld;
+  if (total <= kUnsentOutputExemptBytes) return reply_units_.Release();
+  const uint64_t read = ReadPosition(unsent);
   if (counted == 0 || read >= age_reset_position_) {
     age_start_position_ = read;
-    age_reset_position_ = written_bytes_;
+    age_reset_position_ = written_bytes_ + unsent.withheld;
     unsent_since_ = clock_.Monotonic();
   }
-  if (pending == counted) return;
+  if (total == counted) return;
   reply_units_.Release();
-  reply_units_ = unsent_output_budget_.ForceTake(pending);
+  reply_units_ = unsent_output_budget_.ForceTake(total);
 }
 
 bool PeerBacklog::MustWaitForOutputToDrain(size_t pending) const {

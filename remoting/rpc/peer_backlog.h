@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -9,8 +10,7 @@
 
 namespace orbitmq::net {
 
-// Tracks the responses that one connection's peer has not read; only the peer can free this memory. `pending`
-// is the connection's PendingBytes(), plus any responses that its ProtocolSession is holding back.
+// Tracks the responses that one connection's peer has not read; only the peer can free this memory.
 //
 // Threads: the connection's executor.
 class PeerBacklog final {
@@ -19,20 +19,30 @@ class PeerBacklog final {
     size_t bytes = 0;
     Duration age{0};  // How long these bytes have been outstanding.
   };
+  // The sizes of the responses that the peer has not read.
+  struct Unsent {
+    size_t pending = 0;   // Written to the connection: its PendingBytes().
+    size_t withheld = 0;  // Not written yet, because a ProtocolSession is waiting for the peer.
+  };
   // The budget is shared by all connections of one I/O executor and must outlive this object.
   PeerBacklog(const Clock& clock, MemoryBudget& unsent_output_budget)
       : clock_(clock), unsent_output_budget_(unsent_output_budget) {}
 
   void RecordWritten(size_t bytes) { written_bytes_ += bytes; }
-  void TrackUnsentOutput(size_t pending);
+  void TrackUnsentOutput(Unsent unsent);
   void ReleaseUnsentOutput() { reply_units_.Release(); }
   // Whether the server must stop reading requests until the peer has read its replies.
   bool MustWaitForOutputToDrain(size_t pending) const;
 
   // Returns zero for a peer that is making reasonable progress. Also calls TrackUnsentOutput.
-  Usage UnsentOutputUsage(size_t pending);
+  Usage UnsentOutputUsage(Unsent unsent);
 
  private:
+  // TLS adds bytes, so more may be pending than was written.
+  uint64_t ReadPosition(Unsent unsent) const {
+    return written_bytes_ - std::min<uint64_t>(written_bytes_, unsent.pending);
+  }
+
   const Clock& clock_;
   MemoryBudget& unsent_output_budget_;
   MemoryBudget::Units reply_units_;  // Replies that the peer has not read yet.

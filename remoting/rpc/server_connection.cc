@@ -246,16 +246,15 @@ void ServerConnection::ReleasePartialFrame(PartialFrames::Outcome outcome) {
 }
 
 void ServerConnection::TrackUnsentOutput() {
-  const size_t pending = UnsentBytes();
-  const size_t held = HeldBytes();
-  unsent_bytes_.store(pending, std::memory_order_relaxed);
-  held_bytes_.store(held, std::memory_order_relaxed);
-  backlog_.TrackUnsentOutput(pending + held);
+  const PeerBacklog::Unsent unsent = UnsentOutput();
+  unsent_bytes_.store(UnsentBytes(), std::memory_order_relaxed);
+  unread_bytes_.store(unsent.pending + unsent.withheld, std::memory_order_relaxed);
+  backlog_.TrackUnsentOutput(unsent);
 }
 
 size_t ServerConnection::backlog_bytes() const {
   if (closed()) return 0;
-  return std::max(unsent_bytes() + held_bytes_.load(std::memory_order_relaxed),
+  return std::max(unread_bytes_.load(std::memory_order_relaxed),
                   partial_bytes_.load(std::memory_order_relaxed));
 }
 

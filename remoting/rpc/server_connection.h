@@ -74,7 +74,7 @@ class ServerConnection final : public Peer,
   // One step of the idle check. Closes the connection after four steps without traffic.
   void Tick();
 
-  PeerBacklog::Usage UnsentOutputUsage() { return backlog_.UnsentOutputUsage(UnsentBytes() + HeldBytes()); }
+  PeerBacklog::Usage UnsentOutputUsage() { return backlog_.UnsentOutputUsage(UnsentOutput()); }
   // Resumes reading if it was paused for this connection's own limit and its usage has since dropped.
   void MaybeResume();
   // Closes the connection immediately. Logs `why` unless it is OK.
@@ -109,7 +109,10 @@ class ServerConnection final : public Peer,
   size_t UnsentBytes() const {
     return connection_->PendingBytes() + (protocol_ == nullptr ? 0 : protocol_->unsent_bytes());
   }
-  size_t HeldBytes() const { return protocol_ == nullptr ? 0 : protocol_->held_bytes(); }
+  PeerBacklog::Unsent UnsentOutput() const {
+    return {connection_->PendingBytes(),
+            protocol_ == nullptr ? 0 : protocol_->unsent_bytes() + protocol_->held_bytes()};
+  }
   bool Admit(size_t frame_bytes, MemoryBudget::Units& units);
   bool ExceedsFairShare(size_t frame_bytes) const;
   size_t bytes_in_flight_max() const {
@@ -153,7 +156,7 @@ class ServerConnection final : public Peer,
   PartialFrames::FrameId partial_frame_ = PartialFrames::kNoFrame;
   size_t next_frame_bytes_ = 0;  // The size of the frame for which reading is paused.
   std::atomic<size_t> unsent_bytes_{0};
-  std::atomic<size_t> held_bytes_{0};
+  std::atomic<size_t> unread_bytes_{0};  // unsent_bytes_ and ProtocolSession::held_bytes().
   std::atomic<size_t> partial_bytes_{0};
   Opaque next_opaque_ = 1;
   std::unordered_map<Opaque, std::unique_ptr<PendingCall>> calls_;

@@ -228,15 +228,18 @@ TEST_F(GrpcHostilePeerTest, LargeConcurrentSends_BeyondTheBudgets_AllComplete) {
 class GrpcSlowConsumerTest : public GrpcFixture {
  protected:
   static constexpr size_t kBodyBytes = 1'000'000;
+  static constexpr char kSlowIp[] = "10.0.8.1";
 
-  // Parks `count` receives of a client that never reads, and then sends a large message for each.
+  // Parks `count` receives of a client that does not read, and then sends a large message for each.
   void FillReceives(int64_t peer_backlog_bytes, int count) {
     BrokerOptions options = WithGrpc();
     options.server_selector_threads = 1;
     options.limits[Limit::kPeerBacklog] = peer_backlog_bytes;
     StartWithTopic(options, 1);
-    slow_ = NewApp({.reads_responses = false});
-    for (int i = 0; i < count; ++i) slow_->Begin("ReceiveMessage", pb::Encode(ReceiveOne(20'000)));
+    slow_ = NewApp({.reads_responses = false}, kSlowIp);
+    connected_at_ = scheduler_.now();
+    for (int i = 0; i < count; ++i)
+      receives_.push_back(slow_->Begin("ReceiveMessage", pb::Encode(ReceiveOne(20'000))));
     Run(seconds(1));
     for (int i = 0; i < count; ++i) ASSERT_EQ(Send({.body = std::string(kBodyBytes, 'x')}).code, 0);
   }
@@ -255,6 +258,8 @@ class GrpcSlowConsumerTest : public GrpcFixture {
   }
 
   std::unique_ptr<App> slow_;
+  std::vector<App::Stream> receives_;
+  MonoTime connected_at_{};
 };
 
 // The endpoint writes five of the messages, which alone would fit into the limit.
@@ -263,6 +268,23 @@ TEST_F(GrpcSlowConsumerTest, MessagesThatWaitForTheConnection_CountAgainstThePee
   Run(seconds(5));
   EXPECT_TRUE(slow_->client().closed());
   EXPECT_TRUE(Logged("bytes of replies unread"));
+  EXPECT_EQ(ReceiveWithAnotherClient(), 7);
+}
+
+TEST_F(GrpcSlowConsumerTest, ClientThatReadsSteadily_StaysConnectedAboveThePeerBacklog) {
+  FillReceives(12 << 20, 36);
+  network_.SetLatency(kSlowIp, milliseconds(2));  // Flow control then allows about 7 MB/s.
+  const MonoTime start = scheduler_.now();
+  slow_->With([](GrpcClient* client) { client->StartReading(); });
+  for (const App::Stream& receive : receives_) ASSERT_EQ(slow_->FinishReceive(receive).messages.size(), 1u);
+  // The backlog has outlasted the grace period.
+  EXPECT_GT(scheduler_.now() - start, seconds(4));
+}
+
+TEST_F(GrpcSlowConsumerTest, ClientThatDisconnectsJustBeforeItsSessionIsChecked_ReturnsItsMessages) {
+  FillReceives(256 << 20, 12);
+  scheduler_.RunUntil(connected_at_ + milliseconds(3990));
+  slow_->Disconnect();
   EXPECT_EQ(ReceiveWithAnotherClient(), 7);
 }
 
