@@ -56,6 +56,18 @@ void TopicAdmin::PurgeQueues(const std::string& topic, Completion<Done> done) {
   deps_.topic_commands->Run(store::TopicCommand::Action::kPurge, topic, std::move(done));
 }
 
+bool TopicAdmin::ReplyIfSlave(net::ServerRequest& request) {
+  if (!deps_.sync_if_slave()) return false;
+  // With static roles, tools also send the request to the master. Under a controller, slaves forward it, so
+  // this broker has admitted it as the master, and no other broker will apply it.
+  if (deps_.topic_commands == nullptr) {
+    ReplyOk(request);
+  } else {
+    ReplyError(request, ResponseCode::kSystemError, "this broker is no longer the master; retry the request");
+  }
+  return true;
+}
+
 void TopicAdmin::ReplyWhenDurable(net::ServerRequest request) {
   deps_.topics.WhenDurable([request = std::move(request)](Result<Done> saved) mutable {
     if (saved.ok()) return ReplyOk(request);
@@ -129,14 +141,15 @@ void TopicAdmin::Delete(net::ServerRequest request) {
   }
   // A slave does not delete the topic on its own: the end of its log does not show which messages the master
   // received before the deletion.
-  if (deps_.sync_if_slave()) return ReplyOk(request);
+  if (ReplyIfSlave(request)) return;
   std::vector<std::string> topics = DerivedTopicsOfTopic(header->topic, deps_.topics, deps_.offsets);
   topics.push_back(header->topic);
   DeleteTopics(std::move(topics), std::move(request));
 }
 
 void TopicAdmin::DeleteDerivedTopics(std::vector<std::string> topics, net::ServerRequest request) {
-  if (topics.empty() || deps_.sync_if_slave()) return ReplyOk(request);
+  if (topics.empty()) return ReplyOk(request);
+  if (ReplyIfSlave(request)) return;
   DeleteTopics(std::move(topics), std::move(request));
 }
 
@@ -226,7 +239,7 @@ void TopicAdmin::PurgeTopics(std::vector<std::string> topics, net::ServerRequest
 
 void TopicAdmin::CleanUnused(net::ServerRequest request) {
   // On a slave, the messages of a new topic arrive before its configuration, so the topic would look unused.
-  if (deps_.sync_if_slave()) return ReplyOk(request);
+  if (ReplyIfSlave(request)) return;
   std::set<std::string> unused;
   for (const auto& topic : deps_.store.Topics()) {
     if (deps_.topics.Find(*topic) == nullptr && !IsSystem(*topic)) unused.insert(*topic);

@@ -64,6 +64,8 @@ class TopicAdmin final {
   // Delete or purge the queues of a topic; in controller mode, on all replicas. Threads: any.
   void DeleteQueues(const std::string& topic, Completion<Done> done);
   void PurgeQueues(const std::string& topic, Completion<Done> done);
+  // On a slave, responds to a deletion without applying it, and returns true. Threads: any.
+  bool ReplyIfSlave(net::ServerRequest& request);
   void ReplyWhenDurable(net::ServerRequest request);
   // Purges `topics` from last to first, then responds. Threads: any.
   void PurgeTopics(std::vector<std::string> topics, net::ServerRequest request);

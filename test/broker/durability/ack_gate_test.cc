@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/handler_table.h"
+#include "common/base/strings.h"
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "remoting/protocol/bodies/client_bodies.h"
@@ -331,6 +332,43 @@ TEST_F(AckGateTest, Deletion_AtASlave_IsForwardedToTheMaster) {
   EXPECT_EQ(QueueEnd(*master_), 0);
   const auto groups = CallOk(net::BareRequest(Code::kGetAllSubscriptiongroupConfig));
   EXPECT_EQ(groups.JoinedBody().view().find("\"G\""), std::string::npos);
+}
+
+// The master admits some of these requests, which then reach their handlers after it has stepped down.
+TEST_F(AckGateTest, TableChange_DuringAHandover_SucceedsOnlyIfItTakesEffect) {
+  const auto create = [](const std::string& topic) {
+    return MakeRequest(Code::kUpdateAndCreateTopic,
+                       proto::CreateTopicRequestHeader{topic, "TBW102", 1, 1, 6});
+  };
+  for (const bool creates : {false, true}) {
+    std::map<std::string, proto::Command> changes;  // By topic.
+    for (int i = 0; i < 20; ++i) {
+      const std::string topic = StrCat(creates ? "new" : "old", i);
+      if (!creates) CallOk(create(topic));
+      changes[topic] = creates
+                           ? create(topic)
+                           : MakeRequest(Code::kDeleteTopicInBroker, proto::DeleteTopicRequestHeader{topic});
+    }
+    const Endpoint old_master = master_->address();
+    probe_.Call(at_controller_, ElectMasterRequest(Slave().broker_id), [](const Result<proto::Command>&) {});
+    std::vector<std::string> changed;
+    for (const auto& change : changes) {
+      caller_->Call(old_master, change.second, [&changed, &change](const Result<proto::Command>& reply) {
+        if (reply.ok() && reply->code == 0) changed.push_back(change.first);
+      });
+      world_.scheduler.RunUntil(world_.scheduler.now() + std::chrono::microseconds(200));
+    }
+    RunSeconds(11);
+    master_ = &Master();
+    ASSERT_NE(master_->address(), old_master);
+    ASSERT_FALSE(changed.empty());
+    for (const std::string& topic : changed) {
+      EXPECT_EQ(CallForCode(master_->address(), Code::kGetTopicConfig,
+                            proto::GetTopicConfigRequestHeader{.topic = topic}),
+                creates ? ResponseCode::kSuccess : ResponseCode::kTopicNotExist)
+          << topic;
+    }
+  }
 }
 
 // The master dies right after it responds. A transaction left open would be checked with the producer again.
