@@ -273,8 +273,14 @@ void ConsumerQueue::OnPullReply(const Result<net::PullReply>& reply) {
     case net::PullStatus::kNoNewMessage:
     case net::PullStatus::kNoMatchedMessage:
       return OnEmptyPull(*reply);
-    case net::PullStatus::kOffsetIllegal:
-      return owner_.OnOffsetMoved(*this, reply->header.next_begin_offset);
+    case net::PullStatus::kOffsetIllegal: {
+      // A replica whose log is shorter than what was read suggests its end, but the messages before that may
+      // be unfinished. Any other move is a reset or skips deleted messages.
+      const bool beyond_end = window_->next_read_offset() > reply->header.max_offset;
+      const int64_t suggested = reply->header.next_begin_offset;
+      return owner_.OnOffsetMoved(*this,
+                                  beyond_end ? std::min(suggested, window_->commit_point()) : suggested);
+    }
   }
 }
 

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Consumers that pull corrupt records, or are destroyed with requests in flight.
+#include <optional>
+#include <utility>
+
 #include "remoting/protocol/codes.h"
 #include "test/client/push/consumer_fixture.h"
 
@@ -41,6 +44,29 @@ TEST_F(ConsumerTest, Pull_RecordThatDecodesTheNextTime_IsDelivered) {
   a_->fake.CorruptBody(Queue(0), 1);  // Flip the bit back to repair the record.
   ASSERT_TRUE(RunUntilSeen(3, seconds(3)));
   EXPECT_EQ(seen_["q0-1"], 1);
+}
+
+// Regression test from the simulation: after a failover, a replica rejected an offset beyond its log while
+// earlier messages were waiting for a local retry.
+TEST_F(ConsumerTest, OffsetMoved_TooLarge_DoesNotSkipUnfinishedMessages) {
+  RouteToA(1);
+  StoreMany(0, 5);
+  a_->fake.NeverRespondTo(RequestCode::kConsumerSendMsgBack);
+  bool rejected = false;
+  a_->fake.Override(RequestCode::kPullMessage,
+                    [&](const proto::CommandView& request) -> std::optional<net::Response> {
+                      if (request.Ext("queueOffset") != "5" || std::exchange(rejected, true))
+                        return std::nullopt;
+                      net::Response response = FakeReply(proto::ResponseCode::kPullOffsetMoved);
+                      proto::PullMessageResponseHeader header;
+                      header.next_begin_offset = header.max_offset = 4;
+                      proto::EncodeHeader(header, response.ext);
+                      return response;
+                    });
+  StartConsumer(ConsumerOptions(), [](auto&&...) { return ConsumeResult::kReconsumeLater; });
+  Run(seconds(3));
+  ASSERT_TRUE(rejected);
+  EXPECT_EQ(a_->fake.CommittedOffset(kGroup, Queue(0)), 0);
 }
 
 TEST_F(ConsumerTest, Broadcast_BrokerRejectsEveryOffset_IsNotFlooded) {
