@@ -17,9 +17,9 @@ class Completion final {
  public:
   Completion() noexcept = default;
   template <class F>
-  requires(!std::is_same_v<std::remove_cvref_t<F>, Completion> && std::is_invocable_v<F&, R>)
+  requires(!std::is_same_v<std::remove_cvref_t<F>, Completion> && CallableAs<F, void, R>)
       Completion(F&& f)
-      : fn_(std::forward<F>(f)) {}  // NOLINT: implicit by design
+      : fn_(static_cast<F&&>(f)) {}  // NOLINT: implicit by design
 
   Completion(Completion&&) noexcept = default;
   Completion& operator=(Completion&& other) noexcept {

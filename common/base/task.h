@@ -10,28 +10,39 @@
 
 namespace orbitmq {
 
+// Like std::is_invocable_r_v<R, F&, Args...>, but it instantiates no classes for each F.
+template <class F, class R, class... Args>
+concept CallableAs = requires(F& f, Args&&... args) {
+  requires std::is_void_v<R> || std::is_convertible_v<decltype(f(static_cast<Args&&>(args)...)), R>;
+  f(static_cast<Args&&>(args)...);
+};
+
 template <class Signature>
 class UniqueFunction;
 
 // A move-only std::function, which C++20 lacks. Callables of up to 64 bytes are stored inline, larger ones on
 // the heap. Calling an empty UniqueFunction is a programming error.
+//
+// Every lambda instantiates this class's member templates, so they dominate the build time. That is why there
+// are only two per callable, and why they use casts instead of std::move and std::forward.
 template <class R, class... Args>
 class UniqueFunction<R(Args...)> final {
  public:
   UniqueFunction() noexcept = default;
   UniqueFunction(std::nullptr_t) noexcept {}  // NOLINT: implicit by design
 
-  template <class F>
-  requires(!std::is_same_v<std::remove_cvref_t<F>, UniqueFunction> &&
-           std::is_invocable_r_v<R, std::remove_cvref_t<F>&, Args...>)
+  template <class F, class Fn = std::remove_cvref_t<F>>
+  requires(!std::is_same_v<Fn, UniqueFunction> && CallableAs<Fn, R, Args...>)
       UniqueFunction(F&& f) {  // NOLINT: implicit by design
-    using Fn = std::remove_cvref_t<F>;
-    if constexpr (kFitsInline<Fn>) {
-      ::new (static_cast<void*>(storage_)) Fn(std::forward<F>(f));
-      ops_ = &kInlineOps<Fn>;
+    if constexpr (sizeof(Fn) <= kInlineBytes && alignof(Fn) <= alignof(std::max_align_t) &&
+                  kMovesWithoutThrowing<Fn>) {
+      ::new (static_cast<void*>(storage_)) Fn(static_cast<F&&>(f));
+      call_ = &CallInline<Fn>;
+      relocate_ = &RelocateInline<Fn>;
     } else {
-      ::new (static_cast<void*>(storage_)) Fn*(new Fn(std::forward<F>(f)));
-      ops_ = &kHeapOps<Fn>;
+      ::new (static_cast<void*>(storage_)) Fn*(new Fn(static_cast<F&&>(f)));
+      call_ = &CallOnHeap<Fn>;
+      relocate_ = &RelocateOnHeap<Fn>;
     }
   }
 
@@ -47,48 +58,58 @@ class UniqueFunction<R(Args...)> final {
   UniqueFunction& operator=(const UniqueFunction&) = delete;
   ~UniqueFunction() { Reset(); }
 
-  explicit operator bool() const noexcept { return ops_ != nullptr; }
+  explicit operator bool() const noexcept { return relocate_ != nullptr; }
 
   R operator()(Args... args) {
-    ORBITMQ_CHECK(ops_ != nullptr, "call of an empty UniqueFunction");
-    return ops_->call(storage_, std::forward<Args>(args)...);
+    ORBITMQ_CHECK(relocate_ != nullptr, "call of an empty UniqueFunction");
+    return call_(storage_, static_cast<Args&&>(args)...);
   }
 
  private:
   static constexpr size_t kInlineBytes = 64;
-  struct Ops {
-    R (*call)(void*, Args&&...);
-    void (*move)(void* from, void* to) noexcept;
-    void (*destroy)(void*) noexcept;
+  template <class Fn>
+  static constexpr bool kMovesWithoutThrowing = requires(Fn& fn) {
+    requires noexcept(Fn(static_cast<Fn&&>(fn)));
   };
+
   template <class Fn>
-  static constexpr bool kFitsInline =
-      sizeof(Fn) <= kInlineBytes &&
-      alignof(Fn) <= alignof(std::max_align_t) && std::is_nothrow_move_constructible_v<Fn>;
+  static R CallInline(void* storage, Args&&... args) {
+    return (*static_cast<Fn*>(storage))(static_cast<Args&&>(args)...);
+  }
   template <class Fn>
-  static constexpr Ops kInlineOps = {
-      [](void* p, Args&&... args) -> R { return (*static_cast<Fn*>(p))(std::forward<Args>(args)...); },
-      [](void* from, void* to) noexcept {
-        ::new (to) Fn(std::move(*static_cast<Fn*>(from)));
-        static_cast<Fn*>(from)->~Fn();
-      },
-      [](void* p) noexcept { static_cast<Fn*>(p)->~Fn(); }};
+  static R CallOnHeap(void* storage, Args&&... args) {
+    return (**static_cast<Fn**>(storage))(static_cast<Args&&>(args)...);
+  }
+  // These move the callable to the storage `to`, or destroy it if `to` is null.
   template <class Fn>
-  static constexpr Ops kHeapOps = {
-      [](void* p, Args&&... args) -> R { return (**static_cast<Fn**>(p))(std::forward<Args>(args)...); },
-      [](void* from, void* to) noexcept { ::new (to) Fn*(*static_cast<Fn**>(from)); },
-      [](void* p) noexcept { delete *static_cast<Fn**>(p); }};
+  static void RelocateInline(void* from, void* to) noexcept {
+    if (to != nullptr) ::new (to) Fn(static_cast<Fn&&>(*static_cast<Fn*>(from)));
+    static_cast<Fn*>(from)->~Fn();
+  }
+  template <class Fn>
+  static void RelocateOnHeap(void* from, void* to) noexcept {
+    if (to != nullptr) {
+      ::new (to) Fn*(*static_cast<Fn**>(from));
+    } else {
+      delete *static_cast<Fn**>(from);
+    }
+  }
 
   void MoveFrom(UniqueFunction& other) noexcept {
-    ops_ = std::exchange(other.ops_, nullptr);
-    if (ops_ != nullptr) ops_->move(other.storage_, storage_);
+    call_ = other.call_;
+    relocate_ = other.relocate_;
+    other.relocate_ = nullptr;
+    if (relocate_ != nullptr) relocate_(other.storage_, storage_);
   }
   void Reset() noexcept {
-    if (const Ops* ops = std::exchange(ops_, nullptr)) ops->destroy(storage_);
+    const auto relocate = relocate_;
+    relocate_ = nullptr;  // The callable's destructor may use this object.
+    if (relocate != nullptr) relocate(storage_, nullptr);
   }
 
   alignas(std::max_align_t) std::byte storage_[kInlineBytes];
-  const Ops* ops_ = nullptr;
+  R (*call_)(void* storage, Args&&...) = nullptr;
+  void (*relocate_)(void* from, void* to) noexcept = nullptr;  // Null if this function is empty.
 };
 
 using Task = UniqueFunction<void()>;

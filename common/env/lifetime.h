@@ -2,9 +2,9 @@
 #pragma once
 
 #include <memory>
-#include <type_traits>
 #include <utility>
 
+#include "common/base/task.h"
 #include "common/env/executor.h"
 
 namespace orbitmq {
@@ -34,11 +34,12 @@ class Lifetime final {
   template <class F>
   class Guarded final {
    public:
-    Guarded(Watch watch, F f) : watch_(std::move(watch)), f_(std::move(f)) {}
+    // Casts replace std::move and std::forward to save build time, as in UniqueFunction.
+    Guarded(const Lifetime& lifetime, F&& f) : watch_(lifetime), f_(static_cast<F&&>(f)) {}
     template <class... Args>
-    requires std::is_invocable_v<F&, Args...>
+    requires CallableAs<F, void, Args...>
     void operator()(Args&&... args) {
-      if (!expired()) f_(std::forward<Args>(args)...);
+      if (!expired()) f_(static_cast<Args&&>(args)...);
     }
     bool expired() const noexcept { return watch_.expired(); }
 
@@ -62,7 +63,7 @@ class Lifetime final {
   // Returns a function that calls `f` only while this lifetime lasts.
   template <class F>
   [[nodiscard]] Guarded<F> Guard(F f) const {
-    return {watch(), std::move(f)};
+    return {*this, static_cast<F&&>(f)};
   }
 
   // Like Guard, for callbacks that arrive on other threads. The returned function posts `f` and its arguments

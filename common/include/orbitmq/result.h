@@ -2,9 +2,10 @@
 #pragma once
 
 #include <exception>
-#include <optional>
+#include <new>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "orbitmq/export.h"
@@ -47,15 +48,48 @@ template <class T>
 class [[nodiscard]] Result {
  public:
   // Constructs a successful result.
-  Result(T value) : value_(std::move(value)) {}  // NOLINT: implicit by design
+  Result(T value) : value_(static_cast<T&&>(value)), has_value_(true) {}  // NOLINT: implicit by design
 
   // Constructs a failed result. An OK `status` is replaced with kInternal.
   Result(Status status) : status_(std::move(status)) {  // NOLINT: implicit by design
     if (status_.ok()) status_ = Status(StatusCode::kInternal, "Result constructed from an OK status");
   }
 
+  // Copies the value or the error. Available if T is copyable.
+  Result(const Result& other) requires std::is_copy_constructible_v<T>
+      : status_(other.status_), has_value_(other.has_value_) {
+    if (has_value_) ::new (address()) T(other.value_);
+  }
+
+  // Moves the value or the error. If `other` is ok(), it keeps a moved-from value.
+  Result(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T>)
+      : status_(std::move(other.status_)), has_value_(other.has_value_) {
+    if (has_value_) ::new (address()) T(static_cast<T&&>(other.value_));
+  }
+
+  // Replaces the value or the error with a copy. Available if T is copyable.
+  Result& operator=(const Result& other) requires std::is_copy_constructible_v<T> {
+    return *this = Result(other);
+  }
+
+  // Replaces the value or the error. If `other` is ok(), it keeps a moved-from value.
+  Result& operator=(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T>) {
+    if (this == &other) return *this;
+    if (has_value_) value_.~T();
+    has_value_ = false;  // In case T's constructor throws.
+    if (other.has_value_) ::new (address()) T(static_cast<T&&>(other.value_));
+    has_value_ = other.has_value_;
+    status_ = std::move(other.status_);
+    return *this;
+  }
+
+  // Destroys the value, if there is one.
+  ~Result() {
+    if (has_value_) value_.~T();
+  }
+
   // Returns true if the result holds a value.
-  bool ok() const noexcept { return value_.has_value(); }
+  bool ok() const noexcept { return has_value_; }
 
   // Same as ok().
   explicit operator bool() const noexcept { return ok(); }
@@ -64,47 +98,53 @@ class [[nodiscard]] Result {
   const Status& status() const noexcept { return status_; }
 
   // Returns the value. Aborts unless ok().
-  T& operator*() & { return CheckHasValue(), *value_; }
+  T& operator*() & { return CheckHasValue(), value_; }
 
   // Returns the value. Aborts unless ok().
-  const T& operator*() const& { return CheckHasValue(), *value_; }
+  const T& operator*() const& { return CheckHasValue(), value_; }
 
   // Returns the value as an rvalue. Aborts unless ok(). As with std::optional, the reference dangles in
   // `for (auto& x : *Call())`; use value() there.
-  T&& operator*() && { return CheckHasValue(), *std::move(value_); }
+  T&& operator*() && { return CheckHasValue(), static_cast<T&&>(value_); }
 
   // Accesses a member of the value. Aborts unless ok().
-  T* operator->() { return CheckHasValue(), &*value_; }
+  T* operator->() { return CheckHasValue(), &value_; }
 
   // Accesses a member of the value. Aborts unless ok().
-  const T* operator->() const { return CheckHasValue(), &*value_; }
+  const T* operator->() const { return CheckHasValue(), &value_; }
 
   // Returns the value. Throws Error unless ok().
   T& value() & {
     if (!ok()) throw Error(status_);
-    return *value_;
+    return value_;
   }
 
   // Returns the value. Throws Error unless ok().
   const T& value() const& {
     if (!ok()) throw Error(status_);
-    return *value_;
+    return value_;
   }
 
   // Moves the value out. Throws Error unless ok().
   T value() && {
     if (!ok()) throw Error(status_);
-    return *std::move(value_);
+    return static_cast<T&&>(value_);
   }
 
  private:
   void CheckHasValue() const {
-    if (!value_) [[unlikely]]
+    if (!has_value_) [[unlikely]]
       AbortOnMissingValue(__PRETTY_FUNCTION__, status_);
   }
 
-  std::optional<T> value_;
+  void* address() noexcept { return &value_; }
+
+  // std::optional and std::move would instantiate dozens of functions for each T, which slows every build.
+  union {
+    T value_;
+  };
   Status status_;
+  bool has_value_ = false;
 };
 
 }  // namespace orbitmq
