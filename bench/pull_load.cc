@@ -24,7 +24,7 @@ constexpr Duration kPullTimeout = std::chrono::seconds(30);
 // measurement.
 constexpr int64_t kInvisibleMs = 3'600'000;
 constexpr int kUnackedPopsMax = 2;  // Per queue.
-constexpr Duration kErrorPause = std::chrono::milliseconds(100);
+constexpr Duration kPullErrorPause = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -130,7 +130,7 @@ void PullLoad::ScheduleRetry(size_t index, const Status& error, void (PullLoad::
   if (closed_) return;
   tally_.CountError(error);
   retry_timers_[index] =
-      loop_.PostAt(env_.clock().Monotonic() + kErrorPause, [this, index, step] { (this->*step)(index); });
+      loop_.PostAt(env_.clock().Monotonic() + kPullErrorPause, [this, index, step] { (this->*step)(index); });
 }
 
 void PullLoad::BeginPass(size_t index) {

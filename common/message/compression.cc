@@ -22,7 +22,7 @@ Status TooLarge(std::string_view what, size_t bytes_max) {
   return {StatusCode::kResourceExhausted,
           StrCat(what, " body decompresses to more than ", bytes_max, " bytes")};
 }
-Status Corrupt(std::string_view what, std::string_view why) {
+Status CorruptBody(std::string_view what, std::string_view why) {
   return {StatusCode::kCorrupt, StrCat(what, " body cannot be decompressed: ", why)};
 }
 Status Failed(std::string_view what, std::string_view why) {
@@ -108,12 +108,12 @@ Result<std::string> DecompressZlib(std::string_view packed, size_t bytes_max) {
     out.Use(available - stream.avail_out);
     if (code == Z_STREAM_END) break;
     if (code == Z_BUF_ERROR || (code == Z_OK && stream.avail_in == 0 && stream.avail_out > 0)) {
-      return Corrupt("ZLIB", "unexpected end of input");
+      return CorruptBody("ZLIB", "unexpected end of input");
     }
-    if (code != Z_OK) return Corrupt("ZLIB", stream.msg == nullptr ? ::zError(code) : stream.msg);
+    if (code != Z_OK) return CorruptBody("ZLIB", stream.msg == nullptr ? ::zError(code) : stream.msg);
   }
   if (out.too_large()) return TooLarge("ZLIB", bytes_max);
-  if (stream.avail_in > 0) return Corrupt("ZLIB", "trailing bytes after the stream");
+  if (stream.avail_in > 0) return CorruptBody("ZLIB", "trailing bytes after the stream");
   return out.Take();
 }
 
@@ -130,10 +130,10 @@ Result<std::string> DecompressLz4(std::string_view packed, size_t bytes_max) {
     size_t written = out.available();
     size_t read = packed.size();
     wanted = ::LZ4F_decompress(context, out.at(), &written, packed.data(), &read, nullptr);
-    if (::LZ4F_isError(wanted)) return Corrupt("LZ4", ::LZ4F_getErrorName(wanted));
+    if (::LZ4F_isError(wanted)) return CorruptBody("LZ4", ::LZ4F_getErrorName(wanted));
     out.Use(written);
     packed.remove_prefix(read);
-    if (wanted != 0 && packed.empty() && written == 0) return Corrupt("LZ4", "unexpected end of input");
+    if (wanted != 0 && packed.empty() && written == 0) return CorruptBody("LZ4", "unexpected end of input");
   }
   if (out.too_large()) return TooLarge("LZ4", bytes_max);
   return out.Take();
@@ -152,10 +152,10 @@ Result<std::string> DecompressZstd(std::string_view packed, size_t bytes_max) {
     ZSTD_outBuffer output = {out.at(), out.available(), 0};
     const size_t read_before = input.pos;
     wanted = ::ZSTD_decompressStream(context.get(), &output, &input);
-    if (::ZSTD_isError(wanted)) return Corrupt("ZSTD", ::ZSTD_getErrorName(wanted));
+    if (::ZSTD_isError(wanted)) return CorruptBody("ZSTD", ::ZSTD_getErrorName(wanted));
     out.Use(output.pos);
     if (wanted != 0 && output.pos == 0 && input.pos == read_before)
-      return Corrupt("ZSTD", "unexpected end of input");
+      return CorruptBody("ZSTD", "unexpected end of input");
   }
   if (out.too_large()) return TooLarge("ZSTD", bytes_max);
   return out.Take();
@@ -212,7 +212,7 @@ Result<std::string> Compress(std::string_view plain, Compression compression, in
 Result<std::string> Decompress(std::string_view packed, Compression compression, size_t plain_bytes_max) {
   // zlib uses 32-bit lengths. No frame is this large.
   if (packed.size() > (size_t{1} << 30))
-    return Corrupt(CompressionName(compression), "input is larger than 1 GiB");
+    return CorruptBody(CompressionName(compression), "input is larger than 1 GiB");
   switch (compression) {
     case Compression::kLz4:
       return DecompressLz4(packed, plain_bytes_max);
@@ -221,7 +221,7 @@ Result<std::string> Decompress(std::string_view packed, Compression compression,
     case Compression::kZlib:
       return DecompressZlib(packed, plain_bytes_max);
   }
-  return Corrupt("body", "unknown type");
+  return CorruptBody("body", "unknown type");
 }
 
 }  // namespace orbitmq

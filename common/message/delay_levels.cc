@@ -24,7 +24,7 @@ Millis UnitOf(char c) {
   }
 }
 
-Status Bad(std::string_view entry, std::string_view why) {
+Status BadLevel(std::string_view entry, std::string_view why) {
   return {StatusCode::kInvalidArgument,
           StrCat("delay level \"", Printable(entry), "\": ", why, "; expected entries like 10s, 5m, 2h, 1d")};
 }
@@ -36,14 +36,14 @@ Result<std::vector<Millis>> ParseDelayLevels(std::string_view text) {
   for (const std::string_view entry : Split(text, ' ')) {
     if (IsBlank(entry)) continue;
     const Millis unit = UnitOf(entry.back());
-    if (unit == Millis(0)) return Bad(entry, "missing unit");
+    if (unit == Millis(0)) return BadLevel(entry, "missing unit");
     const auto count = ParseInt<int64_t>(entry.substr(0, entry.size() - 1));
-    if (!count || *count < 0) return Bad(entry, "invalid number before the unit");
-    if (*count > kDelayMax / unit) return Bad(entry, "longer than 3650 days");
-    if (levels.size() == limits::kDelayLevelsMax) return Bad(entry, "more than 256 levels");
+    if (!count || *count < 0) return BadLevel(entry, "invalid number before the unit");
+    if (*count > kDelayMax / unit) return BadLevel(entry, "longer than 3650 days");
+    if (levels.size() == limits::kDelayLevelsMax) return BadLevel(entry, "more than 256 levels");
     levels.push_back(*count * unit);
   }
-  if (levels.empty()) return Bad(text, "the list is empty");
+  if (levels.empty()) return BadLevel(text, "the list is empty");
   return levels;
 }
 

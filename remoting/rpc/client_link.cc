@@ -24,7 +24,7 @@ constexpr size_t kWriteWindowBytes = size_t{4} << 20;
 // A connection that closes within this time, before the peer has sent anything, counts as a failed attempt
 // (TLS rejected, wrong service).
 constexpr Duration kMinConnectionLifetime = std::chrono::seconds(1);
-constexpr int kIdleTicksMax = 4;
+constexpr int kLinkIdleTicksMax = 4;
 constexpr Duration kStalledAfter = std::chrono::seconds(1);
 // The protocol has no ping, but every server responds to an unknown request code, so this code is
 // deliberately absent from codes.def. No call uses a negative opaque, so the response is ignored.
@@ -96,7 +96,7 @@ void ClientCore::Flush(MonoTime deadline, Completion<Done> done) {
 void ClientCore::ScheduleTick() {
   ticking = true;
   const Duration period =
-      std::max<Duration>(options.idle_timeout / kIdleTicksMax, std::chrono::milliseconds(1));
+      std::max<Duration>(options.idle_timeout / kLinkIdleTicksMax, std::chrono::milliseconds(1));
   tick = loop.PostAt(env.clock().Monotonic() + period, [weak = weak_from_this()] {
     if (const auto alive = weak.lock()) alive->Tick();
   });
@@ -506,7 +506,7 @@ bool ClientLink::Tick() {
   if (state_ == State::kDown) return core_.env.clock().Monotonic() < retry_at_;
   const bool busy = std::exchange(active_, false) || !calls_.empty();
   idle_ticks_ = busy ? 0 : idle_ticks_ + 1;
-  if (idle_ticks_ >= kIdleTicksMax) {
+  if (idle_ticks_ >= kLinkIdleTicksMax) {
     core_.env.log().Debug("closing an idle connection", {{"peer", to_.ToString()}});
     Disconnect(Status(StatusCode::kUnavailable, "the connection was idle"), CloseCause::kBroken);
   }

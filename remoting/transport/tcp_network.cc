@@ -31,7 +31,7 @@ constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 constexpr rlim_t kDescriptorsForFiles = 4096;
 constexpr Duration kRejectionLogInterval = std::chrono::seconds(10);
 
-std::string Reason(int error) {
+std::string ErrnoText(int error) {
   const std::string reason = std::generic_category().message(error);
   return error == EMFILE ? reason + " (raise the limit: ulimit -n)" : reason;
 }
@@ -88,7 +88,7 @@ class ConnectAttempt final : public std::enable_shared_from_this<ConnectAttempt>
       const SocketAddress address = addresses_[next_++].WithPort(to_.port);
       socket_ = NewSocket(address.storage.ss_family);
       if (socket_.fd() < 0) {
-        last_failure_ = Reason(errno);
+        last_failure_ = ErrnoText(errno);
         continue;
       }
       if (connect(socket_.fd(), address.get(), address.size) == 0) {

@@ -13,12 +13,12 @@
 namespace orbitmq::store {
 namespace {
 
-constexpr std::string_view kMagic = "OMQRCRC";
-constexpr uint8_t kVersion = 1;
+constexpr std::string_view kRangesMagic = "OMQRCRC";
+constexpr uint8_t kRangesVersion = 1;
 // Toggling the option adds a range. Beyond this limit the oldest ranges are dropped, and their record CRCs
 // are no longer checked.
 constexpr size_t kRangesMax = 1024;
-constexpr uint64_t kFileBytesMax = 64 * 1024;
+constexpr uint64_t kSmallFileBytesMax = 64 * 1024;
 
 std::string RangesFilePath(const std::string& root) { return root + "/orbitmq/record_crc"; }
 
@@ -40,8 +40,8 @@ bool EndsWithRecord(const CommitLog& log, LogOffset at, LogOffset end) {
 // Whether no other broker has opened the store since the session with this token began.
 bool TokenIsIntact(const CrcRanges::LoadContext& context, uint64_t token) {
   if (token == 0) return false;
-  auto abort = ReadWholeFile(context.files, context.root + "/abort", kFileBytesMax);
-  auto lock = ReadWholeFile(context.files, context.root + "/lock", kFileBytesMax);
+  auto abort = ReadWholeFile(context.files, context.root + "/abort", kSmallFileBytesMax);
+  auto lock = ReadWholeFile(context.files, context.root + "/lock", kSmallFileBytesMax);
   return abort.ok() && abort->ends_with(TokenLine(token)) && lock.ok() &&
          *lock == CrcRanges::LockFileText(token);
 }
@@ -49,7 +49,7 @@ bool TokenIsIntact(const CrcRanges::LoadContext& context, uint64_t token) {
 Result<CrcRanges> ReadRangesFile(const CrcRanges::LoadContext& context) {
   CrcRanges out;
   const FileWithBackup file{.path = RangesFilePath(context.root),
-                            .bytes_max = kFileBytesMax,
+                            .bytes_max = kSmallFileBytesMax,
                             .on_corrupt = CorruptFileAction::kLeave};
   const auto version =
       LoadFileWithBackup(context.files, context.log, file, [&out](std::string_view bytes) -> Status {
@@ -148,9 +148,9 @@ Status CrcRanges::RemoveFile(FileSystem& files, const std::string& root) {
 }
 
 std::string CrcRanges::Encode() const {
-  std::string out(kMagic);
+  std::string out(kRangesMagic);
   ByteWriter writer(out);
-  writer.Write<uint8_t>(kVersion);
+  writer.Write<uint8_t>(kRangesVersion);
   writer.Write<uint64_t>(token_);
   writer.Write<uint32_t>(static_cast<uint32_t>(ranges_.size()));
   for (const Range& range : ranges_) {
@@ -164,16 +164,16 @@ std::string CrcRanges::Encode() const {
 
 Result<CrcRanges> CrcRanges::Decode(std::string_view bytes) {
   const Status corrupt(StatusCode::kCorrupt, "the file is corrupt");
-  if (bytes.size() < kMagic.size() + 1 + 4 || !bytes.starts_with(kMagic)) return corrupt;
-  const auto version = static_cast<uint8_t>(bytes[kMagic.size()]);
-  if (version > kVersion) {
-    return Status(StatusCode::kNotSupported,
-                  StrCat("written by a newer version (format ", static_cast<int>(version),
-                         ", this version supports ", static_cast<int>(kVersion), "); use that version"));
+  if (bytes.size() < kRangesMagic.size() + 1 + 4 || !bytes.starts_with(kRangesMagic)) return corrupt;
+  const auto version = static_cast<uint8_t>(bytes[kRangesMagic.size()]);
+  if (version > kRangesVersion) {
+    return Status(StatusCode::kNotSupported, StrCat("written by a newer version (format ",
+                                                    static_cast<int>(version), ", this version supports ",
+                                                    static_cast<int>(kRangesVersion), "); use that version"));
   }
   const std::string_view covered = bytes.substr(0, bytes.size() - 4);
   if (LoadBigEndian<uint32_t>(bytes.data() + covered.size()) != Crc32(covered)) return corrupt;
-  ByteReader reader(covered.substr(kMagic.size() + 1));
+  ByteReader reader(covered.substr(kRangesMagic.size() + 1));
   CrcRanges out;
   out.token_ = reader.Read<uint64_t>();
   const auto count = reader.Read<uint32_t>();

@@ -11,9 +11,9 @@
 namespace orbitmq::store {
 namespace {
 
-constexpr std::string_view kMagic = "OMQDELT";
-constexpr uint8_t kVersion = 1;
-constexpr size_t kHeadBytes = 8;
+constexpr std::string_view kDeletionsMagic = "OMQDELT";
+constexpr uint8_t kDeletionsVersion = 1;
+constexpr size_t kDeletionsHeadBytes = 8;
 constexpr size_t kCrcBytes = 4;
 constexpr uint64_t kFileBytesMax = uint64_t{256} << 20;
 
@@ -97,9 +97,9 @@ Status DeletedTopics::Save(FileSystem& files, const std::string& root) const {
 }
 
 std::string DeletedTopics::Encode() const {
-  std::string out(kMagic);
+  std::string out(kDeletionsMagic);
   ByteWriter writer(out);
-  writer.Write<uint8_t>(kVersion);
+  writer.Write<uint8_t>(kDeletionsVersion);
   writer.Write<uint32_t>(static_cast<uint32_t>(topics_.size()));
   for (const auto& [topic, deletion] : topics_) {
     writer.Write<uint16_t>(static_cast<uint16_t>(topic.size()));
@@ -113,16 +113,17 @@ std::string DeletedTopics::Encode() const {
 
 Result<DeletedTopics> DeletedTopics::Decode(std::string_view bytes) {
   const Status corrupt(StatusCode::kCorrupt, "the file is corrupt");
-  if (bytes.size() < kHeadBytes + kCrcBytes || !bytes.starts_with(kMagic)) return corrupt;
-  const auto version = static_cast<uint8_t>(bytes[kMagic.size()]);
-  if (version > kVersion) {
-    return Status(StatusCode::kNotSupported,
-                  StrCat("written by a newer version (format ", static_cast<int>(version),
-                         ", this version supports ", static_cast<int>(kVersion), "); use that version"));
+  if (bytes.size() < kDeletionsHeadBytes + kCrcBytes || !bytes.starts_with(kDeletionsMagic)) return corrupt;
+  const auto version = static_cast<uint8_t>(bytes[kDeletionsMagic.size()]);
+  if (version > kDeletionsVersion) {
+    return Status(
+        StatusCode::kNotSupported,
+        StrCat("written by a newer version (format ", static_cast<int>(version), ", this version supports ",
+               static_cast<int>(kDeletionsVersion), "); use that version"));
   }
   const std::string_view covered = bytes.substr(0, bytes.size() - kCrcBytes);
   if (LoadBigEndian<uint32_t>(bytes.data() + covered.size()) != Crc32(covered)) return corrupt;
-  ByteReader reader(covered.substr(kHeadBytes));
+  ByteReader reader(covered.substr(kDeletionsHeadBytes));
   DeletedTopics out;
   const auto count = reader.Read<uint32_t>();
   for (uint32_t i = 0; i < count && reader.ok(); ++i) {

@@ -11,7 +11,7 @@ namespace orbitmq::store {
 namespace {
 // Completions per wake-up of the threads that send the responses. Keeps wake-ups rare without making the
 // first response wait for the last.
-constexpr size_t kCompletionsPerWake = 128;
+constexpr size_t kWaitersPerWake = 128;
 }  // namespace
 
 void CommitWaiters::Add(std::vector<Waiter>& waiters) {
@@ -68,7 +68,7 @@ void CommitWaiters::CompleteUpTo(LogOffset flushed) {
 void CommitWaiters::Complete(std::vector<Waiter>& waiters) {
   for (size_t i = 0; i < waiters.size();) {
     const WakeBatch wakes;
-    const size_t end = std::min(waiters.size(), i + kCompletionsPerWake);
+    const size_t end = std::min(waiters.size(), i + kWaitersPerWake);
     for (; i < end; ++i) waiters[i].done(std::move(waiters[i].receipt));
   }
 }

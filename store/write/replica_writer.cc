@@ -11,7 +11,7 @@ namespace orbitmq::store {
 namespace {
 
 // Bytes written per step before yielding to the executor's other tasks.
-constexpr size_t kStepBytes = size_t{4} << 20;
+constexpr size_t kWriteStepBytes = size_t{4} << 20;
 // A larger chunk is part of a stream: the log executor writes it while the caller reads the next one.
 constexpr size_t kInlineWriteBytesMax = size_t{32} << 10;
 
@@ -71,7 +71,7 @@ Progress ReplicaWriter::Step() {
   if (!BeginWriting()) return Progress::kIdle;
   size_t written = 0;
   bool blocked = false;
-  while (written < kStepBytes && !blocked) {
+  while (written < kWriteStepBytes && !blocked) {
     Pending pending;
     uint64_t failed = 0;
     {
@@ -89,7 +89,7 @@ Progress ReplicaWriter::Step() {
   }
   if (written > 0) deps_.on_appended();
   const bool contended = EndWriting();
-  return written >= kStepBytes || contended ? Progress::kMore : Progress::kIdle;
+  return written >= kWriteStepBytes || contended ? Progress::kMore : Progress::kIdle;
 }
 
 // Fails the chunk and returns false if FailAll was called during the write attempt.

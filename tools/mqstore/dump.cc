@@ -19,7 +19,7 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr size_t kPlainBodyBytesMax = size_t{256} << 20;
-constexpr int64_t kRecordsPerStep = 1024;
+constexpr int64_t kDumpRecordsPerStep = 1024;
 
 std::string_view TransactionName(TransactionType type) {
   switch (type) {
@@ -151,7 +151,7 @@ Result<DumpResult> DumpStore(StoreDirectory& store, const DumpFilter& filter, Bo
                    TerminalSafe(walk.corruption().why).c_str());
       continue;
     }
-    if (++seen % kRecordsPerStep == 0) bar.Show(walk.position() - begin);
+    if (++seen % kDumpRecordsPerStep == 0) bar.Show(walk.position() - begin);
     if (filter.to_offset && walk.record().log_offset >= *filter.to_offset) break;
     if (!Matches(walk.record(), filter)) continue;
     const std::string line = TerminalSafeJson(RecordJson(walk.record(), form)) + "\n";

@@ -12,9 +12,9 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr int32_t kEntryBytes = 20;
+constexpr int32_t kIndexEntryBytes = 20;
 constexpr int32_t kEntriesPerRead = 8192;
-constexpr std::string_view kRebuild = "run mqstore repair to rebuild the index from the log";
+constexpr std::string_view kRebuildIndex = "run mqstore repair to rebuild the index from the log";
 
 // The hashes of a record's index entries. Tag entries were added in 5.x, so they may be missing. If a message
 // has many keys, OrbitMQ indexes only the first ones, while Apache's broker indexes all.
@@ -52,7 +52,7 @@ Status IndexCheck::Load() {
   if (!listed.ok()) return listed.status();
   const auto& options = store_.options();
   const int64_t bytes = static_cast<int64_t>(store::kIndexHeaderBytes) + 4 * int64_t{options.index_slots} +
-                        kEntryBytes * int64_t{options.index_entries};
+                        kIndexEntryBytes * int64_t{options.index_entries};
   for (const DirEntry& entry : *listed) {
     if (entry.is_directory) continue;
     IndexFileState file{StrCat(directory, "/", entry.name), {}};
@@ -70,7 +70,7 @@ Status IndexCheck::Load() {
                             " entries and log offsets ", file.header.begin_log_offset, "..",
                             file.header.end_log_offset, "; files of ", options.index_slots, " slots and ",
                             options.index_entries, " entries have ", bytes, " bytes"),
-                     StrCat(kRebuild, "; if maxHashSlotNum was changed, pass it with --index-slots")});
+                     StrCat(kRebuildIndex, "; if maxHashSlotNum was changed, pass it with --index-slots")});
       continue;
     }
     CheckSlots(file);
@@ -92,12 +92,12 @@ void IndexCheck::CheckSlots(const IndexFileState& file) {
       const auto newest = LoadBigEndian<int32_t>(chunk.data() + 4 * i);
       // After a crash the slots may be newer than the header. The next startup rebuilds them.
       if (newest >= 0 && newest < file.header.next_entry) continue;
-      findings_.Add(
-          "index slots",
-          {store_.crashed() ? Severity::kNote : Severity::kCorruption, file.path,
-           static_cast<int64_t>(store::kIndexHeaderBytes) + 4 * int64_t{slot + i},
-           StrCat("slot ", slot + i, " points to entry ", newest, " of ", file.header.next_entry - 1),
-           store_.crashed() ? "none needed, the next startup rebuilds the slots" : std::string(kRebuild)});
+      findings_.Add("index slots", {store_.crashed() ? Severity::kNote : Severity::kCorruption, file.path,
+                                    static_cast<int64_t>(store::kIndexHeaderBytes) + 4 * int64_t{slot + i},
+                                    StrCat("slot ", slot + i, " points to entry ", newest, " of ",
+                                           file.header.next_entry - 1),
+                                    store_.crashed() ? "none needed, the next startup rebuilds the slots"
+                                                     : std::string(kRebuildIndex)});
     }
     slot += count;
   }
@@ -113,17 +113,17 @@ bool IndexCheck::Refill() {
   if (file_ == index_files_.size()) return false;
   const IndexFileState& file = index_files_[file_];
   const int32_t count = std::min(kEntriesPerRead, file.header.next_entry - next_number_);
-  std::string raw(static_cast<size_t>(count * kEntryBytes), '\0');
+  std::string raw(static_cast<size_t>(count * kIndexEntryBytes), '\0');
   auto opened = store_.files().Open(file.path, OpenMode::kReadOnly);
   const uint64_t at = store::kIndexHeaderBytes + 4 * static_cast<uint64_t>(store_.options().index_slots) +
-                      static_cast<uint64_t>(kEntryBytes) * static_cast<uint64_t>(next_number_);
+                      static_cast<uint64_t>(kIndexEntryBytes) * static_cast<uint64_t>(next_number_);
   if (!opened.ok() || !(*opened)->ReadAt(at, raw).ok()) {
     ++file_;
     next_number_ = 1;
     return Refill();
   }
   for (int32_t i = 0; i < count; ++i) {
-    const char* entry = raw.data() + i * kEntryBytes;
+    const char* entry = raw.data() + i * kIndexEntryBytes;
     buffered_.push_back({LoadBigEndian<int32_t>(entry),
                          {LoadBigEndian<int64_t>(entry + 4)},
                          LoadBigEndian<int32_t>(entry + 16),
@@ -138,10 +138,10 @@ bool IndexCheck::Peek() { return buffered_at_ < buffered_.size() || Refill(); }
 
 void IndexCheck::ReportEntry(std::string_view kind, const Entry& entry, std::string what) {
   const int64_t byte = static_cast<int64_t>(store::kIndexHeaderBytes) +
-                       4 * int64_t{store_.options().index_slots} + int64_t{kEntryBytes} * entry.number;
+                       4 * int64_t{store_.options().index_slots} + int64_t{kIndexEntryBytes} * entry.number;
   findings_.Add(kind, {Severity::kCorruption, entry.file, byte,
                        StrCat("entry ", entry.number, " (log offset ", entry.log_offset.value, ") ", what),
-                       std::string(kRebuild)});
+                       std::string(kRebuildIndex)});
 }
 
 void IndexCheck::CheckRecord(const MessageView& record) {
@@ -187,7 +187,7 @@ void IndexCheck::Finish(LogOffset log_end) {
                  StrCat(missing_count_,
                         " message keys are missing from the index, starting with the message at log offset ",
                         first_missing_.value),
-                 recoverable ? "none needed, the next startup rebuilds them" : std::string(kRebuild)});
+                 recoverable ? "none needed, the next startup rebuilds them" : std::string(kRebuildIndex)});
 }
 
 }  // namespace orbitmq::tools

@@ -22,13 +22,12 @@ constexpr int64_t kClockMillisMax = 5000;
 constexpr double kDiskWarning = 0.85;  // Above this, Apache and OrbitMQ brokers delete segments early.
 constexpr double kDiskError = 0.90;    // Above this, they reject messages.
 
-using Findings = std::vector<Finding>;
 using Table = std::map<std::string, std::string>;
 
-void Error(Findings& findings, std::string where, std::string what, std::string remedy) {
+void Error(FindingList& findings, std::string where, std::string what, std::string remedy) {
   findings.push_back({Severity::kError, std::move(where), std::move(what), std::move(remedy)});
 }
-void Warning(Findings& findings, std::string where, std::string what, std::string remedy) {
+void Warning(FindingList& findings, std::string where, std::string what, std::string remedy) {
   findings.push_back({Severity::kWarning, std::move(where), std::move(what), std::move(remedy)});
 }
 
@@ -46,7 +45,7 @@ bool IsPerServerSetting(std::string_view key) {
   return false;
 }
 
-void ExamineNameServers(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineNameServers(const ClusterSnapshot& snapshot, FindingList& findings) {
   const NameServerSnapshot* first = nullptr;
   for (const NameServerSnapshot& server : snapshot.name_servers) {
     if (server.probe_status.code() == StatusCode::kPermissionDenied) {
@@ -110,7 +109,7 @@ std::string_view RemedyOf(Reason reason) {
          "broker";
 }
 
-void ExamineDisk(const BrokerSnapshot& broker, Findings& findings) {
+void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
   double fullest = 0;
   for (const char* key : {"commitLogDiskRatio", "consumeQueueDiskRatio"}) {
     fullest = std::max(fullest, ParseDouble(Trim(ValueOf(broker.runtime, key))).value_or(0));
@@ -130,7 +129,7 @@ void ExamineDisk(const BrokerSnapshot& broker, Findings& findings) {
   }
 }
 
-void ExamineBrokers(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
   std::map<std::string, std::string> versions;  // Maps each version to one broker that runs it.
   for (const BrokerSnapshot& broker : snapshot.brokers) {
     if (broker.probe_status.code() == StatusCode::kPermissionDenied) {
@@ -194,7 +193,7 @@ bool SameTopic(const proto::TopicConfig& a, const proto::TopicConfig& b) {
          a.write_queue_nums == b.write_queue_nums && a.attributes == b.attributes;
 }
 
-void ExamineSlave(const BrokerSnapshot& master, const BrokerSnapshot& slave, Findings& findings) {
+void ExamineSlave(const BrokerSnapshot& master, const BrokerSnapshot& slave, FindingList& findings) {
   std::vector<std::string> different;
   for (const auto& [topic, config] : master.topics) {
     const auto at = slave.topics.find(topic);
@@ -209,7 +208,7 @@ void ExamineSlave(const BrokerSnapshot& master, const BrokerSnapshot& slave, Fin
           "check again in 10 s; if this persists, see the slave's log for why it cannot copy the topics");
 }
 
-void ExamineReplication(const BrokerSnapshot& master, size_t slaves, Findings& findings) {
+void ExamineReplication(const BrokerSnapshot& master, size_t slaves, FindingList& findings) {
   if (!master.replication) return;
   const auto& connected = master.replication->ha_connection_info;
   if (connected.size() < slaves) {
@@ -226,7 +225,7 @@ void ExamineReplication(const BrokerSnapshot& master, size_t slaves, Findings& f
   }
 }
 
-void ExamineGroups(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineGroups(const ClusterSnapshot& snapshot, FindingList& findings) {
   std::map<std::string, std::vector<const BrokerSnapshot*>> groups;
   for (const BrokerSnapshot& broker : snapshot.brokers) groups[broker.name].push_back(&broker);
   for (const auto& [name, members] : groups) {
@@ -252,7 +251,7 @@ void ExamineGroups(const ClusterSnapshot& snapshot, Findings& findings) {
   }
 }
 
-void ExamineLost(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineLost(const ClusterSnapshot& snapshot, FindingList& findings) {
   for (const auto& [name, address] : snapshot.lost) {
     const bool registered =
         std::any_of(snapshot.brokers.begin(), snapshot.brokers.end(),
@@ -264,7 +263,7 @@ void ExamineLost(const ClusterSnapshot& snapshot, Findings& findings) {
   }
 }
 
-void ExamineWiped(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineWiped(const ClusterSnapshot& snapshot, FindingList& findings) {
   std::map<std::string, std::vector<std::string>> wiped;  // Broker name to NameServers.
   for (const NameServerSnapshot& server : snapshot.name_servers) {
     for (const std::string& name : server.write_wiped) wiped[name].push_back(server.address);
@@ -279,7 +278,7 @@ void ExamineWiped(const ClusterSnapshot& snapshot, Findings& findings) {
   }
 }
 
-void ExamineDrained(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineDrained(const ClusterSnapshot& snapshot, FindingList& findings) {
   for (const BrokerSnapshot& broker : snapshot.brokers) {
     const auto permission = ParseInt<int32_t>(ValueOf(broker.config, "brokerPermission"));
     if (broker.id != kMasterId || !permission || (*permission & proto::kPermWrite) != 0) continue;
@@ -304,7 +303,7 @@ std::string TopicsWith(const ClusterSnapshot& snapshot, bool RouteSnapshot::*fla
                 Join(topics, ", "));
 }
 
-void ExamineTopicSettings(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineTopicSettings(const ClusterSnapshot& snapshot, FindingList& findings) {
   // Not an error, because a topic can be read-only on purpose.
   if (const std::string topics = TopicsWith(snapshot, &RouteSnapshot::rejects_producers); !topics.empty()) {
     Warning(findings, "topics", StrCat("no broker accepts messages for ", topics),
@@ -319,7 +318,7 @@ void ExamineTopicSettings(const ClusterSnapshot& snapshot, Findings& findings) {
 }
 
 // The acting-master feature must be enabled on both the brokers and the NameServers.
-void ExamineActingMasters(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineActingMasters(const ClusterSnapshot& snapshot, FindingList& findings) {
   std::vector<std::string> brokers;
   for (const BrokerSnapshot& broker : snapshot.brokers) {
     if (ValueOf(broker.config, "enableSlaveActingMaster") == "true") brokers.push_back(LocationOf(broker));
@@ -338,7 +337,7 @@ void ExamineActingMasters(const ClusterSnapshot& snapshot, Findings& findings) {
 }
 
 // Once a NameServer has an external port, external clients need a distinct address for every broker.
-void ExamineExternalAddresses(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineExternalAddresses(const ClusterSnapshot& snapshot, FindingList& findings) {
   const bool has_external_port =
       std::ranges::any_of(snapshot.name_servers, [](const NameServerSnapshot& server) {
         return ParseInt<int32_t>(ValueOf(server.config, "externalListenPort")).value_or(0) != 0;
@@ -361,7 +360,7 @@ void ExamineExternalAddresses(const ClusterSnapshot& snapshot, Findings& finding
   }
 }
 
-void ExamineRoutes(const ClusterSnapshot& snapshot, Findings& findings) {
+void ExamineRoutes(const ClusterSnapshot& snapshot, FindingList& findings) {
   std::set<std::string> alive;
   for (const BrokerSnapshot& broker : snapshot.brokers) {
     const bool denied = broker.probe_status.code() == StatusCode::kPermissionDenied;
@@ -406,7 +405,7 @@ int64_t MinClockSkewMs(int64_t clock_ms, int64_t sent_ms, int64_t received_ms) {
 }
 
 std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
-  Findings findings;
+  FindingList findings;
   ExamineNameServers(snapshot, findings);
   ExamineBrokers(snapshot, findings);
   ExamineGroups(snapshot, findings);

@@ -31,6 +31,7 @@ struct Finding {
   std::string what;
   std::string remedy;  // An instruction for the operator.
 };
+using FindingList = std::vector<Finding>;
 
 struct NameServerSnapshot {
   std::string address;

@@ -11,8 +11,6 @@
 namespace orbitmq::tools {
 namespace {
 
-using Findings = std::vector<Finding>;
-
 constexpr size_t kReasonBytesMax = 1024;
 // With fewer voters, the loss of one leaves no majority.
 constexpr int64_t kVotersMin = 3;
@@ -37,7 +35,7 @@ std::string RemedyForNoMaster(const std::string& name, const proto::ReplicasInfo
                 "; to decommission the entire group: mqadmin cleanBrokerMetadata -bn ", name);
 }
 
-void ExamineQuorum(const QuorumSnapshot& quorum, Findings& findings) {
+void ExamineQuorum(const QuorumSnapshot& quorum, FindingList& findings) {
   std::vector<std::string> addresses;
   bool denied = false;
   for (const ControllerState& controller : quorum.controllers) {
@@ -83,7 +81,8 @@ void ExamineQuorum(const QuorumSnapshot& quorum, Findings& findings) {
 }
 
 // A running broker discovers the remaining controllers through the ones in its controllerAddr.
-void ExamineControllerAddr(const BrokerSnapshot& broker, const QuorumSnapshot& quorum, Findings& findings) {
+void ExamineControllerAddr(const BrokerSnapshot& broker, const QuorumSnapshot& quorum,
+                           FindingList& findings) {
   const auto text = broker.config.find("controllerAddr");
   if (!HasController(broker) || text == broker.config.end()) return;
   const auto listed = ParseEndpoints(text->second);
@@ -105,7 +104,7 @@ void ExamineControllerAddr(const BrokerSnapshot& broker, const QuorumSnapshot& q
        StrCat("set controllerAddr=", Join(all, ";"), " in the broker's configuration file")});
 }
 
-void ExamineReplica(const std::string& name, const ReplicaState& replica, Findings& findings) {
+void ExamineReplica(const std::string& name, const ReplicaState& replica, FindingList& findings) {
   if (replica.in_sync && replica.alive && replica.reason.empty()) return;
   std::string reason = Printable(replica.reason, kReasonBytesMax);
   if (reason.empty() && !replica.alive) reason = "broker is not alive";
@@ -123,7 +122,7 @@ void ExamineReplica(const std::string& name, const ReplicaState& replica, Findin
 
 // `master` is null if the NameServers list none.
 void ExamineGroup(const std::string& name, const proto::ReplicasInfo& group, const BrokerSnapshot* master,
-                  Findings& findings) {
+                  FindingList& findings) {
   if (const std::string reason = NoMasterReason(group); !reason.empty()) {
     findings.push_back({Severity::kError, name,
                         StrCat("no working master: ", Printable(reason, kReasonBytesMax)),

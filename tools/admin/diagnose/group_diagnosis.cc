@@ -12,9 +12,9 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr int64_t kStuckMs = 60'000;         // The same threshold as in Apache's consumerStatus.
-constexpr int64_t kSlowMs = 60'000;          // A group is slow if a message has waited longer.
-constexpr int64_t kFirstMessageMs = 10'000;  // Time allowed for a new group to consume its first message.
+constexpr int64_t kStuckConsumerMs = 60'000;  // The same threshold as in Apache's consumerStatus.
+constexpr int64_t kSlowMs = 60'000;           // A group is slow if a message has waited longer.
+constexpr int64_t kFirstMessageMs = 10'000;   // Time allowed for a new group to consume its first message.
 // A few such expiries are normal when the last message of a batch fails.
 constexpr int64_t kBacklogExpiriesMin = 32;
 
@@ -26,7 +26,7 @@ int64_t Seconds(int64_t ms) { return ms / 1000; }
 
 const QueueProgress* StuckQueue(const GroupSnapshot& snapshot) {
   for (const QueueProgress& queue : snapshot.queues) {
-    if (queue.cached > 0 && queue.idle_ms > kStuckMs) return &queue;
+    if (queue.cached > 0 && queue.idle_ms > kStuckConsumerMs) return &queue;
   }
   return nullptr;
 }

@@ -9,8 +9,6 @@
 namespace orbitmq::tools {
 namespace {
 
-using Findings = std::vector<Finding>;
-
 std::string ConfigOf(const BrokerSnapshot& broker, const std::string& key) {
   const auto at = broker.config.find(key);
   return at == broker.config.end() ? std::string() : std::string(Trim(at->second));
@@ -27,7 +25,7 @@ bool ClaimsMaster(const BrokerSnapshot& broker) {
 }
 
 // Checks that the server at this address is the registered broker.
-void ExamineIdentity(const BrokerSnapshot& broker, Findings& findings) {
+void ExamineIdentity(const BrokerSnapshot& broker, FindingList& findings) {
   const std::string name = ConfigOf(broker, "brokerName");
   if (!name.empty() && name != broker.name) {
     findings.push_back({Severity::kError, LocationOf(broker),
@@ -46,7 +44,7 @@ void ExamineIdentity(const BrokerSnapshot& broker, Findings& findings) {
        "of the replica group has a unique brokerId"});
 }
 
-void ExamineMasters(std::span<const BrokerSnapshot* const> replicas, Findings& findings) {
+void ExamineMasters(std::span<const BrokerSnapshot* const> replicas, FindingList& findings) {
   std::vector<std::string> masters;
   for (const BrokerSnapshot* broker : replicas) {
     if (broker->probe_status.ok() && ClaimsMaster(*broker)) masters.push_back(broker->address);
@@ -63,7 +61,7 @@ void ExamineMasters(std::span<const BrokerSnapshot* const> replicas, Findings& f
 }
 
 // A master that has stepped down is no longer in any route, so only the current master can report it.
-void ExamineSplitBrain(const BrokerSnapshot& master, Findings& findings) {
+void ExamineSplitBrain(const BrokerSnapshot& master, FindingList& findings) {
   if (!master.replication || !master.replication->master || !master.replication->other_master) return;
   const std::string other = Printable(*master.replication->other_master);
   findings.push_back(
@@ -77,7 +75,7 @@ void ExamineSplitBrain(const BrokerSnapshot& master, Findings& findings) {
 }
 
 // Reports a slave that truncated its log, or that has diverged from its master.
-void ExamineLog(const BrokerSnapshot& broker, Findings& findings) {
+void ExamineLog(const BrokerSnapshot& broker, FindingList& findings) {
   constexpr std::string_view kTruncatedTailPrefix = "haTailBackup_";
   for (const auto& [key, directory] : broker.runtime) {
     if (!key.starts_with(kTruncatedTailPrefix)) continue;
@@ -115,7 +113,7 @@ int64_t LogEndOf(const BrokerSnapshot& broker) {
 
 // Detects a master that lost the tail of its log and is serving without it, because no slave holding those
 // messages responded when it started.
-void ExamineLostTail(const BrokerSnapshot& master, const BrokerSnapshot& slave, Findings& findings) {
+void ExamineLostTail(const BrokerSnapshot& master, const BrokerSnapshot& slave, FindingList& findings) {
   const auto state = slave.runtime.find("haState");
   // A replicating slave can appear to be ahead simply because it was queried after the master.
   if (state == slave.runtime.end() || state->second != "comparing") return;
@@ -130,7 +128,7 @@ void ExamineLostTail(const BrokerSnapshot& master, const BrokerSnapshot& slave, 
        "from the slave, or logs the decision that you need to make"});
 }
 
-void ExamineRequiredReplicas(const BrokerSnapshot& master, size_t brokers, Findings& findings) {
+void ExamineRequiredReplicas(const BrokerSnapshot& master, size_t brokers, FindingList& findings) {
   if (ConfigOf(master, "brokerRole") != "SYNC_MASTER") return;
   const auto registered = static_cast<int64_t>(brokers);
   const int64_t wanted = RequiredReplicas(master);
@@ -153,7 +151,7 @@ void ExamineRequiredReplicas(const BrokerSnapshot& master, size_t brokers, Findi
   }
 }
 
-void ExamineSettings(const BrokerSnapshot& master, const BrokerSnapshot& slave, Findings& findings) {
+void ExamineSettings(const BrokerSnapshot& master, const BrokerSnapshot& slave, FindingList& findings) {
   struct Setting {
     const char* key;
     const char* consequence;

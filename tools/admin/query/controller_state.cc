@@ -19,7 +19,8 @@ const proto::ReplicaIdentity* MasterOf(const proto::ReplicasInfo& group) {
   return nullptr;
 }
 
-std::optional<int64_t> LagOf(const proto::ReplicaIdentity& replica, const proto::ReplicaIdentity* master) {
+std::optional<int64_t> ReplicaLag(const proto::ReplicaIdentity& replica,
+                                  const proto::ReplicaIdentity* master) {
   if (master == nullptr || master->max_offset.value_or(-1) < 0 || replica.max_offset.value_or(-1) < 0) {
     return std::nullopt;
   }
@@ -87,7 +88,7 @@ std::vector<ReplicaState> ReplicasOf(const proto::ReplicasInfo& group) {
                           .master = &replica == master,
                           .in_sync = list == &group.in_sync_replicas,
                           .alive = replica.alive,
-                          .lag_bytes = LagOf(replica, master),
+                          .lag_bytes = ReplicaLag(replica, master),
                           .reason = replica.reason.value_or("")});
     }
   }

@@ -23,15 +23,15 @@ constexpr int64_t kConnectionsMax = 64;
 constexpr int64_t kInFlightMax = 65536;
 constexpr int64_t kRateMax = 1'000'000;
 constexpr int64_t kSecondsMax = 86400;
-constexpr char kGroup[] = "CLI_BENCH";
+constexpr char kBenchGroup[] = "CLI_BENCH";
 constexpr Millis kPollInterval{100};
 constexpr Duration kRebalanceTimeout = std::chrono::seconds(30);
 constexpr Duration kRebalanceGrace = std::chrono::seconds(2);
 constexpr Duration kDrainTimeout = std::chrono::seconds(30);
 
-constexpr char kFormat[] = "%-8s %12s %12s %10s %9s %9s %10s %9s %8s%n";
+constexpr char kBenchFormat[] = "%-8s %12s %12s %10s %9s %9s %10s %9s %8s%n";
 constexpr TableFormat kLoads = {
-    "loads", kFormat, kFormat,
+    "loads", kBenchFormat, kBenchFormat,
     "#Load|#Messages|#Per Second|#MiB/s=mebibytesPerSecond|#p50(ms)=p50Ms|#p99(ms)=p99Ms|#p99.9(ms)=p999Ms|"
     "#Max(ms)=maxMs|#Errors"};
 
@@ -57,7 +57,7 @@ Result<int64_t> NumberInRange(const Arguments& args, std::string_view name, int6
 Result<BenchPlan> ReadPlan(const Arguments& args) {
   BenchPlan plan;
   plan.topic = args.Text("topic");
-  plan.group = args.Text("consumerGroup", kGroup);
+  plan.group = args.Text("consumerGroup", kBenchGroup);
   const std::string mode = args.Text("mode", "produce");
   plan.produce = mode != "consume";
   plan.consume = mode != "produce";

@@ -120,12 +120,13 @@ constexpr OptionSpec kThisBroker = {"b", "brokerAddr", ValueKind::kAddress, Need
                                     "address of the target broker"};
 constexpr OptionSpec kThisCluster = {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf,
                                      "target all masters of this cluster"};
-constexpr OptionSpec kGroup = {"g", "groupName", ValueKind::kGroup, Need::kRequired, "consumer group name"};
+constexpr OptionSpec kGroupName = {"g", "groupName", ValueKind::kGroup, Need::kRequired,
+                                   "consumer group name"};
 
 constexpr OptionSpec kUpdateSubGroup[] = {
     kThisBroker,
     kThisCluster,
-    kGroup,
+    kGroupName,
     {"s", "consumeEnable", ValueKind::kBool, Need::kOptional, "allow the group to consume"},
     {"m", "consumeFromMinEnable", ValueKind::kBool, Need::kOptional,
      "start consuming at the earliest message"},
@@ -152,14 +153,14 @@ constexpr OptionSpec kUpdateSubGroup[] = {
      "percentage of pops that read a priority topic in priority order"}};
 constexpr OptionSpec kDeleteSubGroup[] = {kThisBroker,
                                           kThisCluster,
-                                          kGroup,
+                                          kGroupName,
                                           {"r", "removeOffset", ValueKind::kBool, Need::kOptional,
                                            "also delete the group's offsets (default: false)"}};
 constexpr OptionSpec kSetConsumeMode[] = {
     kThisBroker,
     kThisCluster,
     {"t", "topicName", ValueKind::kTopic, Need::kRequired, "topic name"},
-    kGroup,
+    kGroupName,
     {"m", "mode", ValueKind::kChoice, Need::kRequired, "consume mode", "PULL|POP"},
     {"q", "popShareQueueNum", ValueKind::kInt, Need::kOptional,
      "in POP mode, the number of other members whose queues each member also pops; 0 means all queues "

@@ -153,8 +153,8 @@ Status RunQueryMsgByOffset(Session& session) {
 constexpr OptionSpec kTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
 constexpr OptionSpec kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOptional,
                                  "look up the brokers in the route of this cluster or parent topic"};
-constexpr OptionSpec kGroup = {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
-                               "with -d, the consumer group of that client"};
+constexpr OptionSpec kConsumerGroup = {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
+                                       "with -d, the consumer group of that client"};
 constexpr OptionSpec kClient = {"d", "clientId", ValueKind::kText, Need::kOptional,
                                 "with -g, deliver the message directly to this client"};
 constexpr OptionSpec kBodyFormat = {"f", "bodyFormat", ValueKind::kText, Need::kOptional,
@@ -173,7 +173,7 @@ constexpr char kStoredUpTo[] =
 constexpr OptionSpec kById[] = {
     kTopic,
     {"i", "msgId", ValueKind::kText, Need::kRequired, "comma-separated message ids"},
-    kGroup,
+    kConsumerGroup,
     kClient,
     {"s", "sendMessage", ValueKind::kBool, Need::kOptional,
      "resend the message, with a new id if the topic has a dedup.window (default: false)"},
@@ -194,7 +194,7 @@ constexpr OptionSpec kByKey[] = {
     kWithBody};
 constexpr OptionSpec kByUniqueKey[] = {
     {"i", "msgId", ValueKind::kText, Need::kRequired, "message id assigned by the producer (the unique key)"},
-    kGroup,
+    kConsumerGroup,
     kClient,
     kTopic,
     {"a", "showAll", ValueKind::kFlag, Need::kOptional, "show all messages with this id, up to 32"},

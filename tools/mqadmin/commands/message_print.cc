@@ -194,7 +194,7 @@ Status RunConsumeMessage(Session& session) {
   return {};
 }
 
-constexpr OptionSpec kTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr OptionSpec kTopicToPrint = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
 constexpr OptionSpec kCharset = {"c",
                                  "charsetName",
                                  ValueKind::kChoice,
@@ -209,7 +209,7 @@ constexpr OptionSpec kEnd = {"e", "endTimestamp", ValueKind::kTime, Need::kOptio
                              "end time, in epoch milliseconds or as 2026-01-31#13:45:10:000"};
 
 constexpr OptionSpec kPrintMsg[] = {
-    kTopic,
+    kTopicToPrint,
     kCharset,
     kExpression,
     kBegin,
@@ -218,7 +218,7 @@ constexpr OptionSpec kPrintMsg[] = {
     {"l", "lmqParentTopic", ValueKind::kTopic, Need::kOptional,
      "for a light message queue, use the route of this parent topic"}};
 constexpr OptionSpec kPrintMsgByQueue[] = {
-    kTopic,
+    kTopicToPrint,
     {"a", "brokerName", ValueKind::kBroker, Need::kRequired, "broker name"},
     {"i", "queueId", ValueKind::kInt, Need::kRequired, "queue id"},
     kCharset,
@@ -230,7 +230,7 @@ constexpr OptionSpec kPrintMsgByQueue[] = {
      "with -p true, also print the bodies (default: false)"},
     {"f", "calculate", ValueKind::kBool, Need::kOptional, "count the messages per tag (default: false)"}};
 constexpr OptionSpec kConsumeMessage[] = {
-    kTopic,
+    kTopicToPrint,
     {"b", "brokerName", ValueKind::kBroker, Need::kOptional, "with -i, the name of the queue's broker"},
     {"i", "queueId", ValueKind::kInt, Need::kOptional, "read only the queue with this id"},
     {"o", "offset", ValueKind::kLong, Need::kOptional, "with -i, the offset to start at"},

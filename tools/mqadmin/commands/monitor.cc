@@ -14,8 +14,9 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr int64_t kPeriodSeconds = 60;
-constexpr char kFormat[] = "%-40s %-12s %-10s %-9s %s%n";
-constexpr TableFormat kWatched = {"groups", kFormat, kFormat, "#Group|#State|#Lag|#Members|#Finding"};
+constexpr char kMonitorFormat[] = "%-40s %-12s %-10s %-9s %s%n";
+constexpr TableFormat kWatched = {"groups", kMonitorFormat, kMonitorFormat,
+                                  "#Group|#State|#Lag|#Members|#Finding"};
 
 // Runs one round of checks. Prints a line for each group that is lagging or unhealthy.
 Status CheckGroups(Session& session) {

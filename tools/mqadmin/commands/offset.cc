@@ -132,7 +132,7 @@ Status RunCloneGroupOffset(Session& session) {
 }
 
 constexpr OptionSpec kGroup = {"g", "group", ValueKind::kGroup, Need::kRequired, "consumer group name"};
-constexpr OptionSpec kTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr OptionSpec kOffsetTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
 constexpr OptionSpec kForce = {"f", "force", ValueKind::kBool, Need::kOptional,
                                "also move offsets forward, skipping messages (default: true)"};
 constexpr OptionSpec kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOptional,
@@ -140,7 +140,7 @@ constexpr OptionSpec kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOpt
 
 constexpr OptionSpec kResetOffsetByTime[] = {
     kGroup,
-    kTopic,
+    kOffsetTopic,
     {"s", "timestamp", ValueKind::kText, Need::kRequired,
      "target time: 'now', epoch milliseconds, or a local time such as 2026-01-31#13:45:10:000"},
     kForce,
@@ -150,12 +150,12 @@ constexpr OptionSpec kResetOffsetByTime[] = {
     {"o", "offset", ValueKind::kLong, Need::kOptional,
      "with -b and -q, reset to this offset (default: -1, which uses the timestamp)"},
     kCluster};
-constexpr OptionSpec kSkip[] = {kGroup, kTopic, kForce, kCluster};
+constexpr OptionSpec kSkip[] = {kGroup, kOffsetTopic, kForce, kCluster};
 constexpr OptionSpec kClone[] = {
     {"s", "srcGroup", ValueKind::kGroup, Need::kRequired, "source consumer group"},
     {"d", "destGroup", ValueKind::kGroup, Need::kRequired,
      "destination consumer group, which must not be consuming"},
-    kTopic,
+    kOffsetTopic,
     {"o", "offline", ValueKind::kText, Need::kOptional, "ignored, as in Apache's mqadmin"}};
 
 constexpr CommandSpec kOffsetCommands[] = {

@@ -12,8 +12,8 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr char kFormat[] = "%-24s %-10s %-30s %16s%n";
-constexpr TableFormat kMembers = {"members", kFormat, kFormat, "#Address|#Id|#Role|#Log End"};
+constexpr char kSwitchFormat[] = "%-24s %-10s %-30s %16s%n";
+constexpr TableFormat kMembers = {"members", kSwitchFormat, kSwitchFormat, "#Address|#Id|#Role|#Log End"};
 
 void ShowMemberChange(Session& session, const GroupMember& before, const GroupMember& now) {
   const auto change = [](const Cell& was, const Cell& is) {

@@ -11,8 +11,8 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr char kFormat[] = "%-40s %-40s %12s %12s %14s%n";
-constexpr TableFormat kBusiest = {"busiest", kFormat, kFormat, "#Topic|#Group|#InTPS|#OutTPS|#Lag"};
+constexpr char kTopFormat[] = "%-40s %-40s %12s %12s %14s%n";
+constexpr TableFormat kBusiest = {"busiest", kTopFormat, kTopFormat, "#Topic|#Group|#InTPS|#OutTPS|#Lag"};
 
 struct BusyRow {
   std::string topic;

@@ -21,9 +21,9 @@ constexpr TableFormat kTopicsByCluster = {"topics", "%-20s  %-48s  %-48s%n", "%-
 constexpr char kRouteFormat[] = "%-45s %-32s %-50s %-10s %-11s %-5s%n";
 constexpr TableFormat kRoute = {"brokers", kRouteFormat, kRouteFormat,
                                 "#ClusterName|#BrokerName|#BrokerAddrs|#ReadQueue|#WriteQueue|#Perm"};
-constexpr TableFormat kQueues = {"queues", "%-32s  %-4s  %-20s  %-20s    %s%n",
-                                 "%-32s  %-4s  %-20s  %-20s    %s%n",
-                                 "#Broker Name|#QID|#Min Offset|#Max Offset|#Last Updated"};
+constexpr TableFormat kTopicQueues = {"queues", "%-32s  %-4s  %-20s  %-20s    %s%n",
+                                      "%-32s  %-4s  %-20s  %-20s    %s%n",
+                                      "#Broker Name|#QID|#Min Offset|#Max Offset|#Last Updated"};
 
 constexpr char kRetentionFormat[] = "%-22s  %-40s  %-14s  %-14s  %s%n";
 constexpr TableFormat kRetention = {"topics", kRetentionFormat, kRetentionFormat,
@@ -108,10 +108,11 @@ Status RunTopicStatus(Session& session) {
     return {StatusCode::kNotFound,
             "Not found the topic stats info: the topic does not exist on any broker in its route"};
   }
-  session.out().TableHeader(kQueues);
+  session.out().TableHeader(kTopicQueues);
   for (const auto& [queue, offset] : all.offset_table) {
-    session.out().Row(kQueues, {Cell::Truncated(queue.broker_name, 32), queue.queue_id, offset.min_offset,
-                                offset.max_offset, Cell::Time(offset.last_update_timestamp)});
+    session.out().Row(kTopicQueues,
+                      {Cell::Truncated(queue.broker_name, 32), queue.queue_id, offset.min_offset,
+                       offset.max_offset, Cell::Time(offset.last_update_timestamp)});
   }
   const std::string tps = proto::FormatJavaDouble(all.topic_put_tps);
   session.out().Line("");

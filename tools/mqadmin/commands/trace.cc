@@ -13,11 +13,12 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr char kFormat[] = "%-10s %-20s %-20s %-20s %-10s %-10s%n";
-constexpr TableFormat kSent = {"sent", kFormat, kFormat,
+constexpr char kTraceFormat[] = "%-10s %-20s %-20s %-20s %-10s %-10s%n";
+constexpr TableFormat kSent = {"sent", kTraceFormat, kTraceFormat,
                                "#Type|#ProducerGroup|#ClientHost|#SendTime|#CostTimes=costMs|#Status"};
 constexpr TableFormat kConsumed = {
-    "consumed", kFormat, kFormat, "#Type|#ConsumerGroup|#ClientHost|#ConsumerTime|#CostTimes=costMs|#Status"};
+    "consumed", kTraceFormat, kTraceFormat,
+    "#Type|#ConsumerGroup|#ClientHost|#ConsumerTime|#CostTimes=costMs|#Status"};
 
 void PrintRow(Session& session, const TableFormat& shape, std::string_view type, const TraceEvent& found) {
   const TraceRecord& record = found.record;

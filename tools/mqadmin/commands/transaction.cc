@@ -11,9 +11,9 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr char kFormat[] = "%-22s %-32s %-24s %-20s %-10s %-7s %-14s %s%n";
+constexpr char kTransactionFormat[] = "%-22s %-32s %-24s %-20s %-10s %-7s %-14s %s%n";
 constexpr TableFormat kOpen = {
-    "transactions", kFormat, kFormat,
+    "transactions", kTransactionFormat, kTransactionFormat,
     "#Broker|#Message Id|#Topic|#Producer Group|#Age (s)|#Checks|#Last Response|#Keys"};
 
 Status RunTransactions(Session& session) {

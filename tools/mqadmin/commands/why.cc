@@ -14,9 +14,10 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr size_t kRowsMax = 12;  // Keeps the entire output on one screen.
-constexpr char kFormat[] = "%-32s %-20s %-4s %-10s %-10s %-20s %-20s %s%n";
-constexpr TableFormat kQueues = {"queues", kFormat, kFormat,
-                                 "#Topic|#Broker Name|#QID|#Lag|#In Flight|#Last Commit|#Last Pull|#Owner"};
+constexpr char kLagFormat[] = "%-32s %-20s %-4s %-10s %-10s %-20s %-20s %s%n";
+constexpr TableFormat kLaggingQueues = {
+    "queues", kLagFormat, kLagFormat,
+    "#Topic|#Broker Name|#QID|#Lag|#In Flight|#Last Commit|#Last Pull|#Owner"};
 
 Cell Moment(int64_t epoch_ms) {
   return epoch_ms > 0 ? Cell(HumanSeconds(epoch_ms), StrCat(epoch_ms)) : Cell("-", "null");
@@ -69,14 +70,15 @@ void PrintQueues(Session& session, GroupSnapshot& snapshot) {
   std::stable_sort(snapshot.queues.begin(), snapshot.queues.end(),
                    [](const QueueProgress& a, const QueueProgress& b) { return a.lag > b.lag; });
   session.out().Line("");
-  session.out().TableHeader(kQueues);
+  session.out().TableHeader(kLaggingQueues);
   size_t shown = 0;
   for (const QueueProgress& queue : snapshot.queues) {
     if (++shown > kRowsMax && !session.out().json()) break;
     session.out().Row(
-        kQueues, {Cell::Truncated(queue.queue.topic, 32), Cell::Truncated(queue.queue.broker_name, 20),
-                  queue.queue.queue_id, queue.lag, queue.in_flight, Moment(queue.last_commit_ms),
-                  Moment(queue.last_pull_ms), queue.owner.empty() ? Cell("-", "null") : Cell(queue.owner)});
+        kLaggingQueues,
+        {Cell::Truncated(queue.queue.topic, 32), Cell::Truncated(queue.queue.broker_name, 20),
+         queue.queue.queue_id, queue.lag, queue.in_flight, Moment(queue.last_commit_ms),
+         Moment(queue.last_pull_ms), queue.owner.empty() ? Cell("-", "null") : Cell(queue.owner)});
   }
   if (snapshot.queues.size() > kRowsMax) {
     session.out().Line(StrCat("and ", snapshot.queues.size() - kRowsMax, " more queues with less lag"));
