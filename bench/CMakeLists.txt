@@ -11,8 +11,11 @@ target_compile_definitions(mqperf PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_program(NAME store_bench SRCS store_bench.cc DEPS store_load remoting LIBS gflags)
 orbitmq_program(NAME rebalance_bench SRCS rebalance_bench.cc LIBS OrbitMQ::testing gflags)
 
-if(ORBITMQ_BUILD_TESTS)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
+if(NOT ORBITMQ_BUILD_TESTS)
+  # Only mqperf is part of the product.
+  set_target_properties(rpc_bench orbitmq_store_load commit_log_bench store_bench rebalance_bench
+    PROPERTIES EXCLUDE_FROM_ALL ON)
+else()
   enable_testing()
   orbitmq_script_test(NAME bench_smoke LABEL bench-smoke
     TARGETS mqbroker mqnamesrv mqperf

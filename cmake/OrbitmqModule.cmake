@@ -17,6 +17,22 @@ if(PROJECT_IS_TOP_LEVEL AND CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${_ccache}" CACHE STRING "" FORCE)
 endif()
 
+# A compiler needs up to 2 GiB for a unity file, so Ninja's default of two more jobs than cores would only
+# waste memory.
+if(PROJECT_IS_TOP_LEVEL AND ORBITMQ_UNITE AND NOT CMAKE_JOB_POOL_COMPILE)
+  cmake_host_system_information(RESULT _jobs QUERY NUMBER_OF_LOGICAL_CORES)
+  cmake_host_system_information(RESULT _memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+  math(EXPR _jobs_in_memory "(${_memory_mib} + 1024) / 2048")
+  if(_jobs_in_memory LESS _jobs)
+    set(_jobs ${_jobs_in_memory})
+  endif()
+  if(_jobs LESS 1)
+    set(_jobs 1)
+  endif()
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${_jobs})
+  set(CMAKE_JOB_POOL_COMPILE compilers)
+endif()
+
 # Flags shared by all OrbitMQ targets.
 add_library(orbitmq_flags INTERFACE)
 target_include_directories(orbitmq_flags INTERFACE
@@ -98,6 +114,11 @@ set(ORBITMQ_PRECOMPILED
 add_library(orbitmq_precompiled OBJECT "${CMAKE_CURRENT_LIST_DIR}/precompiled.cc")
 target_link_libraries(orbitmq_precompiled PRIVATE orbitmq_flags)
 target_precompile_headers(orbitmq_precompiled PRIVATE ${ORBITMQ_PRECOMPILED})
+# A precompiled header only fits sources with the same optimization level.
+add_library(orbitmq_cold_precompiled OBJECT EXCLUDE_FROM_ALL "${CMAKE_CURRENT_LIST_DIR}/precompiled.cc")
+target_link_libraries(orbitmq_cold_precompiled PRIVATE orbitmq_flags)
+target_compile_options(orbitmq_cold_precompiled PRIVATE ${ORBITMQ_COLD_OPTIMIZATION})
+target_precompile_headers(orbitmq_cold_precompiled PRIVATE ${ORBITMQ_PRECOMPILED})
 
 if(ORBITMQ_BUILD_TESTS)
   include(GoogleTest)
@@ -124,7 +145,7 @@ endif()
 # The labels used by ctest and test.sh. Each has a target tests_<label> that builds its executables.
 set(ORBITMQ_TEST_LABELS
   lint unit sim injected e2e console shells install bare fuzz golden interop mixed-groups dropin bench-smoke
-  tsan)
+  races tsan)
 if(ORBITMQ_BUILD_TESTS)
   foreach(label IN LISTS ORBITMQ_TEST_LABELS)
     add_custom_target(tests_${label})
@@ -144,37 +165,54 @@ function(orbitmq_label_test name labels targets)
   set_property(TEST ${name} PROPERTY LABELS ${labels})
 endfunction()
 
-# Combines sources into unity build files so that shared headers are compiled once (decision 0068). Sets
-# `variable` to the new source list. `name` is the target's name.
-function(orbitmq_unite variable name)
-  if(ORBITMQ_UNITE AND ARGC GREATER 3)
-    find_package(Python3 REQUIRED COMPONENTS Interpreter)
-    set(script "${PROJECT_SOURCE_DIR}/cmake/unite_sources.py")
-    set(sources)
-    foreach(source IN LISTS ARGN)
-      # Ninja rejects two different paths to the same file.
-      cmake_path(ABSOLUTE_PATH source NORMALIZE)
-      list(APPEND sources "${source}")
-    endforeach()
-    execute_process(COMMAND "${Python3_EXECUTABLE}" "${script}" ${ORBITMQ_UNITE}
-        "${CMAKE_CURRENT_BINARY_DIR}/${name}_united" ${sources}
-      OUTPUT_VARIABLE united COMMAND_ERROR_IS_FATAL ANY)
-    # The grouping depends on the sources' contents.
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${script}" ${sources})
-    set(${variable} "${united}" PARENT_SCOPE)
+# orbitmq_sources(TARGET SOURCE...): adds the sources to the target. With ORBITMQ_UNITE, it only records them
+# for orbitmq_add_unity_files.
+function(orbitmq_sources target)
+  if(NOT ORBITMQ_UNITE OR ARGC LESS 3)
+    target_sources(${target} PRIVATE ${ARGN})
+    return()
   endif()
+  set(sources)
+  foreach(source IN LISTS ARGN)
+    # Ninja rejects two different paths to the same file.
+    cmake_path(ABSOLUTE_PATH source NORMALIZE)
+    list(APPEND sources "${source}")
+  endforeach()
+  set_property(GLOBAL APPEND_STRING PROPERTY ORBITMQ_UNITY_PLAN
+    "${target};${CMAKE_CURRENT_BINARY_DIR}/${target}_united;${sources}\n")
+  # The grouping depends on the sources' contents.
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
+endfunction()
+
+# Combines the recorded sources into unity build files, so that shared headers are compiled once (decision
+# 0068). Call it after the last target: starting Python for each one would dominate the time to configure.
+function(orbitmq_add_unity_files)
+  get_property(plan GLOBAL PROPERTY ORBITMQ_UNITY_PLAN)
+  if(NOT plan)
+    return()
+  endif()
+  set(script "${PROJECT_SOURCE_DIR}/cmake/unite_sources.py")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${script}")
+  file(WRITE "${PROJECT_BINARY_DIR}/unity_plan.txt" "${plan}")
+  execute_process(COMMAND "${Python3_EXECUTABLE}" "${script}" ${ORBITMQ_UNITE}
+    INPUT_FILE "${PROJECT_BINARY_DIR}/unity_plan.txt" OUTPUT_VARIABLE output COMMAND_ERROR_IS_FATAL ANY)
+  string(REGEX MATCHALL "[^\n]+" lines "${output}")
+  foreach(line IN LISTS lines)
+    string(REGEX MATCH "^([^ ]+) (.+)$" _ "${line}")
+    target_sources(${CMAKE_MATCH_1} PRIVATE "${CMAKE_MATCH_2}")
+  endforeach()
 endfunction()
 
 # orbitmq_module(NAME store SRCS a.cc b.cc DEPS common [LIBS ZLIB::ZLIB ...] [COLD])
 # Defines the internal static library orbitmq_<name>. COLD marks code that is not performance-sensitive.
 function(orbitmq_module)
   cmake_parse_arguments(M "COLD" "NAME" "SRCS;DEPS;LIBS" ${ARGN})
-  orbitmq_unite(M_SRCS ${M_NAME} ${M_SRCS})
-  add_library(orbitmq_${M_NAME} STATIC ${M_SRCS})
+  add_library(orbitmq_${M_NAME} STATIC)
+  orbitmq_sources(orbitmq_${M_NAME} ${M_SRCS})
   target_link_libraries(orbitmq_${M_NAME} PUBLIC orbitmq_flags orbitmq_injected)
   if(M_COLD)
     target_compile_options(orbitmq_${M_NAME} PRIVATE ${ORBITMQ_COLD_OPTIMIZATION})
-    target_precompile_headers(orbitmq_${M_NAME} PRIVATE ${ORBITMQ_PRECOMPILED})
+    target_precompile_headers(orbitmq_${M_NAME} REUSE_FROM orbitmq_cold_precompiled)
   else()
     target_precompile_headers(orbitmq_${M_NAME} REUSE_FROM orbitmq_precompiled)
   endif()
@@ -201,8 +239,8 @@ endif()
 # Defines <build>/bin/<name>. INSTALL also adds it to an install component, by default `tools`.
 function(orbitmq_program)
   cmake_parse_arguments(P "INSTALL" "NAME;COMPONENT" "SRCS;DEPS;LIBS" ${ARGN})
-  orbitmq_unite(P_SRCS ${P_NAME} ${P_SRCS})
-  add_executable(${P_NAME} ${P_SRCS})
+  add_executable(${P_NAME})
+  orbitmq_sources(${P_NAME} ${P_SRCS})
   target_link_libraries(${P_NAME} PRIVATE orbitmq_flags)
   # Use -fPIC instead of -fPIE so that the libraries' precompiled headers can be reused.
   set_target_properties(${P_NAME} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
@@ -251,8 +289,8 @@ function(orbitmq_test)
   if(NOT T_TIMEOUT)
     set(T_TIMEOUT 300)
   endif()
-  orbitmq_unite(T_SRCS ${T_NAME} ${T_SRCS})
-  add_executable(${T_NAME} ${T_SRCS})
+  add_executable(${T_NAME})
+  orbitmq_sources(${T_NAME} ${T_SRCS})
   target_link_libraries(${T_NAME} PRIVATE orbitmq_flags GTest::gtest GTest::gtest_main)
   target_compile_options(${T_NAME} PRIVATE ${ORBITMQ_TEST_OPTIONS})
   target_precompile_headers(${T_NAME} REUSE_FROM orbitmq_test_precompiled)

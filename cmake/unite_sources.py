@@ -2,12 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Generates unity build files, so that shared headers and templates are compiled only once.
 
-usage: unite_sources.py SIZE DIR SOURCE...
+usage: unite_sources.py SIZE < PLAN
 
-Writes files in DIR that each include up to SIZE sources, and prints their paths separated by ';'. Sources
-whose unnamed namespaces define the same name go into different files, so file-local names may repeat.
+Each line of PLAN is TARGET;DIR;SOURCE;SOURCE... Writes files in DIR that each include up to SIZE sources, and
+prints a line `TARGET PATH` for each. Sources whose unnamed namespaces define the same name go into different
+files, so file-local names may repeat.
 """
 
+import math
 import os
 import pathlib
 import re
@@ -30,11 +32,12 @@ def local_names(text):
 
 
 def grouped(sources, size):
-    """Assigns each source, in order, to the first group that has capacity and no name conflict."""
-    groups = []
-    for path in sources:
+    """Splits the sources into groups of similar size without name conflicts, keeping neighbours together."""
+    count = math.ceil(len(sources) / size)
+    groups = [([], set()) for _ in range(count)]
+    for index, path in enumerate(sources):
         names = local_names(path.read_text())
-        for members, taken in groups:
+        for members, taken in [groups[index * count // len(sources)], *groups]:
             if len(members) < size and not names & taken:
                 break
         else:
@@ -42,24 +45,23 @@ def grouped(sources, size):
             groups.append((members, taken))
         members.append(path)
         taken |= names
-    return [members for members, _ in groups]
+    return [members for members, _ in groups if members]
 
 
 def main():
     """Rewrites only the files that changed, to avoid needless rebuilds."""
-    if len(sys.argv) < 4:
+    if len(sys.argv) != 2:
         sys.exit(__doc__)
-    size, folder = int(sys.argv[1]), pathlib.Path(sys.argv[2])
-    folder.mkdir(parents=True, exist_ok=True)
-    paths = []
-    for members in grouped([pathlib.Path(path) for path in sys.argv[3:]], size):
-        path = folder / f"{len(paths) + 1}_{members[0].name}"
-        # Use relative paths so that the compiler cache also hits in other checkouts.
-        text = "".join(f'#include "{os.path.relpath(member, folder)}"\n' for member in members)
-        if not path.exists() or path.read_text() != text:
-            path.write_text(text)
-        paths.append(str(path))
-    print(";".join(paths), end="")
+    for line in sys.stdin.read().splitlines():
+        target, folder, *sources = line.split(";")
+        os.makedirs(folder, exist_ok=True)
+        for number, members in enumerate(grouped(list(map(pathlib.Path, sources)), int(sys.argv[1])), 1):
+            path = pathlib.Path(folder, f"{number}_{members[0].name}")
+            # Use relative paths so that the compiler cache also hits in other checkouts.
+            text = "".join(f'#include "{os.path.relpath(member, folder)}"\n' for member in members)
+            if not path.exists() or path.read_text() != text:
+                path.write_text(text)
+            print(target, path)
 
 
 if __name__ == "__main__":

@@ -93,7 +93,6 @@ orbitmq_test(NAME client_limits_test
 orbitmq_test(NAME flush_timeout_test
   SRCS requests/flush_timeout_test.cc
   DEPS broker remoting protocol store common temp_directory)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME mqbroker LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqbroker_test.py" $<TARGET_FILE:mqbroker>
     $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqcontroller> $<TARGET_FILE:mqadmin>

@@ -94,7 +94,6 @@ target_link_libraries(c_api_cases PRIVATE orbitmq_flags rocketmq ${CMAKE_DL_LIBS
 target_compile_options(c_api_cases PRIVATE ${ORBITMQ_TEST_OPTIONS})
 set_target_properties(c_api_cases PROPERTIES
   C_STANDARD 99 C_EXTENSIONS OFF CXX_STANDARD 17 RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME c_api LABEL unit PARALLEL TARGETS c_api_cases mqbroker mqnamesrv
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/c/c_api_test.py" "${PROJECT_BINARY_DIR}"
     "${CMAKE_C_COMPILER}")

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # The target "reference" regenerates the pages of docs/reference; the test fails when one is stale.
 add_executable(option_dump option_dump.cc)

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Hands stores from Apache's brokers to OrbitMQ and back. Separate from interop because it needs no clients or
 # NameServer, and its chains run in parallel.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(_peers "${PROJECT_BINARY_DIR}/peers")
 if(DEFINED ENV{ORBITMQ_PEERS})
   set(_peers "$ENV{ORBITMQ_PEERS}")

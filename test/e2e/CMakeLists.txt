@@ -4,7 +4,6 @@ orbitmq_test_program(NAME e2e_client SRCS e2e_client.cc journal_sender.cc featur
   LIBS OrbitMQ::client)
 add_dependencies(e2e_client grpc_load)  # feature_load.py finds it in the same directory.
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME e2e_processes LABEL e2e OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/run.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client>

@@ -2,7 +2,6 @@
 if(NOT ORBITMQ_FUZZERS)
   return()
 endif()
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Coverage feedback for the code under test. Only the protocol library traces comparisons, because the
 # simulations in this build also use the other two libraries and would slow down.

@@ -3,7 +3,6 @@
 add_library(orbitmq_golden INTERFACE)
 target_compile_definitions(orbitmq_golden INTERFACE ORBITMQ_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(_peers "${PROJECT_BINARY_DIR}/peers")
 if(DEFINED ENV{ORBITMQ_PEERS})
   set(_peers "$ENV{ORBITMQ_PEERS}")

@@ -22,7 +22,6 @@ if(TARGET orbitmq)
 
   orbitmq_script_test(NAME bare_debian LABEL bare TIMEOUT 2000
     COMMAND "${BASH_PROGRAM}" "${CMAKE_CURRENT_SOURCE_DIR}/bare_debian.sh" "${PROJECT_BINARY_DIR}")
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
   orbitmq_script_test(NAME readme_blocks LABEL lint PARALLEL
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/readme_blocks.py")
   orbitmq_script_test(NAME package_recipes LABEL lint PARALLEL

@@ -15,7 +15,6 @@ orbitmq_program(NAME sdk_peer
 orbitmq_test_program(NAME sql_verdicts SRCS sql_verdicts.cc DEPS common)
 add_dependencies(sdk_peer sql_verdicts c_api_cases)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(_peers "${PROJECT_BINARY_DIR}/peers")
 if(DEFINED ENV{ORBITMQ_PEERS})
   set(_peers "$ENV{ORBITMQ_PEERS}")

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME tidy LABEL lint PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/tidy_test.py")
 orbitmq_script_test(NAME counts LABEL lint PARALLEL

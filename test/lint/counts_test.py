@@ -127,7 +127,7 @@ def check_build_times():
 
 
 def check_united_sources():
-    """Unity builds group sources up to the size limit, and keep clashing file-local names apart."""
+    """Unity builds group sources evenly within the size limit, and keep clashing file-local names apart."""
     sources = {"a.cc": "namespace {\nconstexpr int kMax = 1;\nint Of(int x) {\n  return x;\n}\n"
                        "}  // namespace\n",
                "b.cc": "namespace {\nstruct Of {};\n}  // namespace\n",

@@ -18,7 +18,6 @@ orbitmq_test(NAME mqadmin_test
   DEPS mqadmin_parts remoting common temp_directory)
 orbitmq_test(NAME load_test SRCS load/load_generator_test.cc DEPS load sim)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 orbitmq_script_test(NAME mqstore_program LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqstore_program_test.py"
           "${PROJECT_BINARY_DIR}/bin" "${PROJECT_SOURCE_DIR}/test/golden/store"

@@ -40,7 +40,6 @@ foreach(name IN LISTS _web_files)
   list(APPEND _embedded "${name}=${CMAKE_CURRENT_SOURCE_DIR}/web/${name}")
 endforeach()
 list(TRANSFORM _web_files PREPEND web/)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(_script "${PROJECT_SOURCE_DIR}/cmake/embed_files.py")
 add_custom_command(OUTPUT assets.cc COMMAND "${Python3_EXECUTABLE}" "${_script}" assets.cc ${_embedded}
   DEPENDS "${_script}" "${ORBITMQ_CHART_JS}" ${_web_files} VERBATIM)
