@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -84,6 +87,36 @@ TEST(Result, Error_CarriesTheStatusAndValueThrows) {
     EXPECT_STREQ(error.what(), "kNotFound: no topic T");
     EXPECT_EQ(error.status().code(), StatusCode::kNotFound);
   }
+}
+
+static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
+static_assert(!std::is_copy_assignable_v<Result<std::unique_ptr<int>>>);
+static_assert(std::is_nothrow_move_constructible_v<Result<std::string>>);
+
+TEST(Result, CopiesAndAssignments_DestroyEachValueOnce) {
+  using Shared = Result<std::shared_ptr<int>>;
+  const auto counted = std::make_shared<int>();
+  const Shared error(Status(StatusCode::kBusy, "later"));
+  {
+    const Shared value(counted);
+    Shared target = value;
+    EXPECT_EQ(counted.use_count(), 3);
+    target = error;
+    EXPECT_EQ(target.status().code(), StatusCode::kBusy);
+    EXPECT_EQ(counted.use_count(), 2);
+    target = value;
+    EXPECT_TRUE(target.status().ok());
+    target = value;
+    EXPECT_EQ(counted.use_count(), 3);
+    Shared& same = target;
+    target = same;
+    target = std::move(same);
+    const Shared moved = std::move(target);
+    EXPECT_EQ(*moved, counted);
+    EXPECT_EQ(counted.use_count(), 3);
+  }
+  EXPECT_EQ(counted.use_count(), 1);
+  EXPECT_EQ(Shared(error).status().text(), "later");
 }
 
 TEST(ResultDeathTest, UsedWithoutValue_AbortsWithTypeAndStatus) {
