@@ -150,7 +150,7 @@ orbitmq_module(NAME broker
     transaction/transactions_ended_on_slave.cc
   DEPS grpc stubs remoting protocol store common)
 set_property(TARGET orbitmq_broker PROPERTY FREE_COROUTINES ON)
-orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv console process LIBS gflags
+orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags
   INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_server_allocator(mqbroker)

@@ -16,6 +16,7 @@
 #include "broker/broker.h"
 #include "common/base/strings.h"
 #include "common/env/posix_file_system.h"
+#include "common/process/child_process.h"
 #include "common/process/cpu_quota.h"
 #include "common/process/file_logger.h"
 #include "common/process/flags.h"
@@ -23,7 +24,6 @@
 #include "common/process/signals.h"
 #include "namesrv/namesrv.h"
 #include "remoting/transport/real_env.h"
-#include "tools/console/console.h"
 
 DEFINE_string(c, "", "configuration file; an Apache broker.conf works unchanged");
 DEFINE_string(n, "", "NameServer addresses as host:port, separated by ';' (overrides namesrvAddr)");
@@ -53,6 +53,7 @@ namespace orbitmq::broker {
 namespace {
 
 constexpr Duration kStartupRegistrationTimeout = std::chrono::seconds(1);
+constexpr Duration kConsoleStartTimeout = std::chrono::seconds(10);
 constexpr Duration kShutdownTimeout = std::chrono::seconds(10);
 constexpr const char* kLoopback = "127.0.0.1";
 
@@ -218,18 +219,19 @@ Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& 
   return started;
 }
 
-// Returns nullopt if this process serves no console.
-Result<std::optional<tools::console::ConsoleOptions>> ReadConsoleFlags(const BrokerOptions& broker) {
-  std::optional<tools::console::ConsoleOptions> options;
-  if (FLAGS_console == "off") return options;
+// Returns the arguments with which mqadmin serves the console, or none if there is to be no console.
+Result<std::vector<std::string>> ReadConsoleFlags(const BrokerOptions& broker) {
+  std::vector<std::string> arguments;
+  if (FLAGS_console == "off") return arguments;
   if (!FLAGS_standalone) {
     if (gflags::GetCommandLineFlagInfoOrDie("console").is_default && !FLAGS_console_allow_anonymous)
-      return options;
+      return arguments;
     return Status(StatusCode::kInvalidArgument,
                   "--console requires --standalone; use mqadmin console instead");
   }
-  const auto address = tools::console::ParseListenAddress(FLAGS_console);
+  const auto address = ParseListenAddress(FLAGS_console);
   if (!address.ok()) return address.status().Annotate("--console");
+  // This only makes the error fatal and early. The console checks the address that it has actually bound.
   const bool loopback =
       address->host == "localhost" || address->host == "::1" || address->host.starts_with("127.");
   if (!loopback && !broker.access.enforced() && !FLAGS_console_allow_anonymous) {
@@ -238,34 +240,51 @@ Result<std::optional<tools::console::ConsoleOptions>> ReadConsoleFlags(const Bro
         "--console: without access control, anyone who reaches this address could change the broker; "
         "listen on 127.0.0.1, or add --console-allow-anonymous");
   }
-  options = {.listen = *address,
-             .allow_anonymous = FLAGS_console_allow_anonymous,
-             .require_login = broker.access.enforced()};
-  if (broker.tls.mode == net::TlsMode::kEnforcing) {
-    // The peer is this process. The server's certificate is not presented, because it may carry rights.
-    auto tls = net::TlsContext::NewClient({.certificate_path = "",
-                                           .private_key_path = "",
-                                           .private_key_password = "",
-                                           .trusted_ca_path = "",
-                                           .verify_peer = false});
-    if (!tls.ok()) return tls.status();
-    options->cluster.tls_context = *std::move(tls);
-  }
-  return options;
+  arguments = {"console", StrCat("--listen=", FLAGS_console),
+               broker.access.enforced() ? "--access-control=true" : "--access-control=false"};
+  if (FLAGS_console_allow_anonymous) arguments.emplace_back("--allow-anonymous");
+  // The peer is this process. The server's certificate is not presented, because it may carry rights.
+  if (broker.tls.mode == net::TlsMode::kEnforcing) arguments.emplace_back("--tls-insecure");
+  return arguments;
 }
 
-// The broker is useful without its console, so a failure is only a warning. Returns null in that case.
-std::unique_ptr<tools::console::Console> StartConsole(Env& env, tools::console::ConsoleOptions options,
-                                                      const namesrv::Namesrv& nameserver) {
-  options.cluster.name_servers = {OwnAddress(nameserver)};
-  auto console = tools::console::Console::Start(env, std::move(options));
+// Returns the URL that `mqadmin console` prints once it serves.
+Result<std::string> AwaitConsoleUrl(process::ChildProcess& console, Logger& log) {
+  constexpr std::string_view kServing = "The console is at ";
+  std::string last_message;
+  for (;;) {
+    const auto line = console.ReadLine(kConsoleStartTimeout);
+    if (!line.ok() && last_message.empty()) return line.status();
+    if (!line.ok()) return Status(line.status().code(), last_message);
+    if (line->starts_with(kServing)) {
+      if (!last_message.empty()) log.Warn("the web console has a warning", {{"warning", last_message}});
+      return line->substr(kServing.size(), line->find(' ', kServing.size()) - kServing.size());
+    }
+    // The advice after a semicolon refers to mqadmin's options, which this program does not have.
+    last_message = line->substr(0, line->find("; "));
+  }
+}
+
+// The console is a child process, so that the broker needs none of the tools' code (decision 0144). The
+// broker is useful without it, so a failure is only a warning. Returns null in that case.
+std::unique_ptr<process::ChildProcess> StartConsole(Env& env, std::vector<std::string> arguments,
+                                                    const namesrv::Namesrv& nameserver) {
+  arguments.push_back(StrCat("--namesrvAddr=", OwnAddress(nameserver).ToString()));
+  auto console = process::ChildProcess::Start(env, "mqadmin", std::move(arguments));
   if (!console.ok()) {
-    env.log().Warn("the web console is not available; choose another address with --console host:port",
+    env.log().Warn("the web console is not available; install mqadmin beside mqbroker, or pass --console off",
                    {{"error", console.status().text()}});
     return nullptr;
   }
+  const auto url = AwaitConsoleUrl(**console, env.log());
+  if (!url.ok()) {
+    env.log().Warn("the web console is not available; choose another address with --console host:port",
+                   {{"error", url.status().text()}});
+    return nullptr;
+  }
+  (*console)->LogOutput();
   // Scripts rely on the two lines of standard output.
-  std::fprintf(stderr, "The web console is at %s\n", (*console)->url().c_str());
+  std::fprintf(stderr, "The web console is at %s\n", url->c_str());
   return *std::move(console);
 }
 
@@ -273,8 +292,8 @@ std::unique_ptr<tools::console::Console> StartConsole(Env& env, tools::console::
 // process immediately.
 int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEntry> overrides) {
   const std::unique_ptr<Env> env = net::NewRealEnv(log);
-  const auto console_options = ReadConsoleFlags(options);
-  if (!console_options.ok()) return Fail(log, console_options.status());
+  const auto console_arguments = ReadConsoleFlags(options);
+  if (!console_arguments.ok()) return Fail(log, console_arguments.status());
   std::unique_ptr<namesrv::Namesrv> nameserver;
   if (FLAGS_standalone) {
     auto started = StartNamesrv(*env, options);
@@ -287,7 +306,7 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
   // Scripts wait for "boot success" and then start sending. Print both lines only after both servers are
   // serving and registration with the NameServers has succeeded or failed.
   (*broker)->AwaitRegistration(kStartupRegistrationTimeout);
-  auto console = *console_options ? StartConsole(*env, **console_options, *nameserver) : nullptr;
+  auto console = console_arguments->empty() ? nullptr : StartConsole(*env, *console_arguments, *nameserver);
   if (nameserver != nullptr) {
     if (const auto grpc = (*broker)->grpc_address())
       std::fprintf(stderr, "gRPC clients can connect to %s\n", grpc->ToString().c_str());
@@ -299,18 +318,7 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
 
   process::WaitForStop(log);
   log.Info("stopping on a signal");
-  // In parallel, because the console may be waiting for an unresponsive client or for an unreachable
-  // brokerIP1.
-  const auto console_stopper =
-      console == nullptr ? nullptr
-                         : env->NewExecutor({.name = "console-stop", .kind = ExecutorKind::kMayBlock});
-  std::atomic<bool> console_stopped{console == nullptr};
-  if (console != nullptr) {
-    console_stopper->Post([&] {
-      console.reset();
-      console_stopped = true;
-    });
-  }
+  console.reset();  // It has no data to lose.
   const std::optional<Status> stopped = process::StopAndWait(
       env->clock(), kShutdownTimeout + std::chrono::seconds(1),
       [&](Completion<Done> done) { (*broker)->Shutdown(kShutdownTimeout, std::move(done)); });
@@ -327,16 +335,7 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
     (void)process::StopAndWait(env->clock(), std::chrono::seconds(2),
                                [&](Completion<Done> done) { nameserver->Shutdown(std::move(done)); });
   }
-  const int exit_code = stopped->ok() ? 0 : process::kExitFailed;
-  const auto after_console = [&](Completion<Done> done) {
-    console_stopper->Post([own = std::move(done)]() mutable { own(Done{}); });
-  };
-  if (!console_stopped && !process::StopAndWait(env->clock(), std::chrono::seconds(2), after_console)) {
-    // The console has no data to lose either.
-    log.Flush();
-    std::_Exit(exit_code);
-  }
-  return exit_code;
+  return stopped->ok() ? 0 : process::kExitFailed;
 }
 
 int Run() {

@@ -37,7 +37,7 @@ set(CPACK_DEBIAN_CLIENT_PACKAGE_GENERATE_SHLIBS ON)
 set(maintainer "${PROJECT_SOURCE_DIR}/distribution/debian")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
   "${maintainer}/postinst;${maintainer}/prerm;${maintainer}/postrm")
-# The commands that mqcluster suggests use mqadmin.
+# mqadmin serves the console of a standalone broker, and the commands that mqcluster suggests use it.
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS orbitmq-tools)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 

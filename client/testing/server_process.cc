@@ -246,6 +246,11 @@ Status ServerProcess::AwaitReady() {
       console_url_ = seen_console_;
     }
   }
+  if (ready && console_ && console_url_.empty()) {
+    kill(server_, SIGKILL);
+    Reap();
+    return Status(StatusCode::kUnavailable, program_ + " did not start its console; output:\n" + output());
+  }
   if (ready) return {};
   if (!ended) {
     kill(server_, SIGKILL);

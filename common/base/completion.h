@@ -17,8 +17,7 @@ class Completion final {
  public:
   Completion() noexcept = default;
   template <class F>
-  requires(!std::is_same_v<std::remove_cvref_t<F>, Completion> && CallableAs<F, void, R>)
-      Completion(F&& f)
+  requires(!std::is_same_v<std::remove_cvref_t<F>, Completion> && CallableAs<F, void, R>) Completion(F&& f)
       : fn_(static_cast<F&&>(f)) {}  // NOLINT: implicit by design
 
   Completion(Completion&&) noexcept = default;

@@ -50,6 +50,13 @@ Result<Endpoint> ParseEndpoint(std::string_view text) {
   return Endpoint{std::string(host), *port};
 }
 
+Result<Endpoint> ParseListenAddress(std::string_view text) {
+  if (!text.ends_with(":0")) return ParseEndpoint(text);
+  auto address = ParseEndpoint(StrCat(text, "1"));
+  if (address.ok()) address->port = 0;
+  return address;
+}
+
 Result<std::vector<Endpoint>> ParseEndpoints(std::string_view text) {
   std::vector<Endpoint> out;
   for (const std::string_view piece : Split(text, ';')) {

@@ -23,6 +23,8 @@ struct Endpoint {
 // Accepts "host:port", "[v6]:port" and, for Java peers, "v6-without-brackets:port" (split at the last colon).
 // On kInvalidArgument, the error quotes the input and describes the problem.
 Result<Endpoint> ParseEndpoint(std::string_view text);
+// Like ParseEndpoint, but also accepts port 0, with which a server picks a free port.
+Result<Endpoint> ParseListenAddress(std::string_view text);
 // Parses a list such as "a:1;b:2" (namesrvAddr). Empty entries are skipped; an empty list is
 // kInvalidArgument.
 Result<std::vector<Endpoint>> ParseEndpoints(std::string_view text);

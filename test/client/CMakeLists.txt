@@ -39,7 +39,6 @@ orbitmq_test(NAME client_threads_test
   DEPS temp_directory client
   LABEL unit tsan)
 
-
 # With the real broker, in virtual time.
 orbitmq_test(NAME served_client_test
   SRCS
@@ -86,7 +85,7 @@ orbitmq_test(NAME test_broker_test
     testing/test_broker_test.cc
   DEPS temp_directory LIBS OrbitMQ::testing
   LABEL e2e)
-orbitmq_label_test(test_broker_test e2e mqbroker)
+orbitmq_label_test(test_broker_test e2e "mqbroker;mqadmin")
 
 # librocketmq, from C99 and C++17. The interop suite c-api runs the same program against Apache's servers.
 add_executable(c_api_cases c/argument_cases.c c/broker_cases.c c/cxx_cases.cc)

@@ -15,9 +15,10 @@ ROOT_USER = {"user": "root", "password": "root-secret"}
 
 
 class Standalone:
-    def __init__(self, sandbox, name, *flags):
+    def __init__(self, sandbox, name, *flags, launcher=()):
         self.sandbox = sandbox
         self.process = sandbox.start(
+            *launcher,
             BIN / "mqbroker",
             "--standalone",
             "--namesrv-port=0",

@@ -215,6 +215,9 @@ def image_serves_on_a_mapped_port(fixture):
         client = Client(fixture.mqadmin(f"{HOST}:30876"))
         client.send()
         client.check_nothing_lost()
+        # The console listens only on the container's loopback address.
+        connect = [*enter, "bash", "-c", ": </dev/tcp/127.0.0.1/8080"]
+        until("the console", lambda: subprocess.run(connect, check=False).returncode == 0)
     finally:
         server.kill()
         server.wait()

@@ -139,13 +139,6 @@ void RunningConsole::ScheduleMaintenance(MonoTime when) {
 
 }  // namespace
 
-Result<Endpoint> ParseListenAddress(std::string_view text) {
-  if (!text.ends_with(":0")) return ParseEndpoint(text);
-  auto address = ParseEndpoint(StrCat(text, "1"));
-  if (address.ok()) address->port = 0;
-  return address;
-}
-
 Result<std::unique_ptr<Console>> Console::Start(Env& env, ConsoleOptions options) {
   auto console = std::make_unique<RunningConsole>(env, std::move(options));
   if (Status started = console->Start(); !started.ok()) return started;

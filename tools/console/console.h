@@ -3,7 +3,6 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "common/base/endpoint.h"
@@ -26,9 +25,6 @@ struct ConsoleOptions {
   // Host names under which browsers may reach the console, besides localhost and that of `listen`.
   std::vector<std::string> allowed_hosts{};
 };
-
-// Parses "host:port". Unlike ParseEndpoint, it accepts port 0. Errors: kInvalidArgument.
-Result<Endpoint> ParseListenAddress(std::string_view text);
 
 // The web console: an HTTP server for a single-page application and its JSON API. It is a client of the
 // cluster, like mqadmin. docs/internals/console.md describes the design.

@@ -52,7 +52,8 @@ struct TestBrokerOptions {
   // How long to wait for the broker to become ready. Range: 1 ms to 1 day.
   Millis start_timeout{10'000};
 
-  // Whether the broker also serves the web console, on a free port. See TestBroker::console_url().
+  // Whether the broker also serves the web console, on a free port. See TestBroker::console_url(). This
+  // needs mqadmin in the same directory as mqbroker; without it, Start fails with kUnavailable.
   bool console = false;
 };
 

@@ -56,8 +56,8 @@ class [[nodiscard]] Result {
   }
 
   // Copies the value or the error. Available if T is copyable.
-  Result(const Result& other) requires std::is_copy_constructible_v<T>
-      : status_(other.status_), has_value_(other.has_value_) {
+  Result(const Result& other) requires std::is_copy_constructible_v<T> : status_(other.status_),
+                                                                         has_value_(other.has_value_) {
     if (has_value_) ::new (address()) T(other.value_);
   }
 

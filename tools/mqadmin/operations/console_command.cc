@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The console command (an OrbitMQ extension): serves the web console until it is interrupted.
 #include <chrono>
+#include <optional>
 #include <utility>
 
 #include "common/base/strings.h"
@@ -23,11 +24,12 @@ Result<console::ConsoleOptions> ReadConsoleOptions(Session& session) {
   console::ConsoleOptions options{.cluster = session.admin().options(),
                                   .read_only = args.Has("read-only"),
                                   .allow_anonymous = args.Has("allow-anonymous"),
+                                  .require_login = args.Bool("access-control", false),
                                   .allowed_hosts = ListOption(args, "allowed-hosts")};
   options.tls.certificate_path = args.Text("https-cert");
   options.tls.private_key_path = args.Text("https-key");
   if (args.Has("listen")) {
-    const auto address = console::ParseListenAddress(args.Text("listen"));
+    const auto address = ParseListenAddress(args.Text("listen"));
     if (!address.ok()) return address.status().Annotate("--listen");
     options.listen = *address;
   }
@@ -44,7 +46,8 @@ Status RunConsole(Session& session) {
                          StrCat(served.status().text(), "; choose another port with --listen"))
                 : served.status();
   }
-  const Result<bool> enforced = (*served)->ProbeAccessControl();
+  const std::optional<bool> stated = session.args().OptionalBool("access-control");
+  const Result<bool> enforced = stated ? Result<bool>(*stated) : (*served)->ProbeAccessControl();
   const bool exposed = !(*served)->loopback_only();
   if (!enforced.ok()) {
     session.Warn(enforced.status().Annotate("the cluster is unavailable for now"));
@@ -59,6 +62,7 @@ Status RunConsole(Session& session) {
   if (!options->cluster.credentials.access_key.empty())
     session.Warn("the console does not use mqadmin's credentials; each user logs in with their own");
   session.out().BeginStreaming();
+  // mqbroker --standalone waits for this line.
   session.out().Line(StrCat("The console is at ", (*served)->url(), " (press Ctrl-C to stop it)"));
   if (session.out().json()) session.out().JsonLine(StrCat("{\"url\":", JsonText((*served)->url()), "}"));
   if (Status flushed = session.out().Flush(); !flushed.ok()) return flushed;
@@ -72,6 +76,8 @@ constexpr OptionSpec kConsoleOptions[] = {
     {"", "read-only", ValueKind::kFlag, Need::kOptional, "reject all changes"},
     {"", "allow-anonymous", ValueKind::kFlag, Need::kOptional,
      "listen beyond loopback although the brokers do not enforce access control"},
+    {"", "access-control", ValueKind::kBool, Need::kOptional,
+     "whether the brokers enforce access control (default: ask them before starting)"},
     {"", "allowed-hosts", ValueKind::kText, Need::kOptional,
      "comma-separated host names that browsers use for the console, besides localhost and IP addresses"},
     {"", "https-cert", ValueKind::kPath, Need::kOptional,
