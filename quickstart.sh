@@ -48,51 +48,13 @@ marker=$data/.made-by-quickstart
 server_pid=
 client_pid=
 
-# Shows ninja's `[done/total]` lines as a progress bar on a terminal, otherwise as one line per 10%.
-show_progress() {
-  local terminal=0
-  [ -t 1 ] && terminal=1
-  awk -v terminal="$terminal" '
-    match($0, /^\[[0-9]+\/[0-9]+\]/) {
-      split(substr($0, 2, RLENGTH - 2), n, "/")
-      percent = int(100 * n[1] / n[2])
-      if (terminal) {
-        bar = sprintf("%*s", int(percent / 2.5), ""); gsub(/ /, "#", bar)
-        printf "\rBuilding [%-40s] %3d %% (%d of %d)", bar, percent, n[1], n[2]
-        shown = 1
-      } else if (int(percent / 10) > tenth) {
-        tenth = int(percent / 10)
-        printf "Building: %d %% (%d of %d)\n", percent, n[1], n[2]
-      }
-      fflush()
-    }
-    END { if (shown) print "" }'
-}
-
-# Prints progress while CMake probes for compilers and libraries, which can take minutes on a busy machine.
-configure() {
-  local reporter status=0
-  echo "Configuring $build; CMake output is in $log"
-  (
-    while sleep 10 && kill -0 $$ 2>/dev/null; do
-      echo "Configuring: $SECONDS s, $(wc -l <"$log") lines in $log"
-    done
-  ) &
-  reporter=$!
-  cmake --preset release >"$log" 2>&1 || status=$?
-  kill "$reporter"
-  wait "$reporter" 2>/dev/null || true
-  return "$status"
-}
-
-# build_programs CLIENT: builds the server and one client program.
+# build_programs TARGET...: builds the server and the other programs that this run uses.
 build_programs() {
-  mkdir -p build/logs
-  if [ ! -e "$build/build.ninja" ]; then
-    configure || { tail -n 30 "$log" >&2; fail "cannot configure; see $log"; }
+  if [ ! -e "$build/build.ninja" ] && ! orbitmq_with_progress Configuring "$log" cmake --preset release; then
+    tail -n 30 "$log" >&2
+    fail "cannot configure; see $log"
   fi
-  if ! NINJA_STATUS='[%f/%t] ' cmake --build "$build" --target mqbroker "$1" 2>&1 |
-    tee "$log" | show_progress; then
+  if ! orbitmq_with_progress Building "$log" cmake --build "$build" --target mqbroker "$@"; then
     grep -E -A 8 'error:|FAILED' "$log" | tail -n 40 >&2 || tail -n 40 "$log" >&2
     fail "the build failed; see $log"
   fi
@@ -161,7 +123,7 @@ start_server() {
 
 run_demo() {
   local console=127.0.0.1:8080 url
-  build_programs orbitmq_demo
+  build_programs orbitmq_demo mqadmin # mqadmin serves the console.
   if (: <"/dev/tcp/${console/://}") 2>/dev/null; then
     console=127.0.0.1:0
   fi
@@ -204,7 +166,8 @@ The results depend on this machine's load; for representative numbers, run this 
 The server has stopped; its data is in $data (the next run replaces it).
 To explore the web console with sample traffic, run ./quickstart.sh --demo.
 Three commands to try next:
-  $build/bin/mqbroker --standalone --data-dir data/mine --namesrv-port ${namesrv##*:} --set listenPort=0 &
+  $build/bin/mqbroker --standalone --console off --data-dir data/mine \\
+    --namesrv-port ${namesrv##*:} --set listenPort=0 &
   $build/bin/orbitmq_quickstart --namesrv $namesrv --file $(printf '%q' "$file"); kill %1
   cmake --build $build && $build/bin/mqadmin help    # builds the NameServer and the tools
 END

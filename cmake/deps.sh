@@ -3,6 +3,9 @@
 # Sourced by test.sh and quickstart.sh: detects and installs missing Debian packages.
 # docs/internals/dependencies.md explains what each is for.
 
+# shellcheck source=cmake/progress.sh
+. "$(dirname "${BASH_SOURCE[0]}")/progress.sh"
+
 # Package sets: "build" for the servers, tools and SDK; "test" adds the core test suite; "all" adds the
 # other suites; "docs" adds the documentation site to "build"; "release" adds the tarball's tools to "build";
 # "arm64" adds the cross compiler and the emulator to "release".
@@ -42,9 +45,9 @@ if ! command -v go >/dev/null 2>&1 && [ -x /usr/local/go/bin/go ]; then
   PATH="$PATH:/usr/local/go/bin"
 fi
 
-# orbitmq_missing_packages SET: prints the missing packages, one per line.
-orbitmq_missing_packages() {
-  local tools=("${ORBITMQ_BUILD_TOOLS[@]}") libraries=("${ORBITMQ_BUILD_LIBRARIES[@]}") pair package
+# orbitmq_package_set SET: prints a line "command package" for each tool, and "package" for each library.
+orbitmq_package_set() {
+  local tools=("${ORBITMQ_BUILD_TOOLS[@]}") libraries=("${ORBITMQ_BUILD_LIBRARIES[@]}")
   if [ "$1" = docs ]; then
     libraries+=("${ORBITMQ_DOCS_PACKAGES[@]}")
   elif [ "$1" = release ]; then
@@ -59,12 +62,18 @@ orbitmq_missing_packages() {
     tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_RELEASE_TOOLS[@]}")
     libraries+=("${ORBITMQ_EXTENDED_LIBRARIES[@]}")
   fi
-  for pair in "${tools[@]}"; do
-    command -v "${pair%% *}" >/dev/null 2>&1 || printf '%s\n' "${pair##* }"
-  done
-  for package in "${libraries[@]}"; do
-    [ "$(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null)" = installed ] ||
-      printf '%s\n' "$package"
+  printf '%s\n' "${tools[@]}" "${libraries[@]}"
+}
+
+# orbitmq_missing_packages SET: prints the missing packages, one per line.
+orbitmq_missing_packages() {
+  local entry
+  orbitmq_package_set "$1" | while read -r entry; do
+    if [[ $entry == *" "* ]]; then
+      command -v "${entry%% *}" >/dev/null 2>&1 || printf '%s\n' "${entry##* }"
+    elif [ "$(dpkg-query -W -f='${db:Status-Status}' "$entry" 2>/dev/null)" != installed ]; then
+      printf '%s\n' "$entry"
+    fi
   done
 }
 
@@ -82,9 +91,19 @@ orbitmq_retry() {
   return 1
 }
 
+# orbitmq_apt_install PACKAGE...
+orbitmq_apt_install() {
+  export DEBIAN_FRONTEND=noninteractive
+  if ! orbitmq_retry 4 apt-get -q update; then
+    echo "error: 'apt-get update' failed; is the network or the Debian mirror reachable?" >&2
+    return 1
+  fi
+  orbitmq_retry 3 apt-get -q install -y --no-install-recommends "$@"
+}
+
 # orbitmq_install_packages SET: installs the missing packages. Fast if none are missing.
 orbitmq_install_packages() {
-  local missing
+  local missing log
   if ! command -v dpkg-query >/dev/null 2>&1; then
     echo "error: this is not a Debian system (no dpkg-query), so packages must be installed manually." >&2
     echo "       docs/internals/dependencies.md lists the dependencies." >&2
@@ -97,14 +116,11 @@ orbitmq_install_packages() {
     echo "       sudo apt-get update && sudo apt-get install -y ${missing[*]}" >&2
     return 1
   fi
-  echo "Installing: ${missing[*]}"
-  export DEBIAN_FRONTEND=noninteractive
-  if ! orbitmq_retry 4 apt-get -q update </dev/null; then
-    echo "error: 'apt-get update' failed; is the network or the Debian mirror reachable?" >&2
-    return 1
-  fi
-  if ! orbitmq_retry 3 apt-get -q install -y --no-install-recommends "${missing[@]}" </dev/null; then
-    echo "error: could not install: ${missing[*]}" >&2
+  log=$(realpath -m "$(dirname "${BASH_SOURCE[0]}")/../build/logs/apt.log")
+  echo "Missing packages: ${missing[*]}"
+  if ! orbitmq_with_progress Installing "$log" orbitmq_apt_install "${missing[@]}"; then
+    tail -n 30 "$log" >&2
+    echo "error: could not install the missing packages; see $log" >&2
     return 1
   fi
   mapfile -t missing < <(orbitmq_missing_packages "$1")

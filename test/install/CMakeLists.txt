@@ -24,6 +24,8 @@ if(TARGET orbitmq)
     COMMAND "${BASH_PROGRAM}" "${CMAKE_CURRENT_SOURCE_DIR}/bare_debian.sh" "${PROJECT_BINARY_DIR}")
   orbitmq_script_test(NAME readme_blocks LABEL lint PARALLEL
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/readme_blocks.py")
+  orbitmq_script_test(NAME quickstart_progress LABEL e2e PARALLEL
+    COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/progress_test.py")
   orbitmq_script_test(NAME package_recipes LABEL lint PARALLEL
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py")
 
