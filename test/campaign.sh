@@ -12,14 +12,15 @@
 #   test/campaign.sh fuzz [SECONDS]         run each libFuzzer target under ASan and UBSan (300)
 #   test/campaign.sh services [OPERATIONS]  transactions, delays and timers against a model (1000000)
 #   test/campaign.sh pop [OPERATIONS]       pops, acks and expiries against a model (1000000)
+#   test/campaign.sh seeds [MINUTES]        new seeds of every simulation scenario, at low priority (30)
 #   test/campaign.sh repeat NAMES [TIMES]   repeat the matching tests under CPU load (20)
 #
-# Updates and uses build/release. Set SEED=n to change the random seed.
+# Updates and uses build/release. Set SEED=n to change the random seed; only `seeds` picks a new one itself.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 usage() {
-  sed -n '3,17s/^# \{0,1\}//p' "$0"
+  sed -n '3,18s/^# \{0,1\}//p' "$0"
   exit 2
 }
 
@@ -29,9 +30,18 @@ number=${2:-}
 seed=${SEED:-1}
 tree=build/release
 
+# shellcheck source=cmake/progress.sh
+. cmake/progress.sh
+
+# prepare LABEL COMMAND...
+prepare() {
+  local log=build/logs/campaign-build.log
+  orbitmq_with_progress "$1" "$log" "${@:2}" || { tail -n 30 "$log" >&2; exit 1; }
+}
+
 build() {
-  cmake --preset release -DORBITMQ_BUILD_TESTS=ON > /dev/null
-  cmake --build "$tree" --target "$@" > /dev/null
+  prepare Configuring cmake --preset "${tree#build/}" -DORBITMQ_BUILD_TESTS=ON
+  prepare Building cmake --build "$tree" --target "$@"
 }
 
 case $command in
@@ -74,9 +84,15 @@ case $command in
     ORBITMQ_OPERATIONS=${number:-1000000} ORBITMQ_SEED=$seed exec "$tree/test-bin/broker_features_test" \
       --gtest_filter='PopModel.*'
     ;;
+  seeds)
+    renice -n 19 $$ >/dev/null
+    build orbitmq_sim_run
+    exec python3 test/sim/seed_campaign.py ${SEED:+"--seed=$SEED"} -- \
+      "$tree/test-bin/orbitmq_sim" "${number:-30}"
+    ;;
   fuzz)
-    cmake --preset asan > /dev/null
-    cmake --build build/asan --target tests_fuzz > /dev/null
+    tree=build/asan
+    build tests_fuzz
     printf '%s\n' build/asan/test-bin/*_fuzz |
       xargs -P "$(nproc)" -n 1 test/fuzz/run_fuzzer.py --seconds "${number:-300}" --seed "$seed"
     ;;

@@ -36,6 +36,10 @@ jobs:
           key: ccache-${{ github.sha }}
           restore-keys: ccache-
       - run: .ci/run --junit build/junit ${{ github.event_name == 'schedule' && 'nightly' || '' }}
+      # Not part of .ci/run, where an old bug would block an unrelated change.
+      - name: Simulate new seeds
+        if: ${{ github.event_name == 'schedule' && !cancelled() }}
+        run: ORBITMQ_WERROR=ON test/campaign.sh seeds 30
       - uses: actions/upload-artifact@v4
         if: always()
         with:

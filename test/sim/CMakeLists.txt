@@ -127,6 +127,9 @@ orbitmq_script_test(NAME sim_features LABEL sim PARALLEL TIMEOUT 1200 TARGETS or
   COMMAND orbitmq_sim_run --features --seeds ${feature_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
+orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/seed_campaign_test.py"
+    $<TARGET_FILE:orbitmq_sim_run>)
 
 # These seeds must catch every injected bug.
 if(ORBITMQ_INJECTED_BUGS)
@@ -138,4 +141,7 @@ if(ORBITMQ_INJECTED_BUGS)
       TARGETS orbitmq_sim_run COMMAND orbitmq_sim_run --seeds 1..200 --check-injected-bugs --shard ${shard}/2)
     set_tests_properties(sim_injected_${shard} PROPERTIES ENVIRONMENT "ASAN_OPTIONS=${unchecked_heap}")
   endforeach()
+  orbitmq_script_test(NAME sim_injected_verdicts LABEL injected PARALLEL TARGETS orbitmq_sim_run
+    COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/injected_verdicts_test.py"
+      $<TARGET_FILE:orbitmq_sim_run>)
 endif()

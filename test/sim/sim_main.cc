@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // orbitmq_sim: runs the system deterministically in one thread, injects faults, and reports violations.
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -8,9 +9,11 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/injected_bug.h"
@@ -30,14 +33,23 @@ extern const char kSimulatedCommit[];  // Written by CMakeLists.txt.
 namespace orbitmq::sim {
 namespace {
 
-// A run takes seconds. One that exceeds this limit is stuck in a step.
-constexpr unsigned kRealSecondsMax = 240;
+// A run takes seconds. One that exceeds either limit is stuck in a step. The second is only for deadlocks; it
+// is generous because a run at low priority may get little CPU time.
+constexpr unsigned kCpuSecondsMax = 240;
+constexpr unsigned kRealSecondsMax = 3600;
+
+constexpr std::pair<std::string_view, Scenario> kScenarioFlags[] = {
+    {"--cluster", Scenario::kCluster},   {"--replication", Scenario::kReplication},
+    {"--filters", Scenario::kFilters},   {"--standby", Scenario::kStandby},
+    {"--ordered", Scenario::kOrdered},   {"--pop", Scenario::kPop},
+    {"--quorum", Scenario::kQuorum},     {"--failover", Scenario::kFailover},
+    {"--features", Scenario::kFeatures}, {"--secured", Scenario::kSecured}};
 
 constexpr char kUsage[] =
     "Usage: orbitmq_sim [--seeds 1..50] [--more-seeds 7,99] [--seed N [--trace]] [--repeat] [--bug NAME]\n"
-    "                   [--check-injected-bugs [--shard I/N]] [--list-bugs]\n"
-    "                   [--replication|--standby|--quorum]\n"
-    "  --replication   simulate a master and its slave instead of the default cluster\n"
+    "                   [--check-injected-bugs [--shard I/N]] [--list-bugs] [--list-scenarios] [SCENARIO]\n"
+    "  --cluster       simulate two brokers with producers and consumer groups (the default scenario)\n"
+    "  --replication   simulate a master and its slave\n"
     "  --filters       simulate consumer groups with SQL92 filters\n"
     "  --standby       simulate consumers that fail over between a master and its slave\n"
     "  --ordered       simulate ordered and broadcasting consumers\n"
@@ -52,10 +64,10 @@ constexpr char kUsage[] =
     "  --repeat        with --seed, run twice and verify that the runs are identical\n"
     "  --bug NAME      enable an injected bug (requires a build with -DORBITMQ_INJECTED_BUGS=ON)\n"
     "  --check-injected-bugs\n"
-    "                  for each injected bug, run seeds until one catches it; fail if none does\n"
+    "                  for each injected bug, run seeds until a checker catches it; fail if none does\n"
     "  --shard I/N     check only every Nth bug, starting at index I (0-based)\n"
-    "Exit status: 0 passed, 1 usage error, 125 crash or failed check, 126 liveness violation,\n"
-    "             127 safety violation.\n";
+    "Exit status: 0 passed, 1 usage error, 124 timeout, 125 crash or failed assertion,\n"
+    "             126 liveness violation, 127 safety violation.\n";
 
 struct Arguments {
   std::vector<uint64_t> seeds;
@@ -64,6 +76,7 @@ struct Arguments {
   bool repeat = false;
   bool check_injected_bugs = false;
   bool list_bugs = false;
+  bool list_scenarios = false;
   Scenario scenario = Scenario::kCluster;
   uint64_t shard_index = 0;
   uint64_t shard_count = 1;
@@ -73,16 +86,17 @@ struct Arguments {
 uint64_t running_seed = 0;
 
 void OnFatalSignal(int signal) {
+  const bool timed_out = signal == SIGALRM || signal == SIGPROF;
   char line[160];
-  const int length = std::snprintf(line, sizeof(line), "seed %llu CRASHED (signal %d) commit %s\n",
-                                   static_cast<unsigned long long>(running_seed), signal, kSimulatedCommit);
+  const int length = std::snprintf(line, sizeof(line), "seed %llu %s (signal %d) commit %s\n",
+                                   static_cast<unsigned long long>(running_seed),
+                                   timed_out ? "TIMED OUT" : "CRASHED", signal, kSimulatedCommit);
   if (length > 0 && write(STDOUT_FILENO, line, static_cast<size_t>(length)) < 0) _exit(1);
-  _exit(signal == SIGALRM ? static_cast<int>(RunStatus::kLivenessViolation)
-                          : static_cast<int>(RunStatus::kCrashed));
+  _exit(static_cast<int>(timed_out ? RunStatus::kTimedOut : RunStatus::kCrashed));
 }
 
 void CatchFatalSignals() {
-  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGALRM})
+  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGALRM, SIGPROF})
     std::signal(signal, OnFatalSignal);
 }
 
@@ -90,6 +104,8 @@ const char* RunStatusName(RunStatus run_status) {
   switch (run_status) {
     case RunStatus::kOk:
       return "ok";
+    case RunStatus::kTimedOut:
+      return "TIMED OUT";
     case RunStatus::kCrashed:
       return "CRASHED";
     case RunStatus::kLivenessViolation:
@@ -157,6 +173,8 @@ Child RunInChild(uint64_t seed, Scenario scenario) {
     dup2(ends[1], STDOUT_FILENO);
     dup2(ends[1], STDERR_FILENO);
     alarm(kRealSecondsMax);
+    const itimerval cpu_limit = {.it_interval = {}, .it_value = {.tv_sec = kCpuSecondsMax, .tv_usec = 0}};
+    setitimer(ITIMER_PROF, &cpu_limit, nullptr);
     const SimulationReport report = RunSeed(seed, false, scenario);
     _exit(static_cast<int>(report.run_status));
   }
@@ -170,7 +188,8 @@ Child RunInChild(uint64_t seed, Scenario scenario) {
   waitpid(pid, &status, 0);
   // Sanitizers use their own exit codes; treat those as crashes.
   const int code = WIFEXITED(status) ? WEXITSTATUS(status) : static_cast<int>(RunStatus::kCrashed);
-  const bool known = code == 0 || code == static_cast<int>(RunStatus::kLivenessViolation) ||
+  const bool known = code == 0 || code == static_cast<int>(RunStatus::kTimedOut) ||
+                     code == static_cast<int>(RunStatus::kLivenessViolation) ||
                      code == static_cast<int>(RunStatus::kSafetyViolation);
   child.run_status = known ? static_cast<RunStatus>(code) : RunStatus::kCrashed;
   return child;
@@ -218,41 +237,61 @@ int RunOneSeed(uint64_t seed, const Arguments& arguments) {
 }
 
 #ifdef ORBITMQ_INJECTED_BUGS
-// Returns the first line of a child's output that reports a failure.
-std::string FirstFinding(const std::string& output) {
-  for (const std::string_view line : Split(output, '\n')) {
-    if (line.find("FAIL ") != std::string_view::npos || line.find("check failed") != std::string_view::npos ||
-        line.find("CRASHED") != std::string_view::npos) {
-      return std::string(Trim(line));
-    }
+// Returns the first finding of a checker. A timeout or a crash is not one: it says nothing about the
+// checkers.
+std::optional<std::string_view> FirstFinding(const Child& child) {
+  if (child.run_status != RunStatus::kLivenessViolation && child.run_status != RunStatus::kSafetyViolation)
+    return std::nullopt;
+  for (const std::string_view line : Split(child.output, '\n')) {
+    if (line.starts_with("  FAIL ")) return Trim(line);
   }
-  return "no failure message";
+  return std::nullopt;
+}
+
+// Whether each seed passes without an injected bug.
+using ControlRuns = std::map<std::pair<Scenario, uint64_t>, bool>;
+
+bool Catches(uint64_t seed, const BugName& bug, ControlRuns& controls) {
+  const auto report = [&](std::string_view verdict, std::string_view details) {
+    std::printf("%-24s %s\n", bug.name,
+                StrCat(verdict, " seed ", seed, ": ", details.substr(0, 200)).c_str());
+    std::fflush(stdout);
+  };
+  InjectBug(bug.bug);
+  const Child child = RunInChild(seed, bug.scenario);
+  InjectBug(Bug::kNone);
+  if (child.run_status == RunStatus::kOk) return false;
+  const auto finding = FirstFinding(child);
+  if (!finding) {
+    report("not counting", RunStatusName(child.run_status));
+    return false;
+  }
+  const auto [control, is_new] = controls.try_emplace({bug.scenario, seed});
+  if (is_new) control->second = RunInChild(seed, bug.scenario).run_status == RunStatus::kOk;
+  if (!control->second) {
+    report("not counting", "it also fails without the bug");
+    return false;
+  }
+  report("caught by", *finding);
+  return true;
 }
 
 int CheckInjectedBugs(const Arguments& arguments) {
   int passed = 0;
   int failed = 0;
   uint64_t number = 0;
+  ControlRuns controls;
   for (const BugName& bug : kBugNames) {
     if (number++ % arguments.shard_count != arguments.shard_index) continue;
-    InjectBug(bug.bug);
-    bool caught = false;
     std::vector<uint64_t> seeds = arguments.seeds;
     const auto first = std::find(seeds.begin(), seeds.end(), bug.first_seed);
     if (first != seeds.end()) std::rotate(seeds.begin(), first, seeds.end());
-    for (const uint64_t seed : seeds) {
-      const Child child = RunInChild(seed, bug.scenario);
-      if (child.run_status == RunStatus::kOk) continue;
-      caught = true;
-      std::printf("%-24s caught by seed %llu: %s\n", bug.name, static_cast<unsigned long long>(seed),
-                  FirstFinding(child.output).substr(0, 200).c_str());
-      break;
-    }
+    const bool caught =
+        std::ranges::any_of(seeds, [&](uint64_t seed) { return Catches(seed, bug, controls); });
     if (!caught) std::printf("FAIL %s: caught by none of %zu seeds\n", bug.name, arguments.seeds.size());
     std::fflush(stdout);
     ++(caught ? passed : failed);
   }
-  InjectBug(Bug::kNone);
   std::printf("commit %s\n%d passed, %d failed\n", kSimulatedCommit, passed, failed);
   return failed == 0 ? 0 : static_cast<int>(RunStatus::kSafetyViolation);
 }
@@ -308,6 +347,8 @@ bool ParseOption(std::string_view name, const char* value, Arguments& arguments)
 bool Parse(int argc, char** argv, Arguments& arguments) {
   for (int i = 1; i < argc; ++i) {
     const std::string_view name = argv[i];
+    const auto scenario =
+        std::ranges::find(kScenarioFlags, name, [](const auto& flag) { return flag.first; });
     if (name == "--trace") {
       arguments.trace = true;
     } else if (name == "--repeat") {
@@ -316,24 +357,10 @@ bool Parse(int argc, char** argv, Arguments& arguments) {
       arguments.check_injected_bugs = true;
     } else if (name == "--list-bugs") {
       arguments.list_bugs = true;
-    } else if (name == "--filters") {
-      arguments.scenario = Scenario::kFilters;
-    } else if (name == "--replication") {
-      arguments.scenario = Scenario::kReplication;
-    } else if (name == "--ordered") {
-      arguments.scenario = Scenario::kOrdered;
-    } else if (name == "--standby") {
-      arguments.scenario = Scenario::kStandby;
-    } else if (name == "--pop") {
-      arguments.scenario = Scenario::kPop;
-    } else if (name == "--failover") {
-      arguments.scenario = Scenario::kFailover;
-    } else if (name == "--features") {
-      arguments.scenario = Scenario::kFeatures;
-    } else if (name == "--secured") {
-      arguments.scenario = Scenario::kSecured;
-    } else if (name == "--quorum") {
-      arguments.scenario = Scenario::kQuorum;
+    } else if (name == "--list-scenarios") {
+      arguments.list_scenarios = true;
+    } else if (scenario != std::end(kScenarioFlags)) {
+      arguments.scenario = scenario->second;
     } else if (i + 1 >= argc || !ParseOption(name, argv[i + 1], arguments)) {
       std::fprintf(stderr, "error: bad option or value: %s %s\n%s", argv[i], i + 1 < argc ? argv[i + 1] : "",
                    kUsage);
@@ -350,6 +377,10 @@ int Main(int argc, char** argv) {
   Arguments arguments;
   if (!Parse(argc, argv, arguments)) return 1;
   CatchFatalSignals();
+  if (arguments.list_scenarios) {
+    for (const auto& flag : kScenarioFlags) std::puts(std::string(flag.first).c_str());
+    return 0;
+  }
   if (arguments.list_bugs) {
     for (const BugName& bug : kBugNames) std::printf("%s\n", bug.name);
     return 0;

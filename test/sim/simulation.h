@@ -10,7 +10,13 @@ namespace orbitmq::sim {
 struct World;
 
 // The outcome of a run. The values are the exit codes of orbitmq_sim.
-enum class RunStatus : int { kOk = 0, kCrashed = 125, kLivenessViolation = 126, kSafetyViolation = 127 };
+enum class RunStatus : int {
+  kOk = 0,
+  kTimedOut = 124,
+  kCrashed = 125,
+  kLivenessViolation = 126,
+  kSafetyViolation = 127
+};
 
 struct SimulationOptions {
   uint64_t seed = 1;
