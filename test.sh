@@ -12,14 +12,15 @@ for argument in "$@"; do
   case "$argument" in
     -h | --help)
       cat <<'END'
-Usage: ./test.sh [--list] [--junit DIR] [SUITE | STAGE]...
+Usage: ./test.sh [--list] [--junit DIR] [--bare-path] [SUITE | STAGE]...
 
   ./test.sh                  the core suite: build, lint, unit, simulation and end-to-end tests
   ./test.sh extended         Apache's clients and servers, sanitizers, fuzzers, installation
-  ./test.sh nightly          the slower checks that CI runs once a day: mixed replica groups, ThreadSanitizer
+  ./test.sh nightly          the slower checks that CI runs once a day: mixed replica groups, injected bugs
   ./test.sh release          long campaigns and line coverage; takes hours
   ./test.sh lint unit        only these stages; --list shows all stages
   --junit DIR                also write the results to DIR as JUnit XML
+  --bare-path                hide the commands that a fresh machine lacks from the core suite's tests
 
 Run one case: ctest --test-dir build/release -R 'RouteTest.Build_NoMaster_HasOnlyReadQueues'
 END

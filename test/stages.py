@@ -24,8 +24,10 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "test"))
 
+import bare_path  # noqa: E402
 from build_times import BuildTimes  # noqa: E402
 from failure_reasons import reasons  # noqa: E402
+from stage_progress import StageProgress  # noqa: E402
 from test_counts import CountedRun, count_ctest_log, read_expected_counts, too_few_tests  # noqa: E402
 
 TAIL_LINES = 60
@@ -48,14 +50,16 @@ class Stage:
         self.tree = tree
         self.jobs = jobs
         self.limit = limit
+        self.path = None  # Replaces PATH for the tests.
 
 
 SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
-    "extended": ("console", "shells", "install", "bare", "interop", "dropin", "bench-smoke", "asan", "fuzz"),
+    "extended": ("console", "shells", "install", "bare", "interop", "dropin", "bench-smoke", "asan", "fuzz",
+                 "races"),
     "nightly": ("golden", "mixed-groups", "clang", "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
-                "secured", "election", "services", "pop", "long-fuzz", "clang-tests"),
+                "secured", "election", "services", "pop", "long-fuzz", "clang-tests", "bare-core"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
 KIND_OF_CASES = {"lint": "lint checks", **dict.fromkeys(("asan", "asan-sim", "tsan"), "sanitizer reruns")}
@@ -96,7 +100,7 @@ def stages():
     result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 20), ("console", 2, 15),
                          ("shells", 1, 5), ("install", 1, 15), ("bare", 1, 35), ("interop", 1, 30),
                          ("dropin", 1, 10), ("bench-smoke", 1, 5))
-    result += sanitized(("asan", "unit", "asan"), ("fuzz", "fuzz", "asan"))
+    result += sanitized(("asan", "unit", "asan"), ("fuzz", "fuzz", "asan"), ("races", "races", "tsan"))
     result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
     configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
@@ -110,12 +114,14 @@ def stages():
     result.append(Stage("workflow", [Command(["actionlint"], MINUTE)], tree=None))
     result.append(Stage("site", [Command([sys.executable, "docs/build_site.py"], 15 * MINUTE)], tree=None))
     result.append(Stage("coverage", [Command([sys.executable, "test/coverage.py"], 60 * MINUTE)], tree=None))
-    for name in SUITES["release"][3:-1]:
+    for name in SUITES["release"][3:-2]:
         campaign = Command(["test/campaign.sh", CAMPAIGNS.get(name, name)], 240 * MINUTE)
         result.append(Stage(name, [campaign], tree=None))
     # The "asan" stage already compiles most tests with Clang. This check adds only their missing includes.
     result.append(Stage("clang-tests", [configure_dev, Command([*check_syntax, "test/"], 20 * MINUTE)],
                         tree=None))
+    in_bare_debian = Command(["test/install/bare_debian.sh", "--core-suite", "build"], 90 * MINUTE)
+    result.append(Stage("bare-core", [in_bare_debian], tree=None))
     return result
 
 
@@ -319,6 +325,8 @@ def run_tests(stage, log_path, junit):
         # ctest reports each binary or script, and GoogleTest reports the individual cases.
         args = ["env", f"GTEST_OUTPUT=xml:{junit / stage.name}/", *args,
                 "--output-junit", f"{junit / stage.name}.xml"]
+    if stage.path:
+        args = ["env", f"PATH={stage.path}", *args]
     problem = run_logged(Command(args, stage.limit), log_path)
     run = count_ctest_log(log_path.read_text(errors="replace"), names)
     if problem and not run.problems and run.failed == 0:
@@ -414,7 +422,8 @@ def run_stages(chosen, expected, logs, junit):
             clock = Stopwatch()
             log_path = logs / f"{stage.name}.log"
             background.before(stage)
-            run, spent_background = run_stage(stage, log_path, background, junit)
+            with StageProgress(stage.name, log_path):
+                run, spent_background = run_stage(stage, log_path, background, junit)
             for args in reap_orphans(background):
                 run.problems.append(f"killed a leftover process: {args[:200]}")
             run.problems += too_few_tests(stage.name, run, expected)
@@ -435,6 +444,8 @@ def main():
     parser.add_argument("--list", action="store_true", help="list the suites and their stages, then exit")
     parser.add_argument("--junit", type=lambda text: pathlib.Path(text).resolve(), metavar="DIR",
                         help="also write the results as JUnit XML")
+    parser.add_argument("--bare-path", action="store_true",
+                        help="hide the commands that a fresh machine lacks from the core suite's tests")
     parser.add_argument("--packages", action="store_true", help="print the required package set, then exit")
     parser.add_argument("stage", nargs="*", help="suites or stages to run (default: core)")
     arguments = parser.parse_intermixed_args()
@@ -456,7 +467,12 @@ def main():
     logs = ROOT / "build/logs"
     logs.mkdir(parents=True, exist_ok=True)
     build_times = BuildTimes(ROOT / "build")
-    results = run_stages(chosen_stages(names), expected, logs, arguments.junit)
+    chosen = chosen_stages(names)
+    if arguments.bare_path:
+        path = bare_path.create(ROOT / "build/bare-path")
+        for stage in chosen:
+            stage.path = path if stage.name in SUITES["core"] else None
+    results = run_stages(chosen, expected, logs, arguments.junit)
     print_reasons(results, logs)
     print("\n" + build_times.table())
     passed, failed = print_table(results, expected)

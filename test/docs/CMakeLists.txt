@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-
 # The target "reference" regenerates the pages of docs/reference; the test fails when one is stale.
 add_executable(option_dump option_dump.cc)
 target_link_libraries(option_dump PRIVATE orbitmq_flags orbitmq_broker orbitmq_controller orbitmq_namesrv)

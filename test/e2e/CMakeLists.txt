@@ -58,6 +58,17 @@ orbitmq_script_test(NAME e2e_failover_features LABEL e2e OWN_NETWORK TIMEOUT 500
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> --features --secured
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
 
+# The same load at a low rate, with the console, under ThreadSanitizer (requires root). The script's first
+# line selects Debian's Python, which has the modules that the console's client needs.
+if(ORBITMQ_SANITIZE STREQUAL "thread")
+  add_library(deliberate_race MODULE deliberate_race.cc)
+  target_link_libraries(deliberate_race PRIVATE orbitmq_flags)
+  orbitmq_script_test(NAME e2e_races LABEL races TIMEOUT 600
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/races.py" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
+      $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> $<TARGET_FILE:deliberate_race>
+    TARGETS mqnamesrv mqbroker e2e_client mqadmin deliberate_race)
+endif()
+
 # The dashboard and the alert rules (requires root). It downloads Prometheus, so it is not in the core suite.
 orbitmq_script_test(NAME monitoring LABEL install TIMEOUT 700
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py" $<TARGET_FILE:mqnamesrv>

@@ -117,8 +117,8 @@ class Tables:
 class AdminLoad:
     """Applies changes on background threads from start() to stop(). Call its methods on one thread."""
 
-    def __init__(self, mqadmin, group):
-        self.mqadmin, self.group = mqadmin, group
+    def __init__(self, mqadmin, group, slowdown):
+        self.mqadmin, self.group, self.slowdown = mqadmin, group, slowdown
         self.acknowledged = []  # The (time, kind) of each change.
         self.violations = []
         self._lock = threading.Lock()  # Guards the three collections of subjects.
@@ -176,7 +176,7 @@ class AdminLoad:
                 if (family, index) == stages[0]:
                     switch = f"setConsumeMode -c {CLUSTER} -g switching -t {GROUP_TOPIC} -m {next(modes)}"
                     self._futures.append(self._pool.submit(self.run, switch))
-            if self._stopping.wait(CHANGE_INTERVAL):
+            if self._stopping.wait(CHANGE_INTERVAL * self.slowdown):
                 return
 
     def _change(self, subject):

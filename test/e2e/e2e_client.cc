@@ -5,7 +5,7 @@
 //   e2e_client receive namesrv=H:P topic=T group=G [ca=FILE] [journal=yes]
 //   e2e_client journal namesrv=H:P topic=T first=0 file=F [window=32] [rate=0] [avoid=yes] [defaults=yes]
 //   e2e_client queues  namesrv=H:P topic=T [ca=FILE]
-//   e2e_client features namesrv=H:P file=F log=F
+//   e2e_client features namesrv=H:P file=F log=F [slowdown=N]
 //
 // `send` prints "acked N" or "failed N REASON" for every message.
 // `receive` prints "got N" for every message until its standard input is closed. It expects the messages of
@@ -163,7 +163,8 @@ int Journal(const Args& args) {
 int Features(const Args& args) {
   return orbitmq::e2e::RunFeatureClients({.namesrv_addr = Text(args, "namesrv"),
                                           .journal_path = Text(args, "file"),
-                                          .log_path = Text(args, "log")});
+                                          .log_path = Text(args, "log"),
+                                          .slowdown = Number(args, "slowdown", 1)});
 }
 
 int Queues(const Args& args) {

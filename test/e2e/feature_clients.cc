@@ -201,7 +201,7 @@ class ForgetfulDatabase final {
 // One producer per topic. No failed send is repeated, so each number is sent by one call.
 class Producers final {
  public:
-  explicit Producers(Recorder& recorder)
+  Producers(Recorder& recorder, int64_t slowdown)
       : recorder_(recorder),
         plain_(StartProducer("plain")),
         keyed_(StartProducer("keyed")),
@@ -210,13 +210,14 @@ class Producers final {
         transactions_(Started(TransactionProducer::Start(
             recorder.OptionsFor<ProducerOptions>("transactions"),
             [this](const ReceivedMessage& message) { return database_.Check(NumberOf(message)); }))) {
-    loops_.Add(kSendInterval, [this] { SendPlain(); });
-    loops_.Add(2 * kSendInterval, [this] { SendRequest(); });
+    const Millis interval = slowdown * kSendInterval;
+    loops_.Add(interval, [this] { SendPlain(); });
+    loops_.Add(2 * interval, [this] { SendRequest(); });
     for (int queue = 0; queue < kQueueCount; ++queue) {
-      loops_.Add(2 * kSendInterval, [this, queue] { SendKeyed(queue); });
+      loops_.Add(2 * interval, [this, queue] { SendKeyed(queue); });
     }
-    for (int i = 0; i < 4; ++i) loops_.Add(Millis(10), [this] { RunTransaction(); });
-    for (int i = 0; i < 3; ++i) loops_.Add(4 * kSendInterval, [this] { SendTimer(); });
+    for (int i = 0; i < 4; ++i) loops_.Add(interval / 5, [this] { RunTransaction(); });
+    for (int i = 0; i < 3; ++i) loops_.Add(4 * interval, [this] { SendTimer(); });
   }
 
   // Waits for the outcome of every send. The transaction producer keeps responding to checks.
@@ -488,7 +489,7 @@ int RunFeatureClients(const FeatureClientOptions& options) {
     return 1;
   }
   Consumers consumers(recorder);
-  Producers producers(recorder);
+  Producers producers(recorder, options.slowdown);
   Announce("started");
   for (int c = 0; c != EOF && c != '\n';) c = std::getchar();
   producers.Stop();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace orbitmq::e2e {
@@ -9,6 +10,7 @@ struct FeatureClientOptions {
   std::string namesrv_addr;
   std::string journal_path;
   std::string log_path;  // Receives the SDK's log.
+  int64_t slowdown = 1;  // Multiplies the producers' pauses between sends.
 };
 
 // Runs every kind of producer and consumer at a low rate and records each operation in a journal.

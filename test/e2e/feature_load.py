@@ -30,15 +30,15 @@ Period = collections.namedtuple("Period", "fault began gaps")
 
 
 class FeatureLoad:
-    """Runs from construction until finish() or close()."""
+    """Runs from construction until finish() or close(). `slowdown` divides the rate of operations."""
 
-    def __init__(self, group, mqadmin):
+    def __init__(self, group, mqadmin, slowdown=1):
         self.group = group
         self.history = History()
         self.periods = [Period(NO_FAULT, 0, {})]
         self.violations = None  # Known after finish().
         self.tolerated = []
-        self.admin = AdminLoad(mqadmin, group)
+        self.admin = AdminLoad(mqadmin, group, slowdown)
         commands = [f"updateTopic -c {CLUSTER} -t {topic} -r {QUEUE_COUNT} -w {QUEUE_COUNT}"
                     + (" -a +dedup.window=3600" if topic == DEDUPLICATED else "") for topic in PRODUCERS]
         commands.append(f"setConsumeMode -c {CLUSTER} -g push-pop -t plain -m POP")
@@ -54,7 +54,7 @@ class FeatureLoad:
         journal, grpc_journal = (f"{group.sandbox.workdir}/{name}.journal" for name in ("features", "grpc"))
         self._read_to = {journal: 0, grpc_journal: 0}
         self._repeated_to = [0] * QUEUE_COUNT  # The queue offsets up to which sends have been repeated.
-        self.clients = group.sandbox.client("features", environment, namesrv=group.namesrv,
+        self.clients = group.sandbox.client("features", environment, namesrv=group.namesrv, slowdown=slowdown,
                                             file=journal, log=f"{group.sandbox.workdir}/clients.log")
         endpoints = ";".join(f"{machine.broker_name}:{GRPC_PORT}" for machine in group.machines)
         grpc_clients = group.sandbox.start(pathlib.Path(group.sandbox.client_program).with_name("grpc_load"),
@@ -161,6 +161,18 @@ class FeatureLoad:
             process.child.stdin.close()
             assert process.wait() == 0, f"the clients failed to shut down: {process.drain()[-8:]}"
         assert not self.violations, f"{len(self.violations)} violations; the report below lists them"
+        self._check_all_kinds_acknowledged()
+
+    def await_all_kinds(self):
+        """Waits until every kind of operation has been acknowledged. Needs a healthy group."""
+        def check():
+            self._catch_up()
+            self.admin.verify()
+            self._check_all_kinds_acknowledged()
+
+        eventually(check)
+
+    def _check_all_kinds_acknowledged(self):
         idle = [kind for kind, times in feature_checker.acknowledged(self.history).items() if not times]
         idle += {change.kind for life in LIFE_CYCLES.values() for change in life}.difference(
             kind for _, kind in self.admin.acknowledged)

@@ -16,6 +16,7 @@ from elected_group import eventually
 
 # This routing table sends everything to a gateway that does not exist, so the sender sees no error.
 VOID_TABLE, VOID_GATEWAY = 9, f"{NETWORK}.254"
+TCP = 6  # `ip` knows the name only from /etc/protocols, which a minimal Debian lacks.
 SLOW_LINK = "tbf rate 48kbit burst 4k latency 50ms"  # A fraction of what the load replicates.
 
 
@@ -68,7 +69,7 @@ def blackholed(sources, targets):
             near, far = (end.split(":") for end in line.split()[2:4])
             if far[0] in by_address:
                 for sender, source, target in ((host, near, far), (by_address[far[0]], far, near)):
-                    rules[sender].append(f"rule add to {target[0]} ipproto tcp sport {source[1]} "
+                    rules[sender].append(f"rule add to {target[0]} ipproto {TCP} sport {source[1]} "
                                          f"dport {target[1]} lookup {VOID_TABLE}")
     assert rules, "there is no TCP flow to blackhole"
     began = time.monotonic()

@@ -3,15 +3,21 @@
 # The first command on a machine that has nothing: makes a Debian with nothing else in it, clones the commit
 # into it, and does there what README.md says, block by block (readme_blocks.py), ./quickstart.sh first. Uses
 # this machine's compiler cache if there is one. Needs root, debootstrap and a Debian mirror.
-# usage: bare_debian.sh BUILD_DIR [SUITE]     SUITE: bookworm (the default), trixie
+# With --core-suite, it runs ./test.sh there instead.
+# usage: bare_debian.sh [--core-suite] BUILD_DIR [SUITE]     SUITE: bookworm (the default), trixie
 set -euo pipefail
 
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 source=$(cd "$here/../.." && pwd)
 # shellcheck source=test/install/debian_root.sh
 . "$here/debian_root.sh"
+mode=()
+if [ "${1-}" = --core-suite ]; then
+  mode=("$1")
+  shift
+fi
 if [ "${1:?BUILD_DIR is missing}" != --apart ]; then
-  apart "$(cd "$1" && pwd)" "$0" --apart "${2:-bookworm}"
+  apart "$(cd "$1" && pwd)" "$0" "${mode[@]}" --apart "${2:-bookworm}"
   exit
 fi
 suite=$2
@@ -39,10 +45,23 @@ share_compiler_cache() {
     libc6-dev >"$root/etc/apt/preferences.d/as-outside"
 }
 
+# The tests need what a booted system or a container engine provides, but no package does.
+provide_system_files() {
+  mount --rbind /dev "$root/dev"
+  mount --rbind /sys "$root/sys"
+  echo "127.0.0.1 localhost" >"$root/etc/hosts"
+}
+
 echo "Making a Debian ($suite) with nothing else"
 empty_debian "$root" "$suite"
+mount --rbind "$root" "$root" # In a chroot, `unshare --mount` requires the root to be a mount point.
 clone
 share_compiler_cache
 # With the same warning flags as outside, because the compiler cache would find nothing otherwise.
-python3 "$here/readme_blocks.py" chroot "$root" "${clean_environment[@]}" \
-  "ORBITMQ_WERROR=${ORBITMQ_WERROR:-}"
+enter=(chroot "$root" "${clean_environment[@]}" "ORBITMQ_WERROR=${ORBITMQ_WERROR:-}")
+if [ "${#mode[@]}" -eq 0 ]; then
+  python3 "$here/readme_blocks.py" "${enter[@]}"
+else
+  provide_system_files
+  "${enter[@]}" "$source/test.sh"
+fi

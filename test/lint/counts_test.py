@@ -11,6 +11,7 @@ import tempfile
 TEST_FOLDER = pathlib.Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TEST_FOLDER), str(TEST_FOLDER.parent / "cmake")]
 
+import bare_path  # noqa: E402
 import clang_syntax  # noqa: E402
 import stages  # noqa: E402
 from build_times import BuildTimes  # noqa: E402
@@ -136,11 +137,14 @@ def check_united_sources():
     with tempfile.TemporaryDirectory() as folder:
         for name, text in sources.items():
             (pathlib.Path(folder) / name).write_text(text)
-        command = [sys.executable, TEST_FOLDER.parent / "cmake/unite_sources.py", "2", f"{folder}/united"]
-        units = subprocess.run([*command, *(f"{folder}/{name}" for name in sources)], capture_output=True,
-                               text=True, check=True).stdout.split(";")
-        members = [re.findall(r"(\w+\.cc)\"", pathlib.Path(path).read_text()) for path in units]
-    return members == [["a.cc", "c.cc"], ["b.cc", "d.cc"]]
+        command = [sys.executable, TEST_FOLDER.parent / "cmake/unite_sources.py", "3"]
+        targets = {"clashing": sources, "even": ["a.cc", *["c.cc"] * 3]}
+        plan = "".join(";".join([target, *(f"{folder}/{name}" for name in (target, *names))]) + "\n"
+                       for target, names in targets.items())
+        lines = subprocess.run(command, input=plan, capture_output=True, text=True, check=True).stdout
+        units = [(target, *re.findall(r"(\w+)\.cc\"", pathlib.Path(path).read_text()))
+                 for target, path in (line.split(" ", 1) for line in lines.splitlines())]
+    return units == [("clashing", "a"), ("clashing", "b", "c", "d"), ("even", "a", "c"), ("even", "c", "c")]
 
 
 def check_clang():
@@ -186,6 +190,16 @@ def check_suites():
             and [packages(), packages("unit"), packages("core", "asan")] == ["test", "test", "all"])
 
 
+def check_bare_path():
+    """The PATH has the commands of a minimal Debian and the core suite, and none of the other suites."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(bare_path.create(pathlib.Path(name, "bin")))
+        commands = {path.name for path in folder.iterdir()}
+        return ({"sh", "ip", "ss", "unshare", "c++", "as", "ctest", "python3"} <= commands
+                and not {"zsh", "fish", "clang++", "curl", "java"} & commands
+                and (folder / "awk").resolve().name == "mawk")
+
+
 def main():
     """Runs all cases except the one that needs Clang, which the `clang` stage runs with --clang."""
     if "--clang" in sys.argv:
@@ -200,6 +214,7 @@ def main():
     problems.append(None if check_build_times() else "compile seconds per target")
     problems.append(None if check_united_sources() else "unity build groups")
     problems.append(None if check_unknown_stage() else "unknown stage is not rejected")
+    problems.append(None if check_bare_path() else "the PATH of a fresh machine")
     problems.append(None if check_suites() else "suites")
     failed = [problem for problem in problems if problem]
     for problem in failed:

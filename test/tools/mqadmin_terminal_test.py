@@ -350,6 +350,11 @@ def bash_completions(fixture, *args, workdir=None):
     return result.stdout.split()
 
 
+def check_completion_syntax(fixture, shell):
+    script = fixture.run("completion", shell).stdout
+    subprocess.run([shell, "-n"], input=script, text=True, timeout=TIMEOUT, check=True)
+
+
 def fish_completions(fixture, *args, workdir=None):
     """Returns fish's completions for the last word, without the descriptions."""
     result = subprocess.run(["fish", "--no-config", "-c",
@@ -402,6 +407,8 @@ def completion_escapes_names_from_servers(fixture):
 
 @case
 def zsh_and_fish_complete(fixture):
+    check_completion_syntax(fixture, "zsh")
+    check_completion_syntax(fixture, "fish")
     fixture.topic("Completed")
     fixture.run("context", "set", "far", fixture.namesrv)
     environment = dict(fixture.environment)
@@ -476,9 +483,7 @@ def help_man_and_completion_come_from_one_table(fixture):
         assert "example:\n  " in fixture.run("help", command).stdout
     assert fixture.run("topicStatus", "-h").stdout == fixture.run("help", "topicStatus").stdout
     assert set(commands) < {line.split("\t")[0] for line in fixture.run("__complete", "").stdout.splitlines()}
-    for shell in ("bash", "zsh", "fish"):
-        script = fixture.run("completion", shell).stdout
-        subprocess.run([shell, "-n"], input=script, text=True, timeout=TIMEOUT, check=True)
+    check_completion_syntax(fixture, "bash")
     assert re.fullmatch(r"mqadmin version \d+\.\d+\.\d+\n", fixture.run("--version").stdout)
     assert ".TH MQADMIN 1" in fixture.run("man").stdout
     assert "topicStatus" in fixture.run("man", "topicStatus").stdout
