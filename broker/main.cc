@@ -249,19 +249,20 @@ Result<std::vector<std::string>> ReadConsoleFlags(const BrokerOptions& broker) {
 }
 
 // Returns the URL that `mqadmin console` prints once it serves.
-Result<std::string> AwaitConsoleUrl(process::ChildProcess& console, Logger& log) {
+Result<std::string> AwaitConsoleUrl(Env& env, process::ChildProcess& console) {
   constexpr std::string_view kServing = "The console is at ";
-  std::string last_message;
+  constexpr size_t kMessagesMax = 5;
+  const MonoTime deadline = env.clock().Monotonic() + kConsoleStartTimeout;
+  std::vector<std::string> messages;
   for (;;) {
-    const auto line = console.ReadLine(kConsoleStartTimeout);
-    if (!line.ok() && last_message.empty()) return line.status();
-    if (!line.ok()) return Status(line.status().code(), last_message);
+    const auto line = console.ReadLine(deadline);
+    if (!line.ok()) return messages.empty() ? line.status() : line.status().Annotate(Join(messages, ": "));
     if (line->starts_with(kServing)) {
-      if (!last_message.empty()) log.Warn("the web console has a warning", {{"warning", last_message}});
+      for (const std::string& text : messages) env.log().Warn("the web console warns", {{"warning", text}});
       return line->substr(kServing.size(), line->find(' ', kServing.size()) - kServing.size());
     }
     // The advice after a semicolon refers to mqadmin's options, which this program does not have.
-    last_message = line->substr(0, line->find("; "));
+    if (messages.size() < kMessagesMax) messages.push_back(line->substr(0, line->find("; ")));
   }
 }
 
@@ -276,10 +277,12 @@ std::unique_ptr<process::ChildProcess> StartConsole(Env& env, std::vector<std::s
                    {{"error", console.status().text()}});
     return nullptr;
   }
-  const auto url = AwaitConsoleUrl(**console, env.log());
+  const auto url = AwaitConsoleUrl(env, **console);
   if (!url.ok()) {
-    env.log().Warn("the web console is not available; choose another address with --console host:port",
-                   {{"error", url.status().text()}});
+    env.log().Warn(
+        "the web console is not available; choose another address with --console host:port, "
+        "or check that mqadmin has the same version as mqbroker",
+        {{"error", url.status().text()}});
     return nullptr;
   }
   (*console)->LogOutput();

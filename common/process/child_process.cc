@@ -104,15 +104,14 @@ ChildProcess::~ChildProcess() {
   while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) continue;
 }
 
-Result<std::string> ChildProcess::ReadLine(Duration timeout) {
-  const auto timeout_ms = static_cast<int>(std::chrono::duration_cast<Millis>(timeout).count());
+Result<std::string> ChildProcess::ReadLine(MonoTime deadline) {
   std::string line;
   // A child prints only a few lines, so reading single bytes is cheap and needs no buffer.
   while (line.size() < kChildLineBytesMax) {
     pollfd readable = {.fd = output_, .events = POLLIN, .revents = 0};
-    const int ready = poll(&readable, 1, timeout_ms);
-    if (ready == 0)
-      return Status(StatusCode::kTimeout, StrCat(program_, " is silent for ", timeout_ms, " ms"));
+    const auto left_ms = std::chrono::ceil<Millis>(deadline - env_.clock().Monotonic()).count();
+    const int ready = left_ms > 0 ? poll(&readable, 1, static_cast<int>(left_ms)) : 0;
+    if (ready == 0) return Status(StatusCode::kTimeout, StrCat("timed out waiting for ", program_));
     char byte = 0;
     const ssize_t count = ready < 0 ? -1 : read(output_, &byte, 1);
     if (count < 0 && errno == EINTR) continue;
@@ -126,7 +125,7 @@ Result<std::string> ChildProcess::ReadLine(Duration timeout) {
 void ChildProcess::LogOutput() {
   reader_->Post([this] {
     for (;;) {
-      const auto line = ReadLine(std::chrono::hours(24));
+      const auto line = ReadLine(env_.clock().Monotonic() + std::chrono::hours(24));
       if (stopping_) return;
       if (line.ok()) env_.log().Warn("output of a child process", {{"program", program_}, {"line", *line}});
       if (line.status().code() == StatusCode::kUnavailable) break;

@@ -33,8 +33,8 @@ class ChildProcess final {
   ~ChildProcess();
 
   // Returns the next line of the child's standard output or standard error, without its newline. Errors:
-  // kTimeout if the child is silent for `timeout`; kUnavailable if it has exited.
-  Result<std::string> ReadLine(Duration timeout);
+  // kTimeout at `deadline`; kUnavailable if the child has exited.
+  Result<std::string> ReadLine(MonoTime deadline);
 
   // Logs all further output, and the child's exit, as warnings. Do not call ReadLine afterwards.
   void LogOutput();

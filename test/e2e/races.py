@@ -64,6 +64,11 @@ def use_console(api, topic):
     eventually(lambda: api.call("PUT", f"/topics/{topic}", queues=1))
 
 
+def stop(process):
+    code = process.stop()
+    assert code == 0, f"{process.args} exited with status {code}: {process.drain()[-8:]}"
+
+
 def exercise(sandbox):
     group = Group(sandbox, broker_settings=BROKER_SETTINGS, secured=True)
     load = FeatureLoad(group, MQADMIN, SLOWDOWN)
@@ -85,7 +90,7 @@ def exercise(sandbox):
 
         # A restart adds shutdown and recovery under load.
         victim = group.master
-        victim.broker_process.stop()
+        stop(victim.broker_process)
         group.start_broker(victim)
         group.await_healthy(group.epoch + 1)
         load.await_clients()
@@ -93,11 +98,11 @@ def exercise(sandbox):
         load.finish()
     finally:
         load.close()
-    console.stop()
+    stop(console)
     for machine in group.machines:
-        machine.broker_process.stop()
+        stop(machine.broker_process)
     for machine in group.machines:
-        machine.namesrv_process.stop()
+        stop(machine.namesrv_process)
 
 
 def replica_group_has_no_race(sandbox):

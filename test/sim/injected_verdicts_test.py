@@ -32,7 +32,7 @@ def interrupted_run_catches_nothing(number, verdict, sandbox):
 
 
 if __name__ == "__main__":
-    VERDICTS = {signal.SIGPROF: "TIMED OUT", signal.SIGALRM: "TIMED OUT", signal.SIGABRT: "CRASHED"}
+    VERDICTS = {signal.SIGPROF: "TIMED OUT", signal.SIGABRT: "CRASHED"}
     sys.exit(run_cases([(number.name, functools.partial(interrupted_run_catches_nothing, number, verdict))
                         for number, verdict in VERDICTS.items()],
                        lambda workdir: Sandbox((None, None, None), workdir)))

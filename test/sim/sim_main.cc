@@ -33,10 +33,10 @@ extern const char kSimulatedCommit[];  // Written by CMakeLists.txt.
 namespace orbitmq::sim {
 namespace {
 
-// A run takes seconds. One that exceeds either limit is stuck in a step. The second is only for deadlocks; it
-// is generous because a run at low priority may get little CPU time.
+// A run takes seconds of CPU time. Real time is no measure, because a run may have a low priority.
 constexpr unsigned kCpuSecondsMax = 240;
-constexpr unsigned kRealSecondsMax = 3600;
+// A run that uses no CPU time for this long is deadlocked.
+constexpr unsigned kIdleSecondsMax = 60;
 
 constexpr std::pair<std::string_view, Scenario> kScenarioFlags[] = {
     {"--cluster", Scenario::kCluster},   {"--replication", Scenario::kReplication},
@@ -95,8 +95,17 @@ void OnFatalSignal(int signal) {
   _exit(static_cast<int>(timed_out ? RunStatus::kTimedOut : RunStatus::kCrashed));
 }
 
+void CheckForDeadlock(int signal) {
+  static std::clock_t used_before = 0;
+  const std::clock_t used = std::clock();
+  if (used - used_before < CLOCKS_PER_SEC / 1000) OnFatalSignal(signal);
+  used_before = used;
+  alarm(kIdleSecondsMax);
+}
+
 void CatchFatalSignals() {
-  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGALRM, SIGPROF})
+  std::signal(SIGALRM, CheckForDeadlock);
+  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGPROF})
     std::signal(signal, OnFatalSignal);
 }
 
@@ -172,7 +181,7 @@ Child RunInChild(uint64_t seed, Scenario scenario) {
   if (pid == 0) {
     dup2(ends[1], STDOUT_FILENO);
     dup2(ends[1], STDERR_FILENO);
-    alarm(kRealSecondsMax);
+    alarm(kIdleSecondsMax);
     const itimerval cpu_limit = {.it_interval = {}, .it_value = {.tv_sec = kCpuSecondsMax, .tv_usec = 0}};
     setitimer(ITIMER_PROF, &cpu_limit, nullptr);
     const SimulationReport report = RunSeed(seed, false, scenario);

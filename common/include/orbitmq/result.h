@@ -72,11 +72,15 @@ class [[nodiscard]] Result {
     return *this = Result(other);
   }
 
-  // Replaces the value or the error. If `other` is ok(), it keeps a moved-from value.
+  // Replaces the value or the error. If `other` is ok(), it keeps a moved-from value. If T's move constructor
+  // throws, this result holds kInternal.
   Result& operator=(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T>) {
     if (this == &other) return *this;
+    if constexpr (!std::is_nothrow_move_constructible_v<T>) {
+      status_ = Status(StatusCode::kInternal, "an assignment to this Result threw an exception");
+    }
     if (has_value_) value_.~T();
-    has_value_ = false;  // In case T's constructor throws.
+    has_value_ = false;
     if (other.has_value_) ::new (address()) T(static_cast<T&&>(other.value_));
     has_value_ = other.has_value_;
     status_ = std::move(other.status_);
@@ -108,10 +112,10 @@ class [[nodiscard]] Result {
   T&& operator*() && { return CheckHasValue(), static_cast<T&&>(value_); }
 
   // Accesses a member of the value. Aborts unless ok().
-  T* operator->() { return CheckHasValue(), &value_; }
+  T* operator->() { return CheckHasValue(), __builtin_addressof(value_); }
 
   // Accesses a member of the value. Aborts unless ok().
-  const T* operator->() const { return CheckHasValue(), &value_; }
+  const T* operator->() const { return CheckHasValue(), __builtin_addressof(value_); }
 
   // Returns the value. Throws Error unless ok().
   T& value() & {
@@ -137,7 +141,10 @@ class [[nodiscard]] Result {
       AbortOnMissingValue(__PRETTY_FUNCTION__, status_);
   }
 
-  void* address() noexcept { return &value_; }
+  // T may be const, or overload the address operator.
+  void* address() noexcept {
+    return const_cast<void*>(static_cast<const void*>(__builtin_addressof(value_)));
+  }
 
   // std::optional and std::move would instantiate dozens of functions for each T, which slows every build.
   union {

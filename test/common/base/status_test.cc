@@ -119,6 +119,26 @@ TEST(Result, CopiesAndAssignments_DestroyEachValueOnce) {
   EXPECT_EQ(Shared(error).status().text(), "later");
 }
 
+struct Awkward {
+  explicit Awkward(bool* throws) : throws_on_copy(throws) {}
+  Awkward(const Awkward& other) : throws_on_copy(other.throws_on_copy) {
+    if (*throws_on_copy) throw Error(Status(StatusCode::kBusy, "no copies"));
+  }
+  void operator&() const = delete;
+  bool* throws_on_copy;
+};
+
+TEST(Result, AssignmentThrows_LeavesAnError) {
+  bool throws = false;
+  Result<const Awkward> source{Awkward(&throws)};
+  Result<const Awkward> target = source;
+  EXPECT_EQ(target->throws_on_copy, &throws);
+  throws = true;
+  EXPECT_THROW(target = std::move(source), Error);
+  EXPECT_FALSE(target.ok());
+  EXPECT_EQ(target.status().code(), StatusCode::kInternal);
+}
+
 TEST(ResultDeathTest, UsedWithoutValue_AbortsWithTypeAndStatus) {
   const Result<std::vector<int>> result(Status(StatusCode::kInvalidArgument, "Options::group is empty"));
   const char* expected_message =
