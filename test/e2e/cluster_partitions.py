@@ -255,13 +255,15 @@ def expect_replication(cluster, load, name="broker-a"):
 
 
 # Each case takes seconds, so a sample runs only the cases that are specific to it.
+# master_is_partitioned needs the master in the senders' routes, so it comes first: for seconds after a
+# NameServer's partition ends, the delayed close of an old connection can remove a broker from the routes.
 CASES = {
     "standalone": (master_is_partitioned, one_nameserver_is_partitioned),
     "2m-noslave": (master_is_partitioned, nameservers_are_partitioned, one_nameserver_is_partitioned,
                    broker_starts_while_partitioned),
-    "2m-2s-async": (replication_link_is_down, slave_starts_without_nameservers, master_is_partitioned),
-    "2m-2s-sync": (replication_link_is_down, slave_acks_are_dropped, nameservers_are_partitioned,
-                   master_is_partitioned),
+    "2m-2s-async": (master_is_partitioned, replication_link_is_down, slave_starts_without_nameservers),
+    "2m-2s-sync": (master_is_partitioned, replication_link_is_down, slave_acks_are_dropped,
+                   nameservers_are_partitioned),
 }
 
 
