@@ -50,6 +50,7 @@ client_pid=
 
 # build_programs TARGET...: builds the server and the other programs that this run uses.
 build_programs() {
+  [ -e "$build/bin/mqbroker" ] || echo "The first build takes about 6 minutes on two cores."
   if [ ! -e "$build/build.ninja" ] && ! orbitmq_with_progress Configuring "$log" cmake --preset release; then
     tail -n 30 "$log" >&2
     fail "cannot configure; see $log"
@@ -165,7 +166,7 @@ cat <<END
 The results depend on this machine's load; for representative numbers, run this when it is idle.
 The server has stopped; its data is in $data (the next run replaces it).
 To explore the web console with sample traffic, run ./quickstart.sh --demo.
-Three commands to try next:
+README.md continues with "A first message". Three commands to try next:
   $build/bin/mqbroker --standalone --console off --data-dir data/mine \\
     --namesrv-port ${namesrv##*:} --set listenPort=0 &
   $build/bin/orbitmq_quickstart --namesrv $namesrv --file $(printf '%q' "$file"); kill %1

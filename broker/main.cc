@@ -39,7 +39,8 @@ DEFINE_int32(namesrv_port, 9876, "NameServer port for --standalone; 0 picks any 
 DEFINE_int32(namesrv_external_port, 0,
              "second NameServer port for --standalone, on which clients get externalAddress; 0 means none");
 DEFINE_string(console, "127.0.0.1:8080",
-              "host:port of the web console of --standalone, or off; port 0 picks any free port");
+              "host:port of the web console of --standalone, or off; port 0 picks any free port; "
+              "needs mqadmin in the same directory");
 DEFINE_bool(console_allow_anonymous, false,
             "let the web console listen beyond loopback although the broker does not enforce access control");
 DEFINE_string(data_dir, "", "data directory (overrides storePathRootDir); ./data if neither is set");
@@ -285,7 +286,7 @@ std::unique_ptr<process::ChildProcess> StartConsole(Env& env, std::vector<std::s
         {{"error", url.status().text()}});
     return nullptr;
   }
-  (*console)->LogOutput();
+  (*console)->LogOutput("the web console has exited; run mqadmin console, or restart the broker");
   // Scripts rely on the two lines of standard output.
   std::fprintf(stderr, "The web console is at %s\n", url->c_str());
   return *std::move(console);

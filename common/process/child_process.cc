@@ -122,16 +122,15 @@ Result<std::string> ChildProcess::ReadLine(MonoTime deadline) {
   return line;
 }
 
-void ChildProcess::LogOutput() {
-  reader_->Post([this] {
+void ChildProcess::LogOutput(std::string exit_warning) {
+  reader_->Post([this, warning = std::move(exit_warning)] {
     for (;;) {
       const auto line = ReadLine(env_.clock().Monotonic() + std::chrono::hours(24));
       if (stopping_) return;
       if (line.ok()) env_.log().Warn("output of a child process", {{"program", program_}, {"line", *line}});
       if (line.status().code() == StatusCode::kUnavailable) break;
     }
-    env_.log().Warn("a child process has exited; restart this server to start it again",
-                    {{"program", program_}});
+    env_.log().Warn(warning);
   });
 }
 

@@ -36,8 +36,9 @@ class ChildProcess final {
   // kTimeout at `deadline`; kUnavailable if the child has exited.
   Result<std::string> ReadLine(MonoTime deadline);
 
-  // Logs all further output, and the child's exit, as warnings. Do not call ReadLine afterwards.
-  void LogOutput();
+  // Logs all further output as warnings, and `exit_warning` if the child exits. Do not call ReadLine
+  // afterwards.
+  void LogOutput(std::string exit_warning);
 
  private:
   ChildProcess(Env& env, std::string program) : env_(env), program_(std::move(program)) {}

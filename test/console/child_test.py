@@ -63,7 +63,7 @@ def check_ended(process):
 def broker_outlives_its_console(sandbox):
     broker = Standalone(sandbox, "bereft")
     os.kill(console_pid(broker), signal.SIGKILL)
-    broker.process.wait_for("child process has exited.*mqadmin")
+    broker.process.wait_for("web console has exited")
     broker.shell("mqadmin updateTopic -c DefaultCluster -t alive")
     assert broker.process.stop() == 0
 

@@ -110,7 +110,7 @@ Result<std::string> Logins::LogIn(const ClientCredentials& credentials, const st
   if (verifiers->empty()) {
     return Status(StatusCode::kFailedPrecondition,
                   "no broker that responds verifies passwords; if access control is off, restart the console "
-                  "on a loopback address or with --allow-anonymous");
+                  "without --access-control, and on a loopback address or with --allow-anonymous");
   }
   std::erase_if(*verifiers,
                 [&](const std::string& name) { return !verdicts->contains(name) || !verdicts->at(name); });

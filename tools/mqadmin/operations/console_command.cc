@@ -77,7 +77,7 @@ constexpr OptionSpec kConsoleOptions[] = {
     {"", "allow-anonymous", ValueKind::kFlag, Need::kOptional,
      "listen beyond loopback although the brokers do not enforce access control"},
     {"", "access-control", ValueKind::kBool, Need::kOptional,
-     "whether the brokers enforce access control (default: ask them before starting)"},
+     "start without asking the brokers whether they enforce access control; true always requires a login"},
     {"", "allowed-hosts", ValueKind::kText, Need::kOptional,
      "comma-separated host names that browsers use for the console, besides localhost and IP addresses"},
     {"", "https-cert", ValueKind::kPath, Need::kOptional,
