@@ -17,7 +17,7 @@ Usage: ./test.sh [--list] [--junit DIR] [--bare-path] [SUITE | STAGE]...
   ./test.sh                  the core suite: build, lint, unit, simulation and end-to-end tests
   ./test.sh extended         Apache's clients and servers, sanitizers, fuzzers, installation
   ./test.sh races            a replica group under ThreadSanitizer; part of the extended suite
-  ./test.sh nightly          the slower checks that CI runs once a day: mixed replica groups, more sanitizer runs
+  ./test.sh nightly          what CI runs once a day: mixed replica groups, more sanitizer runs
   ./test.sh release          long campaigns and line coverage; takes hours
   ./test.sh lint unit        only these stages; --list shows all stages
   --junit DIR                also write the results to DIR as JUnit XML
