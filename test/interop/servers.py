@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Starts a NameServer and a broker, Apache or OrbitMQ, from the same configuration files."""
 
+import contextlib
 import json
 import os
 import signal
@@ -248,3 +249,18 @@ class Servers:
             for program in (self.name_server, self.broker_process)
             if program
         )
+
+
+@contextlib.contextmanager
+def without_load_shedding(pair):
+    """Apache's broker drops a send that has been queued for 200 ms, which happens on a busy machine."""
+
+    def enable(value):
+        with wire.Connection(pair.broker) as broker:
+            broker.call(25, body=b'brokerFastFailureEnable=' + value, timeout=60)
+
+    enable(b'false')
+    try:
+        yield
+    finally:
+        enable(b'true')

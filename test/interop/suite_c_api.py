@@ -2,7 +2,6 @@
 """librocketmq on both brokers: under the unmodified Python binding and the C cases of test/client/c."""
 
 import concurrent.futures
-import contextlib
 import os
 import subprocess
 import sys
@@ -10,6 +9,7 @@ import sys
 import python_peer
 import wire
 from report import CheckFailed, check, wait_until
+from servers import without_load_shedding
 
 CASE_SECONDS = 90
 
@@ -31,21 +31,6 @@ def c_api(context, report):
     chosen += [('Apache servers, C: ' + name, apache.run_c, name) for name in names]
     with without_load_shedding(apache.pair):
         run_concurrently(report, chosen)
-
-
-@contextlib.contextmanager
-def without_load_shedding(pair):
-    """Apache's broker drops a send that has been queued for 200 ms, and a one-way send is not retried."""
-
-    def enable(value):
-        with wire.Connection(pair.broker) as broker:
-            broker.call(25, body=b'brokerFastFailureEnable=' + value, timeout=60)
-
-    enable(b'false')
-    try:
-        yield
-    finally:
-        enable(b'true')
 
 
 def run_concurrently(report, cases):

@@ -87,6 +87,7 @@ def grpc_proxy(context, report):
     with contextlib.ExitStack() as running:
         pair = context.servers('apache')
         set_property_filter(pair, b'true')
+        running.enter_context(servers.without_load_shedding(pair))
         target = start_proxy(context, running, 'grpc-proxy', pair, NO_USERS)
         run_plans(report, start_clients(context, running, 'grpc-proxy'), [(target, CASES)])
 
