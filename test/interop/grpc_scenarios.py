@@ -171,7 +171,9 @@ def transaction(fixture):
     keys = fixture.send('done', 2, end='commit')
     # This producer would also commit a message whose rollback was lost.
     producer = fixture.begin('send', prefix='checked', count=1, end='open')
-    fixture.finish(fixture.begin('simple'), keys + fixture.sent(producer, 1))
+    # Apache's broker stores a message twice if its check overlaps the commit, as it can on a busy machine.
+    fixture.finish(fixture.begin('simple'), keys + fixture.sent(producer, 1),
+                   extra_copies=fixture.pair.kind == 'apache')
     fixture.stop(producer)
     for event in await_events(producer, 'checked', 1):
         check_fields(event, topic=fixture.name, key='checked-0', msgId=fixture.ids['checked-0'], tag='TagA',

@@ -35,13 +35,18 @@ class Fixture:
         self.ids.update({event['key']: event['msgId'] for event in sent})
         return [event['key'] for event in sent]
 
-    def finish(self, job, keys):
-        """Stops a consumer after it has received exactly `keys`, repeats included. Returns the deliveries."""
+    def finish(self, job, keys, extra_copies=False):
+        """Stops a consumer after it has received exactly `keys`, repeats included. Returns the deliveries.
+
+        With `extra_copies`, any of the keys may arrive more often."""
         await_events(job, 'received', len(keys))
+        if extra_copies:
+            job.until(lambda _: set(keys) <= set(keys_of(job.of('received'))), TIMEOUT_SECONDS, 'every key')
         popping.await_committed(self.pair.broker, self.name, self.name, self.queues)
         self.stop(job)
         received = job.of('received')
-        check(sorted(keys_of(received)) == sorted(keys), 'wrong deliveries', keys_of(received), keys)
+        compared = set if extra_copies else sorted
+        check(compared(keys_of(received)) == compared(keys), 'wrong deliveries', keys_of(received), keys)
         for event in received:
             body = self.bodies.get(event['key'], peers.body_of(event['key']))
             wanted = (self.name, self.ids[event['key']], peers.crc(body))
