@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/message/message_identity.h"
 
+#include "common/base/crc32.h"
+#include "common/base/strings.h"
 #include "common/message/message_properties.h"
 
 namespace orbitmq::broker {
-namespace {
 
 // Remoting clients generate 32 hexadecimal digits, or 56 with an IPv6 address, and gRPC clients 34. Most
 // build them from an address, a process id, the time and a counter, all of which can be equal in two
@@ -14,7 +15,12 @@ bool HasGeneratedFormat(std::string_view id) {
          id.find_first_not_of("0123456789ABCDEFabcdef") == std::string_view::npos;
 }
 
-}  // namespace
+uint32_t ContentFingerprint(const MessageView& message) {
+  const auto text = [&](std::string_view name) {
+    return FindProperty(message.properties, name).value_or("");
+  };
+  return Crc32(message.body, Crc32(StrCat(text(property::kTags), "\002", text(property::kKeys), "\002")));
+}
 
 bool AreSameMessage(std::string_view id, const MessageView& a, const MessageView& b) {
   const auto same = [&](std::string_view name) {

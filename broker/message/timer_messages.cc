@@ -2,6 +2,7 @@
 #include "broker/message/timer_messages.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "broker/message/message_identity.h"
@@ -18,6 +19,8 @@ namespace {
 
 // Marks a recall that does not change the number of pending messages.
 constexpr std::string_view kUncountedProperty = "ORBITMQ_UNCOUNTED";
+// The ContentFingerprint of the message that a recall cancels.
+constexpr std::string_view kRecalledContentProperty = "ORBITMQ_RECALLED_CONTENT";
 
 // A time in the year 6429. Sums of such times do not overflow.
 constexpr int64_t kTimeMsMax = int64_t{1} << 47;
@@ -29,6 +32,11 @@ int64_t RollCountOf(const MessageView& record) {
 
 bool IsRecall(const MessageView& record) {
   return FindProperty(record.properties, property::kTimerDelUniqueKey).has_value();
+}
+
+// nullopt: the recall cancels any content, as all of Apache's do.
+std::optional<int64_t> RecalledContentOf(const MessageView& recall) {
+  return ParseJavaInt<int64_t>(FindProperty(recall.properties, kRecalledContentProperty).value_or(""));
 }
 
 // Apache's broker accepts messages whose properties are already at the size limit.
@@ -99,55 +107,51 @@ void MoveToTimerQueue(PutMessage& message, int64_t due_ms, const TimerWheel& whe
 
 Result<RecallLookup> LookUpRecall(const RecallTarget& target, const TimerWheel& wheel,
                                   store::MessageStore& store) {
-  bool sent = false;
-  bool recalled = false;
+  std::set<uint32_t> sent;  // Content fingerprints.
+  std::set<std::optional<int64_t>> recalled;
   std::string moved_to;  // Of the first move, which the search sees last.
-  bool ambiguous = false;
-  std::string body;  // These two belong to the newest matching message.
-  std::string properties;
-  const auto compare_with_newest = [&](const MessageView& record) {
-    if (!sent) {
-      body = record.body;
-      properties = record.properties;
-    }
-    MessageView newest;
-    newest.body = body;
-    newest.properties = properties;
-    ambiguous = ambiguous || !AreSameMessage(target.unique_key, newest, record);
-  };
   const auto visit = [&](const MessageView& record) {
     const auto entry = TimerEntryOf(record, wheel);
-    if (entry.ok() && entry->topic_hash == JavaStringHash(target.topic) &&
-        wheel.SlotOf(entry->due().at_ms) == wheel.SlotOf(target.due_ms)) {
-      if (!IsRecall(record)) compare_with_newest(record);
-      (IsRecall(record) ? recalled : sent) = true;
-      if (IsRecall(record) && FindProperty(record.properties, property::kRealTopic) == target.topic)
-        moved_to =
-            std::string(FindProperty(record.properties, proto::kTimerMovedToProperty).value_or(moved_to));
+    if (!entry.ok() || entry->topic_hash != JavaStringHash(target.topic) ||
+        wheel.SlotOf(entry->due().at_ms) != wheel.SlotOf(target.due_ms)) {
+      return false;
     }
+    if (!IsRecall(record)) {
+      sent.insert(ContentFingerprint(record));
+      return false;
+    }
+    recalled.insert(RecalledContentOf(record));
+    if (FindProperty(record.properties, property::kRealTopic) == target.topic)
+      moved_to =
+          std::string(FindProperty(record.properties, proto::kTimerMovedToProperty).value_or(moved_to));
     return false;
   };
   const auto search = SearchUniqueKey(names::kWheelTimerTopic, target.unique_key, store, visit);
   if (!search.ok()) return search.status();
   // A search that has reached the message has seen every recall that followed it.
-  if (*search == KeySearch::kTruncated && !sent) return TooManyWithIdError();
-  if (recalled) return RecallLookup{RecallEffect::kDuplicate, std::move(moved_to)};
-  return RecallLookup{.effect = sent ? RecallEffect::kCancels : RecallEffect::kNoMatch,
-                      .ambiguous = ambiguous};
+  if (*search == KeySearch::kTruncated && sent.empty()) return TooManyWithIdError();
+  const auto content = sent.size() == 1 ? std::optional(*sent.begin()) : std::nullopt;
+  const auto is_recalled = [&](uint32_t fingerprint) {
+    return recalled.contains(std::nullopt) || recalled.contains(fingerprint);
+  };
+  if (!recalled.empty() && std::ranges::all_of(sent, is_recalled))
+    return RecallLookup{
+        .effect = RecallEffect::kDuplicate, .moved_to = std::move(moved_to), .content = content};
+  return RecallLookup{.effect = sent.empty() ? RecallEffect::kNoMatch : RecallEffect::kCancels,
+                      .ambiguous = sent.size() > 1 && HasGeneratedFormat(target.unique_key),
+                      .content = content};
 }
 
 std::string WhyNotRecallable(const RecallTarget& target, const RecallLookup& lookup) {
-  if (lookup.ambiguous) {
-    return "a different message has the same id and is due at the same time, and would be cancelled too; "
-           "both "
-           "will be delivered";
-  }
+  if (lookup.ambiguous)
+    return "a different message has the same id and is due at the same time, and would be cancelled too";
   if (lookup.moved_to.empty()) return "";
   return StrCat("the message was moved to ", Printable(lookup.moved_to), "; its recall handle is now ",
                 EncodeRecallHandle({target.topic, lookup.moved_to, target.due_ms, target.unique_key}));
 }
 
-PutMessage BuildRecallMessage(const RecallTarget& target, RecallEffect effect, const BrokerOptions& options) {
+PutMessage BuildRecallMessage(const RecallTarget& target, const RecallLookup& lookup,
+                              const BrokerOptions& options) {
   PutMessage recall;
   recall.topic = target.topic;
   recall.body = "0";
@@ -155,11 +159,12 @@ PutMessage BuildRecallMessage(const RecallTarget& target, RecallEffect effect, c
   // Only an effective recall gets a UNIQ_KEY, so that repeated recalls cannot crowd the message out of key
   // index results.
   AppendProperty(recall.properties,
-                 effect == RecallEffect::kCancels ? property::kUniqueKey : kUncountedProperty,
+                 lookup.effect == RecallEffect::kCancels ? property::kUniqueKey : kUncountedProperty,
                  target.unique_key);
   AppendProperty(recall.properties, property::kTimerDelUniqueKey,
                  options.append_topic_for_timer_delete_key ? StrCat(target.topic, "+", target.unique_key)
                                                            : target.unique_key);
+  if (lookup.content) AppendProperty(recall.properties, kRecalledContentProperty, StrCat(*lookup.content));
   AppendProperty(recall.properties, property::kTimerDeliverMs, StrCat(target.due_ms));
   MoveToTimerQueue(recall, target.due_ms, TimerWheel::Of(options));
   return recall;
@@ -204,8 +209,20 @@ RecallKey RecallKeyOf(const MessageView& record) {
   return {topic, std::hash<std::string_view>()(key)};
 }
 
+void RecallSet::Add(const MessageView& recall) {
+  recalls_.emplace(RecallKeyOf(recall), RecalledContentOf(recall));
+}
+
+bool RecallSet::Cancels(const MessageView& message) const {
+  if (recalls_.empty()) return false;
+  const RecallKey key = RecallKeyOf(message);
+  const auto first = recalls_.lower_bound({key, std::nullopt});
+  if (first == recalls_.end() || first->first != key) return false;
+  return !first->second || recalls_.contains({key, ContentFingerprint(message)});
+}
+
 Result<TimerRecordStatus> LookUpTimerRecord(const MessageView& record, store::MessageStore& store) {
-  TimerRecordStatus result;
+  RecallSet recalls;
   const auto is_later_copy = [&](const MessageView& other) {
     if (other.log_offset == record.log_offset) return false;
     const auto same = [&](std::string_view name) {
@@ -213,7 +230,7 @@ Result<TimerRecordStatus> LookUpTimerRecord(const MessageView& record, store::Me
     };
     if (!same(property::kTimerOutMs) || RecallKeyOf(other) != RecallKeyOf(record)) return false;
     if (IsRecall(other) != IsRecall(record)) {
-      result.recalled |= IsRecall(other);
+      if (IsRecall(other)) recalls.Add(other);
       return false;
     }
     // An application may send different messages with one UNIQ_KEY.
@@ -224,8 +241,7 @@ Result<TimerRecordStatus> LookUpTimerRecord(const MessageView& record, store::Me
   const std::string_view id = FindProperty(record.properties, property::kUniqueKey).value_or("");
   const auto search = SearchUniqueKey(names::kWheelTimerTopic, id, store, is_later_copy);
   if (!search.ok()) return search.status();
-  result.superseded = *search == KeySearch::kFound;
-  return result;
+  return TimerRecordStatus{.superseded = *search == KeySearch::kFound, .recalled = recalls.Cancels(record)};
 }
 
 PutMessage DeliveredCopy(const MessageView& record, QueueKey to, int64_t now_ms) {

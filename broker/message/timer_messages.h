@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -84,6 +85,8 @@ struct RecallLookup {
   RecallEffect effect = RecallEffect::kCancels;
   std::string moved_to{};  // The replica group to which an earlier recall moved the message, if any.
   bool ambiguous = false;  // The recall would cancel different messages whose generated ids collide.
+  std::optional<uint32_t>
+      content{};  // The ContentFingerprint of the matching messages, if they have one in common.
 };
 // Consults the key index. Errors: those of SearchUniqueKey, and TooManyWithIdError. Blocks.
 Result<RecallLookup> LookUpRecall(const RecallTarget& target, const TimerWheel& wheel,
@@ -91,7 +94,8 @@ Result<RecallLookup> LookUpRecall(const RecallTarget& target, const TimerWheel& 
 // Explains to the client why its recall must be rejected; empty if it need not be.
 std::string WhyNotRecallable(const RecallTarget& target, const RecallLookup& lookup);
 // Builds the record that recalls a message. The caller sets its hosts and born time.
-PutMessage BuildRecallMessage(const RecallTarget& target, RecallEffect effect, const BrokerOptions& options);
+PutMessage BuildRecallMessage(const RecallTarget& target, const RecallLookup& lookup,
+                              const BrokerOptions& options);
 
 // Depends only on the record and the wheel, so all replicas agree. kCorrupt if the record has no delivery
 // time.
@@ -101,6 +105,18 @@ Result<TimerEntry> TimerEntryOf(const MessageView& record, const TimerWheel& whe
 using RecallKey = std::pair<std::string, uint64_t>;
 // Equal for a message and its recall.
 RecallKey RecallKeyOf(const MessageView& record);
+
+// The recalls of one slot. A recall cancels the messages with its key and, if it names a content, only those
+// with that content: a different message with the same id may be sent after it. The order of the records
+// cannot decide this, because rolling changes it. Not thread-safe.
+class RecallSet final {
+ public:
+  void Add(const MessageView& recall);
+  bool Cancels(const MessageView& message) const;
+
+ private:
+  std::set<std::pair<RecallKey, std::optional<int64_t>>> recalls_;  // With the content, if any.
+};
 
 // The status of a timer record according to the key index.
 struct TimerRecordStatus {

@@ -191,7 +191,7 @@ Status TimerIndex::AddToLoadedSlot(const TimerEntry& entry, TimerKey from) {
   if (entry.kind == TimerEntry::Kind::kRecall && !entry.rolls()) {
     const auto recall = ReadMessage(deps_.store, entry.log_offset);
     if (!recall.ok() && !IsPermanentReadError(recall.status())) return recall.status();
-    if (recall.ok()) loaded_slot_->recalls.insert(RecallKeyOf(recall->view));
+    if (recall.ok()) loaded_slot_->recalls.Add(recall->view);
   }
   if (entry.key() < from || entry.key() >= loaded_slot_->limit || progress_.Covers(entry)) return {};
   std::vector<TimerEntry>& heap = loaded_slot_->heap;
@@ -256,8 +256,7 @@ void TimerIndex::Pop() {
 }
 
 bool TimerIndex::IsRecalled(const MessageView& message) const {
-  return loaded_slot_ && !loaded_slot_->recalls.empty() &&
-         loaded_slot_->recalls.contains(RecallKeyOf(message)) && !BugInjected(Bug::kIgnoreRecall);
+  return loaded_slot_ && loaded_slot_->recalls.Cancels(message) && !BugInjected(Bug::kIgnoreRecall);
 }
 
 std::optional<int64_t> TimerIndex::next_ms() const {

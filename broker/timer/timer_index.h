@@ -92,7 +92,7 @@ class TimerIndex final {
     std::vector<TimerEntry> heap{};  // Entries added since LoadSlot.
     // Entries from this key on did not fit in memory. They are loaded after the others are processed.
     TimerKey limit = kLastTimerKey;
-    std::set<RecallKey> recalls{};
+    RecallSet recalls{};
 
     const TimerEntry* earliest() const;  // Null if there is none.
   };

@@ -140,7 +140,7 @@ Result<Progress> TimerListing::ReadSelected(TimerIndex& index) {
     if (!message.ok()) continue;
     bytes += message->record.size();
     if (recall) {
-      recalled_.emplace(wheel_.SlotOf(entry.due().at_ms), RecallKeyOf(message->view));
+      recalled_[wheel_.SlotOf(entry.due().at_ms)].Add(message->view);
     } else if (Status added = AddIfPending(entry, message->view); !added.ok()) {
       return added;
     }
@@ -152,7 +152,7 @@ Status TimerListing::AddIfPending(const TimerEntry& entry, const MessageView& re
   const auto to = CurrentDestination(record, store_, service_.topics);
   if (!to.ok() || (!header_.topic.empty() && to->topic != header_.topic)) return {};
   const int64_t due_ms = entry.due().at_ms;
-  if (recalled_.contains({wheel_.SlotOf(due_ms), RecallKeyOf(record)})) return {};
+  if (recalled_[wheel_.SlotOf(due_ms)].Cancels(record)) return {};
   const auto lookup = LookUpTimerRecord(record, store_);
   if (!lookup.ok()) return lookup.status();
   if (lookup->recalled || lookup->superseded) return {};

@@ -47,7 +47,7 @@ class TimerListing final {
   TimerIndex::ScanPosition position_;
   EntriesByDueTime messages_;
   EntriesByDueTime recalls_;
-  std::set<std::pair<int64_t, RecallKey>> recalled_;  // By the slot of the due time.
+  std::map<int64_t, RecallSet> recalled_;  // By the slot of the due time.
   size_t page_bytes_ = 0;
   proto::PendingTimerPage page_;
 };

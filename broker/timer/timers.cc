@@ -540,7 +540,7 @@ void Timers::StoreRecall(RecallRequest pending, bool indexed) {
   const proto::MoveTimersResult moved{.recalled =
                                           effect == RecallEffect::kDuplicate && lookup->moved_to.empty()};
   const auto options = deps_.options.Get();
-  PutMessage recall = BuildRecallMessage(target, effect, *options);
+  PutMessage recall = BuildRecallMessage(target, *lookup, *options);
   if (move && !moved.recalled)
     AppendProperty(recall.properties, proto::kTimerMovedToProperty, pending.moved_to);
   recall.born_time = deps_.env.clock().Wall();

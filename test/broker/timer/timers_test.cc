@@ -169,6 +169,31 @@ TEST_F(TimersTest, Recall_WorksUntilTheMessageIsDue) {
   EXPECT_EQ(Info("timerCongestNum"), "0");
 }
 
+TEST_F(TimersTest, Recall_SparesADifferentMessageThatIsSentLaterWithTheSameId) {
+  Open();
+  // The longer delay makes the broker roll the records.
+  for (const Millis delay : {Millis(seconds(5)), Millis(hours(72))}) {
+    const std::string generated_id(32, 'A');
+    const int64_t due_ms = Now() + delay.count();
+    const auto send = [&](const std::string& id, const std::string& body) {
+      const auto sent =
+          Send({.body = body, .properties = Property("UNIQ_KEY", id) + Property("TIMER_DELIVER_MS", due_ms)});
+      return proto::DecodeHeader<proto::SendMessageResponseHeader>(sent).value().recall_handle;
+    };
+    for (const std::string& id : {generated_id, std::string("order-1")}) {
+      const std::string handle = send(id, "recalled");
+      for (int i = 0; i < 2; ++i) ASSERT_EQ(Recall(handle).code, ResponseCode::kSuccess);
+      send(id, "recalled");  // A late retry.
+      send(id, id);
+    }
+    EXPECT_EQ(Recall(send(generated_id, generated_id + "2")).code, ResponseCode::kIllegalOperation);
+    broker_host_.skew += delay * 3 / 4;
+    EXPECT_EQ(After(Millis(500)), Bodies{});
+    broker_host_.skew += delay / 4;
+    EXPECT_EQ(After(seconds(6)), (Bodies{generated_id, "order-1", generated_id + "2"}));
+  }
+}
+
 TEST_F(TimersTest, Recall_FlushedAfterTheMessageIsDue_StillTakesEffect) {
   options_.flush_disk_type = store::FlushMode::kSync;
   Open();
