@@ -21,8 +21,8 @@ namespace orbitmq::broker {
 //      serving its slaves immediately.
 //   2. A broker leads at most once per epoch, and only in an epoch that is newer than its log.
 //   3. A step that fails with a disk error is retried, and the broker accepts no sends in the meantime.
-//   4. A broker that has reached neither the controllers' leader nor its master, or as master an in-sync
-//      slave, for kIsolatedAfter is isolated (RoleView::isolated), unless it is the only in-sync replica.
+//   4. A broker that has reached neither the controllers' leader nor its master, or as master its in-sync
+//      slaves (LeaderTerm::LastContact), for kIsolatedAfter is isolated (RoleView::isolated).
 //      A restart does not help: it serves no client until it has reached the leader.
 //
 // Threads: see RolePolicy.

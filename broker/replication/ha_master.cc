@@ -244,7 +244,8 @@ size_t HaMaster::OnEpochInput(Session& session, std::string_view input) {
 }
 
 void HaMaster::OnHandshake(Session& session, const SlaveHandshake& handshake) {
-  if (!term_ || (isolated_.load() && !term_->InSync(handshake.id))) return CloseWithoutLogging(session);
+  if (term_) term_->Heard(handshake.id, session.last_heard);
+  if (!term_ || isolated_.load()) return CloseWithoutLogging(session);
   if (session.handshake) return;  // An Apache slave repeats it if the response is slow.
   if (handshake.id <= 0 || handshake.id == term_->self()) {
     return Close(session, StrCat("invalid slave id ", handshake.id));
@@ -282,6 +283,7 @@ void HaMaster::OnEpochRequest(Session& session, LogOffset offset) {
 }
 
 void HaMaster::OnEpochAck(Session& session, LogOffset offset) {
+  term_->Heard(session.handshake->id, session.last_heard);
   if (offset > session.next) return;  // That offset was never sent.
   session.acked = std::max(session.acked, offset);
   if (session.acked >= session.catch_up_target) {
@@ -453,7 +455,7 @@ void HaMaster::Tick() {
       Close(*session, "no data from the slave within haHousekeepingInterval");
       continue;
     }
-    if (term_ && session->handshake && isolated_.load() && !term_->InSync(session->handshake->id)) {
+    if (term_ && session->handshake && isolated_.load()) {
       Close(*session, "this master is isolated");
       continue;
     }
@@ -542,7 +544,6 @@ void HaMaster::PublishReplicas() {
   const LogOffset end = deps_.store.watermarks().appended;
   const MonoTime now = deps_.env.clock().Monotonic();
   std::vector<HaReplica> replicas;
-  MonoTime contact_at = term_ && term_->alone() ? now : MonoTime{};
   for (const auto& session : sessions_) {
     if (!session->has_requested || session->is_reader || session->closing) continue;
     HaReplica& replica = replicas.emplace_back();
@@ -555,10 +556,9 @@ void HaMaster::PublishReplicas() {
     replica.bytes_per_second = session->bytes_per_second;
     replica.in_sync = InSync(*session, end);
     replica.ack_required = term_ ? replica.in_sync : session->ack_required;
-    if (replica.in_sync) contact_at = std::max(contact_at, session->last_heard);
   }
   const MutexLock lock(mutex_);
-  status_.in_sync_contact_at = contact_at;
+  status_.in_sync_contact_at = term_ ? term_->LastContact() : MonoTime{};
   status_.replicas = std::move(replicas);
 }
 

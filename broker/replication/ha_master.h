@@ -70,8 +70,8 @@ class HaMaster final {
   void Lead(LeaderTerm::Options term);
   // Applies the in-sync set that the controller reports for an epoch. Threads: the loop.
   void UpdateInSyncSet(int32_t epoch, const proto::SyncStateSet& in_sync);
-  // While this master is isolated it serves only in-sync slaves, so that the others become isolated too.
-  // Threads: any.
+  // While this master is isolated it serves no slave, so that they become isolated too. Their attempts to
+  // connect still count as contact. Threads: any.
   void SetIsolated(bool isolated) { isolated_.store(isolated); }
   // Signals that the log has grown.
   void Signal() {

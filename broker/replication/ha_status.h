@@ -84,7 +84,7 @@ struct HaStatus {
   // Only under a controller: the newest epoch of the log, and whether this master serves slaves in it.
   std::optional<int32_t> epoch;
   bool leads_epoch = false;
-  // When an elected master last heard from an in-sync slave, or last had none that could replace it.
+  // Of an elected master: see LeaderTerm::LastContact.
   MonoTime in_sync_contact_at{};
   LogOffset log_end;
   LogOffset replicated;             // Enough slaves have everything below. Meaningless on a slave.

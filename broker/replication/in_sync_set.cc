@@ -40,7 +40,8 @@ void InSyncSet::Connected(BrokerId id, Kind kind, LogOffset offset, const LogEnd
            .progress_at = now.time,
            .catch_up_target = now.end,
            .catch_up_target_time = now.time,
-           .excluded_until = slave.excluded_until};
+           .excluded_until = slave.excluded_until,
+           .heard_at = now.time};
 }
 
 bool InSyncSet::Acked(BrokerId id, LogOffset offset, const LogEndSample& now) {
@@ -65,6 +66,21 @@ void InSyncSet::OnReachedTarget(BrokerId id, Slave& slave, const LogEndSample& n
 void InSyncSet::Disconnected(BrokerId id) {
   Slave& slave = slaves_[id];
   slave.connected = slave.in_connect_grace = slave.joining = false;
+}
+
+void InSyncSet::Heard(BrokerId id, MonoTime now) {
+  if (const auto slave = slaves_.find(id); slave != slaves_.end()) slave->second.heard_at = now;
+}
+
+InSyncSet::Contact InSyncSet::LastContact(MonoTime now) const {
+  std::optional<MonoTime> latest;
+  MonoTime earliest = now;
+  for (const auto& [id, slave] : slaves_) {
+    if (!Contains(id) && !maybe_added_.contains(id)) continue;
+    latest = std::max(latest.value_or(slave.heard_at), slave.heard_at);
+    earliest = std::min(earliest, slave.heard_at);
+  }
+  return {latest.value_or(now), earliest};
 }
 
 bool InSyncSet::IsWorking(const Slave& slave) const {

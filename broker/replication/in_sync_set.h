@@ -50,6 +50,8 @@ class InSyncSet final {
   // Returns true if the acknowledgement may require a proposal.
   bool Acked(BrokerId id, LogOffset offset, const LogEndSample& now);
   void Disconnected(BrokerId id);
+  // A slave has sent a frame, which shows that it still takes this broker for its master.
+  void Heard(BrokerId id, MonoTime now);
 
   // Advances and returns the offset up to which all in-sync replicas have the log.
   LogOffset Confirm(LogOffset own_end);
@@ -59,8 +61,13 @@ class InSyncSet final {
   // Whether the in-sync replicas have every record that the log held when the epoch began.
   bool inherited_log_confirmed() const { return confirmed_ >= inherited_log_end_; }
   bool Contains(BrokerId id) const { return agreed_set_.sync_state_set.contains(id); }
-  // Whether the controller cannot consider any slave to be in sync.
-  bool alone() const { return agreed_set_.sync_state_set.size() <= 1 && maybe_added_.empty(); }
+  // When the master last heard from any, and from every, slave that the controller may consider in sync. Both
+  // are `now` if there is no such slave.
+  struct Contact {
+    MonoTime any;
+    MonoTime every;
+  };
+  Contact LastContact(MonoTime now) const;
   // The number of working in-sync replicas, including the master.
   int32_t working_count() const;
 
@@ -88,6 +95,7 @@ class InSyncSet final {
     LogOffset catch_up_target;
     MonoTime catch_up_target_time;
     MonoTime excluded_until;  // The slave cannot join before this time.
+    MonoTime heard_at;
   };
   bool IsWorking(const Slave& slave) const;
   bool MustWaitFor(BrokerId id, const Slave& slave) const;

@@ -53,6 +53,11 @@ void LeaderTerm::Disconnected(BrokerId slave) {
   ReviewMembership();
 }
 
+MonoTime LeaderTerm::LastContact() const {
+  const InSyncSet::Contact contact = in_sync_.LastContact(deps_.env.clock().Monotonic());
+  return deps_.options.Get()->access.enforced() ? contact.every : contact.any;
+}
+
 void LeaderTerm::ReviewMembership() {
   CHECK_ON(deps_.loop);
   const auto options = deps_.options.Get();

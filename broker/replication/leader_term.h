@@ -53,7 +53,9 @@ class LeaderTerm final {
   BrokerId self() const { return term_options_.self; }
   const EpochHistory& history() const { return *term_options_.history; }
   bool InSync(BrokerId slave) const { return in_sync_.Contains(slave); }
-  bool alone() const { return in_sync_.alone(); }
+  // The last sign that this master has not been replaced. Any in-sync slave counts. With access control it
+  // takes all of them, because one that is silent may be the new master, and may have deleted users.
+  MonoTime LastContact() const;
   // The header of a frame with `body_bytes` of the log at `offset`.
   std::string FrameHeader(LogOffset offset, int32_t body_bytes) const;
 
@@ -63,6 +65,7 @@ class LeaderTerm final {
   void Connected(const SlaveHandshake& slave, LogOffset offset);
   void Acked(BrokerId slave, LogOffset offset);
   void Disconnected(BrokerId slave);
+  void Heard(BrokerId slave, MonoTime now) { in_sync_.Heard(slave, now); }
   // Proposes a new in-sync set if one is needed.
   void ReviewMembership();
 

@@ -222,6 +222,32 @@ TEST_F(ElectedUserReplicationTest, IsolatedBroker_ServesOnlyConfiguredSuperUsers
   EXPECT_EQ(list_topics("admin"), 0);
 }
 
+TEST_F(ElectedUserReplicationTest, MasterCutOffWithOneSlave_BothStopServingUsers_AndRecover) {
+  sim::BrokerNode& master = Master();
+  sim::BrokerNode& slave = At(Slave().broker_address);
+  ASSERT_EQ(Admin(master, PutUser("operator")), 0);
+  ASSERT_EQ(Admin(master, UpdateUser({.user_type = "Super", .username = "operator"})), 0);
+  RunSeconds(1);
+  const auto list_topics = [&](sim::BrokerNode& at) {
+    return Call(at.address(), As("operator", net::BareRequest(Code::kGetAllTopicConfig))).code;
+  };
+  // Without the controller, only the third replica can end the isolation.
+  Kill(controller_);
+  CutOff(master);
+  CutOff(slave);
+  world_.network.Unblock(master.host().ip, slave.host().ip);
+  world_.network.Unblock(slave.host().ip, master.host().ip);
+  RunSeconds(12);
+  EXPECT_EQ(list_topics(master), proto::ResponseCode::kServiceNotAvailable);
+  RunSeconds(12);
+  EXPECT_EQ(list_topics(slave), proto::ResponseCode::kServiceNotAvailable);
+  world_.network.RemoveAllFaults();
+  RunSeconds(8);
+  for (auto& broker : brokers_) EXPECT_EQ(list_topics(*broker), 0);
+  RunSeconds(25);
+  for (auto& broker : brokers_) EXPECT_EQ(list_topics(*broker), 0);
+}
+
 TEST_F(ElectedUserReplicationTest, NewReplica_JoinsAfterRetentionDeletedTheChanges_HasTheUsers) {
   sim::BrokerNode& master = Master();
   ASSERT_EQ(Admin(master, PutUser("alice")), 0);

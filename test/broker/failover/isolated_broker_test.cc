@@ -66,11 +66,15 @@ TEST_F(IsolatedBrokerTest, SlaveOutsideTheInSyncSet_FollowsItsMasterIntoIsolatio
 
 TEST_F(IsolatedBrokerTest, ControllersAreDown_HealthyGroupKeepsServing) {
   sim::BrokerNode& master = Master();
+  sim::BrokerNode& slave = At(Slave().broker_address);
   ASSERT_EQ(Send(master, 1), 1);
   Kill(controller_);
   RunSeconds(25);
   for (auto& broker : brokers_) EXPECT_TRUE(ServesClients(*broker));
   EXPECT_EQ(Send(master, 1), 1);
+  Kill(slave);
+  RunSeconds(25);
+  EXPECT_TRUE(ServesClients(master));
 }
 
 TEST_F(IsolatedBrokerTest, OtherReplicasAreDown_ControllersSuffice) {
