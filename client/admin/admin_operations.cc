@@ -354,7 +354,11 @@ Result<std::map<MessageQueue, int64_t>> ResetOffsets(ClusterOperation& operation
     } else if (with_topic.contains(name)) {
       // With useServerSideResetOffset=false, a broker only forwards the reset to members, and there are none.
       auto committed = CommitOffsetsAt(operation.core(), operation.master(name), header, stats.at(name));
-      committed.ok() ? offsets.merge(*committed) : operation.Fail(name, committed.status());
+      if (committed.ok()) {
+        offsets.merge(*committed);
+      } else {
+        operation.Fail(name, committed.status());
+      }
     }
   }
   if (Status reset = operation.status(); !reset.ok()) return reset;

@@ -27,11 +27,11 @@ namespace orbitmq::client::c {
 using AnyProducer = std::variant<Producer, TransactionProducer>;
 }
 
-struct CProducer final : orbitmq::client::c::Handle<CProducer, orbitmq::client::c::AnyProducer> {
+struct CProducer final
+    : orbitmq::client::c::Handle<CProducer, orbitmq::client::c::AnyProducer, orbitmq::ProducerOptions> {
   static constexpr const char* kName = "producer";
   orbitmq::Status Shutdown();
 
-  orbitmq::ProducerOptions options;
   std::atomic<int> send_timeout_ms{3000};
   // Immutable. Null unless this is a transaction producer.
   CLocalTransactionCheckerCallback checker = nullptr;
@@ -179,10 +179,7 @@ auto SendAsyncStep(SendCallback callback) {
   };
 }
 
-Result<std::shared_ptr<AnyProducer>> StartSdkProducer(CProducer& handle, ClientOptions client) {
-  ProducerOptions options = handle.options;
-  options.client = std::move(client);
-  options.group = handle.settings.group;
+Result<std::shared_ptr<AnyProducer>> StartSdkProducer(CProducer& handle, ProducerOptions options) {
   options.send_timeout = Millis(handle.send_timeout_ms);
   options.when_full = WhenFull::kWait;  // Programs written for rocketmq-client-cpp expect no limit.
   const auto share = [](auto started) -> Result<std::shared_ptr<AnyProducer>> {
@@ -230,7 +227,7 @@ CProducer* CreateTransactionProducer(const char* group, CLocalTransactionChecker
 int StartProducer(CProducer* producer) {
   return Call({__func__, PRODUCER_START_FAILED}, {{"producer", producer}}, [&] {
     return producer->Start(
-        [&](ClientOptions client) { return StartSdkProducer(*producer, std::move(client)); });
+        [&](ProducerOptions options) { return StartSdkProducer(*producer, std::move(options)); });
   });
 }
 
@@ -243,7 +240,8 @@ int SetProducerInstanceName(CProducer* producer, const char* name) {
 }
 
 int SetProducerMessageTrace(CProducer* producer, CTraceModel trace) {
-  return SetOption(__func__, producer, {}, [&] { return producer->settings.SetTrace(trace); });
+  return SetOption(__func__, producer, {},
+                   [&](ClientSettings& settings) { return settings.SetTrace(trace); });
 }
 
 int SetProducerSendMsgTimeout(CProducer* producer, int milliseconds) {
@@ -257,26 +255,25 @@ int SetProducerSendMsgTimeout(CProducer* producer, int milliseconds) {
 // The range is checked at the start: the Python binding's TransactionMQProducer passes its maximum message
 // size to this function, for a producer that it then discards.
 int SetProducerCompressLevel(CProducer* producer, int level) {
-  return SetOption(__func__, producer, {}, [&] {
-    producer->options.compression = level == 0 ? BodyCompression::kNone : BodyCompression::kZlib;
-    producer->options.compression_level =
-        level == 0 || level == -1 ? ProducerOptions().compression_level : level;
+  return SetOption(__func__, producer, {}, [&](ProducerOptions& options) {
+    options.compression = level == 0 ? BodyCompression::kNone : BodyCompression::kZlib;
+    options.compression_level = level == 0 || level == -1 ? ProducerOptions().compression_level : level;
     return Status();
   });
 }
 
 int SetProducerMaxMessageSize(CProducer* producer, int bytes) {
-  return SetOption(__func__, producer, {}, [&] {
+  return SetOption(__func__, producer, {}, [&](ProducerOptions& options) {
     Status valid = CheckArgument("bytes", bytes, 1, limits::kMessageBodyBytesMax);
-    if (valid.ok()) producer->options.message_bytes_max = bytes;
+    if (valid.ok()) options.message_bytes_max = bytes;
     return valid;
   });
 }
 
 int SetProducerCompressMsgBodyOverHowmuch(CProducer* producer, int bytes) {
-  return SetOption(__func__, producer, {}, [&] {
+  return SetOption(__func__, producer, {}, [&](ProducerOptions& options) {
     Status valid = CheckArgument("bytes", bytes, 0, std::numeric_limits<int>::max());
-    if (valid.ok()) producer->options.compress_bytes_min = bytes;
+    if (valid.ok()) options.compress_bytes_min = bytes;
     return valid;
   });
 }

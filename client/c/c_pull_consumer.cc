@@ -13,7 +13,8 @@
 #include "client/c/queue_puller.h"
 #include "rocketmq/CPullConsumer.h"
 
-struct CPullConsumer final : orbitmq::client::c::Handle<CPullConsumer, orbitmq::client::c::QueuePuller> {
+struct CPullConsumer final : orbitmq::client::c::Handle<CPullConsumer, orbitmq::client::c::QueuePuller,
+                                                        orbitmq::PullConsumerOptions> {
   static constexpr const char* kName = "consumer";
   orbitmq::Status Shutdown() {
     TakeClient();
@@ -78,12 +79,7 @@ CPullConsumer* CreatePullConsumer(const char* group) {
 
 int StartPullConsumer(CPullConsumer* consumer) {
   return Call({__func__, PULLCONSUMER_START_FAILED}, {{"consumer", consumer}}, [&] {
-    return consumer->Start([&](ClientOptions client) {
-      PullConsumerOptions options;
-      options.client = std::move(client);
-      options.group = consumer->settings.group;
-      return QueuePuller::Start(options);
-    });
+    return consumer->Start([](const PullConsumerOptions& options) { return QueuePuller::Start(options); });
   });
 }
 

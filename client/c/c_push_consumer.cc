@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <span>
 #include <string>
 #include <utility>
@@ -19,14 +18,14 @@
 #include "remoting/transport/real_env.h"
 #include "rocketmq/CPushConsumer.h"
 
-struct CPushConsumer final : orbitmq::client::c::Handle<CPushConsumer, orbitmq::PushConsumer> {
+struct CPushConsumer final
+    : orbitmq::client::c::Handle<CPushConsumer, orbitmq::PushConsumer, orbitmq::PushConsumerOptions> {
   static constexpr const char* kName = "consumer";
   orbitmq::Status Shutdown() {
     const auto running = TakeClient();
     return running ? orbitmq::client::c::StopClient(*running) : orbitmq::Status();
   }
 
-  orbitmq::PushConsumerOptions options;
   // Written under the mutex, and read by the listener without it.
   std::atomic<MessageCallBack> callback{nullptr};
   std::atomic<bool> python_callback{false};
@@ -67,18 +66,15 @@ Result<PushConsumer> StartBroadcasting(PushConsumerOptions options, const Messag
   }
 }
 
-Result<std::shared_ptr<PushConsumer>> StartSdkConsumer(CPushConsumer& handle, ClientOptions client) {
+Result<std::shared_ptr<PushConsumer>> StartSdkConsumer(CPushConsumer& handle, PushConsumerOptions options) {
   if (handle.callback == nullptr) {
     return Status(StatusCode::kFailedPrecondition,
                   "the consumer has no callback; call RegisterMessageCallback() first");
   }
-  if (handle.options.subscriptions.empty()) {
+  if (options.subscriptions.empty()) {
     return Status(StatusCode::kFailedPrecondition,
                   "the consumer has no subscription; call Subscribe() first");
   }
-  PushConsumerOptions options = handle.options;
-  options.client = std::move(client);
-  options.group = handle.settings.group;
   const MessageListener listener = [self = handle.self](std::span<const ReceivedMessage> messages,
                                                         ConsumeContext&) {
     return DeliverToCallback(*self, messages);
@@ -95,7 +91,7 @@ int RegisterCallback(const char* function, CPushConsumer* consumer, MessageCallB
   return Call({function}, {{"consumer", consumer}, {"callback", callback}}, [&] {
     const bool ordered = kind == CallbackKind::kOrderly;
     const bool python = IsPythonCallback(reinterpret_cast<void*>(callback));
-    const std::lock_guard<std::mutex> lock(consumer->mutex);
+    const MutexLock lock(consumer->mutex);
     if (consumer->client && consumer->options.ordered != ordered) {
       return Status(StatusCode::kFailedPrecondition,
                     "a running consumer cannot change between concurrent and orderly delivery");
@@ -109,7 +105,7 @@ int RegisterCallback(const char* function, CPushConsumer* consumer, MessageCallB
 
 int UnregisterCallback(const char* function, CPushConsumer* consumer, CallbackKind kind) {
   return Call({function}, {{"consumer", consumer}}, [&] {
-    const std::lock_guard<std::mutex> lock(consumer->mutex);
+    const MutexLock lock(consumer->mutex);
     if (consumer->options.ordered != (kind == CallbackKind::kOrderly)) return Status();
     if (consumer->client) consumer->client->Pause();
     consumer->callback = nullptr;
@@ -119,9 +115,9 @@ int UnregisterCallback(const char* function, CPushConsumer* consumer, CallbackKi
 
 int SetCount(const char* function, CPushConsumer* consumer, int PushConsumerOptions::*field, int count,
              int max) {
-  return SetOption(function, consumer, {}, [&] {
+  return SetOption(function, consumer, {}, [&](PushConsumerOptions& options) {
     Status valid = CheckArgument("count", count, 1, max);
-    if (valid.ok()) consumer->options.*field = count;
+    if (valid.ok()) options.*field = count;
     return valid;
   });
 }
@@ -136,6 +132,7 @@ ORBITMQ_DEFINE_CLIENT_FUNCTIONS(PushConsumer)
 CPushConsumer* CreatePushConsumer(const char* group) {
   return CallForPointer(__func__, {{"group", group}}, [&] {
     CPushConsumer* consumer = CPushConsumer::Create(group);
+    const MutexLock lock(consumer->mutex);
     consumer->options.consume_threads =
         static_cast<int>(std::clamp<long>(sysconf(_SC_NPROCESSORS_ONLN), 1, kConsumeThreadsMax));
     return consumer;
@@ -145,7 +142,7 @@ CPushConsumer* CreatePushConsumer(const char* group) {
 int StartPushConsumer(CPushConsumer* consumer) {
   return Call({__func__, PUSHCONSUMER_START_FAILED}, {{"consumer", consumer}}, [&] {
     return consumer->Start(
-        [&](ClientOptions client) { return StartSdkConsumer(*consumer, std::move(client)); });
+        [&](PushConsumerOptions options) { return StartSdkConsumer(*consumer, std::move(options)); });
   });
 }
 
@@ -153,7 +150,7 @@ int Subscribe(CPushConsumer* consumer, const char* topic, const char* tags) {
   return Call({__func__}, {{"consumer", consumer}, {"topic", topic}, {"tags", tags}}, [&] {
     const Subscription subscription{.topic = topic, .expression = tags};
     if (const auto parsed = ParseSubscription(subscription); !parsed.ok()) return parsed.status();
-    const std::lock_guard<std::mutex> lock(consumer->mutex);
+    const MutexLock lock(consumer->mutex);
     if (consumer->client) {
       if (Status added = consumer->client->Subscribe(subscription); !added.ok()) return added;
     }
@@ -193,15 +190,15 @@ int SetPushConsumerInstanceName(CPushConsumer* consumer, const char* name) {
 }
 
 int SetPushConsumerMessageTrace(CPushConsumer* consumer, CTraceModel trace) {
-  return SetOption(__func__, consumer, {}, [&] { return consumer->settings.SetTrace(trace); });
+  return SetOption(__func__, consumer, {},
+                   [&](ClientSettings& settings) { return settings.SetTrace(trace); });
 }
 
 int SetPushConsumerMessageModel(CPushConsumer* consumer, CMessageModel model) {
-  return SetOption(__func__, consumer, {}, [&] {
+  return SetOption(__func__, consumer, {}, [&](PushConsumerOptions& options) {
     Status valid = CheckArgument("model", model, BROADCASTING, CLUSTERING);
     if (valid.ok())
-      consumer->options.model =
-          model == BROADCASTING ? MessageModel::kBroadcasting : MessageModel::kClustering;
+      options.model = model == BROADCASTING ? MessageModel::kBroadcasting : MessageModel::kClustering;
     return valid;
   });
 }
@@ -219,9 +216,9 @@ int SetPushConsumerMaxCacheMessageSize(CPushConsumer* consumer, int count) {
 }
 
 int SetPushConsumerMaxCacheMessageSizeInMb(CPushConsumer* consumer, int mebibytes) {
-  return SetOption(__func__, consumer, {}, [&] {
+  return SetOption(__func__, consumer, {}, [&](ClientSettings& settings) {
     Status valid = CheckArgument("mebibytes", mebibytes, 1, 1 << 20);
-    if (valid.ok()) consumer->settings.memory_bytes_max = static_cast<size_t>(mebibytes) << 20;
+    if (valid.ok()) settings.memory_bytes_max = static_cast<size_t>(mebibytes) << 20;
     return valid;
   });
 }

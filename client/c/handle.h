@@ -5,74 +5,86 @@
 #include <chrono>
 #include <initializer_list>
 #include <memory>
-#include <mutex>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "client/c/boundary.h"
 #include "client/c/client_settings.h"
 #include "client/c/python_exit.h"
+#include "common/base/mutex.h"
 #include "orbitmq/version.h"
 
 namespace orbitmq::client::c {
 
 // Collects options until it is started, and then owns a `Client` of the SDK until it is shut down. `Self` is
-// the type that C code points to.
+// the type that C code points to, and `Options` are those of the `Client`.
 //
 // Threads: thread-safe. Calls that are in progress share ownership of the client, so a shutdown can overlap
 // them.
-template <class Self, class Client>
+template <class Self, class Client, class Options>
 struct Handle {
-  // Guards `settings`, `client` and the options in `Self`. Held while the client starts, so that a callback
-  // that arrives early and uses the handle waits until then.
-  std::mutex mutex;
-  ClientSettings settings;
-  std::shared_ptr<Client> client;  // Null unless running.
+  // Held while the client starts, so that a callback that arrives early and uses the handle waits until then.
+  Mutex mutex;
+  ClientSettings settings ORBITMQ_GUARDED_BY(mutex);
+  Options options ORBITMQ_GUARDED_BY(mutex);
+  std::shared_ptr<Client> client ORBITMQ_GUARDED_BY(mutex);  // Null unless running.
   // The application's reference. The client's callbacks hold copies, so they may destroy the handle.
   std::shared_ptr<Self> self;
 
   static Self* Create(const char* group) {
     const auto handle = std::make_shared<Self>();
+    const MutexLock lock(handle->mutex);
     handle->settings.group = group;
     handle->self = handle;
     return handle.get();
   }
 
   const char* Group() {
-    const std::lock_guard<std::mutex> lock(mutex);
+    const MutexLock lock(mutex);
     return settings.group.c_str();
   }
 
   Result<std::shared_ptr<Client>> Running() {
-    const std::lock_guard<std::mutex> lock(mutex);
+    const MutexLock lock(mutex);
     if (client) return client;
     return Status(StatusCode::kFailedPrecondition, "the client is not running; start it first");
   }
 
-  // Unless the client is running, calls `start(ClientOptions)`, which returns a Result<shared_ptr<Client>>.
+  // Unless the client is running, calls `start(Options)`, which returns a Result<shared_ptr<Client>>.
   template <class Fn>
   Status Start(Fn start) {
-    const std::lock_guard<std::mutex> lock(mutex);
+    const MutexLock lock(mutex);
     if (client) return {};
-    auto options = settings.Resolve();
-    if (!options.ok()) return options.status();
-    auto started = start(*std::move(options));
+    auto resolved = settings.Resolve();
+    if (!resolved.ok()) return resolved.status();
+    Options complete = options;
+    complete.client = *std::move(resolved);
+    complete.group = settings.group;
+    auto started = start(std::move(complete));
     if (started.ok()) client = *std::move(started);
     return started.status();
   }
 
   // Returns the client, or null if it is not running, and leaves the handle ready for another start.
   std::shared_ptr<Client> TakeClient() {
-    const std::lock_guard<std::mutex> lock(mutex);
+    const MutexLock lock(mutex);
     return std::move(client);
   }
 
-  // Calls `change`, which returns a Status, if the client is not running.
+  // Calls `change(ClientSettings&)` or `change(Options&)`, which returns a Status, if the client is not
+  // running.
   template <class Fn>
   Status Configure(Fn change) {
-    const std::lock_guard<std::mutex> lock(mutex);
-    if (!client) return change();
-    return {StatusCode::kFailedPrecondition, "the client is running; set this option before starting it"};
+    const MutexLock lock(mutex);
+    if (client) {
+      return {StatusCode::kFailedPrecondition, "the client is running; set this option before starting it"};
+    }
+    if constexpr (std::is_invocable_v<Fn, ClientSettings&>) {
+      return change(settings);
+    } else {
+      return change(options);
+    }
   }
 };
 
@@ -97,8 +109,8 @@ int SetOption(const char* function, Self* handle, std::initializer_list<Required
 // Implements a setter for one of the strings of ClientSettings.
 template <class Self>
 int SetText(const char* function, Self* handle, std::string ClientSettings::*field, const char* text) {
-  return SetOption(function, handle, {{"the value", text}}, [&] {
-    handle->settings.*field = text;
+  return SetOption(function, handle, {{"the value", text}}, [&](ClientSettings& settings) {
+    settings.*field = text;
     return Status();
   });
 }
@@ -124,18 +136,20 @@ int SetText(const char* function, Self* handle, std::string ClientSettings::*fie
     return SetText(__func__, handle, &ClientSettings::addresses, addresses);                               \
   }                                                                                                        \
   int Set##Kind##NameServerDomain(C##Kind* handle, const char* url) {                                      \
-    return SetOption(__func__, handle, {{"url", url}}, [&] { return handle->settings.SetDomain(url); });   \
+    return SetOption(__func__, handle, {{"url", url}},                                                     \
+                     [&](ClientSettings& settings) { return settings.SetDomain(url); });                   \
   }                                                                                                        \
   int Set##Kind##SessionCredentials(C##Kind* handle, const char* access_key, const char* secret_key,       \
                                     const char*) {                                                         \
-    return SetOption(__func__, handle, {{"access_key", access_key}, {"secret_key", secret_key}}, [&] {     \
-      handle->settings.credentials = {.access_key = access_key, .secret_key = secret_key};                 \
-      return Status();                                                                                     \
-    });                                                                                                    \
+    return SetOption(__func__, handle, {{"access_key", access_key}, {"secret_key", secret_key}},           \
+                     [&](ClientSettings& settings) {                                                       \
+                       settings.credentials = {.access_key = access_key, .secret_key = secret_key};        \
+                       return Status();                                                                    \
+                     });                                                                                   \
   }                                                                                                        \
   int Set##Kind##Ssl(C##Kind* handle, int enabled) {                                                       \
-    return SetOption(__func__, handle, {}, [&] {                                                           \
-      handle->settings.tls = enabled != 0;                                                                 \
+    return SetOption(__func__, handle, {}, [&](ClientSettings& settings) {                                 \
+      settings.tls = enabled != 0;                                                                         \
       return Status();                                                                                     \
     });                                                                                                    \
   }                                                                                                        \
@@ -144,12 +158,13 @@ int SetText(const char* function, Self* handle, std::string ClientSettings::*fie
   }                                                                                                        \
   int Set##Kind##LogPath(C##Kind* handle, const char* directory) {                                         \
     return SetOption(__func__, handle, {{"directory", directory}},                                         \
-                     [&] { return handle->settings.SetLogDirectory(directory); });                         \
+                     [&](ClientSettings& settings) { return settings.SetLogDirectory(directory); });       \
   }                                                                                                        \
   int Set##Kind##LogFileNumAndSize(C##Kind* handle, int count, long mebibytes) {                           \
     return SetOption(__func__, handle, {},                                                                 \
-                     [&] { return handle->settings.SetLogRotation(count, mebibytes); });                   \
+                     [&](ClientSettings& settings) { return settings.SetLogRotation(count, mebibytes); }); \
   }                                                                                                        \
   int Set##Kind##LogLevel(C##Kind* handle, CLogLevel level) {                                              \
-    return SetOption(__func__, handle, {}, [&] { return handle->settings.SetLogLevel(level); });           \
+    return SetOption(__func__, handle, {},                                                                 \
+                     [&](ClientSettings& settings) { return settings.SetLogLevel(level); });               \
   }

@@ -6,10 +6,10 @@
 #include <cstdio>
 #include <ctime>
 #include <memory>
-#include <mutex>
 #include <string_view>
 #include <utility>
 
+#include "common/base/mutex.h"
 #include "common/base/strings.h"
 #include "common/env/env.h"
 #include "remoting/transport/real_env.h"
@@ -29,7 +29,7 @@ std::string LogTimestamp(int64_t epoch_ms) {
   return text;
 }
 
-// Threads: thread-safe after Open.
+// Threads: thread-safe. Write requires a successful Open.
 class RotatingLog final {
  public:
   explicit RotatingLog(LogFileOptions options)
@@ -37,11 +37,8 @@ class RotatingLog final {
         path_(StrCat(options_.directory, "/client-", env_->identity().pid, "-", ++log_file_count, ".log")) {}
 
   Status Open() {
-    if (Status created = env_->files().CreateDirectories(options_.directory); !created.ok()) return created;
-    auto file = env_->files().Open(path_, OpenMode::kCreate);
-    if (!file.ok()) return file.status();
-    file_ = *std::move(file);
-    return {};
+    const MutexLock lock(mutex_);
+    return OpenFile();
   }
 
   // Drops the line after an I/O error, because there is nowhere to report it.
@@ -50,7 +47,7 @@ class RotatingLog final {
     const std::string timestamp = LogTimestamp(env_->clock().WallMillis());
     const std::array<std::string_view, 4> pieces = {timestamp, kLevels.at(static_cast<size_t>(level)), line,
                                                     "\n"};
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     Result<uint64_t> size = file_->Size();
     if (size.ok() && *size >= options_.file_bytes_max) size = Rotate();
     if (size.ok()) (void)file_->WriteAt(*size, pieces);
@@ -59,20 +56,28 @@ class RotatingLog final {
  private:
   std::string PathOf(int age) const { return age == 0 ? path_ : StrCat(path_, ".", age); }
 
+  Status OpenFile() ORBITMQ_REQUIRES(mutex_) {
+    if (Status created = env_->files().CreateDirectories(options_.directory); !created.ok()) return created;
+    auto file = env_->files().Open(path_, OpenMode::kCreate);
+    if (!file.ok()) return file.status();
+    file_ = *std::move(file);
+    return {};
+  }
+
   // Returns the size of the new file. Errors for older files are ignored, because they may not exist.
-  Result<uint64_t> Rotate() {
+  Result<uint64_t> Rotate() ORBITMQ_REQUIRES(mutex_) {
     (void)env_->files().Remove(PathOf(options_.file_count - 1));
     for (int age = options_.file_count - 1; age > 0; --age)
       (void)env_->files().Rename(PathOf(age - 1), PathOf(age));
-    if (Status opened = Open(); !opened.ok()) return opened;
+    if (Status opened = OpenFile(); !opened.ok()) return opened;
     return file_->Size();
   }
 
   const std::unique_ptr<Env> env_ = net::NewRealEnv(NullLogger());
   const LogFileOptions options_;
   const std::string path_;
-  std::mutex mutex_;
-  std::unique_ptr<File> file_;
+  Mutex mutex_;
+  std::unique_ptr<File> file_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "client/config/option_keys.h"
-#include "common/base/check.h"
 #include "common/base/limits.h"
 #include "common/env/posix_file_system.h"
 
@@ -16,8 +15,8 @@ namespace {
 // Converts to any type, so that it can initialize any field of an aggregate.
 struct AnyField {
   template <class T>
-  operator T() const {  // NOLINT: implicit by design
-    ORBITMQ_UNREACHABLE("used only in unevaluated expressions");
+  operator T() const {        // NOLINT: implicit by design
+    __builtin_unreachable();  // Used only in unevaluated expressions.
   }
 };
 

@@ -107,7 +107,8 @@ void AssignedQueues::RequestSnapshot(const std::string& topic) {
 
 void AssignedQueues::RecordSnapshot(const std::string& topic, const TopicRoute* route) {
   const auto snapshot = snapshots_.find(topic);
-  if (snapshot == snapshots_.end() || std::exchange(snapshot->second.done, true)) return;
+  if (snapshot == snapshots_.end() || snapshot->second.done) return;
+  snapshot->second.done = true;
   snapshot->second.no_topic = route == nullptr;
   if (route != nullptr) {
     for (const MessageQueue& queue : route->subscribe_queues)
@@ -154,6 +155,7 @@ void AssignedQueues::WhenStartOffsetsResolved(Completion<Done> done) {
 
 void AssignedQueues::ApplyAssignment(const std::string& topic, const std::vector<MessageQueue>& assigned,
                                      bool no_previous_owner) {
+  ORBITMQ_DCHECK(member_.running(), "after Stop, no rebalance changes the queues");
   if (const RoutePtr route = instance().routes().Find(topic)) RecordSnapshot(topic, route.get());
   const std::set<MessageQueue> wanted(assigned.begin(), assigned.end());
   std::vector<QueuePtr> revoked;
@@ -178,6 +180,7 @@ void AssignedQueues::ApplyAssignment(const std::string& topic, const std::vector
 }
 
 void AssignedQueues::Add(ConsumerQueueOptions added) {
+  ORBITMQ_DCHECK(!Find(added.queue) || Find(added.queue)->dropped(), "a queue has one live ConsumerQueue");
   added.serial = next_serial_++;
   if (const auto left = saved_offsets_.extract(added.queue); !left.empty() && !added.begin_offset) {
     added.begin_offset = left.mapped();
@@ -220,6 +223,7 @@ size_t AssignedQueues::Revoke(const std::vector<QueuePtr>& queues) {
 }
 
 void AssignedQueues::Remove(const QueuePtr& queue, Completion<Done> committed) {
+  DCHECK_ON(instance().loop());
   const QueuePtr assigned = Find(queue->queue());
   if (assigned != queue) {
     if (committed) committed(Done{});

@@ -361,8 +361,8 @@ void ConsumerQueue::OnPullReply(const Result<net::PullReply>& reply) {
   next_pull_broker_id_ = reply->header.suggest_which_broker_id;
   // Back off if the broker also rejects the offset that it suggested, to avoid a busy loop.
   const bool rejected = reply->status == net::PullStatus::kOffsetIllegal;
-  if (std::exchange(offset_rejected_, rejected) && rejected)
-    backoff_until_ = owner_.instance().Now() + kErrorDelay;
+  if (offset_rejected_ && rejected) backoff_until_ = owner_.instance().Now() + kErrorDelay;
+  offset_rejected_ = rejected;
   switch (reply->status) {
     case net::PullStatus::kFound:
       return OnMessagesFound(*reply);
@@ -405,6 +405,7 @@ int32_t ConsumerQueue::MessagesFitting(size_t bytes) const {
 }
 
 void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
+  ORBITMQ_DCHECK(!dropped() && !awaited_pull_, "only the awaited pull of a live queue delivers");
   const TopicSubscription* subscription = owner_.SubscriptionOf(queue().topic);
   if (subscription == nullptr) return ScheduleRetry(kErrorDelay);
   if (owner_.budget().exhausted() || (paused_ && owner_.budget().half_used())) {
@@ -512,7 +513,9 @@ void ConsumerQueue::Drop() {
 }
 
 void ConsumerQueue::Finish(int64_t offset) {
-  if (dropped() || !start_offset_resolved() || !window_->Finish(offset)) return;
+  if (dropped()) return;  // The owner may no longer exist.
+  DCHECK_ON(owner_.instance().loop());
+  if (!start_offset_resolved() || !window_->Finish(offset)) return;
   if (window_->bytes() != usage_.held) UpdateUsage(usage_.expected);
   if (window_full_) MaybePull();
 }

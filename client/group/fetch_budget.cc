@@ -2,7 +2,6 @@
 #include "client/group/fetch_budget.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace orbitmq::client {
 
@@ -14,7 +13,9 @@ void FetchBudget::Replace(const Usage& before, const Usage& after) {
 bool FetchBudget::MayFetch(size_t queue_bytes, size_t queue_count, const std::weak_ptr<Waiter>& waiter) {
   const WaitList list = queue_bytes <= HalfShare(queue_count) ? kWithinShare : kOverShare;
   if (HasRoomFor(list)) return true;
-  if (!std::exchange(waiter.lock()->listed_[list], true)) waiters_[list].push_back(waiter);
+  const std::shared_ptr<Waiter> waiting = waiter.lock();
+  if (!waiting->listed_[list]) waiters_[list].push_back(waiter);
+  waiting->listed_[list] = true;
   return false;
 }
 

@@ -127,7 +127,10 @@ void GroupDiagnostics::CompareSubscriptions(const std::string& member, const Sub
     if (mismatched_member_ == member) mismatched_member_.clear();
     return;
   }
-  if (std::exchange(mismatched_member_, member) != member) return;
+  if (mismatched_member_ != member) {
+    mismatched_member_ = member;
+    return;
+  }
   mismatch_logged_ = true;
   log_.Warn(
       "members of this consumer group have different subscriptions, so a message is never delivered if the "

@@ -83,6 +83,7 @@ Status GroupMember::CheckOpen() const {
 }
 
 void GroupMember::SetSubscription(SubscriptionData subscription) {
+  DCHECK_ON(instance_->loop());
   if (const auto suspicious = FindSuspiciousTag(subscription.tags_set)) {
     log().Warn(
         "subscription contains a suspicious tag; only messages with exactly this tag will be delivered",
@@ -135,6 +136,7 @@ Status GroupMember::Unsubscribe(const std::string& name) {
 }
 
 void GroupMember::Resume() {
+  DCHECK_ON(instance_->loop());
   suspended_ = false;
   for (const auto& [name, queue] : queues_.all()) queue->MaybePull();
   RebalanceSoon(Duration::zero());
@@ -216,6 +218,7 @@ void GroupMember::WhenStartOffsetsResolved(Completion<Done> done) {
 }
 
 void GroupMember::RebalanceSoon(Duration delay) {
+  DCHECK_ON(instance_->loop());
   if (!running()) return;
   if (topics_left_ > 0) {
     rebalance_again_ = true;
@@ -228,6 +231,7 @@ void GroupMember::RebalanceSoon(Duration delay) {
 }
 
 void GroupMember::RunRebalance() {
+  ORBITMQ_DCHECK(topics_left_ == 0, "at most one rebalance runs at a time");
   rebalance_due_ = kNever;
   if (!running()) return;
   last_rebalance_ = instance_->Now();
@@ -242,6 +246,7 @@ void GroupMember::RunRebalance() {
 }
 
 void GroupMember::OnTopicRebalanced(bool balanced) {
+  ORBITMQ_DCHECK(topics_left_ > 0, "each topic is rebalanced once in a round");
   all_topics_balanced_ = all_topics_balanced_ && balanced;
   if (--topics_left_ > 0) return;
   DiagnoseGroup();
@@ -375,6 +380,7 @@ Completion<Done> GroupMember::AfterLastCommits(Task then) {
 void GroupMember::CommitAll(Task then) { queues_.CommitAll(AfterLastCommits(std::move(then))); }
 
 void GroupMember::Withdraw(Status outcome, Task then) {
+  ORBITMQ_DCHECK(phase_ == MemberPhase::kDraining, "only a draining member withdraws");
   shutdown_status_ = std::move(outcome);
   instance_->Withdraw(this, kUnregisterTimeout,
                       [weak = Weak(), then = std::move(then)](Result<Done>) mutable {
@@ -386,11 +392,14 @@ void GroupMember::Withdraw(Status outcome, Task then) {
 }
 
 void GroupMember::Close(Task then) {
+  DCHECK_ON(instance_->loop());
+  ORBITMQ_DCHECK(phase_ == MemberPhase::kDraining, "Close follows Stop, once");
   phase_ = MemberPhase::kClosing;
   queues_.Close(AfterLastCommits(std::move(then)));
 }
 
 void GroupMember::Leave(Status outcome) {
+  ORBITMQ_DCHECK(phase_ == MemberPhase::kClosing, "Leave follows Close, once");
   phase_ = MemberPhase::kClosed;
   const Status saved = options_.offset_file ? options_.offset_file->Close() : Status();
   if (shutdown_status_.ok()) shutdown_status_ = outcome.ok() ? saved : outcome;

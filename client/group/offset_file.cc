@@ -83,12 +83,17 @@ Status OffsetFile::Load(Logger& log) {
 std::string OffsetFile::Text() const { return proto::EncodeBody(proto::ResetOffsetBody{offsets_}); }
 
 void OffsetFile::Commit(const MessageQueue& queue, int64_t offset, Completion<Done> done) {
+  DCHECK_ON(loop_);
   if (closed_) return done(Status(StatusCode::kFailedPrecondition, "the consumer is shut down"));
-  if (std::exchange(offsets_.try_emplace(queue, -1).first->second, offset) != offset) changed_ = true;
+  int64_t& stored = offsets_.try_emplace(queue, -1).first->second;
+  if (stored != offset) changed_ = true;
+  stored = offset;
   if (!changed_ && !writing_) return done(Done{});
   (changed_ ? next_write_waiters_ : current_write_waiters_).push_back(std::move(done));
+  if (writing_) return;
+  writing_ = true;
   // Post the write so that it covers the commits of all queues.
-  if (!std::exchange(writing_, true)) loop_.Post([self = shared_from_this()] { self->Write(); });
+  loop_.Post([self = shared_from_this()] { self->Write(); });
 }
 
 void OffsetFile::RemoveTopic(const std::string& topic) {
@@ -97,6 +102,7 @@ void OffsetFile::RemoveTopic(const std::string& topic) {
 }
 
 void OffsetFile::Write() {
+  ORBITMQ_DCHECK(writing_ && current_write_waiters_.empty(), "at most one write is in progress");
   changed_ = false;
   current_write_waiters_ = std::exchange(next_write_waiters_, {});
   writer_->Post([this, weak = weak_from_this(), text = Text()] {

@@ -5,6 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "common/base/check.h"
+
 namespace orbitmq::client {
 
 bool ProcessQueue::Put(const ReceivedMessage& message) {
@@ -29,6 +31,7 @@ void ProcessQueue::Truncate(int64_t offset) {
 }
 
 void ProcessQueue::Release(Entry& entry) {
+  ORBITMQ_DCHECK(!entry.finished && count_ > 0, "a message leaves the window once");
   --count_;
   const std::shared_ptr<Response> response = std::move(entry.response);
   if (response && --response->unfinished == 0) bytes_ -= response->bytes;

@@ -93,6 +93,7 @@ void PopClient::AckSoon(const ReceivedMessage& message) {
 }
 
 void PopClient::AddToBatch(const ReceivedMessage& message, const AckWaitPtr& wait) {
+  DCHECK_ON(member_.instance().loop());
   const ReceivedRep& rep = ReceivedRep::Of(message);
   if (!proto::FitsBatchAck(rep.receipt->ack.start_offset, rep.queue_offset)) return AckSingle(message, wait);
   Batch& batch = batches_[rep.queue.broker_name];
@@ -224,6 +225,7 @@ void PopClient::Send(const char* operation, MasterCall call, Completion<Done> do
 }
 
 void PopClient::FinishRequest() {
+  ORBITMQ_DCHECK(in_flight_ > 0, "each request completes once");
   if (--in_flight_ == 0 && batches_.empty()) FinishDrain(Done{});
 }
 

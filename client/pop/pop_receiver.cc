@@ -113,7 +113,9 @@ void PopReceiver::ReleaseStale(MonoTime now) {
 }
 
 void PopReceiver::ServeCallsSoon() {
-  if (std::exchange(serve_calls_posted_, true)) return;
+  DCHECK_ON(member_.instance().loop());
+  if (serve_calls_posted_) return;
+  serve_calls_posted_ = true;
   member_.instance().loop().Post([weak = Weak()] {
     if (const auto self = weak.lock()) self->ServeCalls();
   });
@@ -192,6 +194,7 @@ int64_t PopReceiver::PrefetchCount(const Source& source, const Call& call) const
 }
 
 void PopReceiver::PopFrom(const SourcePtr& source, const CallPtr& call) {
+  ORBITMQ_DCHECK(call->done && call->pops_in_flight == 0, "messages are popped only for a waiting call");
   if (call->polls_left > 0) --call->polls_left;
   const auto master = MasterOf(*source);
   if (!master.ok()) return OnSourceFailed(source, master.status());
@@ -239,7 +242,8 @@ void PopReceiver::OnPopped(const SourcePtr& source, Call& call, Result<PopClient
     for (const ReceivedMessage& message : popped->messages) bytes += MemoryOf(message);
     if (bytes > 0) message_bytes_ = bytes / popped->messages.size();
     source->ready = !popped->messages.empty() && popped->rest_count > 0;
-    if (std::exchange(source->notified, false) && popped->messages.empty()) BackOff(source, kEmptyPopBackoff);
+    if (source->notified && popped->messages.empty()) BackOff(source, kEmptyPopBackoff);
+    source->notified = false;
     call.messages.insert(call.messages.end(), std::make_move_iterator(popped->messages.begin()),
                          std::make_move_iterator(popped->messages.end()));
   } else {
@@ -320,7 +324,8 @@ void PopReceiver::OnSourceFailed(const SourcePtr& source, const Status& error) {
 }
 
 void PopReceiver::BackOff(const SourcePtr& source, Duration time) {
-  if (std::exchange(source->long_poll_pending, true)) return;
+  if (source->long_poll_pending) return;
+  source->long_poll_pending = true;
   const auto resume = [weak = Weak(), source] {
     source->long_poll_pending = false;
     if (const auto self = weak.lock()) self->ServeCallsSoon();

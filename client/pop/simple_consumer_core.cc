@@ -108,7 +108,8 @@ void SimpleConsumerCore::LookUpNewTopics() {
                 [this](const auto& entry) { return !member_.SubscriptionOf(entry.first); });
   for (const auto& [name, subscription] : member_.subscriptions()) {
     const int64_t version = subscription.data.sub_version;
-    if (std::exchange(looked_up_versions_[name], version) == version) continue;
+    if (looked_up_versions_[name] == version) continue;
+    looked_up_versions_[name] = version;
     receiver_.BeginLookup();
     member_.instance().Lookup({name}, [weak = weak_from_this()](const Result<RoutePtr>& route) {
       const auto self = weak.lock();
@@ -190,7 +191,8 @@ Status SimpleConsumerCore::AckInBackground(std::span<const ReceivedMessage> mess
   {
     const MutexLock lock(mutex_);
     for (const ReceivedMessage& message : messages) background_acks_.push_back(Qualified(message));
-    if (std::exchange(ack_flush_scheduled_, true)) return {};
+    if (ack_flush_scheduled_) return {};
+    ack_flush_scheduled_ = true;
   }
   const auto send = [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->SendBackgroundAcks();

@@ -45,19 +45,19 @@ void AsyncBudget::Admit(Waiter& send) {
 }
 
 std::optional<AsyncBudget::Permit> AsyncBudget::TryAcquire(size_t bytes, Pacing pacing) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   Waiter send{bytes, pacing};
   if (!TryAdmit(send)) return std::nullopt;
   return Permit(shared_from_this(), bytes, pacing, send.bytes_ahead);
 }
 
 std::optional<AsyncBudget::Permit> AsyncBudget::Acquire(size_t bytes, Pacing pacing, Duration stall_timeout) {
-  std::unique_lock<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   Waiter waiter{bytes, pacing};
   if (!TryAdmit(waiter)) waiters_.push_back(&waiter);
   while (!waiter.admitted) {
     const uint64_t releases_before = release_count_;
-    admitted_.wait_for(lock, stall_timeout, [&waiter] { return waiter.admitted; });
+    admitted_.WaitFor(mutex_, stall_timeout, [&waiter] { return waiter.admitted; });
     if (waiter.admitted || release_count_ != releases_before) continue;
     // The sends in flight are stuck, so stop waiting for a quarter of the capacity.
     AdmitWaiters();
@@ -74,7 +74,7 @@ void AsyncBudget::AdmitWaiters() {
   for (; !waiters_.empty() && Fits(waiters_.front()->bytes, waiters_.front()->pacing); waiters_.pop_front()) {
     Admit(*waiters_.front());
   }
-  if (waiters_.size() < waiting) admitted_.notify_all();
+  if (waiters_.size() < waiting) admitted_.NotifyAll();
 }
 
 void AsyncBudget::AdjustWindow(const Permit& permit) {
@@ -96,7 +96,8 @@ void AsyncBudget::AdjustWindow(const Permit& permit) {
 }
 
 void AsyncBudget::Release(const Permit& permit) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
+  ORBITMQ_DCHECK(count_ > 0 && bytes_ >= permit.bytes_, "a permit is released once");
   if (permit.paced()) {
     AdjustWindow(permit);
     paced_bytes_ -= permit.bytes_;
@@ -110,7 +111,7 @@ void AsyncBudget::Release(const Permit& permit) {
 }
 
 ProducerStatistics AsyncBudget::Statistics() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return {count_, bytes_};
 }
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <condition_variable>
 #include <cstddef>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <optional>
 
+#include "client/runtime/blocking_wait.h"
 #include "orbitmq/client_state.h"
 #include "orbitmq/time.h"
 
@@ -81,27 +80,27 @@ class AsyncBudget final : public std::enable_shared_from_this<AsyncBudget> {
 
   void Release(const Permit& permit);
 
-  // These require the mutex.
-  bool Fits(size_t bytes, Pacing pacing) const;
-  bool QuarterOfLimitsFree() const;
-  bool TryAdmit(Waiter& send);
-  void Admit(Waiter& send);
-  void AdmitWaiters();
-  void AdjustWindow(const Permit& permit);
+  bool Fits(size_t bytes, Pacing pacing) const ORBITMQ_REQUIRES(mutex_);
+  bool QuarterOfLimitsFree() const ORBITMQ_REQUIRES(mutex_);
+  bool TryAdmit(Waiter& send) ORBITMQ_REQUIRES(mutex_);
+  void Admit(Waiter& send) ORBITMQ_REQUIRES(mutex_);
+  void AdmitWaiters() ORBITMQ_REQUIRES(mutex_);
+  void AdjustWindow(const Permit& permit) ORBITMQ_REQUIRES(mutex_);
 
   const size_t count_max_;
   const size_t bytes_max_;
   const Duration linger_;
 
-  mutable std::mutex mutex_;
-  std::condition_variable admitted_;
-  size_t count_ = 0;
-  size_t bytes_ = 0;
-  size_t paced_bytes_ = 0;
-  size_t window_bytes_;
-  std::optional<Duration> round_trip_;  // The estimated latency of a send that does not queue behind others.
-  uint64_t release_count_ = 0;
-  std::deque<Waiter*> waiters_;
+  mutable Mutex mutex_;
+  Condition admitted_;
+  size_t count_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  size_t bytes_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  size_t paced_bytes_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  size_t window_bytes_ ORBITMQ_GUARDED_BY(mutex_);
+  // The estimated latency of a send that does not queue behind others.
+  std::optional<Duration> round_trip_ ORBITMQ_GUARDED_BY(mutex_);
+  uint64_t release_count_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  std::deque<Waiter*> waiters_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace orbitmq::client

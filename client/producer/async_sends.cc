@@ -137,7 +137,8 @@ Completion<SendResult> AsyncSends::Observe(const ClientObserver::OutgoingSend& s
                                            const SelectorThread& hook_thread, Completion<SendResult> done) {
   auto run = [hook_thread, callbacks = callbacks_](std::function<void()> hooks) {
     if (hook_thread) return hook_thread(std::move(hooks));
-    callbacks->Start().ok() ? callbacks->Post(std::move(hooks)) : hooks();
+    if (callbacks->Start().ok()) return callbacks->Post(std::move(hooks));
+    hooks();
   };
   return [observed = observer_->BeforeSend(sending, std::move(run)),
           done = std::move(done)](Result<SendResult> result) mutable {

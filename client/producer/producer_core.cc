@@ -410,6 +410,7 @@ void ProducerCore::Shutdown(Duration drain, Completion<Done> done) {
 }
 
 void ProducerCore::BeginDrain(Duration drain) {
+  ORBITMQ_DCHECK(phase_ == Phase::kRunning, "the drain begins once");
   phase_ = Phase::kDraining;
   runtime_->Retain(shared_from_this());
   drain_timer_ = runtime_->loop().PostAt(instance_->Now() + drain, [this] {
@@ -440,6 +441,9 @@ void ProducerCore::Unregister() {
 }
 
 void ProducerCore::FinishShutdown() {
+  ORBITMQ_DCHECK(phase_ == Phase::kDraining, "the shutdown finishes once, after the drain");
+  ORBITMQ_DCHECK(sender_->pending() == 0 && pending_requests_.pending() == 0,
+                 "only callbacks outlast the shutdown");
   phase_ = Phase::kClosed;
   // Deferred because the caller may be inside one of the sender's completions.
   runtime_->loop().Post([self = shared_from_this()] { self->sender_.reset(); });

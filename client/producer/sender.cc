@@ -93,6 +93,7 @@ void Sender::AdvanceFlushes(const Operation& op) {
 }
 
 void Sender::Begin(OperationPtr op) {
+  DCHECK_ON(instance_.loop());
   op->began = instance_.Now();
   op->deadline = op->began + op->timeout;
   op->serial = next_serial_++;
@@ -147,13 +148,17 @@ void Sender::OnRouteResolved(const OperationPtr& op, const Result<RoutePtr>& rou
     const bool unknown = error.code() == StatusCode::kUnknown;
     const Status no_route =
         (unknown ? Status(StatusCode::kUnavailable, error.text()) : error).WithPersisted(Persisted::kNo);
-    return no_route.retriable() ? AwaitRoute(op, no_route) : Fail(op, no_route);
+    if (no_route.retriable()) return AwaitRoute(op, no_route);
+    return Fail(op, no_route);
   }
   if (op->pinned) return Attempt(op, {op->message.topic, op->last_broker, op->last_queue_id});
   if (!(*route)->deduplicating_brokers.empty()) op->route = *route;
   if ((*route)->masterless) return AwaitRoute(op, NoMasterError(*op));
   if ((*route)->publish_queues.empty()) {
-    if (!std::exchange(op->route_refreshed, true)) return FetchRoute(op, StaleLookupOf(op->message.topic));
+    if (!op->route_refreshed) {
+      op->route_refreshed = true;
+      return FetchRoute(op, StaleLookupOf(op->message.topic));
+    }
     return Fail(op, Status(StatusCode::kNotFound,
                            StrCat("topic '", op->message.topic,
                                   "' has no writable queue; check its permissions (mqadmin topicRoute)"))
@@ -228,6 +233,7 @@ proto::SendMessageRequestHeaderView Sender::HeaderOf(const Operation& op, const 
 }
 
 void Sender::Attempt(const OperationPtr& op, const MessageQueue& queue) {
+  ORBITMQ_DCHECK(!op->completed() && !op->in_flight, "only a pending send starts an attempt, one at a time");
   if (TimeLeft(*op) <= Duration::zero()) {
     return Fail(op, Status(StatusCode::kTimeout, "the send timed out"));
   }
@@ -251,7 +257,8 @@ void Sender::Attempt(const OperationPtr& op, const MessageQueue& queue) {
     auto on_sent = [self = self_, op](const Result<Done>& sent) {
       if (*self == nullptr || op->completed()) return;
       op->in_flight = false;
-      sent.ok() ? (*self)->Succeed(op, {}) : (*self)->Fail(op, sent.status());
+      if (!sent.ok()) return (*self)->Fail(op, sent.status());
+      (*self)->Succeed(op, {});
     };
     return instance_.broker().SendOneway(*master, header, op->message.kind, {op->message.body}, on_sent);
   }

@@ -162,6 +162,7 @@ void TransactionCore::End(const SendResult& half, TransactionState state, std::s
 
 void TransactionCore::EndOnLoop(const SendResult& half, TransactionState state, std::string reason,
                                 Completion<Done> done) {
+  DCHECK_ON(runtime_->loop());
   Completion<Done> ended = [weak = weak_from_this(), done = std::move(done)](Result<Done> result) mutable {
     if (const auto self = weak.lock()) self->DecrementOpenCount();
     done(std::move(result));
@@ -232,6 +233,7 @@ void TransactionCore::OnChecked(const ConsumeTask& task) {
 }
 
 void TransactionCore::RespondToCheck(const CheckKey& key, TransactionState state, std::string reason) {
+  DCHECK_ON(runtime_->loop());
   const auto found = pending_checks_.extract(key);
   if (found.empty() || phase_ == Phase::kClosing || phase_ == Phase::kClosed) return;
   const PendingCheck& check = found.mapped();
@@ -273,6 +275,7 @@ void TransactionCore::Shutdown(Duration drain, Completion<Done> done) {
 }
 
 void TransactionCore::BeginDrain(Duration drain) {
+  ORBITMQ_DCHECK(phase_ == Phase::kRunning, "the drain begins once");
   phase_ = Phase::kDraining;
   runtime_->Retain(shared_from_this());
   pool_->StopScheduling();
@@ -281,6 +284,7 @@ void TransactionCore::BeginDrain(Duration drain) {
 }
 
 void TransactionCore::OnDrainTimeout() {
+  ORBITMQ_DCHECK(phase_ == Phase::kDraining, "the timer ends with the drain");
   shutdown_status_ =
       Status(StatusCode::kTimeout,
              StrCat(open_count_.load(), " transactions were still open and ", pending_checks_.size(),
@@ -304,6 +308,8 @@ void TransactionCore::ReportShutdown() {
 }
 
 void TransactionCore::ShutDownProducer() {
+  ORBITMQ_DCHECK(phase_ == Phase::kDraining || phase_ == Phase::kWithdrawn,
+                 "the producer shuts down once, after the drain");
   phase_ = Phase::kClosing;
   drain_timer_.Cancel();
   producer_->Shutdown(Duration::zero(), [weak = weak_from_this()](Result<Done>) {
@@ -317,6 +323,7 @@ void TransactionCore::ShutDownProducer() {
 }
 
 void TransactionCore::JoinThreads(Duration log_interval) {
+  ORBITMQ_DCHECK(!OnOwnThread(), "the thread would wait for itself");
   pool_->Join(log_interval, [this, log_interval, waited = Duration()](const ConsumeTask& task) mutable {
     waited += log_interval;
     const ReceivedMessage& message = task.messages.front();

@@ -54,7 +54,8 @@ Status Transaction::Rollback() { return End(TransactionState::kRollback, {}); }
 Status Transaction::End(TransactionState state, std::string exception) {
   const Status usable = client::ProcessContext::CheckMayBlock(rep_ ? rep_->context : nullptr);
   if (!usable.ok()) return usable;
-  if (std::exchange(rep_->ended, true)) return AlreadyEndedError();
+  if (rep_->ended) return AlreadyEndedError();
+  rep_->ended = true;
   client::BlockingWait<Done> wait;
   rep_->core->End(rep_->half, state, std::move(exception), wait.done());
   return wait.Wait().status();
@@ -74,7 +75,8 @@ void Transaction::EndAsync(TransactionState state, StatusCallback callback) {
   const auto core = rep_ ? rep_->core : nullptr;
   Completion<Done> done = client::BeginAsyncCall(context, core, std::move(callback));
   if (!done) return;
-  if (std::exchange(rep_->ended, true)) return done(AlreadyEndedError());
+  if (rep_->ended) return done(AlreadyEndedError());
+  rep_->ended = true;
   core->End(rep_->half, state, {}, std::move(done));
 }
 

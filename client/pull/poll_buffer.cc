@@ -9,7 +9,7 @@ namespace orbitmq::client {
 template <class Change>
 bool PollBuffer::UpdateQueue(const MessageQueue& queue, Change change) {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = queues_.find(queue);
     if (found == queues_.end()) return false;
     QueueState& state = found->second;
@@ -19,16 +19,17 @@ bool PollBuffer::UpdateQueue(const MessageQueue& queue, Change change) {
     if (!state.ready() && was_ready) std::erase(ready_, &state);
     WakeIfReady();
   }
-  changed_.notify_one();
+  changed_.NotifyOne();
   return true;
 }
 
 void PollBuffer::Add(const MessageQueue& queue, Notify notify) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
+  ORBITMQ_DCHECK(!queues_.contains(queue), "a queue is removed before it is assigned again");
   queues_.emplace(queue, QueueState{.queue = queue, .notify = notify});
   if (notify == Notify::kYes) unreported_assignments_.insert(queue);
   WakeIfReady();
-  changed_.notify_one();
+  changed_.NotifyOne();
 }
 
 void PollBuffer::Put(const MessageQueue& queue, std::vector<ReceivedMessage> messages) {
@@ -46,29 +47,29 @@ void PollBuffer::Clear(QueueState& state) {
 }
 
 void PollBuffer::Discard(const MessageQueue& queue) {
-  UpdateQueue(queue, [this](QueueState& state) { Clear(state); });
+  UpdateQueue(queue, [this](QueueState& state) ORBITMQ_REQUIRES(mutex_) { Clear(state); });
 }
 
 void PollBuffer::Move(const MessageQueue& queue) {
-  UpdateQueue(queue, [this](QueueState& state) {
+  UpdateQueue(queue, [this](QueueState& state) ORBITMQ_REQUIRES(mutex_) {
     Clear(state);
     if (!state.revoked) unreported_moves_.insert(state.queue);
   });
 }
 
 bool PollBuffer::HasUnreportedMove(const MessageQueue& queue) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return unreported_moves_.contains(queue);
 }
 
 PollBuffer::ReturnedEnds PollBuffer::returned_ends() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return returned_ends_;
 }
 
 bool PollBuffer::Revoke(const MessageQueue& queue) {
   bool will_notify = false;
-  UpdateQueue(queue, [&](QueueState& state) {
+  UpdateQueue(queue, [&](QueueState& state) ORBITMQ_REQUIRES(mutex_) {
     state.revoked = true;
     unreported_moves_.erase(queue);
     will_notify = state.notify == Notify::kYes && unreported_assignments_.erase(queue) == 0;
@@ -78,7 +79,7 @@ bool PollBuffer::Revoke(const MessageQueue& queue) {
 }
 
 void PollBuffer::Remove(const MessageQueue& queue) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = queues_.find(queue);
   if (found == queues_.end()) return;
   Clear(found->second);
@@ -88,20 +89,20 @@ void PollBuffer::Remove(const MessageQueue& queue) {
 }
 
 void PollBuffer::PutError(Status error) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   unreported_error_ = std::move(error);
   WakeIfReady();
-  changed_.notify_one();
+  changed_.NotifyOne();
 }
 
 PollBuffer::Progress PollBuffer::TakeProgress() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   loop_notified_ = false;
   return std::exchange(progress_, {});
 }
 
 std::optional<int64_t> PollBuffer::NextOffset(const MessageQueue& queue) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = queues_.find(queue);
   if (found == queues_.end() || found->second.buffered.empty()) return std::nullopt;
   return found->second.buffered.front().queue_offset();
@@ -118,7 +119,7 @@ std::optional<int64_t> PollBuffer::DiscardIfPaused(const MessageQueue& queue) {
 }
 
 bool PollBuffer::paused(const MessageQueue& queue) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = queues_.find(queue);
   return found != queues_.end() && found->second.paused;
 }
@@ -133,18 +134,18 @@ void PollBuffer::WakeIfReady() {
 }
 
 void PollBuffer::WakeWhenReady(Task wake) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   wake_ = std::move(wake);
   WakeIfReady();
 }
 
 void PollBuffer::Wake() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (wake_) std::exchange(wake_, {})();
 }
 
 void PollBuffer::CancelPoll() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   polling_ = false;
 }
 
@@ -155,27 +156,32 @@ void PollBuffer::FinishReturned() {
 }
 
 PollBuffer::ReturnedEnds PollBuffer::Finish() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   FinishReturned();
   return returned_ends_;
 }
 
 Result<bool> PollBuffer::BeginPoll() {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  if (std::exchange(polling_, true)) {
+  const MutexLock lock(mutex_);
+  if (polling_) {
     return Status(StatusCode::kFailedPrecondition,
                   "another poll is already in progress; poll from one thread at a time, or use one consumer "
                   "per thread");
   }
+  polling_ = true;
   if (returned_ranges_.empty() && reported_revocations_.empty()) return false;
   FinishReturned();
   progress_.released.merge(std::exchange(reported_revocations_, {}));
-  return !std::exchange(loop_notified_, true);
+  if (loop_notified_) return false;
+  loop_notified_ = true;
+  return true;
 }
 
 Result<PollResult> PollBuffer::Take(Duration timeout, size_t messages_max) {
-  std::unique_lock<std::mutex> lock(mutex_);
-  if (timeout > Duration::zero()) changed_.wait_for(lock, timeout, [this] { return HasResult(); });
+  const MutexLock lock(mutex_);
+  ORBITMQ_DCHECK(polling_, "Take requires BeginPoll");
+  if (timeout > Duration::zero())
+    changed_.WaitFor(mutex_, timeout, [this]() ORBITMQ_REQUIRES(mutex_) { return HasResult(); });
   polling_ = false;
   if (closed_) return Status(StatusCode::kCancelled, "the buffer is closed");
   PollResult polled;
@@ -223,7 +229,7 @@ bool PollBuffer::Resume(const MessageQueue& queue) {
 }
 
 std::vector<MessageQueue> PollBuffer::Queues() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<MessageQueue> queues;
   for (const auto& [queue, state] : queues_) {
     if (!state.revoked && !closed_) queues.push_back(queue);
@@ -232,10 +238,10 @@ std::vector<MessageQueue> PollBuffer::Queues() const {
 }
 
 void PollBuffer::Close() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   closed_ = true;
   WakeIfReady();
-  changed_.notify_one();
+  changed_.NotifyOne();
 }
 
 }  // namespace orbitmq::client

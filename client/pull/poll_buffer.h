@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <vector>
 
+#include "client/runtime/blocking_wait.h"
 #include "common/base/clock.h"
 #include "common/base/task.h"
 #include "orbitmq/pull_consumer.h"
@@ -94,32 +93,34 @@ class PollBuffer final {
     const QueueState* state = nullptr;
     int64_t end_offset = 0;
   };
-  // Applies `change` to a queue's state and updates ready_. Returns false if the queue is unknown.
+  // Applies `change` to a queue's state with the mutex held, and updates ready_. Returns false if the queue
+  // is unknown.
   template <class Change>
   bool UpdateQueue(const MessageQueue& queue, Change change);
-  // These require the mutex.
-  bool HasResult() const;
-  void WakeIfReady();
-  void Clear(QueueState& state);
-  void FinishReturned();
-  std::vector<ReceivedMessage> TakeMessages(size_t count_max);
+  bool HasResult() const ORBITMQ_REQUIRES(mutex_);
+  void WakeIfReady() ORBITMQ_REQUIRES(mutex_);
+  void Clear(QueueState& state) ORBITMQ_REQUIRES(mutex_);
+  void FinishReturned() ORBITMQ_REQUIRES(mutex_);
+  std::vector<ReceivedMessage> TakeMessages(size_t count_max) ORBITMQ_REQUIRES(mutex_);
 
-  mutable std::mutex mutex_;  // Guards all members below.
-  std::condition_variable changed_;
-  Task wake_;
-  std::map<MessageQueue, QueueState> queues_;
-  std::deque<QueueState*> ready_;                  // Exactly the queues that are ready().
-  std::set<MessageQueue> unreported_assignments_;  // Notifications that Take has not returned yet.
-  std::set<MessageQueue> unreported_revocations_;
-  std::set<MessageQueue> unreported_moves_;
-  ReturnedEnds returned_ends_;
-  std::vector<ReturnedRange> returned_ranges_;  // The messages returned by the last Take.
-  std::set<MessageQueue> reported_revocations_;
-  Progress progress_;
-  Status unreported_error_;
-  bool loop_notified_ = false;  // A call to TakeProgress is pending.
-  bool polling_ = false;
-  bool closed_ = false;
+  mutable Mutex mutex_;
+  Condition changed_;
+  Task wake_ ORBITMQ_GUARDED_BY(mutex_);
+  std::map<MessageQueue, QueueState> queues_ ORBITMQ_GUARDED_BY(mutex_);
+  std::deque<QueueState*> ready_ ORBITMQ_GUARDED_BY(mutex_);  // Exactly the queues that are ready().
+  // Notifications that Take has not returned yet.
+  std::set<MessageQueue> unreported_assignments_ ORBITMQ_GUARDED_BY(mutex_);
+  std::set<MessageQueue> unreported_revocations_ ORBITMQ_GUARDED_BY(mutex_);
+  std::set<MessageQueue> unreported_moves_ ORBITMQ_GUARDED_BY(mutex_);
+  ReturnedEnds returned_ends_ ORBITMQ_GUARDED_BY(mutex_);
+  // The messages returned by the last Take.
+  std::vector<ReturnedRange> returned_ranges_ ORBITMQ_GUARDED_BY(mutex_);
+  std::set<MessageQueue> reported_revocations_ ORBITMQ_GUARDED_BY(mutex_);
+  Progress progress_ ORBITMQ_GUARDED_BY(mutex_);
+  Status unreported_error_ ORBITMQ_GUARDED_BY(mutex_);
+  bool loop_notified_ ORBITMQ_GUARDED_BY(mutex_) = false;  // A call to TakeProgress is pending.
+  bool polling_ ORBITMQ_GUARDED_BY(mutex_) = false;
+  bool closed_ ORBITMQ_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace orbitmq::client

@@ -90,7 +90,7 @@ PullConsumerCore::PullConsumerCore(std::shared_ptr<ClientInstance> joined, const
 }
 
 PullConsumerCore::~PullConsumerCore() {
-  const std::lock_guard<std::mutex> lock(liveness_->mutex);
+  const MutexLock lock(liveness_->mutex);
   liveness_->core = nullptr;
 }
 
@@ -263,13 +263,13 @@ class PullConsumerCore::AsyncPoll final {
   // The application's executor may drop the callback.
   ~AsyncPoll() {
     if (!liveness_) return;
-    const std::lock_guard<std::mutex> lock(liveness_->mutex);
+    const MutexLock lock(liveness_->mutex);
     if (liveness_->core != nullptr) liveness_->core->buffer_.CancelPoll();
   }
 
   Result<PollResult> Take(size_t messages_max) {
     const std::shared_ptr<Liveness> liveness = std::move(liveness_);
-    const std::lock_guard<std::mutex> lock(liveness->mutex);
+    const MutexLock lock(liveness->mutex);
     if (liveness->core == nullptr)
       return Status(StatusCode::kFailedPrecondition, "the consumer is shut down");
     return liveness->core->TakeResult({}, messages_max);

@@ -4,7 +4,6 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -83,8 +82,8 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   enum class Mode : uint8_t { kUndecided, kSubscribed, kAssigned };
   // Lets a job on the application's executor, which may outlive this object, use it safely.
   struct Liveness {
-    std::mutex mutex;
-    PullConsumerCore* core = nullptr;  // Null once the destructor has started.
+    Mutex mutex;
+    PullConsumerCore* core ORBITMQ_GUARDED_BY(mutex) = nullptr;  // Null once the destructor has started.
   };
   class AsyncPoll;
   struct AssignedTopic {

@@ -107,7 +107,8 @@ void OrderedDelivery::OnLeaseLapsed(QueueState& state) {
 void OrderedDelivery::StartQueue(QueueState& state, const QueueLeases::Lease& lease) {
   const QueuePtr queue = state.queue;
   state.term = lease.term;
-  if (std::exchange(state.tenure, lease.tenure) != lease.tenure) state.last_finished.reset();
+  if (state.tenure != lease.tenure) state.last_finished.reset();
+  state.tenure = lease.tenure;
   const auto master = instance_.routes().Master(queue->queue().broker_name);
   const TopicSubscription* subscription = member_.SubscriptionOf(queue->queue().topic);
   if (!state.last_finished || !master || subscription == nullptr) return queue->Start();
@@ -176,7 +177,8 @@ void OrderedDelivery::CheckRun(QueueState& state) {
   }
   const Duration began(calls[state.recorded_calls].started_ns.load());
   if (began == Duration::zero() || instance_.Now() - MonoTime(began) < options_.consume_timeout) return;
-  if (std::exchange(state.slow_logged, true)) return;
+  if (state.slow_logged) return;
+  state.slow_logged = true;
   member_.log().Warn("listener exceeded consume_timeout; its ordered queue is blocked until it returns",
                      {{"queue", QueueToString(state.queue->queue())},
                       {"offset", calls[state.recorded_calls].messages.front().queue_offset()}});
@@ -196,6 +198,7 @@ size_t OrderedDelivery::FinishCall(QueueState& state, const ConsumeTask& call) {
 
 void OrderedDelivery::OnRunEnded(const ConsumeTask& last) {
   QueueState& state = queues_.at(last.source->queue);
+  ORBITMQ_DCHECK(state.run && &state.run->source() == last.source, "a queue has at most one run");
   if (HasCurrentRun(state)) {
     for (const ConsumeTask* call = &state.run->tasks()[state.recorded_calls]; call != &last; ++call)
       FinishCall(state, *call);
@@ -291,6 +294,7 @@ void OrderedDelivery::CommitAndRelease(QueueState& state) {
 }
 
 Completion<Done> OrderedDelivery::BeginRequest(QueueState& state, std::function<void(const Status&)> then) {
+  ORBITMQ_DCHECK(!state.request_in_flight, "a queue has at most one request in flight");
   state.request_in_flight = true;
   return
       [weak = std::weak_ptr(member_.SharedPtrTo(this)), &state, then = std::move(then)](Result<Done> result) {

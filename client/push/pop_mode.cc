@@ -80,7 +80,8 @@ void PopMode::OnAssignment(const std::string& topic, const Result<proto::QueryAs
       uses_pop && route && IsLightQueue(topic)) {
     sources = PopSourcesOf(*route);
   }
-  if (std::exchange(uses_pop_[topic], uses_pop) != uses_pop) {
+  if (uses_pop_[topic] != uses_pop) {
+    uses_pop_[topic] = uses_pop;
     member_.log().Info("consume mode changed",
                        {{"group", options_.group}, {"topic", topic}, {"mode", uses_pop ? "POP" : "PULL"}});
   }
@@ -232,14 +233,17 @@ void PopMode::OnTaskDone(const ConsumeTask& task) {
 }
 
 void PopMode::AckOrNack(InFlightBatch& in_flight, const Lease& lease, MonoTime now) {
+  ORBITMQ_DCHECK(lease.task_done && !lease.renewing, "the listener and any renewal have finished");
   const ReceivedMessage& message = lease.message();
   const bool skipped = lease.task->outcome == ConsumeTask::Outcome::kSkipped;
   // The broker has reclaimed an expired message. Delaying it now would make Apache's broker duplicate it.
   const bool expired = now >= lease.expires;
   if (lease.task->Succeeded(lease.index)) {
     pop_client_.AckSoon(message);
+  } else if (!expired && skipped) {
+    pop_client_.Release(message);
   } else if (!expired) {
-    skipped ? pop_client_.Release(message) : Nack(message, lease.task->delay_level);
+    Nack(message, lease.task->delay_level);
   }
   if (expired && !skipped) {
     member_.log().Warn(

@@ -161,6 +161,7 @@ bool PushConsumerCore::OnOwnThread() const {
 }
 
 void PushConsumerCore::JoinThreads(Duration log_interval) {
+  ORBITMQ_DCHECK(!OnOwnThread(), "the thread would wait for itself");
   pool_->Join(log_interval, [this, log_interval, waited = Duration()](const ConsumeTask& task) mutable {
     waited += log_interval;
     const ReceivedMessage& message = task.messages.front();
@@ -336,7 +337,8 @@ void PushConsumerCore::OnDrainTimeout() {
     };
     if (ordered_) return ordered_->ReleaseIdleQueues(withdraw);
     for (const auto& [name, queue] : member_.queues().all()) queue->Disown();
-    pop_ ? pop_->AwaitRequests(withdraw) : withdraw();
+    if (pop_) return pop_->AwaitRequests(withdraw);
+    withdraw();
   });
 }
 
@@ -378,10 +380,12 @@ void PushConsumerCore::Submit(const QueuePtr& queue, std::vector<ReceivedMessage
 }
 
 void PushConsumerCore::OnTaskDone(const ConsumeTaskPtr& task) {
+  DCHECK_ON(runtime_->loop());
   if (task->source->ordered_run_deadline) {
     LogTaskError(log(), *task);
     return ordered_->OnRunEnded(*task);
   }
+  ORBITMQ_DCHECK(tasks_in_flight_ > 0, "each task completes once");
   --tasks_in_flight_;
   if (task->source->queue_serial == 0) {
     FinishDirectCall(*task);

@@ -133,7 +133,8 @@ void QueueLeases::PollBroker(const std::string& name, Broker& broker) {
   if (broker.request_in_flight || due == kNever) return;
   due = std::max(due, broker.backoff_until);
   if (now < due) return SchedulePoll(due);
-  if (broker.master) return broker.to_unlock.empty() ? Lock(broker) : Unlock(broker);
+  if (broker.master && !broker.to_unlock.empty()) return Unlock(broker);
+  if (broker.master) return Lock(broker);
   broker.backoff_until = now + kLeasePollInterval;
   if (!broker.wanted_locks.empty())
     instance_.RefreshRoute({.topic = broker.wanted_locks.begin()->first.topic, .query_all = true});
@@ -208,6 +209,7 @@ void QueueLeases::Unlock(Broker& broker) {
 }
 
 void QueueLeases::FinishRequest(Broker& broker, const std::string& topic, const Status& outcome) {
+  ORBITMQ_DCHECK(broker.request_in_flight, "a broker has one request in flight");
   broker.request_in_flight = false;
   if (!outcome.ok() && broker.master == broker.last_target)
     broker.backoff_until = instance_.Now() + kLeasePollInterval;

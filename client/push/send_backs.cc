@@ -112,8 +112,8 @@ void SendBacks::RetryLocally(const QueuePtr& queue, int64_t offset) {
 }
 
 void SendBacks::FinishSendBack() {
-  ORBITMQ_CHECK(in_flight_ > 0, "each send-back completes exactly once");
-  --in_flight_;
+  ORBITMQ_DCHECK(in_flight_ > 0, "each send-back completes exactly once");
+  if (in_flight_ > 0) --in_flight_;
   deps_.on_complete();
 }
 

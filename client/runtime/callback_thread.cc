@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "client/runtime/blocking_wait.h"
 #include "client/runtime/user_code.h"
 
 namespace orbitmq::client {
@@ -23,7 +22,7 @@ CallbackThread::CallbackThread(Env& env, const ClientOptions& options, std::shar
 
 Status CallbackThread::Start() {
   if (started_.load(std::memory_order_acquire) != nullptr) return {};
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stopped_) return {StatusCode::kFailedPrecondition, "the client is shut down"};
   if (thread_) return {};
   auto thread = env_.TryNewExecutor(
@@ -36,7 +35,7 @@ Status CallbackThread::Start() {
 
 Status CallbackThread::BeginCall() {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     ++unfinished_;
   }
   Status started = Start();
@@ -45,9 +44,9 @@ Status CallbackThread::BeginCall() {
 }
 
 void CallbackThread::EndWork(size_t count) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   unfinished_ -= count;
-  if (unfinished_ == 0) idle_.notify_all();
+  if (unfinished_ == 0) idle_.NotifyAll();
 }
 
 void CallbackThread::Emit(ClientEvent event) {
@@ -59,23 +58,27 @@ void CallbackThread::Emit(ClientEvent event) {
 }
 
 void CallbackThread::Add(Item item) {
-  std::unique_lock<std::mutex> lock(mutex_);
-  if (stopped_) {
-    lock.unlock();
-    return RunInline(std::move(item.task));
+  Executor* thread = nullptr;
+  {
+    const MutexLock lock(mutex_);
+    ORBITMQ_DCHECK(thread_ || stopped_, "Dispatch and Post require a successful Start");
+    if (thread_ && !stopped_) {
+      ++unfinished_;
+      queued_.push_back(std::move(item));
+      if (queued_.size() > 1) return;  // A pending RunQueued will run this item too.
+      thread = thread_.get();
+    }
   }
-  ++unfinished_;
-  queued_.push_back(std::move(item));
-  if (queued_.size() > 1) return;  // A pending RunQueued will run this item too.
-  lock.unlock();
+  if (thread == nullptr) return RunInline(std::move(item.task));
+  if (thread->Post([this] { RunQueued(); })) return;
   // Posting fails only in the simulator, when it has killed the process.
-  if (!thread_->Post([this] { RunQueued(); })) {
-    lock.lock();
-    std::vector<Item> items = std::exchange(queued_, {});
-    lock.unlock();
-    for (Item& queued : items) RunInline(std::move(queued.task));
-    EndWork(items.size());
+  std::vector<Item> items;
+  {
+    const MutexLock lock(mutex_);
+    items.swap(queued_);
   }
+  for (Item& queued : items) RunInline(std::move(queued.task));
+  EndWork(items.size());
 }
 
 void CallbackThread::RunLogged(ClientLog& log, Task& task) {
@@ -87,7 +90,7 @@ void CallbackThread::RunLogged(ClientLog& log, Task& task) {
 
 void CallbackThread::RunQueued() {
   if (running_.empty()) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     running_.swap(queued_);
   }
   const auto run = [this] {
@@ -102,7 +105,7 @@ void CallbackThread::RunQueued() {
     if (!for_executor_.empty()) SubmitToExecutor(std::exchange(for_executor_, {}));
   };
   // The interrupted batch consumes one RunQueued, which may have been meant for the next batch.
-  OnThreadExit(run, [this] { thread_->Post([this] { RunQueued(); }); });
+  OnThreadExit(run, [this] { started_.load()->Post([this] { RunQueued(); }); });
   running_.clear();
   EndWork(std::exchange(next_running_, 0));
 }
@@ -118,7 +121,12 @@ void CallbackThread::SubmitToExecutor(std::vector<Task> callbacks) {
     const auto requeue_the_rest = [&] {
       const auto self = weak.lock();
       for (Task& task : tasks) {
-        if (task) self ? self->Dispatch(std::move(task)) : RunLogged(*log, task);
+        if (!task) continue;
+        if (self) {
+          self->Dispatch(std::move(task));
+        } else {
+          RunLogged(*log, task);
+        }
       }
     };
     const void* outer = std::exchange(executor_job_owner, owner);
@@ -138,6 +146,7 @@ bool CallbackThread::Current() const {
 bool CallbackThread::InCallback() const { return Current() || executor_job_owner == this; }
 
 bool CallbackThread::AwaitQueued(Duration timeout) {
+  ORBITMQ_DCHECK(!Current(), "the thread would wait for itself");
   if (started_.load(std::memory_order_acquire) == nullptr) return true;
   BlockingWait<Done> reached;
   Post([this, done = reached.done()]() mutable {
@@ -147,20 +156,27 @@ bool CallbackThread::AwaitQueued(Duration timeout) {
   return reached.WaitFor(timeout);
 }
 
+bool CallbackThread::StopIfIdle(Duration timeout) {
+  Executor* thread = nullptr;
+  {
+    const MutexLock lock(mutex_);
+    if (!idle_.WaitFor(mutex_, timeout, [this]() ORBITMQ_REQUIRES(mutex_) { return unfinished_ == 0; }))
+      return false;
+    stopped_ = true;
+    started_.store(nullptr, std::memory_order_release);
+    thread = thread_.get();
+  }
+  if (thread != nullptr) thread->Stop();
+  return true;
+}
+
 void CallbackThread::Stop(Duration log_interval, std::string_view group) {
-  std::unique_lock<std::mutex> lock(mutex_);
-  for (Duration waited = log_interval;
-       !idle_.wait_for(lock, log_interval, [this] { return unfinished_ == 0; }); waited += log_interval) {
-    lock.unlock();
+  ORBITMQ_DCHECK(!Current(), "the thread would wait for itself");
+  for (Duration waited = log_interval; !StopIfIdle(log_interval); waited += log_interval) {
     // waited_ms differs on every line, so ClientLog does not suppress these as repeats.
     log_->Warn("shutdown is waiting for callbacks to return",
                {{"group", group}, {"waited_ms", waited / Millis(1)}});
-    lock.lock();
   }
-  stopped_ = true;
-  started_.store(nullptr, std::memory_order_release);
-  lock.unlock();
-  if (thread_) thread_->Stop();
 }
 
 }  // namespace orbitmq::client

@@ -2,13 +2,12 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "client/runtime/blocking_wait.h"
 #include "client/runtime/client_log.h"
 #include "common/base/completion.h"
 #include "common/env/env.h"
@@ -72,6 +71,8 @@ class CallbackThread final : public std::enable_shared_from_this<CallbackThread>
   Status BeginCall();
   void EndWork(size_t count);
   void Add(Item item);
+  // Returns false if the work is unfinished after `timeout`.
+  bool StopIfIdle(Duration timeout);
   void RunQueued();
   void SubmitToExecutor(std::vector<Task> callbacks);
 
@@ -81,11 +82,12 @@ class CallbackThread final : public std::enable_shared_from_this<CallbackThread>
   const EventCallback on_event_;
   const std::shared_ptr<ClientLog> log_;
 
-  std::mutex mutex_;  // Guards the next three members, and the creation of thread_.
-  std::vector<Item> queued_;
-  size_t unfinished_ = 0;  // Items that have not run, plus completions that have not been called.
-  bool stopped_ = false;
-  std::condition_variable idle_;
+  Mutex mutex_;
+  std::vector<Item> queued_ ORBITMQ_GUARDED_BY(mutex_);
+  size_t unfinished_ ORBITMQ_GUARDED_BY(mutex_) =
+      0;  // Items that have not run, plus completions that have not been called.
+  bool stopped_ ORBITMQ_GUARDED_BY(mutex_) = false;
+  Condition idle_;
   std::atomic<Executor*> started_{nullptr};
 
   // Owned by the thread. These are members so that the work continues if a callback exits the thread.
@@ -94,7 +96,7 @@ class CallbackThread final : public std::enable_shared_from_this<CallbackThread>
   std::vector<Task> for_executor_;
 
   // Declared last so that it stops before the members it uses are destroyed.
-  std::unique_ptr<Executor> thread_;
+  std::unique_ptr<Executor> thread_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 template <class T>

@@ -132,7 +132,10 @@ void SharedLog::Write(LogLevel level, std::string_view message, std::initializer
   bool fallback_written = false;
   for (ClientLog* log : std::vector<ClientLog*>(logs_)) {
     // Members without a callback share the fallback log, so write to it only once.
-    if (!log->has_callback() && std::exchange(fallback_written, true)) continue;
+    if (!log->has_callback()) {
+      if (fallback_written) continue;
+      fallback_written = true;
+    }
     if (log->Enabled(level)) log->Write(level, message, fields);
   }
 }
@@ -169,7 +172,11 @@ void ClientInstance::Start() {
 }
 
 void ClientInstance::Attach(InstanceMember* member) {
-  ORBITMQ_CHECK(members_.emplace(member->key(), member).second, "a group attaches to an instance only once");
+  DCHECK_ON(loop());
+  ORBITMQ_DCHECK(!closed(), "no member attaches after Close");
+  const bool attached = members_.emplace(member->key(), member).second;
+  ORBITMQ_DCHECK(attached, "a group attaches to an instance only once");
+  if (!attached) return;
   log_.Add(&member->log());
   if (ClientObserver* observer = member->observer()) observer->Start();
   for (const auto& [address, state] : connection_states_) member->OnEvent(state);
@@ -199,6 +206,7 @@ void ClientInstance::Withdraw(InstanceMember* member, Duration timeout, Completi
 }
 
 void ClientInstance::Unregister(const MemberKey& key, Duration timeout, Completion<Done> done) {
+  DCHECK_ON(loop());
   proto::UnregisterClientRequestHeader header;
   header.client_id = client_id();
   (key.kind == MemberKind::kProducer ? header.producer_group : header.consumer_group) = key.group;
@@ -239,6 +247,7 @@ void ClientInstance::ReportConnectionState(EventType type, const std::string& ad
 }
 
 void ClientInstance::Close(Completion<Done> done) {
+  ORBITMQ_DCHECK(members_.empty(), "no member is called after Close");
   route_timer_.Cancel();
   heartbeat_timer_.Cancel();
   persist_timer_.Cancel();
@@ -271,12 +280,14 @@ void ClientInstance::CloseConnections() {
 }
 
 void ClientInstance::Lookup(const RouteLookup& lookup, Completion<RoutePtr> done) {
+  DCHECK_ON(loop());
   if (closed()) return done(Status(StatusCode::kCancelled, "the client is shut down"));
   if (RoutePtr cached = routes_.Find(lookup.topic)) return done(std::move(cached));
   FetchRoute(lookup, std::move(done));
 }
 
 void ClientInstance::LookupExisting(const std::string& topic, Completion<RoutePtr> done) {
+  DCHECK_ON(loop());
   if (IsLightQueue(topic) && !parent_topics_.contains(topic)) return done(MissingParentTopicError(topic));
   const RoutePtr cached = routes_.Find(topic);
   if (closed() || (cached && cached->source != RouteSource::kTemplate))
@@ -288,12 +299,15 @@ void ClientInstance::LookupExisting(const std::string& topic, Completion<RoutePt
 }
 
 void ClientInstance::RefreshRoute(const RouteLookup& lookup, Completion<RoutePtr> done) {
+  DCHECK_ON(loop());
   if (!closed()) return FetchRoute(lookup, std::move(done));
   if (done) done(Status(StatusCode::kCancelled, "the client is shut down"));
 }
 
 void ClientInstance::SetParentTopic(const std::string& topic, const std::string& parent) {
-  if (parent.empty() || std::exchange(parent_topics_[topic], parent) == parent) return;
+  DCHECK_ON(loop());
+  if (parent.empty() || parent_topics_[topic] == parent) return;
+  parent_topics_[topic] = parent;
   // Any cached route was derived from a different parent.
   RefreshRoute({topic});
 }
@@ -441,6 +455,7 @@ void ClientInstance::ProbeUnreachableNameServers() {
 void ClientInstance::HeartbeatSoon() { ArmHeartbeat(Duration::zero()); }
 
 void ClientInstance::ArmHeartbeat(Duration delay) {
+  DCHECK_ON(loop());
   heartbeat_timer_ = loop().PostAt(Now() + delay, [this] {
     ArmHeartbeat(settings_.options.heartbeat_interval);
     SendHeartbeats();

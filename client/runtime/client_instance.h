@@ -130,14 +130,15 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   const ClientOptions& options() const { return settings_.options; }
   ClientRuntime& runtime() { return *runtime_; }
   Env& env() { return runtime_->env(); }
-  Executor& loop() { return runtime_->loop(); }
+  Executor& loop() const { return runtime_->loop(); }
 
   MonoTime Now() { return env().clock().Monotonic(); }
-  net::BrokerStub& broker() { return *broker_stub_; }
-  net::AdminStub admin() { return net::AdminStub(*rpc_); }
-  net::RpcClient& rpc() { return *rpc_; }
-  const RouteCache& routes() const { return routes_; }
-  MasterWatch& master_watch() { return master_watch_; }
+  // Every class that the loop owns depends on these accessors, so they check its thread too.
+  net::BrokerStub& broker() { return OnLoop(*broker_stub_); }
+  net::AdminStub admin() { return net::AdminStub(rpc()); }
+  net::RpcClient& rpc() { return OnLoop(*rpc_); }
+  const RouteCache& routes() const { return OnLoop(routes_); }
+  MasterWatch& master_watch() { return OnLoop(master_watch_); }
   // Whether the NameServers report that controllers elect this replica group's master.
   bool HasElectedMaster(const std::string& broker_name) const {
     return resolver_ && resolver_->HasElectedMaster(broker_name);
@@ -188,6 +189,11 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
     std::string queried_topic;  // The topic in the request: `topic`, its parent or the template TBW102.
   };
 
+  template <class Part>
+  Part& OnLoop(Part& part) const {
+    DCHECK_ON(loop());
+    return part;
+  }
   void Start();
   void InstallHandlers();
   void Unregister(const MemberKey& key, Duration timeout, Completion<Done> done);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/runtime/client_log.h"
 
-#include <mutex>
 #include <utility>
 
 #include "client/runtime/user_code.h"
@@ -85,14 +84,27 @@ void ClientLog::Write(LogLevel level, std::string_view message, std::initializer
 void ClientLog::Emit(LogLevel level, std::string_view message, std::initializer_list<LogField> fields) {
   if (!has_callback()) return fallback_.Write(level, message, fields);
   const std::string line = FormatLogLine(message, fields);
-  const std::shared_lock<std::shared_mutex> lock(mutex_);
+  {
+    const MutexLock lock(mutex_);
+    if (closed_) return;
+    ++running_calls_;
+  }
   // Swallow any exception: there is nowhere else to log it.
-  if (!closed_) (void)RunUserCode([&] { callback_(FromLogLevel(level), line); });
+  const auto call = [&] { (void)RunUserCode([&] { callback_(FromLogLevel(level), line); }); };
+  OnThreadExit(call, [this] { EndCall(); });
+  EndCall();
+}
+
+void ClientLog::EndCall() {
+  const MutexLock lock(mutex_);
+  --running_calls_;
+  if (running_calls_ == 0) idle_.NotifyAll();
 }
 
 void ClientLog::Close() {
-  const std::lock_guard<std::shared_mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   closed_ = true;
+  idle_.Wait(mutex_, [this]() ORBITMQ_REQUIRES(mutex_) { return running_calls_ == 0; });
 }
 
 }  // namespace orbitmq::client

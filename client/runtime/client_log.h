@@ -5,10 +5,10 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <shared_mutex>
 #include <string>
 #include <utility>
 
+#include "client/runtime/blocking_wait.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/env/log.h"
@@ -56,14 +56,17 @@ class ClientLog final : public Logger {
 
  private:
   void Emit(LogLevel level, std::string_view message, std::initializer_list<LogField> fields);
+  void EndCall();
 
   const ClientLogCallback callback_;
   const LogLevel min_level_;
   const Clock& clock_;
   Logger& fallback_;
   WarningFilter warnings_;
-  std::shared_mutex mutex_;  // Held while the callback runs.
-  bool closed_ = false;
+  Mutex mutex_;
+  Condition idle_;
+  int running_calls_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  bool closed_ ORBITMQ_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace orbitmq::client

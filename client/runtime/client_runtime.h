@@ -77,3 +77,10 @@ class ClientRuntime final : public std::enable_shared_from_this<ClientRuntime> {
 };
 
 }  // namespace orbitmq::client
+
+// CHECK_ON for the SDK, which must not abort its host in a release build.
+#ifdef NDEBUG
+#define DCHECK_ON(executor) static_cast<void>(sizeof((executor).Current()))
+#else
+#define DCHECK_ON(executor) CHECK_ON(executor)
+#endif

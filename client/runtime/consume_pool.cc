@@ -3,12 +3,12 @@
 
 #include <algorithm>
 #include <atomic>
-#include <condition_variable>
 #include <deque>
-#include <mutex>
 #include <utility>
 
 #include "client/message/received_rep.h"
+#include "client/runtime/blocking_wait.h"
+#include "client/runtime/client_runtime.h"
 #include "client/runtime/user_code.h"
 #include "common/base/strings.h"
 
@@ -52,7 +52,7 @@ struct ConsumePool::Worker {
   std::unique_ptr<Executor> thread;
 };
 
-struct ConsumePool::State {
+struct ConsumePool::State : std::enable_shared_from_this<State> {
   State(Env& e, Executor& l, ConsumePoolOptions o)
       : env(e), loop(l), options(std::move(o)), thread_count_max(static_cast<size_t>(options.threads)) {}
 
@@ -65,27 +65,34 @@ struct ConsumePool::State {
   // Moving average of recent call durations. The initial value assumes that calls block.
   std::atomic<Duration::rep> average_duration{kQueueDelayMax.count()};
 
-  std::mutex completed_mutex;  // A leaf lock, like `mutex`.
-  std::vector<ConsumeTaskPtr> completed;
-  bool collect_timer_armed = false;  // The loop will collect the results within kQueueDelayMax.
-  bool collect_posted = false;       // A task that collects the results has been posted to the loop.
+  Mutex completed_mutex;  // A leaf lock, like `mutex`.
+  std::vector<ConsumeTaskPtr> completed ORBITMQ_GUARDED_BY(completed_mutex);
+  // The loop will collect the results within kQueueDelayMax.
+  bool collect_timer_armed ORBITMQ_GUARDED_BY(completed_mutex) = false;
+  // A task that collects the results has been posted to the loop.
+  bool collect_posted ORBITMQ_GUARDED_BY(completed_mutex) = false;
 
-  std::mutex mutex;  // Guards everything below.
-  std::condition_variable quiesced;
-  bool scheduling = true;
-  std::deque<ConsumeBatchPtr> batches;  // Batches that may have unclaimed tasks.
-  std::vector<Worker*> active_workers;  // Workers that are running or scheduled.
-  std::vector<Worker*> idle;            // All other pool threads.
-  int submitting = 0;                   // Calls to the application's executor that have not returned.
-  size_t thread_count_max;              // Lowered from the configured value while thread creation is failing.
+  Mutex mutex;
+  Condition quiesced;
+  bool scheduling ORBITMQ_GUARDED_BY(mutex) = true;
+  // Batches that may have unclaimed tasks.
+  std::deque<ConsumeBatchPtr> batches ORBITMQ_GUARDED_BY(mutex);
+  // Workers that are running or scheduled.
+  std::vector<Worker*> active_workers ORBITMQ_GUARDED_BY(mutex);
+  std::vector<Worker*> idle ORBITMQ_GUARDED_BY(mutex);  // All other pool threads.
+  // Calls to the application's executor that have not returned.
+  int submitting ORBITMQ_GUARDED_BY(mutex) = 0;
+  // Lowered from the configured value while thread creation is failing.
+  size_t thread_count_max ORBITMQ_GUARDED_BY(mutex);
 
-  bool AnyBusy() const {
-    return std::any_of(active_workers.begin(), active_workers.end(),
-                       [](const Worker* worker) { return worker->busy; });
+  // Whether no thread is using the listener or the application's executor.
+  bool Quiet() const ORBITMQ_REQUIRES(mutex) {
+    return submitting == 0 && std::none_of(active_workers.begin(), active_workers.end(),
+                                           [](const Worker* worker) { return worker->busy; });
   }
 
-  // Returns how many more workers the queued tasks need. REQUIRES: the mutex is held.
-  size_t WorkersNeeded(MonoTime now) const {
+  // Returns how many more workers the queued tasks need.
+  size_t WorkersNeeded(MonoTime now) const ORBITMQ_REQUIRES(mutex) {
     const size_t left = queued_tasks.load(std::memory_order_relaxed);
     const int64_t stuck_before = (now - kQueueDelayMax).time_since_epoch().count();
     // Workers that are in a long call cannot pick up queued tasks.
@@ -113,7 +120,7 @@ struct ConsumePool::State {
       if (ConsumeTask* task = worker.batch->Claim()) return MarkClaimed(task);
     }
     ConsumeBatchPtr finished;  // Destroyed after the mutex is unlocked.
-    const std::lock_guard<std::mutex> lock(mutex);
+    const MutexLock lock(mutex);
     finished = std::move(worker.batch);
     while (!batches.empty() && !suspended.load(std::memory_order_relaxed)) {
       if (ConsumeTask* task = batches.front()->Claim()) {
@@ -130,15 +137,20 @@ struct ConsumePool::State {
     return task;
   }
 
-  // REQUIRES: the mutex is held.
-  void MarkIdle(Worker& worker) {
+  void MarkIdle(Worker& worker) ORBITMQ_REQUIRES(mutex) {
     worker.busy = false;
     worker.batch.reset();
     std::erase(active_workers, &worker);
     if (worker.thread) idle.push_back(&worker);
     // Notify with the mutex held: once Join sees that nothing is running, the application may destroy the
     // objects that this method uses.
-    if (!scheduling) quiesced.notify_all();
+    if (!scheduling) quiesced.NotifyAll();
+  }
+
+  void CollectNow() ORBITMQ_REQUIRES(completed_mutex) {
+    if (collect_posted) return;
+    collect_posted = true;
+    loop.Post([self = shared_from_this()] { Collect(*self); });
   }
 };
 
@@ -146,7 +158,7 @@ struct ConsumePool::State {
 struct ConsumePool::ExecutorJob {
   explicit ExecutorJob(std::shared_ptr<State> s) : state(std::move(s)) {}
   ~ExecutorJob() {
-    const std::lock_guard<std::mutex> lock(state->mutex);
+    const MutexLock lock(state->mutex);
     if (std::erase(state->active_workers, &worker) == 0) return;  // The job finished normally.
     // The loop is alive as long as `scheduling` is true, which the mutex keeps stable.
     if (!state->scheduling || state->queued_tasks.load(std::memory_order_relaxed) == 0) return;
@@ -164,21 +176,22 @@ ConsumePool::ConsumePool(Env& env, Executor& loop, ConsumePoolOptions options)
 
 ConsumePool::~ConsumePool() {
   std::deque<ConsumeBatchPtr> dropped;
-  const std::lock_guard<std::mutex> lock(state_->mutex);
+  const MutexLock lock(state_->mutex);
   state_->scheduling = false;
   dropped.swap(state_->batches);
 }
 
 void ConsumePool::CollectCompleted() {
-  const std::lock_guard<std::mutex> lock(state_->completed_mutex);
-  if (!state_->completed.empty()) CollectNow(state_);
+  DCHECK_ON(state_->loop);
+  const MutexLock lock(state_->completed_mutex);
+  if (!state_->completed.empty()) state_->CollectNow();
 }
 
 void ConsumePool::Submit(ConsumeBatchPtr batch) {
   // The loop is already awake, so collecting the results now saves a wake-up.
   CollectCompleted();
   {
-    const std::lock_guard<std::mutex> lock(state_->mutex);
+    const MutexLock lock(state_->mutex);
     state_->queued_tasks.fetch_add(batch->claim_count(), std::memory_order_relaxed);
     state_->batches.push_back(std::move(batch));
   }
@@ -186,11 +199,12 @@ void ConsumePool::Submit(ConsumeBatchPtr batch) {
 }
 
 void ConsumePool::Wake() {
+  DCHECK_ON(state_->loop);
   const MonoTime now = state_->env.clock().Monotonic();
   size_t missing = 0;
   bool needs_check = false;
   {
-    const std::lock_guard<std::mutex> lock(state_->mutex);
+    const MutexLock lock(state_->mutex);
     if (!state_->scheduling || state_->suspended.load(std::memory_order_relaxed)) return;
     missing = state_->WorkersNeeded(now);
     const bool quick =
@@ -204,18 +218,19 @@ void ConsumePool::Wake() {
 
 void ConsumePool::ScheduleCheck(MonoTime now) {
   {
-    const std::lock_guard<std::mutex> lock(state_->completed_mutex);
-    if (std::exchange(state_->collect_timer_armed, true)) return;
+    const MutexLock lock(state_->completed_mutex);
+    if (state_->collect_timer_armed) return;
+    state_->collect_timer_armed = true;
   }
   check_timer_ = state_->loop.PostAt(now + kQueueDelayMax, [this, state = state_] {
     {
-      const std::lock_guard<std::mutex> lock(state->completed_mutex);
+      const MutexLock lock(state->completed_mutex);
       state->collect_timer_armed = false;
     }
     Collect(*state);
     {
       // The pool is alive as long as `scheduling` is true.
-      const std::lock_guard<std::mutex> lock(state->mutex);
+      const MutexLock lock(state->mutex);
       if (!state->scheduling) return;
     }
     Wake();
@@ -231,10 +246,11 @@ bool ConsumePool::AddThread() {
     worker = threads_.emplace_back(std::make_unique<Worker>()).get();
     worker->thread = *std::move(thread);
     thread_error_logged_ = false;
-  } else if (!std::exchange(thread_error_logged_, true)) {
+  } else if (!thread_error_logged_) {
+    thread_error_logged_ = true;
     state_->options.on_thread_error(thread.status(), threads_.size());
   }
-  const std::lock_guard<std::mutex> lock(state_->mutex);
+  const MutexLock lock(state_->mutex);
   if (worker != nullptr) {
     state_->idle.push_back(worker);
     return true;
@@ -244,7 +260,7 @@ bool ConsumePool::AddThread() {
   thread_retry_ = state_->loop.PostAt(retry_at, [this, state = state_] {
     {
       // The pool is alive as long as `scheduling` is true.
-      const std::lock_guard<std::mutex> guard(state->mutex);
+      const MutexLock guard(state->mutex);
       if (!state->scheduling) return;
       state->thread_count_max = static_cast<size_t>(state->options.threads);
     }
@@ -254,9 +270,12 @@ bool ConsumePool::AddThread() {
 }
 
 bool ConsumePool::WakeOne() {
-  if (state_->options.executor) return ScheduleJob(state_), true;
+  if (state_->options.executor) {
+    ScheduleJob(state_);
+    return true;
+  }
   const auto idle = [this] {
-    const std::lock_guard<std::mutex> lock(state_->mutex);
+    const MutexLock lock(state_->mutex);
     return !state_->idle.empty();
   };
   if (!idle() && !AddThread()) return false;
@@ -264,14 +283,14 @@ bool ConsumePool::WakeOne() {
   {
     // Only the loop removes idle threads, so one is still available. Pick the most recently used, so that a
     // lightly loaded consumer always runs on the same thread.
-    const std::lock_guard<std::mutex> lock(state_->mutex);
+    const MutexLock lock(state_->mutex);
     worker = state_->idle.back();
     state_->idle.pop_back();
     state_->active_workers.push_back(worker);
   }
   worker->thread->Post([state = state_, worker] {
     {
-      const std::lock_guard<std::mutex> lock(state->mutex);
+      const MutexLock lock(state->mutex);
       worker->busy = true;
     }
     RunWorker(state, *worker);
@@ -291,7 +310,7 @@ void ConsumePool::RunWorker(const std::shared_ptr<State>& state, Worker& worker)
 void ConsumePool::ScheduleJob(const std::shared_ptr<State>& state) {
   const auto job = std::make_shared<ExecutorJob>(state);
   {
-    const std::lock_guard<std::mutex> lock(state->mutex);
+    const MutexLock lock(state->mutex);
     if (!state->scheduling || state->active_workers.size() >= state->thread_count_max) return;
     state->active_workers.push_back(&job->worker);
     ++state->submitting;
@@ -304,23 +323,23 @@ void ConsumePool::SubmitJob(std::shared_ptr<ExecutorJob> job) {
   const Status submitted =
       RunUserCode([&] { state->options.executor([job = std::move(job)] { RunJob(job); }); });
   if (!submitted.ok()) state->options.on_rejected(submitted);
-  const std::lock_guard<std::mutex> lock(state->mutex);
+  const MutexLock lock(state->mutex);
   --state->submitting;
-  if (!state->scheduling) state->quiesced.notify_all();
+  if (!state->scheduling) state->quiesced.NotifyAll();
 }
 
 // Makes one call per job, to be fair to other users of the executor.
 void ConsumePool::RunJob(const std::shared_ptr<ExecutorJob>& job) {
   State& state = *job->state;
   {
-    const std::lock_guard<std::mutex> lock(state.mutex);
+    const MutexLock lock(state.mutex);
     job->worker.busy = true;
   }
   ConsumeTask* task = state.Next(job->worker);
   if (task == nullptr) return;
   RunTasks(job->state, job->worker, *task);
   {
-    const std::lock_guard<std::mutex> lock(state.mutex);
+    const MutexLock lock(state.mutex);
     if (state.queued_tasks.load(std::memory_order_relaxed) == 0 || state.suspended.load()) {
       return state.MarkIdle(job->worker);
     }
@@ -361,7 +380,7 @@ void ConsumePool::OnListenerExited(const std::shared_ptr<State>& state, Worker& 
     return;
   }
   {
-    const std::lock_guard<std::mutex> lock(state->mutex);
+    const MutexLock lock(state->mutex);
     state->MarkIdle(worker);
   }
   ScheduleJob(state);
@@ -417,19 +436,15 @@ void ConsumePool::CallListener(State& state, ConsumeTask& task) {
 
 void ConsumePool::Complete(const std::shared_ptr<State>& state, const ConsumeBatchPtr& batch,
                            ConsumeTask& task) {
-  const std::lock_guard<std::mutex> lock(state->completed_mutex);
+  const MutexLock lock(state->completed_mutex);
   state->completed.emplace_back(batch, &task);
-  if (!state->collect_timer_armed || task.took >= kFastCallMax) CollectNow(state);
-}
-
-void ConsumePool::CollectNow(const std::shared_ptr<State>& state) {
-  if (!std::exchange(state->collect_posted, true)) state->loop.Post([state] { Collect(*state); });
+  if (!state->collect_timer_armed || task.took >= kFastCallMax) state->CollectNow();
 }
 
 void ConsumePool::Collect(State& state) {
   std::vector<ConsumeTaskPtr> completed;
   {
-    const std::lock_guard<std::mutex> lock(state.completed_mutex);
+    const MutexLock lock(state.completed_mutex);
     state.collect_posted = false;
     completed.swap(state.completed);
   }
@@ -439,9 +454,10 @@ void ConsumePool::Collect(State& state) {
 void ConsumePool::Suspend(bool suspended) { state_->suspended.store(suspended, std::memory_order_release); }
 
 void ConsumePool::StopScheduling() {
+  DCHECK_ON(state_->loop);
   std::deque<ConsumeBatchPtr> dropped;
   {
-    const std::lock_guard<std::mutex> lock(state_->mutex);
+    const MutexLock lock(state_->mutex);
     state_->scheduling = false;
     dropped.swap(state_->batches);
   }
@@ -451,28 +467,31 @@ void ConsumePool::StopScheduling() {
 }
 
 void ConsumePool::Join(Duration period, const std::function<void(const ConsumeTask&)>& still_waiting) {
-  std::unique_lock<std::mutex> lock(state_->mutex);
-  const auto quiet = [this] { return !state_->AnyBusy() && state_->submitting == 0; };
-  while (!state_->quiesced.wait_for(lock, period, quiet)) {
+  ORBITMQ_DCHECK(!InListener(), "the listener would wait for itself");
+  State& state = *state_;
+  for (;;) {
     ConsumeTaskPtr first;
-    for (const Worker* worker : state_->active_workers) {
-      const ConsumeTask* task = worker->running_task.load(std::memory_order_acquire);
-      if (task == nullptr || (first && first->started_ns < task->started_ns)) continue;
-      first = ConsumeTaskPtr(worker->batch, const_cast<ConsumeTask*>(task));
+    {
+      const MutexLock lock(state.mutex);
+      ORBITMQ_DCHECK(!state.scheduling, "Join requires StopScheduling");
+      const auto quiet = [&state]() ORBITMQ_REQUIRES(state.mutex) { return state.Quiet(); };
+      if (state.quiesced.WaitFor(state.mutex, period, quiet)) break;
+      for (const Worker* worker : state.active_workers) {
+        const ConsumeTask* task = worker->running_task.load(std::memory_order_acquire);
+        if (task == nullptr || (first && first->started_ns < task->started_ns)) continue;
+        first = ConsumeTaskPtr(worker->batch, const_cast<ConsumeTask*>(task));
+      }
     }
-    if (!first) continue;
-    lock.unlock();
-    still_waiting(*first);
-    lock.lock();
+    if (first) still_waiting(*first);
   }
-  lock.unlock();
   for (const auto& worker : threads_) worker->thread->Stop();
 }
 
 std::optional<ConsumePool::BlockedCalls> ConsumePool::FindBlockedCalls(Duration threshold) const {
+  DCHECK_ON(state_->loop);
   const int64_t now = state_->env.clock().Monotonic().time_since_epoch().count();
   BlockedCalls blocked;
-  const std::lock_guard<std::mutex> lock(state_->mutex);
+  const MutexLock lock(state_->mutex);
   for (const Worker* worker : state_->active_workers) {
     const ConsumeTask* task = worker->running_task.load(std::memory_order_acquire);
     // The job is queued on the application's executor, which may have no free thread for it.

@@ -92,8 +92,6 @@ class ConsumePool final {
   static void OnListenerExited(const std::shared_ptr<State>& state, Worker& worker, ConsumeTask& task);
   // Passes a completed task back to the loop. Thread-safe.
   static void Complete(const std::shared_ptr<State>& state, const ConsumeBatchPtr& batch, ConsumeTask& task);
-  // REQUIRES: State::completed_mutex is held.
-  static void CollectNow(const std::shared_ptr<State>& state);
   static void Collect(State& state);
 
   const std::shared_ptr<State> state_;

@@ -4,9 +4,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
-#include <condition_variable>
 #include <cstdlib>
-#include <mutex>
 #include <vector>
 
 #include "common/env/log.h"
@@ -21,25 +19,25 @@ constexpr Millis kForkPauseTimeout{100};
 // Pauses an executor while fork() copies the process. The child has no copy of the executor's thread, so a
 // library lock (for example in OpenSSL) held by that thread would stay locked in the child forever.
 struct ForkBarrier {
-  std::mutex mutex;
-  std::condition_variable changed;
-  bool reached = false;
-  bool released = false;
+  Mutex mutex;
+  Condition changed;
+  bool reached ORBITMQ_GUARDED_BY(mutex) = false;
+  bool released ORBITMQ_GUARDED_BY(mutex) = false;
 
   void Block() {
-    std::unique_lock<std::mutex> lock(mutex);
+    const MutexLock lock(mutex);
     reached = true;
-    changed.notify_all();
-    changed.wait(lock, [this] { return released; });
+    changed.NotifyAll();
+    changed.Wait(mutex, [this]() ORBITMQ_REQUIRES(mutex) { return released; });
   }
   bool Await() {
-    std::unique_lock<std::mutex> lock(mutex);
-    return changed.wait_for(lock, kForkPauseTimeout, [this] { return reached; });
+    const MutexLock lock(mutex);
+    return changed.WaitFor(mutex, kForkPauseTimeout, [this]() ORBITMQ_REQUIRES(mutex) { return reached; });
   }
   void Release() {
-    const std::lock_guard<std::mutex> lock(mutex);
+    const MutexLock lock(mutex);
     released = true;
-    changed.notify_all();
+    changed.NotifyAll();
   }
 };
 
@@ -50,11 +48,11 @@ struct ForkState {
 };
 
 struct ProcessRegistry {
-  std::mutex mutex;  // Held across fork(), so that the child gets a consistent copy.
-  std::weak_ptr<ProcessContext> current;
-  std::vector<ProcessContext*> contexts;
-  std::vector<ForkState> fork_states;
-  std::vector<std::shared_ptr<void>> leaked;
+  Mutex mutex;  // Held across fork(), so that the child gets a consistent copy.
+  std::weak_ptr<ProcessContext> current ORBITMQ_GUARDED_BY(mutex);
+  std::vector<ProcessContext*> contexts ORBITMQ_GUARDED_BY(mutex);
+  std::vector<ForkState> fork_states ORBITMQ_GUARDED_BY(mutex);
+  std::vector<std::shared_ptr<void>> leaked ORBITMQ_GUARDED_BY(mutex);
 };
 
 // Never destroyed, because a client may outlive every static object.
@@ -87,7 +85,7 @@ bool ProcessIsExiting() {
 
 void LeakObject(std::shared_ptr<void> object) {
   ProcessRegistry& registry = Registry();
-  const std::lock_guard<std::mutex> lock(registry.mutex);
+  const MutexLock lock(registry.mutex);
   registry.leaked.push_back(std::move(object));
 }
 
@@ -99,7 +97,7 @@ Result<std::shared_ptr<ProcessContext>> ProcessContext::GetOrCreate() {
     std::atexit([] { exit_handlers_run.store(true, std::memory_order_release); });
   }
   ProcessRegistry& registry = Registry();
-  const std::lock_guard<std::mutex> lock(registry.mutex);
+  const MutexLock lock(registry.mutex);
   std::shared_ptr<ProcessContext> context = registry.current.lock();
   if (!context) {
     auto env = net::NewRealEnv(NullLogger());
@@ -120,7 +118,7 @@ ProcessContext::ProcessContext(std::unique_ptr<Env> env, std::unique_ptr<Executo
 ProcessContext::~ProcessContext() {
   loop_->Stop();
   ProcessRegistry& registry = Registry();
-  const std::lock_guard<std::mutex> lock(registry.mutex);
+  const MutexLock lock(registry.mutex);
   std::erase(registry.contexts, this);
 }
 
@@ -142,9 +140,10 @@ Status ProcessContext::CheckMayBlock(const std::shared_ptr<ProcessContext>& cont
       .WithPersisted(Persisted::kNo);
 }
 
-void ProcessContext::BeforeFork() {
+// The analysis cannot follow the registry's mutex from this handler to the next two.
+void ProcessContext::BeforeFork() ORBITMQ_THREAD_ANNOTATION(no_thread_safety_analysis) {
   ProcessRegistry& registry = Registry();
-  registry.mutex.lock();
+  registry.mutex.Lock();
   for (ProcessContext* context : registry.contexts) {
     ForkState fork_state{context, std::make_shared<ForkBarrier>()};
     if (!context->loop_->Current())
@@ -156,14 +155,14 @@ void ProcessContext::BeforeFork() {
   }
 }
 
-void ProcessContext::AfterForkInParent() {
+void ProcessContext::AfterForkInParent() ORBITMQ_THREAD_ANNOTATION(no_thread_safety_analysis) {
   ProcessRegistry& registry = Registry();
   for (const ForkState& fork_state : registry.fork_states) fork_state.barrier->Release();
   registry.fork_states.clear();
-  registry.mutex.unlock();
+  registry.mutex.Unlock();
 }
 
-void ProcessContext::AfterForkInChild() {
+void ProcessContext::AfterForkInChild() ORBITMQ_THREAD_ANNOTATION(no_thread_safety_analysis) {
   ProcessRegistry& registry = Registry();
   for (const ForkState& fork_state : registry.fork_states) {
     fork_state.context->inherited_.store(true, std::memory_order_relaxed);
@@ -174,7 +173,7 @@ void ProcessContext::AfterForkInChild() {
   registry.fork_states.clear();
   registry.contexts.clear();
   registry.current.reset();
-  registry.mutex.unlock();
+  registry.mutex.Unlock();
 }
 
 }  // namespace orbitmq::client

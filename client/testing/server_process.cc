@@ -170,7 +170,7 @@ Status ServerProcess::StartWatchdog() {
 }
 
 Status ServerProcess::Start() {
-  const std::lock_guard<std::mutex> control(control_mutex_);
+  const MutexLock control(control_mutex_);
   if (Status stopped = StopLocked(); !stopped.ok()) return stopped;
   std::vector<std::string> arguments = {"/bin/sh",
                                         "-c",
@@ -207,7 +207,7 @@ Status ServerProcess::Launch(const std::vector<std::string>& arguments) {
   server_ = *server;
   output_ = output->parent_end;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     output_closed_ = false;
     lines_.clear();
     seen_namesrv_.clear();
@@ -220,7 +220,7 @@ Status ServerProcess::Launch(const std::vector<std::string>& arguments) {
   pthread_sigmask(SIG_SETMASK, &all, &before);
   std::string reason;
   try {
-    reader_ = std::thread([this] { ReadOutput(); });
+    reader_ = std::thread([this, descriptor = output_] { ReadOutput(descriptor); });
   } catch (const std::exception& error) {
     reason = error.what();
   }
@@ -236,8 +236,9 @@ Status ServerProcess::Launch(const std::vector<std::string>& arguments) {
 Status ServerProcess::AwaitReady() {
   bool ready, ended;
   {
-    std::unique_lock<std::mutex> lock(mutex_);
-    changed_.wait_for(lock, start_timeout_, [this] { return output_closed_ || !seen_broker_.empty(); });
+    const MutexLock lock(mutex_);
+    changed_.WaitFor(mutex_, start_timeout_,
+                     [this]() ORBITMQ_REQUIRES(mutex_) { return output_closed_ || !seen_broker_.empty(); });
     ready = !seen_broker_.empty();
     ended = output_closed_;
     if (ready && namesrv_addr_.empty()) {
@@ -267,7 +268,7 @@ Status ServerProcess::AwaitReady() {
 }
 
 Status ServerProcess::Stop() {
-  const std::lock_guard<std::mutex> control(control_mutex_);
+  const MutexLock control(control_mutex_);
   return StopLocked();
 }
 
@@ -284,7 +285,7 @@ Status ServerProcess::StopLocked() {
 }
 
 Status ServerProcess::Kill() {
-  const std::lock_guard<std::mutex> control(control_mutex_);
+  const MutexLock control(control_mutex_);
   if (server_ == 0) return {};
   kill(server_, SIGKILL);
   Reap();
@@ -292,7 +293,7 @@ Status ServerProcess::Kill() {
 }
 
 Status ServerProcess::Signal(int signal) {
-  const std::lock_guard<std::mutex> control(control_mutex_);
+  const MutexLock control(control_mutex_);
   if (server_ == 0) return Status(StatusCode::kFailedPrecondition, "the broker is not running");
   if (kill(server_, signal) != 0) return IoError("cannot signal the broker", errno);
   if (signal == SIGSTOP) {
@@ -306,8 +307,8 @@ Status ServerProcess::Signal(int signal) {
 }
 
 bool ServerProcess::WaitForExit(Millis timeout) {
-  std::unique_lock<std::mutex> lock(mutex_);
-  return changed_.wait_for(lock, timeout, [this] { return output_closed_; });
+  const MutexLock lock(mutex_);
+  return changed_.WaitFor(mutex_, timeout, [this]() ORBITMQ_REQUIRES(mutex_) { return output_closed_; });
 }
 
 int ServerProcess::Reap() {
@@ -323,11 +324,11 @@ int ServerProcess::Reap() {
   return status;
 }
 
-void ServerProcess::ReadOutput() {
+void ServerProcess::ReadOutput(int output) {
   std::string text;
   std::array<char, 4096> bytes;
   while (true) {
-    const ssize_t count = read(output_, bytes.data(), bytes.size());
+    const ssize_t count = read(output, bytes.data(), bytes.size());
     if (count < 0 && errno == EINTR) continue;
     if (count <= 0) break;
     text.append(bytes.data(), static_cast<size_t>(count));
@@ -338,14 +339,14 @@ void ServerProcess::ReadOutput() {
     text.erase(0, begin);
   }
   if (!text.empty()) OnOutputLine(text);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   output_closed_ = true;
-  changed_.notify_all();
+  changed_.NotifyAll();
 }
 
 void ServerProcess::OnOutputLine(std::string_view line) {
   if (log_) log_(line);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (lines_.size() == kLinesKept) lines_.pop_front();
   lines_.emplace_back(line);
   // These lines are documented in docs/sdk/testing.md. The broker's line is printed last.
@@ -353,12 +354,12 @@ void ServerProcess::OnOutputLine(std::string_view line) {
   if (line.starts_with("The web console is at ")) seen_console_ = Between(line, " at ", " ");
   if (line.starts_with("The broker[") && line.find("] boot success.") != std::string_view::npos) {
     seen_broker_ = Between(line, ", ", "]");
-    changed_.notify_all();
+    changed_.NotifyAll();
   }
 }
 
 std::string ServerProcess::output() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   std::string text;
   for (const std::string& line : lines_) (text += line) += '\n';
   return text;

@@ -3,15 +3,14 @@
 
 #include <sys/types.h>
 
-#include <condition_variable>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <vector>
 
+#include "client/runtime/blocking_wait.h"
 #include "orbitmq/result.h"
 #include "orbitmq/testing.h"
 #include "orbitmq/time.h"
@@ -52,14 +51,14 @@ class ServerProcess final {
 
  private:
   Status StartWatchdog();
-  Status Launch(const std::vector<std::string>& arguments);
-  Status AwaitReady();
+  Status Launch(const std::vector<std::string>& arguments) ORBITMQ_REQUIRES(control_mutex_);
+  Status AwaitReady() ORBITMQ_REQUIRES(control_mutex_);
   bool WaitForExit(Millis timeout);
   // Waits for the server to exit and for its remaining output, and returns its exit status. Call only when
   // the server is about to exit.
-  int Reap();
-  Status StopLocked();
-  void ReadOutput();
+  int Reap() ORBITMQ_REQUIRES(control_mutex_);
+  Status StopLocked() ORBITMQ_REQUIRES(control_mutex_);
+  void ReadOutput(int output);
   void OnOutputLine(std::string_view line);
 
   const std::string program_;
@@ -74,17 +73,20 @@ class ServerProcess final {
   pid_t watchdog_ = 0;
   int watchdog_socket_ = -1;
 
-  std::mutex control_mutex_;
-  pid_t server_ = 0;  // 0 if the server is not running.
-  int output_ = -1;
-  std::thread reader_;
+  Mutex control_mutex_;
+  pid_t server_ ORBITMQ_GUARDED_BY(control_mutex_) = 0;  // 0 if the server is not running.
+  int output_ ORBITMQ_GUARDED_BY(control_mutex_) = -1;
+  std::thread reader_ ORBITMQ_GUARDED_BY(control_mutex_);
 
-  mutable std::mutex mutex_;
-  std::condition_variable changed_;
-  std::deque<std::string> lines_;
-  std::string seen_namesrv_, seen_broker_;  // Addresses of the running server, once it is ready.
-  std::string seen_console_;
-  bool output_closed_ = true;  // The server has closed its end of the output socket.
+  mutable Mutex mutex_;
+  Condition changed_;
+  std::deque<std::string> lines_ ORBITMQ_GUARDED_BY(mutex_);
+  // Addresses of the running server, once it is ready.
+  std::string seen_namesrv_ ORBITMQ_GUARDED_BY(mutex_);
+  std::string seen_broker_ ORBITMQ_GUARDED_BY(mutex_);
+  std::string seen_console_ ORBITMQ_GUARDED_BY(mutex_);
+  bool output_closed_ ORBITMQ_GUARDED_BY(mutex_) =
+      true;  // The server has closed its end of the output socket.
 };
 
 }  // namespace orbitmq::client

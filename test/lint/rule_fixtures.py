@@ -104,6 +104,9 @@ VIOLATIONS = {
         "void* p = mmap(0, 1, 2, 3, 4, 0);", "::munmap(p, 1);",
         "int s = ::socket(a, b, c);", "::connect(s, a, n);", "getaddrinfo(h, p, &x, &y);",
     )] + [{"test/sim/a.cc": C + "std::thread t;\n"}],
+    "sdk-safety": [{"client/runtime/a.cc": C + line + "\n"} for line in (
+        "std::mutex m;", "std::shared_mutex m;", "std::condition_variable c;", "F(mutex_.native());",
+        'ORBITMQ_CHECK(a, "b");', "CHECK_ON(loop);", 'ORBITMQ_UNREACHABLE("a");', "std::abort();")],
     "sleeps-in-tests": [{"test/store/a_test.cc": C + "std::this_thread::sleep_for(x);\n"},
                         {"test/e2e/a.cc": C + "  sleep(1);\n"}],
     "no-exceptions": [_source('throw Error("x");')],
@@ -175,6 +178,8 @@ VALID_CASES = [
         "auto t = clock.time(x); Duration timeout(0); files.rename(a, b); poll.rand(); operand(1);\n"
         "Random& random();\n",
         "store/CMakeLists.txt": C.replace("//", "#") + "orbitmq_module(SRCS a.cc)\n"}),
+    ("the SDK's debug checks", {
+        "client/runtime/a.h": H + 'static_assert(A);\nORBITMQ_DCHECK(a, "b");\nDCHECK_ON(loop);\n'}),
     ("the seam itself", {
         "common/env/posix_file_system.cc": C + "int fd = ::open(p, 0);\n",
         "remoting/transport/event_loop.cc":

@@ -396,6 +396,21 @@ def banned_calls(tree):
 
 
 @rule
+def sdk_safety(tree):
+    """The SDK uses only mutexes that Clang can check, and never aborts its host in a release build."""
+    paths = [path for path in tree.cxx() if module_of(path) == "client"]
+    # Public headers cannot include Mutex, and blocking_wait.h implements Condition.
+    unchecked = [path for path in paths if "/include/" in path or path == "client/runtime/blocking_wait.h"]
+    for path, number, match in grep(tree, paths, r"\bstd::(\w*mutex|condition_variable\w*)\b|\bnative\(\)"):
+        if path not in unchecked:
+            yield path, number, f"`{match.group()}` is invisible to Clang's analysis; use Mutex and Condition"
+    aborts = r"\b(ORBITMQ_CHECK|ORBITMQ_UNREACHABLE|CHECK_ON|CheckFailed|assert|abort|terminate)\("
+    for path, number, match in grep(tree, paths, aborts):
+        if not match.string.startswith("#define DCHECK_ON"):
+            yield path, number, f"`{match[1]}` aborts the application; use ORBITMQ_DCHECK or DCHECK_ON"
+
+
+@rule
 def sleeps_in_tests(tree):
     """A test waits for an event with a deadline; it never sleeps."""
     paths = [path for path in tree.cxx() if module_of(path) == "test" and not path.startswith("test/sim/")]
