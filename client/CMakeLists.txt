@@ -62,6 +62,7 @@ orbitmq_module(NAME client
     runtime/client_runtime.cc
     runtime/client_tls.cc
     runtime/consume_pool.cc
+    runtime/instance_settings.cc
     runtime/light_queue.cc
     runtime/master_call.cc
     runtime/master_watch.cc

@@ -7,6 +7,7 @@
 
 #include "client/group/group_member.h"
 #include "client/group/offset_file.h"
+#include "client/runtime/completion_group.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 
@@ -339,13 +340,8 @@ void AssignedQueues::PersistTwice(const std::vector<QueuePtr>& queues, Completio
 }
 
 void AssignedQueues::PersistAll(const std::vector<QueuePtr>& queues, Completion<Done> done) {
-  auto left = std::make_shared<size_t>(queues.size() + 1);
-  auto shared = std::make_shared<Completion<Done>>(std::move(done));
-  const auto count_down = [left, shared](Result<Done>) {
-    if (--*left == 0) (*shared)(Done{});
-  };
-  for (const QueuePtr& queue : queues) queue->Persist(count_down);
-  count_down(Done{});
+  CompletionGroup all(std::move(done));
+  for (const QueuePtr& queue : queues) queue->Persist(all.Add());
 }
 
 }  // namespace orbitmq::client

@@ -12,11 +12,9 @@
 namespace orbitmq {
 
 Result<SimpleConsumer> SimpleConsumer::Start(SimpleConsumerOptions options) {
-  auto context = client::ProcessContext::GetOrCreate();
-  if (!context.ok()) return context.status();
-  auto core = client::SimpleConsumerCore::Start((*context)->runtime(), std::move(options));
-  if (!core.ok()) return core.status();
-  return SimpleConsumer(*std::move(context), *std::move(core));
+  auto started = client::StartCore<client::SimpleConsumerCore>(std::move(options));
+  if (!started.ok()) return started.status();
+  return SimpleConsumer(std::move(started->context), std::move(started->core));
 }
 
 SimpleConsumer::SimpleConsumer(std::shared_ptr<client::ProcessContext> context,
@@ -25,17 +23,11 @@ SimpleConsumer::SimpleConsumer(std::shared_ptr<client::ProcessContext> context,
 SimpleConsumer::SimpleConsumer(SimpleConsumer&&) noexcept = default;
 
 SimpleConsumer& SimpleConsumer::operator=(SimpleConsumer&& other) noexcept {
-  if (this != &other) {
-    if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-    context_ = std::move(other.context_);
-    core_ = std::move(other.core_);
-  }
+  client::AssignHandle(context_, core_, other.context_, other.core_);
   return *this;
 }
 
-SimpleConsumer::~SimpleConsumer() {
-  if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-}
+SimpleConsumer::~SimpleConsumer() { client::DestroyHandle(std::move(context_), std::move(core_)); }
 
 Result<std::vector<ReceivedMessage>> SimpleConsumer::Receive(const ReceiveOptions& options) {
   if (Status usable = client::ProcessContext::CheckMayBlock(context_); !usable.ok()) return usable;
@@ -111,9 +103,6 @@ Status SimpleConsumer::Shutdown(Millis drain) {
   return wait.Wait().status();
 }
 
-const std::string& SimpleConsumer::client_id() const {
-  static const std::string none;
-  return core_ ? core_->client_id() : none;
-}
+const std::string& SimpleConsumer::client_id() const { return client::ClientIdOf(core_); }
 
 }  // namespace orbitmq

@@ -25,11 +25,9 @@ void FailSend(const Status& error, std::span<Message> messages, const SendCallba
 }  // namespace
 
 Result<Producer> Producer::Start(ProducerOptions options) {
-  auto context = client::ProcessContext::GetOrCreate();
-  if (!context.ok()) return context.status();
-  auto core = client::ProducerCore::Start((*context)->runtime(), std::move(options));
-  if (!core.ok()) return core.status();
-  return Producer(*std::move(context), *std::move(core));
+  auto started = client::StartCore<client::ProducerCore>(std::move(options));
+  if (!started.ok()) return started.status();
+  return Producer(std::move(started->context), std::move(started->core));
 }
 
 Producer::Producer(std::shared_ptr<client::ProcessContext> context,
@@ -38,17 +36,11 @@ Producer::Producer(std::shared_ptr<client::ProcessContext> context,
 Producer::Producer(Producer&&) noexcept = default;
 
 Producer& Producer::operator=(Producer&& other) noexcept {
-  if (this != &other) {
-    if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-    context_ = std::move(other.context_);
-    core_ = std::move(other.core_);
-  }
+  client::AssignHandle(context_, core_, other.context_, other.core_);
   return *this;
 }
 
-Producer::~Producer() {
-  if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-}
+Producer::~Producer() { client::DestroyHandle(std::move(context_), std::move(core_)); }
 
 Result<SendResult> Producer::Send(Message message, SendOptions options) {
   if (const Status usable = client::ProcessContext::CheckMayBlock(context_); !usable.ok()) return usable;
@@ -156,7 +148,7 @@ Status Producer::Recall(const std::string& topic, const std::string& recall_hand
 
 Status Producer::Shutdown(Millis drain) {
   if (const Status usable = client::ProcessContext::CheckUsable(context_); !usable.ok()) return usable;
-  drain = std::min(drain, client::kTimeoutMax);
+  drain = std::clamp(drain, Millis(0), client::kTimeoutMax);
   if (core_->OnOwnThread()) {
     core_->Shutdown(drain, [](Result<Done>) {});
     return {};
@@ -172,9 +164,6 @@ Status Producer::Shutdown(Millis drain) {
                      : status;
 }
 
-const std::string& Producer::client_id() const {
-  static const std::string none;
-  return core_ ? core_->client_id() : none;
-}
+const std::string& Producer::client_id() const { return client::ClientIdOf(core_); }
 
 }  // namespace orbitmq

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "orbitmq/transaction_producer.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "client/producer/transaction_core.h"
 #include "client/runtime/blocking_wait.h"
-#include "client/runtime/option_ranges.h"
 #include "client/runtime/process_context.h"
 #include "client/runtime/user_code.h"
 
@@ -82,12 +80,10 @@ void Transaction::EndAsync(TransactionState state, StatusCallback callback) {
 
 Result<TransactionProducer> TransactionProducer::Start(ProducerOptions options, TransactionChecker checker,
                                                        TransactionOptions transaction_options) {
-  auto context = client::ProcessContext::GetOrCreate();
-  if (!context.ok()) return context.status();
-  auto core = client::TransactionCore::Start((*context)->runtime(), std::move(options), std::move(checker),
-                                             transaction_options);
-  if (!core.ok()) return core.status();
-  return TransactionProducer(*std::move(context), *std::move(core));
+  auto started =
+      client::StartCore<client::TransactionCore>(std::move(options), std::move(checker), transaction_options);
+  if (!started.ok()) return started.status();
+  return TransactionProducer(std::move(started->context), std::move(started->core));
 }
 
 TransactionProducer::TransactionProducer(std::shared_ptr<client::ProcessContext> context,
@@ -96,17 +92,11 @@ TransactionProducer::TransactionProducer(std::shared_ptr<client::ProcessContext>
 TransactionProducer::TransactionProducer(TransactionProducer&&) noexcept = default;
 
 TransactionProducer& TransactionProducer::operator=(TransactionProducer&& other) noexcept {
-  if (this != &other) {
-    if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-    context_ = std::move(other.context_);
-    core_ = std::move(other.core_);
-  }
+  client::AssignHandle(context_, core_, other.context_, other.core_);
   return *this;
 }
 
-TransactionProducer::~TransactionProducer() {
-  if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-}
+TransactionProducer::~TransactionProducer() { client::DestroyHandle(std::move(context_), std::move(core_)); }
 
 Result<TransactionResult> TransactionProducer::Send(Message message, const LocalTransaction& work,
                                                     SendOptions options) {
@@ -150,23 +140,8 @@ void TransactionProducer::BeginAsync(Message message, SendOptions options, Begin
   core_->BeginAsync(std::move(message), std::move(options), std::move(on_stored));
 }
 
-Status TransactionProducer::Shutdown(Millis drain) {
-  if (const Status usable = client::ProcessContext::CheckUsable(context_); !usable.ok()) return usable;
-  drain = std::min(drain, client::kTimeoutMax);
-  if (core_->OnOwnThread()) {
-    core_->Shutdown(drain, [](Result<Done>) {});
-    return {};
-  }
-  client::BlockingWait<Done> wait;
-  core_->Shutdown(drain, wait.done());
-  const Status status = wait.Wait().status();
-  status.ok() ? core_->JoinThreads() : core_->MarkDetached();
-  return status;
-}
+Status TransactionProducer::Shutdown(Millis drain) { return client::ShutDownHandle(context_, core_, drain); }
 
-const std::string& TransactionProducer::client_id() const {
-  static const std::string none;
-  return core_ ? core_->client_id() : none;
-}
+const std::string& TransactionProducer::client_id() const { return client::ClientIdOf(core_); }
 
 }  // namespace orbitmq

@@ -4,24 +4,15 @@
 #include <utility>
 
 #include "client/pull/pull_consumer_core.h"
-#include "client/runtime/blocking_wait.h"
 #include "client/runtime/process_context.h"
 
 namespace orbitmq {
 using client::BlockingCall;
 
 Result<PullConsumer> PullConsumer::Start(PullConsumerOptions options) {
-  auto context = client::ProcessContext::GetOrCreate();
-  if (!context.ok()) return context.status();
-  const std::shared_ptr<client::ClientRuntime>& runtime = (*context)->runtime();
-  auto core = client::PullConsumerCore::Start(runtime, std::move(options));
-  if (!core.ok()) return core.status();
-  if (!runtime->loop().Current()) {
-    client::BlockingWait<Done> start_offset_resolved;
-    (*core)->WhenStartOffsetsResolved(start_offset_resolved.done());
-    (void)start_offset_resolved.Wait();
-  }
-  return PullConsumer(*std::move(context), *std::move(core));
+  auto started = client::StartCore<client::PullConsumerCore>(std::move(options));
+  if (!started.ok()) return started.status();
+  return PullConsumer(std::move(started->context), std::move(started->core));
 }
 
 PullConsumer::PullConsumer(std::shared_ptr<client::ProcessContext> context,
@@ -30,26 +21,17 @@ PullConsumer::PullConsumer(std::shared_ptr<client::ProcessContext> context,
 PullConsumer::PullConsumer(PullConsumer&&) noexcept = default;
 
 PullConsumer& PullConsumer::operator=(PullConsumer&& other) noexcept {
-  if (this != &other) {
-    if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-    context_ = std::move(other.context_);
-    core_ = std::move(other.core_);
-  }
+  client::AssignHandle(context_, core_, other.context_, other.core_);
   return *this;
 }
 
-PullConsumer::~PullConsumer() {
-  if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-}
+PullConsumer::~PullConsumer() { client::DestroyHandle(std::move(context_), std::move(core_)); }
 
 std::vector<MessageQueue> PullConsumer::Assignment() const {
   return client::ProcessContext::CheckUsable(context_).ok() ? core_->name_space().Strip(core_->Assignment())
                                                             : std::vector<MessageQueue>();
 }
-const std::string& PullConsumer::client_id() const {
-  static const std::string none;
-  return core_ ? core_->client_id() : none;
-}
+const std::string& PullConsumer::client_id() const { return client::ClientIdOf(core_); }
 
 Status PullConsumer::Subscribe(const Subscription& subscription) {
   const Status usable = client::ProcessContext::CheckUsable(context_);

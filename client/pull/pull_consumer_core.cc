@@ -5,11 +5,11 @@
 
 #include "client/group/offset_file.h"
 #include "client/message/received_rep.h"
+#include "client/runtime/completion_group.h"
 #include "client/runtime/light_queue.h"
 #include "client/runtime/option_ranges.h"
 #include "client/runtime/pending_dns.h"
 #include "common/base/strings.h"
-#include "common/message/names.h"
 
 namespace orbitmq::client {
 namespace {
@@ -30,55 +30,34 @@ Status CommitError(const MessageQueue& queue, const Status& status) {
   return status.ok() ? status : status.Annotate(StrCat("cannot commit ", DescribeQueue(queue)));
 }
 
-// Calls `done` with the first error, if any, when the last reference is dropped.
-class FirstError final {
- public:
-  explicit FirstError(Completion<Done> done) : done_(std::move(done)) {}
-  ~FirstError() { done_(error_.ok() ? Result<Done>(Done{}) : Result<Done>(error_)); }
-  void Record(const Status& status) {
-    if (error_.ok()) error_ = status;
-  }
-
- private:
-  Completion<Done> done_;
-  Status error_;
-};
-
 void PersistEach(const std::vector<QueuePtr>& queues, Completion<Done> done) {
-  const auto all = std::make_shared<FirstError>(std::move(done));
+  CompletionGroup all(std::move(done));
   for (const QueuePtr& queue : queues) {
-    queue->Persist([all, name = queue->queue()](Result<Done> result) {
-      all->Record(CommitError(name, result.status()));
+    queue->Persist([persisted = all.Add(), name = queue->queue()](Result<Done> result) mutable {
+      if (!result.ok()) return persisted(CommitError(name, result.status()));
+      persisted(Done{});
     });
   }
 }
 
+Async<Done> CheckNotPastEnd(GroupMember& member, MessageQueue queue, int64_t offset) {
+  const Result<OffsetRange> range = co_await FetchOffsetRange(member, queue);
+  if (!range.ok()) co_return CommitError(queue, range.status());
+  if (offset <= range->end) co_return Done{};
+  co_return Status(
+      StatusCode::kInvalidArgument,
+      StrCat("cannot commit offset ", offset, " in ", DescribeQueue(queue), "; it must be 0..", range->end));
+}
+
 }  // namespace
-
-template <class From, class To, class Step>
-Completion<From> PullConsumerCore::Then(Completion<To> done, Step step) {
-  return [weak = weak_from_this(), complete = std::move(done),
-          next = std::move(step)](Result<From> result) mutable {
-    if (!result.ok()) return complete(result.status());
-    const auto self = weak.lock();
-    if (!self) return;
-    if (!self->member_.running()) return complete(self->member_.CheckOpen());
-    next(*std::move(result), std::move(complete));
-  };
-}
-
-template <class To, class Step>
-void PullConsumerCore::OnLoop(Completion<To> done, Step step) {
-  auto begin = Then<Done>(std::move(done), [next = std::move(step)](Done, Completion<To> complete) mutable {
-    next(std::move(complete));
-  });
-  instance().loop().Post([run = std::move(begin)]() mutable { run(Done{}); });
-}
 
 template <class T>
 void PullConsumerCore::Run(Async<T> task, Completion<T> done) {
-  OnLoop(std::move(done), [this, task = std::move(task)](Completion<T> complete) mutable {
-    Spawn(instance().loop(), weak_from_this(), std::move(task), std::move(complete));
+  instance().loop().Post([weak = weak_from_this(), task = std::move(task), done = std::move(done)]() mutable {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (!self->member_.running()) return done(self->member_.CheckOpen());
+    Spawn(self->instance().loop(), weak, std::move(task), std::move(done));
   });
 }
 
@@ -130,57 +109,64 @@ Status PullConsumerCore::Unsubscribe(const std::string& topic) {
 
 void PullConsumerCore::Assign(const std::vector<MessageQueue>& queues,
                               const std::vector<Subscription>& filters, Completion<Done> done) {
-  OnLoop(std::move(done), [this, queues, filters](Completion<Done> complete) {
-    AssignedTopics topics;
-    for (const MessageQueue& queue : queues) {
-      topics[queue.topic].subscription.topic = queue.topic;
-      topics[queue.topic].queues.push_back(queue);
-    }
-    std::set<std::string> filtered;
-    for (const Subscription& filter : filters) {
-      if (const auto parsed = ParseSubscription(filter); !parsed.ok()) return complete(parsed.status());
-      if (!topics.contains(filter.topic) || !filtered.insert(filter.topic).second) {
-        return complete(Status(StatusCode::kInvalidArgument,
-                               StrCat("Assign has a duplicate or unused filter for topic '", filter.topic,
-                                      "'; pass at most one filter per assigned topic")));
-      }
-      topics[filter.topic].subscription = filter;
-    }
-    for (const auto& [topic, wanted] : topics) {
-      const std::string& parent = wanted.subscription.parent_topic;
-      if (IsLightQueue(topic) && parent.empty()) return complete(MissingParentTopicError(topic));
-      instance().SetParentTopic(topic, parent);
-    }
-    const auto assign = [this, topics](Done, Completion<Done> finish) {
-      SetAssigned(topics, std::move(finish));
-    };
-    const auto all = std::make_shared<FirstError>(Then<Done>(std::move(complete), assign));
-    for (const MessageQueue& queue : queues) {
-      Spawn(instance().loop(), weak_from_this(), FindQueueBroker(member_, queue),
-            [all](const Result<Endpoint>& broker) { all->Record(broker.status()); });
-    }
-  });
+  Run(SetAssigned(queues, filters), std::move(done));
 }
 
-void PullConsumerCore::SetAssigned(const AssignedTopics& topics, Completion<Done> done) {
-  if (Status chosen = SetMode(Mode::kAssigned); !chosen.ok()) return done(chosen);
+Result<PullConsumerCore::AssignedTopics> PullConsumerCore::GroupByTopic(
+    const std::vector<MessageQueue>& queues, const std::vector<Subscription>& filters) {
+  AssignedTopics topics;
+  for (const MessageQueue& queue : queues) {
+    topics[queue.topic].subscription.topic = queue.topic;
+    topics[queue.topic].queues.push_back(queue);
+  }
+  std::set<std::string> filtered;
+  for (const Subscription& filter : filters) {
+    if (const auto parsed = ParseSubscription(filter); !parsed.ok()) return parsed.status();
+    if (!topics.contains(filter.topic) || !filtered.insert(filter.topic).second) {
+      return Status(StatusCode::kInvalidArgument,
+                    StrCat("Assign has a duplicate or unused filter for topic '", filter.topic,
+                           "'; pass at most one filter per assigned topic"));
+    }
+    topics[filter.topic].subscription = filter;
+  }
+  return topics;
+}
+
+Async<Done> PullConsumerCore::SetAssigned(std::vector<MessageQueue> queues,
+                                          std::vector<Subscription> filters) {
+  const Result<AssignedTopics> topics = GroupByTopic(queues, filters);
+  if (!topics.ok()) co_return topics.status();
+  for (const auto& [topic, wanted] : *topics) {
+    const std::string& parent = wanted.subscription.parent_topic;
+    if (IsLightQueue(topic) && parent.empty()) co_return MissingParentTopicError(topic);
+    instance().SetParentTopic(topic, parent);
+  }
+  if (!queues.empty()) {
+    const Result<Done> found = co_await AwaitWhileRunning<Done>(member_, [&](auto done) {
+      CompletionGroup all(std::move(done));
+      for (const MessageQueue& queue : queues)
+        Spawn(instance().loop(), weak_from_this(), FindQueueBroker(member_, queue), all.Add<Endpoint>());
+    });
+    if (!found.ok()) co_return found;
+  }
+  if (Status chosen = SetMode(Mode::kAssigned); !chosen.ok()) co_return chosen;
   // These calls fail only during shutdown.
   for (const auto& [topic, old] : assigned_topics_) {
-    if (topics.contains(topic)) continue;
+    if (topics->contains(topic)) continue;
     member_.queues().ApplyAssignment(topic, {}, /*no_previous_owner=*/true);
     (void)member_.Unsubscribe(topic);
   }
-  for (const auto& [topic, wanted] : topics) (void)member_.Subscribe(wanted.subscription);
-  assigned_topics_ = topics;
+  for (const auto& [topic, wanted] : *topics) (void)member_.Subscribe(wanted.subscription);
+  assigned_topics_ = *topics;
   // Apply the assignment after the tasks posted above, without waiting for a rebalance: a Seek may follow
   // immediately.
-  OnLoop(std::move(done), [this](Completion<Done> complete) {
-    for (const auto& [topic, wanted] : assigned_topics_) {
-      if (member_.SubscriptionOf(topic))
-        member_.queues().ApplyAssignment(topic, wanted.queues, /*no_previous_owner=*/true);
-    }
-    complete(Done{});
-  });
+  const Result<Done> subscribed = co_await AwaitWhileRunning<Done>(member_, [](auto done) { done(Done{}); });
+  if (!subscribed.ok()) co_return subscribed;
+  for (const auto& [topic, wanted] : assigned_topics_) {
+    if (member_.SubscriptionOf(topic))
+      member_.queues().ApplyAssignment(topic, wanted.queues, /*no_previous_owner=*/true);
+  }
+  co_return Done{};
 }
 
 void PullConsumerCore::ComputeAssignment(const std::string& topic, Completion<QueueAssignment> done) {
@@ -370,11 +356,7 @@ void PullConsumerCore::ApplyPauses(const std::vector<MessageQueue>& queues) {
 }
 
 void PullConsumerCore::Queues(const std::string& topic, Completion<std::vector<MessageQueue>> done) {
-  OnLoop(std::move(done), [this, topic](auto complete) {
-    if (Status valid = CheckTopicName(topic); !valid.ok()) return complete(valid);
-    const auto readable = [](const RoutePtr& route, auto finish) { finish(route->subscribe_queues); };
-    instance().LookupExisting(topic, Then<RoutePtr>(std::move(complete), readable));
-  });
+  Run(FetchReadableQueues(member_, topic), std::move(done));
 }
 
 void PullConsumerCore::Offsets(const MessageQueue& queue, Completion<OffsetRange> done) {
@@ -430,15 +412,13 @@ int64_t PullConsumerCore::PositionOf(const ConsumerQueue& queue) const {
 
 void PullConsumerCore::CommitPositions(Completion<Done> done) {
   // Do this on the calling thread, so that messages from a later Poll are not included.
-  OnLoop(std::move(done), [this, returned = buffer_.Finish()](Completion<Done> complete) {
-    CommitReturned(returned, std::move(complete));
-  });
+  Run(CommitReturned(buffer_.Finish()), std::move(done));
 }
 
-void PullConsumerCore::CommitReturned(const PollBuffer::ReturnedEnds& returned, Completion<Done> done) {
+Async<Done> PullConsumerCore::CommitReturned(PollBuffer::ReturnedEnds returned) {
   CollectProgress();
   const PollBuffer::ReturnedEnds returned_now = buffer_.returned_ends();
-  const auto all = std::make_shared<FirstError>(std::move(done));
+  Status rejected;
   std::vector<QueuePtr> queues;
   for (const auto& [name, queue] : member_.queues().all()) {
     if (!queue->start_offset_resolved()) continue;
@@ -453,86 +433,83 @@ void PullConsumerCore::CommitReturned(const PollBuffer::ReturnedEnds& returned, 
       }
       accepted = queue->SetCommitPoint({offset}, PositionOf(*queue));
     }
-    all->Record(CommitError(name, accepted));
     if (accepted.ok()) queues.push_back(queue);
+    if (rejected.ok()) rejected = CommitError(name, accepted);
   }
-  Persist(queues, [all](Result<Done> result) { all->Record(result.status()); });
+  co_return co_await Persist(queues, rejected);
 }
 
 void PullConsumerCore::Commit(const std::map<MessageQueue, int64_t>& offsets, Completion<Done> done) {
   ManualCommits commits;
   for (const auto& [queue, offset] : offsets) commits[name_space().Qualify(queue)] = {offset};
-  CommitManually(std::move(commits), std::move(done));
+  Run(CommitManually(std::move(commits)), std::move(done));
 }
 
 void PullConsumerCore::CommitMessage(const ReceivedMessage& message, Completion<Done> done) {
   const ManualCommit commit{message.queue_offset() + 1, ReceivedRep::Of(message).generation};
-  CommitManually({{name_space().Qualify(message.queue()), commit}}, std::move(done));
+  Run(CommitManually({{name_space().Qualify(message.queue()), commit}}), std::move(done));
 }
 
-void PullConsumerCore::CommitManually(ManualCommits commits, Completion<Done> done) {
-  OnLoop(std::move(done), [this, commits = std::move(commits)](Completion<Done> complete) {
-    if (options().auto_commit) {
-      return complete(Status(StatusCode::kFailedPrecondition,
-                             "the next automatic commit would overwrite this one; set "
-                             "PullConsumerOptions::auto_commit = false, or call Commit()"));
-    }
-    for (const auto& [name, commit] : commits) {
-      if (commit.offset >= 0) continue;
-      return complete(
-          Status(StatusCode::kInvalidArgument, StrCat("cannot commit offset ", commit.offset, " in ",
-                                                      DescribeQueue(name), "; it must be 0 or more")));
-    }
-    const auto apply = [this, commits](Done, Completion<Done> finish) {
-      CommitValidated(commits, std::move(finish));
-    };
-    CheckNotPastEnd(commits, Then<Done>(std::move(complete), apply));
-  });
-}
-
-void PullConsumerCore::CheckNotPastEnd(const ManualCommits& commits, Completion<Done> done) {
-  const auto all = std::make_shared<FirstError>(std::move(done));
-  for (const auto& [name, commit] : commits) {
-    const QueuePtr queue = member_.queues().Find(name);
-    if (!queue) continue;
-    // Common case: an offset that has already been fetched needs no request to validate.
-    if (queue->start_offset_resolved() && commit.offset <= queue->window().next_read_offset()) continue;
-    // A message from before a move is rejected anyway, with a more helpful error.
-    if (commit.generation.value_or(queue->generation()) != queue->generation()) continue;
-    Offsets(name,
-            [all, where = DescribeQueue(name), wanted = commit.offset](const Result<OffsetRange>& range) {
-              if (!range.ok()) return all->Record(range.status().Annotate(StrCat("cannot commit ", where)));
-              if (wanted <= range->end) return;
-              all->Record({StatusCode::kInvalidArgument, StrCat("cannot commit offset ", wanted, " in ",
-                                                                where, "; it must be 0..", range->end)});
-            });
+Async<Done> PullConsumerCore::CommitManually(ManualCommits commits) {
+  if (options().auto_commit) {
+    co_return Status(StatusCode::kFailedPrecondition,
+                     "the next automatic commit would overwrite this one; set "
+                     "PullConsumerOptions::auto_commit = false, or call Commit()");
   }
-}
-
-void PullConsumerCore::CommitValidated(const ManualCommits& commits, Completion<Done> done) {
-  const auto all = std::make_shared<FirstError>(std::move(done));
+  std::map<MessageQueue, int64_t> doubtful;
+  for (const auto& [name, commit] : commits) {
+    if (commit.offset < 0) {
+      co_return Status(StatusCode::kInvalidArgument, StrCat("cannot commit offset ", commit.offset, " in ",
+                                                            DescribeQueue(name), "; it must be 0 or more"));
+    }
+    if (MayBePastEnd(name, commit)) doubtful[name] = commit.offset;
+  }
+  // Await only if necessary, because a Seek or Shutdown that follows the commit would overtake it.
+  if (!doubtful.empty()) {
+    const Result<Done> valid = co_await AwaitWhileRunning<Done>(member_, [&](auto done) {
+      CompletionGroup all(std::move(done));
+      for (const auto& [name, offset] : doubtful)
+        Spawn(instance().loop(), weak_from_this(), CheckNotPastEnd(member_, name, offset), all.Add());
+    });
+    if (!valid.ok()) co_return valid;
+  }
+  Status rejected;
   std::vector<QueuePtr> queues;
   for (const auto& [name, commit] : commits) {
     const QueuePtr queue = member_.queues().Find(name);
     const Status accepted =
         queue ? CommitError(name, queue->SetCommitPoint(commit, PositionOf(*queue))) : NotAssigned(name);
-    all->Record(accepted);
+    if (rejected.ok()) rejected = accepted;
     if (!accepted.ok()) continue;
     queue->InvalidateCommit();
     queues.push_back(queue);
   }
-  Persist(queues, [all](Result<Done> result) { all->Record(result.status()); });
+  co_return co_await Persist(queues, rejected);
 }
 
-void PullConsumerCore::Persist(const std::vector<QueuePtr>& queues, Completion<Done> done) {
+bool PullConsumerCore::MayBePastEnd(const MessageQueue& name, const ManualCommit& commit) const {
+  const QueuePtr queue = member_.queues().Find(name);
+  if (!queue) return false;
+  // Common case: an offset that has already been fetched needs no request to validate.
+  if (queue->start_offset_resolved() && commit.offset <= queue->window().next_read_offset()) return false;
+  // A message from before a move is rejected anyway, with a more helpful error.
+  return commit.generation.value_or(queue->generation()) == queue->generation();
+}
+
+Async<Done> PullConsumerCore::Persist(std::vector<QueuePtr> queues, Status rejected) {
   const size_t count_before = committed_topic_brokers_.size();
   for (const QueuePtr& queue : queues)
     committed_topic_brokers_.emplace(queue->queue().topic, queue->queue().broker_name);
-  if (committed_topic_brokers_.size() == count_before) return PersistEach(queues, std::move(done));
+  const auto persist = [&queues](Completion<Done> done) { PersistEach(queues, std::move(done)); };
   // Commit twice: Apache's broker may lose one of a group's first commits (see
   // ConsumerQueue::ConfirmedCommit).
-  const auto again = [queues](Done, Completion<Done> complete) { PersistEach(queues, std::move(complete)); };
-  PersistEach(queues, Then<Done>(std::move(done), again));
+  if (committed_topic_brokers_.size() > count_before) {
+    const Result<Done> first = co_await AwaitWhileRunning<Done>(member_, persist);
+    if (!first.ok()) co_return rejected.ok() ? first.status() : rejected;
+  }
+  const Result<Done> persisted = co_await Await<Done>(persist);
+  if (!rejected.ok()) co_return rejected;
+  co_return persisted;
 }
 
 void PullConsumerCore::Shutdown(Duration /*drain*/, Completion<Done> done) {

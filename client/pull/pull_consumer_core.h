@@ -97,21 +97,16 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
                    std::shared_ptr<OffsetFile> offset_file);
   Duration request_timeout() const { return instance().options().request_timeout; }
 
-  // Returns a completion that calls step(value, done). If it receives an error or the consumer has stopped,
-  // it fails `done` instead, so `step` may safely capture `this`.
-  template <class From, class To, class Step>
-  Completion<From> Then(Completion<To> done, Step step);
-  // Runs step(done) on the loop, with the same guarantees.
-  template <class To, class Step>
-  void OnLoop(Completion<To> done, Step step);
-  // Starts a coroutine on the loop, with the same guarantees.
+  // Starts a coroutine on the loop, or fails `done` if the consumer has stopped by then.
   template <class T>
   void Run(Async<T> task, Completion<T> done);
 
   Status SetMode(Mode mode);
   Status ForEachQueue(const std::vector<MessageQueue>& queues,
                       bool (PollBuffer::*change)(const MessageQueue&));
-  void SetAssigned(const AssignedTopics& topics, Completion<Done> done);
+  static Result<AssignedTopics> GroupByTopic(const std::vector<MessageQueue>& queues,
+                                             const std::vector<Subscription>& filters);
+  Async<Done> SetAssigned(std::vector<MessageQueue> queues, std::vector<Subscription> filters);
   Status BeginPoll(Millis timeout, size_t messages_max);
   // Takes a result from the buffer and prepares it for the application. Must not run on the loop.
   Result<PollResult> TakeResult(Duration timeout, size_t messages_max);
@@ -125,11 +120,12 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   // The offset at which Poll continues, or 0 if the start offset is not resolved.
   int64_t PositionOf(const ConsumerQueue& queue) const;
   // `returned` is the result of the PollBuffer::Finish that began the commit.
-  void CommitReturned(const PollBuffer::ReturnedEnds& returned, Completion<Done> done);
-  void CommitManually(ManualCommits commits, Completion<Done> done);
-  void CheckNotPastEnd(const ManualCommits& commits, Completion<Done> done);
-  void CommitValidated(const ManualCommits& commits, Completion<Done> done);
-  void Persist(const std::vector<QueuePtr>& queues, Completion<Done> done);
+  Async<Done> CommitReturned(PollBuffer::ReturnedEnds returned);
+  Async<Done> CommitManually(ManualCommits commits);
+  // Whether only the broker can tell if the offset is past the end of the queue.
+  bool MayBePastEnd(const MessageQueue& name, const ManualCommit& commit) const;
+  // `rejected` is the error of other queues in the same commit, and takes precedence in the result.
+  Async<Done> Persist(std::vector<QueuePtr> queues, Status rejected);
 
   std::atomic<Mode> mode_;
   GroupMember member_;

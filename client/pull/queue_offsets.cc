@@ -12,12 +12,10 @@ namespace {
 
 Duration RequestTimeoutOf(const GroupMember& member) { return member.instance().options().request_timeout; }
 
-// An Await that fails if the member has stopped in the meantime.
-template <class T, class Begin>
-Async<T> AwaitWhileRunning(GroupMember& member, Begin start) {
-  Result<T> result = co_await Await<T>(start);
-  if (result.ok() && !member.running()) co_return member.CheckOpen();
-  co_return result;
+Async<RoutePtr> FindExistingRoute(GroupMember& member, std::string topic) {
+  if (Status valid = CheckTopicName(topic); !valid.ok()) co_return valid;
+  co_return co_await AwaitWhileRunning<RoutePtr>(
+      member, [&](auto done) { member.instance().LookupExisting(topic, std::move(done)); });
 }
 
 Result<int64_t> OffsetIn(const MessageQueue& queue, OffsetRange range, SeekTarget target) {
@@ -38,10 +36,14 @@ std::string DescribeQueue(const MessageQueue& queue) {
                 Printable(queue.broker_name), "'");
 }
 
+Async<std::vector<MessageQueue>> FetchReadableQueues(GroupMember& member, std::string topic) {
+  const Result<RoutePtr> route = co_await FindExistingRoute(member, topic);
+  if (!route.ok()) co_return route.status();
+  co_return (*route)->subscribe_queues;
+}
+
 Async<Endpoint> FindQueueBroker(GroupMember& member, MessageQueue queue) {
-  if (Status valid = CheckTopicName(queue.topic); !valid.ok()) co_return valid;
-  const Result<RoutePtr> route = co_await AwaitWhileRunning<RoutePtr>(
-      member, [&](auto done) { member.instance().LookupExisting(queue.topic, std::move(done)); });
+  const Result<RoutePtr> route = co_await FindExistingRoute(member, queue.topic);
   if (!route.ok()) co_return route.status();
   const auto broker = member.instance().routes().FindReplica(queue.broker_name, kMasterId);
   if (broker && std::ranges::binary_search((*route)->subscribe_queues, queue)) co_return broker->endpoint;

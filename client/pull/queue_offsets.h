@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "client/group/group_member.h"
 #include "common/env/async.h"
@@ -22,6 +23,15 @@ using SeekTarget = std::variant<int64_t, QueueEdge, WallTime>;
 // Names the queue in an error text.
 std::string DescribeQueue(const MessageQueue& queue);
 
+// An Await that fails if the member has stopped in the meantime.
+template <class T, class Begin>
+Async<T> AwaitWhileRunning(GroupMember& member, Begin start) {
+  Result<T> result = co_await Await<T>(start);
+  if (result.ok() && !member.running()) co_return member.CheckOpen();
+  co_return result;
+}
+
+Async<std::vector<MessageQueue>> FetchReadableQueues(GroupMember& member, std::string topic);
 // Returns kNotFound if the route has no such readable queue.
 Async<Endpoint> FindQueueBroker(GroupMember& member, MessageQueue queue);
 Async<OffsetRange> FetchOffsetRange(GroupMember& member, MessageQueue queue);

@@ -10,6 +10,7 @@
 
 #include "client/runtime/client_log.h"
 #include "client/runtime/client_runtime.h"
+#include "client/runtime/instance_settings.h"
 #include "client/runtime/master_watch.h"
 #include "client/runtime/route_cache.h"
 #include "common/base/completion.h"
@@ -25,26 +26,6 @@
 namespace orbitmq::client {
 
 class ClientObserver;
-
-// The settings of a ClientInstance. Prepare() validates them and creates the parts that can fail.
-struct InstanceSettings {
-  ClientOptions options;
-  std::string namesrv_addr;
-  std::string client_id;
-  std::vector<Endpoint> namesrvs;
-  std::shared_ptr<net::TlsContext> tls;
-  net::RequestSigner sign;
-
-  Status Prepare();
-  net::RpcClientOptions RpcOptions() const {
-    return {.tls = tls,
-            .sign = options.sign_route_queries ? sign : net::ExceptPublicQueries(sign),
-            .allow_plaintext_credentials = options.allow_plaintext_credentials};
-  }
-  // Clients with the same id must agree on certain options. Returns the name of the first such option that
-  // differs from `first`, or an empty string.
-  std::string FirstDifferingOption(const InstanceSettings& first) const;
-};
 
 // A request from a broker, addressed to this client's member of `group`.
 struct BrokerRequest {

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "client/runtime/blocking_wait.h"
 #include "client/runtime/callback_thread.h"
 #include "client/runtime/client_runtime.h"
+#include "client/runtime/option_ranges.h"
 #include "common/env/env.h"
 #include "remoting/transport/real_env.h"
 
@@ -56,6 +59,39 @@ bool ProcessIsExiting();
 // Intentionally leaks an object that can no longer be used or safely destroyed.
 void LeakObject(std::shared_ptr<void> object);
 
+// The members of a new handle.
+template <class Core>
+struct StartedCore {
+  std::shared_ptr<ProcessContext> context;
+  std::shared_ptr<Core> core;
+};
+
+// Calls Core::Start(runtime, arguments...). For a consumer that pulls, also waits for its start offsets,
+// unless that would block the loop.
+template <class Core, class... Arguments>
+Result<StartedCore<Core>> StartCore(Arguments... arguments) {
+  auto context = ProcessContext::GetOrCreate();
+  if (!context.ok()) return context.status();
+  const std::shared_ptr<ClientRuntime>& runtime = (*context)->runtime();
+  auto core = Core::Start(runtime, std::move(arguments)...);
+  if (!core.ok()) return core.status();
+  if constexpr (requires { &Core::WhenStartOffsetsResolved; }) {
+    if (!runtime->loop().Current()) {
+      BlockingWait<Done> resolved;
+      (*core)->WhenStartOffsetsResolved(resolved.done());
+      (void)resolved.Wait();
+    }
+  }
+  return StartedCore<Core>{*std::move(context), *std::move(core)};
+}
+
+// Returns an empty string if the handle was moved from.
+template <class Core>
+const std::string& ClientIdOf(const std::shared_ptr<Core>& core) {
+  static const std::string none;
+  return core ? core->client_id() : none;
+}
+
 // Begins an asynchronous call of a handle; see CallbackThread::Bind. If the handle cannot be used, calls
 // `callback` with the error and returns an empty completion.
 template <class T, class Core>
@@ -85,15 +121,38 @@ Result<T> BlockingCall(const std::shared_ptr<ProcessContext>& context, Call call
   return wait.Wait();
 }
 
+// Shuts down a handle whose core has a ConsumePool, and waits for the pool's threads unless the drain times
+// out. Returns immediately on the core's own threads, which would wait for themselves.
+template <class Core>
+Status ShutDownHandle(const std::shared_ptr<ProcessContext>& context, const std::shared_ptr<Core>& core,
+                      Millis drain) {
+  if (Status usable = ProcessContext::CheckUsable(context); !usable.ok()) return usable;
+  drain = std::clamp(drain, Millis(0), kTimeoutMax);
+  if (core->OnOwnThread()) {
+    core->Shutdown(drain, [](Result<Done>) {});
+    return {};
+  }
+  BlockingWait<Done> wait;
+  core->Shutdown(drain, wait.done());
+  const Status status = wait.Wait().status();
+  if (status.code() == StatusCode::kTimeout) {
+    core->MarkDetached();
+  } else {
+    core->JoinThreads();
+  }
+  return status;
+}
+
 // Destroys a producer or consumer: shuts `core` down if necessary, waits for its application callbacks to
 // return, and stops the shared threads if this was the last handle. If the caller would wait for itself, the
 // work runs on a background thread; if that thread cannot be created, `core` and `context` are leaked. During
 // exit(), waits only for the shutdown, because a callback or listener may never return.
 //
 // The arguments are the handle's own members. They stay valid during the wait, because a callback that is
-// still running may use the handle.
+// still running may use the handle. Does nothing if the handle was moved from.
 template <class Core>
 void DestroyHandle(std::shared_ptr<ProcessContext>&& context, std::shared_ptr<Core>&& core) {
+  if (!core) return;
   if (context->inherited()) {
     LeakObject(std::move(core));
     return LeakObject(std::move(context));
@@ -134,6 +193,16 @@ void DestroyHandle(std::shared_ptr<ProcessContext>&& context, std::shared_ptr<Co
   if (started.ok()) return;
   LeakObject(std::move(left->second));
   LeakObject(std::move(left->first));
+}
+
+// Implements a handle's move assignment, given its own members and those of the other handle.
+template <class Core>
+void AssignHandle(std::shared_ptr<ProcessContext>& context, std::shared_ptr<Core>& core,
+                  std::shared_ptr<ProcessContext>& other_context, std::shared_ptr<Core>& other_core) {
+  if (&core == &other_core) return;
+  DestroyHandle(std::move(context), std::move(core));
+  context = std::move(other_context);
+  core = std::move(other_core);
 }
 
 }  // namespace orbitmq::client

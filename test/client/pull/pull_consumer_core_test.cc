@@ -132,6 +132,19 @@ TEST_F(PullCoreTest, ManualCommit_NewGroup_CommitsStartOffset) {
   EXPECT_EQ(CommittedOffset(), 10);
 }
 
+TEST_F(PullCoreTest, Commit_ShutdownFollowsImmediately_IsNotOvertaken) {
+  options_.auto_commit = false;
+  Join();
+  core_->Commit({{Queue(0), 2}}, [](Result<Done>) {});
+  Shutdown(*core_, {});
+  EXPECT_EQ(CommittedOffset(), 2);
+}
+
+TEST_F(PullCoreTest, Routes_ReadOutsideTheLoop_AbortsOnlyInDebugBuilds) {
+  Start();
+  EXPECT_DEBUG_DEATH((void)core_->instance().routes(), "called on the wrong executor");
+}
+
 TEST_F(PullCoreTest, Commit_PastTheEnd_IsRejectedAndCommitsNothing) {
   options_.auto_commit = false;
   Join();

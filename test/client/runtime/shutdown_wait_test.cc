@@ -117,5 +117,13 @@ TEST_F(ShutdownWaitTest, Shutdown_MaxTimeout_WaitsForSendsAndListeners) {
   EXPECT_EQ(called.count(), 1);
 }
 
+// In nanoseconds, this drain would overflow into centuries.
+TEST_F(ShutdownWaitTest, Shutdown_HugeNegativeDrain_DoesNotWait) {
+  fake_->NeverRespondTo(proto::RequestCode::kSendMessageV2);
+  Producer producer = Start();
+  producer.SendAsync(NewMessage("x"), {}, {});
+  EXPECT_EQ(producer.Shutdown(Millis(-10'000'000'000'000)).code(), StatusCode::kTimeout);
+}
+
 }  // namespace
 }  // namespace orbitmq::client

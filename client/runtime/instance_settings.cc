@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/runtime/instance_settings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/runtime/client_credentials.h"
+#include "client/runtime/client_tls.h"
+#include "client/runtime/name_space.h"
+#include "client/runtime/option_ranges.h"
+#include "common/message/names.h"
+
+namespace orbitmq::client {
+namespace {
+
+Status CheckPerClientOptions(const ClientOptions& options) {
+  const auto empty = [](const auto& hook) { return !hook; };
+  if (std::ranges::any_of(options.send_hooks, empty) || std::ranges::any_of(options.consume_hooks, empty)) {
+    return {StatusCode::kInvalidArgument,
+            "ClientOptions::send_hooks or consume_hooks contains an empty function"};
+  }
+  const Status topic = CheckTopicName(options.trace.topic);
+  if (!topic.ok()) return topic.Annotate("ClientOptions::trace.topic");
+  if (Status named = Namespace::Check(options.name_space); !named.ok()) return named;
+  return CheckRanges(
+      "ClientOptions",
+      {{"memory_bytes_max", static_cast<int64_t>(options.memory_bytes_max), 64 << 10, int64_t{1} << 40},
+       {"metrics_interval (ms)", options.metrics_interval.count(), 100, kTimeoutMax.count()}});
+}
+
+}  // namespace
+
+Status InstanceSettings::Prepare() {
+  if (namesrv_addr.empty()) {
+    return {
+        StatusCode::kInvalidArgument,
+        "no NameServer address: set ClientOptions::namesrv_addr (\"host:port;host:port\") or the environment "
+        "variable NAMESRV_ADDR"};
+  }
+  auto endpoints = ParseEndpoints(namesrv_addr);
+  if (!endpoints.ok()) return endpoints.status().Annotate("ClientOptions::namesrv_addr");
+  namesrvs = *std::move(endpoints);
+  constexpr int64_t kMillisMax = kTimeoutMax.count();
+  const Status times = CheckRanges(
+      "ClientOptions",
+      {{"request_timeout (ms)", options.request_timeout.count(), 1, kMillisMax},
+       {"route_poll_interval (ms)", options.route_poll_interval.count(), 1000, kMillisMax},
+       {"heartbeat_interval (ms)", options.heartbeat_interval.count(), 1000, kMillisMax},
+       {"offset_persist_interval (ms)", options.offset_persist_interval.count(), 1000, kMillisMax}});
+  if (!times.ok()) return times;
+  if (Status own = CheckPerClientOptions(options); !own.ok()) return own;
+  if (options.instance_name.empty() || options.instance_name.find('@') != std::string::npos) {
+    return {StatusCode::kInvalidArgument, "ClientOptions::instance_name must not be empty or contain '@'"};
+  }
+  auto signer = ResolveCredentials(options);
+  if (!signer.ok()) return signer.status();
+  sign = *std::move(signer);
+  if (!tls) {
+    auto context = NewClientTls(options.tls);
+    if (!context.ok()) return context.status().Annotate("ClientOptions::tls");
+    tls = *std::move(context);
+  }
+  return {};
+}
+
+std::string InstanceSettings::FirstDifferingOption(const InstanceSettings& first) const {
+  const ClientOptions& a = options;
+  const ClientOptions& b = first.options;
+  const auto sorted = [](std::vector<Endpoint> endpoints) {
+    std::sort(endpoints.begin(), endpoints.end());
+    return endpoints;
+  };
+  if (sorted(namesrvs) != sorted(first.namesrvs)) return "namesrv_addr";
+  if (a.request_timeout != b.request_timeout) return "request_timeout";
+  if (a.route_poll_interval != b.route_poll_interval) return "route_poll_interval";
+  if (a.heartbeat_interval != b.heartbeat_interval) return "heartbeat_interval";
+  if (a.offset_persist_interval != b.offset_persist_interval) return "offset_persist_interval";
+  if (a.credentials_provider != b.credentials_provider) return "credentials_provider";
+  if (a.credentials != b.credentials) return "credentials";
+  if (a.sign_route_queries != b.sign_route_queries) return "sign_route_queries";
+  if (a.allow_plaintext_credentials != b.allow_plaintext_credentials) return "allow_plaintext_credentials";
+  if (a.tls.enabled != b.tls.enabled) return "tls.enabled";
+  if (!a.tls.enabled) return "";
+  if (a.tls.trusted_ca_path != b.tls.trusted_ca_path) return "tls.trusted_ca_path";
+  if (a.tls.certificate_path != b.tls.certificate_path) return "tls.certificate_path";
+  if (a.tls.private_key_path != b.tls.private_key_path) return "tls.private_key_path";
+  if (a.tls.private_key_password != b.tls.private_key_password) return "tls.private_key_password";
+  if (a.tls.verify_peer != b.tls.verify_peer) return "tls.verify_peer";
+  return "";
+}
+
+}  // namespace orbitmq::client
