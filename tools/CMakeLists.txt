@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_module(NAME load SRCS load/load_generator.cc DEPS common)
 
+orbitmq_module(NAME tools_json SRCS json/json_value.cc DEPS protocol common)
+target_include_directories(orbitmq_tools_json SYSTEM PRIVATE
+  ${RAPIDJSON_INCLUDE_DIRS} ${RapidJSON_INCLUDE_DIRS})
+
 orbitmq_module(NAME mqstore_parts
   SRCS
     mqstore/backup.cc
@@ -19,7 +23,7 @@ orbitmq_module(NAME mqstore_parts
     mqstore/restore.cc
     mqstore/store_directory.cc
     mqstore/verify.cc
-  DEPS store protocol common
+  DEPS tools_json store protocol common
   LIBS OpenSSL::Crypto)
 orbitmq_program(NAME mqstore
   SRCS mqstore/main.cc
@@ -67,7 +71,7 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/timer_findings.cc
     admin/diagnose/unsaved_settings.cc
     admin/query/access_queries.cc
-    admin/query/broker_stats.cc
+    admin/query/broker_runtime.cc
     admin/query/controller_search.cc
     admin/query/controller_state.cc
     admin/query/dead_letters.cc
@@ -88,10 +92,9 @@ orbitmq_module(NAME admin COLD
     admin/query/user_access.cc
     admin/text/java_format.cc
     admin/text/java_text.cc
-    admin/text/json_value.cc
     admin/text/running_info_text.cc
     admin/text/trace_record.cc
-  DEPS client stubs remoting protocol common)
+  DEPS tools_json client stubs remoting protocol common)
 
 add_subdirectory(console)
 

@@ -280,8 +280,12 @@ def every_query_and_preview_works_under_traffic(plain, _):
         ("POST", "/groups/billing/reset", {"topic": "orders", "to": "newest"}),
         ("POST", "/groups/warehouse/in-flight/release", {"offset": held["offset"], "olderThanSeconds": 1}),
         ("POST", "/groups/shipping/dead-letters/resend", {"ids": [dead["offsetId"]], "again": True}),
-        ("POST", "/topics/reminders/timers/recall", {"handle": timer["handle"]}),
-        ("POST", "/transactions/end", {"broker": plain.broker, "id": transaction["id"], "outcome": "commit"}),
+        ("POST", "/topics/reminders/timers/recall", {"handle": timer["recallHandle"]}),
+        (
+            "POST",
+            "/transactions/end",
+            {"broker": plain.broker, "id": transaction["messageId"], "outcome": "commit"},
+        ),
         ("PUT", f"/brokers/{plain.broker}/settings/fileReservedTime", {"value": "5"}),
         ("POST", "/replica-groups/a/drain", {"wait": True}),
         ("DELETE", "/replica-groups/a/drain", {}),
@@ -295,7 +299,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
     assert first_item(api, "/groups/shipping/dead-letters")["resentMs"] is None
     assert api.get(f"/brokers/{plain.broker}/settings", q="fileReservedTime", changed="true")["items"] == []
     assert (
-        transaction["id"] in str(api.get("/transactions"))
+        transaction["messageId"] in str(api.get("/transactions"))
         and timer in api.get("/topics/reminders/timers")["items"]
     )
 

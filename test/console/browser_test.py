@@ -288,7 +288,7 @@ def transactions_are_committed_and_rolled_back(site):
 
         def oldest():
             transaction = site.first("transactions", "transactions")
-            assert transaction["age"] >= 2, transaction
+            assert transaction["ageMs"] >= 2000, transaction
             return transaction["messageId"]
 
         message_id = eventually(oldest)

@@ -40,6 +40,9 @@ VIOLATIONS = {
         {"broker/grpc/a.cc": C + "void F() { stub.GetRoute(first, topic); }\n"},
         {"tools/admin/query/a.cc": C + "auto code = RequestCode::kGetBrokerClusterInfo;\n"},
     ],
+    "tools-json": [
+        {"tools/mqstore/a.cc": C + "proto::JsonWriter json;\n"},
+    ],
     "admin-library-prints-nothing": [
         {"tools/admin/query/a.cc": C + "#include <iostream>\n"},
         {"tools/admin/actions/a.h": H + "#include <ostream>\n"},

@@ -155,6 +155,14 @@ def admin_library_prints_nothing(tree):
 
 
 @rule
+def tools_json(tree):
+    """The tools write JSON only with tools::Json (decision 0009)."""
+    paths = [path for path in tree.cxx() if module_of(path) == "tools"]
+    for path, number, match in grep(tree, paths, r"\b(JsonWriter|AppendJsonString)\b"):
+        yield path, number, f"`{match.group()}` is for the wire; use Json from tools/json/json_value.h"
+
+
+@rule
 def namesrv_reads(tree):
     """Routes, cluster views and topic lists come from RouteResolver, which compares the NameServers."""
     allowed = sum(tree.layering.sections["namesrv-readers"].values(), [])

@@ -7,9 +7,11 @@ orbitmq_test(NAME mqadmin_test
     admin/client/cluster_test.cc
     admin/diagnose/controller_findings_test.cc
     admin/diagnose/doctor_test.cc
+    admin/diagnose/group_report_test.cc
     admin/diagnose/master_switch_test.cc
     admin/diagnose/retention_findings_test.cc
     admin/text/trace_record_test.cc
+    json/json_value_test.cc
     mqadmin/cli/tls_choice_test.cc
     mqadmin/commands/command_table_test.cc
     mqadmin/mqadmin_driver_test.cc

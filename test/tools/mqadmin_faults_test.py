@@ -20,9 +20,11 @@ from mqadmin_program_test import CLUSTER, TIMEOUT, main  # noqa: E402
 
 CASES = []
 REGISTER_BROKER = 103
+BROKER_CONFIG = 26
 RUNTIME_STATS = 28
 TIMER_METRICS = 61
 NO_PERMISSION = 16
+SYSTEM_ERROR = 1
 SYSTEM_BUSY = 2
 PULL_MESSAGE = 11
 PULL_NOT_FOUND = 19
@@ -113,9 +115,10 @@ class FakeBroker:
                 self.requests.append(request["code"])
                 if self.response_code is not None:
                     code = SYSTEM_BUSY if len(self.requests) <= self.busy else self.response_code
-                    body = self.bodies.get(request["code"])
+                    body = self.bodies.get(request["code"], b"")
+                    body = body if isinstance(body, bytes) else json.dumps(body).encode()
                     client.sendall(frame({"code": 0 if body else code, "flag": 1, "opaque": request["opaque"],
-                                         "remark": "no"}, json.dumps(body).encode() if body else b""))
+                                         "remark": "no"}, body))
 
 
 class FakeMember:
@@ -459,6 +462,22 @@ def why_reports_late_timer_messages(fixture):
             assert late.address in report["diagnosis"] and "30 s behind" in report["diagnosis"], report
             gap = f"open transactions are unknown: {late.address}"
             assert any(text.startswith(gap) for text in report["incomplete"]), report
+
+
+@case
+def why_reports_failed_queries_as_unknown(fixture):
+    def unknown():
+        gaps = fixture.json("why", "waiter")["incomplete"]
+        return {gap.partition(" are unknown: ")[0] for gap in gaps if failing.address in gap}
+
+    topic = fixture.topic("Reminders", queues=1)
+    with FakeMember(fixture, "waiter", topic, "10.0.0.1@1", 0):
+        fixture.until(lambda: fixture.call("why", "waiter").returncode == 0)
+        topics = ("%DLQ%waiter", "Failing")
+        with FakeBroker(fixture, "broker-0", topics=topics, response_code=SYSTEM_ERROR) as failing:
+            assert unknown() >= {"pending timers", "dead letters"}, unknown()
+            failing.bodies[BROKER_CONFIG] = b"timerWheelEnable=false\n"
+            assert "pending timers" not in unknown()
 
 
 if __name__ == "__main__":

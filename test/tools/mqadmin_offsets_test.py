@@ -157,7 +157,7 @@ def why_reports_retries_and_suspicious_tags(fixture):
         fixture.until(lambda: fixture.json("why", "retrier")["scheduledRetries"] == 1)
         fixture.until(lambda: fixture.json("why", "retrier")["lag"] == 0)
         report = fixture.json("why", "retrier")
-        assert (report["state"], report["retries"]) == ("healthy", 0) and "filters" not in report, report
+        assert (report["state"], report["retries"], report["filters"]) == ("healthy", 0, []), report
         assert "1 failed message scheduled for retry" in report["diagnosis"], report
         retrier.communicate(b"\n", timeout=TIMEOUT)
     with member(topic, "typist", "paid | shipped") as typist:
@@ -165,7 +165,7 @@ def why_reports_retries_and_suspicious_tags(fixture):
         fixture.until(lambda: fixture.json("why", "typist")["members"] == 1
                       and fixture.json("why", "typist")["lag"] == 0)
         report = fixture.json("why", "typist")
-        assert report["filters"] == f"{topic}: paid | shipped", report
+        assert report["filters"] == [f"{topic}: paid | shipped"], report
         assert 'the tag "paid | shipped", which looks like several' in report["diagnosis"], report
         assert "paid || shipped" in report["remedy"], report
         typist.communicate(b"\n", timeout=TIMEOUT)

@@ -129,7 +129,11 @@ void RunningConsole::ScheduleMaintenance(MonoTime when) {
     if (const auto reloaded = tls_ == nullptr ? false : tls_->ReloadIfChanged(); !reloaded.ok()) {
       const std::string text =
           StrCat("the console keeps its previous certificate: ", reloaded.status().text());
-      options_.cluster.on_notice ? options_.cluster.on_notice(text) : env_.log().Warn(text);
+      if (options_.cluster.on_notice) {
+        options_.cluster.on_notice(text);
+      } else {
+        env_.log().Warn(text);
+      }
     }
     logins_.Maintain();
     ScheduleMaintenance(next);

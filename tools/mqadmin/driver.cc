@@ -157,7 +157,7 @@ int Driver::Dispatch(std::span<const std::string> words) {
 
 int Driver::Version() {
   if (json_) {
-    deps_.out << "{\"version\":" << JsonText(ORBITMQ_VERSION) << "}\n";
+    deps_.out << Json::Object({{"version", ORBITMQ_VERSION}}).text() << "\n";
   } else {
     deps_.out << "mqadmin version " << ORBITMQ_VERSION << "\n";
   }
@@ -185,12 +185,12 @@ int Driver::Help(std::span<const std::string> words) {
     const CommandSpec* command = FindCommand(word);
     return command == nullptr ? UnknownCommand(word) : ShowHelp(*command);
   }
-  deps_.out << (json_ ? HelpListJson() : HelpList());
+  deps_.out << (json_ ? HelpListJson().text() + "\n" : HelpList());
   return kExitSuccess;
 }
 
 int Driver::ShowHelp(const CommandSpec& command) {
-  deps_.out << (json_ ? HelpPageJson(command) : HelpPage(command));
+  deps_.out << (json_ ? HelpPageJson(command).text() + "\n" : HelpPage(command));
   return kExitSuccess;
 }
 
@@ -216,7 +216,7 @@ int Driver::ReportUsageError(const CommandSpec* command, std::string_view text) 
 }
 
 void Driver::ErrorObject(std::string_view text) {
-  if (json_) deps_.out << "{\"error\":" << JsonText(text) << "}\n";
+  if (json_) deps_.out << Json::Object({{"error", text}}).text() << "\n";
 }
 
 Result<AdminClient::Options> Driver::ResolveConnection(const CommandSpec& command,
@@ -334,7 +334,7 @@ int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, Admi
   }
   if (!status.ok()) {
     status = WithLostBrokers(status, admin);
-    out.JsonField("error", JsonText(WithRemedy(status)));
+    out.JsonField("error", WithRemedy(status));
   }
   out.Finish();
   if (!status.ok()) return Fail(command, status);

@@ -14,7 +14,7 @@
 
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
-#include "remoting/protocol/json/json.h"
+#include "tools/json/json_value.h"
 #include "tools/mqstore/backup.h"
 #include "tools/mqstore/progress.h"
 #include "tools/mqstore/restore.h"
@@ -47,22 +47,17 @@ std::string BackupSourceText(const BackupManifest& manifest) {
 // One line of output, which is printed either as text or as a JSON object.
 class BackupReport final {
  public:
-  BackupReport() { json_.BeginObject(); }
-
-  proto::JsonWriter& Field(std::string_view key) {
-    json_.Key(key);
-    return json_;
-  }
+  void Field(std::string_view key, Json value) { members_.emplace_back(key, std::move(value)); }
   void AddText(std::string_view text) { text_ += text; }
   void AddSummary(int64_t id, const BackupManifest& manifest) {
-    Field("id").Int(id);
-    Field("startedMs").Int(manifest.started_ms);
-    Field("replicaGroup").String(manifest.GroupText());
-    Field("origin").String(manifest.origin);
-    Field("logBegin").Int(manifest.log_begin.value);
-    Field("logEnd").Int(manifest.log_end.value);
-    Field("files").Int(std::ssize(manifest.files));
-    Field("bytes").Int(manifest.DataBytes());
+    Field("id", id);
+    Field("startedMs", manifest.started_ms);
+    Field("replicaGroup", manifest.GroupText());
+    Field("origin", manifest.origin);
+    Field("logBegin", manifest.log_begin.value);
+    Field("logEnd", manifest.log_end.value);
+    Field("files", std::ssize(manifest.files));
+    Field("bytes", manifest.DataBytes());
     const std::time_t seconds = manifest.started_ms / 1000;
     std::tm parts{};
     std::array<char, 64> when{};
@@ -72,12 +67,13 @@ class BackupReport final {
               manifest.files.size(), " files, ", manifest.DataBytes(), " bytes");
   }
   void Print(const BackupCommand& command) {
-    json_.EndObject();
-    std::printf("%s\n", (command.json ? json_.Take() : TerminalSafe(text_)).c_str());
+    const std::string line =
+        command.json ? TerminalSafeJson(Json::Object(members_).text()) : TerminalSafe(text_);
+    std::printf("%s\n", line.c_str());
   }
 
  private:
-  proto::JsonWriter json_;
+  Json::Members members_;
   std::string text_;
 };
 
@@ -109,7 +105,7 @@ Status TakeBackupCommand(Env& env, const BackupCommand& command) {
   if (!result.ok()) return result.status();
   BackupReport report;
   report.AddSummary(result->id, result->manifest);
-  report.Field("writtenBytes").Int(result->written_bytes);
+  report.Field("writtenBytes", result->written_bytes);
   report.AddText(StrCat(", ", result->written_bytes, " bytes written"));
   report.Print(command);
   return {};
@@ -141,14 +137,11 @@ Status RestoreBackupCommand(Env& env, const BackupCommand& command) {
   BackupReport report;
   report.AddText(command.dry_run ? "would restore " : "restored ");
   report.AddSummary(restore.id(), restore.manifest());
-  report.Field("dryRun").Bool(command.dry_run);
-  proto::JsonWriter& list = report.Field("previousStore");
-  list.BeginArray();
+  report.Field("dryRun", command.dry_run);
+  report.Field("previousStore", Json::ArrayOf(restore.ReplacedDirectories()));
   for (const std::string& directory : restore.ReplacedDirectories()) {
-    list.String(directory);
     report.AddText(StrCat("; the previous store ", command.dry_run ? "would move to " : "is in ", directory));
   }
-  list.EndArray();
   report.Print(command);
   return {};
 }
@@ -178,8 +171,8 @@ Status InspectBackupsCommand(Env& env, const BackupCommand& command) {
       report.AddText(verify ? ", intact" : "");
     } else {
       ++corrupt;
-      report.Field("id").Int(id);
-      report.Field("error").String(state.text());
+      report.Field("id", id);
+      report.Field("error", state.text());
       report.AddText(StrCat("backup ", id, ": CORRUPT: ", state.text()));
     }
     report.Print(command);
@@ -196,13 +189,8 @@ Status PruneBackupsCommand(Env& env, const BackupCommand& command) {
   if (!plan.ok()) return plan.status();
   BackupReport report;
   std::string what = plan->ids.empty() ? "no backups" : plan->ids.size() == 1 ? "backup" : "backups";
-  proto::JsonWriter& list = report.Field("removed");
-  list.BeginArray();
-  for (const int64_t id : plan->ids) {
-    list.Int(id);
-    StrAppend(what, id == plan->ids.front() ? " " : ", ", id);
-  }
-  list.EndArray();
+  report.Field("removed", Json::ArrayOf(plan->ids));
+  for (const int64_t id : plan->ids) StrAppend(what, id == plan->ids.front() ? " " : ", ", id);
   StrAppend(what, ", freeing ", plan->bytes, " bytes");
   if (!command.dry_run) {
     if (Status s = plan->ids.empty() ? Status() : ConfirmBackupChange(command, "remove " + what); !s.ok())
@@ -212,8 +200,8 @@ Status PruneBackupsCommand(Env& env, const BackupCommand& command) {
     bars.Clear();
     if (!pruned.ok()) return pruned;
   }
-  report.Field("freedBytes").Int(plan->bytes);
-  report.Field("dryRun").Bool(command.dry_run);
+  report.Field("freedBytes", plan->bytes);
+  report.Field("dryRun", command.dry_run);
   report.AddText(StrCat(command.dry_run ? "would remove " : "removed ", what));
   report.Print(command);
   return {};

@@ -11,7 +11,6 @@
 #include "common/message/compression.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/json/json.h"
 #include "tools/mqstore/log_walk.h"
 #include "tools/mqstore/progress.h"
 
@@ -40,11 +39,9 @@ std::string SafeText(std::string_view text) {
   return IsUtf8(text) ? std::string(text) : Printable(text, text.size() * 4);
 }
 
-void WriteBody(const MessageView& record, BodyForm form, proto::JsonWriter& json) {
-  json.Key("bodyBytes");
-  json.Int(static_cast<int64_t>(record.body.size()));
-  json.Key("compressed");
-  json.Bool((record.sys_flag & sys_flag::kCompressed) != 0);
+void AddBody(const MessageView& record, BodyForm form, Json::Members& members) {
+  members.emplace_back("bodyBytes", record.body.size());
+  members.emplace_back("compressed", (record.sys_flag & sys_flag::kCompressed) != 0);
   if (form == BodyForm::kNone) return;
   if (form == BodyForm::kText) {
     Result<std::string> plain = std::string(record.body);
@@ -54,13 +51,11 @@ void WriteBody(const MessageView& record, BodyForm form, proto::JsonWriter& json
                                : Result<std::string>(compression.status());
     }
     if (plain.ok() && IsUtf8(*plain)) {
-      json.Key("bodyText");
-      json.String(*plain);
+      members.emplace_back("bodyText", *plain);
       return;
     }
   }
-  json.Key("body");
-  json.String(Base64(record.body));
+  members.emplace_back("body", Base64(record.body));
 }
 
 bool HasKey(const MessageView& record, std::string_view wanted) {
@@ -94,44 +89,33 @@ Result<WallTime> ParseDumpTime(std::string_view text) {
                        "or with a zone as 2026-01-31T13:45:10+02:00"));
 }
 
-std::string RecordJson(const MessageView& record, BodyForm form) {
-  proto::JsonWriter json;
-  json.BeginObject();
-  const auto number = [&json](std::string_view name, int64_t value) {
-    json.Key(name);
-    json.Int(value);
-  };
-  const auto text = [&json](std::string_view name, std::string_view value) {
-    json.Key(name);
-    json.String(value);
-  };
-  text("topic", SafeText(record.topic));
-  number("queueId", record.queue_id);
-  number("queueOffset", record.queue_offset.value);
-  number("logOffset", record.log_offset.value);
-  number("size", record.total_bytes);
-  text("format", record.magic == RecordMagic::kV2 ? "V2" : "V1");
-  number("bornTime", ToEpochMillis(record.born_time));
-  text("bornHost", record.born_host.ToString());
-  number("storeTime", ToEpochMillis(record.store_time));
-  text("storeHost", record.store_host.ToString());
-  number("flag", record.flag);
-  number("sysFlag", record.sys_flag);
-  text("transaction", TransactionName(TransactionTypeOf(record.sys_flag)));
-  number("preparedTransactionOffset", record.prepared_transaction_offset);
-  number("reconsumeTimes", record.reconsume_times);
+Json RecordJson(const MessageView& record, BodyForm form) {
+  Json::Members members = {{"topic", SafeText(record.topic)},
+                           {"queueId", record.queue_id},
+                           {"queueOffset", record.queue_offset.value},
+                           {"logOffset", record.log_offset.value},
+                           {"size", record.total_bytes},
+                           {"format", record.magic == RecordMagic::kV2 ? "V2" : "V1"},
+                           {"bornTime", ToEpochMillis(record.born_time)},
+                           {"bornHost", record.born_host.ToString()},
+                           {"storeTime", ToEpochMillis(record.store_time)},
+                           {"storeHost", record.store_host.ToString()},
+                           {"flag", record.flag},
+                           {"sysFlag", record.sys_flag},
+                           {"transaction", TransactionName(TransactionTypeOf(record.sys_flag))},
+                           {"preparedTransactionOffset", record.prepared_transaction_offset},
+                           {"reconsumeTimes", record.reconsume_times}};
   for (const auto& [name, key] : {std::pair{"uniqueKey", property::kUniqueKey},
                                   std::pair{"keys", property::kKeys}, std::pair{"tags", property::kTags}}) {
-    if (const auto value = FindProperty(record.properties, key)) text(name, SafeText(*value));
+    if (const auto value = FindProperty(record.properties, key)) members.emplace_back(name, SafeText(*value));
   }
-  json.Key("properties");
-  json.BeginObject();
-  for (const auto& [name, value] : PropertiesToMap(record.properties)) text(SafeText(name), SafeText(value));
-  json.EndObject();
-  number("bodyCrc", record.body_crc);
-  WriteBody(record, form, json);
-  json.EndObject();
-  return json.Take();
+  Json::Members properties;
+  for (const auto& [name, value] : PropertiesToMap(record.properties))
+    properties.emplace_back(SafeText(name), SafeText(value));
+  members.emplace_back("properties", Json::Object(properties));
+  members.emplace_back("bodyCrc", record.body_crc);
+  AddBody(record, form, members);
+  return Json::Object(members);
 }
 
 Result<DumpResult> DumpStore(StoreDirectory& store, const DumpFilter& filter, BodyForm form, std::FILE* out) {
@@ -154,7 +138,7 @@ Result<DumpResult> DumpStore(StoreDirectory& store, const DumpFilter& filter, Bo
     if (++seen % kDumpRecordsPerStep == 0) bar.Show(walk.position() - begin);
     if (filter.to_offset && walk.record().log_offset >= *filter.to_offset) break;
     if (!Matches(walk.record(), filter)) continue;
-    const std::string line = TerminalSafeJson(RecordJson(walk.record(), form)) + "\n";
+    const std::string line = TerminalSafeJson(RecordJson(walk.record(), form).text()) + "\n";
     if (std::fputs(line.c_str(), out) < 0) {
       return Status(StatusCode::kIoError, "cannot write the output (disk full or pipe closed?)");
     }

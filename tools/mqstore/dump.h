@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "tools/json/json_value.h"
 #include "tools/mqstore/store_directory.h"
 
 namespace orbitmq::tools {
@@ -34,7 +35,7 @@ struct DumpResult {
 };
 
 // Returns one record as a JSON object on one line.
-std::string RecordJson(const MessageView& record, BodyForm form);
+Json RecordJson(const MessageView& record, BodyForm form);
 
 // Prints the records to `out`, one per line, in log order. Skips corrupt ranges and reports them on standard
 // error. kIoError if reading the disk or writing to `out` fails.

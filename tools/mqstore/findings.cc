@@ -5,7 +5,6 @@
 
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
-#include "remoting/protocol/json/json.h"
 
 namespace orbitmq::tools {
 
@@ -29,24 +28,14 @@ std::string FindingText(const Finding& finding) {
   return TerminalSafe(text);
 }
 
-std::string FindingJson(const Finding& finding) {
-  proto::JsonWriter json;
-  json.BeginObject();
-  json.Key("severity");
+Json FindingJson(const Finding& finding) {
   constexpr std::string_view kNames[] = {"note", "corruption", "unsupported"};
-  json.String(kNames[static_cast<size_t>(finding.severity)]);
-  json.Key("file");
-  json.String(finding.file);
-  if (finding.byte >= 0) {
-    json.Key("byte");
-    json.Int(finding.byte);
-  }
-  json.Key("what");
-  json.String(finding.what);
-  json.Key("remedy");
-  json.String(finding.remedy);
-  json.EndObject();
-  return TerminalSafeJson(json.Take());
+  Json::Members members = {{"severity", kNames[static_cast<size_t>(finding.severity)]},
+                           {"file", finding.file}};
+  if (finding.byte >= 0) members.emplace_back("byte", finding.byte);
+  members.emplace_back("what", finding.what);
+  members.emplace_back("remedy", finding.remedy);
+  return Json::Object(members);
 }
 
 }  // namespace orbitmq::tools

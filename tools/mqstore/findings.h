@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/json/json_value.h"
+
 namespace orbitmq::tools {
 
 enum class Severity : uint8_t {
@@ -46,8 +48,8 @@ class Findings final {
   int64_t notes_ = 0;
 };
 
-// Returns "CORRUPT file byte 12: what. Remedy: ...", or the same as a JSON object on one line.
+// Returns "CORRUPT file byte 12: what. Remedy: ...".
 std::string FindingText(const Finding& finding);
-std::string FindingJson(const Finding& finding);
+Json FindingJson(const Finding& finding);
 
 }  // namespace orbitmq::tools

@@ -16,8 +16,8 @@
 #include "common/env/log_sinks.h"
 #include "common/env/posix_file_system.h"
 #include "common/process/flags.h"
-#include "remoting/protocol/json/json.h"
 #include "remoting/transport/real_env.h"
+#include "tools/json/json_value.h"
 #include "tools/mqstore/backup_commands.h"
 #include "tools/mqstore/dump.h"
 #include "tools/mqstore/repair.h"
@@ -82,14 +82,10 @@ examples:
   mqstore backup ./data /backup/broker-a
   mqstore restore /backup/broker-a ./data --id 7)";
 
+void PrintJson(const Json& object) { std::printf("%s\n", TerminalSafeJson(object.text()).c_str()); }
+
 void PrintJsonError(std::string_view text) {
-  if (!FLAGS_json) return;
-  proto::JsonWriter json;
-  json.BeginObject();
-  json.Key("error");
-  json.String(text);
-  json.EndObject();
-  std::printf("%s\n", json.Take().c_str());
+  if (FLAGS_json) PrintJson(Json::Object({{"error", text}}));
 }
 
 int Fail(int code, const Status& why) {
@@ -132,35 +128,21 @@ int Dump(StoreDirectory& store, const DumpFilter& filter) {
   return dumped->corrupt_ranges > 0 ? kExitCorruption : 0;
 }
 
-void PrintJsonTotals(const VerifyResult& result) {
-  proto::JsonWriter json;
-  json.BeginObject();
-  const std::pair<std::string_view, int64_t> totals[] = {
-      {"records", result.records},
-      {"queues", result.queues},
-      {"queueEntries", result.queue_entries},
-      {"indexEntries", result.index_entries},
-      {"logBegin", result.log_begin.value},
-      {"logEnd", result.log_end.value},
-      {"corruptions", result.findings.corruption_count()},
-      {"notes", result.findings.note_count()},
-  };
-  for (const auto& [name, value] : totals) {
-    json.Key(name);
-    json.Int(value);
-  }
-  json.EndObject();
-  std::printf("%s\n", json.Take().c_str());
+void PrintJsonFindings(const VerifyResult& result) {
+  for (const Finding& finding : result.findings.list()) PrintJson(FindingJson(finding));
+  PrintJson(Json::Object({{"records", result.records},
+                          {"queues", result.queues},
+                          {"queueEntries", result.queue_entries},
+                          {"indexEntries", result.index_entries},
+                          {"logBegin", result.log_begin.value},
+                          {"logEnd", result.log_end.value},
+                          {"corruptions", result.findings.corruption_count()},
+                          {"notes", result.findings.note_count()}}));
 }
 
 void PrintFindings(const VerifyResult& result) {
-  for (const Finding& finding : result.findings.list()) {
-    std::printf("%s\n", (FLAGS_json ? FindingJson(finding) : FindingText(finding)).c_str());
-  }
-  if (FLAGS_json) {
-    PrintJsonTotals(result);
-    return;
-  }
+  if (FLAGS_json) return PrintJsonFindings(result);
+  for (const Finding& finding : result.findings.list()) std::printf("%s\n", FindingText(finding).c_str());
   for (const auto& [kind, count] : result.findings.omitted()) {
     std::printf("and %" PRId64 " more findings of kind: %s\n", count, kind.c_str());
   }

@@ -7,5 +7,6 @@ namespace orbitmq::proto {
 
 ORBITMQ_BODY_CODEC(HeartbeatData)
 ORBITMQ_BODY_CODEC(CheckClientRequestBody)
+ORBITMQ_BODY_CODEC(SubscriptionData)
 
 }  // namespace orbitmq::proto

@@ -29,7 +29,7 @@ namespace {
 
 using Args = std::vector<std::string>;
 
-constexpr OptionSpec kOptions[] = {
+constexpr CliOption kOptions[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "the topic"},
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "the broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "the cluster"},
@@ -39,7 +39,7 @@ constexpr OptionSpec kOptions[] = {
     {"", "attributes", ValueKind::kText, Need::kOptional, "attributes"},
     {"m", "method", ValueKind::kChoice, Need::kOptional, "what to do", "get|put"},
 };
-constexpr OptionSpec kAnyOptions[] = {
+constexpr CliOption kAnyOptions[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf, "the broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "the cluster"},
     {"p", "perm", ValueKind::kPerm, Need::kOptional, "the permission"},
@@ -104,7 +104,7 @@ TEST(MqadminArguments, BrokerAndCluster_BothAllowedWhereJavaAllowsBoth) {
   for (const char* name : {"updateTopicPerm", "deleteSubGroup", "setConsumeMode", "updateSubGroup",
                            "getBrokerConfig", "updateBrokerConfig", "exportMetadata", "haStatus"}) {
     size_t any = 0;
-    for (const OptionSpec& option : FindCommand(name)->options) any += option.need == Need::kAnyOf ? 1 : 0;
+    for (const CliOption& option : FindCommand(name)->options) any += option.need == Need::kAnyOf ? 1 : 0;
     EXPECT_EQ(any, 2u) << name;
   }
 }
@@ -191,7 +191,7 @@ TEST(JavaText, MatchesJavaToString) {
             "TopicConfig [topicName=T, readQueueNums=16, writeQueueNums=16, perm=RW-, "
             "topicFilterType=SINGLE_TAG, topicSysFlag=0, order=false, attributes={+a=1, +b=2}]");
   EXPECT_EQ(QueueText({"T", "b", 3}), "MessageQueue [topic=T, brokerName=b, queueId=3]");
-  EXPECT_EQ(JavaString("a\xFF z"), "a\xEF\xBF\xBD z");
+  EXPECT_EQ(ReplaceInvalidUtf8("a\xFF z"), "a\xEF\xBF\xBD z");
 }
 
 TEST(JavaText, VersionName_MatchesJava) {
@@ -271,11 +271,11 @@ TEST(LineFormat, EveryPlaceholder_IsFilled) {
 
 TEST(MessageJson, BinaryBody_IsBase64Encoded) {
   ShownMessage message = SampleMessage();
-  EXPECT_NE(MessageJson(message).find("\"body\":\"hello\""), std::string::npos);
+  EXPECT_NE(MessageJson(message).text().find("\"body\":\"hello\""), std::string::npos);
   message.body =
       "c\xFF\xFE"
       "d";
-  const std::string json = MessageJson(message);
+  const std::string json = MessageJson(message).text();
   EXPECT_NE(json.find("\"bodyBase64\":\"Y//+ZA==\""), std::string::npos) << json;
   EXPECT_EQ(json.find("\"body\""), std::string::npos) << json;
 }
@@ -354,7 +354,7 @@ TEST(Output, JsonLines_AreSeparateObjects) {
   std::ostringstream text;
   Output out(text, OutputForm::kJson);
   out.BeginStreaming();
-  out.JsonLine("{\"a\":1}");
+  out.JsonLine(Json::Object({{"a", 1}}));
   EXPECT_TRUE(out.Flush().ok());
   out.Finish();
   EXPECT_EQ(text.str(), "{\"a\":1}\n");
@@ -515,7 +515,7 @@ TEST(Why, EveryProblem_IsReportedWithRemedy) {
   expect(snapshot, GroupState::kStuck,
          "stuck queue: T queue 1 of b; client-1 holds 4 messages and has consumed none for 61 s");
   snapshot = HealthyGroup();
-  for (QueueProgress& queue : snapshot.queues) {
+  for (GroupQueue& queue : snapshot.queues) {
     queue.committed = false;
     queue.lag = 500;
     queue.cached = 300;

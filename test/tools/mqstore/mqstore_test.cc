@@ -559,7 +559,7 @@ TEST_F(MqstoreTest, Findings_BeyondLimitPerKind_AreOnlyCounted) {
   EXPECT_EQ(findings.corruption_count(), 100);
   EXPECT_EQ(findings.note_count(), 1);
   EXPECT_EQ(findings.omitted().at("kind"), 80);
-  EXPECT_EQ(FindingJson(findings.list()[1]),
+  EXPECT_EQ(FindingJson(findings.list()[1]).text(),
             "{\"severity\":\"corruption\",\"file\":\"f\",\"byte\":1,\"what\":\"w\",\"remedy\":\"r\"}");
 }
 

@@ -221,12 +221,16 @@ std::vector<ReleaseOutcome> ReleaseInFlightMessages(Cluster& cluster, const std:
   return outcomes;
 }
 
-Json ResendResultJson(const DeadLetter& message, const proto::ResendResult& result) {
-  return Json::Object({{"msgId", message.id},
-                       {"brokerName", message.broker_name},
-                       {"queueOffset", message.view.queue_offset.value},
-                       {"outcome", result.outcome},
-                       {"detail", result.detail}});
+Json::Members ToJson(const DeadLetter& message, const proto::ResendResult& result) {
+  return {{"msgId", message.id},
+          {"brokerName", message.broker_name},
+          {"queueOffset", message.view.queue_offset.value},
+          {"outcome", result.outcome},
+          {"detail", result.detail}};
+}
+
+Json::Members ToJson(const ResendTotals& totals) {
+  return {{"resent", totals.resent}, {"alreadyResent", totals.already_resent}, {"failed", totals.failed}};
 }
 
 }  // namespace orbitmq::tools

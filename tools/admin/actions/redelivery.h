@@ -43,12 +43,13 @@ struct ResendTotals {
   int64_t failed = 0;  // Includes unknown outcomes.
   bool interrupted = false;
 };
+Json::Members ToJson(const ResendTotals& totals);
 using ResendListener = std::function<void(const DeadLetter& message, const proto::ResendResult& result)>;
 // Calls `on_result` for each selected message that it reaches. Can be repeated, also concurrently, because
 // the brokers reject a second resend.
 ResendTotals ApplyResend(Cluster& cluster, const ResendPlan& plan, const ResendListener& on_result);
 
-Json ResendResultJson(const DeadLetter& message, const proto::ResendResult& result);
+Json::Members ToJson(const DeadLetter& message, const proto::ResendResult& result);
 
 enum class ReleaseOutcome : uint8_t {
   kReleased,

@@ -28,10 +28,10 @@ Status RejectSwitch(std::string_view text) { return {StatusCode::kFailedPrecondi
 
 // Fetches the state of every member that has responded so far. An unresponsive member gets no further
 // requests, because each would wait for the full timeout.
-void ProbeMembers(Cluster& cluster, std::vector<GroupMember>& members) {
+void ProbeMembers(Cluster& cluster, std::vector<ProbedReplica>& members) {
   const auto query = [&]<class Method>(Method method) {
     std::vector<Endpoint> servers;
-    for (const GroupMember& member : members) {
+    for (const ProbedReplica& member : members) {
       if (member.probe_status.ok()) servers.push_back(member.address);
     }
     auto responses = cluster.admin().CallAll(method, servers);
@@ -48,7 +48,7 @@ void ProbeMembers(Cluster& cluster, std::vector<GroupMember>& members) {
   const auto configs = query(&net::AdminStub::GetConfig);
   const auto runtime = query(&net::AdminStub::GetRuntimeStats);
   for (size_t i = 0; i < members.size(); ++i) {
-    GroupMember& member = members[i];
+    ProbedReplica& member = members[i];
     if (!member.probe_status.ok()) continue;
     member.replication = *std::move(replication[i]);
     const auto config = ParseProperties(*configs[i]);
@@ -78,7 +78,7 @@ std::vector<Result<ReplicaAddresses>> ViewsOf(Cluster& cluster, const std::strin
 }
 
 // Returns the members of the replica group with their state, merged from all NameServers that respond.
-Result<std::vector<GroupMember>> FindMembers(Cluster& cluster, const std::string& broker) {
+Result<std::vector<ProbedReplica>> FindMembers(Cluster& cluster, const std::string& broker) {
   Status last_failure;
   bool any_responded = false;
   std::map<Endpoint, BrokerId> ids;
@@ -109,7 +109,7 @@ Result<std::vector<GroupMember>> FindMembers(Cluster& cluster, const std::string
     return Status(StatusCode::kNotFound, StrCat("no NameServer lists a replica group named '",
                                                 Printable(broker), "'; see mqadmin clusterList"));
   }
-  std::vector<GroupMember> members;
+  std::vector<ProbedReplica> members;
   for (auto& [id, address] : addresses) members.push_back({.id = id, .address = std::move(address)});
   ProbeMembers(cluster, members);
   return members;
@@ -118,12 +118,12 @@ Result<std::vector<GroupMember>> FindMembers(Cluster& cluster, const std::string
 // Executes one master switch or rejoin.
 class MasterSwitch final {
  public:
-  MasterSwitch(Cluster& cluster, std::string broker, std::vector<GroupMember> members)
+  MasterSwitch(Cluster& cluster, std::string broker, std::vector<ProbedReplica> members)
       : cluster_(cluster), broker_(std::move(broker)), members_(std::move(members)), after_(members_) {}
 
   SwitchResult Run(const SwitchPlan& plan) {
-    const GroupMember& target = members_[plan.target];
-    const GroupMember* master = plan.master ? &members_[*plan.master] : nullptr;
+    const ProbedReplica& target = members_[plan.target];
+    const ProbedReplica* master = plan.master ? &members_[*plan.master] : nullptr;
     const Status changed =
         master == nullptr ? TakeOver(target, plan.role) : HandOver(*master, target, plan.role);
     if (!changed.ok()) return {changed};
@@ -132,10 +132,10 @@ class MasterSwitch final {
     return Finish();
   }
 
-  SwitchResult Rejoin(const RejoinPlan& plan, const GroupMember& returning) {
+  SwitchResult Rejoin(const RejoinPlan& plan, const ProbedReplica& returning) {
     if (Status demoted = Demote(returning, plan.id); !demoted.ok()) return {demoted};
     if (!plan.master_role.empty()) ChangeRoleWhenCaughtUp(members_[plan.master], plan.master_role, returning);
-    std::erase_if(members_, [&](const GroupMember& member) { return member.address == returning.address; });
+    std::erase_if(members_, [&](const ProbedReplica& member) { return member.address == returning.address; });
     members_.push_back(returning);
     after_ = members_;
     after_.back().id = plan.id;
@@ -143,13 +143,13 @@ class MasterSwitch final {
   }
 
  private:
-  GroupMember& After(const GroupMember& member) {
+  ProbedReplica& After(const ProbedReplica& member) {
     return after_[static_cast<size_t>(&member - members_.data())];
   }
 
   // A broker can return an error even though it changed its role, for example if it could not write its
   // configuration file. Such errors are only reported as warnings.
-  Status ChangeRole(const GroupMember& member, const std::string& role, BrokerId id) {
+  Status ChangeRole(const ProbedReplica& member, const std::string& role, BrokerId id) {
     AdminClient& admin = cluster_.admin();
     const Duration before = admin.timeout();
     admin.set_timeout(std::max(before, kChangeTimeout));
@@ -164,7 +164,7 @@ class MasterSwitch final {
     }
     const Status changed = response.status();
     if (changed.ok() || IsTransientRejection(changed)) return changed;
-    std::vector<GroupMember> now = {{.address = member.address}};
+    std::vector<ProbedReplica> now = {{.address = member.address}};
     ProbeMembers(cluster_, now);
     if (!now.front().probe_status.ok() || now.front().role != role) return changed;
     cluster_.observer().Warn(
@@ -172,19 +172,19 @@ class MasterSwitch final {
     return {};
   }
 
-  void ReportRoleChange(const GroupMember& member, const std::string& role, BrokerId id) {
+  void ReportRoleChange(const ProbedReplica& member, const std::string& role, BrokerId id) {
     if (cluster_.dry_run()) return;
     cluster_.observer().ReportStep(
         StrCat("updating ", member.address.ToString(), ": brokerRole=", role, ", brokerId=", id));
   }
 
-  Status Demote(const GroupMember& master, BrokerId id) {
+  Status Demote(const ProbedReplica& master, BrokerId id) {
     ReportRoleChange(master, kSlaveRole, id);
     return ChangeRole(master, kSlaveRole, id);
   }
 
   // Retries until the target has detected that its master has stepped down.
-  Status Promote(const GroupMember& target, const std::string& role) {
+  Status Promote(const ProbedReplica& target, const std::string& role) {
     ReportRoleChange(target, role, kMasterId);
     const MonoTime deadline = cluster_.env().clock().Monotonic() + kSettleTimeout;
     Status promoted = ChangeRole(target, role, kMasterId);
@@ -197,7 +197,8 @@ class MasterSwitch final {
 
   // Changes the master's role once the slave has caught up. A SYNC_MASTER whose slave is far behind would
   // respond to sends with SLAVE_NOT_AVAILABLE.
-  void ChangeRoleWhenCaughtUp(const GroupMember& master, const std::string& role, const GroupMember& slave) {
+  void ChangeRoleWhenCaughtUp(const ProbedReplica& master, const std::string& role,
+                              const ProbedReplica& slave) {
     Status given;
     if (!cluster_.dry_run()) given = AwaitCaughtUp(master.address, slave.address);
     if (given.ok()) {
@@ -215,7 +216,7 @@ class MasterSwitch final {
     cluster_.observer().ReportStep("waiting for the slave to catch up");
     const MonoTime deadline = cluster_.env().clock().Monotonic() + kSettleTimeout;
     for (;;) {
-      std::vector<GroupMember> pair = {{.id = kMasterId, .address = master}, {.id = 1, .address = slave}};
+      std::vector<ProbedReplica> pair = {{.id = kMasterId, .address = master}, {.id = 1, .address = slave}};
       ProbeMembers(cluster_, pair);
       Status caught_up = pair[0].probe_status.ok() ? pair[1].probe_status : pair[0].probe_status;
       if (caught_up.ok()) caught_up = CheckCaughtUp(pair[0], pair, pair[1]);
@@ -224,12 +225,12 @@ class MasterSwitch final {
     }
   }
 
-  Status TakeOver(const GroupMember& target, const std::string& role) {
+  Status TakeOver(const ProbedReplica& target, const std::string& role) {
     const Status promoted = Promote(target, role);
     return promoted.ok() ? promoted : PromotionFailed(broker_, promoted);
   }
 
-  Status HandOver(const GroupMember& master, const GroupMember& target, const std::string& role) {
+  Status HandOver(const ProbedReplica& master, const ProbedReplica& target, const std::string& role) {
     if (Status demoted = Demote(master, target.id); !demoted.ok()) return demoted;
     Status promoted = cluster_.dry_run() ? Status() : CheckLogComplete(master, target);
     if (promoted.ok()) promoted = Promote(target, role);
@@ -246,14 +247,14 @@ class MasterSwitch final {
 
   // Checks that the target has the complete log. At this point the old master no longer accepts messages and
   // has replicated everything to its in-sync slaves.
-  Status CheckLogComplete(const GroupMember& master, const GroupMember& target) {
+  Status CheckLogComplete(const ProbedReplica& master, const ProbedReplica& target) {
     const auto logs =
         cluster_.admin().CallAll(&net::AdminStub::GetHaStatus, {master.address, target.address});
     for (const auto& reply : logs) {
       if (!reply.ok()) return reply.status();
     }
-    const int64_t end = GroupMember{.replication = *logs[0]}.log_end();
-    const int64_t has = GroupMember{.replication = *logs[1]}.log_end();
+    const int64_t end = ProbedReplica{.replication = *logs[0]}.log_end();
+    const int64_t has = ProbedReplica{.replication = *logs[1]}.log_end();
     if (has >= end) return {};
     return RejectSwitch(StrCat(target.address.ToString(), " is missing the last ", FormatByteCount(end - has),
                                " of the log"));
@@ -263,11 +264,11 @@ class MasterSwitch final {
   SwitchResult Finish() {
     if (cluster_.dry_run()) return {};
     const Status shown = AwaitNameServers();
-    for (const GroupMember& member : after_) {
+    for (const ProbedReplica& member : after_) {
       if (member.id != kMasterId && member.probe_status.ok()) AwaitReplication(member.address);
     }
-    std::vector<GroupMember> now;
-    for (const GroupMember& member : after_) {
+    std::vector<ProbedReplica> now;
+    for (const ProbedReplica& member : after_) {
       now.push_back({.id = member.id, .address = member.address, .probe_status = member.probe_status});
     }
     ProbeMembers(cluster_, now);
@@ -304,7 +305,7 @@ class MasterSwitch final {
     const auto views = ViewsOf(cluster_, broker_);
     for (size_t i = 0; i < views.size(); ++i) {
       if (!views[i].ok()) continue;
-      for (const GroupMember& member : after_) {
+      for (const ProbedReplica& member : after_) {
         if (!member.probe_status.ok() || Lists(*views[i], member)) continue;
         return RejectSwitch(StrCat("the roles were changed, but NameServer ",
                                    cluster_.admin().name_servers()[i].ToString(), " does not list ",
@@ -314,7 +315,7 @@ class MasterSwitch final {
     }
     return {};
   }
-  static bool Lists(const ReplicaAddresses& view, const GroupMember& member) {
+  static bool Lists(const ReplicaAddresses& view, const ProbedReplica& member) {
     const auto at = view.find(member.id);
     if (at == view.end()) return false;
     const auto address = ParseEndpoint(at->second);
@@ -323,8 +324,8 @@ class MasterSwitch final {
 
   Cluster& cluster_;
   const std::string broker_;
-  std::vector<GroupMember> members_;  // The state before the switch, in the same order as after_.
-  std::vector<GroupMember> after_;    // The ids after the switch.
+  std::vector<ProbedReplica> members_;  // The state before the switch, in the same order as after_.
+  std::vector<ProbedReplica> after_;    // The ids after the switch.
 };
 
 }  // namespace
@@ -349,7 +350,7 @@ Result<PreparedRejoin> PrepareRejoin(Cluster& cluster, const std::string& broker
                                      const std::string& role) {
   auto members = FindMembers(cluster, broker);
   if (!members.ok()) return members.status();
-  std::vector<GroupMember> probed = {{.id = kMasterId, .address = address}};
+  std::vector<ProbedReplica> probed = {{.id = kMasterId, .address = address}};
   ProbeMembers(cluster, probed);
   const auto plan = PlanRejoin(broker, *members, probed.front(), role);
   if (!plan.ok()) return plan.status();

@@ -12,7 +12,7 @@ namespace orbitmq::tools {
 
 struct PreparedSwitch {
   std::string broker;
-  std::vector<GroupMember> members;  // The indexes in `plan` refer to these.
+  std::vector<ProbedReplica> members;  // The indexes in `plan` refer to these.
   SwitchPlan plan;
   std::string description;  // Completes the sentence "This will ...".
 };
@@ -20,8 +20,8 @@ struct PreparedSwitch {
 // Like PreparedSwitch, for a former master that becomes a slave.
 struct PreparedRejoin {
   std::string broker;
-  std::vector<GroupMember> members;
-  GroupMember returning;
+  std::vector<ProbedReplica> members;
+  ProbedReplica returning;
   RejoinPlan plan;
   std::string description;
 };
@@ -29,8 +29,8 @@ struct PreparedRejoin {
 struct SwitchResult {
   Status status{};
   // The members, in the same order. Empty after a dry run or if the roles could not be changed.
-  std::vector<GroupMember> before{};
-  std::vector<GroupMember> after{};
+  std::vector<ProbedReplica> before{};
+  std::vector<ProbedReplica> after{};
 };
 
 // Queries the members and chooses the new master. Changes nothing.

@@ -7,6 +7,7 @@
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/transaction_bodies.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -25,5 +26,7 @@ Status EndOpenTransaction(Cluster& cluster, const Endpoint& broker, const proto:
 
 // Reopens a transaction that the broker discarded after too many checks.
 Status ReopenTransaction(Cluster& cluster, const Endpoint& broker, const std::string& id);
+
+Json::Members ToJson(const Endpoint& broker, const proto::OpenTransactionEntry& open);
 
 }  // namespace orbitmq::tools

@@ -16,14 +16,6 @@ namespace {
 // Bounds the memory for responses, and the requests that wait for a server that has stopped responding.
 constexpr size_t kNamesPerBatch = 64;
 
-std::vector<Endpoint> OneReplicaOfEachGroup(const proto::ClusterInfo& view) {
-  std::vector<Endpoint> brokers;
-  for (const auto& [name, broker] : view.broker_addr_table) {
-    if (auto address = SelectAddress(broker)) brokers.push_back(*std::move(address));
-  }
-  return brokers;
-}
-
 template <class Totals, class SumUpBatch>
 std::vector<std::optional<Totals>> InBatches(Cluster& cluster, const std::vector<std::string>& names,
                                              SumUpBatch sum_up) {

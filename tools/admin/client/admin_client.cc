@@ -89,7 +89,11 @@ std::vector<Result<proto::TopicRouteData>> AdminClient::FetchRoutes(const std::v
   const auto start = [&](size_t i, Completion<proto::TopicRouteData> done) {
     resolver_->FetchRoute(topics[i], timeout(),
                           [then = std::move(done)](Result<net::ResolvedRoute> resolved) mutable {
-                            resolved.ok() ? then(std::move(resolved->route)) : then(resolved.status());
+                            if (resolved.ok()) {
+                              then(std::move(resolved->route));
+                            } else {
+                              then(resolved.status());
+                            }
                           });
   };
   return Resolve<proto::TopicRouteData>(topics.size(), start);

@@ -149,4 +149,12 @@ std::vector<Endpoint> BrokersOfRoute(const proto::TopicRouteData& route) {
   return brokers;
 }
 
+std::vector<Endpoint> OneReplicaOfEachGroup(const proto::ClusterInfo& view) {
+  std::vector<Endpoint> brokers;
+  for (const auto& [name, broker] : view.broker_addr_table) {
+    if (auto address = SelectAddress(broker)) brokers.push_back(*std::move(address));
+  }
+  return brokers;
+}
+
 }  // namespace orbitmq::tools

@@ -140,5 +140,7 @@ std::optional<Endpoint> SelectAddress(const proto::BrokerData& broker);
 std::optional<Endpoint> MasterAddress(const proto::BrokerData& broker);
 // Applies SelectAddress to each broker of the route, omitting brokers without an address.
 std::vector<Endpoint> BrokersOfRoute(const proto::TopicRouteData& route);
+// The same for each replica group of all clusters.
+std::vector<Endpoint> OneReplicaOfEachGroup(const proto::ClusterInfo& view);
 
 }  // namespace orbitmq::tools

@@ -27,11 +27,7 @@ Status CheckGroupIsKnown(Cluster& cluster, const std::vector<Endpoint>& brokers,
 
 std::vector<Endpoint> BrokersToCheckNames(const proto::ClusterInfo& view) {
   if (view.lost_broker_table && !view.lost_broker_table->empty()) return {};
-  std::vector<Endpoint> brokers;
-  for (const auto& [name, broker] : view.broker_addr_table) {
-    if (auto address = SelectAddress(broker)) brokers.push_back(*std::move(address));
-  }
-  return brokers;
+  return OneReplicaOfEachGroup(view);
 }
 
 }  // namespace orbitmq::tools

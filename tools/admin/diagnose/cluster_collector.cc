@@ -205,13 +205,13 @@ void ProbeTopicRetention(Cluster& cluster, ClusterSnapshot& snapshot) {
   }
 }
 
-Status FetchRoutes(Cluster& cluster, std::vector<RouteSnapshot>& routes) {
+Status FetchRoutes(Cluster& cluster, std::vector<RoutedTopic>& routes) {
   const auto topics = cluster.admin().FetchTopics();
   if (!topics.ok()) return topics.status();
   const auto responses = cluster.admin().FetchRoutes(topics->topic_list);
   for (size_t i = 0; i < responses.size(); ++i) {
     if (!responses[i].ok()) continue;  // A topic without a broker has no route.
-    RouteSnapshot snapshot{.topic = topics->topic_list[i]};
+    RoutedTopic snapshot{.topic = topics->topic_list[i]};
     for (const proto::QueueData& data : responses[i]->queue_datas)
       snapshot.broker_names.insert(data.broker_name);
     const auto is_application_topic = [&snapshot](const proto::BrokerData& broker) {

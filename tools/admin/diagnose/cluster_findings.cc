@@ -290,9 +290,9 @@ void ExamineDrained(const ClusterSnapshot& snapshot, FindingList& findings) {
 }
 
 // Counts the topics whose route has the flag and names a few, as in "1 topic: T". Empty if there are none.
-std::string TopicsWith(const ClusterSnapshot& snapshot, bool RouteSnapshot::*flag) {
+std::string TopicsWith(const ClusterSnapshot& snapshot, bool RoutedTopic::*flag) {
   std::vector<std::string> topics;
-  for (const RouteSnapshot& route : snapshot.routes) {
+  for (const RoutedTopic& route : snapshot.routes) {
     if (route.*flag) topics.push_back(route.topic);
   }
   if (topics.empty()) return {};
@@ -305,12 +305,12 @@ std::string TopicsWith(const ClusterSnapshot& snapshot, bool RouteSnapshot::*fla
 
 void ExamineTopicSettings(const ClusterSnapshot& snapshot, FindingList& findings) {
   // Not an error, because a topic can be read-only on purpose.
-  if (const std::string topics = TopicsWith(snapshot, &RouteSnapshot::rejects_producers); !topics.empty()) {
+  if (const std::string topics = TopicsWith(snapshot, &RoutedTopic::rejects_producers); !topics.empty()) {
     Warning(findings, "topics", StrCat("no broker accepts messages for ", topics),
             "unless this is intended, restore the write permission of the topic (mqadmin updateTopicPerm) or "
             "of its brokers, or create it on another replica group");
   }
-  if (const std::string topics = TopicsWith(snapshot, &RouteSnapshot::partly_deduplicates); !topics.empty()) {
+  if (const std::string topics = TopicsWith(snapshot, &RoutedTopic::partly_deduplicates); !topics.empty()) {
     Warning(findings, "topics", StrCat("only some brokers apply the dedup.window of ", topics),
             "set the attribute on all of the topic's brokers (mqadmin updateTopic -c); they must run OrbitMQ "
             "with messageIndexEnable=true");
@@ -367,7 +367,7 @@ void ExamineRoutes(const ClusterSnapshot& snapshot, FindingList& findings) {
     if (broker.probe_status.ok() || denied) alive.insert(broker.name);
   }
   std::map<std::string, std::vector<std::string>> dead;  // Broker name to topics.
-  for (const RouteSnapshot& route : snapshot.routes) {
+  for (const RoutedTopic& route : snapshot.routes) {
     for (const std::string& name : route.broker_names) {
       if (!alive.contains(name)) dead[name].push_back(route.topic);
     }
@@ -431,6 +431,14 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
     return a.severity != b.severity ? a.severity > b.severity : a.where < b.where;
   });
   return findings;
+}
+
+Json::Members ToJson(const Finding& finding) {
+  constexpr const char* kSeverities[] = {"hint", "warning", "error"};
+  return {{"severity", kSeverities[static_cast<size_t>(finding.severity)]},
+          {"where", finding.where},
+          {"finding", finding.what},
+          {"remedy", finding.remedy}};
 }
 
 }  // namespace orbitmq::tools

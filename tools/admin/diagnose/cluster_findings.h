@@ -14,6 +14,7 @@
 #include "remoting/protocol/bodies/topic_config.h"
 #include "tools/admin/query/controller_state.h"
 #include "tools/admin/query/user_access.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -31,6 +32,7 @@ struct Finding {
   std::string what;
   std::string remedy;  // An instruction for the operator.
 };
+Json::Members ToJson(const Finding& finding);
 using FindingList = std::vector<Finding>;
 
 struct NameServerSnapshot {
@@ -57,7 +59,7 @@ struct BrokerSnapshot {
   std::optional<AccessTable> users{};       // Only for masters that let the caller list them.
 };
 
-struct RouteSnapshot {
+struct RoutedTopic {
   std::string topic;
   std::set<std::string> broker_names{};
   bool rejects_producers = false;    // An application's topic without a writable queue.
@@ -74,7 +76,7 @@ struct QuorumSnapshot {
 struct ClusterSnapshot {
   std::vector<NameServerSnapshot> name_servers{};
   std::vector<BrokerSnapshot> brokers{};
-  std::vector<RouteSnapshot> routes{};
+  std::vector<RoutedTopic> routes{};
   // Replica groups with no registered broker, mapped to the last known address; see ClusterInfo.
   std::map<std::string, std::string> lost{};
   std::vector<QuorumSnapshot> quorums{};  // Empty unless a broker is in controller mode.

@@ -216,4 +216,16 @@ DrainStatus InspectDrain(Cluster& cluster, const std::string& broker_name) {
   return status;
 }
 
+Json::Members ToJson(const DrainStatus& status) {
+  const auto item_json = [](const DrainItem& item) {
+    return Json::Object({{"kind", item.kind},
+                         {"topic", item.topic},
+                         {"group", item.group},
+                         {"messages", item.count},
+                         {"blocks", item.blocks}});
+  };
+  return {{"remaining", Json::ArrayOf(status.items, item_json)},
+          {"obstacles", Json::ArrayOf(status.obstacles)}};
+}
+
 }  // namespace orbitmq::tools

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -45,6 +46,7 @@ struct DrainStatus {
   // the sources are read one after another and producers may still send; see AwaitDrained.
   bool clear() const;
 };
+Json::Members ToJson(const DrainStatus& status);
 // Reads what is left on a replica group. Changes nothing.
 DrainStatus InspectDrain(Cluster& cluster, const std::string& broker_name);
 

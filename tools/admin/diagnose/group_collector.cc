@@ -6,6 +6,7 @@
 #include "common/base/strings.h"
 #include "common/filter/suspicious_tag.h"
 #include "common/message/names.h"
+#include "remoting/protocol/codes.h"
 #include "tools/admin/query/group_view.h"
 #include "tools/admin/query/message_view.h"
 #include "tools/admin/text/running_info_text.h"
@@ -13,13 +14,13 @@
 namespace orbitmq::tools {
 namespace {
 
-std::vector<QueueProgress> QueuesOf(const std::string& group, const proto::ConsumeStats& stats) {
-  std::vector<QueueProgress> queues;
+std::vector<GroupQueue> QueuesOf(const std::string& group, const proto::ConsumeStats& stats) {
+  std::vector<GroupQueue> queues;
   for (const auto& [queue, offset] : stats.offset_table) {
-    QueueProgress progress{.queue = queue,
-                           .end = offset.broker_offset,
-                           .pulled_to = offset.pull_offset,
-                           .committed = offset.consumer_offset > 0};
+    GroupQueue progress{.queue = queue,
+                        .end = offset.broker_offset,
+                        .pulled_to = offset.pull_offset,
+                        .committed = offset.consumer_offset > 0};
     progress.lag = std::max<int64_t>(offset.broker_offset - offset.consumer_offset, 0);
     progress.in_flight = std::max<int64_t>(offset.pull_offset - offset.consumer_offset, 0);
     progress.last_commit_ms = offset.last_timestamp;
@@ -36,7 +37,7 @@ std::vector<QueueProgress> QueuesOf(const std::string& group, const proto::Consu
 // Derives the lag of a queue that has no committed offset from the position of its owner, which may have
 // started at the end of the queue. With several owners, as in broadcasting mode, uses the one furthest
 // behind.
-void ApplyOwnerPosition(const proto::ProcessQueueInfo& owner, QueueProgress& queue) {
+void ApplyOwnerPosition(const proto::ProcessQueueInfo& owner, GroupQueue& queue) {
   const int64_t position = owner.cached_msg_count > 0 ? owner.cached_msg_min_offset
                                                       : std::max(owner.commit_offset, queue.pulled_to);
   const int64_t lag = std::max<int64_t>(queue.end - position, 0);
@@ -48,7 +49,7 @@ void ApplyOwnerPosition(const proto::ProcessQueueInfo& owner, QueueProgress& que
 void AddMessageAges(Cluster& cluster, const std::string& group, const std::vector<Endpoint>& brokers,
                     GroupSnapshot& snapshot) {
   std::set<std::string> topics;
-  for (const QueueProgress& queue : snapshot.queues) {
+  for (const GroupQueue& queue : snapshot.queues) {
     if (queue.lag > 0) topics.insert(queue.queue.topic);
   }
   for (const std::string& topic : topics) {
@@ -56,7 +57,7 @@ void AddMessageAges(Cluster& cluster, const std::string& group, const std::vecto
     for (const auto& spans : cluster.admin().CallAll(&net::AdminStub::GetConsumeTimeSpan, brokers, header)) {
       if (!spans.ok()) continue;
       for (const proto::QueueTimeSpan& span : spans->consume_time_span_set) {
-        for (QueueProgress& queue : snapshot.queues) {
+        for (GroupQueue& queue : snapshot.queues) {
           if (queue.queue == span.message_queue) queue.waited_ms = std::max<int64_t>(span.delay_time, 0);
         }
       }
@@ -99,6 +100,11 @@ void RecordMemberKind(const std::string& client, const proto::ConsumerRunningInf
   if (const std::string name = StrategyOf(info); !pops && !name.empty()) snapshot.strategies.insert(name);
 }
 
+// An unresponsive broker has already been reported with the group's offsets.
+void ReportRejection(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error) {
+  if (!AdminClient::Unreachable(error)) ReportGap(cluster, what, broker, error);
+}
+
 // Returns the number of messages in the group's dead-letter topic, or 0 if the topic does not exist.
 int64_t DeadLetters(Cluster& cluster, const std::string& group) {
   const std::string topic = DlqTopic(group);
@@ -106,9 +112,13 @@ int64_t DeadLetters(Cluster& cluster, const std::string& group) {
   if (!route.ok()) return 0;
   const std::vector<Endpoint> brokers = BrokersOfRoute(*route);
   int64_t count = 0;
-  for (const auto& stats : cluster.admin().CallAll(&net::AdminStub::GetTopicStats, brokers, topic)) {
-    if (!stats.ok()) continue;
-    for (const auto& [queue, offset] : stats->offset_table) count += offset.max_offset - offset.min_offset;
+  const auto stats = cluster.admin().CallAll(&net::AdminStub::GetTopicStats, brokers, topic);
+  for (size_t i = 0; i < brokers.size(); ++i) {
+    if (!stats[i].ok()) {
+      ReportRejection(cluster, "dead letters", brokers[i], stats[i].status());
+      continue;
+    }
+    for (const auto& [queue, offset] : stats[i]->offset_table) count += offset.max_offset - offset.min_offset;
   }
   return count;
 }
@@ -132,7 +142,11 @@ int64_t CountScheduledRetries(Cluster& cluster, const std::string& group, const 
     const MessageQueue queue{std::string(names::kScheduleTopic), "", *level - 1};
     for (int64_t offset = *next; offset < *end && left > 0;) {
       const auto pulled = PullOnce(cluster, broker, {.queue = queue, .offset = offset});
-      if (!pulled.ok() || pulled->status != net::PullStatus::kFound) break;
+      if (!pulled.ok()) {
+        ReportGap(cluster, "scheduled retries", broker, pulled.status());
+        return count;
+      }
+      if (pulled->status != net::PullStatus::kFound) break;
       const auto messages = DecodePulled(*pulled, "");
       if (!messages.ok() || messages->empty()) break;
       for (const ShownMessage& message : *messages) {
@@ -189,7 +203,7 @@ void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapsh
     for (const auto& [queue, state] : info.mq_table) {
       auto at =
           std::find_if(snapshot.queues.begin(), snapshot.queues.end(),
-                       [&queue = queue](const QueueProgress& progress) { return progress.queue == queue; });
+                       [&queue = queue](const GroupQueue& progress) { return progress.queue == queue; });
       if (at == snapshot.queues.end()) at = snapshot.queues.insert(at, {.queue = queue, .committed = false});
       at->awaits_lock = shares && IsOrdered(info) && !state.locked;
       // An owner without the lock has not started; any delivered messages went to a previous owner.
@@ -200,7 +214,7 @@ void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapsh
       at->cached = state.cached_msg_count;
     }
     for (const auto& [queue, state] : info.mq_pop_table) {
-      for (QueueProgress& progress : snapshot.queues) {
+      for (GroupQueue& progress : snapshot.queues) {
         if (!PopCovers(queue, group, progress.queue)) continue;
         progress.owner = client;
         progress.popped = true;
@@ -219,7 +233,10 @@ void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snaps
   if (!brokers.ok()) return;
   for (const Endpoint& broker : *brokers) {
     const auto runtime = cluster.admin().Call(&net::AdminStub::GetRuntimeStats, broker);
-    if (!runtime.ok()) continue;
+    if (!runtime.ok()) {
+      ReportRejection(cluster, "scheduled retries", broker, runtime.status());
+      continue;
+    }
     snapshot.scheduled_retries += CountScheduledRetries(cluster, group, broker, *runtime);
     const auto expired = runtime->table.find(StrCat("popExpiredInBacklog@", group));
     if (expired != runtime->table.end())
@@ -260,6 +277,11 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
   snapshot.dead_letters = DeadLetters(cluster, group);
   if (TotalLag(snapshot) > 0) snapshot.disabled_brokers = DisabledBrokers(cluster, group);
   return snapshot;
+}
+
+void ReportGap(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error) {
+  if (error.wire_code() == proto::ResponseCode::kRequestCodeNotSupported) return;
+  cluster.observer().ReportIncomplete(StrCat(what, " are unknown: ", AtServer(broker, error).text()));
 }
 
 }  // namespace orbitmq::tools

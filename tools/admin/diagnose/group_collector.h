@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "tools/admin/client/cluster.h"
 #include "tools/admin/diagnose/group_diagnosis.h"
@@ -19,5 +20,9 @@ void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapsh
 // Fills in `scheduled_retries` and `expired_in_backlog`. Counting scheduled retries scans at most 2,000
 // delayed messages per broker; retries beyond that limit, or on unresponsive brokers, are not counted.
 void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snapshot);
+
+// Tells the observer that `what`, such as "pending timers", are unknown because of `error`. A broker that
+// does not support the request has nothing to report.
+void ReportGap(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error);
 
 }  // namespace orbitmq::tools

@@ -24,8 +24,8 @@ std::string Name(const MessageQueue& queue) {
 
 int64_t Seconds(int64_t ms) { return ms / 1000; }
 
-const QueueProgress* StuckQueue(const GroupSnapshot& snapshot) {
-  for (const QueueProgress& queue : snapshot.queues) {
+const GroupQueue* StuckQueue(const GroupSnapshot& snapshot) {
+  for (const GroupQueue& queue : snapshot.queues) {
     if (queue.cached > 0 && queue.idle_ms > kStuckConsumerMs) return &queue;
   }
   return nullptr;
@@ -36,7 +36,7 @@ const QueueProgress* StuckQueue(const GroupSnapshot& snapshot) {
 int64_t HeldWithoutProgress(const GroupSnapshot& snapshot) {
   int64_t held = 0;
   int64_t waited_ms = 0;
-  for (const QueueProgress& queue : snapshot.queues) {
+  for (const GroupQueue& queue : snapshot.queues) {
     if (queue.committed) return 0;
     held += queue.cached;
     waited_ms = std::max(waited_ms, queue.waited_ms);
@@ -44,10 +44,10 @@ int64_t HeldWithoutProgress(const GroupSnapshot& snapshot) {
   return snapshot.ok_tps > 0 || waited_ms < kFirstMessageMs ? 0 : held;
 }
 
-const QueueProgress* UnassignedQueue(const GroupSnapshot& snapshot) {
+const GroupQueue* UnassignedQueue(const GroupSnapshot& snapshot) {
   // An unresponsive member may be the owner.
   if (snapshot.responding_members < snapshot.members) return nullptr;
-  for (const QueueProgress& queue : snapshot.queues) {
+  for (const GroupQueue& queue : snapshot.queues) {
     if (queue.owner.empty() && !queue.popped && queue.lag > 0) return &queue;
   }
   return nullptr;
@@ -56,7 +56,7 @@ const QueueProgress* UnassignedQueue(const GroupSnapshot& snapshot) {
 std::string LagPhrase(int64_t lag) { return StrCat("lag is ", Pluralize(lag, "message")); }
 
 GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
-  const QueueProgress* slowest = SlowestQueue(snapshot);
+  const GroupQueue* slowest = SlowestQueue(snapshot);
   if (slowest != nullptr && snapshot.expired_in_backlog >= kBacklogExpiriesMin) {
     return {GroupState::kSlow,
             StrCat("prefetching too much: ", snapshot.expired_in_backlog,
@@ -116,7 +116,7 @@ std::optional<GroupDiagnosis> DiagnoseConflicts(const GroupSnapshot& snapshot) {
                " does not, so ordering is not preserved"),
         "use ordered consumption on all members or on none, or use a separate group for each kind"};
   }
-  if (const QueueProgress* unassigned = UnassignedQueue(snapshot);
+  if (const GroupQueue* unassigned = UnassignedQueue(snapshot);
       unassigned != nullptr && snapshot.strategies.size() > 1) {
     const std::vector<std::string> names(snapshot.strategies.begin(), snapshot.strategies.end());
     return GroupDiagnosis{GroupState::kUnassigned,
@@ -124,7 +124,7 @@ std::optional<GroupDiagnosis> DiagnoseConflicts(const GroupSnapshot& snapshot) {
                                  "; the members have different allocation strategies: ", Join(names, ", ")),
                           "use the same allocation strategy on every member"};
   }
-  for (const QueueProgress& queue : snapshot.queues) {
+  for (const GroupQueue& queue : snapshot.queues) {
     if (!queue.awaits_lock || queue.lag == 0) continue;
     return GroupDiagnosis{
         GroupState::kStuck,
@@ -162,7 +162,7 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
             "subscribe every member to the same topics and tags, or use separate groups"};
   }
   if (const auto diagnosis = DiagnoseConflicts(snapshot)) return *diagnosis;
-  if (const QueueProgress* stuck = StuckQueue(snapshot)) {
+  if (const GroupQueue* stuck = StuckQueue(snapshot)) {
     return {GroupState::kStuck,
             StrCat("stuck queue: ", Name(stuck->queue), "; ", stuck->owner, " holds ",
                    Pluralize(stuck->cached, "message"), " and has consumed none for ",
@@ -177,7 +177,7 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
             "if the group has just started, check again; otherwise find where the listeners are blocked (for "
             "Java clients: mqadmin consumerStatus -s)"};
   }
-  if (const QueueProgress* unassigned = UnassignedQueue(snapshot)) {
+  if (const GroupQueue* unassigned = UnassignedQueue(snapshot)) {
     return {
         GroupState::kUnassigned, StrCat("unassigned queue: ", Name(unassigned->queue)),
         "wait for the next rebalance (20 s); if this persists, check that a member subscribes to this topic"};
@@ -207,13 +207,13 @@ bool PopCovers(const MessageQueue& popped, std::string_view group, const Message
 
 int64_t TotalLag(const GroupSnapshot& snapshot) {
   int64_t total = 0;
-  for (const QueueProgress& queue : snapshot.queues) total += queue.lag;
+  for (const GroupQueue& queue : snapshot.queues) total += queue.lag;
   return total;
 }
 
-const QueueProgress* SlowestQueue(const GroupSnapshot& snapshot) {
-  const QueueProgress* slowest = nullptr;
-  for (const QueueProgress& queue : snapshot.queues) {
+const GroupQueue* SlowestQueue(const GroupSnapshot& snapshot) {
+  const GroupQueue* slowest = nullptr;
+  for (const GroupQueue& queue : snapshot.queues) {
     if (queue.lag <= 0) continue;
     const bool slower = slowest == nullptr || queue.lag > slowest->lag ||
                         (queue.lag == slowest->lag && queue.waited_ms > slowest->waited_ms);
@@ -271,6 +271,38 @@ std::string_view GroupStateName(GroupState state) {
       return "unknown";
   }
   return "";
+}
+
+QueueTotals SumUpQueues(const GroupSnapshot& snapshot) {
+  QueueTotals totals;
+  for (const GroupQueue& queue : snapshot.queues) {
+    if (IsRetryTopic(queue.queue.topic)) {
+      totals.retries += queue.lag;
+    } else {
+      totals.ready += std::max<int64_t>(0, queue.lag - queue.in_flight);
+    }
+    totals.in_flight += queue.in_flight;
+    totals.last_pull_ms = std::max(totals.last_pull_ms, queue.last_pull_ms);
+    totals.last_commit_ms = std::max(totals.last_commit_ms, queue.last_commit_ms);
+  }
+  if (const GroupQueue* slowest = SlowestQueue(snapshot))
+    totals.slowest_queue =
+        StrCat(slowest->queue.topic, " ", slowest->queue.broker_name, " ", slowest->queue.queue_id);
+  return totals;
+}
+
+Json::Members ToJson(const GroupQueue& progress) {
+  return {{"topic", progress.queue.topic},
+          {"brokerName", progress.queue.broker_name},
+          {"queueId", progress.queue.queue_id},
+          {"maxOffset", progress.end},
+          {"lag", progress.lag},
+          {"inFlight", progress.in_flight},
+          {"oldestAgeMs", progress.lag > 0 ? progress.waited_ms : Json()},
+          {"lastCommit", Json::Time(progress.last_commit_ms)},
+          {"lastPull", Json::Time(progress.last_pull_ms)},
+          {"popped", progress.popped},
+          {"owner", Json::TextOrNull(progress.owner)}};
 }
 
 }  // namespace orbitmq::tools

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "orbitmq/message_queue.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -16,7 +18,7 @@ namespace orbitmq::tools {
 
 // Timestamps are epoch milliseconds on the clock of the host that reported them, or 0 if unknown. They are
 // only displayed, never compared across hosts.
-struct QueueProgress {
+struct GroupQueue {
   MessageQueue queue;
   int64_t end = 0;        // The offset of the next message on the broker.
   int64_t pulled_to = 0;  // The offset up to which the broker has delivered messages.
@@ -35,9 +37,10 @@ struct QueueProgress {
   // Messages after the oldest unacknowledged one that have been acknowledged. Not included in `lag`.
   int64_t acknowledged_later = 0;
 };
+Json::Members ToJson(const GroupQueue& progress);
 
 struct GroupSnapshot {
-  std::vector<QueueProgress> queues{};  // Including the queues of the retry topic.
+  std::vector<GroupQueue> queues{};  // Including the queues of the retry topic.
   size_t members = 0;
   size_t responding_members = 0;
   // Whether the brokers have recently served pops to the group. Such consumers need not be members.
@@ -102,6 +105,18 @@ bool PopCovers(const MessageQueue& popped, std::string_view group, const Message
 int64_t TotalLag(const GroupSnapshot& snapshot);
 // Returns the queue with the largest lag, breaking ties by the oldest unconsumed message. Null if there is no
 // lag.
-const QueueProgress* SlowestQueue(const GroupSnapshot& snapshot);
+const GroupQueue* SlowestQueue(const GroupSnapshot& snapshot);
+
+// Sums and extremes over the queues of a group.
+struct QueueTotals {
+  int64_t ready = 0;  // Neither delivered nor in a retry topic.
+  int64_t in_flight = 0;
+  int64_t retries =
+      0;  // The lag of the retry topics, including what is in flight, as in the brokers' metrics.
+  int64_t last_pull_ms = 0;
+  int64_t last_commit_ms = 0;
+  std::optional<std::string> slowest_queue{};  // The topic, broker name and id of SlowestQueue.
+};
+QueueTotals SumUpQueues(const GroupSnapshot& snapshot);
 
 }  // namespace orbitmq::tools

@@ -6,16 +6,18 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/codes.h"
 #include "tools/admin/diagnose/group_collector.h"
 #include "tools/admin/diagnose/timer_findings.h"
+#include "tools/admin/query/properties_view.h"
 
 namespace orbitmq::tools {
 namespace {
 
-// A broker that does not support a request has nothing to report. Any other failure leaves a gap.
-void ReportGap(Cluster& cluster, std::string_view what, const Endpoint& master, const Status& error) {
-  if (error.wire_code() == proto::ResponseCode::kRequestCodeNotSupported) return;
-  cluster.observer().ReportIncomplete(StrCat(what, " are unknown: ", AtServer(master, error).text()));
+// Apache's broker rejects the query for timers with a generic error if they are disabled.
+bool TimersAreDisabled(Cluster& cluster, const Endpoint& master) {
+  const auto config = cluster.admin().Call(&net::AdminStub::GetConfig, master);
+  return config.ok() && ParseProperties(*config)["timerWheelEnable"] == "false";
 }
 
 void AddUncommitted(Cluster& cluster, const Endpoint& master, const std::set<std::string>& topics,
@@ -30,8 +32,8 @@ void AddUncommitted(Cluster& cluster, const Endpoint& master, const std::set<std
 void AddTimers(Cluster& cluster, const Endpoint& master, const std::set<std::string>& topics,
                InvisibleMessages& invisible) {
   const auto metrics = cluster.admin().Call(&net::AdminStub::GetTimerMetrics, master);
-  // Brokers without timers respond with a generic error.
-  if (metrics.status().wire_code() == proto::ResponseCode::kSystemError) return;
+  if (metrics.status().wire_code() == proto::ResponseCode::kSystemError && TimersAreDisabled(cluster, master))
+    return;
   if (!metrics.ok()) return ReportGap(cluster, "pending timers", master, metrics.status());
   bool concerned = false;
   for (const auto& [topic, metric] : metrics->timing_count) {
@@ -49,7 +51,7 @@ void AddTimers(Cluster& cluster, const Endpoint& master, const std::set<std::str
 
 InvisibleMessages FindInvisible(Cluster& cluster, const GroupSnapshot& snapshot) {
   std::set<std::string> topics;
-  for (const QueueProgress& queue : snapshot.queues) topics.insert(queue.queue.topic);
+  for (const GroupQueue& queue : snapshot.queues) topics.insert(queue.queue.topic);
   const auto masters = cluster.AllMasters();
   if (!masters.ok()) {
     cluster.observer().ReportIncomplete(
@@ -78,7 +80,36 @@ Result<GroupReport> ExplainGroup(Cluster& cluster, const std::string& group) {
     snapshot->timer_remedy = worst->remedy;
   }
   const GroupDiagnosis diagnosis = DiagnoseGroup(*snapshot);
-  return GroupReport{*std::move(snapshot), invisible, diagnosis};
+  return GroupReport{group, *std::move(snapshot), invisible, diagnosis};
+}
+
+Json::Members ToJson(const GroupReport& report) {
+  const auto& [group, snapshot, invisible, diagnosis] = report;
+  const QueueTotals totals = SumUpQueues(snapshot);
+  Json::Members members = {{"group", group},
+                           {"state", GroupStateName(diagnosis.state)},
+                           {"diagnosis", diagnosis.text},
+                           {"remedy", diagnosis.remedy},
+                           {"members", snapshot.members},
+                           {"lag", TotalLag(snapshot)},
+                           {"ready", totals.ready},
+                           {"inFlight", totals.in_flight},
+                           {"retries", totals.retries},
+                           {"scheduledRetries", snapshot.scheduled_retries},
+                           {"deadLetters", snapshot.dead_letters},
+                           {"deletedUnread", snapshot.deleted_unread},
+                           {"okTps", snapshot.ok_tps},
+                           {"failedTps", snapshot.failed_tps},
+                           {"lastPull", Json::Time(totals.last_pull_ms)},
+                           {"lastCommit", Json::Time(totals.last_commit_ms)},
+                           {"filters", Json::ArrayOf(snapshot.filters)},
+                           {"slowestQueue", totals.slowest_queue},
+                           {"queues", Json::ArrayOf(snapshot.queues)}};
+  if (invisible.uncommitted != 0) members.emplace_back("uncommitted", invisible.uncommitted);
+  if (invisible.timers_pending != 0) members.emplace_back("timersPending", invisible.timers_pending);
+  if (!invisible.timer_findings.empty())
+    members.emplace_back("timerFindings", Json::ArrayOf(invisible.timer_findings));
+  return members;
 }
 
 }  // namespace orbitmq::tools

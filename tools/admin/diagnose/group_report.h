@@ -9,6 +9,7 @@
 #include "tools/admin/client/cluster.h"
 #include "tools/admin/diagnose/cluster_findings.h"
 #include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -20,10 +21,12 @@ struct InvisibleMessages {
 };
 
 struct GroupReport {
+  std::string group;
   GroupSnapshot snapshot;
   InvisibleMessages invisible;
   GroupDiagnosis diagnosis;
 };
+Json::Members ToJson(const GroupReport& report);
 
 // Fails like CollectGroupSnapshot. Turns on AdminClient::CacheUnreachableServers.
 Result<GroupReport> ExplainGroup(Cluster& cluster, const std::string& group);

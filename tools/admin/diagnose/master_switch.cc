@@ -14,12 +14,12 @@
 namespace orbitmq::tools {
 namespace {
 
-using Members = std::span<const GroupMember>;
+using Members = std::span<const ProbedReplica>;
 
 Status Reject(std::string_view text) { return {StatusCode::kFailedPrecondition, text}; }
 
 // Checks that the broker responds and can change its role at run time.
-Status CheckCanChangeRole(const GroupMember& member) {
+Status CheckCanChangeRole(const ProbedReplica& member) {
   if (!member.probe_status.ok()) return member.probe_status.Annotate("nothing was changed");
   if (member.can_change_role) return {};
   return Reject(StrCat(member.address.ToString(),
@@ -30,7 +30,7 @@ Status CheckCanChangeRole(const GroupMember& member) {
 
 // A manually assigned role would conflict with the controllers' decisions.
 Status CheckNoController(const std::string& broker, Members members) {
-  if (std::ranges::none_of(members, &GroupMember::has_controller)) return {};
+  if (std::ranges::none_of(members, &ProbedReplica::has_controller)) return {};
   return Reject(
       StrCat("controllers elect the master of ", broker,
              " (enableControllerMode), and an old master rejoins automatically. Nothing was changed; to "
@@ -40,9 +40,9 @@ Status CheckNoController(const std::string& broker, Members members) {
 
 // Returns the master's report on this slave's connection, or null if it cannot be identified. The
 // connection's port is ephemeral, so only the host identifies the slave.
-const proto::HAConnectionRuntimeInfo* ConnectionOf(const GroupMember& master, Members members,
-                                                   const GroupMember& slave) {
-  const auto shares_host = [&slave](const GroupMember& member) {
+const proto::HAConnectionRuntimeInfo* ConnectionOf(const ProbedReplica& master, Members members,
+                                                   const ProbedReplica& slave) {
+  const auto shares_host = [&slave](const ProbedReplica& member) {
     return member.id != kMasterId && member.address.host == slave.address.host;
   };
   if (std::count_if(members.begin(), members.end(), shares_host) != 1) return nullptr;
@@ -106,14 +106,14 @@ Result<size_t> Choose(const std::string& broker, Members members, const SwitchOp
   return named;
 }
 
-std::string DescribeDataLoss(Members members, const GroupMember* master, const GroupMember& target) {
+std::string DescribeDataLoss(Members members, const ProbedReplica* master, const ProbedReplica& target) {
   std::string data_loss = StrCat(
       "messages that the old master ", master == nullptr ? "" : StrCat(master->address.ToString(), " "),
       "accepted but did not replicate to ", target.address.ToString(), " (its log ends at ", target.log_end(),
       ") will be lost: with ASYNC_MASTER, those sent just before the crash; with SYNC_MASTER, only those not "
       "acknowledged with SEND_OK; a topic created in the last 5 s before the crash may be missing if it "
       "received no messages");
-  for (const GroupMember& other : members) {
+  for (const ProbedReplica& other : members) {
     if (other.id == kMasterId || !other.probe_status.ok() || other.log_end() <= target.log_end()) continue;
     StrAppend(data_loss, "; slave ", other.address.ToString(), " has a longer log, up to ", other.log_end(),
               ", and will truncate it");
@@ -123,7 +123,7 @@ std::string DescribeDataLoss(Members members, const GroupMember* master, const G
 
 }  // namespace
 
-Status CheckCaughtUp(const GroupMember& master, Members members, const GroupMember& slave) {
+Status CheckCaughtUp(const ProbedReplica& master, Members members, const ProbedReplica& slave) {
   if (!slave.replication.ha_client_runtime_info.activated.value_or(false)) {
     return Reject(StrCat("slave ", slave.address.ToString(), " is not replicating from its master ",
                          master.address.ToString()));
@@ -145,7 +145,7 @@ std::string LagText(const proto::HAConnectionRuntimeInfo& slave) {
   return StrCat(FormatByteCount(slave.diff), time);
 }
 
-int64_t GroupMember::log_end() const {
+int64_t ProbedReplica::log_end() const {
   // One of the two values is always 0, for masters and for slaves.
   return std::max(replication.master_commit_log_max_offset, replication.ha_client_runtime_info.max_offset);
 }
@@ -153,8 +153,8 @@ int64_t GroupMember::log_end() const {
 Result<SwitchPlan> PlanSwitch(const std::string& broker, Members members, const SwitchOptions& options) {
   if (Status manual = CheckNoController(broker, members); !manual.ok()) return manual;
   const auto at = std::find_if(members.begin(), members.end(),
-                               [](const GroupMember& member) { return member.id == kMasterId; });
-  const GroupMember* master = at == members.end() ? nullptr : &*at;
+                               [](const ProbedReplica& member) { return member.id == kMasterId; });
+  const ProbedReplica* master = at == members.end() ? nullptr : &*at;
   const bool alive = master != nullptr && master->probe_status.ok();
   if (alive && !master->is_master()) {
     return Reject(StrCat(master->address.ToString(), " is registered as the master of ", broker,
@@ -165,7 +165,7 @@ Result<SwitchPlan> PlanSwitch(const std::string& broker, Members members, const 
     return Reject(StrCat(broker, " has no slave. Nothing was changed; start one with brokerName=", broker,
                          ", brokerRole=SLAVE and a brokerId above 0"));
   }
-  const auto target = Choose(broker, members, options, [&](const GroupMember& member) -> Status {
+  const auto target = Choose(broker, members, options, [&](const ProbedReplica& member) -> Status {
     if (Status supported = CheckCanChangeRole(member); !supported.ok()) return supported;
     if (member.is_master()) {
       return Reject(StrCat(member.address.ToString(),
@@ -196,7 +196,7 @@ Result<SwitchPlan> PlanSwitch(const std::string& broker, Members members, const 
                        members[*target].address.ToString(), " with --force, in which case ", plan.data_loss));
 }
 
-Result<RejoinPlan> PlanRejoin(const std::string& broker, Members members, const GroupMember& returning,
+Result<RejoinPlan> PlanRejoin(const std::string& broker, Members members, const ProbedReplica& returning,
                               const std::string& role) {
   if (Status manual = CheckNoController(broker, members); !manual.ok()) return manual;
   if (Status manual = CheckNoController(broker, {&returning, 1}); !manual.ok()) return manual;
@@ -211,8 +211,8 @@ Result<RejoinPlan> PlanRejoin(const std::string& broker, Members members, const 
                          "; to replace it, run switchMaster without --rejoin"));
   }
   std::set<BrokerId> used_ids{kMasterId};
-  const GroupMember* master = nullptr;
-  for (const GroupMember& member : members) {
+  const ProbedReplica* master = nullptr;
+  for (const ProbedReplica& member : members) {
     if (member.address == returning.address) continue;
     used_ids.insert(member.id);
     if (member.id == kMasterId && member.is_master()) master = &member;

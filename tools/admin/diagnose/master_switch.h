@@ -20,7 +20,7 @@ inline constexpr char kSlaveRole[] = "SLAVE";
 inline constexpr char kAsyncMasterRole[] = "ASYNC_MASTER";
 inline constexpr char kSyncMasterRole[] = "SYNC_MASTER";
 
-struct GroupMember {
+struct ProbedReplica {
   BrokerId id = 0;  // As registered with the NameServers.
   Endpoint address{};
   Status probe_status{};
@@ -57,7 +57,7 @@ struct SwitchPlan {
 
 // Chooses the new master of replica group `broker`, or returns an error that explains why no member is
 // eligible. `members` are the brokers registered with the NameServers.
-Result<SwitchPlan> PlanSwitch(const std::string& broker, std::span<const GroupMember> members,
+Result<SwitchPlan> PlanSwitch(const std::string& broker, std::span<const ProbedReplica> members,
                               const SwitchOptions& options);
 
 struct RejoinPlan {
@@ -70,12 +70,12 @@ struct RejoinPlan {
 // or returns an error that explains why it cannot. The successor of a SYNC_MASTER may be running as
 // ASYNC_MASTER because it had no slave to wait for. The plan then restores SYNC_MASTER, unless `role`
 // specifies another role.
-Result<RejoinPlan> PlanRejoin(const std::string& broker, std::span<const GroupMember> members,
-                              const GroupMember& returning, const std::string& role);
+Result<RejoinPlan> PlanRejoin(const std::string& broker, std::span<const ProbedReplica> members,
+                              const ProbedReplica& returning, const std::string& role);
 
 // Returns OK if the slave has caught up with its master, or else an error that states the lag.
-Status CheckCaughtUp(const GroupMember& master, std::span<const GroupMember> members,
-                     const GroupMember& slave);
+Status CheckCaughtUp(const ProbedReplica& master, std::span<const ProbedReplica> members,
+                     const ProbedReplica& slave);
 
 // Returns the error, including a remedy, for a target that rejects promotion while there is no master.
 Status PromotionFailed(const std::string& broker, const Status& rejection);

@@ -138,4 +138,28 @@ bool MayLackMessages(const proto::ReplicasInfo& group, const ReplicaState& repli
   return !replica.in_sync && group.master_epoch > 0;
 }
 
+std::vector<ControllerSummary> SummarizeControllers(std::span<const ControllerState> controllers) {
+  const ControllerState* leader = LeaderOf(controllers);
+  const ControllerState* authoritative = MostAuthoritative(controllers);
+  std::vector<ControllerSummary> summaries;
+  for (const ControllerState& controller : controllers) {
+    const bool up = controller.probe_status.ok();
+    const char* state = &controller == leader ? "leader" : up ? "follower" : "down";
+    summaries.push_back(
+        {.name = controller.name,
+         .address = controller.address.ToString(),
+         .state = state,
+         .term = controller.metadata.term,
+         .votes = authoritative != nullptr && IsVoter(controller, *authoritative),
+         .problem = up ? controller.metadata.problem : std::string(controller.probe_status.text())});
+  }
+  return summaries;
+}
+
+Json::Members ToJson(const ControllerSummary& controller) {
+  return {{"name", controller.name},   {"address", controller.address},
+          {"state", controller.state}, {"term", controller.term},
+          {"votes", controller.votes}, {"problem", Json::TextOrNull(controller.problem)}};
+}
+
 }  // namespace orbitmq::tools

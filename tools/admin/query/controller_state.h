@@ -11,6 +11,7 @@
 #include "common/base/endpoint.h"
 #include "orbitmq/result.h"
 #include "remoting/protocol/bodies/controller.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -42,6 +43,18 @@ bool IsVoter(const ControllerState& controller, const ControllerState& authorita
 // to `leader`.
 std::vector<std::string> ControllerProblems(std::span<const ControllerState> controllers,
                                             const ControllerState& leader);
+
+// A controller as seen together with its peers.
+struct ControllerSummary {
+  std::string name{};
+  std::string address{};
+  std::string_view state{};  // "leader", "follower" or "down".
+  std::optional<int64_t> term{};
+  bool votes = false;
+  std::string problem{};  // Empty if there is none.
+};
+std::vector<ControllerSummary> SummarizeControllers(std::span<const ControllerState> controllers);
+Json::Members ToJson(const ControllerSummary& controller);
 
 struct ReplicaState {
   BrokerId id = 0;  // The id assigned by the controller; never 0.

@@ -152,7 +152,7 @@ Result<int64_t> ScanDeadLetters(Cluster& cluster, const DeadLetterQueue& queue,
   return std::min(rest.begin, rest.end);
 }
 
-Json DeadLetterJson(const DeadLetter& message, size_t body_bytes_max) {
+Json::Members ToJson(const DeadLetter& message, size_t body_bytes_max) {
   const MessageView& view = message.view;
   PropertyMap properties = PropertiesToMap(view.properties);
   std::erase_if(properties, [](const auto& property) { return !IsUtf8(property.first); });
@@ -177,7 +177,7 @@ Json DeadLetterJson(const DeadLetter& message, size_t body_bytes_max) {
   } else {
     members.emplace_back("bodyBase64", Base64(*body));
   }
-  return Json::Object(members);
+  return members;
 }
 
 }  // namespace orbitmq::tools

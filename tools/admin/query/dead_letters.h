@@ -11,7 +11,7 @@
 #include "common/filter/message_filter.h"
 #include "common/message/message_codec.h"
 #include "tools/admin/client/cluster.h"
-#include "tools/admin/text/json_value.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -59,6 +59,6 @@ Result<int64_t> ScanDeadLetters(Cluster& cluster, const DeadLetterQueue& queue,
 
 // One line of an export. It preserves every byte of the body and the properties. A body that would exceed
 // `body_bytes_max` stays compressed.
-Json DeadLetterJson(const DeadLetter& message, size_t body_bytes_max = size_t{256} << 20);
+Json::Members ToJson(const DeadLetter& message, size_t body_bytes_max = size_t{256} << 20);
 
 }  // namespace orbitmq::tools

@@ -221,10 +221,7 @@ Result<std::vector<std::string>> ConsumingGroups(Cluster& cluster) {
   for (const std::string& topic : topics->topic_list) {
     if (IsRetryTopic(topic)) groups.emplace_back(GroupOfRetryOrDlqTopic(topic));
   }
-  std::vector<Endpoint> brokers;
-  for (const auto& [name, broker] : view->broker_addr_table) {
-    if (auto address = SelectAddress(broker)) brokers.push_back(*std::move(address));
-  }
+  const std::vector<Endpoint> brokers = OneReplicaOfEachGroup(*view);
   const std::set<std::string> known(groups.begin(), groups.end());
   std::set<std::string> others;
   for (const auto& offsets : cluster.admin().CallAll(&net::AdminStub::GetAllConsumerOffsets, brokers)) {

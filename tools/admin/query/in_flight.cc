@@ -65,4 +65,18 @@ Result<HeldMessages> FindInFlightMessages(Cluster& cluster, const InFlightSelect
   return held;
 }
 
+Json::Members ToJson(const HeldMessage& message) {
+  const proto::InFlightDelivery& delivery = message.delivery;
+  return {{"brokerName", message.broker_name},
+          {"topic", delivery.topic},
+          {"queueId", delivery.queue_id},
+          {"offset", delivery.offset},
+          {"poppedMs", Json::Time(delivery.pop_time)},
+          {"deadlineMs", Json::Time(delivery.deadline)},
+          {"holder", Json::TextOrNull(delivery.address)},
+          {"clientId", Json::TextOrNull(delivery.client_id)},
+          {"offsetMsgId", Json::TextOrNull(delivery.offset_msg_id)},
+          {"ordered", delivery.ordered}};
+}
+
 }  // namespace orbitmq::tools

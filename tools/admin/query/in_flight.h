@@ -7,6 +7,7 @@
 
 #include "remoting/protocol/operations/redelivery.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -20,6 +21,7 @@ struct HeldMessage {
   Endpoint broker{};
   proto::InFlightDelivery delivery{};
 };
+Json::Members ToJson(const HeldMessage& message);
 struct HeldMessages {
   std::vector<HeldMessage> oldest{};  // Oldest first.
   int64_t total = 0;                  // The number of matches, including those beyond max_count.

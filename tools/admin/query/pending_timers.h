@@ -9,6 +9,7 @@
 
 #include "remoting/protocol/operations/timer_bodies.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -34,6 +35,7 @@ struct PendingTimerList {
   std::vector<Entry> entries{};  // Ordered by due time.
   bool truncated = false;        // There are more than count_max.
 };
+Json::Members ToJson(const PendingTimerList::Entry& entry);
 // Lists the earliest pending timer messages of a topic on all of its replica groups. Reports a group that
 // cannot be queried to the observer as a server failure.
 Result<PendingTimerList> ListPendingTimers(Cluster& cluster, const PendingTimerQuery& query);

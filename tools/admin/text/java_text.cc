@@ -2,7 +2,6 @@
 #include "tools/admin/text/java_text.h"
 
 #include "common/base/strings.h"
-#include "common/base/utf8.h"
 
 namespace orbitmq::tools {
 
@@ -31,17 +30,6 @@ std::string TopicConfigText(const proto::TopicConfig& topic) {
                 ", topicFilterType=", proto::EnumName(topic.topic_filter_type),
                 ", topicSysFlag=", topic.topic_sys_flag, ", order=", topic.order,
                 ", attributes=", JavaMapText(topic.attributes), "]");
-}
-
-std::string JavaString(std::string_view bytes) {
-  std::string out;
-  out.reserve(bytes.size());
-  while (!bytes.empty()) {
-    const Utf8Char step = DecodeUtf8(bytes);
-    AppendUtf8(out, step.code_point);
-    bytes.remove_prefix(step.bytes);
-  }
-  return out;
 }
 
 Result<std::map<std::string, std::string>> ParseAttributes(std::string_view text) {

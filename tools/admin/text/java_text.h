@@ -17,9 +17,6 @@ std::string PermText(int32_t perm);                                      // RW-
 std::string QueueText(const MessageQueue& queue);  // MessageQueue [topic=T, brokerName=b, queueId=0]
 std::string TopicConfigText(const proto::TopicConfig& topic);
 
-// Decodes UTF-8 like Java: invalid bytes become U+FFFD.
-std::string JavaString(std::string_view bytes);
-
 // Converts "+a=b,+c=d,-e" to {"+a":"b","+c":"d","-e":""}. Returns kInvalidArgument for an invalid element.
 Result<std::map<std::string, std::string>> ParseAttributes(std::string_view text);
 

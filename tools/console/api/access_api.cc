@@ -26,10 +26,7 @@ ApiResult ListAccess(ApiCall& call, Method method, const Argument& argument, Row
     std::ranges::sort(rows, {}, [](const Row& row) { return Json::Object(row).text(); });
     return rows;
   };
-  const auto same = [&sorted_rows](const auto& a, const auto& b) {
-    return Json::ArrayOf(sorted_rows(a), Json::Object).text() ==
-           Json::ArrayOf(sorted_rows(b), Json::Object).text();
-  };
+  const auto same = [&sorted_rows](const auto& a, const auto& b) { return sorted_rows(a) == sorted_rows(b); };
   const auto reply = QueryAccess(call.cluster(), *masters, same, method, argument);
   if (!reply.ok()) return reply.status();
   return PageOf(call.parameters(), sorted_rows(*reply));

@@ -12,9 +12,9 @@
 
 #include "common/filter/message_filter.h"
 #include "tools/admin/client/cluster.h"
-#include "tools/admin/text/json_value.h"
 #include "tools/console/api/parameters.h"
 #include "tools/console/state/workspace.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools::console {
 

@@ -8,7 +8,7 @@
 #include "tools/admin/actions/election.h"
 #include "tools/admin/actions/switch_master.h"
 #include "tools/admin/browse/broker_details.h"
-#include "tools/admin/query/broker_stats.h"
+#include "tools/admin/query/broker_runtime.h"
 #include "tools/admin/query/properties_view.h"
 #include "tools/admin/text/plural.h"
 #include "tools/console/api/paging.h"
@@ -17,11 +17,11 @@ namespace orbitmq::tools::console {
 namespace {
 
 ApiResult GetBrokers(ApiCall& call) {
-  const auto brokers = FetchBrokerStats(call.cluster(), "");
+  const auto brokers = FetchBrokerRuntimes(call.cluster(), "");
   if (!brokers.ok()) return brokers.status();
   call.WarnOfLostBrokers("messages");
   std::vector<Row> rows;
-  for (const BrokerStats& broker : *brokers) {
+  for (const BrokerRuntime& broker : *brokers) {
     const auto known = [&broker](Json value) { return broker.stats ? value : Json(); };
     rows.push_back({{"address", broker.address},
                     {"brokerName", broker.broker},
@@ -129,18 +129,6 @@ ApiResult HandOver(ApiCall& call) {
   return Json::Members();
 }
 
-Json::Members DrainMembers(const DrainStatus& status) {
-  const auto to_json = [](const DrainItem& item) {
-    return Json::Object({{"kind", item.kind},
-                         {"topic", item.topic},
-                         {"group", item.group},
-                         {"messages", item.count},
-                         {"blocks", item.blocks}});
-  };
-  return {{"remaining", Json::ArrayOf(status.items, to_json)},
-          {"obstacles", Json::ArrayOf(status.obstacles)}};
-}
-
 ApiResult Drain(ApiCall& call) {
   const bool wait = call.parameters().Bool("wait").value_or(false);
   DrainOptions options{.broker_name = call.parameters().Text("brokerName"), .wait = wait};
@@ -154,14 +142,14 @@ ApiResult Drain(ApiCall& call) {
                                   {"quiet-period",
                                    quiet_seconds ? std::optional(StrCat(*quiet_seconds, "s")) : std::nullopt},
                                   {"", wait ? std::optional<std::string>("wait") : std::nullopt}});
-  if (call.dry_run()) return DrainMembers(InspectDrain(call.cluster(), options.broker_name));
+  if (call.dry_run()) return ToJson(InspectDrain(call.cluster(), options.broker_name));
   if (Status revoked = SetWritePermission(call.cluster(), plan->target, WritePermission::kRevoked);
       !revoked.ok())
     return revoked.Annotate("not all replicas have stopped accepting writes; drain again, or resume writes");
   const DrainResult result = AwaitDrained(call.cluster(), options);
   for (const auto& [destination, count] : result.moved.by_destination)
     call.report().ReportStep(StrCat("moved ", Pluralize(count, "timer message"), " to ", destination));
-  Json::Members members = DrainMembers(result.status);
+  Json::Members members = ToJson(result.status);
   members.emplace_back("safeToStop", result.safe_to_stop);
   return members;
 }

@@ -20,27 +20,11 @@ std::string ValueIn(const std::map<std::string, std::string>& table, const std::
   return found == table.end() ? std::string() : found->second;
 }
 
-Json FindingToJson(const Finding& finding) {
-  constexpr const char* kSeverities[] = {"hint", "warning", "error"};
-  return Json::Object({{"severity", kSeverities[static_cast<size_t>(finding.severity)]},
-                       {"where", finding.where},
-                       {"finding", finding.what},
-                       {"remedy", finding.remedy}});
-}
-
 Json ControllersToJson(const ClusterSnapshot& snapshot) {
   std::vector<Json> controllers;
   for (const QuorumSnapshot& quorum : snapshot.quorums) {
-    const ControllerState* leader = LeaderOf(quorum.controllers);
-    for (const ControllerState& controller : quorum.controllers) {
-      const std::string& problem = controller.metadata.problem;
-      controllers.push_back(
-          Json::Object({{"name", controller.name},
-                        {"address", controller.address.ToString()},
-                        {"leader", &controller == leader},
-                        {"term", controller.metadata.term},
-                        {"problem", problem.empty() ? ProblemOf(controller.probe_status) : problem}}));
-    }
+    for (const ControllerSummary& controller : SummarizeControllers(quorum.controllers))
+      controllers.push_back(Json::Object(ToJson(controller)));
   }
   return Json::Array(controllers);
 }
@@ -162,7 +146,7 @@ ApiResult LoadOverview(Cluster& cluster) {
     return Json::Object({{"address", server.address}, {"problem", ProblemOf(server.probe_status)}});
   };
   return Json::Members{{"checkedMs", cluster.env().clock().WallMillis()},
-                       {"findings", Json::ArrayOf(ExamineCluster(*snapshot), FindingToJson)},
+                       {"findings", Json::ArrayOf(ExamineCluster(*snapshot))},
                        {"nameServers", Json::ArrayOf(snapshot->name_servers, name_server_to_json)},
                        {"controllers", ControllersToJson(*snapshot)},
                        {"replicaGroups", Json::ArrayOf(ReplicaGroupsOf(*snapshot), ReplicaGroupToJson)},

@@ -104,8 +104,8 @@ ApiResult GetDeadLetters(ApiCall& call) {
 }
 
 ApiResult ExportDeadLetters(ApiCall& call) {
-  return PageOfDeadLetters(call,
-                           [](const DeadLetter& message) { return DeadLetterJson(message, kPageBytesMax); });
+  return PageOfDeadLetters(
+      call, [](const DeadLetter& message) { return Json::Object(ToJson(message, kPageBytesMax)); });
 }
 
 ApiResult ResendDeadLetters(ApiCall& call) {
@@ -140,7 +140,7 @@ ApiResult ResendDeadLetters(ApiCall& call) {
       ApplyResend(call.cluster(), *plan, [&call](const auto& message, const auto& result) {
         const bool failed = result.outcome != proto::resend_outcome::kResent &&
                             result.outcome != proto::resend_outcome::kAlreadyResent;
-        call.report().AddOutcome(ResendResultJson(message, result),
+        call.report().AddOutcome(Json::Object(ToJson(message, result)),
                                  failed ? Report::ItemResult::kFailed : Report::ItemResult::kSucceeded);
       });
   if (totals.interrupted)
@@ -154,7 +154,7 @@ ApiResult ResendDeadLetters(ApiCall& call) {
     return Status(
         StatusCode::kUnknown,
         StrCat("resent ", totals.resent, ", but some dead letters could not be read; resend again later"));
-  return Json::Members{{"resent", totals.resent}, {"alreadyResent", totals.already_resent}};
+  return ToJson(totals);
 }
 
 }  // namespace

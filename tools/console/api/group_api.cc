@@ -54,18 +54,6 @@ ApiResult GetGroups(ApiCall& call) {
                      [&](const auto& page) { return GroupRows(call.cluster(), page); });
 }
 
-Json QueueProgressToJson(const QueueProgress& progress) {
-  return Json::Object({{"topic", progress.queue.topic},
-                       {"brokerName", progress.queue.broker_name},
-                       {"queueId", progress.queue.queue_id},
-                       {"maxOffset", progress.end},
-                       {"lag", progress.lag},
-                       {"inFlight", progress.in_flight},
-                       {"oldestAgeMs", progress.lag > 0 ? progress.waited_ms : Json()},
-                       {"popped", progress.popped},
-                       {"owner", progress.owner.empty() ? Json() : progress.owner}});
-}
-
 Json MembersToJson(Cluster& cluster, const std::string& group) {
   const auto members = ConsumersOfGroup(cluster, group);
   if (!members.ok()) return Json::Array({});
@@ -85,6 +73,7 @@ ApiResult GetGroup(ApiCall& call) {
     if (!groups.ok()) return report.status();
     if (!(*groups)->contains(group)) return UnknownGroup(group);
     report = GroupReport{
+        .group = group,
         .snapshot = {},
         .invisible = {},
         .diagnosis = {GroupState::kOffline, "the group has no members and has committed no offset",
@@ -92,24 +81,10 @@ ApiResult GetGroup(ApiCall& call) {
   }
   if (!report.ok()) return report.status();
   call.workspace().history().Watch(group, call.cluster().env().clock().WallMillis());
-  const GroupSnapshot& snapshot = report->snapshot;
-  int64_t ready = 0, in_flight = 0, retrying = snapshot.scheduled_retries;
-  for (const QueueProgress& queue : snapshot.queues) {
-    in_flight += queue.in_flight;
-    (IsRetryTopic(queue.queue.topic) ? retrying : ready) += std::max<int64_t>(0, queue.lag - queue.in_flight);
-  }
-  return Json::Members{{"name", group},
-                       {"state", GroupStateName(report->diagnosis.state)},
-                       {"diagnosis", report->diagnosis.text},
-                       {"remedy", report->diagnosis.remedy},
-                       {"throttledBy", Json::ArrayOf(FindThrottling(call.cluster(), group))},
-                       {"filters", Json::ArrayOf(snapshot.filters)},
-                       {"ready", ready},
-                       {"inFlight", in_flight},
-                       {"retrying", retrying},
-                       {"deadLetters", snapshot.dead_letters},
-                       {"queues", Json::ArrayOf(snapshot.queues, QueueProgressToJson)},
-                       {"members", MembersToJson(call.cluster(), group)}};
+  Json::Members members = ToJson(*report);
+  members.emplace_back("throttledBy", Json::ArrayOf(FindThrottling(call.cluster(), group)));
+  members.emplace_back("connections", MembersToJson(call.cluster(), group));
+  return members;
 }
 
 ApiResult GetGroupHistory(ApiCall& call) {
@@ -227,17 +202,8 @@ Result<HeldMessages> SelectInFlight(ApiCall& call) {
 ApiResult GetInFlight(ApiCall& call) {
   const auto held = SelectInFlight(call);
   if (!held.ok()) return held.status();
-  const auto to_json = [](const HeldMessage& message) {
-    const proto::InFlightDelivery& delivery = message.delivery;
-    return Json::Object({{"topic", delivery.topic},
-                         {"brokerName", message.broker_name},
-                         {"queueId", delivery.queue_id},
-                         {"offset", delivery.offset},
-                         {"poppedMs", delivery.pop_time},
-                         {"deadlineMs", delivery.deadline},
-                         {"holder", delivery.client_id.empty() ? delivery.address : delivery.client_id}});
-  };
-  return Json::Members{{"items", Json::ArrayOf(held->oldest, to_json)}, {"total", held->total}};
+
+  return Json::Members{{"items", Json::ArrayOf(held->oldest)}, {"total", held->total}};
 }
 
 ApiResult ReleaseInFlight(ApiCall& call) {

@@ -22,7 +22,11 @@ Status ForEachMaster(Cluster& cluster, Query query, Visit visit) {
   std::vector<Status> failures;
   for (const Endpoint& master : *masters) {
     const auto result = query(master);
-    result.ok() ? visit(master, *result) : failures.push_back(result.status());
+    if (result.ok()) {
+      visit(master, *result);
+    } else {
+      failures.push_back(result.status());
+    }
   }
   if (!failures.empty() && failures.size() == masters->size()) return failures.front();
   for (const Status& failure : failures) cluster.observer().ReportServerFailure(failure);
@@ -51,15 +55,8 @@ ApiResult GetTimers(ApiCall& call) {
       ListPendingTimers(call.cluster(), {parameters.Text("topic"), parameters.Integer("from").value_or(0),
                                          static_cast<size_t>(parameters.Integer("limit").value_or(50))});
   if (!list.ok()) return list.status();
-  const auto to_json = [](const PendingTimerList::Entry& entry) {
-    return Json::Object({{"id", entry.timer.msg_id},
-                         {"dueMs", entry.timer.due_ms},
-                         {"brokerName", entry.broker_name},
-                         {"tag", entry.timer.tags},
-                         {"keys", entry.timer.keys},
-                         {"handle", entry.timer.recall_handle}});
-  };
-  return Json::Members{{"items", Json::ArrayOf(list->entries, to_json)}, {"more", list->truncated}};
+
+  return Json::Members{{"items", Json::ArrayOf(list->entries)}, {"more", list->truncated}};
 }
 
 ApiResult RecallPendingTimer(ApiCall& call) {
@@ -79,16 +76,8 @@ ApiResult GetTransactions(ApiCall& call) {
       call.cluster(),
       [&](const Endpoint& master) { return ListOpenTransactions(call.cluster(), master, filter); },
       [&](const Endpoint& master, const proto::OpenTransactionList& list) {
-        for (const proto::OpenTransactionEntry& open : list.transactions) {
-          rows.push_back({{"id", open.msg_id},
-                          {"broker", master.ToString()},
-                          {"topic", open.topic},
-                          {"producerGroup", open.group},
-                          {"keys", open.keys},
-                          {"ageMs", open.age_ms},
-                          {"checks", open.check_count},
-                          {"lastCheck", open.last_check}});
-        }
+        for (const proto::OpenTransactionEntry& open : list.transactions)
+          rows.push_back(ToJson(master, open));
         if (list.count > std::ssize(list.transactions)) {
           call.report().Warn(StrCat(master.ToString(), " has ", list.count,
                                     " open transactions; showing the ", list.transactions.size(), " oldest"));

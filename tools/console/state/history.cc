@@ -7,7 +7,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "tools/admin/query/broker_stats.h"
+#include "tools/admin/query/broker_runtime.h"
 #include "tools/admin/query/group_view.h"
 #include "tools/console/http/limits.h"
 
@@ -53,11 +53,11 @@ void History::Sample(Cluster& cluster) {
 }
 
 void History::SampleBrokers(Cluster& cluster, int64_t now_ms) {
-  const auto brokers = FetchBrokerStats(cluster, "");
+  const auto brokers = FetchBrokerRuntimes(cluster, "");
   std::optional<double> in, out, latency;
   std::string denial;
   bool extensions = false;
-  for (const BrokerStats& broker : brokers.ok() ? *brokers : std::vector<BrokerStats>()) {
+  for (const BrokerRuntime& broker : brokers.ok() ? *brokers : std::vector<BrokerRuntime>()) {
     if (broker.status.code() == StatusCode::kPermissionDenied) denial = broker.status.text();
     if (!broker.stats) continue;
     extensions = extensions || broker.stats->contains("haRole");

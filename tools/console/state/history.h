@@ -11,7 +11,7 @@
 
 #include "common/base/mutex.h"
 #include "tools/admin/client/cluster.h"
-#include "tools/admin/text/json_value.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools::console {
 

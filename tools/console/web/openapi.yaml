@@ -602,21 +602,34 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [name, state, diagnosis, remedy, throttledBy, filters, ready, inFlight,
-                  retrying, deadLetters, queues, members, warnings]
+                required: [group, state, diagnosis, remedy, throttledBy, filters, members, lag, ready,
+                  inFlight, retries, scheduledRetries, deadLetters, deletedUnread, okTps, failedTps,
+                  lastPull, lastCommit, slowestQueue, queues, connections, warnings]
                 properties:
-                  name: {type: string}
+                  group: {type: string}
                   state: {type: string}
                   diagnosis: {type: string}
                   remedy: {type: string}
                   throttledBy: {type: array, items: {type: string}}
                   filters: {type: array, items: {type: string}}
+                  members: {type: integer}
+                  lag: {type: integer}
                   ready: {type: integer}
                   inFlight: {type: integer}
-                  retrying: {type: integer}
+                  retries: {type: integer, description: Retries that are due. They are part of the lag.}
+                  scheduledRetries: {type: integer, description: Retries that are not due yet.}
                   deadLetters: {type: integer}
+                  deletedUnread: {type: integer}
+                  okTps: {type: number}
+                  failedTps: {type: number}
+                  lastPull: {type: [integer, 'null']}
+                  lastCommit: {type: [integer, 'null']}
+                  slowestQueue: {type: [string, 'null']}
+                  uncommitted: {type: integer, description: Open transactions in the topics of the group.}
+                  timersPending: {type: integer}
+                  timerFindings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
                   queues: {type: array, items: {$ref: '#/components/schemas/GroupQueue'}}
-                  members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+                  connections: {type: array, items: {$ref: '#/components/schemas/Member'}}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
     delete:
@@ -1407,12 +1420,13 @@ components:
     Controller:
       type: object
       additionalProperties: false
-      required: [name, address, leader, term, problem]
+      required: [name, address, state, term, votes, problem]
       properties:
         name: {type: string}
         address: {type: string}
-        leader: {type: boolean}
+        state: {type: string, enum: [leader, follower, down]}
         term: {type: [integer, 'null']}
+        votes: {type: boolean}
         problem: {type: [string, 'null']}
     ReplicaGroup:
       type: object
@@ -1582,7 +1596,8 @@ components:
     GroupQueue:
       type: object
       additionalProperties: false
-      required: [topic, brokerName, queueId, maxOffset, lag, inFlight, oldestAgeMs, popped, owner]
+      required: [topic, brokerName, queueId, maxOffset, lag, inFlight, oldestAgeMs, lastCommit, lastPull,
+        popped, owner]
       properties:
         topic: {type: string}
         brokerName: {type: string}
@@ -1591,6 +1606,8 @@ components:
         lag: {type: integer}
         inFlight: {type: integer}
         oldestAgeMs: {type: [integer, 'null']}
+        lastCommit: {type: [integer, 'null']}
+        lastPull: {type: [integer, 'null']}
         popped: {type: boolean}
         owner: {type: [string, 'null']}
     Member:
@@ -1615,15 +1632,19 @@ components:
     InFlightMessage:
       type: object
       additionalProperties: false
-      required: [topic, brokerName, queueId, offset, poppedMs, deadlineMs, holder]
+      required: [topic, brokerName, queueId, offset, poppedMs, deadlineMs, holder, clientId, offsetMsgId,
+        ordered]
       properties:
         topic: {type: string}
         brokerName: {type: string}
         queueId: {type: integer}
         offset: {type: integer}
-        poppedMs: {type: integer}
-        deadlineMs: {type: integer}
-        holder: {type: string}
+        poppedMs: {type: [integer, 'null']}
+        deadlineMs: {type: [integer, 'null']}
+        holder: {type: [string, 'null'], description: The address of the consumer's connection.}
+        clientId: {type: [string, 'null']}
+        offsetMsgId: {type: [string, 'null']}
+        ordered: {type: boolean}
     DeadLetter:
       type: object
       additionalProperties: false
@@ -1675,7 +1696,7 @@ components:
     ResendResult:
       type: object
       additionalProperties: false
-      required: [dryRun, description, command, steps, warnings, resent, alreadyResent]
+      required: [dryRun, description, command, steps, warnings, resent, alreadyResent, failed]
       properties:
         dryRun: {type: boolean}
         description: {type: string, description: Completes the sentence "This will ...".}
@@ -1684,6 +1705,7 @@ components:
         warnings: {type: array, items: {type: string}}
         resent: {type: integer}
         alreadyResent: {type: integer}
+        failed: {type: integer}
     DrainItem:
       type: object
       additionalProperties: false
@@ -1717,27 +1739,27 @@ components:
     Timer:
       type: object
       additionalProperties: false
-      required: [id, dueMs, brokerName, tag, keys, handle]
+      required: [messageId, dueMs, brokerName, tags, keys, recallHandle]
       properties:
-        id: {type: string}
+        messageId: {type: string}
         dueMs: {type: integer}
         brokerName: {type: string}
-        tag: {type: string}
+        tags: {type: string}
         keys: {type: string}
-        handle: {type: string}
+        recallHandle: {type: string}
     Transaction:
       type: object
       additionalProperties: false
-      required: [id, broker, topic, producerGroup, keys, ageMs, checks, lastCheck]
+      required: [messageId, broker, topic, producerGroup, keys, ageMs, checks, lastResponse]
       properties:
-        id: {type: string}
+        messageId: {type: string}
         broker: {type: string}
         topic: {type: string}
         producerGroup: {type: string}
         keys: {type: string}
         ageMs: {type: integer}
         checks: {type: integer}
-        lastCheck: {type: string}
+        lastResponse: {type: string}
     Broker:
       type: object
       additionalProperties: false

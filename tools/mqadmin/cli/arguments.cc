@@ -12,11 +12,11 @@ namespace {
 Status Invalid(std::string text) { return {StatusCode::kInvalidArgument, text}; }
 
 // Returns "-t/--topic".
-std::string OptionLabel(const OptionSpec& option) {
+std::string OptionLabel(const CliOption& option) {
   return option.letters.empty() ? StrCat("--", option.name) : StrCat("-", option.letters, "/--", option.name);
 }
 
-Status CheckChoice(const OptionSpec& option, std::string_view value) {
+Status CheckChoice(const CliOption& option, std::string_view value) {
   for (const std::string_view choice : Split(option.choices, '|')) {
     if (choice == value) return {};
   }
@@ -33,7 +33,7 @@ Status CheckName(std::string_view value) {
                         " bytes long; the limit for names is ", kNameBytesMax));
 }
 
-Status CheckValue(const OptionSpec& option, std::string_view value) {
+Status CheckValue(const CliOption& option, std::string_view value) {
   switch (option.kind) {
     case ValueKind::kInt:
       if (ParseInt<int32_t>(value)) return {};
@@ -75,9 +75,9 @@ Status CheckValue(const OptionSpec& option, std::string_view value) {
 class Reader final {
  public:
   Reader(const CommandSpec& command, std::span<const std::string> words) : command_(command), words_(words) {
-    for (const OptionSpec& option : command.options) options_.push_back(&option);
+    for (const CliOption& option : command.options) options_.push_back(&option);
     command_option_count_ = options_.size();
-    for (const OptionSpec& option : GlobalOptions()) {
+    for (const CliOption& option : GlobalOptions()) {
       if (ByName(option.name) == nullptr) options_.push_back(&option);
     }
   }
@@ -102,24 +102,24 @@ class Reader final {
   size_t at() const { return position_; }
 
  private:
-  const OptionSpec* ByName(std::string_view name) const {
-    for (const OptionSpec* option : options_) {
+  const CliOption* ByName(std::string_view name) const {
+    for (const CliOption* option : options_) {
       if (option->name == name) return option;
     }
     return nullptr;
   }
-  const OptionSpec* ByLetters(std::string_view letters) const {
-    for (const OptionSpec* option : options_) {
+  const CliOption* ByLetters(std::string_view letters) const {
+    for (const CliOption* option : options_) {
       if (!letters.empty() && option->letters == letters) return option;
     }
     return nullptr;
   }
   // Finds an option by its name or a unique prefix. Command options take precedence over global options.
-  Result<const OptionSpec*> ByLong(std::string_view name, std::string_view word) const {
-    if (const OptionSpec* exact = ByName(name)) return exact;
+  Result<const CliOption*> ByLong(std::string_view name, std::string_view word) const {
+    if (const CliOption* exact = ByName(name)) return exact;
     for (const auto& [first, last] :
          {std::pair{size_t{0}, command_option_count_}, std::pair{command_option_count_, options_.size()}}) {
-      std::vector<const OptionSpec*> matches;
+      std::vector<const CliOption*> matches;
       for (size_t i = first; i < last; ++i) {
         if (!name.empty() && options_[i]->name.starts_with(name)) matches.push_back(options_[i]);
       }
@@ -133,7 +133,7 @@ class Reader final {
   }
   Status Unknown(std::string_view name, std::string_view word) const {
     std::vector<std::string_view> names;
-    for (const OptionSpec* option : options_) names.push_back(option->name);
+    for (const CliOption* option : options_) names.push_back(option->name);
     const std::string_view nearest = NearestName(name, names);
     const std::string suggestion =
         nearest.empty() ? std::string() : StrCat("; did you mean --", nearest, "?");
@@ -160,12 +160,12 @@ class Reader final {
     const std::string_view text = std::string_view(word).substr(1);
     const size_t equals = text.find('=');
     const std::string_view name = text.substr(0, equals);
-    const OptionSpec* exact_match = ByLetters(name);
+    const CliOption* exact_match = ByLetters(name);
     if (exact_match == nullptr && name.size() > 1) exact_match = ByName(name);
     if (exact_match != nullptr && equals == std::string_view::npos) return ReadValue(*exact_match, on_option);
     if (exact_match != nullptr) return on_option(*exact_match, text.substr(equals + 1));
     for (size_t i = 0; i < text.size(); ++i) {
-      const OptionSpec* letter_option = ByLetters(text.substr(i, 1));
+      const CliOption* letter_option = ByLetters(text.substr(i, 1));
       if (letter_option == nullptr) return Unknown(name, word);
       const bool flag = letter_option->kind == ValueKind::kFlag;
       const bool last = i + 1 == text.size();
@@ -179,7 +179,7 @@ class Reader final {
 
   // Reads the next word as the option's value.
   template <class OnOption>
-  Status ReadValue(const OptionSpec& option, OnOption& on_option) {
+  Status ReadValue(const CliOption& option, OnOption& on_option) {
     if (option.kind == ValueKind::kFlag) return on_option(option, "");
     if (position_ == words_.size() || IsOption(words_[position_])) {
       return Invalid(StrCat("option ", OptionLabel(option), " requires a value: ", option.text));
@@ -196,14 +196,14 @@ class Reader final {
 
   const CommandSpec& command_;
   std::span<const std::string> words_;
-  std::vector<const OptionSpec*> options_;  // Command options first, then global options.
+  std::vector<const CliOption*> options_;  // Command options first, then global options.
   size_t command_option_count_ = 0;
   size_t position_ = 0;
 };
 
 constexpr CommandSpec kNone = {};  // Used for the words that precede the command name.
 
-std::string FormatOption(const OptionSpec& option, std::string_view value) {
+std::string FormatOption(const CliOption& option, std::string_view value) {
   const bool flag = option.kind == ValueKind::kFlag && value.empty();
   return flag ? StrCat("--", option.name) : StrCat("--", option.name, "=", value);
 }
@@ -251,7 +251,7 @@ std::string_view ValueName(ValueKind kind) {
 
 Result<std::vector<std::string>> MoveCommandToFront(std::span<const std::string> words) {
   std::vector<std::string> moved;
-  const auto on_option = [&moved](const OptionSpec& option, std::string_view value) -> Status {
+  const auto on_option = [&moved](const CliOption& option, std::string_view value) -> Status {
     moved.push_back(FormatOption(option, value));
     return {};
   };
@@ -271,7 +271,7 @@ Result<std::vector<std::string>> MoveCommandToFront(std::span<const std::string>
 
 PartialCommandLine ParsePartial(std::span<const std::string> words, CommandLookup find_command) {
   PartialCommandLine line;
-  const auto on_option = [&line](const OptionSpec& option, std::string_view value) -> Status {
+  const auto on_option = [&line](const CliOption& option, std::string_view value) -> Status {
     line.option = &option;
     if (option.name == "namesrvAddr" || option.name == "context" || option.name == "credentials" ||
         option.name.starts_with("tls")) {
@@ -300,7 +300,7 @@ PartialCommandLine ParsePartial(std::span<const std::string> words, CommandLooku
 
 Result<Arguments> Arguments::Parse(const CommandSpec& command, std::span<const std::string> words) {
   Arguments arguments;
-  const auto on_option = [&arguments](const OptionSpec& option, std::string_view value) -> Status {
+  const auto on_option = [&arguments](const CliOption& option, std::string_view value) -> Status {
     if (option.kind == ValueKind::kFlag && !value.empty()) {
       return Invalid(StrCat("option ", OptionLabel(option), " takes no value"));
     }
@@ -329,7 +329,7 @@ Result<Arguments> Arguments::Parse(const CommandSpec& command, std::span<const s
   std::vector<std::string> alternatives;
   size_t given = 0;
   bool exactly_one = true;
-  for (const OptionSpec& option : command.options) {
+  for (const CliOption& option : command.options) {
     if (option.need == Need::kRequired && !arguments.Has(option.name)) {
       return Invalid(StrCat("missing required option ", OptionLabel(option), ": ", option.text));
     }

@@ -56,7 +56,7 @@ struct PartialCommandLine {
   std::vector<std::string> words{};      // Positional arguments; the first is the command name.
   const CommandSpec* command = nullptr;  // Null if the line names no known command.
   // The option whose value is the last word; null if the last word is not an option value.
-  const OptionSpec* option = nullptr;
+  const CliOption* option = nullptr;
   std::vector<std::string> connection_options{};  // Connection options, as --name=value.
 };
 // Returns null if no command has this name.

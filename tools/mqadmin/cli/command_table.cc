@@ -4,7 +4,7 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr OptionSpec kGlobal[] = {
+constexpr CliOption kGlobal[] = {
     {"h", "help", ValueKind::kFlag, Need::kOptional, "show this help"},
     {"n", "namesrvAddr", ValueKind::kServers, Need::kOptional,
      "NameServer addresses, separated by ';' (default: --context, then $NAMESRV_ADDR, then the current "
@@ -42,6 +42,6 @@ constexpr OptionSpec kGlobal[] = {
 
 }  // namespace
 
-std::span<const OptionSpec> GlobalOptions() { return kGlobal; }
+std::span<const CliOption> GlobalOptions() { return kGlobal; }
 
 }  // namespace orbitmq::tools

@@ -30,7 +30,7 @@ enum class ValueKind : uint8_t {
   kTime,     // Any format that ParseToolTime accepts.
   kPerm,     // 0 to 7: the sum of 4 (read), 2 (write) and 1 (inherit).
   kPath,     // A file or directory.
-  kChoice,   // One of OptionSpec::choices.
+  kChoice,   // One of CliOption::choices.
   kCommand,  // A command's name.
   kContext,  // The name of a context.
 };
@@ -44,7 +44,7 @@ enum class Need : uint8_t {
   kAnyOf,
 };
 
-struct OptionSpec {
+struct CliOption {
   std::string_view letters;  // Without '-'. Usually one letter; empty for long-only options.
   std::string_view name;     // Without "--". Spaces in Apache's option names are omitted.
   ValueKind kind = ValueKind::kText;
@@ -71,7 +71,7 @@ struct CommandSpec {
   std::string_view name;
   std::string_view category;  // The heading in help: "Topics", "Brokers", ...
   std::string_view description;
-  std::span<const OptionSpec> options;
+  std::span<const CliOption> options;
   std::string_view example;  // A complete command line.
   ServerRequirement needs = ServerRequirement::kNameServer;
   Status (*run)(Session& session) = nullptr;
@@ -80,6 +80,6 @@ struct CommandSpec {
 };
 
 // The options that every command accepts.
-std::span<const OptionSpec> GlobalOptions();
+std::span<const CliOption> GlobalOptions();
 
 }  // namespace orbitmq::tools

@@ -312,13 +312,13 @@ Status RunGrant(Session& session) {
                              [&](const Endpoint& broker) { return GrantAt(session, broker, *needed); });
 }
 
-constexpr OptionSpec kAclSubject = {"s", "subject", ValueKind::kText, Need::kRequired,
-                                    "the user, as User:NAME"};
-constexpr OptionSpec kAclPolicyType = {
+constexpr CliOption kAclSubject = {"s", "subject", ValueKind::kText, Need::kRequired,
+                                   "the user, as User:NAME"};
+constexpr CliOption kAclPolicyType = {
     "", "policyType", ValueKind::kText, Need::kOptional,
     "Custom (the default), or Default for entries that apply only if no Custom entry does"};
 
-constexpr OptionSpec kSetAcl[] = {
+constexpr CliOption kSetAcl[] = {
     kAccessBroker,
     kChangeAccessCluster,
     kAclSubject,
@@ -330,25 +330,25 @@ constexpr OptionSpec kSetAcl[] = {
     {"i", "sourceIp", ValueKind::kText, Need::kOptional,
      "comma-separated client addresses or CIDR ranges to which the entries apply (default: all)"},
     kAclPolicyType};
-constexpr OptionSpec kDeleteAcl[] = {
+constexpr CliOption kDeleteAcl[] = {
     kAccessBroker,
     kChangeAccessCluster,
     kAclSubject,
     {"r", "resources", ValueKind::kText, Need::kOptional,
      "comma-separated resources whose entries to delete (default: the entire ACL)"},
     kAclPolicyType};
-constexpr OptionSpec kGetAcl[] = {kAccessBroker, kReadAccessCluster, kAclSubject};
-constexpr OptionSpec kListAcl[] = {
+constexpr CliOption kGetAcl[] = {kAccessBroker, kReadAccessCluster, kAclSubject};
+constexpr CliOption kListAcl[] = {
     kAccessBroker,
     kReadAccessCluster,
     {"s", "subject", ValueKind::kText, Need::kOptional, "list only the subjects that contain this text"},
     {"r", "resource", ValueKind::kText, Need::kOptional, "list only the resources that contain this text"}};
-constexpr OptionSpec kCopyAcl[] = {
+constexpr CliOption kCopyAcl[] = {
     kCopyFromBroker,
     kCopyToBroker,
     {"s", "subjects", ValueKind::kText, Need::kOptional, "comma-separated subjects (default: all)"},
     kCopyFromCredentials};
-constexpr OptionSpec kGrant[] = {
+constexpr CliOption kGrant[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of the target broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
      "target all masters and slaves of this cluster (default: the only cluster)"},

@@ -237,7 +237,7 @@ class Bench final : private LoadGenerator::Transport {
     constexpr double kMebibyte = 1 << 20;
     const double span = std::max(seconds, 0.001);
     const auto shown = [&](double micros) {
-      return timed && metrics.count > 0 ? Cell::Fixed(micros / 1000, 3) : Cell("-", "null");
+      return timed && metrics.count > 0 ? Cell::Fixed(micros / 1000, 3) : Cell::Null();
     };
     const Histogram& latency = metrics.latency;
     session_.out().Row(
@@ -250,7 +250,7 @@ class Bench final : private LoadGenerator::Transport {
   Status PrintResults(double seconds) {
     const MessageTally::Metrics sent = sent_.Read();
     Output& out = session_.out();
-    out.JsonField("seconds", Cell::Fixed(seconds, 3).json);
+    out.JsonField("seconds", seconds);
     out.TableHeader(kLoads);
     if (plan_.produce) Row("produce", sent, seconds, true);
     // The age of messages that predate this run is not a broker latency, so it is not shown.
@@ -305,7 +305,7 @@ Status RunBench(Session& session) {
   return Bench(session, *std::move(plan)).Run();
 }
 
-constexpr OptionSpec kBench[] = {
+constexpr CliOption kBench[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired,
      "topic name; the benchmark's messages remain in the topic"},
     {"m", "mode", ValueKind::kChoice, Need::kOptional,

@@ -38,14 +38,12 @@ Status RunBrokerStatus(Session& session) {
       continue;
     }
     const std::string address = (*brokers)[i].ToString();
-    std::string object = "{";
     for (const auto& [key, value] : all[i]->table) {
       const std::string arguments[] = {single ? "" : address, key, value};
       session.out().Text(single ? JavaFormat("%s%-32s: %s%n", arguments)
                                 : JavaFormat("%-24s %-32s: %s%n", arguments));
-      StrAppend(object, object.size() == 1 ? "" : ",", JsonText(key), ":", JsonText(value));
     }
-    session.out().JsonField(address, object + "}");
+    session.out().JsonField(address, Json::ObjectOf(all[i]->table));
   }
   return failure;
 }
@@ -68,7 +66,7 @@ Status RunBrokerConsumeStats(Session& session) {
           session.out().Row(kConsumeStats,
                             {Cell::Truncated(queue.topic, 64), group, Cell::Truncated(queue.broker_name, 32),
                              queue.queue_id, offset.broker_offset, offset.consumer_offset, diff,
-                             Cell(HumanSeconds(offset.last_timestamp), StrCat(offset.last_timestamp))});
+                             Cell(HumanSeconds(offset.last_timestamp), offset.last_timestamp)});
         }
       }
     }
@@ -180,26 +178,26 @@ Status RunDeleteExpiredCommitLog(Session& session) {
   return Clean(session, "delete expired commit log segments", &net::AdminStub::DeleteExpiredLogs);
 }
 
-constexpr OptionSpec kThisBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf,
-                                    "address of the target broker"};
-constexpr OptionSpec kClean[] = {
+constexpr CliOption kThisBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf,
+                                   "address of the target broker"};
+constexpr CliOption kClean[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of the target broker"},
     {"c", "cluster", ValueKind::kCluster, Need::kOptional,
      "target all masters of this cluster (default: all clusters)"}};
-constexpr OptionSpec kBrokerStatus[] = {
+constexpr CliOption kBrokerStatus[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "address of the target broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "target all masters and slaves of this cluster"}};
-constexpr OptionSpec kGetBrokerConfig[] = {
+constexpr CliOption kGetBrokerConfig[] = {
     kThisBroker,
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "target all masters and slaves of this cluster"}};
-constexpr OptionSpec kUpdateBrokerConfig[] = {
+constexpr CliOption kUpdateBrokerConfig[] = {
     kThisBroker,
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "target all masters of this cluster"},
     {"a", "updateAllBroker", ValueKind::kText, Need::kOptional,
      "with -c, also update the slaves (the value is ignored)"},
     {"k", "key", ValueKind::kText, Need::kRequired, "name of the setting"},
     {"v", "value", ValueKind::kText, Need::kRequired, "new value"}};
-constexpr OptionSpec kBrokerConsumeStats[] = {
+constexpr CliOption kBrokerConsumeStats[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired, "broker address"},
     {"t", "timeoutMillis", ValueKind::kLong, Need::kOptional,
      "request timeout in milliseconds (default: 50000)"},

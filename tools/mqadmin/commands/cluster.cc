@@ -2,8 +2,7 @@
 // The clusterList command.
 
 #include "common/base/strings.h"
-#include "remoting/protocol/json/json.h"
-#include "tools/admin/query/broker_stats.h"
+#include "tools/admin/query/broker_runtime.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
 
@@ -19,7 +18,7 @@ constexpr TableFormat kTotals = {
     "brokers", "%-16s  %-32s %14s %14s %14s %14s%n", "%-16s  %-32s %14s %14s %14s %14s%n",
     "#Cluster Name|#Broker Name|#InTotalYest|#OutTotalYest|#InTotalToday|#OutTotalToday"};
 
-std::string TimerText(const BrokerStats& broker) {
+std::string TimerText(const BrokerRuntime& broker) {
   return StrCat(broker.Number("timerReadBehind"), "-", broker.Number("timerOffsetBehind"), "(",
                 JavaFixed(broker.Real("timerCongestNum") / 10000, 1), "w, ",
                 JavaFixed(broker.Real("timerEnqueueTps"), 1), ", ",
@@ -32,9 +31,12 @@ std::string TpsText(double tps) {
   return JavaFormat("%9s", arguments);
 }
 
-Cell NumberOrText(const std::string& text) { return {text, ParseInt<int64_t>(text) ? text : JsonText(text)}; }
+Cell NumberOrText(const std::string& text) {
+  const auto number = ParseInt<int64_t>(text);
+  return number ? Cell(text, *number) : Cell(text);
+}
 
-void PrintLoad(Session& session, const BrokerStats& broker) {
+void PrintLoad(Session& session, const BrokerRuntime& broker) {
   const double in = broker.FirstTps("putTps");
   const double out = broker.FirstTps("getTransferredTps");
   const std::string in_text = StrCat(TpsText(in), "(", broker.Get("sendThreadPoolQueueSize"), ",",
@@ -51,13 +53,12 @@ void PrintLoad(Session& session, const BrokerStats& broker) {
   const double space = broker.Real("commitLogDiskRatio");
   session.out().Row(
       kLoad, {broker.cluster, broker.broker, Cell::Number(static_cast<int64_t>(broker.id)), broker.address,
-              broker.Get("brokerVersionDesc"), Cell(in_text, proto::FormatJavaDouble(in)),
-              Cell(out_text, proto::FormatJavaDouble(out)), TimerText(broker),
+              broker.Get("brokerVersionDesc"), Cell(in_text, in), Cell(out_text, out), TimerText(broker),
               NumberOrText(broker.Get("pageCacheLockTimeMills")), Cell::Fixed(hours, 2),
               Cell::Fixed(space, 4), broker.Get("brokerActive") == "true"});
 }
 
-void PrintTotals(Session& session, const BrokerStats& broker) {
+void PrintTotals(Session& session, const BrokerRuntime& broker) {
   const auto between = [&broker](std::string_view what, std::string_view from, std::string_view to) {
     return broker.Number(StrCat(what, to)) - broker.Number(StrCat(what, from));
   };
@@ -69,10 +70,10 @@ void PrintTotals(Session& session, const BrokerStats& broker) {
 }
 
 Status ListOnce(Session& session) {
-  const auto replicas = FetchBrokerStats(session.cluster(), session.args().Text("clusterName"));
+  const auto replicas = FetchBrokerRuntimes(session.cluster(), session.args().Text("clusterName"));
   if (!replicas.ok()) return replicas.status();
   Status first_failure;
-  for (const BrokerStats& broker : *replicas) {
+  for (const BrokerRuntime& broker : *replicas) {
     if (first_failure.ok()) {
       first_failure = broker.status;
     } else if (!broker.status.ok()) {
@@ -81,7 +82,7 @@ Status ListOnce(Session& session) {
   }
   const bool totals = session.args().Has("moreStats");
   session.out().TableHeader(totals ? kTotals : kLoad);
-  for (const BrokerStats& broker : *replicas) {
+  for (const BrokerRuntime& broker : *replicas) {
     if (totals) {
       PrintTotals(session, broker);
     } else {
@@ -99,8 +100,9 @@ Status RunClusterList(Session& session) { return session.Repeat(ListOnce); }
 template <class Body>
 Status PrintResponse(Session& session, const Result<Body>& body) {
   if (!body.ok()) return body.status();
-  const std::string json = proto::EncodeBody(*body, proto::JsonStyle::kStandard);
-  session.out().Field("response", Cell(json, json), json);
+  const Json json = Json::OfBody(*body);
+  session.out().Line(json.text());
+  session.out().JsonField("response", json);
   return {};
 }
 
@@ -115,12 +117,12 @@ Status RunQueryServer(Session& session) {
   return PrintResponse(session, admin.Call(&net::NamesrvStub::GetClusterInfo, *server));
 }
 
-constexpr OptionSpec kQueryServer[] = {
+constexpr CliOption kQueryServer[] = {
     {"a", "address", ValueKind::kAddress, Need::kRequired, "address of the NameServer or controller"},
     {"", "sync-state", ValueKind::kFlag, Need::kOptional,
      "print a controller leader's replica groups instead of a NameServer's brokers"}};
 
-constexpr OptionSpec kClusterList[] = {
+constexpr CliOption kClusterList[] = {
     {"m", "moreStats", ValueKind::kFlag, Need::kOptional,
      "show the incoming and outgoing message totals for yesterday and today"},
     {"i", "interval", ValueKind::kInt, Need::kOptional, "repeat at this interval, in seconds"},

@@ -51,7 +51,7 @@ Status RunDumpCompactionLog(Session& session) {
   return dumped.ok() ? session.out().Flush() : dumped.Annotate(path);
 }
 
-constexpr OptionSpec kDumpCompactionLog[] = {
+constexpr CliOption kDumpCompactionLog[] = {
     {"f", "file", ValueKind::kPath, Need::kRequired, "segment file of a compacted topic"}};
 
 constexpr CommandSpec kCompactionCommands[] = {

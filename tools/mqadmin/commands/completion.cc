@@ -122,8 +122,8 @@ std::optional<std::string> Completions(std::span<const std::string> words, const
   if (!wanted) {
     if (line.command == nullptr) offer("--version", "print the version");
     for (const auto& options :
-         {line.command == nullptr ? std::span<const OptionSpec>() : line.command->options, GlobalOptions()}) {
-      for (const OptionSpec& spec : options) {
+         {line.command == nullptr ? std::span<const CliOption>() : line.command->options, GlobalOptions()}) {
+      for (const CliOption& spec : options) {
         if (!spec.letters.empty()) offer(StrCat("-", spec.letters), spec.text);
         offer(StrCat("--", spec.name), spec.text);
       }

@@ -88,17 +88,17 @@ Status RunProducer(Session& session) {
       session.out().Line(StrCat("producer group (", group, ") instance : ", ProducerText(producer)));
     }
   }
-  session.out().JsonField("producers", proto::EncodeBody(*all, proto::JsonStyle::kStandard));
+  session.out().JsonField("producers", Json::OfBody(*all));
   return {};
 }
 
-constexpr OptionSpec kConsumerConnection[] = {
+constexpr CliOption kConsumerConnection[] = {
     {"g", "consumerGroup", ValueKind::kGroup, Need::kRequired, "consumer group name"},
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "query only this broker"}};
-constexpr OptionSpec kProducerConnection[] = {
+constexpr CliOption kProducerConnection[] = {
     {"g", "producerGroup", ValueKind::kText, Need::kRequired, "producer group name"},
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "a topic that the group sends to"}};
-constexpr OptionSpec kProducer[] = {{"b", "broker", ValueKind::kAddress, Need::kRequired, "broker address"}};
+constexpr CliOption kProducer[] = {{"b", "broker", ValueKind::kAddress, Need::kRequired, "broker address"}};
 
 constexpr CommandSpec kConnectionCommands[] = {
     {"consumerConnection", "Connections", "Show the connected clients and subscriptions of a consumer group",

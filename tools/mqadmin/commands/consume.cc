@@ -278,7 +278,7 @@ Status RunConsume(Session& session) {
       .WithWireCode(read.wire_code());
 }
 
-constexpr OptionSpec kConsume[] = {
+constexpr CliOption kConsume[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"},
     {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
      "resume from this group's offsets and commit progress (default: commit nothing)"},

@@ -115,14 +115,14 @@ void PrintElection(Session& session, const proto::ElectMasterRequestHeader& requ
   Output& out = session.out();
   out.Field("clusterName", cluster, StrCat("\n#ClusterName\t", cluster));
   out.Field("brokerName", request.broker_name, StrCat("#BrokerName\t", request.broker_name));
-  out.JsonField("masterBrokerId", StrCat(master.master_broker_id.value_or(request.broker_id)));
+  out.JsonField("masterBrokerId", master.master_broker_id.value_or(request.broker_id));
   out.Field("masterAddress", master.master_address, StrCat("#BrokerMasterAddr\t", master.master_address));
   out.Field("masterEpoch", epoch, StrCat("#MasterEpoch\t", epoch));
   out.Field("syncStateSetEpoch", set_epoch, StrCat("#SyncStateSetEpoch\t", set_epoch));
-  out.JsonField("wasMaster", StrCat(election.was_master));
+  out.JsonField("wasMaster", election.was_master);
   for (const auto& [id, address] : members.broker_addrs) {
     out.Line(StrCat("\t#Broker\t", id, "\t", address));
-    out.Append("brokers", StrCat("{\"id\":", id, ",\"address\":", JsonText(address), "}"));
+    out.Append("brokers", Json::Object({{"id", id}, {"address", address}}));
   }
   if (election.was_master) session.Warn(StrCat(master.master_address, " is already the master"));
 }
@@ -142,7 +142,7 @@ Status MoveMasterAway(Session& session) {
   if (!broker.ok()) return broker.status();
   const auto is_master = ActsAsMaster(session.cluster(), *broker, session.args().Text("brokerName"));
   if (!is_master.ok()) return is_master.status();
-  session.out().JsonField("fromMaster", StrCat(*is_master));
+  session.out().JsonField("fromMaster", *is_master);
   if (!*is_master) {
     session.out().Line(StrCat(broker->ToString(), " is not the master; nothing to do"));
     return {};
@@ -260,30 +260,30 @@ Status RunUpdateControllerConfig(Session& session) {
   return UpdateConfigs(session, &net::AdminStub::UpdateControllerConfig, *addresses, "controller");
 }
 
-constexpr OptionSpec kControllers = {
+constexpr CliOption kControllers = {
     "a", "controllerAddress", ValueKind::kServers, Need::kOptional,
     "controller addresses, separated by ';' (default: a broker's controllerAddr setting)"};
-constexpr OptionSpec kInterval = {"i", "interval", ValueKind::kInt, Need::kOptional,
-                                  "repeat at this interval, in seconds"};
-constexpr OptionSpec kGroupName = {"bn", "brokerName", ValueKind::kBroker, Need::kRequired,
-                                   "replica group name"};
-constexpr OptionSpec kGroupCluster = {
+constexpr CliOption kInterval = {"i", "interval", ValueKind::kInt, Need::kOptional,
+                                 "repeat at this interval, in seconds"};
+constexpr CliOption kGroupName = {"bn", "brokerName", ValueKind::kBroker, Need::kRequired,
+                                  "replica group name"};
+constexpr CliOption kGroupCluster = {
     "c", "clusterName", ValueKind::kCluster, Need::kOptional,
     "cluster name, needed only by Apache's controller (default: looked up on the NameServer)"};
 
-constexpr OptionSpec kOnlyControllers[] = {kControllers};
-constexpr OptionSpec kGetSyncStateSet[] = {
+constexpr CliOption kOnlyControllers[] = {kControllers};
+constexpr CliOption kGetSyncStateSet[] = {
     kControllers,
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
      "show only the replica groups of this cluster"},
     {"b", "brokerName", ValueKind::kBroker, Need::kOptional, "show only this replica group"},
     kInterval};
-constexpr OptionSpec kGetBrokerEpoch[] = {
+constexpr CliOption kGetBrokerEpoch[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "show all brokers of this cluster"},
     {"b", "brokerName", ValueKind::kBroker, Need::kAnyOf,
      "replica group name, or the host:port of one broker"},
     kInterval};
-constexpr OptionSpec kElectMaster[] = {
+constexpr CliOption kElectMaster[] = {
     kControllers,
     {"b", "brokerId", ValueKind::kText, Need::kOneOf,
      "broker to elect: its host:port, or its id as shown by getSyncStateSet"},
@@ -293,14 +293,14 @@ constexpr OptionSpec kElectMaster[] = {
      "with --from, wait this many seconds after an election, while clients refresh their routes"},
     kGroupName,
     kGroupCluster};
-constexpr OptionSpec kCleanBrokerMetadata[] = {
+constexpr CliOption kCleanBrokerMetadata[] = {
     kControllers,
     {"b", "brokerControllerIdsToClean", ValueKind::kText, Need::kOptional,
      "broker ids or host:port addresses, separated by ';' (default: the entire replica group)"},
     kGroupName,
     kGroupCluster,
     {"l", "cleanLivingBroker", ValueKind::kFlag, Need::kOptional, "also remove brokers that are alive"}};
-constexpr OptionSpec kUpdateControllerConfig[] = {
+constexpr CliOption kUpdateControllerConfig[] = {
     kControllers,
     {"k", "key", ValueKind::kText, Need::kRequired, "name of the setting"},
     {"v", "value", ValueKind::kText, Need::kRequired, "new value"}};

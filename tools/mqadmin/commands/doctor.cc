@@ -21,12 +21,6 @@ void PrintFinding(Session& session, const Finding& finding) {
   session.out().Line(StrCat("         remedy: ", finding.remedy));
 }
 
-std::string FindingJson(const Finding& finding) {
-  return StrCat("{\"severity\":\"", AsciiLower(Trim(LabelOf(finding.severity))),
-                "\",\"where\":", JsonText(finding.where), ",\"finding\":", JsonText(finding.what),
-                ",\"remedy\":", JsonText(finding.remedy), "}");
-}
-
 Status RunDoctor(Session& session) {
   const auto snapshot = CollectSnapshot(session.cluster());
   if (!snapshot.ok()) return snapshot.status();
@@ -40,13 +34,11 @@ Status RunDoctor(Session& session) {
         hints, {Severity::kWarning, "mqadmin", StrCat("every local user can access the secret in ", path),
                 StrCat("run chmod o-rwx ", path)});
   }
-  std::vector<std::string> json;
   for (const Finding& finding : findings) {
     errors += finding.severity == Severity::kError ? 1 : 0;
     PrintFinding(session, finding);
-    json.push_back(FindingJson(finding));
   }
-  session.out().JsonField("findings", StrCat("[", Join(json, ","), "]"));
+  session.out().JsonField("findings", Json::ArrayOf(findings));
   const int64_t warnings = std::ranges::count(findings, Severity::kWarning, &Finding::severity);
   int64_t controllers = 0;
   for (const QuorumSnapshot& quorum : snapshot->quorums) controllers += std::ssize(quorum.controllers);
@@ -55,8 +47,8 @@ Status RunDoctor(Session& session) {
                             Pluralize(std::ssize(snapshot->brokers), "broker"), " and ",
                             Pluralize(std::ssize(snapshot->routes), "topic"), ": ",
                             Pluralize(errors, "error"), ", ", Pluralize(warnings, "warning")));
-  session.out().JsonField("errors", StrCat(errors));
-  session.out().JsonField("warnings", StrCat(warnings));
+  session.out().JsonField("errors", errors);
+  session.out().JsonField("warnings", warnings);
   if (errors == 0) return {};
   return {StatusCode::kFailedPrecondition,
           StrCat(Pluralize(errors, "error"), errors == 1 ? " was found" : " were found")};

@@ -33,24 +33,23 @@ Status RunExportConfigs(Session& session) {
   if (!masters.ok()) return masters.status();
   const auto replicas = session.cluster().MastersAndSlavesOf(cluster);
   if (!replicas.ok()) return replicas.status();
-  std::string configs;
+  Json::Members configs;
   for (const auto& text : session.admin().CallAll(&net::AdminStub::GetConfig, *masters)) {
     if (!text.ok()) return text.status();
     const auto properties = ParseProperties(*text);
-    std::string object;
+    Json::Members object;
     for (const std::string_view key : kConfigKeys) {
       const auto value = properties.find(std::string(key));
-      if (value == properties.end()) continue;
-      StrAppend(object, object.empty() ? "" : ",", JsonText(key), ":", JsonText(value->second));
+      if (value != properties.end()) object.emplace_back(key, value->second);
     }
     const auto name = properties.find("brokerName");
-    StrAppend(configs, configs.empty() ? "" : ",", JsonText(name == properties.end() ? "" : name->second),
-              ":{", object, "}");
+    configs.emplace_back(name == properties.end() ? "" : name->second, Json::Object(object));
   }
+  const Json scale = Json::Object({{"masterBrokerSize", masters->size()},
+                                   {"namesrvSize", session.admin().name_servers().size()},
+                                   {"slaveBrokerSize", replicas->size() - masters->size()}});
   return WriteExport(session, "configs.json",
-                     StrCat("{\"brokerConfigs\":{", configs, "},\"clusterScale\":{\"masterBrokerSize\":",
-                            masters->size(), ",\"namesrvSize\":", session.admin().name_servers().size(),
-                            ",\"slaveBrokerSize\":", replicas->size() - masters->size(), "}}\n"));
+                     {{"brokerConfigs", Json::Object(configs)}, {"clusterScale", scale}});
 }
 
 // Merges one broker's topics into `all`, summing the queue counts.
@@ -65,13 +64,10 @@ void AddTopics(std::map<std::string, proto::TopicConfig> from,
 }
 
 template <class Body>
-std::string TableJson(const std::map<std::string, Body>& table) {
-  std::string out = "{";
-  for (const auto& [name, body] : table) {
-    StrAppend(out, out.size() == 1 ? "" : ",", JsonText(name), ":",
-              proto::EncodeBody(body, proto::JsonStyle::kStandard));
-  }
-  return out + "}";
+Json TableJson(const std::map<std::string, Body>& table) {
+  Json::Members members;
+  for (const auto& [name, body] : table) members.emplace_back(name, Json::OfBody(body));
+  return Json::Object(members);
 }
 
 Status RunExportMetadata(Session& session) {
@@ -89,19 +85,19 @@ Status RunExportMetadata(Session& session) {
   }
   const bool only_topics = session.args().Has("topic");
   const bool only_groups = session.args().Has("subscriptionGroup") && !only_topics;
-  std::string out = StrCat("{\"exportTime\":", session.env().clock().WallMillis());
-  if (!only_topics) StrAppend(out, ",\"subscriptionGroupTable\":", TableJson(groups));
-  if (!only_groups) StrAppend(out, ",\"topicConfigTable\":", TableJson(topics));
+  Json::Members content = {{"exportTime", session.env().clock().WallMillis()}};
+  if (!only_topics) content.emplace_back("subscriptionGroupTable", TableJson(groups));
+  if (!only_groups) content.emplace_back("topicConfigTable", TableJson(topics));
   return WriteExport(session,
                      only_topics   ? "topic.json"
                      : only_groups ? "subscriptionGroup.json"
                                    : "metadata.json",
-                     out + "}\n");
+                     content);
 }
 
-constexpr OptionSpec kExportConfigs[] = {
+constexpr CliOption kExportConfigs[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kRequired, "cluster name"}, kExportDirectory};
-constexpr OptionSpec kExportMetadata[] = {
+constexpr CliOption kExportMetadata[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "export from all masters of this cluster"},
     {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf, "export from this broker"},
     kExportDirectory,

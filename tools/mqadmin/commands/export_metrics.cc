@@ -6,7 +6,6 @@
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/command.h"
-#include "remoting/protocol/json/json.h"
 #include "tools/admin/query/group_view.h"
 #include "tools/admin/query/properties_view.h"
 #include "tools/admin/query/traffic.h"
@@ -94,84 +93,45 @@ Result<MasterMetrics> FetchMasterMetrics(Session& session, const Endpoint& maste
   return metrics;
 }
 
-// Writes the members of a JSON object.
-class Members final {
- public:
-  explicit Members(proto::JsonWriter& json) : json_(json) {}
-  Members& Real(std::string_view name, double value) {
-    json_.Key(name);
-    json_.Double(value);
-    return *this;
-  }
-  Members& Integer(std::string_view name, int64_t value) {
-    json_.Key(name);
-    json_.Int(value);
-    return *this;
-  }
-  // Omits the member if the broker does not report it, just as Apache's mqadmin omits null values.
-  Members& CopyIfPresent(std::string_view name, const Texts& from, const std::string& key) {
-    const auto at = from.find(key);
-    if (at == from.end()) return *this;
-    json_.Key(name);
-    json_.String(at->second);
-    return *this;
-  }
-  template <class Write>
-  Members& Object(std::string_view name, Write write) {
-    json_.Key(name);
-    json_.BeginObject();
-    write();
-    json_.EndObject();
-    return *this;
-  }
-
- private:
-  proto::JsonWriter& json_;
-};
-
-void WriteDay(Members& members, const MasterMetrics& metrics) {
-  members.Integer("normalOneDayInNum", metrics.normal_in_day)
-      .Integer("normalOneDayOutNum", metrics.normal_out_day)
-      .Integer("scheduleOneDayInNum", metrics.delayed_in.daily_total)
-      .Integer("transOneDayInNum", metrics.half_in.daily_total);
+// Omits the member if the broker does not report it, just as Apache's mqadmin omits null values.
+void CopyIfPresent(std::string_view name, const Texts& from, const std::string& key, Json::Members& to) {
+  if (const auto at = from.find(key); at != from.end()) to.emplace_back(name, at->second);
 }
 
-void WriteMaster(proto::JsonWriter& json, const MasterMetrics& metrics) {
-  Members members(json);
-  members.Object("runtimeEnv", [&] {
-    members.CopyIfPresent("cpuNum", metrics.config, "clientCallbackExecutorThreads")
-        .CopyIfPresent("totalMemKBytes", metrics.runtime, "totalMemKBytes");
-  });
-  members.Object("runtimeQuota", [&] {
-    members.Object("diskRatio", [&] {
-      members.CopyIfPresent("commitLogDiskRatio", metrics.runtime, "commitLogDiskRatio")
-          .CopyIfPresent("consumeQueueDiskRatio", metrics.runtime, "consumeQueueDiskRatio");
-    });
-    members.Integer("groupSize", static_cast<int64_t>(metrics.group_count))
-        .CopyIfPresent("messageAverageSize", metrics.runtime, "putMessageAverageSize");
-    members.Object("oneDayNum", [&] { WriteDay(members, metrics); });
-    members.Integer("topicSize", static_cast<int64_t>(metrics.topic_count));
-    members.Object("tps", [&] {
-      members.Real("normalInTps", metrics.normal_in_tps)
-          .Real("normalOutTps", metrics.normal_out_tps)
-          .Real("scheduleInTps", metrics.delayed_in.tps)
-          .Real("transInTps", metrics.half_in.tps);
-    });
-  });
-  members.Object("runtimeVersion", [&] {
-    json.Key("clientInfo");
-    json.BeginArray();
-    for (const std::string& client : metrics.clients) json.String(client);
-    json.EndArray();
-    // Apache's mqadmin writes its own version here. The protocol version has the same value.
-    json.Key("rocketmqVersion");
-    json.String(proto::VersionName(proto::kProtocolVersion));
-  });
+Json DayJson(const MasterMetrics& metrics) {
+  return Json::Object({{"normalOneDayInNum", metrics.normal_in_day},
+                       {"normalOneDayOutNum", metrics.normal_out_day},
+                       {"scheduleOneDayInNum", metrics.delayed_in.daily_total},
+                       {"transOneDayInNum", metrics.half_in.daily_total}});
 }
 
-std::string MetricsJson(const std::vector<MasterMetrics>& masters) {
+Json MasterJson(const MasterMetrics& metrics) {
+  Json::Members environment, disks;
+  CopyIfPresent("cpuNum", metrics.config, "clientCallbackExecutorThreads", environment);
+  CopyIfPresent("totalMemKBytes", metrics.runtime, "totalMemKBytes", environment);
+  for (const char* key : {"commitLogDiskRatio", "consumeQueueDiskRatio"})
+    CopyIfPresent(key, metrics.runtime, key, disks);
+  Json::Members quota = {{"diskRatio", Json::Object(disks)}, {"groupSize", metrics.group_count}};
+  CopyIfPresent("messageAverageSize", metrics.runtime, "putMessageAverageSize", quota);
+  quota.emplace_back("oneDayNum", DayJson(metrics));
+  quota.emplace_back("topicSize", metrics.topic_count);
+  quota.emplace_back("tps", Json::Object({{"normalInTps", metrics.normal_in_tps},
+                                          {"normalOutTps", metrics.normal_out_tps},
+                                          {"scheduleInTps", metrics.delayed_in.tps},
+                                          {"transInTps", metrics.half_in.tps}}));
+  // Apache's mqadmin writes its own version here. The protocol version has the same value.
+  const Json versions = Json::Object({{"clientInfo", Json::ArrayOf(metrics.clients)},
+                                      {"rocketmqVersion", proto::VersionName(proto::kProtocolVersion)}});
+  return Json::Object({{"runtimeEnv", Json::Object(environment)},
+                       {"runtimeQuota", Json::Object(quota)},
+                       {"runtimeVersion", versions}});
+}
+
+Json::Members MetricsJson(const std::vector<MasterMetrics>& masters) {
+  Json::Members reports;
   MasterMetrics total;
   for (const MasterMetrics& metrics : masters) {
+    reports.emplace_back(metrics.name, MasterJson(metrics));
     total.normal_in_tps += metrics.normal_in_tps;
     total.normal_out_tps += metrics.normal_out_tps;
     total.half_in.tps += metrics.half_in.tps;
@@ -181,25 +141,12 @@ std::string MetricsJson(const std::vector<MasterMetrics>& masters) {
     total.normal_in_day += metrics.normal_in_day;
     total.normal_out_day += metrics.normal_out_day;
   }
-  proto::JsonWriter json({.layout = proto::JsonWriter::Layout::kPretty});
-  Members members(json);
-  json.BeginObject();
-  members.Object("evaluateReport", [&] {
-    for (const MasterMetrics& metrics : masters) {
-      members.Object(metrics.name, [&] { WriteMaster(json, metrics); });
-    }
-  });
-  members.Object("totalData", [&] {
-    members.Object("totalOneDayNum", [&] { WriteDay(members, total); });
-    members.Object("totalTps", [&] {
-      members.Real("totalNormalInTps", total.normal_in_tps)
-          .Real("totalNormalOutTps", total.normal_out_tps)
-          .Real("totalScheduleInTps", total.delayed_in.tps)
-          .Real("totalTransInTps", total.half_in.tps);
-    });
-  });
-  json.EndObject();
-  return json.Take() + "\n";
+  const Json tps = Json::Object({{"totalNormalInTps", total.normal_in_tps},
+                                 {"totalNormalOutTps", total.normal_out_tps},
+                                 {"totalScheduleInTps", total.delayed_in.tps},
+                                 {"totalTransInTps", total.half_in.tps}});
+  return {{"evaluateReport", Json::Object(reports)},
+          {"totalData", Json::Object({{"totalOneDayNum", DayJson(total)}, {"totalTps", tps}})}};
 }
 
 Status RunExportMetrics(Session& session) {
@@ -214,7 +161,7 @@ Status RunExportMetrics(Session& session) {
   return WriteExport(session, "metrics.json", MetricsJson(all));
 }
 
-constexpr OptionSpec kExportMetrics[] = {
+constexpr CliOption kExportMetrics[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kRequired, "cluster name"}, kExportDirectory};
 
 constexpr CommandSpec kExportMetricsCommands[] = {

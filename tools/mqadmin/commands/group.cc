@@ -36,7 +36,7 @@ MemberQuery QueryOf(Session& session) {
 }
 
 Cell LastTime(int64_t epoch_ms) {
-  return epoch_ms == 0 ? Cell("N/A", "null") : Cell(HumanSeconds(epoch_ms), StrCat(epoch_ms));
+  return epoch_ms == 0 ? Cell::Null("N/A") : Cell(HumanSeconds(epoch_ms), epoch_ms);
 }
 
 Status ShowProgress(Session& session, const std::string& group) {
@@ -61,7 +61,7 @@ Status ShowProgress(Session& session, const std::string& group) {
                              queue.queue_id, offset.broker_offset, offset.consumer_offset};
     if (owned) {
       const auto owner = owners.find(queue);
-      row.push_back(owner == owners.end() ? Cell("N/A", "null") : Cell(owner->second));
+      row.push_back(owner == owners.end() ? Cell::Null("N/A") : Cell(owner->second));
     }
     row.insert(row.end(), {diff, in_flight, LastTime(offset.last_timestamp)});
     session.out().Row(shape, row);
@@ -95,7 +95,7 @@ void PrintConsistency(Session& session, const RunningInfos& infos) {
   const int64_t now_ms = session.env().clock().WallMillis();
   Output& out = session.out();
   const bool same = SameSubscriptions(infos, now_ms);
-  out.JsonField("sameSubscription", same ? "true" : "false");
+  out.JsonField("sameSubscription", same);
   if (!same) {
     out.Line("\n\nWARN: Different subscription in the same group of consumer!!!");
     return;
@@ -119,7 +119,7 @@ Status ShowMember(Session& session, const std::string& group, const std::string&
       continue;
     }
     session.out().Text(RunningInfoText(*info));
-    session.out().JsonField(client, proto::EncodeBody(*info, proto::JsonStyle::kStandard));
+    session.out().JsonField(client, Json::OfBody(*info));
     return {};
   }
   return failure;
@@ -197,13 +197,13 @@ Status RunGetConsumerConfig(Session& session) {
       const std::string arguments[] = {name, value};
       session.out().Text(JavaFormat("%-40s=  %s%n", arguments));
     }
-    session.out().JsonField(titles[i], proto::EncodeBody(config->second, proto::JsonStyle::kStandard));
+    session.out().JsonField(titles[i], Json::OfBody(config->second));
   }
   if (known) return {};
   return {StatusCode::kNotFound, StrCat("group ", group, " does not exist on any broker")};
 }
 
-constexpr OptionSpec kConsumerProgress[] = {
+constexpr CliOption kConsumerProgress[] = {
     {"g", "groupName", ValueKind::kGroup, Need::kOptional,
      "consumer group name (default: one summary line for each group)"},
     {"t", "topicName", ValueKind::kTopic, Need::kOptional, "with -g, show only this topic"},
@@ -211,13 +211,13 @@ constexpr OptionSpec kConsumerProgress[] = {
      "with -g, show the client that owns each queue (default: false)"},
     {"c", "cluster", ValueKind::kCluster, Need::kOptional,
      "look up the brokers in the route of this cluster or parent topic"}};
-constexpr OptionSpec kConsumerStatus[] = {
+constexpr CliOption kConsumerStatus[] = {
     {"g", "consumerGroup", ValueKind::kGroup, Need::kRequired, "consumer group name"},
     {"i", "clientId", ValueKind::kText, Need::kOptional,
      "print the status of this client only, instead of writing one file per client"},
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "relay the requests through this broker"},
     {"s", "jstack", ValueKind::kFlag, Need::kOptional, "include the clients' thread dumps"}};
-constexpr OptionSpec kGetConsumerConfig[] = {
+constexpr CliOption kGetConsumerConfig[] = {
     {"g", "groupName", ValueKind::kGroup, Need::kRequired, "consumer group name"}};
 
 constexpr CommandSpec kGroupCommands[] = {

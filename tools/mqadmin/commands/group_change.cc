@@ -47,9 +47,8 @@ Status RunUpdateSubGroup(Session& session) {
   const auto changed = ApplyGroupUpdate(session.cluster(), *targets, *update);
   if (!changed.ok() || session.dry_run() || changed->empty()) return changed.status();
   // The resulting configuration can differ between brokers. Maps each distinct text form to its JSON.
-  std::map<std::string, std::string> configs;
-  for (const auto& group : *changed)
-    configs.emplace(GroupText(group), proto::EncodeBody(group, proto::JsonStyle::kStandard));
+  std::map<std::string, Json> configs;
+  for (const auto& group : *changed) configs.emplace(GroupText(group), Json::OfBody(group));
   for (const auto& [text, json] : configs) session.out().Line(text);
   session.out().JsonField("group", configs.begin()->second);
   return {};
@@ -116,14 +115,14 @@ Status RunUpdateSubGroupList(Session& session) {
                         &net::AdminStub::GetAllGroups, &net::AdminStub::UpdateGroups);
 }
 
-constexpr OptionSpec kThisBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf,
-                                    "address of the target broker"};
-constexpr OptionSpec kThisCluster = {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf,
-                                     "target all masters of this cluster"};
-constexpr OptionSpec kGroupName = {"g", "groupName", ValueKind::kGroup, Need::kRequired,
-                                   "consumer group name"};
+constexpr CliOption kThisBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf,
+                                   "address of the target broker"};
+constexpr CliOption kThisCluster = {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf,
+                                    "target all masters of this cluster"};
+constexpr CliOption kGroupName = {"g", "groupName", ValueKind::kGroup, Need::kRequired,
+                                  "consumer group name"};
 
-constexpr OptionSpec kUpdateSubGroup[] = {
+constexpr CliOption kUpdateSubGroup[] = {
     kThisBroker,
     kThisCluster,
     kGroupName,
@@ -151,12 +150,12 @@ constexpr OptionSpec kUpdateSubGroup[] = {
     {"", "attributes", ValueKind::kText, Need::kOptional,
      "comma-separated attribute changes: +key=value sets, -key removes. The key priority.factor is the "
      "percentage of pops that read a priority topic in priority order"}};
-constexpr OptionSpec kDeleteSubGroup[] = {kThisBroker,
-                                          kThisCluster,
-                                          kGroupName,
-                                          {"r", "removeOffset", ValueKind::kBool, Need::kOptional,
-                                           "also delete the group's offsets (default: false)"}};
-constexpr OptionSpec kSetConsumeMode[] = {
+constexpr CliOption kDeleteSubGroup[] = {kThisBroker,
+                                         kThisCluster,
+                                         kGroupName,
+                                         {"r", "removeOffset", ValueKind::kBool, Need::kOptional,
+                                          "also delete the group's offsets (default: false)"}};
+constexpr CliOption kSetConsumeMode[] = {
     kThisBroker,
     kThisCluster,
     {"t", "topicName", ValueKind::kTopic, Need::kRequired, "topic name"},
@@ -165,11 +164,11 @@ constexpr OptionSpec kSetConsumeMode[] = {
     {"q", "popShareQueueNum", ValueKind::kInt, Need::kOptional,
      "in POP mode, the number of other members whose queues each member also pops; 0 means all queues "
      "(default: 0)"}};
-constexpr OptionSpec kConsumeModes[] = {
+constexpr CliOption kConsumeModes[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of the target broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
      "target all masters of this cluster (default: all clusters)"}};
-constexpr OptionSpec kUpdateSubGroupList[] = {
+constexpr CliOption kUpdateSubGroupList[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "address of the target broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "target all masters of this cluster"},
     {"f", "filename", ValueKind::kPath, Need::kRequired, "file with a JSON array of group configurations"}};

@@ -60,8 +60,7 @@ Status ShowOnce(Session& session) {
       continue;
     }
     if (session.out().json()) {
-      session.out().JsonField((*brokers)[i].ToString(),
-                              proto::EncodeBody(*all[i], proto::JsonStyle::kStandard));
+      session.out().JsonField((*brokers)[i].ToString(), Json::OfBody(*all[i]));
     } else if (all[i]->master) {
       PrintMaster(session, (*brokers)[i], *all[i]);
     } else {
@@ -86,12 +85,12 @@ Status RunResetMasterFlushOffset(Session& session) {
   return {};
 }
 
-constexpr OptionSpec kHaStatus[] = {
+constexpr CliOption kHaStatus[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "target all masters of this cluster"},
     {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf,
      "address of the target broker, a master or a slave"},
     {"i", "interval", ValueKind::kInt, Need::kOptional, "repeat at this interval, in seconds"}};
-constexpr OptionSpec kResetMasterFlushOffset[] = {
+constexpr CliOption kResetMasterFlushOffset[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired, "slave address"},
     {"o", "offset", ValueKind::kLong, Need::kRequired, "commit log offset in bytes"}};
 

@@ -87,15 +87,15 @@ Status RunHealth(Session& session) {
   const auto server = ParseEndpoint(words[0]);
   if (!server.ok()) return UsageError(server.status().text());
   const std::string failure = ProbeFailure(FetchProbe(session, *server));
-  session.out().JsonField("healthy", Cell(failure.empty()).json);
+  session.out().JsonField("healthy", failure.empty());
   // Docker defines only the exit codes 0 and 1, so an unreachable server does not get its usual code.
   if (!failure.empty()) return {StatusCode::kFailedPrecondition, failure};
   session.out().Line("ok");
   return {};
 }
 
-constexpr OptionSpec kHealthOptions[] = {{"", "ready", ValueKind::kFlag, Need::kOptional,
-                                          "check readiness (/readyz) instead of liveness (/healthz)"}};
+constexpr CliOption kHealthOptions[] = {{"", "ready", ValueKind::kFlag, Need::kOptional,
+                                         "check readiness (/readyz) instead of liveness (/healthz)"}};
 
 constexpr WordSpec kHealthWords[] = {{ValueKind::kText}};
 

@@ -13,13 +13,13 @@ namespace {
 constexpr size_t kColumnsMax = 100;
 
 // Returns "-t,--topic <topic>", like commons-cli.
-std::string OptionHead(const OptionSpec& option) {
+std::string OptionHead(const CliOption& option) {
   const std::string_view value = ValueName(option.kind);
   return StrCat(option.letters.empty() ? std::string("   ") : StrCat("-", option.letters, ","), "--",
                 option.name, value.empty() ? "" : " ", value);
 }
 
-std::string OptionNote(const OptionSpec& option) {
+std::string OptionNote(const CliOption& option) {
   std::string note(option.text);
   if (!option.choices.empty()) StrAppend(note, "; values: ", option.choices);
   if (option.need == Need::kRequired) note += "; required";
@@ -29,7 +29,7 @@ std::string OptionNote(const OptionSpec& option) {
 }
 
 // Returns one word of the usage line: "-t <topic>", in brackets if it is optional.
-std::string UsageWord(const OptionSpec& option) {
+std::string UsageWord(const CliOption& option) {
   const std::string_view value = ValueName(option.kind);
   std::string word = option.letters.empty() ? StrCat("--", option.name) : StrCat("-", option.letters);
   if (!value.empty()) StrAppend(word, " ", value);
@@ -50,9 +50,9 @@ std::string Wrapped(std::string_view words, size_t indent) {
   return out;
 }
 
-std::string OptionTable(std::span<const OptionSpec> options) {
+std::string OptionTable(std::span<const CliOption> options) {
   std::string out;
-  for (const OptionSpec& option : options) {
+  for (const CliOption& option : options) {
     const std::string arguments[] = {OptionHead(option), OptionNote(option)};
     out += JavaFormat("  %-36s  %s%n", arguments);
   }
@@ -63,7 +63,7 @@ std::string OptionTable(std::span<const OptionSpec> options) {
 std::string Synopsis(const CommandSpec& command, size_t indent) {
   std::string words = StrCat("mqadmin ", command.name);
   if (!command.words.empty()) StrAppend(words, "\n", command.words);
-  for (const OptionSpec& option : command.options) StrAppend(words, "\n", UsageWord(option));
+  for (const CliOption& option : command.options) StrAppend(words, "\n", UsageWord(option));
   return Wrapped(words + "\n[global options]", indent);
 }
 
@@ -84,9 +84,9 @@ std::string Roff(std::string_view text) {
   return out;
 }
 
-std::string RoffOptions(std::span<const OptionSpec> options) {
+std::string RoffOptions(std::span<const CliOption> options) {
   std::string out;
-  for (const OptionSpec& option : options) {
+  for (const CliOption& option : options) {
     StrAppend(out, ".TP\n.B ", Roff(Trim(OptionHead(option))), "\n", Roff(OptionNote(option)), ".\n");
   }
   return out;
@@ -114,37 +114,33 @@ std::string_view NeedName(Need need) {
   return "";
 }
 
-std::string OptionsJson(std::span<const OptionSpec> options) {
-  std::string list = "[";
-  for (const OptionSpec& option : options) {
-    StrAppend(list, list.size() == 1 ? "" : ",", "{\"name\":", JsonText(option.name),
-              ",\"shortName\":", JsonText(option.letters), ",\"value\":", JsonText(ValueName(option.kind)),
-              ",\"requirement\":", JsonText(NeedName(option.need)), ",\"choices\":", JsonText(option.choices),
-              ",\"description\":", JsonText(option.text), "}");
-  }
-  return list + "]";
+Json OptionJson(const CliOption& option) {
+  return Json::Object({{"name", option.name},
+                       {"shortName", option.letters},
+                       {"value", ValueName(option.kind)},
+                       {"requirement", NeedName(option.need)},
+                       {"choices", option.choices},
+                       {"description", option.text}});
 }
 
-// Omits the closing brace so that the caller can add members.
-std::string CommandJson(const CommandSpec& command) {
-  return StrCat("{\"name\":", JsonText(command.name), ",\"category\":", JsonText(command.category),
-                ",\"description\":", JsonText(command.description));
+Json::Members CommandMembers(const CommandSpec& command) {
+  return {{"name", command.name}, {"category", command.category}, {"description", command.description}};
 }
 
 }  // namespace
 
-std::string HelpListJson() {
-  std::string list;
-  for (const CommandSpec* command : AllCommands()) {
-    StrAppend(list, list.empty() ? "" : ",", CommandJson(*command), "}");
-  }
-  return StrCat("{\"commands\":[", list, "]}\n");
+Json HelpListJson() {
+  const auto command_json = [](const CommandSpec* command) { return Json::Object(CommandMembers(*command)); };
+  return Json::Object({{"commands", Json::ArrayOf(AllCommands(), command_json)}});
 }
 
-std::string HelpPageJson(const CommandSpec& command) {
-  return StrCat(CommandJson(command), ",\"arguments\":", JsonText(command.words),
-                ",\"example\":", JsonText(command.example), ",\"options\":", OptionsJson(command.options),
-                ",\"globalOptions\":", OptionsJson(GlobalOptions()), "}\n");
+Json HelpPageJson(const CommandSpec& command) {
+  Json::Members members = CommandMembers(command);
+  members.insert(members.end(), {{"arguments", command.words},
+                                 {"example", command.example},
+                                 {"options", Json::ArrayOf(command.options, OptionJson)},
+                                 {"globalOptions", Json::ArrayOf(GlobalOptions(), OptionJson)}});
+  return Json::Object(members);
 }
 
 std::string HelpList() {

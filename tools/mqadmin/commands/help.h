@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "tools/json/json_value.h"
 #include "tools/mqadmin/cli/command_table.h"
 
 namespace orbitmq::tools {
@@ -19,8 +20,8 @@ std::string HelpList();
 std::string HelpPage(const CommandSpec& command);
 
 // The same texts as JSON.
-std::string HelpListJson();
-std::string HelpPageJson(const CommandSpec& command);
+Json HelpListJson();
+Json HelpPageJson(const CommandSpec& command);
 
 // The man pages in troff: mqadmin(1) with all commands, or the page of one command.
 std::string ManPage(std::string_view version);

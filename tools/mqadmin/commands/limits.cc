@@ -9,7 +9,7 @@
 #include "remoting/protocol/codes.h"
 #include "tools/admin/actions/quotas.h"
 #include "tools/admin/diagnose/limit_findings.h"
-#include "tools/admin/query/broker_stats.h"
+#include "tools/admin/query/broker_runtime.h"
 #include "tools/mqadmin/commands/tables.h"
 #include "tools/mqadmin/session/session.h"
 
@@ -39,10 +39,10 @@ Result<std::vector<Endpoint>> ServersToShow(Session& session) {
 }
 
 Cell LargestHoldersCell(const proto::LimitStatus& limit) {
-  std::vector<std::string> objects;
-  for (const proto::LimitHolder& holder : limit.largest)
-    objects.push_back(StrCat(R"({"name":)", Cell(holder.name).json, R"(,"used":)", holder.used, "}"));
-  return {LargestHoldersText(limit), StrCat("[", Join(objects, ","), "]")};
+  const auto holder_json = [](const proto::LimitHolder& holder) {
+    return Json::Object({{"name", holder.name}, {"used", holder.used}});
+  };
+  return {LargestHoldersText(limit), Json::ArrayOf(limit.largest, holder_json)};
 }
 
 constexpr char kUserLimitFormat[] = "%-22s %-20s %-11s %-11s %s%n";
@@ -113,9 +113,9 @@ Status RunLimits(Session& session) {
     }
     for (const proto::LimitStatus& limit : lists[i]->limits) {
       const int64_t percent = PercentUsed(limit);
-      session.out().Row(kLimitTable, {server, limit.name, limit.used, limit.capacity,
-                                      Cell(StrCat(percent, "%"), StrCat(percent)), limit.rejections,
-                                      limit.option, LargestHoldersCell(limit)});
+      session.out().Row(kLimitTable,
+                        {server, limit.name, limit.used, limit.capacity, Cell(StrCat(percent, "%"), percent),
+                         limit.rejections, limit.option, LargestHoldersCell(limit)});
     }
   }
   return failure;
@@ -160,7 +160,7 @@ Status RunQuotas(Session& session) {
       for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
         if (quota.limits.*limit.value == 0) continue;
         const auto amount = [&limit](const proto::QuotaValues& values) {
-          return Cell(QuotaValueText(limit, values.*limit.value), StrCat(values.*limit.value));
+          return Cell(QuotaValueText(limit, values.*limit.value), values.*limit.value);
         };
         session.out().Row(
             kQuotaTable,
@@ -223,7 +223,7 @@ Status RunDeleteQuota(Session& session) {
   return ApplyQuota(session, holders, update, "delete");
 }
 
-constexpr OptionSpec kQuotaListOptions[] = {
+constexpr CliOption kQuotaListOptions[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of one broker (default: all masters)"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "cluster name"},
     {"t", "topic", ValueKind::kTopic, Need::kOptional, "show only the quota of this topic"},
@@ -231,7 +231,7 @@ constexpr OptionSpec kQuotaListOptions[] = {
     {"", "user", ValueKind::kText, Need::kOptional, "show only the quota of this user"},
     {"", "address", ValueKind::kText, Need::kOptional, "show only the quota of this client IP address"}};
 
-constexpr OptionSpec kQuotaChangeOptions[] = {
+constexpr CliOption kQuotaChangeOptions[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf, "address of one master"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOneOf, "cluster name"},
     {"t", "topic", ValueKind::kTopic, Need::kOptional, "topic name"},
@@ -247,7 +247,7 @@ constexpr OptionSpec kQuotaChangeOptions[] = {
 constexpr auto kQuotaDeleteOptions =
     std::span(kQuotaChangeOptions).first(std::size(kQuotaChangeOptions) - proto::kQuotaLimits.size());
 
-constexpr OptionSpec kLimitOptions[] = {
+constexpr CliOption kLimitOptions[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional,
      "address of one broker, NameServer or controller (default: all brokers and NameServers)"},
     {"", "user", ValueKind::kText, Need::kOptional, "show what this user holds on each broker"},

@@ -151,18 +151,18 @@ Status RunQueryMsgByOffset(Session& session) {
   return ShowMessage(session, *message, {.body_text = args.Has("bodyFormat")});
 }
 
-constexpr OptionSpec kTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
-constexpr OptionSpec kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOptional,
-                                 "look up the brokers in the route of this cluster or parent topic"};
-constexpr OptionSpec kConsumerGroup = {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
-                                       "with -d, the consumer group of that client"};
-constexpr OptionSpec kClient = {"d", "clientId", ValueKind::kText, Need::kOptional,
-                                "with -g, deliver the message directly to this client"};
-constexpr OptionSpec kBodyFormat = {"f", "bodyFormat", ValueKind::kText, Need::kOptional,
-                                    "also print the body as text; the character set is always UTF-8"};
+constexpr CliOption kTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr CliOption kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOptional,
+                                "look up the brokers in the route of this cluster or parent topic"};
+constexpr CliOption kConsumerGroup = {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
+                                      "with -d, the consumer group of that client"};
+constexpr CliOption kClient = {"d", "clientId", ValueKind::kText, Need::kOptional,
+                               "with -g, deliver the message directly to this client"};
+constexpr CliOption kBodyFormat = {"f", "bodyFormat", ValueKind::kText, Need::kOptional,
+                                   "also print the body as text; the character set is always UTF-8"};
 
 // Apache's key queries have no such option, so queries that use it need not write the body to a file.
-constexpr OptionSpec kWithBody = {
+constexpr CliOption kWithBody = {
     "f", "bodyFormat", ValueKind::kText, Need::kOptional,
     "show each message with its body as text; the character set is always UTF-8"};
 
@@ -171,7 +171,7 @@ constexpr char kStoredFrom[] =
 constexpr char kStoredUpTo[] =
     "latest store time, in epoch milliseconds or as 2026-01-31#13:45:10:000 (default: no limit)";
 
-constexpr OptionSpec kById[] = {
+constexpr CliOption kById[] = {
     kTopic,
     {"i", "msgId", ValueKind::kText, Need::kRequired, "comma-separated message ids"},
     kConsumerGroup,
@@ -181,19 +181,19 @@ constexpr OptionSpec kById[] = {
     {"u", "unitName", ValueKind::kText, Need::kOptional, "ignored; units are not supported"},
     kCluster,
     kBodyFormat};
-constexpr OptionSpec kByKey[] = {kTopic,
-                                 {"k", "msgKey", ValueKind::kText, Need::kRequired, "message key"},
-                                 {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional, kStoredFrom},
-                                 {"e", "endTimestamp", ValueKind::kTime, Need::kOptional, kStoredUpTo},
-                                 {"m", "maxNum", ValueKind::kInt, Need::kOptional,
-                                  "maximum number of messages per broker (default and limit: 64)"},
-                                 {"p", "keyType", ValueKind::kChoice, Need::kOptional,
-                                  "search by key (K) or by tag (T) (default: K)", "K|T"},
-                                 {"l", "lastKey", ValueKind::kText, Need::kOptional,
-                                  "ignored; the file-based key index has no pagination cursor"},
-                                 kCluster,
-                                 kWithBody};
-constexpr OptionSpec kByUniqueKey[] = {
+constexpr CliOption kByKey[] = {kTopic,
+                                {"k", "msgKey", ValueKind::kText, Need::kRequired, "message key"},
+                                {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional, kStoredFrom},
+                                {"e", "endTimestamp", ValueKind::kTime, Need::kOptional, kStoredUpTo},
+                                {"m", "maxNum", ValueKind::kInt, Need::kOptional,
+                                 "maximum number of messages per broker (default and limit: 64)"},
+                                {"p", "keyType", ValueKind::kChoice, Need::kOptional,
+                                 "search by key (K) or by tag (T) (default: K)", "K|T"},
+                                {"l", "lastKey", ValueKind::kText, Need::kOptional,
+                                 "ignored; the file-based key index has no pagination cursor"},
+                                kCluster,
+                                kWithBody};
+constexpr CliOption kByUniqueKey[] = {
     {"i", "msgId", ValueKind::kText, Need::kRequired, "message id assigned by the producer (the unique key)"},
     kConsumerGroup,
     kClient,
@@ -203,7 +203,7 @@ constexpr OptionSpec kByUniqueKey[] = {
     {"e", "endTime", ValueKind::kTime, Need::kOptional, kStoredUpTo},
     kCluster,
     kWithBody};
-constexpr OptionSpec kByOffset[] = {
+constexpr CliOption kByOffset[] = {
     kTopic,
     {"b", "brokerName", ValueKind::kBroker, Need::kRequired, "broker name"},
     {"i", "queueId", ValueKind::kInt, Need::kRequired, "queue id"},

@@ -47,8 +47,9 @@ enum class BodyForm : uint8_t { kShown, kOmitted };
 
 void PrintMessages(Session& session, const std::vector<ShownMessage>& messages, BodyForm form) {
   for (const ShownMessage& message : messages) {
-    session.out().Line(StrCat("MSGID: ", message.Id(), " ", MessageText(message), " BODY: ",
-                              form == BodyForm::kShown ? JavaString(message.body) : "NOT PRINT BODY"));
+    session.out().Line(
+        StrCat("MSGID: ", message.Id(), " ", MessageText(message),
+               " BODY: ", form == BodyForm::kShown ? ReplaceInvalidUtf8(message.body) : "NOT PRINT BODY"));
     session.out().Append("found", MessageJson(message));
   }
 }
@@ -97,7 +98,7 @@ void PrintTagCounts(Session& session, const std::map<std::string, int64_t>& coun
   for (const auto& [tag, count] : sorted) {
     const std::string arguments[] = {tag, StrCat(count)};
     session.out().Text(JavaFormat("Tag: %-30s Count: %s%n", arguments));
-    session.out().Append("tags", StrCat("{\"tag\":", JsonText(tag), ",\"count\":", count, "}"));
+    session.out().Append("tags", Json::Object({{"tag", tag}, {"count", count}}));
   }
 }
 
@@ -194,21 +195,21 @@ Status RunConsumeMessage(Session& session) {
   return {};
 }
 
-constexpr OptionSpec kTopicToPrint = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
-constexpr OptionSpec kCharset = {"c",
-                                 "charsetName",
-                                 ValueKind::kChoice,
-                                 Need::kOptional,
-                                 "character set of the message bodies",
-                                 "UTF-8|utf-8|UTF8"};
-constexpr OptionSpec kExpression = {"s", "subExpression", ValueKind::kText, Need::kOptional,
-                                    "tag filter, such as 'TagA || TagB' (default: all tags)"};
-constexpr OptionSpec kBegin = {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional,
-                               "start time, in epoch milliseconds or as 2026-01-31#13:45:10:000"};
-constexpr OptionSpec kEnd = {"e", "endTimestamp", ValueKind::kTime, Need::kOptional,
-                             "end time, in epoch milliseconds or as 2026-01-31#13:45:10:000"};
+constexpr CliOption kTopicToPrint = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr CliOption kCharset = {"c",
+                                "charsetName",
+                                ValueKind::kChoice,
+                                Need::kOptional,
+                                "character set of the message bodies",
+                                "UTF-8|utf-8|UTF8"};
+constexpr CliOption kExpression = {"s", "subExpression", ValueKind::kText, Need::kOptional,
+                                   "tag filter, such as 'TagA || TagB' (default: all tags)"};
+constexpr CliOption kBegin = {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional,
+                              "start time, in epoch milliseconds or as 2026-01-31#13:45:10:000"};
+constexpr CliOption kEnd = {"e", "endTimestamp", ValueKind::kTime, Need::kOptional,
+                            "end time, in epoch milliseconds or as 2026-01-31#13:45:10:000"};
 
-constexpr OptionSpec kPrintMsg[] = {
+constexpr CliOption kPrintMsg[] = {
     kTopicToPrint,
     kCharset,
     kExpression,
@@ -217,7 +218,7 @@ constexpr OptionSpec kPrintMsg[] = {
     {"d", "printBody", ValueKind::kBool, Need::kOptional, "print the message bodies (default: true)"},
     {"l", "lmqParentTopic", ValueKind::kTopic, Need::kOptional,
      "for a light message queue, use the route of this parent topic"}};
-constexpr OptionSpec kPrintMsgByQueue[] = {
+constexpr CliOption kPrintMsgByQueue[] = {
     kTopicToPrint,
     {"a", "brokerName", ValueKind::kBroker, Need::kRequired, "broker name"},
     {"i", "queueId", ValueKind::kInt, Need::kRequired, "queue id"},
@@ -229,7 +230,7 @@ constexpr OptionSpec kPrintMsgByQueue[] = {
     {"d", "printBody", ValueKind::kBool, Need::kOptional,
      "with -p true, also print the bodies (default: false)"},
     {"f", "calculate", ValueKind::kBool, Need::kOptional, "count the messages per tag (default: false)"}};
-constexpr OptionSpec kConsumeMessage[] = {
+constexpr CliOption kConsumeMessage[] = {
     kTopicToPrint,
     {"b", "brokerName", ValueKind::kBroker, Need::kOptional, "with -i, the name of the queue's broker"},
     {"i", "queueId", ValueKind::kInt, Need::kOptional, "read only the queue with this id"},

@@ -20,9 +20,9 @@ Status ListContexts(Session& session, const Contexts& contexts) {
     const bool current = name == contexts.current;
     const std::string tls = TlsSettingsText(contexts.TlsOf(name));
     const std::string credentials = contexts.CredentialsOf(name);
-    session.out().Row(kContexts, {Cell(current ? "*" : "", current ? "true" : "false"), name, servers,
-                                  credentials.empty() ? Cell("-", "null") : Cell(credentials),
-                                  tls.empty() ? Cell("-", "null") : Cell(tls)});
+    session.out().Row(kContexts, {Cell(current ? "*" : "", current), name, servers,
+                                  credentials.empty() ? Cell::Null() : Cell(credentials),
+                                  tls.empty() ? Cell::Null() : Cell(tls)});
   }
   return {};
 }

@@ -49,10 +49,10 @@ Status CheckGroups(Session& session) {
   }
   Output& out = session.out();
   const int64_t now_ms = session.env().clock().WallMillis();
-  out.JsonField("time", StrCat(now_ms));
-  out.JsonField("groupCount", StrCat(groups->size()));
-  out.JsonField("lag", StrCat(total_lag));
-  out.JsonField("unhealthy", StrCat(unhealthy));
+  out.JsonField("time", now_ms);
+  out.JsonField("groupCount", groups->size());
+  out.JsonField("lag", total_lag);
+  out.JsonField("unhealthy", unhealthy);
   out.Line(StrCat(HumanSeconds(now_ms), "  ", Pluralize(std::ssize(*groups), "group"), ", ", unhealthy,
                   " unhealthy, total lag ", Pluralize(total_lag, "message")));
   if (!shown.empty() || out.json()) out.TableHeader(kWatched);
@@ -91,7 +91,7 @@ Status RunStartMonitoring(Session& session) {
   return checked;
 }
 
-constexpr OptionSpec kMonitoring[] = {
+constexpr CliOption kMonitoring[] = {
     {"i", "interval", ValueKind::kLong, Need::kOptional, "interval between checks in seconds (default: 60)"},
     {"", "count", ValueKind::kLong, Need::kOptional,
      "exit after this many checks (default: run until interrupted)"}};

@@ -69,15 +69,14 @@ Status RunAddWritePerm(Session& session) {
   return ChangeWritePerm(session, "add", &net::NamesrvStub::AddWritePerm);
 }
 
-constexpr OptionSpec kNamespace = {"s", "namespace", ValueKind::kText, Need::kRequired,
-                                   "namespace of the key"};
-constexpr OptionSpec kKey = {"k", "key", ValueKind::kText, Need::kRequired, "configuration key"};
-constexpr OptionSpec kValue = {"v", "value", ValueKind::kText, Need::kRequired, "new value"};
-constexpr OptionSpec kUpdateKvConfig[] = {kNamespace, kKey, kValue};
-constexpr OptionSpec kDeleteKvConfig[] = {kNamespace, kKey};
-constexpr OptionSpec kUpdateNamesrvConfig[] = {kKey, kValue};
-constexpr OptionSpec kBrokerName[] = {
-    {"b", "brokerName", ValueKind::kBroker, Need::kRequired, "broker name"}};
+constexpr CliOption kNamespace = {"s", "namespace", ValueKind::kText, Need::kRequired,
+                                  "namespace of the key"};
+constexpr CliOption kKey = {"k", "key", ValueKind::kText, Need::kRequired, "configuration key"};
+constexpr CliOption kValue = {"v", "value", ValueKind::kText, Need::kRequired, "new value"};
+constexpr CliOption kUpdateKvConfig[] = {kNamespace, kKey, kValue};
+constexpr CliOption kDeleteKvConfig[] = {kNamespace, kKey};
+constexpr CliOption kUpdateNamesrvConfig[] = {kKey, kValue};
+constexpr CliOption kBrokerName[] = {{"b", "brokerName", ValueKind::kBroker, Need::kRequired, "broker name"}};
 
 constexpr CommandSpec kNamesrvCommands[] = {
     {"updateKvConfig", "NameServers", "Set an entry in the NameServers' key-value store", kUpdateKvConfig,

@@ -134,14 +134,14 @@ Status RunCloneGroupOffset(Session& session) {
   return {};
 }
 
-constexpr OptionSpec kGroup = {"g", "group", ValueKind::kGroup, Need::kRequired, "consumer group name"};
-constexpr OptionSpec kOffsetTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
-constexpr OptionSpec kForce = {"f", "force", ValueKind::kBool, Need::kOptional,
-                               "also move offsets forward, skipping messages (default: true)"};
-constexpr OptionSpec kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOptional,
-                                 "look up the brokers in the route of this cluster or parent topic"};
+constexpr CliOption kGroup = {"g", "group", ValueKind::kGroup, Need::kRequired, "consumer group name"};
+constexpr CliOption kOffsetTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr CliOption kForce = {"f", "force", ValueKind::kBool, Need::kOptional,
+                              "also move offsets forward, skipping messages (default: true)"};
+constexpr CliOption kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOptional,
+                                "look up the brokers in the route of this cluster or parent topic"};
 
-constexpr OptionSpec kResetOffsetByTime[] = {
+constexpr CliOption kResetOffsetByTime[] = {
     kGroup,
     kOffsetTopic,
     {"s", "timestamp", ValueKind::kText, Need::kRequired,
@@ -153,8 +153,8 @@ constexpr OptionSpec kResetOffsetByTime[] = {
     {"o", "offset", ValueKind::kLong, Need::kOptional,
      "with -b and -q, reset to this offset (default: -1, which uses the timestamp)"},
     kCluster};
-constexpr OptionSpec kSkip[] = {kGroup, kOffsetTopic, kForce, kCluster};
-constexpr OptionSpec kClone[] = {
+constexpr CliOption kSkip[] = {kGroup, kOffsetTopic, kForce, kCluster};
+constexpr CliOption kClone[] = {
     {"s", "srcGroup", ValueKind::kGroup, Need::kRequired, "source consumer group"},
     {"d", "destGroup", ValueKind::kGroup, Need::kRequired,
      "destination consumer group, which must not be consuming"},

@@ -216,12 +216,13 @@ class FailedLines final {
   }
   // Tells the user which lines to send again. `last_line` is the last one whose send was started.
   void Report(Session& session, int64_t last_line) {
+    const std::set<int64_t> lines = Take();
+    if (lines.empty()) return;
+    session.out().JsonField("failedLines", Json::ArrayOf(lines));
+    session.out().JsonField("lastLine", last_line);
+    if (*lines.begin() == last_line) return;
     std::vector<std::string> numbers;
-    for (const int64_t line : Take()) numbers.push_back(StrCat(line));
-    if (numbers.empty()) return;
-    session.out().JsonField("failedLines", StrCat("[", Join(numbers, ","), "]"));
-    session.out().JsonField("lastLine", StrCat(last_line));
-    if (numbers.front() == StrCat(last_line)) return;
+    for (const int64_t line : lines) numbers.push_back(StrCat(line));
     session.Warn(StrCat("stopped after line ", last_line,
                         ", which was already in flight; failed lines: ", Join(numbers, ", ")));
   }
@@ -243,13 +244,13 @@ void PrintTotals(Session& session, const MessageTally::Metrics& totals, int64_t 
                   JavaFixed(seconds, 2), " s (", JavaFixed(rate, 0), " msgs/s)",
                   totals.failed > 0 ? StrCat(", ", totals.failed, " failed") : std::string(),
                   empty > 0 ? StrCat(", ", Pluralize(empty, "empty line"), " skipped") : std::string()));
-  out.JsonField("sent", StrCat(totals.count));
-  out.JsonField("bytes", StrCat(totals.bytes));
-  out.JsonField("failed", StrCat(totals.failed));
+  out.JsonField("sent", totals.count);
+  out.JsonField("bytes", totals.bytes);
+  out.JsonField("failed", totals.failed);
   ReportNotDurable(session, totals.not_durable);
-  out.JsonField("emptyLines", StrCat(empty));
-  out.JsonField("seconds", Cell::Fixed(seconds, 3).json);
-  out.JsonField("messagesPerSecond", Cell::Fixed(rate, 0).json);
+  out.JsonField("emptyLines", empty);
+  out.JsonField("seconds", seconds);
+  out.JsonField("messagesPerSecond", rate);
 }
 
 Status PrintDryRun(Session& session, const ProduceOptions& settings) {
@@ -325,7 +326,7 @@ Status RunProduce(Session& session) {
   return totals.failed == 0 ? read : AsLineFailure(totals.first_failure);
 }
 
-constexpr OptionSpec kProduce[] = {
+constexpr CliOption kProduce[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"},
     {"k", "key", ValueKind::kText, Need::kOptional, "space-separated keys to set on every message"},
     {"s", "key-separator", ValueKind::kText, Need::kOptional,

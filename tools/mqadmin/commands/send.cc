@@ -212,13 +212,13 @@ Status MeasureClusters(Session& session) {
 
 Status RunClusterRt(Session& session) { return session.Repeat(MeasureClusters); }
 
-constexpr OptionSpec kTargetTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
-constexpr OptionSpec kAmount = {"a", "amount", ValueKind::kLong, Need::kOptional,
-                                "number of messages to send (default: 100)"};
-constexpr OptionSpec kSize = {"s", "size", ValueKind::kLong, Need::kOptional,
-                              "message body size in bytes (default: 128)"};
+constexpr CliOption kTargetTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr CliOption kAmount = {"a", "amount", ValueKind::kLong, Need::kOptional,
+                               "number of messages to send (default: 100)"};
+constexpr CliOption kSize = {"s", "size", ValueKind::kLong, Need::kOptional,
+                             "message body size in bytes (default: 128)"};
 
-constexpr OptionSpec kSendMessage[] = {
+constexpr CliOption kSendMessage[] = {
     kTargetTopic,
     {"p", "body", ValueKind::kText, Need::kRequired, "message body (UTF-8)"},
     {"", "base64", ValueKind::kFlag, Need::kOptional, "decode the body from Base64"},
@@ -233,12 +233,12 @@ constexpr OptionSpec kSendMessage[] = {
     {"", "priority", ValueKind::kInt, Need::kOptional,
      "message priority, from 0; it selects the queue and overrides -i"},
     {"m", "msgTraceEnable", ValueKind::kBool, Need::kOptional, "ignored; no message trace is written"}};
-constexpr OptionSpec kCheckMsgSendRt[] = {kTargetTopic, kAmount, kSize};
-constexpr OptionSpec kSendMsgStatus[] = {
+constexpr CliOption kCheckMsgSendRt[] = {kTargetTopic, kAmount, kSize};
+constexpr CliOption kSendMsgStatus[] = {
     {"b", "brokerName", ValueKind::kBroker, Need::kRequired, "broker name, which is also used as the topic"},
     {"s", "messageSize", ValueKind::kLong, Need::kOptional, "message body size in bytes (default: 128)"},
     {"c", "count", ValueKind::kLong, Need::kOptional, "number of messages to send (default: 50)"}};
-constexpr OptionSpec kClusterRt[] = {
+constexpr CliOption kClusterRt[] = {
     kAmount,
     kSize,
     {"c", "cluster", ValueKind::kCluster, Need::kOptional, "measure only this cluster"},

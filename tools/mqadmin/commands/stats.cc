@@ -5,7 +5,6 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "remoting/protocol/json/json.h"
 #include "tools/admin/query/traffic.h"
 #include "tools/mqadmin/session/session.h"
 
@@ -24,8 +23,8 @@ Status PrintTopic(Session& session, const std::string& topic) {
   const bool active_only = session.args().Has("activeTopic");
   const Traffic& in = traffic->in;
   if (traffic->groups.empty() && (!active_only || in.daily_total > 0)) {
-    session.out().Row(kTraffic, {Cell::Truncated(topic, 64), Cell("", "null"), 0, Cell::Fixed(in.tps, 2),
-                                 Cell("", "null"), in.daily_total, "NO_CONSUMER"});
+    session.out().Row(kTraffic, {Cell::Truncated(topic, 64), Cell::Null(""), 0, Cell::Fixed(in.tps, 2),
+                                 Cell::Null(""), in.daily_total, "NO_CONSUMER"});
   }
   for (const GroupTraffic& group : traffic->groups) {
     if (active_only && in.daily_total == 0 && group.out.daily_total == 0) continue;
@@ -58,31 +57,6 @@ std::string EntryText(const proto::ConsumeQueueData& entry) {
                 ", tagsCode=", entry.tags_code, ", extendDataJson='", quoted(entry.extend_data_json),
                 "', bitMap='", quoted(entry.bit_map), "', eval=", entry.eval, ", msg='", quoted(entry.msg),
                 "'}");
-}
-
-std::string SubscriptionText(const SubscriptionData& subscription) {
-  proto::JsonWriter json({.layout = proto::JsonWriter::Layout::kPretty});
-  json.BeginObject();
-  json.Key("classFilterMode");
-  json.Bool(subscription.class_filter_mode);
-  json.Key("codeSet");
-  json.BeginArray();
-  for (const int32_t code : subscription.code_set) json.Int(code);
-  json.EndArray();
-  json.Key("expressionType");
-  json.String(subscription.expression_type);
-  json.Key("subString");
-  json.String(subscription.sub_string);
-  json.Key("subVersion");
-  json.Int(subscription.sub_version);
-  json.Key("tagsSet");
-  json.BeginArray();
-  for (const std::string& tag : subscription.tags_set) json.String(tag);
-  json.EndArray();
-  json.Key("topic");
-  json.String(subscription.topic);
-  json.EndObject();
-  return json.Take();
 }
 
 // Queries the topic's first master. If it is unreachable, falls back to its slaves, then to the next replica
@@ -126,7 +100,8 @@ Status RunQueryCq(Session& session) {
   if (!reply.ok()) return reply.status();
   Output& out = session.out();
   if (reply->subscription_data) {
-    out.Line(StrCat("Subscription data: \n", SubscriptionText(*reply->subscription_data)));
+    out.Line(StrCat("Subscription data: \n",
+                    proto::EncodeBody(*reply->subscription_data, proto::JsonStyle::kPretty)));
     out.Line(kSeparator);
   }
   if (reply->filter_data) {
@@ -141,15 +116,15 @@ Status RunQueryCq(Session& session) {
     out.Line(EntryText(entry));
     out.Line(kSeparator);
   }
-  out.JsonField("queue", proto::EncodeBody(*reply, proto::JsonStyle::kStandard));
+  out.JsonField("queue", Json::OfBody(*reply));
   return {};
 }
 
-constexpr OptionSpec kStatsAll[] = {
+constexpr CliOption kStatsAll[] = {
     {"a", "activeTopic", ValueKind::kFlag, Need::kOptional,
      "show only topics and groups with traffic in the last 24 hours"},
     {"t", "topic", ValueKind::kTopic, Need::kOptional, "show only this topic"}};
-constexpr OptionSpec kQueryCq[] = {
+constexpr CliOption kQueryCq[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"},
     {"q", "queue", ValueKind::kInt, Need::kRequired, "queue id"},
     {"i", "index", ValueKind::kLong, Need::kRequired, "queue offset of the first entry to show"},

@@ -15,13 +15,13 @@ namespace {
 constexpr char kSwitchFormat[] = "%-24s %-10s %-30s %16s%n";
 constexpr TableFormat kMembers = {"members", kSwitchFormat, kSwitchFormat, "#Address|#Id|#Role|#Log End"};
 
-void ShowMemberChange(Session& session, const GroupMember& before, const GroupMember& now) {
+void ShowMemberChange(Session& session, const ProbedReplica& before, const ProbedReplica& now) {
   const auto change = [](const Cell& was, const Cell& is) {
     return Cell(was.text == is.text ? is.text : StrCat(was.text, " -> ", is.text),
-                StrCat("{\"before\":", was.json, ",\"after\":", is.json, "}"));
+                Json::Object({{"before", was.json}, {"after", is.json}}));
   };
-  const auto known = [](const GroupMember& member, const Cell& cell) {
-    return member.probe_status.ok() ? cell : Cell("-", "null");
+  const auto known = [](const ProbedReplica& member, const Cell& cell) {
+    return member.probe_status.ok() ? cell : Cell::Null();
   };
   session.out().Row(kMembers,
                     {now.address.ToString(), change(before.id, known(now, now.id)),
@@ -31,7 +31,7 @@ void ShowMemberChange(Session& session, const GroupMember& before, const GroupMe
 void PrintRejoinCommand(Session& session, const PreparedSwitch& prepared) {
   const std::string& master_ha_address = prepared.members[prepared.plan.target].master_ha_address;
   std::string address = "ADDRESS";
-  for (const GroupMember& member : prepared.members) {
+  for (const ProbedReplica& member : prepared.members) {
     if (member.id == kMasterId) address = member.address.ToString();
   }
   std::vector<std::string> servers;
@@ -94,7 +94,7 @@ Status RunSwitchMaster(Session& session) {
   return RejoinOldMaster(session);
 }
 
-constexpr OptionSpec kSwitchMaster[] = {
+constexpr CliOption kSwitchMaster[] = {
     {"b", "brokerName", ValueKind::kBroker, Need::kRequired, "replica group name"},
     {"t", "target", ValueKind::kText, Need::kOptional,
      "slave to promote, by brokerId or host:port (default: the slave with the longest log)"},

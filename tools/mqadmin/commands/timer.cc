@@ -24,7 +24,7 @@ constexpr TableFormat kTimerMessages = {"messages", kTimerMessageFormat, kTimerM
 
 constexpr char kPendingTimerFormat[] = "%-24s %-16s %-32s %-12s %-20s %s%n";
 constexpr TableFormat kPendingTimers = {"messages", kPendingTimerFormat, kPendingTimerFormat,
-                                        "#Due=dueMs|#Broker Name|#Message Id|#Tags|#Keys|#Recall Handle"};
+                                        "#Due|#Broker Name|#Message Id|#Tags|#Keys|#Recall Handle"};
 
 Status PrintPendingTimers(Session& session) {
   constexpr int64_t kListedMax = 1'000'000;
@@ -41,9 +41,12 @@ Status PrintPendingTimers(Session& session) {
   session.ClearProgress();
   if (!list.ok()) return list.status();
   session.out().TableHeader(kPendingTimers);
-  for (const auto& [broker_name, timer] : list->entries) {
-    session.out().Row(kPendingTimers, {Cell::Time(timer.due_ms), broker_name, timer.msg_id, timer.tags,
-                                       timer.keys, timer.recall_handle});
+  for (const PendingTimerList::Entry& entry : list->entries) {
+    const auto& [broker_name, timer] = entry;
+    session.out().Row(
+        kPendingTimers,
+        {Cell::Time(timer.due_ms), broker_name, timer.msg_id, timer.tags, timer.keys, timer.recall_handle},
+        ToJson(entry));
   }
   if (list->truncated) {
     session.ReportIncomplete(StrCat("showing the first ", count_max,
@@ -74,7 +77,7 @@ void PrintTopicTimers(Session& session, const Endpoint& broker) {
     // negative.
     if (wanted.empty() ? metric.count <= 0 && !metric.late_ms : topic != wanted) continue;
     session.out().Row(kTopics, {broker.ToString(), topic, std::max<int64_t>(metric.count, 0),
-                                metric.late_ms ? Cell(*metric.late_ms) : Cell("-", "null")});
+                                metric.late_ms ? Cell(*metric.late_ms) : Cell::Null()});
   }
 }
 
@@ -85,8 +88,7 @@ Status PrintTimerMessages(Session& session) {
   if (!found.ok()) return found.status();
   session.out().TableHeader(kTimerMessages);
   for (const RecallableTimer& timer : *found) {
-    Cell recalled("unknown", "null");
-    if (timer.recalled) recalled = *timer.recalled ? Cell("yes", "true") : Cell("no", "false");
+    const Cell recalled = timer.recalled ? Cell::YesNo(*timer.recalled) : Cell::Null("unknown");
     session.out().Row(kTimerMessages, {Cell::Time(timer.due_ms), recalled, timer.handle});
   }
   return {};
@@ -127,7 +129,7 @@ Status RunRecallMessage(Session& session) {
   return recalled;
 }
 
-constexpr OptionSpec kTimers[] = {
+constexpr CliOption kTimers[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of the target broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
      "target all masters of this cluster (default: all clusters)"},
@@ -137,7 +139,7 @@ constexpr OptionSpec kTimers[] = {
     {"l", "list", ValueKind::kFlag, Need::kOptional, "with -t, list the pending messages by due time"},
     {"", "from", ValueKind::kTime, Need::kOptional, "with -l, list only messages due at or after this time"},
     {"", "max", ValueKind::kInt, Need::kOptional, "with -l, list at most this many messages (default: 100)"}};
-constexpr OptionSpec kRecallMessage[] = {
+constexpr CliOption kRecallMessage[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic that the message was sent to"},
     {"r", "handle", ValueKind::kText, Need::kRequired, "recall handle returned to the producer"}};
 

@@ -68,7 +68,7 @@ Status ShowOnce(Session& session, bool refreshed) {
   for (size_t i = 0; i < rows->size() && i < count; ++i) {
     const BusyRow& row = (*rows)[i];
     session.out().Row(kBusiest, {Cell::Truncated(row.topic, 40),
-                                 row.group.empty() ? Cell("-", "null") : Cell::Truncated(row.group, 40),
+                                 row.group.empty() ? Cell::Null() : Cell::Truncated(row.group, 40),
                                  Cell::Fixed(row.in_tps, 2), Cell::Fixed(row.out_tps, 2), row.lag});
   }
   return session.out().Flush();
@@ -90,7 +90,7 @@ Status RunTop(Session& session) {
   return shown;
 }
 
-constexpr OptionSpec kTop[] = {
+constexpr CliOption kTop[] = {
     {"s", "sort", ValueKind::kChoice, Need::kOptional,
      "sort key; 'traffic' is the sum of the in and out rates (default: traffic)", "traffic|in|out|lag"},
     {"c", "count", ValueKind::kInt, Need::kOptional, "number of rows (default: 20)"},

@@ -56,12 +56,8 @@ Status RunTopicList(Session& session) {
   const auto topics = session.admin().FetchTopics();
   if (!topics.ok()) return topics.status();
   if (session.args().Has("clusterModel")) return ListTopicsByCluster(session, topics->topic_list);
-  std::string list = "[";
-  for (const std::string& topic : topics->topic_list) {
-    session.out().Line(topic);
-    StrAppend(list, list.size() == 1 ? "" : ",", JsonText(topic));
-  }
-  session.out().JsonField("topics", list + "]");
+  for (const std::string& topic : topics->topic_list) session.out().Line(topic);
+  session.out().JsonField("topics", Json::ArrayOf(topics->topic_list));
   return {};
 }
 
@@ -95,7 +91,7 @@ Status RunTopicRoute(Session& session) {
     return {};
   }
   session.out().Line(proto::EncodeBody(*route, proto::JsonStyle::kPretty));
-  session.out().JsonField("route", proto::EncodeBody(*route, proto::JsonStyle::kStandard));
+  session.out().JsonField("route", Json::OfBody(*route));
   return {};
 }
 
@@ -116,7 +112,7 @@ Status RunTopicStatus(Session& session) {
   }
   const std::string tps = proto::FormatJavaDouble(all.topic_put_tps);
   session.out().Line("");
-  session.out().Field("topicPutTps", Cell(tps, tps), StrCat("Topic Put TPS: ", tps));
+  session.out().Field("topicPutTps", Cell(tps, all.topic_put_tps), StrCat("Topic Put TPS: ", tps));
   return {};
 }
 
@@ -129,12 +125,8 @@ Status RunTopicClusterList(Session& session) {
   for (const proto::BrokerData& broker : route->broker_datas) {
     clusters.insert(ClusterOf(*view, broker.broker_name));
   }
-  std::string list = "[";
-  for (const std::string& cluster : clusters) {
-    session.out().Line(cluster);
-    StrAppend(list, list.size() == 1 ? "" : ",", JsonText(cluster));
-  }
-  session.out().JsonField("clusters", list + "]");
+  for (const std::string& cluster : clusters) session.out().Line(cluster);
+  session.out().JsonField("clusters", Json::ArrayOf(clusters));
   return {};
 }
 
@@ -150,17 +142,17 @@ Status RunAllocateMq(Session& session) {
   std::vector<std::string> clients;
   const std::string list = session.args().Text("ipList");
   for (const std::string_view client : Split(list, ',')) clients.emplace_back(client);
-  std::string result = "{";
+  const auto queue_json = [](const MessageQueue& queue) {
+    return Json::Object(
+        {{"brokerName", queue.broker_name}, {"queueId", queue.queue_id}, {"topic", queue.topic}});
+  };
+  Json::Members owned;
   for (const std::string& client : clients) {
-    std::string owned;
-    for (const MessageQueue& queue : Allocate(AllocationStrategy::kAveragely, queues, clients, client)) {
-      StrAppend(owned, owned.empty() ? "" : ",", "{\"brokerName\":", JsonText(queue.broker_name),
-                ",\"queueId\":", queue.queue_id, ",\"topic\":", JsonText(queue.topic), "}");
-    }
-    StrAppend(result, result.size() == 1 ? "" : ",", JsonText(client), ":[", owned, "]");
+    owned.emplace_back(
+        client, Json::ArrayOf(Allocate(AllocationStrategy::kAveragely, queues, clients, client), queue_json));
   }
-  result += "}";
-  session.out().Line(StrCat("{\"result\":", result, "}"));
+  const Json result = Json::Object(owned);
+  session.out().Line(Json::Object({{"result", result}}).text());
   session.out().JsonField("result", result);
   return {};
 }
@@ -185,22 +177,22 @@ Status RunTopicRetention(Session& session) {
   return {};
 }
 
-constexpr OptionSpec kTopicOption = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr CliOption kTopicOption = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
 
-constexpr OptionSpec kAllocateMq[] = {
+constexpr CliOption kAllocateMq[] = {
     kTopicOption, {"i", "ipList", ValueKind::kText, Need::kRequired, "comma-separated client addresses"}};
-constexpr OptionSpec kOnlyTopic[] = {kTopicOption};
-constexpr OptionSpec kTopicList[] = {{"c", "clusterModel", ValueKind::kFlag, Need::kOptional,
-                                      "also show each topic's cluster and consumer groups"}};
-constexpr OptionSpec kTopicRetention[] = {
+constexpr CliOption kOnlyTopic[] = {kTopicOption};
+constexpr CliOption kTopicList[] = {{"c", "clusterModel", ValueKind::kFlag, Need::kOptional,
+                                     "also show each topic's cluster and consumer groups"}};
+constexpr CliOption kTopicRetention[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "show only this broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "show only the masters of this cluster"},
     {"t", "topic", ValueKind::kTopic, Need::kOptional, "show only this topic"}};
-constexpr OptionSpec kTopicRoute[] = {
+constexpr CliOption kTopicRoute[] = {
     kTopicOption, {"l", "list", ValueKind::kFlag, Need::kOptional, "print a table instead of JSON"}};
-constexpr OptionSpec kTopicStatus[] = {kTopicOption,
-                                       {"c", "cluster", ValueKind::kCluster, Need::kOptional,
-                                        "look up the brokers in the route of this cluster or parent topic"}};
+constexpr CliOption kTopicStatus[] = {kTopicOption,
+                                      {"c", "cluster", ValueKind::kCluster, Need::kOptional,
+                                       "look up the brokers in the route of this cluster or parent topic"}};
 
 constexpr CommandSpec kTopicCommands[] = {
     {"allocateMQ", "Topics", "Show how a topic's queues would be assigned to a list of clients", kAllocateMq,

@@ -47,8 +47,7 @@ void PrintTopicConfigs(Session& session, const ChangedTopics& changed) {
   std::set<std::string> texts;
   for (const auto& [broker, topic] : changed) texts.insert(TopicConfigText(topic));
   for (const std::string& text : texts) session.out().Line(text);
-  session.out().JsonField("topicConfig",
-                          proto::EncodeBody(changed.begin()->second, proto::JsonStyle::kStandard));
+  session.out().JsonField("topicConfig", Json::OfBody(changed.begin()->second));
 }
 
 // Asks for confirmation if `changes` sets a reserve.time that some of the topic's messages already exceed.
@@ -63,7 +62,7 @@ Status ConfirmReserveTime(Session& session, const std::vector<Endpoint>& brokers
   const std::string what = StrCat("permanently hide ", Pluralize(*count, "message"), " of topic ",
                                   changes.topic, " older than ", Pluralize(time->count(), "hour"));
   session.Warn(StrCat("this reserve.time will ", what));
-  session.out().JsonField("messagesToHide", StrCat(*count));
+  session.out().JsonField("messagesToHide", *count);
   return session.Confirm(what);
 }
 
@@ -191,13 +190,13 @@ Status RunUpdateTopicList(Session& session) {
                         &net::AdminStub::GetAllTopics, &net::AdminStub::UpdateTopics);
 }
 
-constexpr OptionSpec kTopicOption = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
-constexpr OptionSpec kOneBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf,
-                                   "address of the target broker"};
-constexpr OptionSpec kOneCluster = {"c", "clusterName", ValueKind::kCluster, Need::kOneOf,
-                                    "target all masters of this cluster"};
+constexpr CliOption kTopicOption = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr CliOption kOneBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf,
+                                  "address of the target broker"};
+constexpr CliOption kOneCluster = {"c", "clusterName", ValueKind::kCluster, Need::kOneOf,
+                                   "target all masters of this cluster"};
 
-constexpr OptionSpec kUpdateTopic[] = {
+constexpr CliOption kUpdateTopic[] = {
     kOneBroker,
     kOneCluster,
     {"a", "attributes", ValueKind::kText, Need::kOptional,
@@ -214,21 +213,21 @@ constexpr OptionSpec kUpdateTopic[] = {
     {"o", "order", ValueKind::kBool, Need::kOptional, "mark the topic as ordered"},
     {"u", "unit", ValueKind::kBool, Need::kOptional, "mark the topic as a unit topic"},
     {"s", "hasUnitSub", ValueKind::kBool, Need::kOptional, "mark the topic as having unit subscribers"}};
-constexpr OptionSpec kDeleteTopic[] = {
+constexpr CliOption kDeleteTopic[] = {
     kTopicOption,
     {"c", "clusterName", ValueKind::kCluster, Need::kRequired, "cluster to delete the topic from"}};
-constexpr OptionSpec kPurgeTopic[] = {kOneBroker, kOneCluster, kTopicOption};
-constexpr OptionSpec kUpdateTopicPerm[] = {
+constexpr CliOption kPurgeTopic[] = {kOneBroker, kOneCluster, kTopicOption};
+constexpr CliOption kUpdateTopicPerm[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf, "address of the target master"},
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "target all masters of this cluster"},
     kTopicOption,
     {"p", "perm", ValueKind::kPerm, Need::kRequired, "permission: 2 write, 4 read, 6 both, 0 none"}};
-constexpr OptionSpec kUpdateOrderConf[] = {
+constexpr CliOption kUpdateOrderConf[] = {
     kTopicOption,
     {"v", "orderConf", ValueKind::kText, Need::kOptional,
      "with -m put, the queue count per broker, as broker:queues;broker:queues"},
     {"m", "method", ValueKind::kChoice, Need::kRequired, "operation to perform", "get|put|delete"}};
-constexpr OptionSpec kUpdateTopicList[] = {
+constexpr CliOption kUpdateTopicList[] = {
     kOneBroker,
     kOneCluster,
     {"f", "filename", ValueKind::kPath, Need::kRequired, "file with a JSON array of topic configurations"}};

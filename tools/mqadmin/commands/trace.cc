@@ -23,9 +23,8 @@ constexpr TableFormat kConsumed = {
 void PrintRow(Session& session, const TableFormat& shape, std::string_view type, const TraceEvent& found) {
   const TraceRecord& record = found.record;
   session.out().Row(
-      shape,
-      {type, record.group, found.client_host, Cell(HumanSeconds(record.time_ms), StrCat(record.time_ms)),
-       Cell(StrCat(record.cost_ms, "ms"), StrCat(record.cost_ms)), record.success ? "success" : "failed"});
+      shape, {type, record.group, found.client_host, Cell(HumanSeconds(record.time_ms), record.time_ms),
+              Cell(StrCat(record.cost_ms, "ms"), record.cost_ms), record.success ? "success" : "failed"});
 }
 
 // Uses the same order as Apache's mqadmin: each send under its own heading, then each consumer group.
@@ -65,7 +64,7 @@ Status RunQueryMsgTraceById(Session& session) {
   return {};
 }
 
-constexpr OptionSpec kTrace[] = {
+constexpr CliOption kTrace[] = {
     {"i", "msgId", ValueKind::kText, Need::kRequired, "message id assigned by the producer (the unique key)"},
     {"t", "traceTopic", ValueKind::kTopic, Need::kOptional,
      "topic that clients write traces to (default: RMQ_SYS_TRACE_TOPIC)"},

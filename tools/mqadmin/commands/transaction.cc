@@ -28,9 +28,11 @@ Status RunTransactions(Session& session) {
       continue;
     }
     for (const proto::OpenTransactionEntry& open : list->transactions) {
-      session.out().Row(kOpen, {broker.ToString(), open.msg_id, Cell::Truncated(open.topic, 24),
-                                Cell::Truncated(open.group, 20), open.age_ms / 1000, open.check_count,
-                                open.last_check, open.keys});
+      session.out().Row(
+          kOpen,
+          {broker.ToString(), open.msg_id, Cell::Truncated(open.topic, 24), Cell::Truncated(open.group, 20),
+           open.age_ms / 1000, open.check_count, open.last_check, open.keys},
+          ToJson(broker, open));
     }
     if (const auto shown = static_cast<int64_t>(list->transactions.size()); list->count > shown) {
       session.ReportIncomplete(StrCat(broker.ToString(), " has ", list->count,
@@ -68,18 +70,18 @@ Status RunResumeTransaction(Session& session) {
   return resumed;
 }
 
-constexpr OptionSpec kTransactions[] = {
+constexpr CliOption kTransactions[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of the target broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
      "target all masters of this cluster (default: all clusters)"},
     {"g", "producerGroup", ValueKind::kText, Need::kOptional,
      "show only the transactions of this producer group"}};
-constexpr OptionSpec kEndTransaction[] = {
+constexpr CliOption kEndTransaction[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired,
      "address of the broker that holds the transaction"},
     {"i", "msgId", ValueKind::kText, Need::kRequired, "message id, as shown by 'mqadmin transactions'"},
     {"m", "method", ValueKind::kChoice, Need::kRequired, "outcome of the transaction", "commit|rollback"}};
-constexpr OptionSpec kResumeTransaction[] = {
+constexpr CliOption kResumeTransaction[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired,
      "address of the broker that discarded the transaction"},
     {"i", "msgId", ValueKind::kText, Need::kRequired,

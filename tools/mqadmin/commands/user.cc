@@ -159,19 +159,19 @@ Status RunCopyUser(Session& session) {
   return report.Finish();
 }
 
-constexpr OptionSpec kUsername = {"u", "username", ValueKind::kText, Need::kRequired,
-                                  "user name, which clients use as their access key"};
-constexpr OptionSpec kPassword = {"p", "password", ValueKind::kText, Need::kOptional,
-                                  "password; visible in the process list, so prefer --password-file"};
-constexpr OptionSpec kPasswordFile = {"", "password-file", ValueKind::kPath, Need::kOptional,
-                                      "file whose first line is the password, or - for standard input"};
-constexpr OptionSpec kUserType = {
+constexpr CliOption kUsername = {"u", "username", ValueKind::kText, Need::kRequired,
+                                 "user name, which clients use as their access key"};
+constexpr CliOption kPassword = {"p", "password", ValueKind::kText, Need::kOptional,
+                                 "password; visible in the process list, so prefer --password-file"};
+constexpr CliOption kPasswordFile = {"", "password-file", ValueKind::kPath, Need::kOptional,
+                                     "file whose first line is the password, or - for standard input"};
+constexpr CliOption kUserType = {
     "t", "userType", ValueKind::kText, Need::kOptional,
     "Normal, or Super for a user with all rights (default for a new user: Normal)"};
 
-constexpr OptionSpec kCreateUser[] = {kAccessBroker, kChangeAccessCluster, kUsername,
-                                      kPassword,     kPasswordFile,        kUserType};
-constexpr OptionSpec kUpdateUser[] = {
+constexpr CliOption kCreateUser[] = {kAccessBroker, kChangeAccessCluster, kUsername,
+                                     kPassword,     kPasswordFile,        kUserType};
+constexpr CliOption kUpdateUser[] = {
     kAccessBroker,
     kChangeAccessCluster,
     kUsername,
@@ -181,13 +181,13 @@ constexpr OptionSpec kUpdateUser[] = {
      "how long the previous password remains valid, at most 90 days (OrbitMQ's brokers only)"},
     kUserType,
     {"s", "userStatus", ValueKind::kText, Need::kOptional, "enable or disable"}};
-constexpr OptionSpec kDeleteUser[] = {kAccessBroker, kChangeAccessCluster, kUsername};
-constexpr OptionSpec kGetUser[] = {kAccessBroker, kReadAccessCluster, kUsername};
-constexpr OptionSpec kListUser[] = {
+constexpr CliOption kDeleteUser[] = {kAccessBroker, kChangeAccessCluster, kUsername};
+constexpr CliOption kGetUser[] = {kAccessBroker, kReadAccessCluster, kUsername};
+constexpr CliOption kListUser[] = {
     kAccessBroker,
     kReadAccessCluster,
     {"f", "filter", ValueKind::kText, Need::kOptional, "list only the users whose name contains this text"}};
-constexpr OptionSpec kCopyUser[] = {
+constexpr CliOption kCopyUser[] = {
     kCopyFromBroker,
     kCopyToBroker,
     {"u", "usernames", ValueKind::kText, Need::kOptional, "comma-separated user names (default: all users)"},

@@ -64,13 +64,13 @@ Status RunConsole(Session& session) {
   session.out().BeginStreaming();
   // mqbroker --standalone waits for this line.
   session.out().Line(StrCat("The console is at ", (*served)->url(), " (press Ctrl-C to stop it)"));
-  if (session.out().json()) session.out().JsonLine(StrCat("{\"url\":", JsonText((*served)->url()), "}"));
+  session.out().JsonLine(Json::Object({{"url", (*served)->url()}}));
   if (Status flushed = session.out().Flush(); !flushed.ok()) return flushed;
   while (!session.Interrupted()) session.admin().Pause(std::chrono::milliseconds(200));
   return {};
 }
 
-constexpr OptionSpec kConsoleOptions[] = {
+constexpr CliOption kConsoleOptions[] = {
     {"l", "listen", ValueKind::kText, Need::kOptional,
      "host:port to listen on; port 0 picks a free one (default: 127.0.0.1:8080)"},
     {"", "read-only", ValueKind::kFlag, Need::kOptional, "reject all changes"},

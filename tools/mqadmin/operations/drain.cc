@@ -37,10 +37,10 @@ Result<DrainOptions> ReadDrainOptions(const Arguments& args) {
 
 void WarnAboutDrainedTopics(Session& session, const DrainPlan& plan) {
   for (const std::string& warning : DrainWarnings(plan)) session.Warn(warning);
-  for (const std::string& topic : plan.sole_topics) session.out().Append("soleTopics", JsonText(topic));
-  for (const std::string& topic : plan.ordered_topics) session.out().Append("orderedTopics", JsonText(topic));
+  for (const std::string& topic : plan.sole_topics) session.out().Append("soleTopics", topic);
+  for (const std::string& topic : plan.ordered_topics) session.out().Append("orderedTopics", topic);
   if (plan.timers_without_destination > 0)
-    session.out().JsonField("timersWithoutDestination", Cell(plan.timers_without_destination).json);
+    session.out().JsonField("timersWithoutDestination", plan.timers_without_destination);
 }
 
 void PrintDrainResult(Session& session, const std::string& name, const DrainResult& result) {
@@ -51,23 +51,21 @@ void PrintDrainResult(Session& session, const std::string& name, const DrainResu
     out.Message(StrCat("moved ", Pluralize(count, "timer message"), " to ", destination));
     moved += count;
   }
-  out.JsonField("timersMoved", Cell(moved).json);
+  out.JsonField("timersMoved", moved);
   for (const auto& [topic, left] : result.moved.left_by_topic) {
-    out.Append("timersNotMoved", StrCat("{\"topic\":", JsonText(topic), ",\"count\":", left.count,
-                                        ",\"error\":", JsonText(left.first_error), "}"));
+    out.Append("timersNotMoved",
+               Json::Object({{"topic", topic}, {"count", left.count}, {"error", left.first_error}}));
   }
-  if (out.json() || !result.status.items.empty()) out.TableHeader(kDrainItems);
-  for (const DrainItem& item : result.status.items) {
-    out.Row(kDrainItems, {item.kind, item.topic, item.group, item.count,
-                          item.blocks ? Cell("yes", "true") : Cell("no", "false")});
+  out.JsonFields(ToJson(result.status));
+  if (!out.json() && !result.status.items.empty()) {
+    out.TableHeader(kDrainItems);
+    for (const DrainItem& item : result.status.items)
+      out.Row(kDrainItems, {item.kind, item.topic, item.group, item.count, Cell::YesNo(item.blocks)});
   }
   for (const DrainItem& item : result.status.items) {
     if (!item.blocks) session.Warn(StrCat(item.kind, " stay on ", name, "; save any that you need"));
   }
-  for (const std::string& obstacle : result.status.obstacles) {
-    out.Line(obstacle);
-    out.Append("obstacles", JsonText(obstacle));
-  }
+  for (const std::string& obstacle : result.status.obstacles) out.Line(obstacle);
   out.Field("safeToStop", result.safe_to_stop,
             StrCat(name, result.safe_to_stop ? " is safe to stop" : " is not safe to stop yet"));
 }
@@ -115,7 +113,7 @@ Status RunDrainBroker(Session& session) {
   return {};
 }
 
-constexpr OptionSpec kDrainBroker[] = {
+constexpr CliOption kDrainBroker[] = {
     {"b", "brokerName", ValueKind::kBroker, Need::kRequired, "replica group name"},
     {"", "wait", ValueKind::kFlag, Need::kOptional, "keep checking until the group is safe to stop"},
     {"", "move-timers-after", ValueKind::kText, Need::kOptional,

@@ -25,15 +25,14 @@ constexpr TableFormat kResendTable = {"results", kResendFormat, kResendFormat,
 constexpr char kHeldFormat[] = "%-16s %-24s %-6s %-8s %-23s %-23s %-21s %-28s %-32s %s%n";
 constexpr TableFormat kHeldTable = {
     "inFlight", kHeldFormat, kHeldFormat,
-    "#Broker|#Topic|#Queue=queueId|#Offset|#Popped=poppedMs|#Deadline=deadlineMs|#Holder|#Client Id=clientId|"
-    "#Offset Message Id=offsetMsgId|#Ordered"};
+    "#Broker|#Topic|#Queue|#Offset|#Popped|#Deadline|#Holder|#Client Id|#Offset Message Id|#Ordered"};
 constexpr char kReleaseFormat[] = "%-16s %-24s %-6s %-8s %s%n";
 constexpr TableFormat kReleaseTable = {"results", kReleaseFormat, kReleaseFormat,
-                                       "#Broker|#Topic|#Queue=queueId|#Offset|#Outcome"};
+                                       "#Broker=brokerName|#Topic|#Queue=queueId|#Offset|#Outcome"};
 
 // An unset shell variable must not widen a selection to all messages.
 Status RejectEmptyOptions(Session& session) {
-  for (const OptionSpec& option : session.command().options) {
+  for (const CliOption& option : session.command().options) {
     if (option.kind != ValueKind::kFlag && session.args().Has(option.name) &&
         session.args().Text(option.name).empty()) {
       return UsageError(StrCat("--", option.name, " must not be empty"));
@@ -66,7 +65,7 @@ Result<DeadLetterSelection> ParseDeadLetterSelection(Session& session) {
 }
 
 void PrintDeadLetter(Output& out, const DeadLetter& message) {
-  if (out.json()) return out.JsonLine(DeadLetterJson(message).text());
+  if (out.json()) return out.JsonLine(Json::Object(ToJson(message)));
   const std::string_view properties = message.view.properties;
   const int64_t resent_ms = message.resent_ms.value_or(0);
   out.Row(kDeadLetterTable,
@@ -119,7 +118,7 @@ void PrintResendResult(Session& session, const DeadLetter& message, const proto:
   session.ClearProgress();
   const int64_t offset = message.view.queue_offset.value;
   if (session.out().json()) {
-    session.out().JsonLine(ResendResultJson(message, result).text());
+    session.out().JsonLine(Json::Object(ToJson(message, result)));
   } else {
     session.out().Row(kResendTable, {message.id, message.broker_name, offset, result.outcome, result.detail});
   }
@@ -131,10 +130,8 @@ Status PreviewResend(Session& session, const ResendPlan& plan) {
                        [&plan](const DeadLetter& message) { return NeedsResend(message, plan.options); });
   if (!printed.ok()) return printed;
   session.out().Line(StrCat("would resend ", plan.to_resend, "; already resent ", plan.already_resent));
-  if (session.out().json()) {
-    session.out().JsonLine(
-        Json::Object({{"wouldResend", plan.to_resend}, {"alreadyResent", plan.already_resent}}).text());
-  }
+  session.out().JsonLine(
+      Json::Object({{"wouldResend", plan.to_resend}, {"alreadyResent", plan.already_resent}}));
   return {};
 }
 
@@ -153,12 +150,7 @@ Status ConfirmAndResend(Session& session, const ResendPlan& plan) {
   session.ClearProgress();
   out.Line(StrCat("resent ", totals.resent, "; already resent ", totals.already_resent, "; failed ",
                   totals.failed));
-  if (out.json()) {
-    out.JsonLine(
-        Json::Object(
-            {{"resent", totals.resent}, {"alreadyResent", totals.already_resent}, {"failed", totals.failed}})
-            .text());
-  }
+  out.JsonLine(Json::Object(ToJson(totals)));
   if (totals.interrupted) return InterruptedError();
   if (totals.failed == 0 || !session.server_failure().ok()) return {};
   return {StatusCode::kUnknown, "some dead letters were not resent; fix the cause and run the command again"};
@@ -209,14 +201,16 @@ Result<HeldMessages> ShowHeldMessages(Session& session) {
   if (args.Has("offset")) selection.filter.offset = args.Number("offset", 0);
   auto held = FindInFlightMessages(session.cluster(), selection);
   if (!held.ok()) return held;
-  const auto or_dash = [](const std::string& text) { return text.empty() ? Cell("-", "null") : Cell(text); };
+  const auto or_dash = [](const std::string& text) { return text.empty() ? Cell::Null() : Cell(text); };
   session.out().TableHeader(kHeldTable);
   for (const HeldMessage& message : held->oldest) {
     const proto::InFlightDelivery& delivery = message.delivery;
     session.out().Row(
-        kHeldTable, {message.broker_name, delivery.topic, delivery.queue_id, delivery.offset,
-                     Cell::Time(delivery.pop_time), Cell::Time(delivery.deadline), or_dash(delivery.address),
-                     or_dash(delivery.client_id), or_dash(delivery.offset_msg_id), delivery.ordered});
+        kHeldTable,
+        {message.broker_name, delivery.topic, delivery.queue_id, delivery.offset,
+         Cell::Time(delivery.pop_time), Cell::Time(delivery.deadline), or_dash(delivery.address),
+         or_dash(delivery.client_id), or_dash(delivery.offset_msg_id), delivery.ordered},
+        ToJson(message));
   }
   session.out().Field("total", held->total,
                       held->total == 0
@@ -256,22 +250,22 @@ Status RunReleaseInFlight(Session& session) {
   return {};
 }
 
-constexpr OptionSpec kOfGroup = {"g", "consumerGroup", ValueKind::kGroup, Need::kRequired,
-                                 "consumer group name"};
-constexpr OptionSpec kOfTopic = {"t", "topic", ValueKind::kTopic, Need::kOptional,
-                                 "only messages of this topic (default: all topics)"};
-constexpr OptionSpec kWithIds = {"i", "msgId", ValueKind::kText, Need::kOptional,
-                                 "only messages with these ids, separated by commas"};
-constexpr OptionSpec kDeadSince = {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional,
-                                   "only messages that became dead letters at or after this time"};
-constexpr OptionSpec kDeadBefore = {"e", "endTimestamp", ValueKind::kTime, Need::kOptional,
-                                    "only messages that became dead letters before this time"};
-constexpr OptionSpec kWithTags = {"x", "subExpression", ValueKind::kText, Need::kOptional,
-                                  "tag filter, such as 'TagA || TagB'"};
-constexpr OptionSpec kMatchingSql = {"", "sql", ValueKind::kText, Need::kOptional,
-                                     "SQL92 filter on the properties, such as 'weight > 30'"};
+constexpr CliOption kOfGroup = {"g", "consumerGroup", ValueKind::kGroup, Need::kRequired,
+                                "consumer group name"};
+constexpr CliOption kOfTopic = {"t", "topic", ValueKind::kTopic, Need::kOptional,
+                                "only messages of this topic (default: all topics)"};
+constexpr CliOption kWithIds = {"i", "msgId", ValueKind::kText, Need::kOptional,
+                                "only messages with these ids, separated by commas"};
+constexpr CliOption kDeadSince = {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional,
+                                  "only messages that became dead letters at or after this time"};
+constexpr CliOption kDeadBefore = {"e", "endTimestamp", ValueKind::kTime, Need::kOptional,
+                                   "only messages that became dead letters before this time"};
+constexpr CliOption kWithTags = {"x", "subExpression", ValueKind::kText, Need::kOptional,
+                                 "tag filter, such as 'TagA || TagB'"};
+constexpr CliOption kMatchingSql = {"", "sql", ValueKind::kText, Need::kOptional,
+                                    "SQL92 filter on the properties, such as 'weight > 30'"};
 
-constexpr OptionSpec kDeadLettersOptions[] = {
+constexpr CliOption kDeadLettersOptions[] = {
     kOfGroup,
     kOfTopic,
     kWithIds,
@@ -281,7 +275,7 @@ constexpr OptionSpec kDeadLettersOptions[] = {
     kMatchingSql,
     {"p", "pending", ValueKind::kFlag, Need::kOptional, "only messages that have not been resent"},
     {"c", "count", ValueKind::kLong, Need::kOptional, "stop after this many messages (default: unlimited)"}};
-constexpr OptionSpec kResendDeadLettersOptions[] = {
+constexpr CliOption kResendDeadLettersOptions[] = {
     kOfGroup,
     kOfTopic,
     kWithIds,
@@ -292,7 +286,7 @@ constexpr OptionSpec kResendDeadLettersOptions[] = {
     {"r", "rate", ValueKind::kInt, Need::kOptional, "maximum messages per second (default: 100)"},
     {"", "again", ValueKind::kText, Need::kOptional,
      "also resend messages that were last resent before this time, or 'now' for all"}};
-constexpr OptionSpec kInFlightOptions[] = {
+constexpr CliOption kInFlightOptions[] = {
     kOfGroup,
     kOfTopic,
     {"b", "brokerName", ValueKind::kBroker, Need::kOptional, "only messages on this broker"},

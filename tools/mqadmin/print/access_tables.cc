@@ -40,9 +40,7 @@ Status CopyReport::Finish() const {
 }
 
 Cell ListCell(const std::vector<std::string>& items) {
-  std::vector<std::string> json;
-  for (const std::string& item : items) json.push_back(JsonText(item));
-  return {items.empty() ? "-" : Join(items, ","), StrCat("[", Join(json, ","), "]")};
+  return {items.empty() ? "-" : Join(items, ","), Json::ArrayOf(items)};
 }
 
 std::vector<std::string> ListOption(const Arguments& args, std::string_view option) {

@@ -17,17 +17,17 @@
 namespace orbitmq::tools {
 
 inline constexpr std::string_view kAccessCategory = "Access control";
-inline constexpr OptionSpec kAccessBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf,
-                                             "address of the target broker"};
-inline constexpr OptionSpec kChangeAccessCluster = {"c", "clusterName", ValueKind::kCluster, Need::kOneOf,
-                                                    "target all masters and slaves of this cluster"};
-inline constexpr OptionSpec kReadAccessCluster = {"c", "clusterName", ValueKind::kCluster, Need::kOneOf,
-                                                  "query all masters of this cluster"};
-inline constexpr OptionSpec kCopyFromBroker = {"f", "fromBroker", ValueKind::kAddress, Need::kRequired,
-                                               "address of the source broker"};
-inline constexpr OptionSpec kCopyToBroker = {"t", "toBroker", ValueKind::kAddress, Need::kRequired,
-                                             "address of the target broker"};
-inline constexpr OptionSpec kCopyFromCredentials = {
+inline constexpr CliOption kAccessBroker = {"b", "brokerAddr", ValueKind::kAddress, Need::kOneOf,
+                                            "address of the target broker"};
+inline constexpr CliOption kChangeAccessCluster = {"c", "clusterName", ValueKind::kCluster, Need::kOneOf,
+                                                   "target all masters and slaves of this cluster"};
+inline constexpr CliOption kReadAccessCluster = {"c", "clusterName", ValueKind::kCluster, Need::kOneOf,
+                                                 "query all masters of this cluster"};
+inline constexpr CliOption kCopyFromBroker = {"f", "fromBroker", ValueKind::kAddress, Need::kRequired,
+                                              "address of the source broker"};
+inline constexpr CliOption kCopyToBroker = {"t", "toBroker", ValueKind::kAddress, Need::kRequired,
+                                            "address of the target broker"};
+inline constexpr CliOption kCopyFromCredentials = {
     "", "from-credentials", ValueKind::kPath, Need::kOptional,
     "credentials file for the source broker (default: the same credentials as for the target)"};
 

@@ -17,9 +17,8 @@ constexpr char kReplicaFormat[] = "%-4s %-22s %-7s %-9s %-7s %12s  %s%n";
 constexpr TableFormat kReplicas = {"replicas", kReplicaFormat, kReplicaFormat,
                                    "#Id|#Address|#Role|#In Sync|#Alive|#Lag(bytes)|#Reason"};
 
-Cell YesNo(bool value) { return {value ? "yes" : "no", Cell(value).json}; }
-Cell NumberOrDash(std::optional<int64_t> value) { return value ? Cell(*value) : Cell("-", "null"); }
-Cell TextOrNull(std::string_view text) { return text.empty() ? Cell("", "null") : Cell(text); }
+Cell NumberOrDash(std::optional<int64_t> value) { return value ? Cell(*value) : Cell::Null(); }
+
 std::string_view OrNull(std::string_view text) { return text.empty() ? "null" : text; }
 std::string_view RoleOf(const ReplicaState& replica) { return replica.master ? "master" : "slave"; }
 
@@ -33,10 +32,11 @@ void PrintJavaControllers(Output& out, const proto::GetMetaDataResponseHeader& m
 }
 
 void PrintJavaGroup(Output& out, const std::string& name, const proto::ReplicasInfo& group) {
-  out.Text(StrCat("\n#brokerName\t", name, "\n#MasterBrokerId\t", NumberOrDash(group.master_broker_id).json,
-                  "\n#MasterAddr\t", group.master_address.value_or("null"), "\n#MasterEpoch\t",
-                  group.master_epoch, "\n#SyncStateSetEpoch\t", group.sync_state_set_epoch,
-                  "\n#SyncStateSetNums\t", group.in_sync_replicas.size(), "\n"));
+  out.Text(StrCat("\n#brokerName\t", name, "\n#MasterBrokerId\t",
+                  group.master_broker_id ? StrCat(*group.master_broker_id) : "null", "\n#MasterAddr\t",
+                  group.master_address.value_or("null"), "\n#MasterEpoch\t", group.master_epoch,
+                  "\n#SyncStateSetEpoch\t", group.sync_state_set_epoch, "\n#SyncStateSetNums\t",
+                  group.in_sync_replicas.size(), "\n"));
   for (const auto* list : {&group.in_sync_replicas, &group.not_in_sync_replicas}) {
     for (const proto::ReplicaIdentity& replica : *list) {
       out.Text(StrCat(list == &group.in_sync_replicas ? "\nInSyncReplica:" : "\nNotInSyncReplica:",
@@ -56,25 +56,28 @@ void PrintGroupTable(Output& out, const std::string& name, const proto::Replicas
     out.Line(StrCat("no working master: ", reason));
   out.TableHeader(kReplicas);
   for (const ReplicaState& replica : ReplicasOf(group)) {
-    out.Row(kReplicas, {replica.id, replica.address, RoleOf(replica), YesNo(replica.in_sync),
-                        YesNo(replica.alive), NumberOrDash(replica.lag_bytes), replica.reason});
+    out.Row(kReplicas, {replica.id, replica.address, RoleOf(replica), Cell::YesNo(replica.in_sync),
+                        Cell::YesNo(replica.alive), NumberOrDash(replica.lag_bytes), replica.reason});
   }
 }
 
-std::string GroupJson(const std::string& name, const proto::ReplicasInfo& group) {
-  std::vector<std::string> replicas;
-  for (const ReplicaState& replica : ReplicasOf(group)) {
-    replicas.push_back(StrCat("{\"id\":", replica.id, ",\"address\":", JsonText(replica.address),
-                              ",\"role\":", JsonText(RoleOf(replica)), ",\"inSync\":", replica.in_sync,
-                              ",\"alive\":", replica.alive,
-                              ",\"lagBytes\":", NumberOrDash(replica.lag_bytes).json,
-                              ",\"reason\":", TextOrNull(replica.reason).json, "}"));
-  }
-  return StrCat(
-      "{\"brokerName\":", JsonText(name), ",\"masterBrokerId\":", NumberOrDash(group.master_broker_id).json,
-      ",\"masterAddress\":", TextOrNull(group.master_address.value_or("")).json,
-      ",\"masterEpoch\":", group.master_epoch, ",\"syncStateSetEpoch\":", group.sync_state_set_epoch,
-      ",\"reason\":", TextOrNull(NoMasterReason(group)).json, ",\"replicas\":[", Join(replicas, ","), "]}");
+Json GroupJson(const std::string& name, const proto::ReplicasInfo& group) {
+  const auto replica_json = [](const ReplicaState& replica) {
+    return Json::Object({{"id", replica.id},
+                         {"address", replica.address},
+                         {"role", RoleOf(replica)},
+                         {"inSync", replica.in_sync},
+                         {"alive", replica.alive},
+                         {"lagBytes", replica.lag_bytes},
+                         {"reason", Json::TextOrNull(replica.reason)}});
+  };
+  return Json::Object({{"brokerName", name},
+                       {"masterBrokerId", group.master_broker_id},
+                       {"masterAddress", Json::TextOrNull(group.master_address.value_or(""))},
+                       {"masterEpoch", group.master_epoch},
+                       {"syncStateSetEpoch", group.sync_state_set_epoch},
+                       {"reason", Json::TextOrNull(NoMasterReason(group))},
+                       {"replicas", Json::ArrayOf(ReplicasOf(group), replica_json)}});
 }
 
 }  // namespace
@@ -85,25 +88,23 @@ void PrintControllers(Output& out, std::span<const ControllerState> controllers)
   const ControllerState* leader = LeaderOf(controllers);
   const std::string leader_name = leader == nullptr ? "" : leader->metadata.controller_leader_id;
   const std::string leader_address = leader == nullptr ? "" : leader->address.ToString();
-  out.JsonField("group", JsonText(authoritative.metadata.group));
-  out.JsonField("leaderId", TextOrNull(leader_name).json);
-  out.JsonField("leaderAddress", TextOrNull(leader_address).json);
-  out.JsonField("term", NumberOrDash(authoritative.metadata.term).json);
+  out.JsonField("group", authoritative.metadata.group);
+  out.JsonField("leaderId", Json::TextOrNull(leader_name));
+  out.JsonField("leaderAddress", Json::TextOrNull(leader_address));
+  out.JsonField("term", authoritative.metadata.term);
   out.Line(StrCat(authoritative.metadata.group, ": ",
                   leader == nullptr ? "no leader" : StrCat("leader ", leader_name, " at ", leader_address),
                   authoritative.metadata.term ? StrCat(", term ", *authoritative.metadata.term) : ""));
   out.TableHeader(kControllers);
-  for (const ControllerState& controller : controllers) {
-    const bool up = controller.probe_status.ok();
-    const char* state = &controller == leader ? "leader" : up ? "follower" : "down";
-    out.Row(kControllers, {controller.name, controller.address.ToString(), state,
-                           NumberOrDash(controller.metadata.term), YesNo(IsVoter(controller, authoritative)),
-                           TextOrNull(up ? controller.metadata.problem : controller.probe_status.text())});
+  for (const ControllerSummary& row : SummarizeControllers(controllers)) {
+    out.Row(kControllers,
+            {row.name, row.address, row.state, NumberOrDash(row.term), Cell::YesNo(row.votes), row.problem},
+            ToJson(row));
   }
 }
 
 void PrintGroups(Output& out, const proto::BrokerReplicasInfo& groups) {
-  std::vector<std::string> json;
+  std::vector<Json> json;
   for (const auto& [name, group] : groups.replicas_info_table) {
     if (out.json()) {
       json.push_back(GroupJson(name, group));
@@ -114,13 +115,13 @@ void PrintGroups(Output& out, const proto::BrokerReplicasInfo& groups) {
       PrintGroupTable(out, name, group);
     }
   }
-  out.JsonField("groups", StrCat("[", Join(json, ","), "]"));
+  out.JsonField("groups", Json::Array(json));
 }
 
 void PrintEpochs(Output& out, const std::string& address, proto::EpochEntryCache epochs) {
   // The newest epoch has no end yet.
   if (!epochs.epoch_list.empty()) epochs.epoch_list.back().end_offset = epochs.max_offset;
-  out.JsonField(address, proto::EncodeBody(epochs, proto::JsonStyle::kStandard));
+  out.JsonField(address, Json::OfBody(epochs));
   out.Text(StrCat("\n#clusterName\t", epochs.cluster_name, "\n#brokerName\t", epochs.broker_name,
                   "\n#brokerAddr\t", address, "\n#brokerId\t", epochs.broker_id, "\n"));
   for (const proto::EpochEntry& entry : epochs.epoch_list) {

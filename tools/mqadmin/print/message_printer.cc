@@ -8,7 +8,6 @@
 #include "common/base/base64.h"
 #include "common/base/strings.h"
 #include "common/base/utf8.h"
-#include "remoting/protocol/json/json.h"
 #include "tools/admin/query/message_track.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/java_text.h"
@@ -42,15 +41,16 @@ std::string BodyPath(const ShownMessage& message, int copy) {
 Status ShowTracks(Session& session, const ShownMessage& message) {
   const auto tracks = TracksOf(session.cluster(), message);
   if (!tracks.ok()) session.Warn(tracks.status().Annotate("cannot determine the consumption status"));
-  std::string list = "[";
+  std::vector<Json> list;
   session.out().Text(tracks.ok() && tracks->empty() ? "\n\nWARN: No Consumer\n" : "\n\n");
   for (const MessageTrack& track : tracks.ok() ? *tracks : std::vector<MessageTrack>()) {
     session.out().Line(StrCat("MessageTrack [consumerGroup=", track.group, ", trackType=", track.type,
                               ", exceptionDesc=", track.failure, "]"));
-    StrAppend(list, list.size() == 1 ? "" : ",", "{\"consumerGroup\":", JsonText(track.group),
-              ",\"trackType\":", JsonText(track.type), ",\"exceptionDesc\":", JsonText(track.failure), "}");
+    list.push_back(Json::Object(
+        {{"consumerGroup", track.group}, {"trackType", track.type}, {"exceptionDesc", track.failure}}));
   }
-  session.out().Append("found", StrCat("{\"message\":", MessageJson(message), ",\"tracks\":", list, "]}"));
+  session.out().Append("found",
+                       Json::Object({{"message", MessageJson(message)}, {"tracks", Json::Array(list)}}));
   return {};
 }
 
@@ -74,43 +74,26 @@ std::string MessageText(const ShownMessage& message, TextForm form) {
       prepared ? message.UniqueKey() : "null", "'}]");
 }
 
-std::string MessageJson(const ShownMessage& message) {
+Json MessageJson(const ShownMessage& message) {
   const MessageView& view = message.view;
-  proto::JsonWriter json;
-  json.BeginObject();
-  const auto text = [&json](std::string_view name, std::string_view value) {
-    json.Key(name);
-    json.Raw(JsonText(value));
-  };
-  const auto number = [&json](std::string_view name, int64_t value) {
-    json.Key(name);
-    json.Int(value);
-  };
-  text("msgId", message.Id());
-  text("offsetMsgId", message.OffsetId());
-  text("topic", view.topic);
-  text("brokerName", message.broker_name);
-  number("queueId", view.queue_id);
-  number("queueOffset", view.queue_offset.value);
-  number("commitLogOffset", view.log_offset.value);
-  number("reconsumeTimes", view.reconsume_times);
-  number("bornTimestamp", ToEpochMillis(view.born_time));
-  number("storeTimestamp", ToEpochMillis(view.store_time));
-  text("bornHost", view.born_host.ToString());
-  text("storeHost", view.store_host.ToString());
-  number("sysFlag", view.sys_flag);
-  json.Key("properties");
-  json.BeginObject();
-  for (const auto& [name, value] : message.properties) text(name, value);
-  json.EndObject();
   // JSON text cannot represent a body that is not valid UTF-8.
-  if (IsUtf8(message.body)) {
-    text("body", message.body);
-  } else {
-    text("bodyBase64", Base64(message.body));
-  }
-  json.EndObject();
-  return json.Take();
+  const bool is_text = IsUtf8(message.body);
+  return Json::Object(
+      {{"msgId", message.Id()},
+       {"offsetMsgId", message.OffsetId()},
+       {"topic", view.topic},
+       {"brokerName", message.broker_name},
+       {"queueId", view.queue_id},
+       {"queueOffset", view.queue_offset.value},
+       {"commitLogOffset", view.log_offset.value},
+       {"reconsumeTimes", view.reconsume_times},
+       {"bornTimestamp", ToEpochMillis(view.born_time)},
+       {"storeTimestamp", ToEpochMillis(view.store_time)},
+       {"bornHost", view.born_host.ToString()},
+       {"storeHost", view.store_host.ToString()},
+       {"sysFlag", view.sys_flag},
+       {"properties", Json::ObjectOf(message.properties)},
+       {is_text ? "body" : "bodyBase64", is_text ? Json(message.body) : Json(Base64(message.body))}});
 }
 
 Status ShowMessage(Session& session, const ShownMessage& message, const ShowOptions& options) {
@@ -139,7 +122,7 @@ Status ShowMessage(Session& session, const ShownMessage& message, const ShowOpti
   line("System Flag:", StrCat(view.sys_flag));
   line("Properties:", PropertiesText(message.properties));
   if (options.body_file) line("Message Body Path:", StrCat(kBodyBase, "/", path));
-  if (options.body_text) line("Message Body:", JavaString(message.body));
+  if (options.body_text) line("Message Body:", ReplaceInvalidUtf8(message.body));
   return ShowTracks(session, message);
 }
 

@@ -15,7 +15,7 @@ namespace orbitmq::tools {
 enum class TextForm : uint8_t { kPulled, kRecord };
 std::string MessageText(const ShownMessage& message, TextForm form = TextForm::kPulled);
 // The body is in the member `body`, or in `bodyBase64` if it is not valid UTF-8.
-std::string MessageJson(const ShownMessage& message);
+Json MessageJson(const ShownMessage& message);
 
 // Prints a message in the format of queryMsgById, followed by its consumption status in each group.
 struct ShowOptions {

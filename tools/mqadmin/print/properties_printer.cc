@@ -8,20 +8,19 @@
 namespace orbitmq::tools {
 
 void PrintProperties(Output& out, std::string_view server, std::string_view text) {
-  std::string object = "{";
-  for (const auto& [key, value] : ParseProperties(text)) {
+  const auto properties = ParseProperties(text);
+  for (const auto& [key, value] : properties) {
     const std::string arguments[] = {key, value};
     out.Text(JavaFormat("%-50s=  %s%n", arguments));
-    StrAppend(object, object.size() == 1 ? "" : ",", JsonText(key), ":", JsonText(value));
   }
-  out.JsonField(server, object + "}");
+  out.JsonField(server, Json::ObjectOf(properties));
 }
 
 Status UnknownKeyError(Session& session, std::string_view key, const std::vector<Endpoint>& servers) {
   if (servers.empty()) return {};
   std::vector<std::string> names;
   for (const Endpoint& server : servers) {
-    session.out().Append("notApplied", JsonText(server.ToString()));
+    session.out().Append("notApplied", server.ToString());
     names.push_back(server.ToString());
   }
   return {StatusCode::kFailedPrecondition,

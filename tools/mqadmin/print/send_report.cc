@@ -17,7 +17,7 @@ Result<DeliveryTime> ReadDeliveryTime(const Arguments& args) {
 }
 
 void ReportNotDurable(Session& session, int64_t count) {
-  session.out().JsonField("notDurable", StrCat(count));
+  session.out().JsonField("notDurable", count);
   if (count == 0) return;
   session.Warn(StrCat(count,
                       " of the messages were stored, but not flushed or replicated in time; see "

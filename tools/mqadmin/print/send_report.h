@@ -16,10 +16,10 @@ struct DeliveryTime {
   Millis after{0};
 };
 
-inline constexpr OptionSpec kDeliverAtOption = {"", "deliver-at", ValueKind::kTime, Need::kOptional,
-                                                "deliver at this time, and print the recall handle"};
+inline constexpr CliOption kDeliverAtOption = {"", "deliver-at", ValueKind::kTime, Need::kOptional,
+                                               "deliver at this time, and print the recall handle"};
 
-inline constexpr OptionSpec kDeliverAfterOption = {
+inline constexpr CliOption kDeliverAfterOption = {
     "", "deliver-after", ValueKind::kText, Need::kOptional,
     "deliver after this delay (such as 500ms, 90s, 5m, 2h or 30d), and print the recall handle"};
 

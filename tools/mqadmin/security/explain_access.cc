@@ -92,36 +92,40 @@ Cell EntryCell(const net::AclEntry& entry) {
   const std::string resource = entry.resource.ToString();
   return {StrCat(PolicyName(entry), " entry for ", resource, " (", decision, " ", actions.text,
                  entry.sources.empty() ? "" : StrCat(" from ", sources.text), ")"),
-          StrCat("{\"policyType\":\"", PolicyName(entry), "\",\"resource\":", JsonText(resource),
-                 ",\"actions\":", actions.json, ",\"sourceIps\":", sources.json, ",\"decision\":\"", decision,
-                 "\"}")};
+          Json::Object({{"policyType", PolicyName(entry)},
+                        {"resource", resource},
+                        {"actions", actions.json},
+                        {"sourceIps", sources.json},
+                        {"decision", decision}})};
 }
 
 // Prints the decision as text, and returns it as JSON.
-std::string PrintDecision(Output& out, const AccessDecision& decision) {
+Json PrintDecision(Output& out, const AccessDecision& decision) {
   const RuleText& rule = kRuleTexts[static_cast<size_t>(decision.rule)];
   const std::string action = net::ActionsText(net::SetOf(decision.action));
-  const Cell deciding = decision.matching.empty() ? Cell("", "null") : EntryCell(decision.matching.front());
+  const Cell deciding = decision.matching.empty() ? Cell::Null("") : EntryCell(decision.matching.front());
   out.Line(StrCat("  ", action, " on ", decision.resource, " is ", decision.allowed ? "allowed" : "denied",
                   ": ", rule.text, deciding.text));
-  std::vector<std::string> overridden;
+  std::vector<Json> overridden;
   for (size_t i = 1; i < decision.matching.size(); ++i) {
     const Cell entry = EntryCell(decision.matching[i]);
     out.Line(StrCat("    overrides the ", entry.text));
     overridden.push_back(entry.json);
   }
-  std::vector<std::string> elsewhere;
+  std::vector<Json> elsewhere;
   for (const net::AclEntry& entry : decision.for_other_addresses) {
     const std::string resource = entry.resource.ToString();
     out.Line(
         StrCat("    the ", PolicyName(entry), " entry for ", resource, " is restricted to other addresses"));
-    elsewhere.push_back(
-        StrCat("{\"policyType\":\"", PolicyName(entry), "\",\"resource\":", JsonText(resource), "}"));
+    elsewhere.push_back(Json::Object({{"policyType", PolicyName(entry)}, {"resource", resource}}));
   }
-  return StrCat("{\"resource\":", JsonText(decision.resource), ",\"action\":\"", action,
-                "\",\"allowed\":", decision.allowed, ",\"rule\":\"", rule.json,
-                "\",\"entry\":", deciding.json, ",\"overridden\":[", Join(overridden, ","),
-                "],\"forOtherAddresses\":[", Join(elsewhere, ","), "]}");
+  return Json::Object({{"resource", decision.resource},
+                       {"action", action},
+                       {"allowed", decision.allowed},
+                       {"rule", rule.json},
+                       {"entry", deciding.json},
+                       {"overridden", Json::Array(overridden)},
+                       {"forOtherAddresses", Json::Array(elsewhere)}});
 }
 
 // Returns whether the broker's rules allow the request.
@@ -138,11 +142,12 @@ Result<bool> ExplainAt(Session& session, const Endpoint& broker, const AccessQue
   session.out().Line(
       StrCat(broker.ToString(), ": ", allowed ? "ALLOW" : "DENY",
              dry_run && !allowed ? " (only logged, because accessControlDryRun is true)" : ""));
-  std::vector<std::string> rights;
+  std::vector<Json> rights;
   for (const AccessDecision& decision : *decisions) rights.push_back(PrintDecision(session.out(), decision));
-  session.out().Append("brokers",
-                       StrCat("{\"broker\":", JsonText(broker.ToString()), ",\"allowed\":", allowed,
-                              ",\"dryRun\":", dry_run, ",\"rights\":[", Join(rights, ","), "]}"));
+  session.out().Append("brokers", Json::Object({{"broker", broker.ToString()},
+                                                {"allowed", allowed},
+                                                {"dryRun", dry_run},
+                                                {"rights", Json::Array(rights)}}));
   return allowed;
 }
 
@@ -162,12 +167,12 @@ Status RunExplainAccess(Session& session) {
     allowed = allowed && result.ok() && *result;
   }
   if (!session.server_failure().ok()) return {};
-  session.out().JsonField("allowed", StrCat(allowed));
+  session.out().JsonField("allowed", allowed);
   if (!allowed) session.ReportNegativeResult();
   return {};
 }
 
-constexpr OptionSpec kExplainAccess[] = {
+constexpr CliOption kExplainAccess[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of the broker to query"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
      "query the masters of this cluster (default: all masters)"},

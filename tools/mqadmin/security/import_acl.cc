@@ -89,7 +89,7 @@ Status RunImportAcl(Session& session) {
                  session.dry_run() ? "would be" : "has been", " imported")};
 }
 
-constexpr OptionSpec kImportAcl[] = {
+constexpr CliOption kImportAcl[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of the target broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
      "target all masters and slaves of this cluster (default: the only cluster)"},

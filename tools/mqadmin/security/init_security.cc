@@ -53,7 +53,7 @@ class SecurityDirectory final {
   // Writes the files in the order in which they were added, so that the next run can complete an interrupted
   // one.
   Status Save(Session& session) const {
-    session.out().JsonField("dir", JsonText(path_));
+    session.out().JsonField("dir", path_);
     std::vector<std::string> created;
     for (const NewFile& file : added_) {
       if (!session.dry_run()) {
@@ -62,7 +62,7 @@ class SecurityDirectory final {
       }
       session.out().Message(StrCat(session.dry_run() ? "would create " : "created ", PathOf(file.name)));
     }
-    session.out().JsonField("created", ListCell(created).json);
+    session.out().JsonField("created", Json::ArrayOf(created));
     if (added_.empty()) session.out().Message(StrCat(path_, " already has all files"));
     return {};
   }
@@ -168,7 +168,7 @@ std::string ServerConfiguration(const SecurityDirectory& directory, const Client
       {"authorizationEnabled", "true"},
       {"clusterKeyFile", directory.PathOf("cluster.key")},
       {"initAuthenticationUser",
-       StrCat("{\"username\":", JsonText(user.access_key), ",\"password\":", JsonText(user.secret_key), "}")},
+       Json::Object({{"username", user.access_key}, {"password", user.secret_key}}).text()},
       {"tls.server.mode", "enforcing"},
       {"tls.test.mode.enable", "false"},
       {"tls.server.certPath", directory.PathOf("server.pem")},
@@ -247,7 +247,7 @@ Result<NewContext> ContextOfOptions(Session& session, const SecurityDirectory& d
 
 // Does not make the context current, which would redirect the user's commands before the cluster is secured.
 Status SaveContext(Session& session, const SecurityDirectory& directory, NewContext context) {
-  session.out().JsonField("context", JsonText(context.name));
+  session.out().JsonField("context", context.name);
   Contexts& contexts = context.contexts;
   if (!contexts.name_servers.emplace(context.name, context.name_servers).second) return {};
   contexts.credentials[context.name] = directory.PathOf("admin.credentials");
@@ -309,7 +309,7 @@ Status RunInitSecurity(Session& session) {
   return status;
 }
 
-constexpr OptionSpec kInitSecurity[] = {
+constexpr CliOption kInitSecurity[] = {
     {"d", "dir", ValueKind::kPath, Need::kRequired, "directory for the files; existing files are kept"},
     {"", "host", ValueKind::kText, Need::kOptional,
      "comma-separated names and IP addresses of all servers, for their certificate; localhost and 127.0.0.1 "

@@ -17,9 +17,10 @@ std::string ExportDirectory(const Arguments& args) {
 
 }  // namespace
 
-Status WriteExport(Session& session, const std::string& name, std::string_view content) {
+Status WriteExport(Session& session, const std::string& name, const Json::Members& content) {
   const std::string path = StrCat(ExportDirectory(session.args()), "/", name);
-  if (Status written = session.WriteFile(path, content); !written.ok()) return written;
+  if (Status written = session.WriteFile(path, Json::Object(content).text() + "\n"); !written.ok())
+    return written;
   session.ReportSuccess(StrCat("export ", path, " success"));
   return {};
 }

@@ -11,11 +11,11 @@ namespace orbitmq::tools {
 
 // Shared by the export commands.
 
-inline constexpr OptionSpec kExportDirectory = {"f", "filePath", ValueKind::kPath, Need::kOptional,
-                                                "output directory (default: rocketmq/export under /tmp)"};
+inline constexpr CliOption kExportDirectory = {"f", "filePath", ValueKind::kPath, Need::kOptional,
+                                               "output directory (default: rocketmq/export under /tmp)"};
 
 // Writes a file to the --filePath directory, creating the directory if necessary, and prints the file's path.
-Status WriteExport(Session& session, const std::string& name, std::string_view content);
+Status WriteExport(Session& session, const std::string& name, const Json::Members& content);
 
 // Return the user-created topics and groups on a broker, by name. System topics and predefined groups are
 // omitted. `with_special` includes retry and dead-letter topics.

@@ -68,7 +68,7 @@ void Session::Warn(std::string_view text) {
 void Session::ReportIncomplete(const std::string& what) {
   if (!incomplete_.insert(what).second) return;
   Warn(what);
-  out().Append("incomplete", JsonText(what));
+  out().Append("incomplete", what);
 }
 
 void Session::ReportServerFailure(const Status& status) {
@@ -77,7 +77,7 @@ void Session::ReportServerFailure(const Status& status) {
   if (server_failure_.ok()) {
     server_failure_ = status;
     incomplete_.insert(what);
-    out().Append("incomplete", JsonText(what));
+    out().Append("incomplete", what);
   }
   ReportIncomplete(what);
 }
@@ -102,8 +102,7 @@ void Session::ReportRemark(const Endpoint& server, std::string_view remark) {
   while (remark.ends_with("; ")) remark.remove_suffix(2);
   if (remark.empty()) return;
   Warn(StrCat(server.ToString(), ": ", Printable(remark)));
-  out().Append("remarks",
-               StrCat("{\"server\":", JsonText(server.ToString()), ",\"remark\":", JsonText(remark), "}"));
+  out().Append("remarks", Json::Object({{"server", server.ToString()}, {"remark", remark}}));
 }
 
 void Session::ReportOutcomes(const ChangeOutcomes& outcomes) {
@@ -111,8 +110,8 @@ void Session::ReportOutcomes(const ChangeOutcomes& outcomes) {
   std::vector<std::string> changed;
   std::vector<std::string> failed;
   for (const auto& [server, status] : outcomes.servers) (status.ok() ? changed : failed).push_back(server);
-  for (const std::string& server : changed) out().Append("changed", JsonText(server));
-  for (const std::string& server : failed) out().Append("notChanged", JsonText(server));
+  for (const std::string& server : changed) out().Append("changed", server);
+  for (const std::string& server : failed) out().Append("notChanged", server);
   // A server that timed out may still have applied the change.
   if (!changed.empty()) {
     Warn(StrCat("applied on ", Join(changed, ", "), "; failed or unconfirmed on ", Join(failed, ", ")));

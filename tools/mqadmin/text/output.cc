@@ -8,9 +8,7 @@
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
 #include "common/base/utf8.h"
-#include "remoting/protocol/json/json.h"
 #include "tools/admin/text/java_format.h"
-#include "tools/admin/text/java_text.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -20,12 +18,6 @@ bool Lower(char c) { return c >= 'a' && c <= 'z'; }
 bool Digit(char c) { return c >= '0' && c <= '9'; }
 
 }  // namespace
-
-std::string JsonText(std::string_view text) {
-  proto::JsonWriter writer;
-  writer.String(JavaString(text));
-  return writer.Take();
-}
 
 std::string JsonKeyOfHeading(std::string_view head) {
   if (const size_t equals = head.find('='); equals != std::string_view::npos) {
@@ -50,17 +42,13 @@ std::string JsonKeyOfHeading(std::string_view head) {
   return name;
 }
 
-Cell::Cell(std::string_view value) : text(value), json(JsonText(value)) {}
-Cell::Cell(bool value) : text(value ? "true" : "false"), json(text) {}
-Cell Cell::Number(int64_t value) { return {StrCat(value), StrCat(value)}; }
-Cell Cell::Fixed(double value, int digits) {
-  return {JavaFixed(value, digits), proto::FormatJavaDouble(value)};
-}
-Cell Cell::Time(int64_t epoch_ms) {
-  return epoch_ms > 0 ? Cell(HumanMillis(epoch_ms), StrCat(epoch_ms)) : Cell(std::string(), "null");
-}
+Cell::Cell(std::string_view value) : text(value), json(value) {}
+Cell::Cell(bool value) : text(value ? "true" : "false"), json(value) {}
+Cell Cell::Number(int64_t value) { return {StrCat(value), value}; }
+Cell Cell::Fixed(double value, int digits) { return {JavaFixed(value, digits), value}; }
+Cell Cell::Time(int64_t epoch_ms) { return epoch_ms > 0 ? Cell(HumanMillis(epoch_ms), epoch_ms) : Null(""); }
 Cell Cell::Truncated(std::string_view value, size_t characters_max) {
-  return {TruncateToCharacters(value, characters_max), JsonText(value)};
+  return {TruncateToCharacters(value, characters_max), value};
 }
 
 std::string TruncateToColumns(std::string_view text, size_t columns) {
@@ -92,11 +80,11 @@ void Output::Write(std::string_view text) {
   }
 }
 
-void Output::WriteJson(std::string_view json) {
+void Output::WriteJsonLine(const Json& object) {
   if (terminal_) {
-    stream_ << TerminalSafeJson(json);
+    stream_ << TerminalSafeJson(object.text()) << '\n';
   } else {
-    stream_ << json;
+    stream_ << object.text() << '\n';
   }
 }
 
@@ -117,7 +105,7 @@ void Output::Prompt(std::string_view question) { stream_ << TerminalSafe(questio
 
 void Output::Line(std::string_view text) { Text(StrCat(text, "\n")); }
 
-std::vector<std::string>& Output::List(std::string_view name) {
+std::vector<Json>& Output::List(std::string_view name) {
   for (Entry& entry : entries_) {
     if (entry.name == name) return entry.values;
   }
@@ -127,25 +115,29 @@ std::vector<std::string>& Output::List(std::string_view name) {
 
 void Output::Message(std::string_view text) {
   if (json()) {
-    List("messages").push_back(JsonText(text));
+    List("messages").push_back(text);
   } else {
     Line(text);
   }
 }
 
-void Output::JsonField(std::string_view name, std::string json_value) {
+void Output::JsonField(std::string_view name, Json value) {
   if (!json()) return;
   for (Entry& entry : entries_) {
     if (entry.name == name) {
-      entry.values = {std::move(json_value)};
+      entry.values = {std::move(value)};
       return;
     }
   }
-  entries_.push_back({std::string(name), false, {std::move(json_value)}});
+  entries_.push_back({std::string(name), false, {std::move(value)}});
 }
 
-void Output::Append(std::string_view name, std::string json_value) {
-  if (json()) List(name).push_back(std::move(json_value));
+void Output::JsonFields(const Json::Members& members) {
+  for (const auto& [name, value] : members) JsonField(name, value);
+}
+
+void Output::Append(std::string_view name, Json value) {
+  if (json()) List(name).push_back(std::move(value));
 }
 
 void Output::Field(std::string_view name, const Cell& value, std::string_view text) {
@@ -179,15 +171,19 @@ void Output::Row(const TableFormat& shape, const std::vector<Cell>& cells) {
     return;
   }
   const std::vector<std::string_view> headings = Split(shape.headings, '|');
-  std::string row = "{";
-  for (size_t i = 0; i < cells.size() && i < headings.size(); ++i) {
-    StrAppend(row, i == 0 ? "" : ",", JsonText(JsonKeyOfHeading(headings[i])), ":", cells[i].json);
-  }
-  List(shape.key).push_back(row + "}");
+  Json::Members row;
+  for (size_t i = 0; i < cells.size() && i < headings.size(); ++i)
+    row.emplace_back(JsonKeyOfHeading(headings[i]), cells[i].json);
+  Append(shape.key, Json::Object(row));
 }
 
-void Output::JsonLine(std::string_view object) {
-  if (json()) WriteJson(StrCat(object, "\n"));
+void Output::Row(const TableFormat& shape, const std::vector<Cell>& cells, const Json::Members& members) {
+  if (!json()) return Row(shape, cells);
+  Append(shape.key, Json::Object(members));
+}
+
+void Output::JsonLine(const Json& object) {
+  if (json()) WriteJsonLine(object);
 }
 
 Status Output::Flush() {
@@ -198,16 +194,10 @@ Status Output::Flush() {
 
 void Output::Finish() {
   if (json() && !streaming_) {
-    std::string object = "{";
-    for (const Entry& entry : entries_) {
-      StrAppend(object, object.size() == 1 ? "" : ",", JsonText(entry.name), ":");
-      if (!entry.is_list) {
-        object += entry.values[0];
-        continue;
-      }
-      StrAppend(object, "[", Join(entry.values, ","), "]");
-    }
-    WriteJson(object + "}\n");
+    Json::Members members;
+    for (const Entry& entry : entries_)
+      members.emplace_back(entry.name, entry.is_list ? Json::Array(entry.values) : entry.values[0]);
+    WriteJsonLine(Json::Object(members));
     entries_.clear();
   }
   stream_.flush();

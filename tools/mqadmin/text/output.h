@@ -10,21 +10,25 @@
 #include <vector>
 
 #include "orbitmq/status.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
 // A table cell with two representations: text for the column, and a JSON value for --json.
 struct Cell {
   std::string text;
-  std::string json;
+  Json json;
   Cell(std::string_view value);                                      // NOLINT: implicit by design
   Cell(const std::string& value) : Cell(std::string_view(value)) {}  // NOLINT
   Cell(const char* value) : Cell(std::string_view(value)) {}         // NOLINT
   template <std::integral T>
   Cell(T value) : Cell(Number(static_cast<int64_t>(value))) {}  // NOLINT
   Cell(bool value);                                             // NOLINT
-  Cell(std::string shown, std::string json_value) : text(std::move(shown)), json(std::move(json_value)) {}
+  Cell(std::string shown, Json json_value) : text(std::move(shown)), json(std::move(json_value)) {}
   static Cell Number(int64_t value);
+  // A missing value: `shown` in text, and null in JSON.
+  static Cell Null(std::string shown = "-") { return {std::move(shown), Json()}; }
+  static Cell YesNo(bool value) { return {value ? "yes" : "no", value}; }
   // Shown with this many decimal digits; exact in JSON.
   static Cell Fixed(double value, int digits);
   // Local time with milliseconds. Values <= 0 are empty in text and null in JSON.
@@ -73,20 +77,23 @@ class Output final {
   void Line(std::string_view text);
   // Reports a completed action: as a line of text, or as an element of "messages" in JSON.
   void Message(std::string_view text);
-  // JSON mode only. Adds a member to the object. `json` must already be encoded.
-  void JsonField(std::string_view name, std::string json);
+  // JSON mode only. Adds a member to the object.
+  void JsonField(std::string_view name, Json value);
+  void JsonFields(const Json::Members& members);
   // JSON mode only. Appends an element to the array `name`.
-  void Append(std::string_view name, std::string json);
+  void Append(std::string_view name, Json value);
   // Adds a member in JSON mode, or writes the line `text` in text mode.
   void Field(std::string_view name, const Cell& value, std::string_view text);
 
   void TableHeader(const TableFormat& shape);
   void Row(const TableFormat& shape, const std::vector<Cell>& cells);
+  // For a result that has a ToJson. The cells are used only in text mode, and `members` only in JSON mode.
+  void Row(const TableFormat& shape, const std::vector<Cell>& cells, const Json::Members& members);
 
   // Switches to streaming: with --json, each object is written immediately on its own line, and Finish writes
   // nothing.
   void BeginStreaming() { streaming_ = true; }
-  void JsonLine(std::string_view object);
+  void JsonLine(const Json& object);
   // Prints an interactive prompt, in both modes.
   void Prompt(std::string_view question);
   // Flushes the stream. kIoError if the output could not be written.
@@ -96,9 +103,9 @@ class Output final {
   void Finish();
 
  private:
-  std::vector<std::string>& List(std::string_view name);
+  std::vector<Json>& List(std::string_view name);
   void Write(std::string_view text);
-  void WriteJson(std::string_view json);
+  void WriteJsonLine(const Json& object);
   std::ostream& stream_;
   OutputForm form_;
   bool terminal_ = false;
@@ -108,7 +115,7 @@ class Output final {
   struct Entry {
     std::string name;
     bool is_list = false;
-    std::vector<std::string> values;  // JSON.
+    std::vector<Json> values;
   };
   std::vector<Entry> entries_;  // In the order in which they were added.
 };
@@ -120,6 +127,5 @@ std::string TruncateToColumns(std::string_view text, size_t columns);
 // Converts "#Broker Name" to "brokerName", "#InTPS(LOAD)" to "inTPS", "#QID" to "qid", "#Hour=ageHours" to
 // "ageHours".
 std::string JsonKeyOfHeading(std::string_view head);
-std::string JsonText(std::string_view text);
 
 }  // namespace orbitmq::tools

@@ -17,47 +17,47 @@ namespace {
 constexpr char kName[] = "broker-a";
 constexpr int64_t kEnd = 100 << 20;
 
-GroupMember Member(BrokerId id, const std::string& address) {
-  GroupMember member{.id = id, .address = *ParseEndpoint(address), .name = kName, .can_change_role = true};
+ProbedReplica Member(BrokerId id, const std::string& address) {
+  ProbedReplica member{.id = id, .address = *ParseEndpoint(address), .name = kName, .can_change_role = true};
   member.role = id == kMasterId ? "SYNC_MASTER" : "SLAVE";
   return member;
 }
 
-GroupMember Master(const std::string& address = "10.0.0.1:10911") {
-  GroupMember master = Member(kMasterId, address);
+ProbedReplica Master(const std::string& address = "10.0.0.1:10911") {
+  ProbedReplica master = Member(kMasterId, address);
   master.replication.master = true;
   master.replication.master_commit_log_max_offset = kEnd;
   return master;
 }
 
-GroupMember Slave(BrokerId id, const std::string& address, int64_t log_end = kEnd) {
-  GroupMember slave = Member(id, address);
+ProbedReplica Slave(BrokerId id, const std::string& address, int64_t log_end = kEnd) {
+  ProbedReplica slave = Member(id, address);
   slave.replication.ha_client_runtime_info.activated = true;
   slave.replication.ha_client_runtime_info.max_offset = log_end;
   return slave;
 }
 
-GroupMember Dead(GroupMember member) {
+ProbedReplica Dead(ProbedReplica member) {
   member.probe_status = Status(StatusCode::kUnavailable, "cannot connect");
   member.replication = {};
   return member;
 }
 
-void Connect(GroupMember& master, const std::string& from, int64_t behind, bool in_sync = true,
+void Connect(ProbedReplica& master, const std::string& from, int64_t behind, bool in_sync = true,
              int64_t behind_ms = 0) {
   master.replication.ha_connection_info.push_back(
       {.addr = from, .diff = behind, .in_sync = in_sync, .lag_millis = behind_ms});
 }
 
-std::string Rejection(const std::vector<GroupMember>& members, const SwitchOptions& options = {}) {
+std::string Rejection(const std::vector<ProbedReplica>& members, const SwitchOptions& options = {}) {
   const auto plan = PlanSwitch(kName, members, options);
   return plan.ok() ? "" : std::string(plan.status().text());
 }
 
 TEST(MasterSwitch, OnlySlave_GetsTheMastersRole) {
-  GroupMember master = Master();
+  ProbedReplica master = Master();
   Connect(master, "10.0.0.2:40000", 100);
-  const std::vector<GroupMember> members{master, Slave(1, "10.0.0.2:10911")};
+  const std::vector<ProbedReplica> members{master, Slave(1, "10.0.0.2:10911")};
   const auto plan = PlanSwitch(kName, members, {});
   ASSERT_TRUE(plan.ok()) << plan.status().text();
   EXPECT_EQ(plan->master, 0u);
@@ -68,17 +68,18 @@ TEST(MasterSwitch, OnlySlave_GetsTheMastersRole) {
 }
 
 TEST(MasterSwitch, GroupWithController_IsRejected) {
-  std::vector<GroupMember> members{Dead(Master()), Slave(2, "10.0.0.2:10911")};
+  std::vector<ProbedReplica> members{Dead(Master()), Slave(2, "10.0.0.2:10911")};
   members[1].has_controller = true;
   EXPECT_NE(Rejection(members, {.force = true}).find("mqadmin electMaster -bn broker-a"), std::string::npos);
-  GroupMember returning = Member(kMasterId, "10.0.0.3:10911");
+  ProbedReplica returning = Member(kMasterId, "10.0.0.3:10911");
   returning.has_controller = true;
-  const std::vector<GroupMember> manual{Master()};
+  const std::vector<ProbedReplica> manual{Master()};
   EXPECT_NE(PlanRejoin(kName, manual, returning, "").status().text().find("electMaster"), std::string::npos);
 }
 
 TEST(MasterSwitch, Target_ByIdOrAddress) {
-  const std::vector<GroupMember> members{Master(), Slave(1, "10.0.0.2:10911"), Slave(5, "10.0.0.3:10911", 7)};
+  const std::vector<ProbedReplica> members{Master(), Slave(1, "10.0.0.2:10911"),
+                                           Slave(5, "10.0.0.3:10911", 7)};
   EXPECT_EQ(PlanSwitch(kName, members, {.target = "1"})->target, 1u);
   EXPECT_EQ(PlanSwitch(kName, members, {.target = "10.0.0.2:10911"})->target, 1u);
   EXPECT_NE(Rejection(members, {.target = "2"}).find("its slaves are: 1 10.0.0.2:10911, 5 10.0.0.3:10911"),
@@ -91,9 +92,9 @@ TEST(MasterSwitch, Target_ByIdOrAddress) {
 }
 
 TEST(MasterSwitch, ManySlaves_PicksCaughtUpSlaveWithLongestLog) {
-  const std::vector<GroupMember> members{Master(), Slave(1, "10.0.0.2:10911", kEnd - 20),
-                                         Slave(2, "10.0.0.3:10911", kEnd - 10),
-                                         Dead(Slave(3, "10.0.0.4:10911"))};
+  const std::vector<ProbedReplica> members{Master(), Slave(1, "10.0.0.2:10911", kEnd - 20),
+                                           Slave(2, "10.0.0.3:10911", kEnd - 10),
+                                           Dead(Slave(3, "10.0.0.4:10911"))};
   EXPECT_EQ(PlanSwitch(kName, members, {})->target, 2u);
   const std::string none =
       Rejection({Master(), Slave(1, "10.0.0.2:10911", 3), Dead(Slave(2, "10.0.0.3:10911"))});
@@ -107,7 +108,7 @@ TEST(MasterSwitch, LagReportedByMaster_DecidesEligibility) {
         {proto::kCaughtUpBytesMax + 1, true, int64_t{0}, false},
         {int64_t{5721}, true, proto::kCaughtUpMillisMax + 1, false},
         {int64_t{0}, false, int64_t{0}, false}}) {
-    GroupMember master = Master();
+    ProbedReplica master = Master();
     Connect(master, "10.0.0.2:40000", behind, in_sync, behind_ms);
     const std::string rejection = Rejection({master, Slave(1, "10.0.0.2:10911")});
     EXPECT_EQ(rejection.empty(), eligible) << behind;
@@ -118,20 +119,20 @@ TEST(MasterSwitch, LagReportedByMaster_DecidesEligibility) {
 
 TEST(MasterSwitch, SlavesOnOneHost_UseTheirOwnOffsets) {
   // Both connections come from one host, so only the slaves' own offsets show which one is behind.
-  GroupMember master = Master();
+  ProbedReplica master = Master();
   Connect(master, "10.0.0.2:40000", kEnd, false);
   Connect(master, "10.0.0.2:40001", 0);
   EXPECT_EQ(Rejection({master, Slave(1, "10.0.0.2:10911")}), "");
-  GroupMember shared = Master();
+  ProbedReplica shared = Master();
   Connect(shared, "10.0.0.2:40000", 0);
-  const std::vector<GroupMember> members{shared, Slave(1, "10.0.0.2:10911", 5), Slave(2, "10.0.0.2:10921")};
+  const std::vector<ProbedReplica> members{shared, Slave(1, "10.0.0.2:10911", 5), Slave(2, "10.0.0.2:10921")};
   EXPECT_NE(Rejection(members, {.target = "1"}).find("has not caught up"), std::string::npos);
   EXPECT_EQ(PlanSwitch(kName, members, {})->target, 2u);
 }
 
 TEST(MasterSwitch, SlaveNotReplicating_IsRejectedEvenWithEmptyLog) {
-  GroupMember master = Master();
-  GroupMember slave = Slave(1, "10.0.0.2:10911");
+  ProbedReplica master = Master();
+  ProbedReplica slave = Slave(1, "10.0.0.2:10911");
   slave.replication.ha_client_runtime_info.activated = false;
   EXPECT_NE(Rejection({master, slave}).find("is not replicating from its master"), std::string::npos);
   master.replication.master_commit_log_max_offset = 0;
@@ -143,11 +144,11 @@ TEST(MasterSwitch, SlaveNotReplicating_IsRejectedEvenWithEmptyLog) {
 
 TEST(MasterSwitch, NoValidTarget_ReportsRemedy) {
   EXPECT_NE(Rejection({Master()}).find("brokerRole=SLAVE and a brokerId above 0"), std::string::npos);
-  GroupMember other = Master();
+  ProbedReplica other = Master();
   other.replication.master = false;
   const std::string rejection = Rejection({other, Slave(1, "10.0.0.2:10911")});
   EXPECT_NE(rejection.find("reports that it is not the master"), std::string::npos) << rejection;
-  GroupMember early = Slave(1, "10.0.0.2:10911");
+  ProbedReplica early = Slave(1, "10.0.0.2:10911");
   early.replication.master = true;
   EXPECT_NE(Rejection({early}, {.force = true}).find("is already the master"), std::string::npos);
   const auto unreachable = PlanSwitch(kName, std::vector{Master(), Dead(Slave(1, "10.0.0.2:10911"))}, {});
@@ -171,8 +172,8 @@ TEST(MasterSwitch, UnresponsiveSlave_ReportsNothingChanged) {
 }
 
 TEST(MasterSwitch, ApacheBroker_IsRejected) {
-  GroupMember master = Master();
-  GroupMember slave = Slave(1, "10.0.0.2:10911");
+  ProbedReplica master = Master();
+  ProbedReplica slave = Slave(1, "10.0.0.2:10911");
   slave.can_change_role = false;
   EXPECT_NE(Rejection({master, slave}).find("10.0.0.2:10911 is not an OrbitMQ broker"), std::string::npos);
   EXPECT_NE(Rejection({slave}, {.force = true}).find("is not an OrbitMQ broker"), std::string::npos);
@@ -182,8 +183,8 @@ TEST(MasterSwitch, ApacheBroker_IsRejected) {
 }
 
 TEST(MasterSwitch, DeadMaster_RequiresForceAndPicksLongestLog) {
-  const std::vector<GroupMember> members{Dead(Master()), Slave(1, "10.0.0.2:10911", 10),
-                                         Slave(2, "10.0.0.3:10911", 30), Dead(Slave(3, "10.0.0.4:10911"))};
+  const std::vector<ProbedReplica> members{Dead(Master()), Slave(1, "10.0.0.2:10911", 10),
+                                           Slave(2, "10.0.0.3:10911", 30), Dead(Slave(3, "10.0.0.4:10911"))};
   const std::string rejection = Rejection(members);
   EXPECT_NE(rejection.find("is not responding: cannot connect"), std::string::npos) << rejection;
   EXPECT_NE(rejection.find("promote slave 10.0.0.3:10911 with --force"), std::string::npos) << rejection;
@@ -207,12 +208,12 @@ TEST(MasterSwitch, DeadMaster_RequiresForceAndPicksLongestLog) {
 }
 
 TEST(MasterSwitch, Rejoin_TakesTheFirstFreeId) {
-  GroupMember returning = Member(kMasterId, "10.0.0.1:10911");
+  ProbedReplica returning = Member(kMasterId, "10.0.0.1:10911");
   returning.replication.master_commit_log_max_offset = kEnd;
-  const GroupMember leader = Master("10.0.0.2:10911");
-  const std::vector<GroupMember> members{leader, Slave(1, "10.0.0.3:10911"), Slave(3, "10.0.0.4:10911")};
+  const ProbedReplica leader = Master("10.0.0.2:10911");
+  const std::vector<ProbedReplica> members{leader, Slave(1, "10.0.0.3:10911"), Slave(3, "10.0.0.4:10911")};
   EXPECT_EQ(PlanRejoin(kName, members, returning, "")->id, 2);
-  const auto rejection = [&](const std::vector<GroupMember>& group, const GroupMember& broker) {
+  const auto rejection = [&](const std::vector<ProbedReplica>& group, const ProbedReplica& broker) {
     const auto plan = PlanRejoin(kName, group, broker, "");
     return plan.ok() ? std::string() : std::string(plan.status().text());
   };
@@ -220,7 +221,7 @@ TEST(MasterSwitch, Rejoin_TakesTheFirstFreeId) {
   EXPECT_NE(rejection({Slave(1, "10.0.0.3:10911")}, returning).find("no other master"), std::string::npos);
   EXPECT_NE(rejection(members, leader).find("is the current master of broker-a"), std::string::npos);
   EXPECT_NE(rejection(members, members[1]).find("is already a slave"), std::string::npos);
-  GroupMember other = returning;
+  ProbedReplica other = returning;
   other.name = "broker-b";
   EXPECT_NE(rejection(members, other).find("belongs to broker-b, not broker-a"), std::string::npos);
   other = returning;
@@ -232,8 +233,8 @@ TEST(MasterSwitch, Rejoin_TakesTheFirstFreeId) {
 // A slave that replaces a dead master becomes ASYNC_MASTER because it has no slave. A rejoin must restore
 // SYNC_MASTER.
 TEST(MasterSwitch, Rejoin_RestoresSyncMaster) {
-  GroupMember returning = Member(kMasterId, "10.0.0.1:10911");
-  std::vector<GroupMember> members{Master("10.0.0.2:10911")};
+  ProbedReplica returning = Member(kMasterId, "10.0.0.1:10911");
+  std::vector<ProbedReplica> members{Master("10.0.0.2:10911")};
   const auto role = [&](const std::string& requested = "") {
     return PlanRejoin(kName, members, returning, requested)->master_role;
   };

@@ -103,7 +103,7 @@ TEST(CommandTable, EveryEntry_IsComplete) {
     EXPECT_EQ(FindCommand(AsciiLower(name)), command) << name;
     std::set<std::string_view> letters;
     std::set<std::string_view> options;
-    for (const OptionSpec& option : command->options) {
+    for (const CliOption& option : command->options) {
       EXPECT_TRUE(options.insert(option.name).second) << name << " --" << option.name;
       EXPECT_TRUE(option.letters.empty() || letters.insert(option.letters).second)
           << name << " " << option.name;
@@ -152,7 +152,7 @@ TEST(CommandTable, Texts_NameEveryCommandAndOption) {
       const std::string words = Join(Split(command->words, '-'), "\\-");  // As roff spells a hyphen.
       EXPECT_NE(man.find(StrCat(".B mqadmin ", name, "\n", words, "\n")), std::string::npos) << name;
     }
-    for (const OptionSpec& option : command->options) {
+    for (const CliOption& option : command->options) {
       const std::string spelled = StrCat("--", option.name);
       EXPECT_NE(page.find(spelled), std::string::npos) << name << " " << option.name;
       EXPECT_TRUE(Has(Offered({name, "-"}), spelled)) << name << " " << option.name;

@@ -162,7 +162,7 @@ function groupActions(group) {
 }
 
 function summary({
-  name,
+  group,
   state,
   diagnosis,
   remedy,
@@ -170,7 +170,8 @@ function summary({
   filters,
   ready,
   inFlight,
-  retrying,
+  retries,
+  scheduledRetries,
   deadLetters,
 }) {
   const tone = {healthy: 'good', slow: 'warning', offline: 'warning', unknown: 'warning'}[state] ?? 'bad';
@@ -186,8 +187,8 @@ function summary({
     statistics([
       ['Ready', format.count(ready), 'Waiting for a consumer'],
       ['In flight', format.count(inFlight), 'Delivered, not committed'],
-      ['Retrying', format.count(retrying), 'Failed at least once'],
-      ['Dead letters', format.count(deadLetters), link(url`/dead-letters/${name}`, 'Browse and resend')],
+      ['Retries', format.count(retries), `Due now; ${format.count(scheduledRetries)} more scheduled`],
+      ['Dead letters', format.count(deadLetters), link(url`/dead-letters/${group}`, 'Browse and resend')],
     ]),
   ];
 }
@@ -207,7 +208,7 @@ function lagChart({samples}) {
   });
 }
 
-function queuesAndMembers({queues, members}) {
+function queuesAndMembers({queues, connections}) {
   const oldest = (queue) =>
     queue.lag === 0
       ? muted('–')
@@ -256,7 +257,7 @@ function queuesAndMembers({queues, members}) {
             column('Client', ({language, version}) => h('span.nowrap', {}, `${language} ${version}`)),
             column('Queues', (member) => queuesOf(member) || muted('–')),
           ],
-          members,
+          connections,
           {whenEmpty: empty('No members', 'No consumer of this group has sent a heartbeat.')},
         ),
       ),
@@ -280,7 +281,7 @@ function inFlightCard(group) {
         column('Message', (held) =>
           link(messagePath(held), `${held.topic} / ${held.queueId} / ${held.offset}`),
         ),
-        column('Held by', ({holder}) => clipped(holder)),
+        column('Held by', ({clientId, holder}) => clipped(clientId ?? holder)),
         numberColumn('Popped', 'poppedMs', since),
         numberColumn('Redelivered', 'deadlineMs', since),
         actionColumn(releaseOne),

@@ -29,13 +29,13 @@ export function timerTopicsPage() {
 
 export function timersPage({topic}) {
   const path = url`/topics/${topic}/timers`;
-  const recall = ({id, handle}) =>
-    rowButton('Recall', id, {
+  const recall = ({messageId, recallHandle}) =>
+    rowButton('Recall', messageId, {
       title: 'Recall this message',
       action: 'Recall',
       done: 'The message is recalled',
       danger: true,
-      request: () => ['POST', `${path}/recall`, {handle}],
+      request: () => ['POST', `${path}/recall`, {handle: recallHandle}],
     });
   // Pages overlap at their last due time, unless all of a page's messages have the same one.
   const next = (items) => Math.max(items.at(-1).dueMs, items[0].dueMs + 1);
@@ -44,14 +44,14 @@ export function timersPage({topic}) {
       'Timers',
       [
         column('Due', ({dueMs}) => h('span.nowrap', {}, format.time(dueMs), ' ', muted(since(dueMs)))),
-        column('Message id', ({id}) => h('code.clipped', {}, id)),
-        column('Tag', ({tag}) => clipped(tag)),
+        column('Message id', ({messageId}) => h('code.clipped', {}, messageId)),
+        column('Tag', ({tags}) => clipped(tags)),
         column('Keys', ({keys}) => clipped(keys)),
         column('Replica group', ({brokerName}) => brokerName),
         actionColumn(recall),
       ],
       items,
-      {key: ({handle}) => handle, whenEmpty: empty('No pending timers')},
+      {key: ({recallHandle}) => recallHandle, whenEmpty: empty('No pending timers')},
     ),
     more &&
       h(
@@ -71,29 +71,29 @@ export function timersPage({topic}) {
 }
 
 export function transactionsPage() {
-  const end = ({id, broker}, outcome, text, done) =>
-    rowButton(text, id, {
+  const end = ({messageId, broker}, outcome, text, done) =>
+    rowButton(text, messageId, {
       title: `${text} this transaction`,
       action: text,
       done,
       danger: outcome === 'rollback',
-      request: () => ['POST', '/transactions/end', {broker, id, outcome}],
+      request: () => ['POST', '/transactions/end', {broker, id: messageId, outcome}],
     });
   return page(
     {title: 'Transactions', description: 'Messages whose producer has neither committed nor rolled back.'},
     pagedList({
       label: 'Open transactions',
       path: '/transactions',
-      key: ({broker, id}) => `${broker}/${id}`,
+      key: ({broker, messageId}) => `${broker}/${messageId}`,
       defaults: {sort: 'ageMs', order: 'desc'},
       whenEmpty: empty('No open transactions'),
       columns: [
-        column('Message id', ({id}) => h('code.clipped', {}, id)),
+        column('Message id', ({messageId}) => h('code.clipped', {}, messageId)),
         column('Topic', ({topic}) => topicLink(topic), {sort: 'topic'}),
         column('Producer group', ({producerGroup}) => clipped(producerGroup), {sort: 'producerGroup'}),
         column('Keys', ({keys}) => clipped(keys)),
         numberColumn('Age', 'ageMs', format.duration, {sort: 'ageMs'}),
-        column('Checks', ({checks, lastCheck}) => [checks > 0 && muted(`${lastCheck} · `), checks], {
+        column('Checks', ({checks, lastResponse}) => [checks > 0 && muted(`${lastResponse} · `), checks], {
           numeric: true,
           sort: 'checks',
         }),

@@ -23,7 +23,8 @@ function nameServerNode({address, problem}) {
   );
 }
 
-function controllerNode({name, address, leader, term, problem}) {
+function controllerNode({name, address, state, term, problem}) {
+  const leader = state === 'leader';
   const role = problem ? badge('bad', 'Unhealthy') : leader ? badge('info', 'Leader') : muted('Follower');
   return node(
     problem ? 'bad' : 'good',

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/admin/query/broker_stats.h"
+#include "tools/admin/query/broker_runtime.h"
 
 #include <utility>
 
@@ -7,10 +7,10 @@
 
 namespace orbitmq::tools {
 
-Result<std::vector<BrokerStats>> FetchBrokerStats(Cluster& cluster, const std::string& wanted) {
+Result<std::vector<BrokerRuntime>> FetchBrokerRuntimes(Cluster& cluster, const std::string& wanted) {
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
-  std::vector<BrokerStats> replicas;
+  std::vector<BrokerRuntime> replicas;
   std::vector<Endpoint> addresses;
   for (const auto& [cluster_name, brokers] : view->cluster_addr_table) {
     if (!wanted.empty() && cluster_name != wanted) continue;

@@ -15,7 +15,7 @@
 namespace orbitmq::tools {
 
 // One broker and its runtime statistics. `stats` is nullopt if the broker did not respond.
-struct BrokerStats {
+struct BrokerRuntime {
   std::string cluster;
   std::string broker;
   BrokerId id = 0;
@@ -38,7 +38,7 @@ struct BrokerStats {
 };
 
 // Returns every replica of the cluster `wanted`, or of all clusters if it is empty.
-Result<std::vector<BrokerStats>> FetchBrokerStats(Cluster& cluster, const std::string& wanted);
+Result<std::vector<BrokerRuntime>> FetchBrokerRuntimes(Cluster& cluster, const std::string& wanted);
 
 // Returns all masters and slaves, followed by the NameServers.
 Result<std::vector<Endpoint>> BrokersAndNameServers(Cluster& cluster);
