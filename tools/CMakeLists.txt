@@ -47,10 +47,6 @@ orbitmq_module(NAME admin COLD
     admin/actions/timer_recall.cc
     admin/actions/topic_change.cc
     admin/actions/transactions.cc
-    admin/browse/broker_details.cc
-    admin/browse/delivery_state.cc
-    admin/browse/inventory.cc
-    admin/browse/message_browser.cc
     admin/client/admin_client.cc
     admin/client/busy_retry_client.cc
     admin/client/cluster.cc
@@ -70,26 +66,30 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/retention_findings.cc
     admin/diagnose/timer_findings.cc
     admin/diagnose/unsaved_settings.cc
-    admin/query/access_queries.cc
-    admin/query/broker_runtime.cc
-    admin/query/controller_search.cc
-    admin/query/controller_state.cc
-    admin/query/dead_letters.cc
-    admin/query/group_summary.cc
-    admin/query/group_view.cc
-    admin/query/in_flight.cc
-    admin/query/message_lookup.cc
-    admin/query/message_search.cc
-    admin/query/message_track.cc
-    admin/query/message_view.cc
-    admin/query/pending_timers.cc
-    admin/query/properties_view.cc
-    admin/query/queue_reading.cc
-    admin/query/replica_groups.cc
-    admin/query/topic_retention.cc
-    admin/query/topic_view.cc
-    admin/query/traffic.cc
-    admin/query/user_access.cc
+    admin/query/cluster/broker_details.cc
+    admin/query/cluster/broker_runtime.cc
+    admin/query/cluster/controller_search.cc
+    admin/query/cluster/controller_state.cc
+    admin/query/cluster/properties_view.cc
+    admin/query/cluster/replica_groups.cc
+    admin/query/groups/group_summary.cc
+    admin/query/groups/group_view.cc
+    admin/query/groups/in_flight.cc
+    admin/query/messages/dead_letters.cc
+    admin/query/messages/delivery_state.cc
+    admin/query/messages/message_browser.cc
+    admin/query/messages/message_lookup.cc
+    admin/query/messages/message_search.cc
+    admin/query/messages/message_track.cc
+    admin/query/messages/message_view.cc
+    admin/query/messages/pending_timers.cc
+    admin/query/messages/queue_reading.cc
+    admin/query/security/access_queries.cc
+    admin/query/security/user_access.cc
+    admin/query/topics/inventory.cc
+    admin/query/topics/topic_retention.cc
+    admin/query/topics/topic_view.cc
+    admin/query/topics/traffic.cc
     admin/text/java_format.cc
     admin/text/java_text.cc
     admin/text/running_info_text.cc
@@ -105,64 +105,64 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/cli/contexts.cc
     mqadmin/cli/credentials_file.cc
     mqadmin/cli/tls_choice.cc
-    mqadmin/commands/acl.cc
-    mqadmin/commands/bench.cc
-    mqadmin/commands/broker.cc
-    mqadmin/commands/cluster.cc
-    mqadmin/commands/compaction.cc
+    mqadmin/cluster/broker.cc
+    mqadmin/cluster/cluster.cc
+    mqadmin/cluster/console_command.cc
+    mqadmin/cluster/doctor.cc
+    mqadmin/cluster/export.cc
+    mqadmin/cluster/export_metrics.cc
+    mqadmin/cluster/health.cc
+    mqadmin/cluster/limits.cc
+    mqadmin/cluster/namesrv.cc
     mqadmin/commands/completion.cc
-    mqadmin/commands/connection.cc
-    mqadmin/commands/consume.cc
-    mqadmin/commands/controller.cc
-    mqadmin/commands/doctor.cc
-    mqadmin/commands/export.cc
-    mqadmin/commands/export_metrics.cc
-    mqadmin/commands/group.cc
-    mqadmin/commands/group_change.cc
-    mqadmin/commands/ha.cc
-    mqadmin/commands/health.cc
     mqadmin/commands/help.cc
-    mqadmin/commands/limits.cc
-    mqadmin/commands/message.cc
-    mqadmin/commands/message_print.cc
     mqadmin/commands/meta.cc
-    mqadmin/commands/monitor.cc
-    mqadmin/commands/namesrv.cc
-    mqadmin/commands/offset.cc
-    mqadmin/commands/produce.cc
     mqadmin/commands/registry.cc
-    mqadmin/commands/send.cc
-    mqadmin/commands/stats.cc
-    mqadmin/commands/switch_master.cc
-    mqadmin/commands/timer.cc
-    mqadmin/commands/top.cc
-    mqadmin/commands/topic.cc
-    mqadmin/commands/topic_change.cc
-    mqadmin/commands/trace.cc
-    mqadmin/commands/transaction.cc
-    mqadmin/commands/user.cc
-    mqadmin/commands/why.cc
     mqadmin/driver.cc
-    mqadmin/operations/console_command.cc
-    mqadmin/operations/drain.cc
-    mqadmin/operations/redelivery_commands.cc
+    mqadmin/groups/connection.cc
+    mqadmin/groups/group.cc
+    mqadmin/groups/group_change.cc
+    mqadmin/groups/monitor.cc
+    mqadmin/groups/offset.cc
+    mqadmin/groups/redelivery_commands.cc
+    mqadmin/groups/why.cc
+    mqadmin/messages/bench.cc
+    mqadmin/messages/compaction.cc
+    mqadmin/messages/consume.cc
+    mqadmin/messages/message.cc
+    mqadmin/messages/message_print.cc
+    mqadmin/messages/produce.cc
+    mqadmin/messages/send.cc
+    mqadmin/messages/timer.cc
+    mqadmin/messages/trace.cc
+    mqadmin/messages/transaction.cc
     mqadmin/print/access_tables.cc
     mqadmin/print/controller_view.cc
     mqadmin/print/line_format.cc
     mqadmin/print/message_printer.cc
     mqadmin/print/properties_printer.cc
     mqadmin/print/send_report.cc
+    mqadmin/replication/controller.cc
+    mqadmin/replication/drain.cc
+    mqadmin/replication/ha.cc
+    mqadmin/replication/switch_master.cc
     mqadmin/security/access_explanation.cc
+    mqadmin/security/acl.cc
     mqadmin/security/certificates.cc
     mqadmin/security/explain_access.cc
     mqadmin/security/import_acl.cc
     mqadmin/security/init_security.cc
     mqadmin/security/plain_acl.cc
+    mqadmin/security/user.cc
     mqadmin/session/export_file.cc
     mqadmin/session/session.cc
     mqadmin/text/line_source.cc
     mqadmin/text/output.cc
     mqadmin/text/tool_time.cc
+    mqadmin/topics/stats.cc
+    mqadmin/topics/top.cc
+    mqadmin/topics/topic.cc
+    mqadmin/topics/topic_change.cc
   DEPS console admin load client stubs remoting protocol common
   LIBS OpenSSL::Crypto PkgConfig::YAML_CPP)
 target_compile_definitions(orbitmq_mqadmin_parts PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

@@ -25,7 +25,7 @@ VIOLATIONS = {
         {"broker/timer/a.cc": C + '#include "broker/pop/b.h"\n', "broker/pop/b.h": H},
         {"store/log/a.cc": C + '#include "store/b.h"\n', "store/b.h": H},
         {"broker/admin/a.cc": C + '#include "namesrv/b.h"\n', "namesrv/b.h": H},
-        {"tools/admin/query/a.cc": C + '#include "tools/mqadmin/text/b.h"\n', "tools/mqadmin/text/b.h": H},
+        {"tools/admin/diagnose/a.cc": C + '#include "tools/mqadmin/text/b.h"\n', "tools/mqadmin/text/b.h": H},
     ],
     "source-folders": [{"broker/state/a.cc": C}, {f"store/log/a{number}.h": H for number in range(41)}],
     "folder-graph": [
@@ -38,13 +38,13 @@ VIOLATIONS = {
     ],
     "namesrv-reads": [
         {"broker/grpc/a.cc": C + "void F() { stub.GetRoute(first, topic); }\n"},
-        {"tools/admin/query/a.cc": C + "auto code = RequestCode::kGetBrokerClusterInfo;\n"},
+        {"tools/admin/diagnose/a.cc": C + "auto code = RequestCode::kGetBrokerClusterInfo;\n"},
     ],
     "tools-json": [
         {"tools/mqstore/a.cc": C + "proto::JsonWriter json;\n"},
     ],
     "admin-library-prints-nothing": [
-        {"tools/admin/query/a.cc": C + "#include <iostream>\n"},
+        {"tools/admin/diagnose/a.cc": C + "#include <iostream>\n"},
         {"tools/admin/actions/a.h": H + "#include <ostream>\n"},
         {"tools/admin/text/a.cc": C + "#include <cstdio>\n"},
     ],

@@ -10,7 +10,7 @@
 #include "common/base/terminal_text.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
-#include "tools/admin/query/group_view.h"
+#include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/cli/contexts.h"
 #include "tools/mqadmin/cli/credentials_file.h"

@@ -7,7 +7,7 @@
 #include "common/base/strings.h"
 #include "tools/admin/client/cluster.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
-#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/cluster/properties_view.h"
 
 namespace orbitmq::tools {
 

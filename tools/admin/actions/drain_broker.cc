@@ -7,8 +7,8 @@
 
 #include "common/base/strings.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
-#include "tools/admin/query/pending_timers.h"
-#include "tools/admin/query/topic_view.h"
+#include "tools/admin/query/messages/pending_timers.h"
+#include "tools/admin/query/topics/topic_view.h"
 #include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {

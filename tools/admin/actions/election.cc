@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
-#include "tools/admin/query/replica_groups.h"
+#include "tools/admin/query/cluster/replica_groups.h"
 
 namespace orbitmq::tools {
 namespace {

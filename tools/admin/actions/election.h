@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tools/admin/client/cluster.h"
-#include "tools/admin/query/controller_search.h"
+#include "tools/admin/query/cluster/controller_search.h"
 
 namespace orbitmq::tools {
 

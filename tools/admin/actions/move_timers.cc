@@ -14,8 +14,8 @@
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/stub_call.h"
-#include "tools/admin/query/pending_timers.h"
-#include "tools/admin/query/topic_view.h"
+#include "tools/admin/query/messages/pending_timers.h"
+#include "tools/admin/query/topics/topic_view.h"
 
 namespace orbitmq::tools {
 namespace {

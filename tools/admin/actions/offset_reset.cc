@@ -3,8 +3,8 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
-#include "tools/admin/query/group_view.h"
-#include "tools/admin/query/queue_reading.h"
+#include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/query/messages/queue_reading.h"
 
 namespace orbitmq::tools {
 namespace {

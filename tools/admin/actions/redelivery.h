@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "remoting/protocol/operations/redelivery.h"
-#include "tools/admin/query/dead_letters.h"
-#include "tools/admin/query/in_flight.h"
+#include "tools/admin/query/groups/in_flight.h"
+#include "tools/admin/query/messages/dead_letters.h"
 
 // Resends dead letters and releases in-flight messages. If a broker fails, these functions report it to the
 // observer and continue with the other brokers.

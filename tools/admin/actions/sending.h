@@ -12,7 +12,7 @@
 #include "orbitmq/send_result.h"
 #include "remoting/protocol/json/json.h"
 #include "tools/admin/client/cluster.h"
-#include "tools/admin/query/queue_reading.h"
+#include "tools/admin/query/messages/queue_reading.h"
 
 namespace orbitmq::tools {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {

@@ -12,7 +12,7 @@
 #include "remoting/stubs/recall_error.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/diagnose/timer_findings.h"
-#include "tools/admin/query/message_search.h"
+#include "tools/admin/query/messages/message_search.h"
 
 namespace orbitmq::tools {
 

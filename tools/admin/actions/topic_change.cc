@@ -7,7 +7,7 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/actions/order_conf.h"
-#include "tools/admin/query/topic_view.h"
+#include "tools/admin/query/topics/topic_view.h"
 #include "tools/admin/text/java_text.h"
 
 namespace orbitmq::tools {

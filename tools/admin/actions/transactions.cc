@@ -8,7 +8,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
-#include "tools/admin/query/message_view.h"
+#include "tools/admin/query/messages/message_view.h"
 
 namespace orbitmq::tools {
 namespace {

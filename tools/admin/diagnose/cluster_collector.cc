@@ -13,11 +13,11 @@
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/retention_findings.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
-#include "tools/admin/query/access_queries.h"
-#include "tools/admin/query/controller_search.h"
-#include "tools/admin/query/properties_view.h"
-#include "tools/admin/query/topic_retention.h"
-#include "tools/admin/query/topic_view.h"
+#include "tools/admin/query/cluster/controller_search.h"
+#include "tools/admin/query/cluster/properties_view.h"
+#include "tools/admin/query/security/access_queries.h"
+#include "tools/admin/query/topics/topic_retention.h"
+#include "tools/admin/query/topics/topic_view.h"
 
 namespace orbitmq::tools {
 namespace {

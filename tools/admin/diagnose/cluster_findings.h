@@ -12,8 +12,8 @@
 #include "orbitmq/status.h"
 #include "remoting/protocol/bodies/admin_bodies.h"
 #include "remoting/protocol/bodies/topic_config.h"
-#include "tools/admin/query/controller_state.h"
-#include "tools/admin/query/user_access.h"
+#include "tools/admin/query/cluster/controller_state.h"
+#include "tools/admin/query/security/user_access.h"
 #include "tools/json/json_value.h"
 
 namespace orbitmq::tools {

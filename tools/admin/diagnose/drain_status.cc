@@ -9,7 +9,7 @@
 #include "common/base/strings.h"
 #include "common/config/config.h"
 #include "common/message/names.h"
-#include "tools/admin/query/pending_timers.h"
+#include "tools/admin/query/messages/pending_timers.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -7,8 +7,8 @@
 #include "common/filter/suspicious_tag.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
-#include "tools/admin/query/group_view.h"
-#include "tools/admin/query/message_view.h"
+#include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/text/running_info_text.h"
 
 namespace orbitmq::tools {

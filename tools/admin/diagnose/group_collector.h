@@ -6,7 +6,7 @@
 
 #include "tools/admin/client/cluster.h"
 #include "tools/admin/diagnose/group_diagnosis.h"
-#include "tools/admin/query/group_view.h"
+#include "tools/admin/query/groups/group_view.h"
 
 namespace orbitmq::tools {
 

@@ -9,7 +9,7 @@
 #include "remoting/protocol/codes.h"
 #include "tools/admin/diagnose/group_collector.h"
 #include "tools/admin/diagnose/timer_findings.h"
-#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/cluster/properties_view.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
-#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/cluster/properties_view.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "tools/admin/browse/broker_details.h"
-#include "tools/admin/query/access_queries.h"
+#include "tools/admin/query/cluster/broker_details.h"
+#include "tools/admin/query/security/access_queries.h"
 #include "tools/console/api/paging.h"
 
 namespace orbitmq::tools::console {

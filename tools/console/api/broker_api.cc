@@ -7,9 +7,9 @@
 #include "tools/admin/actions/drain_broker.h"
 #include "tools/admin/actions/election.h"
 #include "tools/admin/actions/switch_master.h"
-#include "tools/admin/browse/broker_details.h"
-#include "tools/admin/query/broker_runtime.h"
-#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/cluster/broker_details.h"
+#include "tools/admin/query/cluster/broker_runtime.h"
+#include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/text/plural.h"
 #include "tools/console/api/paging.h"
 

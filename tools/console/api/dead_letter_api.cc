@@ -7,7 +7,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "tools/admin/actions/redelivery.h"
-#include "tools/admin/query/topic_view.h"
+#include "tools/admin/query/topics/topic_view.h"
 #include "tools/admin/text/plural.h"
 #include "tools/console/api/api_call.h"
 

@@ -11,9 +11,9 @@
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/actions/sending.h"
-#include "tools/admin/browse/delivery_state.h"
-#include "tools/admin/browse/message_browser.h"
-#include "tools/admin/query/message_lookup.h"
+#include "tools/admin/query/messages/delivery_state.h"
+#include "tools/admin/query/messages/message_browser.h"
+#include "tools/admin/query/messages/message_lookup.h"
 #include "tools/admin/text/plural.h"
 #include "tools/console/api/api_call.h"
 

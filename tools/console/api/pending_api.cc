@@ -6,7 +6,7 @@
 #include "common/base/strings.h"
 #include "tools/admin/actions/timer_recall.h"
 #include "tools/admin/actions/transactions.h"
-#include "tools/admin/query/pending_timers.h"
+#include "tools/admin/query/messages/pending_timers.h"
 #include "tools/console/api/paging.h"
 
 namespace orbitmq::tools::console {

@@ -7,8 +7,8 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "tools/admin/query/broker_runtime.h"
-#include "tools/admin/query/group_view.h"
+#include "tools/admin/query/cluster/broker_runtime.h"
+#include "tools/admin/query/groups/group_view.h"
 #include "tools/console/http/limits.h"
 
 namespace orbitmq::tools::console {

@@ -11,7 +11,7 @@
 #include "common/base/strings.h"
 #include "remoting/access/limits.h"
 #include "remoting/transport/address_list.h"
-#include "tools/admin/query/access_queries.h"
+#include "tools/admin/query/security/access_queries.h"
 #include "tools/console/http/limits.h"
 
 namespace orbitmq::tools::console {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/base/mutex.h"
-#include "tools/admin/query/access_queries.h"
+#include "tools/admin/query/security/access_queries.h"
 #include "tools/console/state/workspace.h"
 
 namespace orbitmq::tools::console {

@@ -7,8 +7,7 @@
 
 namespace orbitmq::tools {
 
-// The command tables that AllCommands combines, one per source file in this directory and in
-// tools/mqadmin/security and tools/mqadmin/operations.
+// The command tables that AllCommands combines, one per source file that defines commands.
 std::span<const CommandSpec> AclCommands();
 std::span<const CommandSpec> BenchCommands();
 std::span<const CommandSpec> BrokerCommands();

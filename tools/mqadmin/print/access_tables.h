@@ -10,8 +10,8 @@
 
 #include "common/base/strings.h"
 #include "remoting/stubs/auth_stub.h"
-#include "tools/admin/query/access_queries.h"
-#include "tools/admin/query/user_access.h"
+#include "tools/admin/query/security/access_queries.h"
+#include "tools/admin/query/security/user_access.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "remoting/protocol/bodies/controller.h"
-#include "tools/admin/query/controller_state.h"
+#include "tools/admin/query/cluster/controller_state.h"
 #include "tools/mqadmin/text/output.h"
 
 namespace orbitmq::tools {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "orbitmq/result.h"
-#include "tools/admin/query/message_view.h"
+#include "tools/admin/query/messages/message_view.h"
 
 namespace orbitmq::tools {
 

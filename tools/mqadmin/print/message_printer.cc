@@ -8,7 +8,7 @@
 #include "common/base/base64.h"
 #include "common/base/strings.h"
 #include "common/base/utf8.h"
-#include "tools/admin/query/message_track.h"
+#include "tools/admin/query/messages/message_track.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/java_text.h"
 

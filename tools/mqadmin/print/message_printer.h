@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "tools/admin/query/message_view.h"
+#include "tools/admin/query/messages/message_view.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {

@@ -2,7 +2,7 @@
 #include "tools/mqadmin/print/properties_printer.h"
 
 #include "common/base/strings.h"
-#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/text/java_format.h"
 
 namespace orbitmq::tools {

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/cluster/properties_view.h"
 #include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/security/access_explanation.h"
 #include "tools/mqadmin/session/session.h"

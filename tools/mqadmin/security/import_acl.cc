@@ -2,7 +2,7 @@
 // The importAcl command (an OrbitMQ extension): creates users and ACLs from Apache's plain_acl.yml.
 #include <algorithm>
 
-#include "tools/admin/query/access_queries.h"
+#include "tools/admin/query/security/access_queries.h"
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/security/plain_acl.h"

@@ -6,7 +6,7 @@
 
 #include "common/base/limits.h"
 #include "remoting/access/cluster_key.h"
-#include "tools/admin/query/properties_view.h"
+#include "tools/admin/query/cluster/properties_view.h"
 #include "tools/mqadmin/cli/contexts.h"
 #include "tools/mqadmin/cli/credentials_file.h"
 #include "tools/mqadmin/print/access_tables.h"

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/reason.h"
-#include "tools/admin/query/controller_search.h"
+#include "tools/admin/query/cluster/controller_search.h"
 #include "tools/mqadmin/print/controller_view.h"
 
 namespace orbitmq::tools {

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/query/groups/group_view.h"
+
+#include <algorithm>
+#include <set>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "remoting/protocol/codes.h"
+
+namespace orbitmq::tools {
+namespace {
+
+// Returns the names of the brokers that serve a group. An empty set means any broker.
+Result<std::set<std::string>> NamesOf(Cluster& cluster, const ConsumeStatsQuery& query) {
+  std::vector<std::string> topics = {RetryTopic(query.group), query.topic};
+  if (!query.cluster.empty()) topics = {query.cluster};
+  std::set<std::string> names;
+  for (const std::string& topic : topics) {
+    if (topic.empty() || !names.empty()) continue;
+    const auto route = cluster.Route(topic);
+    if (!route.ok() && (route.status().wire_code() < 0 || !query.cluster.empty())) return route.status();
+    if (!route.ok()) continue;
+    for (const proto::BrokerData& broker : route->broker_datas) names.insert(broker.broker_name);
+  }
+  return names;
+}
+
+proto::GetConsumeStatsRequestHeader HeaderOf(const ConsumeStatsQuery& query) {
+  proto::GetConsumeStatsRequestHeader header;
+  header.consumer_group = query.group;
+  // Without a topic, brokers return the topics in which the group has offsets.
+  if (!query.committed_only) header.topic = query.topic;
+  return header;
+}
+
+void AddStats(const proto::ConsumeStats& part, proto::ConsumeStats& all) {
+  all.offset_table.insert(part.offset_table.begin(), part.offset_table.end());
+  all.consume_tps += part.consume_tps;
+  if (part.popped_topics) {
+    if (!all.popped_topics) all.popped_topics.emplace();
+    all.popped_topics->insert(part.popped_topics->begin(), part.popped_topics->end());
+  }
+  if (part.deleted_unread) all.deleted_unread = all.deleted_unread.value_or(0) + *part.deleted_unread;
+}
+
+// Brokers report a topic without committed offsets only when it is requested explicitly, so this requests
+// each missing topic. Unresponsive brokers have already been reported.
+void AddUncommitted(Cluster& cluster, const ConsumeStatsQuery& query, const std::vector<Endpoint>& brokers,
+                    proto::ConsumeStats& all) {
+  std::set<std::string> missing = query.subscribed;
+  for (const auto& [queue, offset] : all.offset_table) missing.erase(queue.topic);
+  for (const std::string& topic : missing) {
+    const auto responses = cluster.admin().CallAll(&net::AdminStub::GetConsumeStats, brokers,
+                                                   HeaderOf({.group = query.group, .topic = topic}));
+    for (const auto& stats : responses) {
+      if (stats.ok()) AddStats(*stats, all);
+    }
+  }
+}
+
+}  // namespace
+
+Status NoOffsetsError(const ConsumeStatsQuery& query) {
+  return {StatusCode::kNotFound,
+          StrCat("Not found the consumer group consume stats: no broker has offsets for group ", query.group,
+                 query.topic.empty() ? "" : StrCat(" in topic ", query.topic),
+                 "; the group may be offline or may never have committed an offset")};
+}
+
+std::vector<std::string> LostBrokers(const proto::ClusterInfo& view) {
+  std::vector<std::string> lost;
+  if (!view.lost_broker_table) return lost;
+  for (const auto& [name, broker] : *view.lost_broker_table) {
+    const std::string at = broker.broker_addrs.empty() ? "?" : broker.broker_addrs.begin()->second;
+    lost.push_back(StrCat(Printable(name), " (last seen at ", Printable(at), ")"));
+  }
+  return lost;
+}
+
+Result<std::vector<Endpoint>> BrokersOfGroup(Cluster& cluster, const std::string& group,
+                                             const std::string& topic, const std::string& broker) {
+  if (!broker.empty()) {
+    auto address = ParseEndpoint(broker);
+    if (!address.ok()) return address.status();
+    return std::vector<Endpoint>{*std::move(address)};
+  }
+  for (const std::string& named : {RetryTopic(group), topic}) {
+    if (named.empty()) continue;
+    const auto route = cluster.Route(named);
+    if (route.ok()) return BrokersOfRoute(*route);
+    if (route.status().wire_code() < 0) return route.status();
+  }
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  std::vector<Endpoint> masters;
+  for (const auto& [name, data] : view->broker_addr_table) {
+    if (auto master = MasterAddress(data)) masters.push_back(*std::move(master));
+  }
+  return masters;
+}
+
+Result<proto::ConsumerConnection> ConsumersOfGroup(Cluster& cluster, const std::string& group,
+                                                   const std::string& broker) {
+  const auto brokers = BrokersOfGroup(cluster, group, "", broker);
+  if (!brokers.ok()) return brokers.status();
+  Status failure = Status(StatusCode::kFailedPrecondition, "Not found the consumer group connection")
+                       .WithWireCode(proto::ResponseCode::kConsumerNotOnline);
+  for (auto& found : cluster.admin().CallAll(&net::AdminStub::GetConsumers, *brokers, group)) {
+    if (found.ok() && !found->connection_set.empty()) return found;
+    if (!found.ok()) failure = found.status();
+  }
+  return failure;
+}
+
+Result<proto::ConsumeStats> ConsumeStatsOfGroup(Cluster& cluster, const ConsumeStatsQuery& query) {
+  std::vector<Endpoint> brokers;
+  if (!query.cluster.empty()) {
+    const auto route = cluster.Route(query.cluster);
+    if (!route.ok()) return route.status();
+    brokers = BrokersOfRoute(*route);
+  } else {
+    auto found = BrokersOfGroup(cluster, query.group, query.topic);
+    if (!found.ok()) return found.status();
+    brokers = *std::move(found);
+  }
+  proto::ConsumeStats all;
+  for (const auto& stats :
+       cluster.admin().CallAll(&net::AdminStub::GetConsumeStats, brokers, HeaderOf(query))) {
+    if (!stats.ok()) return stats.status();
+    AddStats(*stats, all);
+  }
+  std::erase_if(all.offset_table, [&query](const auto& entry) {
+    return query.committed_only && !query.topic.empty() && entry.first.topic != query.topic;
+  });
+  if (all.offset_table.empty()) return NoOffsetsError(query);
+  return all;
+}
+
+Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStatsQuery& query) {
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  const auto names = NamesOf(cluster, query);
+  if (!names.ok()) return names.status();
+  ShownConsumeStats shown;
+  std::vector<Endpoint> brokers;
+  for (const auto& [name, broker] : view->broker_addr_table) {
+    const auto address = SelectAddress(broker);
+    if (!address || (!names->empty() && !names->contains(name))) continue;
+    if (!MasterAddress(broker)) {
+      cluster.observer().ReportIncomplete(StrCat("broker ", Printable(name),
+                                                 " has no master: querying its slave ", address->ToString(),
+                                                 " instead, which may be missing the newest messages"));
+    }
+    brokers.push_back(*address);
+  }
+  for (const std::string& lost : LostBrokers(*view)) {
+    cluster.observer().ReportIncomplete(StrCat("broker ", lost, " is down: the lag there is unknown"));
+    shown.unknown.push_back(lost);
+  }
+  Status first_unreachable;
+  const auto responses = cluster.admin().CallAll(&net::AdminStub::GetConsumeStats, brokers, HeaderOf(query));
+  for (size_t i = 0; i < responses.size(); ++i) {
+    if (responses[i].ok()) {
+      AddStats(*responses[i], shown.stats);
+      continue;
+    }
+    if (!AdminClient::Unreachable(responses[i].status())) return responses[i].status();
+    if (first_unreachable.ok()) first_unreachable = responses[i].status();
+    cluster.observer().ReportServerFailure(responses[i].status());
+    shown.unknown.push_back(brokers[i].ToString());
+  }
+  AddUncommitted(cluster, query, brokers, shown.stats);
+  shown.brokers = std::move(brokers);
+  if (shown.stats.offset_table.empty())
+    return first_unreachable.ok() ? NoOffsetsError(query) : first_unreachable;
+  return shown;
+}
+
+proto::GetConsumerRunningInfoRequestHeader RunningInfoRequest(const std::string& group,
+                                                              const std::string& client, bool jstack) {
+  proto::GetConsumerRunningInfoRequestHeader header;
+  header.consumer_group = group;
+  header.client_id = client;
+  header.jstack_enable = jstack;
+  return header;
+}
+
+Result<RunningInfos> FetchRunningInfos(Cluster& cluster, const std::string& group,
+                                       const proto::ConsumerConnection& connection,
+                                       const MemberQuery& query) {
+  const auto brokers = BrokersOfGroup(cluster, group, "", query.broker);
+  if (!brokers.ok()) return brokers.status();
+  if (brokers->empty()) return Status(StatusCode::kNotFound, "no broker serves the group");
+  const auto first = std::find_if_not(brokers->begin(), brokers->end(), [&cluster](const Endpoint& broker) {
+    return cluster.admin().unreachable(broker);
+  });
+  const Endpoint relay = first == brokers->end() ? brokers->front() : *first;
+  std::vector<std::pair<Endpoint, proto::GetConsumerRunningInfoRequestHeader>> requests;
+  for (const proto::Connection& client : connection.connection_set) {
+    requests.emplace_back(relay, RunningInfoRequest(group, client.client_id, query.jstack));
+  }
+  RunningInfos infos;
+  auto replies = cluster.admin().CallEach(&net::AdminStub::GetRunningInfo, requests);
+  for (size_t i = 0; i < replies.size(); ++i) {
+    if (replies[i].ok()) {
+      infos[requests[i].second.client_id] = *std::move(replies[i]);
+    } else {
+      cluster.observer().Warn(replies[i].status().Annotate(requests[i].second.client_id));
+    }
+  }
+  return infos;
+}
+
+Result<std::vector<std::string>> ConsumingGroups(Cluster& cluster) {
+  const auto topics = cluster.admin().FetchTopics();
+  if (!topics.ok()) return topics.status();
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  std::vector<std::string> groups;
+  for (const std::string& topic : topics->topic_list) {
+    if (IsRetryTopic(topic)) groups.emplace_back(GroupOfRetryOrDlqTopic(topic));
+  }
+  const std::vector<Endpoint> brokers = OneReplicaOfEachGroup(*view);
+  const std::set<std::string> known(groups.begin(), groups.end());
+  std::set<std::string> others;
+  for (const auto& offsets : cluster.admin().CallAll(&net::AdminStub::GetAllConsumerOffsets, brokers)) {
+    if (!offsets.ok()) {
+      cluster.observer().ReportServerFailure(offsets.status());
+      continue;
+    }
+    for (const auto& [key, queues] : offsets->offset_table) {
+      const size_t at = key.find('@');
+      if (at == std::string::npos) continue;
+      std::string group = key.substr(at + 1);
+      if (IsSystemGroup(group) || IsPredefinedGroup(group) || known.contains(group)) continue;
+      others.insert(std::move(group));
+    }
+  }
+  groups.insert(groups.end(), others.begin(), others.end());
+  return groups;
+}
+
+int64_t TotalDiff(const proto::ConsumeStats& stats) {
+  int64_t total = 0;
+  for (const auto& [queue, offset] : stats.offset_table)
+    total += offset.broker_offset - offset.consumer_offset;
+  return total;
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/query/messages/message_lookup.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "common/message/message_id.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr int32_t kScanBatch = 32;
+
+}  // namespace
+
+Result<ShownMessage> FindById(Cluster& cluster, const IdQuery& query) {
+  const std::string& topic = query.topic;
+  const auto decoded = DecodeOffsetMessageId(query.id);
+  // A unique key can have the same length and format as an offset id. The only way to distinguish them is to
+  // query the broker at the decoded address.
+  if (decoded.ok() && decoded->store_host.port > 0 && decoded->store_host.port <= 65535) {
+    const Endpoint broker{decoded->store_host.IpText(), static_cast<uint16_t>(decoded->store_host.port)};
+    const auto records =
+        cluster.admin().Call(&net::AdminStub::ViewMessage, broker,
+                             proto::ViewMessageRequestHeader{topic, decoded->log_offset.value});
+    if (records.ok()) {
+      auto messages = DecodeMessages(records->view(), "");
+      if (!messages.ok()) return messages.status();
+      if (!messages->empty() && messages->front().view.topic == topic) return std::move(messages->front());
+    }
+  }
+  auto found = FindByKey(
+      cluster,
+      {.topic = topic, .cluster = query.cluster, .key = query.id, .unique = true, .count = kUniqueKeyMax});
+  if (!found.ok()) return found.status();
+  return std::move(found->partial().front());
+}
+
+Result<ShownMessage> FindByOffset(Cluster& cluster, const MessageQueue& queue, int64_t offset,
+                                  const std::string& route_topic) {
+  const std::string& topic = queue.topic;
+  const std::string& name = queue.broker_name;
+  const auto route = cluster.Route(route_topic);
+  if (!route.ok()) return route.status();
+  for (const proto::BrokerData& broker : route->broker_datas) {
+    const auto address = SelectAddress(broker);
+    if (broker.broker_name != name || !address) continue;
+    const auto pulled = PullOnce(cluster, *address, {.queue = queue, .offset = offset, .count = 1});
+    if (!pulled.ok()) return pulled.status();
+    const auto messages = DecodePulled(*pulled, name);
+    if (!messages.ok()) return messages.status();
+    if (messages->empty() || pulled->status != net::PullStatus::kFound) {
+      return Status{StatusCode::kNotFound,
+                    StrCat("queue ", queue.queue_id, " of ", name, " has no message at offset ", offset,
+                           "; its offsets range from ", pulled->header.min_offset, " up to ",
+                           pulled->header.max_offset)};
+    }
+    // Apache's broker returns the entire batch that contains the offset.
+    const auto exact = std::ranges::find(
+        *messages, offset, [](const auto& candidate) { return candidate.view.queue_offset.value; });
+    return exact != messages->end() ? *exact : messages->front();
+  }
+  return Status{StatusCode::kNotFound, StrCat("topic ", topic, " is not on broker ", name)};
+}
+
+Result<Capped<std::vector<TraceEvent>>> FindTrace(Cluster& cluster, const KeyQuery& query) {
+  const auto messages = FindByKey(cluster, query);
+  if (!messages.ok()) return messages.status();
+  std::vector<TraceEvent> found;
+  for (const ShownMessage& message : messages->partial()) {
+    auto records = DecodeTrace(message.body);
+    if (!records.ok()) {
+      cluster.observer().Warn(records.status().Annotate(message.Id()));
+      continue;
+    }
+    for (TraceRecord& record : *records) {
+      if (record.message_id == query.key)
+        found.push_back({std::move(record), message.view.born_host.IpText()});
+    }
+  }
+  return Capped(std::move(found), messages->why_incomplete());
+}
+
+Status ScanQueue(Cluster& cluster, const QueueSpan& span, const std::string& expression,
+                 const std::function<void(const std::vector<ShownMessage>&)>& on_messages,
+                 const std::function<void(net::PullStatus, int64_t)>& on_empty) {
+  for (int64_t offset = span.begin; offset < span.end;) {
+    const auto count = static_cast<int32_t>(std::min<int64_t>(kScanBatch, span.end - offset));
+    const auto pulled =
+        PullOnce(cluster, span.broker,
+                 {.queue = span.queue, .offset = offset, .count = count, .expression = expression});
+    if (!pulled.ok()) return pulled.status();
+    const int64_t next = pulled->header.next_begin_offset;
+    if (pulled->status == net::PullStatus::kFound) {
+      const auto messages = DecodePulled(*pulled, span.queue.broker_name);
+      if (!messages.ok()) return messages.status();
+      on_messages(*messages);
+    } else {
+      on_empty(pulled->status, next);
+      if (pulled->status != net::PullStatus::kNoMatchedMessage) return {};
+    }
+    if (next <= offset) return {};
+    offset = next;
+  }
+  return {};
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/query/messages/pending_timers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "remoting/protocol/codes.h"
+#include "remoting/stubs/stub_call.h"
+
+namespace orbitmq::tools {
+
+Result<proto::PendingTimerPage> FetchTimerPage(Cluster& cluster, const Endpoint& master,
+                                               const proto::PendingTimersRequestHeader& header) {
+  client::BlockingWait<proto::PendingTimerPage> wait;
+  net::Invoke(cluster.admin().rpc(), master,
+              proto::MakeRequest(proto::RequestCode::kGetPendingTimers, header), cluster.admin().timeout(),
+              wait.done());
+  auto page = wait.Wait();
+  if (page.ok()) return page;
+  const bool unsupported = page.status().wire_code() == proto::ResponseCode::kRequestCodeNotSupported;
+  return page.status().Annotate(
+      StrCat(master.ToString(), unsupported ? ": only OrbitMQ brokers can list timer messages" : ""));
+}
+
+Status ForEachTimerPage(Cluster& cluster, const Endpoint& master, proto::PendingTimersRequestHeader header,
+                        const std::function<bool(const proto::PendingTimerPage&)>& visit) {
+  while (!cluster.observer().Interrupted()) {
+    const auto page = FetchTimerPage(cluster, master, header);
+    if (!page.ok()) return page.status();
+    if (!visit(*page) || !page->more) return {};
+    if (std::pair(page->next_ms, page->next_offset) <= std::pair(header.from_ms, header.from_offset)) {
+      return {StatusCode::kCorrupt, StrCat(master.ToString(), ": the pages of timers do not advance")};
+    }
+    header.from_ms = page->next_ms;
+    header.from_offset = page->next_offset;
+  }
+  return {StatusCode::kCancelled, "interrupted"};
+}
+
+Result<PendingTimerList> ListPendingTimers(Cluster& cluster, const PendingTimerQuery& query) {
+  const auto route = cluster.Route(query.topic);
+  if (!route.ok()) return route.status();
+  PendingTimerList list;
+  for (const proto::BrokerData& broker : route->broker_datas) {
+    const size_t before = list.entries.size();
+    const auto add = [&](const proto::PendingTimerPage& page) {
+      for (const proto::PendingTimer& timer : page.timers)
+        list.entries.push_back({broker.broker_name, timer});
+      cluster.observer().ReportProgress(StrCat("found ", list.entries.size(), " timer messages"));
+      return list.entries.size() - before <= query.count_max;
+    };
+    const auto master = MasterAddress(broker);
+    const Status listed =
+        master ? ForEachTimerPage(cluster, *master, {.topic = query.topic, .from_ms = query.from_ms}, add)
+               : Status(StatusCode::kUnavailable, StrCat(broker.broker_name, " has no master"));
+    if (cluster.observer().Interrupted()) return Status(StatusCode::kCancelled, "interrupted");
+    if (!listed.ok()) cluster.observer().ReportServerFailure(listed);
+  }
+  std::ranges::stable_sort(list.entries, {}, [](const auto& entry) { return entry.timer.due_ms; });
+  list.truncated = list.entries.size() > query.count_max;
+  if (list.truncated) list.entries.resize(query.count_max);
+  return list;
+}
+
+Json::Members ToJson(const PendingTimerList::Entry& entry) {
+  return {{"dueMs", entry.timer.due_ms},     {"brokerName", entry.broker_name},
+          {"messageId", entry.timer.msg_id}, {"tags", entry.timer.tags},
+          {"keys", entry.timer.keys},        {"recallHandle", entry.timer.recall_handle}};
+}
+
+}  // namespace orbitmq::tools

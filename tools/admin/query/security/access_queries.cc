@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/query/security/access_queries.h"
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "remoting/access/acl.h"
+#include "remoting/access/authenticator.h"
+#include "remoting/protocol/codes.h"
+
+namespace orbitmq::tools {
+
+Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name) {
+  if (name.empty()) {
+    const auto view = cluster.View();
+    if (!view.ok()) return view.status();
+    if (view->cluster_addr_table.size() != 1) {
+      return UsageError(StrCat("the NameServers know ", view->cluster_addr_table.size(),
+                               " clusters; specify --clusterName or --brokerAddr"));
+    }
+    name = view->cluster_addr_table.begin()->first;
+  }
+  const auto masters = cluster.MastersOf(name);
+  if (!masters.ok()) return masters.status();
+  auto brokers = cluster.MastersAndSlavesOf(name);
+  if (!brokers.ok()) return brokers.status();
+  std::stable_partition(brokers->begin(), brokers->end(), [&masters](const Endpoint& broker) {
+    return std::ranges::find(*masters, broker) != masters->end();
+  });
+  return brokers;
+}
+
+Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker) {
+  const auto users = admin.Call(&net::AuthStub::ListUsers, broker, std::string());
+  if (!users.ok()) return users.status();
+  const auto acls = admin.Call(&net::AuthStub::ListAcls, broker, proto::ListAclsRequestHeader());
+  if (!acls.ok()) return acls.status();
+  AccessTable table;
+  for (const proto::UserInfo& user : *users) {
+    const auto acl = std::ranges::find(*acls, StrCat("User:", user.username), &proto::AclInfo::subject);
+    table[user.username] = AccessOf(user, acl == acls->end() ? proto::AclInfo() : *acl);
+  }
+  return table;
+}
+
+Status CheckGrantable(const std::string& resource) {
+  const auto pattern = net::ResourcePattern::Parse(resource);
+  if (!pattern.ok()) return UsageError(pattern.status().text());
+  // The names of light message queues are not restricted like those of topics.
+  if (pattern->name.empty() || IsLightQueue(pattern->name)) return {};
+  Status valid;
+  if (pattern->type == net::ResourceType::kTopic) valid = CheckTopicName(pattern->name);
+  if (pattern->type == net::ResourceType::kGroup) valid = CheckGroupName(pattern->name);
+  return valid.ok() ? valid : UsageError(valid.text());
+}
+
+Result<PasswordVerdict> CheckPassword(AdminClient& admin, const Endpoint& broker,
+                                      const std::string& browser_address) {
+  Status reply;
+  if (!browser_address.empty())
+    reply = admin.Call(&net::AuthStub::LogInToConsole, broker, browser_address).status();
+  if (browser_address.empty() || reply.wire_code() == proto::ResponseCode::kRequestCodeNotSupported) {
+    // This request needs a valid signature but no right, and does nothing without a group.
+    const proto::UnregisterClientRequestHeader header{.client_id = "credentials-check"};
+    reply = admin.Call(&net::BrokerStub::UnregisterClient, broker, header).status();
+  }
+  if (reply.ok()) return PasswordVerdict::kAccepted;
+  if (reply.code() != StatusCode::kPermissionDenied) return reply;
+  const bool unchecked = reply.text().find(net::kTooManyFailuresText) != std::string_view::npos;
+  return unchecked ? PasswordVerdict::kTooManyFailures : PasswordVerdict::kRejected;
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// Queries for users and ACLs, which every broker stores separately.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "common/base/strings.h"
+#include "tools/admin/client/cluster.h"
+#include "tools/admin/query/security/user_access.h"
+
+namespace orbitmq::tools {
+
+// Returns the brokers to which a change of a user or ACL must go: all brokers of the cluster `name`, or of
+// the only cluster if it is empty. Slaves are included because Apache's do not replicate users and ACLs, and
+// come last because OrbitMQ's expect the master to have the change already.
+Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name);
+
+// Returns all users of a broker with their ACLs. Only a super user can.
+Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker);
+
+// Returns a usage error for a resource that can never match. Brokers accept any name, even a mistyped one.
+Status CheckGrantable(const std::string& resource);
+
+// Whether the broker serves requests signed with the client's credentials, regardless of the user's rights. A
+// broker without access control accepts all credentials.
+// If `browser_address` is not empty, the broker audits the attempt as a login to the console.
+enum class PasswordVerdict : uint8_t { kAccepted, kRejected, kTooManyFailures };
+Result<PasswordVerdict> CheckPassword(AdminClient& admin, const Endpoint& broker,
+                                      const std::string& browser_address);
+
+// Queries `brokers` and returns the first reply. Reports each broker for which same(first, reply) is false.
+template <class Same, class Method, class Arg>
+Result<AdminClient::ValueOf<Method>> QueryAccess(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                 Same same, Method method, const Arg& arg) {
+  if (brokers.empty()) return Status(StatusCode::kUnavailable, "the cluster has no registered master");
+  const auto replies = cluster.admin().CallAll(method, brokers, arg);
+  const auto first = std::ranges::find_if(replies, [](const auto& reply) { return reply.ok(); });
+  if (first == replies.end()) return replies.front().status();
+  for (size_t i = 0; i < replies.size(); ++i) {
+    if (!replies[i].ok()) {
+      cluster.observer().ReportServerFailure(replies[i].status());
+    } else if (!same(**first, *replies[i])) {
+      cluster.observer().ReportIncomplete(
+          StrCat(brokers[i].ToString(), " differs from ",
+                 brokers[static_cast<size_t>(first - replies.begin())].ToString(),
+                 ", which is shown; use -b to inspect it"));
+    }
+  }
+  return *first;
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/query/topics/topic_retention.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "remoting/protocol/codes.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr char kReserveTimeUnsupported[] = "only OrbitMQ brokers apply reserve.time to their commit log";
+
+Result<int64_t> CountMessagesToHideAt(Cluster& cluster, const Endpoint& broker,
+                                      const ReserveTimeChange& change) {
+  AdminClient& admin = cluster.admin();
+  const auto probe = admin.Call(&net::AdminStub::GetTopicRetention, broker, std::string());
+  if (probe.status().wire_code() == proto::ResponseCode::kRequestCodeNotSupported) {
+    cluster.observer().Warn(StrCat(broker.ToString(), ": ", kReserveTimeUnsupported));
+    return int64_t{0};
+  }
+  const auto stats = admin.Call(&net::AdminStub::GetTopicStats, broker, change.topic);
+  if (stats.status().wire_code() == proto::ResponseCode::kTopicNotExist) return int64_t{0};
+  if (!stats.ok()) return stats.status();
+  proto::SearchOffsetRequestHeader search;
+  search.topic = change.topic;
+  search.timestamp = std::max<int64_t>(0, ToEpochMillis(cluster.env().clock().Wall() - change.time));
+  int64_t count = 0;
+  for (const auto& [queue, offsets] : stats->offset_table) {
+    if (offsets.min_offset >= offsets.max_offset) continue;
+    search.queue_id = queue.queue_id;
+    const auto first_kept = admin.Call(&net::BrokerStub::SearchOffset, broker, search);
+    if (!first_kept.ok()) return first_kept.status();
+    count += std::max<int64_t>(0, *first_kept - offsets.min_offset);
+  }
+  return count;
+}
+
+}  // namespace
+
+Result<proto::TopicRetentionBody> QueryTopicRetention(Cluster& cluster, const Endpoint& broker) {
+  constexpr size_t kTopicsMax = 1'000'000;
+  std::vector<proto::TopicRetentionEntry> topics;
+  for (std::string after;; after = topics.back().topic) {
+    auto page = cluster.admin().Call(&net::AdminStub::GetTopicRetention, broker, after);
+    if (page.status().wire_code() == proto::ResponseCode::kRequestCodeNotSupported)
+      return page.status().Annotate(kReserveTimeUnsupported);
+    if (!page.ok()) return page;
+    topics.insert(topics.end(), page->topics.begin(), page->topics.end());
+    if (!page->more) {
+      page->topics = std::move(topics);
+      return page;
+    }
+    if (page->topics.empty() || topics.back().topic <= after || topics.size() > kTopicsMax)
+      return Status(StatusCode::kCorrupt, StrCat(broker.ToString(), ": the list of topics does not end"));
+  }
+}
+
+Result<proto::TopicRetentionBody> QueryCurrentTopicRetention(Cluster& cluster, const Endpoint& broker) {
+  AdminClient& admin = cluster.admin();
+  const auto topics = admin.Call(&net::AdminStub::GetAllTopics, broker);
+  if (!topics.ok()) {
+    if (AdminClient::Unreachable(topics.status())) return topics.status();
+    return QueryTopicRetention(cluster, broker);
+  }
+  std::map<std::string, int64_t> configured;
+  for (const auto& [topic, config] : topics->topic_config_table) {
+    const auto time = proto::ReserveTimeOf(config);
+    if (time && !IsSystemTopic(topic)) configured[topic] = time->count();
+  }
+  const Clock& clock = cluster.env().clock();
+  for (const MonoTime deadline = clock.Monotonic() + admin.timeout();; admin.Pause(Millis(100))) {
+    auto retention = QueryTopicRetention(cluster, broker);
+    if (!retention.ok()) return retention;
+    std::map<std::string, int64_t> scanned;
+    for (const proto::TopicRetentionEntry& entry : retention->topics)
+      scanned[entry.topic] = entry.reserve_hours;
+    if (scanned == configured) return retention;
+    if (clock.Monotonic() >= deadline) {
+      cluster.observer().ReportIncomplete(
+          StrCat(broker.ToString(), " has not yet applied the latest change of a reserve.time"));
+      return retention;
+    }
+  }
+}
+
+Result<int64_t> CountMessagesToHide(Cluster& cluster, const ReserveTimeChange& change) {
+  int64_t total = 0;
+  for (const Endpoint& broker : change.brokers) {
+    const auto count = CountMessagesToHideAt(cluster, broker, change);
+    if (!count.ok()) return count;
+    total += *count;
+  }
+  return total;
+}
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+// Commands that change the offsets of consumer groups.
+#include "common/base/strings.h"
+#include "tools/admin/actions/offset_reset.h"
+#include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/mqadmin/session/session.h"
+#include "tools/mqadmin/text/tool_time.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr int64_t kByTime = -1;  // Offset value that selects a reset by timestamp.
+
+constexpr TableFormat kOffsets = {"offsets", "%-40s  %-40s  %-40s%n", "%-40s  %-40s  %-40s%n",
+                                  "#brokerName|#queueId|#offset"};
+constexpr char kOldFormat[] = "%-20s  %-20s  %-20s  %-20s  %-20s  %-20s%n";
+constexpr TableFormat kOldReset = {
+    "offsets", kOldFormat, kOldFormat,
+    "#brokerName|#queueId|#brokerOffset|#consumerOffset|#timestampOffset|#resetOffset"};
+constexpr TableFormat kOldSkip = {
+    "offsets", kOldFormat, kOldFormat,
+    "#brokerName|#queueId|#brokerOffset|#consumerOffset|#timestampOffset|#rollbackOffset"};
+
+OffsetReset ResetFromOptions(const Arguments& args) {
+  return {.group = args.Text("group"),
+          .topic = args.Text("topic"),
+          .cluster = args.Text("cluster"),
+          .force = args.Bool("force", true)};
+}
+
+// Prints the new offsets, including those that were reset before a broker failed. A non-empty heading is
+// printed above its table.
+void PrintResetResult(Session& session, const OffsetResetResult& moved, const TableFormat& by_offsets,
+                      const std::string& head = {}, const std::string& head_by_offsets = {}) {
+  if (moved.by_brokers) {
+    if (!head.empty()) session.ReportSuccess(head);
+    session.out().TableHeader(kOffsets);
+    for (const auto& [queue, offset] : moved.queues) {
+      session.out().Row(kOffsets, {Cell::Truncated(queue.broker_name, 32), queue.queue_id, offset});
+    }
+  }
+  if (!moved.by_offsets) return;
+  if (!head_by_offsets.empty()) session.ReportSuccess(head_by_offsets);
+  session.out().TableHeader(by_offsets);
+  for (const QueueReset& row : moved.rows) {
+    session.out().Row(by_offsets, {Cell::Truncated(row.queue.broker_name, 32), row.queue.queue_id,
+                                   row.broker_offset, row.committed, row.at_time, row.target});
+  }
+}
+
+// With -b and -q: resets one queue to the given offset, or to the offset for the given time.
+Status ResetOneQueue(Session& session, const OffsetReset& reset, int32_t queue_id) {
+  const auto broker = session.Address("broker");
+  if (!broker.ok()) return broker.status();
+  session.ReportSuccess(StrCat("start reset consumer offset by specified, group[", reset.group, "], topic[",
+                               reset.topic, "], queueId[", queue_id, "], broker[", broker->ToString(),
+                               "], timestamp(string)[", reset.given, "], timestamp(long)[", reset.timestamp,
+                               "]"));
+  const MessageQueue queue{reset.topic, "", queue_id};
+  const int64_t given = session.args().Number("offset", kByTime);
+  const auto offset = given != kByTime ? Result<int64_t>(given)
+                                       : OffsetAtTime(session.cluster(), *broker, queue, reset.timestamp);
+  if (!offset.ok()) return offset.status();
+  if (Status moved = SetQueueOffset(session.cluster(), reset, *broker, queue, *offset); !moved.ok())
+    return moved;
+  session.ReportSuccess(StrCat("reset consumer offset to ", *offset));
+  return {};
+}
+
+Status RunResetOffsetByTime(Session& session) {
+  const Arguments& args = session.args();
+  OffsetReset reset = ResetFromOptions(args);
+  reset.given = args.Text("timestamp");
+  if (reset.given == "now") {
+    reset.timestamp = session.env().clock().WallMillis();
+  } else {
+    const auto time = ParseToolTime(reset.given);
+    if (!time.ok()) return UsageError(StrCat("option -s/--timestamp: ", time.status().text(), ", or now"));
+    reset.timestamp = *time;
+  }
+  const auto queue_id = static_cast<int32_t>(args.Number("queue", 0));
+  if (queue_id < 0) return UsageError(StrCat("option -q/--queue: ", queue_id, " is not a valid queue id"));
+  // Apache's mqadmin ignores an incomplete selection and resets every queue, which can skip the backlog.
+  if (args.Has("broker") != args.Has("queue") || (args.Number("offset", -1) != -1 && !args.Has("queue")))
+    return UsageError("to reset one queue, give both -b and -q; to reset all queues, omit -b, -q and -o");
+  if (Status confirmed = session.Confirm(StrCat("reset the offsets of group ", reset.group, " in topic ",
+                                                reset.topic, " to time ", reset.given));
+      !confirmed.ok()) {
+    return confirmed;
+  }
+  if (args.Has("queue")) return ResetOneQueue(session, reset, queue_id);
+  OffsetResetResult moved;
+  const Status done = ApplyOffsetReset(session.cluster(), reset, moved);
+  const std::string rest =
+      StrCat("group[", reset.group, "], topic[", reset.topic, "], force[", reset.force,
+             "], timestamp(string)[", reset.given, "], timestamp(long)[", reset.timestamp, "]");
+  PrintResetResult(session, moved, kOldReset, StrCat("start reset consumer offset by specified, ", rest),
+                   StrCat("reset consumer offset by specified ", rest));
+  return done;
+}
+
+Status RunSkipAccumulatedMessage(Session& session) {
+  const OffsetReset reset = ResetFromOptions(session.args());
+  if (Status confirmed = session.Confirm(
+          StrCat("skip all unconsumed messages of topic ", reset.topic, " for group ", reset.group));
+      !confirmed.ok()) {
+    return confirmed;
+  }
+  OffsetResetResult moved;
+  const Status done = ApplyOffsetReset(session.cluster(), reset, moved);
+  PrintResetResult(session, moved, kOldSkip);
+  return done;
+}
+
+Status RunCloneGroupOffset(Session& session) {
+  const std::string from = session.args().Text("srcGroup");
+  const std::string to = session.args().Text("destGroup");
+  const std::string topic = session.args().Text("topic");
+  const auto stats =
+      ConsumeStatsOfGroup(session.cluster(), {.group = from, .topic = topic, .committed_only = true});
+  if (!stats.ok()) return stats.status();
+  const auto route = session.cluster().Route(topic);
+  if (!route.ok()) return route.status();
+  if (Status confirmed =
+          session.Confirm(StrCat("set the offsets of group ", to, " to those of group ", from));
+      !confirmed.ok()) {
+    return confirmed;
+  }
+  const Status cloned = CloneOffsets(session.cluster(), *route, *stats, to).status();
+  if (!cloned.ok()) return cloned;
+  session.ReportSuccess(
+      StrCat("clone group offset success. srcGroup[", from, "], destGroup=[", to, "], topic[", topic, "]"));
+  return {};
+}
+
+constexpr CliOption kGroup = {"g", "group", ValueKind::kGroup, Need::kRequired, "consumer group name"};
+constexpr CliOption kOffsetTopic = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
+constexpr CliOption kForce = {"f", "force", ValueKind::kBool, Need::kOptional,
+                              "also move offsets forward, skipping messages (default: true)"};
+constexpr CliOption kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOptional,
+                                "look up the brokers in the route of this cluster or parent topic"};
+
+constexpr CliOption kResetOffsetByTime[] = {
+    kGroup,
+    kOffsetTopic,
+    {"s", "timestamp", ValueKind::kText, Need::kRequired,
+     "target time: 'now', epoch milliseconds, or a local time such as 2026-01-31#13:45:10:000"},
+    kForce,
+    {"", "cplus", ValueKind::kFlag, Need::kOptional, "ignored; brokers detect C++ clients automatically"},
+    {"b", "broker", ValueKind::kAddress, Need::kOptional, "with -q, the address of the queue's broker"},
+    {"q", "queue", ValueKind::kInt, Need::kOptional, "with -b, reset only the queue with this id"},
+    {"o", "offset", ValueKind::kLong, Need::kOptional,
+     "with -b and -q, reset to this offset (default: -1, which uses the timestamp)"},
+    kCluster};
+constexpr CliOption kSkip[] = {kGroup, kOffsetTopic, kForce, kCluster};
+constexpr CliOption kClone[] = {
+    {"s", "srcGroup", ValueKind::kGroup, Need::kRequired, "source consumer group"},
+    {"d", "destGroup", ValueKind::kGroup, Need::kRequired,
+     "destination consumer group, which must not be consuming"},
+    kOffsetTopic,
+    {"o", "offline", ValueKind::kText, Need::kOptional, "ignored, as in Apache's mqadmin"}};
+
+constexpr CommandSpec kOffsetCommands[] = {
+    {"resetOffsetByTime", "Offsets", "Reset a consumer group's offsets to a point in time",
+     kResetOffsetByTime, "mqadmin resetOffsetByTime -g billing -t orders -s 2026-01-31#13:45:10:000",
+     ServerRequirement::kNameServer, RunResetOffsetByTime},
+    {"skipAccumulatedMessage", "Offsets", "Skip a consumer group's backlog in a topic", kSkip,
+     "mqadmin skipAccumulatedMessage -g billing -t orders --yes", ServerRequirement::kNameServer,
+     RunSkipAccumulatedMessage},
+    {"cloneGroupOffset", "Offsets", "Copy offsets from one consumer group to another", kClone,
+     "mqadmin cloneGroupOffset -s billing -d billing2 -t orders", ServerRequirement::kNameServer,
+     RunCloneGroupOffset},
+};
+
+}  // namespace
+
+std::span<const CommandSpec> OffsetCommands() { return kOffsetCommands; }
+
+}  // namespace orbitmq::tools

@@ -1,0 +1,304 @@
+// SPDX-License-Identifier: Apache-2.0
+// The consume command (an OrbitMQ extension): prints the messages of a topic, one per line.
+//
+// The command pulls the queues directly instead of joining a consumer group. As a result, --count is exact,
+// no message has to be sent back, and without -g no state is left on the broker. With -g, the command resumes
+// from the group's offsets and commits the messages that it has printed.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/base/strings.h"
+#include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/query/messages/message_view.h"
+#include "tools/admin/query/messages/queue_reading.h"
+#include "tools/admin/text/java_format.h"
+#include "tools/admin/text/plural.h"
+#include "tools/mqadmin/print/line_format.h"
+#include "tools/mqadmin/print/message_printer.h"
+#include "tools/mqadmin/session/session.h"
+#include "tools/mqadmin/text/tool_time.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr int64_t kPullCount = 32;
+constexpr Millis kIdlePause{200};
+
+// The read position in one queue.
+struct OpenQueue {
+  QueueSpan span;          // `begin` is the next offset to read, `end` is where --until-end stops.
+  int64_t committed = -1;  // The group's committed offset; -1 if there is none yet.
+  bool exhausted = false;  // With --until-end: the end has been reached.
+  bool pull_failed = false;
+};
+
+struct ConsumeOptions {
+  QueuePosition from = QueueEdge::kFirst;
+  LineFormat format;
+  std::string group;  // Empty without -g.
+  std::string expression;
+  int64_t left = INT64_MAX;
+  bool until_end = false;
+};
+
+Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
+  const Arguments& args = session.args();
+  ConsumeOptions options;
+  const std::string from = args.Text("from", "first");
+  if (from == "last") {
+    options.from = QueueEdge::kEnd;
+  } else if (from != "first") {
+    const auto time = ParseToolTime(from);
+    if (!time.ok()) return UsageError(StrCat("--from must be first, last or a time: ", time.status().text()));
+    options.from = *time;
+  }
+  auto format = LineFormat::Parse(args.Text("format", "%b\\n"));
+  if (!format.ok()) return format.status().Annotate("--format");
+  if (args.Has("format") && session.out().json())
+    return UsageError("--format and --json are mutually exclusive");
+  options.format = *std::move(format);
+  options.group = args.Text("consumerGroup");
+  options.expression = args.Text("subExpression", "*");
+  if (args.Has("count")) options.left = args.Number("count", 0);
+  if (options.left < 1) return UsageError("--count must be at least 1");
+  options.until_end = args.Has("until-end");
+  return options;
+}
+
+// Two readers that share a group's offsets would each miss the messages that the other commits.
+Status CheckGroupOffline(Session& session, const std::string& group) {
+  const auto members = ConsumersOfGroup(session.cluster(), group);
+  if (!members.ok()) {
+    return AdminClient::Unreachable(members.status()) ? members.status() : Status();
+  }
+  return {StatusCode::kFailedPrecondition,
+          StrCat("group ", group, " has ", Pluralize(std::ssize(members->connection_set), "member"),
+                 " online (for example ", members->connection_set.front().client_id,
+                 ") reading the same queues; stop the group, or consume without -g")};
+}
+
+Status Open(Session& session, const ConsumeOptions& options, OpenQueue& queue) {
+  if (options.until_end) {
+    const auto end = OffsetAt(session.cluster(), queue.span, QueueEdge::kEnd);
+    if (!end.ok()) return end.status();
+    queue.span.end = *end;
+  }
+  if (!options.group.empty()) {
+    proto::QueryConsumerOffsetRequestHeader header;
+    header.consumer_group = options.group;
+    header.topic = queue.span.queue.topic;
+    header.queue_id = queue.span.queue.queue_id;
+    header.set_zero_if_not_found = false;
+    const auto known = session.admin().Call(&net::BrokerStub::QueryConsumerOffset, queue.span.broker, header);
+    if (!known.ok()) return known.status();
+    if (known->has_value()) {
+      queue.committed = queue.span.begin = **known;
+      return {};
+    }
+  }
+  const auto begin = OffsetAt(session.cluster(), queue.span, options.from);
+  if (!begin.ok()) return begin.status();
+  queue.span.begin = *begin;
+  return {};
+}
+
+class TopicReader final {
+ public:
+  TopicReader(Session& session, ConsumeOptions options) : session_(session), options_(std::move(options)) {}
+
+  Status Run(const std::string& topic) {
+    auto spans = ReadableQueues(session_.cluster(), topic, topic);
+    if (!spans.ok()) return spans.status();
+    if (spans->empty()) {
+      return {StatusCode::kNotFound,
+              StrCat("topic ", topic, " has no readable queues; see mqadmin topicRoute -t ", topic)};
+    }
+    for (QueueSpan& span : *spans) {
+      if (unreachable_.contains(span.broker)) continue;
+      OpenQueue queue{.span = std::move(span)};
+      if (Status opened = Open(session_, options_, queue); !opened.ok()) {
+        // With --until-end, still print the messages from the other brokers. Without it, fail: the command
+        // would otherwise miss new messages on this broker.
+        if (!options_.until_end || !AdminClient::Unreachable(opened)) return opened;
+        session_.ReportServerFailure(opened);
+        unreachable_.insert(queue.span.broker);
+        continue;
+      }
+      queues_.push_back(std::move(queue));
+    }
+    std::erase_if(queues_,
+                  [this](const OpenQueue& queue) { return unreachable_.contains(queue.span.broker); });
+    if (queues_.empty()) return session_.server_failure();
+    while (options_.left > 0 && !session_.Interrupted()) {
+      const auto moved = Round();
+      if (!moved.ok()) return moved.status();
+      if (options_.until_end && std::all_of(queues_.begin(), queues_.end(),
+                                            [](const OpenQueue& queue) { return queue.exhausted; })) {
+        break;
+      }
+      if (!*moved) Idle();
+    }
+    return {};
+  }
+
+ private:
+  void Idle() {
+    if (session_.process().errors_are_terminal && !std::exchange(notified_, true)) {
+      session_.Warn(
+          "waiting for more messages; press Ctrl-C to exit, or use -e to stop at the end of the topic");
+    }
+    session_.admin().Pause(kIdlePause);
+  }
+  // Pulls once from every queue. Returns true if any queue advanced. Printed messages are committed even if
+  // another queue failed.
+  Result<bool> Round() {
+    std::vector<OpenQueue*> polled;
+    std::vector<std::pair<Endpoint, proto::PullMessageRequestHeader>> calls;
+    for (OpenQueue& queue : queues_) {
+      queue.exhausted = options_.until_end && queue.span.begin >= queue.span.end;
+      // Always send a group's first pull: it causes the broker to create the group and accept its commits.
+      const bool group_exists = options_.group.empty() || queue.committed >= 0;
+      if (queue.exhausted && group_exists) continue;
+      const int64_t count = std::min({kPullCount, options_.left});
+      polled.push_back(&queue);
+      calls.emplace_back(queue.span.broker,
+                         PullHeader({.queue = queue.span.queue,
+                                     .offset = queue.span.begin,
+                                     .count = static_cast<int32_t>(count),
+                                     .expression = options_.expression,
+                                     .group = options_.group.empty() ? kToolsGroup : options_.group}));
+    }
+    Status failure;
+    bool moved = false;
+    const auto replies = session_.admin().CallEach(&net::BrokerStub::Pull, calls);
+    for (size_t i = 0; i < replies.size(); ++i) polled[i]->pull_failed = !replies[i].ok();
+    for (size_t i = 0; i < replies.size() && options_.left > 0; ++i) {
+      const int64_t before = polled[i]->span.begin;
+      const Status handled = replies[i].ok() ? HandleReply(*polled[i], *replies[i]) : replies[i].status();
+      if (!handled.ok() && failure.ok()) failure = handled;
+      moved = moved || polled[i]->span.begin != before;
+    }
+    Status written = session_.out().Flush();
+    if (written.ok()) written = Commit();
+    if (!written.ok()) return written;
+    if (!failure.ok()) return failure;
+    return moved;
+  }
+
+  Status HandleReply(OpenQueue& queue, const net::PullReply& reply) {
+    const int64_t next = reply.header.next_begin_offset;
+    if (reply.status == net::PullStatus::kNoNewMessage) {
+      // The messages that existed when --until-end recorded the end offset have since been deleted.
+      if (options_.until_end) queue.span.begin = queue.span.end;
+      return {};
+    }
+    // After a reset, the offset may be unchanged.
+    if (reply.status == net::PullStatus::kOffsetIllegal && next != queue.span.begin) {
+      session_.Warn(StrCat(queue.span.queue.broker_name, " queue ", queue.span.queue.queue_id, ": offset ",
+                           queue.span.begin, reply.offset_reset ? " was reset" : " is out of range",
+                           "; continuing at ", next));
+    }
+    if (reply.status != net::PullStatus::kFound) {
+      queue.span.begin = next;
+      return {};
+    }
+    auto records = DecodeMessages(reply.body.view(), queue.span.queue.broker_name);
+    if (!records.ok()) return records.status();
+    for (const ShownMessage& message : SplitBatches(*std::move(records), queue.span.begin)) {
+      const int64_t offset = message.view.queue_offset.value;
+      if (options_.left == 0) return {};
+      if (options_.until_end && offset >= queue.span.end) break;
+      Write(message);
+      --options_.left;
+      queue.span.begin = offset + 1;
+    }
+    if (options_.left > 0) queue.span.begin = std::max(queue.span.begin, next);
+    return {};
+  }
+
+  void Write(const ShownMessage& message) {
+    if (session_.out().json()) {
+      session_.out().JsonLine(MessageJson(message));
+    } else {
+      session_.out().Text(options_.format.Apply(message));
+    }
+  }
+
+  Status Commit() {
+    if (options_.group.empty() || session_.dry_run()) return {};
+    for (OpenQueue& queue : queues_) {
+      // With --until-end, `begin` may be past messages that were not printed.
+      const int64_t done = options_.until_end ? std::min(queue.span.begin, queue.span.end) : queue.span.begin;
+      // A failed pull has not created the group, so the commit would fail too and hide the cause.
+      if (done == queue.committed || (queue.pull_failed && queue.committed < 0)) continue;
+      proto::UpdateConsumerOffsetRequestHeader header;
+      header.consumer_group = options_.group;
+      header.topic = queue.span.queue.topic;
+      header.queue_id = queue.span.queue.queue_id;
+      header.commit_offset = done;
+      header.orbitmq_within_queue = true;
+      const auto committed =
+          session_.admin().Call(&net::BrokerStub::UpdateConsumerOffset, queue.span.broker, header);
+      // The offset was reset, which the next pull follows.
+      if (committed.status().code() == StatusCode::kFailedPrecondition && committed.status().wire_code() < 0)
+        continue;
+      if (!committed.ok()) return committed.status();
+      queue.committed = done;
+    }
+    return {};
+  }
+
+  Session& session_;
+  ConsumeOptions options_;
+  std::vector<OpenQueue> queues_;
+  std::set<Endpoint> unreachable_;  // Brokers that did not respond.
+  bool notified_ = false;           // The "waiting" notice has been printed.
+};
+
+Status RunConsume(Session& session) {
+  session.out().BeginStreaming();
+  auto options = ParseConsumeOptions(session);
+  if (!options.ok()) return options.status();
+  (void)session.Interrupted();  // From here on, SIGINT stops reading gracefully.
+  if (!options->group.empty()) {
+    if (Status offline = CheckGroupOffline(session, options->group); !offline.ok()) return offline;
+  }
+  const Status read = TopicReader(session, *std::move(options)).Run(session.args().Text("topic"));
+  // Only the broker's remark, which has Apache's wording, tells which resource was denied.
+  if (session.args().Has("consumerGroup") || read.code() != StatusCode::kPermissionDenied ||
+      read.text().find(kToolsGroup) == std::string_view::npos) {
+    return read;
+  }
+  return Status(
+             read.code(),
+             StrCat(
+                 read.text(),
+                 "; name one of the user's groups with -g, and add --dry-run to leave its offsets unchanged"))
+      .WithWireCode(read.wire_code());
+}
+
+constexpr CliOption kConsume[] = {
+    {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"},
+    {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
+     "resume from this group's offsets and commit progress (default: commit nothing)"},
+    {"s", "from", ValueKind::kText, Need::kOptional,
+     "start position if there is no committed offset: first, last or a time (default: first)"},
+    {"c", "count", ValueKind::kLong, Need::kOptional, "exit after this many messages (default: unlimited)"},
+    {"e", "until-end", ValueKind::kFlag, Need::kOptional, "exit at the current end of the topic"},
+    {"x", "subExpression", ValueKind::kText, Need::kOptional,
+     "tag filter, such as 'TagA || TagB' (default: all tags)"},
+    {"f", "format", ValueKind::kText, Need::kOptional,
+     "output format: %t topic, %B broker, %q queue, %o offset, %k keys, %g tag, %p properties, %b body, %d "
+     "store time, %s size, %i message id (default: %b\\n)"}};
+
+constexpr CommandSpec kConsumeCommands[] = {
+    {"consume", "Messages", "Print the messages of a topic, one per line, until interrupted", kConsume,
+     "mqadmin consume -t orders --until-end -f '%q %o %k %b\\n'", ServerRequirement::kNameServer, RunConsume},
+};
+
+}  // namespace
+
+std::span<const CommandSpec> ConsumeCommands() { return kConsumeCommands; }
+
+}  // namespace orbitmq::tools
