@@ -130,16 +130,18 @@ Result<RecallLookup> LookUpRecall(const RecallTarget& target, const TimerWheel& 
   if (!search.ok()) return search.status();
   // A search that has reached the message has seen every recall that followed it.
   if (*search == KeySearch::kTruncated && sent.empty()) return TooManyWithIdError();
-  const auto content = sent.size() == 1 ? std::optional(*sent.begin()) : std::nullopt;
-  const auto is_recalled = [&](uint32_t fingerprint) {
-    return recalled.contains(std::nullopt) || recalled.contains(fingerprint);
-  };
-  if (!recalled.empty() && std::ranges::all_of(sent, is_recalled))
-    return RecallLookup{
-        .effect = RecallEffect::kDuplicate, .moved_to = std::move(moved_to), .content = content};
-  return RecallLookup{.effect = sent.empty() ? RecallEffect::kNoMatch : RecallEffect::kCancels,
-                      .ambiguous = sent.size() > 1 && HasGeneratedFormat(target.unique_key),
-                      .content = content};
+  std::set<uint32_t> pending = sent;
+  std::erase_if(pending, [&](uint32_t content) {
+    return recalled.contains(std::nullopt) || recalled.contains(content);
+  });
+  RecallLookup lookup{.moved_to = std::move(moved_to)};
+  if (pending.empty()) lookup.effect = recalled.empty() ? RecallEffect::kNoMatch : RecallEffect::kDuplicate;
+  // This includes a message that is already recalled: its producer may be repeating the recall.
+  lookup.ambiguous = !pending.empty() && sent.size() > 1 && HasGeneratedFormat(target.unique_key);
+  // A duplicate may name any message that is already recalled. A truncated search may have missed a message.
+  if (pending.size() <= 1 && !sent.empty() && *search != KeySearch::kTruncated)
+    lookup.content = *(pending.empty() ? sent : pending).begin();
+  return lookup;
 }
 
 std::string WhyNotRecallable(const RecallTarget& target, const RecallLookup& lookup) {

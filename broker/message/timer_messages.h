@@ -85,8 +85,7 @@ struct RecallLookup {
   RecallEffect effect = RecallEffect::kCancels;
   std::string moved_to{};  // The replica group to which an earlier recall moved the message, if any.
   bool ambiguous = false;  // The recall would cancel different messages whose generated ids collide.
-  std::optional<uint32_t>
-      content{};  // The ContentFingerprint of the matching messages, if they have one in common.
+  std::optional<uint32_t> content{};  // The ContentFingerprint to which the recall can be restricted.
 };
 // Consults the key index. Errors: those of SearchUniqueKey, and TooManyWithIdError. Blocks.
 Result<RecallLookup> LookUpRecall(const RecallTarget& target, const TimerWheel& wheel,

@@ -184,6 +184,9 @@ TEST_F(TimersTest, Recall_SparesADifferentMessageThatIsSentLaterWithTheSameId) {
       const std::string handle = send(id, "recalled");
       for (int i = 0; i < 2; ++i) ASSERT_EQ(Recall(handle).code, ResponseCode::kSuccess);
       send(id, "recalled");  // A late retry.
+      if (id != generated_id) {
+        ASSERT_EQ(Recall(send(id, "recalled too")).code, ResponseCode::kSuccess);
+      }
       send(id, id);
     }
     EXPECT_EQ(Recall(send(generated_id, generated_id + "2")).code, ResponseCode::kIllegalOperation);
