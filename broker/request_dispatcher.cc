@@ -40,7 +40,7 @@ void RequestDispatcher::Dispatch(const HandlerRow& row, Executor* executor, net:
     return ReplyError(
         request, proto::ResponseCode::kServiceNotAvailable,
         role_view_.isolated()
-            ? "this broker is isolated from the controllers and its replica group; use another broker"
+            ? "this broker is isolated from its replica group; use another broker"
             : "this broker has not reached the controllers since it started; use another broker");
   }
   if (StoresMessages(row.rule) && replica_.role.stopping()) {

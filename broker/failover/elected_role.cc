@@ -63,7 +63,10 @@ void ElectedRole::CheckIsolation(MonoTime now) {
   const HaStatus ha = deps_.ha.status();
   const MonoTime replica_heard_at =
       ha.master ? ha.in_sync_contact_at : ha.slave.last_heard.value_or(MonoTime{});
-  last_contact_at_ = std::max({last_contact_at_, replica_heard_at, link_.leader_seen_at()});
+  last_contact_at_ = std::max(last_contact_at_, replica_heard_at);
+  // A slave learns of deleted users from its master, not from the controllers.
+  const bool needs_master = deps_.options.Get()->access.enforced() && view_.master != 0 && !IsElected();
+  if (!needs_master) last_contact_at_ = std::max(last_contact_at_, link_.leader_seen_at());
   if (link_.leader_seen_at() != MonoTime{}) role_.SetAwaitsControllers(false);
   // The next regular poll may be too late, because its period is configurable.
   if (now - last_contact_at_ >= kIsolatedAfter / 2) link_.PollNow();
@@ -73,8 +76,7 @@ void ElectedRole::CheckIsolation(MonoTime now) {
   deps_.ha.SetIsolated(isolated);
   if (!isolated) return deps_.env.log().Info("this broker is no longer isolated and serves clients again");
   deps_.env.log().Error(
-      "this broker is isolated: it reaches neither the controllers' leader nor its replica group, and "
-      "rejects clients until it does");
+      "this broker is isolated from its replica group, and rejects clients until it regains contact");
   deps_.parked_requests.RedirectToMaster();
 }
 

@@ -23,6 +23,7 @@ namespace orbitmq::broker {
 //   3. A step that fails with a disk error is retried, and the broker accepts no sends in the meantime.
 //   4. A broker that has reached neither the controllers' leader nor its master, or as master its in-sync
 //      slaves (LeaderTerm::LastContact), for kIsolatedAfter is isolated (RoleView::isolated).
+//      With access control, the controllers do not count for a slave whose group has a master.
 //      A restart does not help: it serves no client until it has reached the leader.
 //
 // Threads: see RolePolicy.

@@ -35,7 +35,7 @@ std::string_view Readiness::WhyNotReady() {
   if (state == RoleState::kSteppedDown) return "another broker is the master";
   if (const std::string_view reason = joined_ ? "" : WhyNotJoined(); !reason.empty()) return reason;
   joined_ = true;
-  return context_.deps.role_view.isolated() ? "isolated from the controllers and its replica group" : "";
+  return context_.deps.role_view.isolated() ? "isolated from its replica group" : "";
 }
 
 std::string_view Readiness::WhyNotJoined() const {

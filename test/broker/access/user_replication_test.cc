@@ -248,6 +248,26 @@ TEST_F(ElectedUserReplicationTest, MasterCutOffWithOneSlave_BothStopServingUsers
   for (auto& broker : brokers_) EXPECT_EQ(list_topics(*broker), 0);
 }
 
+TEST_F(ElectedUserReplicationTest, SlaveReachesOnlyTheControllers_StopsServingDeletedUsers) {
+  sim::BrokerNode& master = Master();
+  sim::BrokerNode& slave = At(Slave().broker_address);
+  ASSERT_EQ(Admin(master, PutUser("operator")), 0);
+  ASSERT_EQ(Admin(master, UpdateUser({.user_type = "Super", .username = "operator"})), 0);
+  RunSeconds(1);
+  const auto list_topics = [&] {
+    return Call(slave.address(), As("operator", net::BareRequest(Code::kGetAllTopicConfig))).code;
+  };
+  ASSERT_EQ(list_topics(), 0);
+  world_.network.Block(master.host().ip, slave.host().ip);
+  world_.network.Block(slave.host().ip, master.host().ip);
+  RunSeconds(12);
+  ASSERT_EQ(Admin(master, DeleteUser("operator")), 0);
+  EXPECT_EQ(list_topics(), proto::ResponseCode::kServiceNotAvailable);
+  world_.network.RemoveAllFaults();
+  RunSeconds(8);
+  EXPECT_EQ(list_topics(), proto::ResponseCode::kNoPermission);
+}
+
 TEST_F(ElectedUserReplicationTest, NewReplica_JoinsAfterRetentionDeletedTheChanges_HasTheUsers) {
   sim::BrokerNode& master = Master();
   ASSERT_EQ(Admin(master, PutUser("alice")), 0);

@@ -78,7 +78,7 @@ void ExamineIsolation(const BrokerSnapshot& broker, FindingList& findings) {
   if (!broker.runtime.contains("haIsolated")) return;
   findings.push_back(
       {Severity::kError, LocationOf(broker),
-       "isolated: it reaches neither the controllers' leader nor its replica group, and rejects clients",
+       "isolated: it is out of touch with its replica group, and rejects clients",
        "start the controllers or the other replicas, or repair the network; it then resumes by itself"});
 }
 
