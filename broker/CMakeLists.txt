@@ -79,7 +79,9 @@ orbitmq_module(NAME broker
     metadata/quota_table.cc
     metadata/request_modes.cc
     metadata/saves.cc
+    metadata/table_copy.cc
     metadata/table_journal.cc
+    metadata/table_version.cc
     metadata/topic_table.cc
     metadata/user_table.cc
     pop/apache_revive_log.cc
@@ -121,7 +123,6 @@ orbitmq_module(NAME broker
     routing/topic_routes.cc
     service/master_services.cc
     service/retention_hold.cc
-    standby/quota_fetch.cc
     standby/remote_escape_appender.cc
     standby/pull_redirector.cc
     standby/replica_group.cc
@@ -129,7 +130,6 @@ orbitmq_module(NAME broker
     standby/standby_rules.cc
     standby/standby_sync.cc
     standby/table_fetch.cc
-    standby/user_fetch.cc
     stats/broker_stats.cc
     stats/deleted_unread_counter.cc
     timer/timer_checkpoint.cc

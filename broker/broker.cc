@@ -237,7 +237,6 @@ Status BrokerProcess::Open() {
   locks_ =
       std::make_unique<QueueLocks>(env_.clock(), (*limits_)[Limit::kQueueLockMemory], *std::move(run_ids));
   const bool slave = options_.Get()->broker_role == BrokerRole::kSlave;
-  tables_.offsets->SetFollower(slave);
   // A slave copies its master's offsets, which may legitimately be ahead of its own log.
   const Result<size_t> clamped =
       slave ? Result<size_t>(size_t{0}) : tables_.offsets->ClampToQueueEnds(*store_);
@@ -261,8 +260,7 @@ void BrokerProcess::ChooseRolePolicy(Handlers::Dependencies& handlers) {
     return;
   }
   durable_state_ = std::make_unique<DurableState>(DurableState::Dependencies{
-      env_, loop(), *executors_.admin, options_, identity_, *store_, *tables_.topics, *tables_.groups,
-      *tables_.users, *tables_.quotas, *tables_.offsets});
+      env_, loop(), *executors_.admin, options_, identity_, *store_, tables_.all, *tables_.offsets});
   auto policy = std::make_unique<ElectedRole>(*replica_, *election_files_, *durable_state_);
   handlers.durable_state = durable_state_.get();
   handlers.elected_role = policy.get();
@@ -278,6 +276,7 @@ void BrokerProcess::CreateHandlers(std::vector<ConfigEntry> overrides) {
                               .topics = *tables_.topics,
                               .groups = *tables_.groups,
                               .users = *tables_.users,
+                              .quotas = *tables_.quotas,
                               .quota_ledger = *tables_.quota_ledger,
                               .offsets = *tables_.offsets,
                               .clients = *clients_,
@@ -457,10 +456,9 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
                                                                   .identity = identity_,
                                                                   .nameservers = std::move(nameservers),
                                                                   .tls = *std::move(tls),
+                                                                  .tables = tables_.all,
                                                                   .topics = *tables_.topics,
-                                                                  .groups = *tables_.groups,
                                                                   .users = *tables_.users,
-                                                                  .quotas = *tables_.quotas,
                                                                   .offsets = *tables_.offsets,
                                                                   .services = *tables_.services,
                                                                   .store = *store_,
@@ -514,7 +512,7 @@ void BrokerProcess::StartTimers() {
     executors_.admin->Post([this] { handlers_->broker_admin.ClearDiscardedLogEnd(); });
   });
   if (access_) RunPeriodically(std::chrono::seconds(1), [this] { access_->CloseOverdueConnections(); });
-  RunPeriodically(options->flush_consumer_offset_interval, [this] { tables_.offsets->Save({}); });
+  RunPeriodically(options->flush_consumer_offset_interval, [this] { tables_.offsets->Flush({}); });
   RunPeriodically(options->flush_delay_offset_interval, [this] { tables_.services->Save({}); });
 }
 

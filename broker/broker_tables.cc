@@ -108,35 +108,38 @@ std::function<bool(std::string_view)> BrokerTables::BatchTopicPredicate(FileSyst
 }
 
 Status BrokerTables::Load(const Dependencies& deps) {
-  const std::string root = deps.options.Get()->store_path_root_dir;
-  auto loaded_topics = TopicTable::Load({deps.env, deps.disk, deps.options, deps.limits[Limit::kTopics],
-                                         store::PathOf(root, store::StoreFile::kTopics)});
-  if (!loaded_topics.ok()) return loaded_topics.status();
-  topics = *std::move(loaded_topics);
-  topics_loaded_.store(true);
-  auto loaded_groups =
-      GroupTable::Load({deps.env, deps.disk, deps.options, deps.limits[Limit::kConsumerGroups],
-                        store::PathOf(root, store::StoreFile::kGroups)},
-                       store::PathOf(root, store::StoreFile::kConsumeModes));
-  if (!loaded_groups.ok()) return loaded_groups.status();
-  groups = *std::move(loaded_groups);
-  auto loaded_users =
-      UserTable::Load({deps.env, deps.disk, deps.options, store::PathOf(root, store::StoreFile::kUsers)});
-  if (!loaded_users.ok()) return loaded_users.status();
-  users = *std::move(loaded_users);
+  using store::StoreFile;
+  const auto options = deps.options.Get();
+  const auto path = [&](StoreFile file) { return store::PathOf(options->store_path_root_dir, file); };
+  Status status;
+  const auto add = [&]<class Table>(std::unique_ptr<Table>& member, std::optional<QueueId> log_queue,
+                                    typename Table::Dependencies table_deps) {
+    if (!status.ok()) return;
+    auto loaded = Table::Load(std::move(table_deps));
+    status = loaded.status();
+    if (!status.ok()) return;
+    member = *std::move(loaded);
+    all.push_back({*member, log_queue});
+  };
   quota_ledger = std::make_shared<QuotaLedger>(deps.env.clock());
-  auto loaded_quotas =
-      QuotaTable::Load({deps.env, deps.disk, deps.options, store::PathOf(root, store::StoreFile::kQuotas),
-                        [this](const proto::Quota& quota) { quota_ledger->Configure(quota); }});
-  if (!loaded_quotas.ok()) return loaded_quotas.status();
-  quotas = *std::move(loaded_quotas);
-  ConsumerOffsets::Dependencies offsets_deps{deps.env, deps.disk, deps.limits[Limit::kConsumerOffsets],
-                                             store::PathOf(root, store::StoreFile::kConsumerOffsets),
-                                             store::PathOf(root, store::StoreFile::kLightQueueOffsets)};
-  if (deps.options.Get()->enable_lmq) std::swap(offsets_deps.path, offsets_deps.fallback_path);
-  auto loaded_offsets = ConsumerOffsets::Load(std::move(offsets_deps));
-  if (!loaded_offsets.ok()) return loaded_offsets.status();
-  offsets = *std::move(loaded_offsets);
+  std::pair offset_files(StoreFile::kConsumerOffsets, StoreFile::kLightQueueOffsets);
+  if (options->enable_lmq) std::swap(offset_files.first, offset_files.second);
+  // All replicated tables, with their queues in the metadata log; queue 0 is store::kTopicCommandQueue.
+  // Slaves copy them in this order. The users come first, so that a large table cannot delay a revocation.
+  add(users, 3, {deps.env, deps.disk, deps.options, path(StoreFile::kUsers)});
+  add(topics, 1, {deps.env, deps.disk, deps.options, deps.limits[Limit::kTopics], path(StoreFile::kTopics)});
+  add(groups, 2,
+      {deps.env, deps.disk, deps.options, deps.limits[Limit::kConsumerGroups], path(StoreFile::kGroups),
+       path(StoreFile::kConsumeModes)});
+  add(offsets, std::nullopt,
+      {deps.env, deps.disk, deps.limits[Limit::kConsumerOffsets], path(offset_files.first),
+       path(offset_files.second)});
+  add(quotas, 4,
+      {deps.env, deps.disk, deps.options, path(StoreFile::kQuotas),
+       std::bind_front(&QuotaLedger::Configure, quota_ledger)});
+  if (!status.ok()) return status;
+  topics_loaded_.store(true);
+  offsets->SetFollower(options->broker_role == BrokerRole::kSlave);
   auto loaded_services = LoadServices({deps.env, deps.disk, deps.options, deps.identity, *topics, *groups,
                                        *offsets, deps.clients, deps.stats, deps.limits});
   if (!loaded_services.ok()) return loaded_services.status();
@@ -146,13 +149,9 @@ Status BrokerTables::Load(const Dependencies& deps) {
 
 void BrokerTables::Save(Completion<Done> done) {
   // Save the services first, because some of them commit offsets.
-  SaveSequentially({[this](Completion<Done> saved) { services->Save(std::move(saved)); },
-                    [this](Completion<Done> saved) { offsets->Save(std::move(saved)); },
-                    [this](Completion<Done> saved) { users->Save(std::move(saved)); },
-                    [this](Completion<Done> saved) { quotas->Save(std::move(saved)); },
-                    [this](Completion<Done> saved) { topics->Flush(std::move(saved)); },
-                    [this](Completion<Done> saved) { groups->Flush(std::move(saved)); }},
-                   std::move(done));
+  std::vector<SaveStep> steps{std::bind_front(&MasterServices::Save, services.get())};
+  for (const TableRow& row : all) steps.emplace_back(std::bind_front(&ReplicatedTable::Flush, &row.table));
+  SaveSequentially(std::move(steps), std::move(done));
 }
 
 }  // namespace orbitmq::broker

@@ -19,8 +19,7 @@
 
 namespace orbitmq::broker {
 
-// The broker's metadata tables, persisted as files under config/. To add a table, add a member and handle it
-// in Load and Save.
+// The broker's metadata tables, persisted as files under config/. Load lists them.
 //
 // Threads: see the individual tables. Only Load modifies the pointers.
 struct BrokerTables final {
@@ -50,6 +49,7 @@ struct BrokerTables final {
   std::shared_ptr<QuotaLedger> quota_ledger{};  // Follows `quotas`. Shared with the requests in flight.
   std::unique_ptr<QuotaTable> quotas{};
   std::unique_ptr<ConsumerOffsets> offsets{};
+  TableList all{};  // The tables above.
   std::unique_ptr<MasterServices> services{};
 
   // Returns the predicate for StoreOptions::is_batch_topic. The store opens before Load, so until then the

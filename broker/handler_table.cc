@@ -327,7 +327,7 @@ Handlers::Handlers(const Dependencies& p)
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
                 p.split_brain, p.elected_role}),
       user_admin({p.env.clock(), p.env.files(), p.options, p.users}),
-      quota_admin({p.env.log(), p.options, p.replica.deps.quotas, p.quota_ledger}),
+      quota_admin({p.env.log(), p.options, p.quotas, p.quota_ledger}),
       services(p.services) {}
 
 std::span<const HandlerRow> HandlerTable() { return kRows; }

@@ -44,6 +44,7 @@ struct Handlers final {
     TopicTable& topics;
     GroupTable& groups;
     UserTable& users;
+    QuotaTable& quotas;
     const QuotaLedger& quota_ledger;
     ConsumerOffsets& offsets;
     ClientTable& clients;

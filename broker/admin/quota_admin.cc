@@ -27,7 +27,7 @@ void QuotaAdmin::Update(net::ServerRequest request) {
   if (const Status updated = deps_.table.Update(*header); !updated.ok())
     return ReplyError(request, proto::ResponseCode::kInvalidParameter, std::string(updated.text()));
   deps_.log.Info("quota changed", {{"kind", header->kind}, {"name", header->name}});
-  deps_.table.Save([request = std::move(request)](const Result<Done>& saved) mutable {
+  deps_.table.Flush([request = std::move(request)](const Result<Done>& saved) mutable {
     if (saved.ok()) return ReplyOk(request);
     ReplyError(request, proto::ResponseCode::kSystemError,
                StrCat("the quota is in effect, but could not be saved yet: ", saved.status().text()));

@@ -185,7 +185,7 @@ void TopicAdmin::DeleteMetadata(std::vector<std::string> topics, net::ServerRequ
         if (!topics.empty()) return DeleteTopics(std::move(topics), std::move(request));
         // Persist the offsets before responding. If a crash restored the old ones, consumers of a re-created
         // topic would skip its first messages.
-        deps_.offsets.Save([this, request = std::move(request)](Result<Done> saved) mutable {
+        deps_.offsets.Flush([this, request = std::move(request)](Result<Done> saved) mutable {
           if (saved.ok()) return ReplyWhenDurable(std::move(request));
           ReplyError(request, ResponseCode::kSystemError, saved.status().ToString());
         });

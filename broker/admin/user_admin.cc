@@ -80,7 +80,7 @@ void UserAdmin::Serve(net::ServerRequest request) {
       break;
   }
   if (Status changed = ApplyChange(request.command()); !changed.ok()) return ReplyUserError(request, changed);
-  deps_.users.Save([request = std::move(request)](const Result<Done>& saved) mutable {
+  deps_.users.Flush([request = std::move(request)](const Result<Done>& saved) mutable {
     if (saved.ok()) return ReplyOk(request);
     ReplyError(request, proto::ResponseCode::kSystemError,
                StrCat("the change is in effect, but has not been saved yet: ", saved.status().text()));

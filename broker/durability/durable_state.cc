@@ -4,28 +4,10 @@
 #include "common/message/names.h"
 
 namespace orbitmq::broker {
-namespace {
-
-// Queues of names::kMetadataTopic, in addition to store::kTopicCommandQueue.
-constexpr QueueId kTopicChangesQueue = 1;
-constexpr QueueId kGroupChangesQueue = 2;
-constexpr QueueId kUserChangesQueue = 3;
-constexpr QueueId kQuotaChangesQueue = 4;
-
-}  // namespace
 
 DurableState::DurableState(const Dependencies& deps)
     : journal({deps.env, deps.loop, deps.options, deps.identity, deps.offsets, deps.store}),
-      metadata({deps.env,
-                deps.loop,
-                deps.worker,
-                deps.options,
-                deps.identity,
-                deps.store,
-                {{deps.topics, kTopicChangesQueue},
-                 {deps.groups, kGroupChangesQueue},
-                 {deps.users, kUserChangesQueue},
-                 {deps.quotas, kQuotaChangesQueue}}}),
+      metadata({deps.env, deps.loop, deps.worker, deps.options, deps.identity, deps.store, deps.tables}),
       topic_commands({deps.env, deps.loop, deps.options, deps.identity, deps.store}),
       ack_gate(deps.store, metadata, journal) {}
 

@@ -5,10 +5,6 @@
 #include "broker/durability/metadata_log.h"
 #include "broker/durability/offset_journal.h"
 #include "broker/durability/topic_commands.h"
-#include "broker/metadata/group_table.h"
-#include "broker/metadata/quota_table.h"
-#include "broker/metadata/topic_table.h"
-#include "broker/metadata/user_table.h"
 
 namespace orbitmq::broker {
 
@@ -24,10 +20,7 @@ struct DurableState final {
     const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     store::MessageStore& store;
-    TopicTable& topics;
-    GroupTable& groups;
-    UserTable& users;
-    QuotaTable& quotas;
+    const TableList& tables;
     ConsumerOffsets& offsets;
   };
   explicit DurableState(const Dependencies& deps);

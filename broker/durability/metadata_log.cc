@@ -22,11 +22,11 @@ constexpr Duration kMetadataTickInterval = std::chrono::milliseconds(100);
 constexpr size_t kChangesPerBatch = 1024;
 constexpr std::string_view kVersionProperty = "ORBITMQ_VERSION";
 
-using TableVersion = std::pair<int64_t, int64_t>;  // stateVersion and counter.
+using RecordVersion = std::pair<int64_t, int64_t>;  // stateVersion and counter.
 
 struct ChangeRecord {
   StoredMessage message;
-  TableVersion version;
+  RecordVersion version;
 };
 
 Result<ChangeRecord> ReadChange(store::MessageStore& store, const QueueKey& queue, int64_t offset) {
@@ -50,7 +50,7 @@ Status NotTheMaster() { return {StatusCode::kUnavailable, "this broker is not th
 }  // namespace
 
 MetadataLog::MetadataLog(Dependencies deps)
-    : deps_(std::move(deps)),
+    : deps_(deps),
       next_apply_offsets_(deps_.tables.size()),
       write_task_(deps_.loop,
                   [this] {
@@ -91,6 +91,7 @@ Status MetadataLog::ApplyNewRecords() {
     std::ranges::fill(next_apply_offsets_, 0);
   }
   for (size_t i = 0; i < next_apply_offsets_.size(); ++i) {
+    if (!deps_.tables[i].log_queue) continue;
     const Result<int64_t> next = Apply(deps_.tables[i], next_apply_offsets_[i]);
     if (!next.ok()) return next.status();
     next_apply_offsets_[i] = *next;
@@ -98,11 +99,11 @@ Status MetadataLog::ApplyNewRecords() {
   return {};
 }
 
-Result<int64_t> MetadataLog::Apply(const Table& table, int64_t from) {
-  const QueueKey queue{std::string(names::kMetadataTopic), table.queue_id};
+Result<int64_t> MetadataLog::Apply(const TableRow& row, int64_t from) {
+  const QueueKey queue{std::string(names::kMetadataTopic), *row.log_queue};
   const auto range = deps_.store.Range(queue).value_or(store::OffsetRange{});
-  const proto::DataVersion version = table.table.version();
-  const TableVersion snapshot{version.state_version, version.counter};
+  const proto::DataVersion version = row.table.version();
+  const RecordVersion snapshot{version.state_version, version.counter};
   // A snapshot is only seconds old, so scanning backwards reads few records.
   int64_t first = range.max.value;
   for (; first > std::max(from, range.min.value); --first) {
@@ -117,12 +118,12 @@ Result<int64_t> MetadataLog::Apply(const Table& table, int64_t from) {
     if (record.ok()) {
       const MessageView& view = record->message.view;
       newest_state_version_ = std::max(newest_state_version_, record->version.first);
-      status = table.table.Apply(FindProperty(view.properties, property::kTags).value_or(""), view.body);
+      status = row.table.Apply(FindProperty(view.properties, property::kTags).value_or(""), view.body);
     }
     // kNotFound means that the log was truncated or has expired in the meantime.
     if (status.ok() || status.code() == StatusCode::kNotFound) continue;
     deps_.env.log().Error("skipping a metadata record that cannot be applied; check topics and groups",
-                          {{"queue", table.queue_id}, {"offset", offset}, {"error", status.ToString()}});
+                          {{"queue", *row.log_queue}, {"offset", offset}, {"error", status.ToString()}});
   }
   return range.max.value;
 }
@@ -173,9 +174,10 @@ void MetadataLog::Write() {
     for (Completion<Done>& waiter : std::exchange(new_waiters_, {})) waiters_.push_back(std::move(waiter));
   }
   // Collect changes after collecting the waiters, so that the waiters' changes are included.
-  for (const Table& table : deps_.tables) {
-    for (TableChange& change : table.table.TakeChanges())
-      pending_.push_back({table.queue_id, std::move(change)});
+  for (const TableRow& row : deps_.tables) {
+    if (!row.log_queue) continue;
+    for (TableChange& change : row.table.TakeChanges())
+      pending_.push_back({*row.log_queue, std::move(change)});
   }
   if (pending_.empty()) return CompleteWaiters({});
   struct Batch {

@@ -27,10 +27,6 @@ namespace orbitmq::broker {
 // Format: docs/internals/store-format/replication.md "Metadata log".
 class MetadataLog final {
  public:
-  struct Table {
-    ReplicatedTable& table;
-    QueueId queue_id;  // In names::kMetadataTopic. Part of the format.
-  };
   struct Dependencies {
     Env& env;
     Executor& loop;
@@ -38,7 +34,7 @@ class MetadataLog final {
     const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     store::MessageStore& store;
-    std::vector<Table> tables;
+    const TableList& tables;
   };
   explicit MetadataLog(Dependencies deps);
 
@@ -75,7 +71,7 @@ class MetadataLog final {
   Status ApplyNewRecords();
   // Applies the table's records that are newer than its snapshot, starting at queue offset `from`. Returns
   // the offset at which to resume. Skips corrupt records, but stops at a transient read error.
-  Result<int64_t> Apply(const Table& table, int64_t from);
+  Result<int64_t> Apply(const TableRow& row, int64_t from);
 
   Dependencies deps_;
   Mutex mutex_;

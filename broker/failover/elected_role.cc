@@ -255,7 +255,7 @@ Async<Done> ElectedRole::Promote() {
     deps_.ha.BeginEpoch(view.epoch, std::move(done));
   };
   steps.before_tables_promoted = [&] { return ReplayMetadata(view.epoch); };
-  steps.after_tables_promoted = [&] { return ReplayOffsets(view.epoch); };
+  steps.after_tables_promoted = [&] { return ReplayOffsets(); };
   const Result<Done> promoted = co_await role_.Promote(BrokerRole::kSyncMaster, steps);
   if (promoted.ok()) ServeSlaves(view);
   co_return promoted;
@@ -273,17 +273,13 @@ Status ElectedRole::ReplayMetadata(int32_t epoch) {
   // NameServers and slaves use the state version to detect that an older master's tables are stale. Raise it
   // before the tables start recording changes, so that the versions in the log keep increasing.
   const int64_t state_version = std::max<int64_t>(epoch, *replayed);
-  deps_.topics.BeginEpoch(state_version);
-  deps_.groups.BeginEpoch(state_version);
-  deps_.users.BeginEpoch(state_version);
-  deps_.quotas.BeginEpoch(state_version);
+  for (const TableRow& row : deps_.tables) row.table.BeginEpoch(state_version);
   return {};
 }
 
 // Runs on the worker, after the tables have switched to the leader role.
-Status ElectedRole::ReplayOffsets(int32_t epoch) {
+Status ElectedRole::ReplayOffsets() {
   CHECK_ON(deps_.worker);
-  deps_.offsets.BeginEpoch(epoch);
   // Lower the saved offset before the log grows. Tick retries on failure.
   (void)files_.SaveConfirmed(deps_.store);
   RestoreTopics();

@@ -63,7 +63,7 @@ class ElectedRole final : public RolePolicy {
 
   Async<Done> Promote();
   Status ReplayMetadata(int32_t epoch);
-  Status ReplayOffsets(int32_t epoch);
+  Status ReplayOffsets();
   void RestoreTopics();
   void ServeSlaves(const ControllerView& view);
   void OpenToClients(int32_t epoch);

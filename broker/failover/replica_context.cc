@@ -23,8 +23,8 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
       resolver({deps.env, deps.loop, *rpc, deps.nameservers}),
       replicas({deps.env, deps.loop, deps.options, deps.identity, *rpc, resolver}),
       routes({deps.env, deps.loop, resolver}),
-      tables({deps.env, deps.loop, deps.worker, *rpc, deps.topics, deps.groups, deps.users, deps.quotas,
-              deps.offsets, deps.services, deps.store, deps.ha}),
+      tables({deps.env, deps.loop, deps.worker, *rpc, deps.tables, deps.topics, deps.offsets, deps.services,
+              deps.store, deps.ha}),
       publisher({deps.env, deps.loop, deps.options, deps.identity, deps.topics, *rpc, deps.nameservers,
                  [this](const MasterAddresses& master) {
                    deps.ha.SetMaster(master.ha);

@@ -7,7 +7,6 @@
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
-#include "broker/metadata/quota_table.h"
 #include "broker/metadata/user_table.h"
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
@@ -26,10 +25,9 @@ struct ReplicaDependencies {
   const BrokerIdentity& identity;
   std::vector<Endpoint> nameservers;
   std::shared_ptr<net::TlsContext> tls;  // For outgoing connections; may be null.
+  const TableList& tables;
   TopicTable& topics;
-  GroupTable& groups;
   UserTable& users;
-  QuotaTable& quotas;
   ConsumerOffsets& offsets;
   MasterServices& services;
   store::MessageStore& store;

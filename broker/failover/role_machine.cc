@@ -163,12 +163,7 @@ void RoleMachine::ApplyRole(BrokerRole role, BrokerId id) {
   options.broker_id = id;
   deps_.store.replication().SetAckPolicy(ToAckPolicy(options));
   deps_.options.Set(std::move(options));
-  const bool slave = role == BrokerRole::kSlave;
-  deps_.topics.SetFollower(slave);
-  deps_.groups.SetFollower(slave);
-  deps_.users.SetFollower(slave);
-  deps_.quotas.SetFollower(slave);
-  deps_.offsets.SetFollower(slave);
+  for (const TableRow& row : deps_.tables) row.table.SetFollower(role == BrokerRole::kSlave);
 }
 
 void RoleMachine::ActAsMaster() {

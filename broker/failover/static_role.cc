@@ -2,16 +2,12 @@
 #include "broker/failover/static_role.h"
 
 #include <algorithm>
-#include <functional>
 #include <utility>
 
 #include "broker/standby/pull_redirector.h"
-#include "broker/standby/quota_fetch.h"
-#include "broker/standby/user_fetch.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::broker {
@@ -356,47 +352,28 @@ void StaticRole::MergeFromSlaves(std::vector<Endpoint> slaves, Completion<Done> 
   if (slaves.empty()) return BecomeMaster(std::move(ready));
   const Endpoint slave = std::move(slaves.back());
   slaves.pop_back();
-  std::vector<TableFetch::Table> tables;
-  const auto add_table = [&](size_t (StaticRole::*merge)(const proto::Command& reply), int32_t code) {
-    tables.push_back(TableToMerge(std::bind_front(merge, this), code, slave));
-  };
   // The previous master may have changed topics and groups in its final seconds, and this broker may not have
   // those changes yet.
-  if (promoting() || recovered_tail_) {
-    add_table(&StaticRole::MergeTopics, RequestCode::kGetAllTopicConfig);
-    add_table(&StaticRole::MergeGroups, RequestCode::kGetAllSubscriptiongroupConfig);
-    add_table(&StaticRole::MergeRequestModes, RequestCode::kGetAllMessageRequestMode);
-  }
-  add_table(&StaticRole::MergeOffsets, RequestCode::kGetAllConsumerOffset);
+  const CopySource source{
+      promoting() || recovered_tail_ ? CopySource::Kind::kSlaveThatMayBeAhead : CopySource::Kind::kSlave,
+      slave, deps_.store};
+  std::vector<CopyStep> steps = CopySteps(deps_.tables, source);
   for (const ServiceTable& table : deps_.services.tables()) {
-    tables.push_back(TableToMerge(
-        std::bind_front(&MasterServices::MergeFromSlave, &deps_.services, table.code), table.code, slave));
+    steps.push_back({table.code, table.name, [this, source, table](const proto::Command& reply) {
+                       if (deps_.services.MergeFromSlave(table.code, reply) > 0)
+                         LogTableCopied(deps_.env.log(), source, table.name);
+                       return Status();
+                     }});
   }
-  if (deps_.users.enabled()) tables.push_back(FetchUsers(deps_.env.log(), deps_.users));
-  tables.push_back(FetchQuotas(deps_.quotas));
-  slave_table_fetch_.Start(slave, std::move(tables),
-                           [this, slave, rest = std::move(slaves), ready = std::move(ready)](
-                               const Status& status, std::string_view /*table*/) mutable {
-                             if (!status.ok()) {
-                               deps_.env.log().Warn(
-                                   "cannot recover tables from a slave",
-                                   {{"slave", slave.ToString()}, {"error", status.ToString()}});
-                             }
-                             MergeFromSlaves(std::move(rest), std::move(ready));
-                           });
-}
-
-TableFetch::Table StaticRole::TableToMerge(MergeFunction merge, int32_t code, const Endpoint& slave) {
-  return {code, "", [this, merge = std::move(merge), code, slave](const proto::Command& reply) mutable {
-            const size_t merged_count = merge(reply);
-            if (merged_count > 0) {
-              deps_.env.log().Info("recovered a table from a slave",
-                                   {{"slave", slave.ToString()},
-                                    {"request", code},
-                                    {"entries", static_cast<uint64_t>(merged_count)}});
-            }
-            return Status();
-          }};
+  auto on_fetched = [this, slave, rest = std::move(slaves), ready = std::move(ready)](
+                        const Status& status, std::string_view table) mutable {
+    if (!status.ok()) {
+      deps_.env.log().Warn("cannot recover tables from a slave",
+                           {{"slave", slave.ToString()}, {"table", table}, {"error", status.ToString()}});
+    }
+    MergeFromSlaves(std::move(rest), std::move(ready));
+  };
+  slave_table_fetch_.Start(slave, std::move(steps), std::move(on_fetched));
 }
 
 void StaticRole::BecomeMaster(Completion<Done> ready) {
@@ -417,35 +394,6 @@ void StaticRole::BecomeMaster(Completion<Done> ready) {
                          {{"broker", deps_.identity.name}});
   }
   ready(Done{});
-}
-
-size_t StaticRole::MergeTopics(const proto::Command& reply) {
-  CHECK_ON(deps_.worker);
-  const auto table =
-      proto::DecodeBody<proto::TopicConfigAndMappingSerializeWrapper>(reply.JoinedBody().view());
-  if (!table.ok() || CompareVersions(table->data_version, deps_.topics.All().data_version) <= 0) return 0;
-  deps_.topics.InstallSnapshot(*table);
-  return table->topic_config_table.size();
-}
-
-size_t StaticRole::MergeGroups(const proto::Command& reply) {
-  CHECK_ON(deps_.worker);
-  const auto table = proto::DecodeBody<proto::SubscriptionGroupWrapper>(reply.JoinedBody().view());
-  groups_merged_ = table.ok() && CompareVersions(table->data_version, deps_.groups.All().data_version) > 0;
-  if (!groups_merged_) return 0;
-  deps_.groups.InstallSnapshot(*table);
-  return table->subscription_group_table.size();
-}
-
-size_t StaticRole::MergeRequestModes(const proto::Command& reply) {
-  if (!groups_merged_ || !deps_.groups.InstallModes(reply.JoinedBody().view()).ok()) return 0;
-  return deps_.groups.modes().All().message_request_mode_map.size();
-}
-
-size_t StaticRole::MergeOffsets(const proto::Command& reply) {
-  CHECK_ON(deps_.worker);
-  const auto table = proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(reply.JoinedBody().view());
-  return table.ok() ? deps_.offsets.MergeFromSlave(*table, deps_.store) : 0;
 }
 
 void StaticRole::OnReplicaGroupChanged(const ReplicaView& before, const ReplicaView& now) {

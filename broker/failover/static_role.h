@@ -93,13 +93,6 @@ class StaticRole final : public RolePolicy {
   // Merges the tables that the slaves hold for this master, one slave at a time, starting with the last.
   void MergeFromSlaves(std::vector<Endpoint> slaves, Completion<Done> ready);
   void BecomeMaster(Completion<Done> ready);
-  // Called on the worker. Each returns the number of entries merged from the slave's table.
-  size_t MergeTopics(const proto::Command& reply);
-  size_t MergeGroups(const proto::Command& reply);
-  size_t MergeRequestModes(const proto::Command& reply);
-  size_t MergeOffsets(const proto::Command& reply);
-  using MergeFunction = UniqueFunction<size_t(const proto::Command& reply)>;
-  TableFetch::Table TableToMerge(MergeFunction merge, int32_t code, const Endpoint& slave);
   void OnReplicaGroupChanged(const ReplicaView& before, const ReplicaView& now);
   void ActAsMasterIfDown();
 
@@ -122,7 +115,6 @@ class StaticRole final : public RolePolicy {
   PromotionTime& promotion_time_;
   bool recovered_tail_ = false;  // The log tail was recovered from a slave, whose tables may also be newer.
   bool role_entered_ = false;    // EnterRole has succeeded, and the broker is still in that role.
-  bool groups_merged_ = false;   // The slave being queried had newer groups. Owned by the worker.
   SplitBrainDetector split_brain_;
   RemoteEscapeAppender escape_route_;
   RedirectableAppender service_appender_;

@@ -438,6 +438,21 @@ void ConsumerOffsets::SetFollower(bool follower) {
   });
 }
 
+std::vector<CopyStep> ConsumerOffsets::CopyFrom(const CopySource& source) {
+  const auto apply = [this, source](const proto::Command& reply) -> Status {
+    if (Status rejected = proto::StatusFromResponse(reply); !rejected.ok()) return rejected;
+    const auto table = proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(reply.JoinedBody().view());
+    if (!table.ok()) return table.status();
+    if (source.kind == CopySource::Kind::kMaster) {
+      on_ahead_(SyncFromMaster(*table));
+    } else if (MergeFromSlave(*table, source.own_queues) > 0) {
+      LogTableCopied(deps_.env.log(), source, "consumer offsets");
+    }
+    return {};
+  };
+  return {{proto::RequestCode::kGetAllConsumerOffset, "consumer offsets", apply}};
+}
+
 std::vector<ConsumerOffsets::OffsetAheadOfMaster> ConsumerOffsets::SyncFromMaster(
     const proto::ConsumerOffsetSerializeWrapper& master) {
   const proto::DataVersion remote_version = master.data_version.value_or(proto::DataVersion{});
@@ -525,11 +540,11 @@ size_t ConsumerOffsets::MergeFromSlave(const proto::ConsumerOffsetSerializeWrapp
   return taken;
 }
 
-void ConsumerOffsets::Save(Completion<Done> done) {
+void ConsumerOffsets::Flush(Completion<Done> done) {
   const uint64_t changes = change_count_.load(std::memory_order_relaxed);
   if (changes == saved_change_count_.load(std::memory_order_relaxed)) {
     if (!done) return;
-    // Post to the disk executor anyway, so that `done` never runs inside Save.
+    // Post to the disk executor anyway, so that `done` never runs inside Flush.
     deps_.disk.Post([done = std::move(done)]() mutable { done(Done{}); });
     return;
   }

@@ -13,6 +13,7 @@
 
 #include "broker/metadata/offset_table.h"
 #include "broker/metadata/persisted_file.h"
+#include "broker/metadata/replicated_table.h"
 #include "broker/metadata/topic_table.h"
 #include "common/base/completion.h"
 #include "common/base/ids.h"
@@ -32,7 +33,7 @@ KeyParts SplitKey(std::string_view key);
 // The next offset to consume of every group and queue.
 //
 // Threads: any. Format: Apache's config/consumerOffset.json.
-class ConsumerOffsets final {
+class ConsumerOffsets final : public ReplicatedTable {
  public:
   struct Dependencies {
     Env& env;
@@ -138,43 +139,54 @@ class ConsumerOffsets final {
   void Import(const proto::ConsumerOffsetSerializeWrapper& record,
               const std::function<bool(std::string_view topic)>& deleted);
 
-  // Sets the role. A slave copies its master's offsets, except those that consumers committed to the slave
-  // while the master was down. SyncFromMaster returns those until the master has them. A role change clears
-  // committed_on_slave everywhere, because it refers to the previous master.
-  void SetFollower(bool follower);
-  // Called when this broker is elected. Makes its table newer than those of all earlier masters.
-  void BeginEpoch(int32_t epoch) { state_version_.store(StateVersionForEpoch(epoch, state_version_.load())); }
+  // A slave copies its master's offsets, except those that consumers committed to the slave while the master
+  // was down. A role change forgets which those are, because that refers to the previous master.
+  void SetFollower(bool follower) override;
+  void BeginEpoch(int64_t epoch) override {
+    state_version_.store(StateVersionForEpoch(epoch, state_version_.load()));
+  }
+  // Writes the file if anything has changed since the last time. `done` behaves as in PersistedFile::Save.
+  void Flush(Completion<Done> done) override;
+  std::vector<CopyStep> CopyFrom(const CopySource& source) override;
+  proto::DataVersion version() const override;
+  // OffsetJournal, not MetadataLog, writes the offsets to the log.
+  std::vector<TableChange> TakeChanges() override { return {}; }
+  Status Apply(std::string_view operation, std::string_view /*body*/) override {
+    return UnknownOperationError(operation);
+  }
+
   struct OffsetAheadOfMaster {
     std::string group;
     std::string topic;
     QueueId queue_id = 0;
     int64_t offset = 0;
   };
+  // `listener` is called on the worker with the offsets that this slave must commit at its master. Set it
+  // before CopyFrom is used.
+  void OnAheadOfMaster(UniqueFunction<void(const std::vector<OffsetAheadOfMaster>&)> listener) {
+    on_ahead_ = std::move(listener);
+  }
+  // Handles the master's rejection of an offset that this slave committed: either the master does not know
+  // the group or topic, or its queue ends at `end`, in which case the local offset is lowered to `end`.
+  // The offset no longer counts as ahead.
+  void OnCommitRejected(const OffsetKey& key, std::optional<int64_t> end);
+
+ private:
+  using ChangedQueues = std::vector<std::pair<std::string, QueueId>>;  // Group and queue.
+
   // Installs the master's table. Returns the local offsets that are ahead of the master's, for the caller to
   // commit there: at most kOffsetsAheadOfMasterMax per call. The master's offset wins even if it is smaller
   // (a reset) or missing (the group or topic was removed), with two exceptions in which the larger offset is
   // kept: it was committed on this slave, or the master's table is older than the previous copy because the
   // master restarted and lost its last commits.
   std::vector<OffsetAheadOfMaster> SyncFromMaster(const proto::ConsumerOffsetSerializeWrapper& master);
-  // Handles the master's rejection of an offset that SyncFromMaster returned: either the master does not know
-  // the group or topic, or its queue ends at `end`, in which case the local offset is lowered to `end`.
-  // SyncFromMaster no longer returns the offset.
-  void OnCommitRejected(const OffsetKey& key, std::optional<int64_t> end);
   // Merges a slave's offsets into a starting master. Accepts only larger offsets, only if the slave's table
   // is not older by timestamp, and never past the end of the queue. Returns the number accepted.
   size_t MergeFromSlave(const proto::ConsumerOffsetSerializeWrapper& slave, store::QueueReader& queues);
-
-  // Writes the file if anything has changed since the last save. `done` behaves as in PersistedFile::Save.
-  void Save(Completion<Done> done);
-
- private:
-  using ChangedQueues = std::vector<std::pair<std::string, QueueId>>;  // Group and queue.
-
   void AddResets(const proto::ConsumerOffsetSerializeWrapper& from);
   // Calls the OnCommit listener for each queue.
   void Notify(std::string_view topic, const ChangedQueues& changed) const;
   Status Read(std::string_view text);
-  proto::DataVersion version() const;
   void BumpVersion();
 
   static constexpr size_t kOffsetsAheadOfMasterMax = 1000;
@@ -191,6 +203,7 @@ class ConsumerOffsets final {
   Task on_admin_change_ = [] {};
   std::function<void(const OffsetKey&)> on_commit_;
   std::function<bool(RequestedChange&)> intercept_;
+  UniqueFunction<void(const std::vector<OffsetAheadOfMaster>&)> on_ahead_;
   PersistedFile file_;
 };
 

@@ -2,6 +2,7 @@
 #include "broker/metadata/group_table.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "common/base/limits.h"
@@ -9,6 +10,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/admin_bodies.h"
 #include "remoting/protocol/json/limits.h"
+#include "remoting/stubs/stub_call.h"
 #include "store/queue/light_queues.h"
 
 namespace orbitmq::broker {
@@ -41,17 +43,16 @@ uint64_t BytesOfForbidden(std::string_view group, std::string_view topic) {
 
 }  // namespace
 
-GroupTable::GroupTable(Dependencies deps, std::string modes_path)
+GroupTable::GroupTable(Dependencies deps)
     : deps_(std::move(deps)),
-      modes_(deps_.env, std::move(modes_path)),
+      modes_(deps_.env, deps_.modes_path),
       file_(
           deps_.env, deps_.disk, deps_.path,
           [this] { return proto::EncodeBody(All(), proto::JsonStyle::kPretty); },
           [this] { return modes_.SaveIfChanged(); }) {}
 
-Result<std::unique_ptr<GroupTable>> GroupTable::Load(Dependencies deps, std::string modes_path) {
-  auto table = std::make_unique<GroupTable>(std::move(deps), std::move(modes_path));
-  table->SetFollower(table->deps_.options.Get()->broker_role == BrokerRole::kSlave);
+Result<std::unique_ptr<GroupTable>> GroupTable::Load(Dependencies deps) {
+  auto table = std::make_unique<GroupTable>(std::move(deps));
   const Status read = PersistedFile::Load(table->deps_.env, table->deps_.path,
                                           [&table](std::string_view text) { return table->Read(text); });
   if (!read.ok()) return read;
@@ -74,7 +75,7 @@ Status GroupTable::Read(std::string_view text) {
   auto wrapper = proto::DecodeBody<proto::SubscriptionGroupWrapper>(text);
   if (!wrapper.ok()) return wrapper.status();
   MutexLock lock(mutex_);
-  version_ = wrapper->data_version;
+  version_.Set(wrapper->data_version);
   forbidden_ = std::move(wrapper->forbidden_table);
   for (auto& [name, config] : wrapper->subscription_group_table) {
     config.group_name = name;
@@ -92,14 +93,18 @@ Status GroupTable::ReplayJournal() {
     if (config.ok()) Store(*config);
     return config.ok();
   });
-  MutexLock lock(mutex_);
-  version_ = replayed;
+  version_.Set(replayed);
   return status;
 }
 
 GroupRef GroupTable::Insert(proto::SubscriptionGroupConfig config) {
-  BumpVersion(&config);
-  if (LogsChanges()) changes_.push_back({version_, "put", proto::EncodeBody(config)});
+  const auto encode = [&] { return proto::EncodeBody(config); };
+  if (const auto step = version_.Record("put", encode);
+      step && groups_.size() >= TableJournal::kTableSizeMin) {
+    file_.journal().Add(step->before, step->after, encode());
+  } else {
+    file_.journal().RequireRewrite();
+  }
   return Store(std::move(config));
 }
 
@@ -127,33 +132,14 @@ void GroupTable::RecomputeEstimatedBytes() {
   }
 }
 
-void GroupTable::BumpVersion(const proto::SubscriptionGroupConfig* put) {
-  if (follower_.load(std::memory_order_relaxed)) return file_.journal().RequireRewrite();
-  const proto::DataVersion before = version_;
-  ++version_.counter;
-  version_.timestamp = deps_.env.clock().WallMillis();
-  if (put == nullptr || groups_.size() < TableJournal::kTableSizeMin) return file_.journal().RequireRewrite();
-  file_.journal().Add(before, version_, proto::EncodeBody(*put));
+void GroupTable::RecordChange(std::string_view operation, const std::string& body) {
+  version_.Record(operation, [&] { return body; });
+  file_.journal().RequireRewrite();
 }
 
 void GroupTable::BeginEpoch(int64_t epoch) {
-  {
-    MutexLock lock(mutex_);
-    version_.state_version = StateVersionForEpoch(epoch, version_.state_version);
-    BumpVersion();
-  }
-  Save({});
-}
-
-void GroupTable::SetFollower(bool follower) {
-  MutexLock lock(mutex_);
-  follower_.store(follower, std::memory_order_relaxed);
-  changes_.clear();
-}
-
-std::vector<TableChange> GroupTable::TakeChanges() {
-  MutexLock lock(mutex_);
-  return std::exchange(changes_, {});
+  version_.BeginEpoch(epoch);
+  Flush({});
 }
 
 Status GroupTable::Apply(std::string_view operation, std::string_view body) {
@@ -174,12 +160,7 @@ Status GroupTable::Apply(std::string_view operation, std::string_view body) {
     const auto rule = proto::DecodeBody<proto::GroupForbidden>(body);
     return rule.ok() ? SetReadable(rule->group, rule->topic, rule->readable) : rule.status();
   }
-  return {StatusCode::kCorrupt, StrCat("unknown operation '", Printable(operation), "'")};
-}
-
-proto::DataVersion GroupTable::version() const {
-  MutexLock lock(mutex_);
-  return version_;
+  return UnknownOperationError(operation);
 }
 
 GroupRef GroupTable::Find(std::string_view group) const {
@@ -217,7 +198,7 @@ Result<GroupRef> GroupTable::FindOrCreate(std::string_view group, Holder creator
 
 Status GroupTable::Update(proto::SubscriptionGroupConfig config, Holder creator) {
   if (Status valid = CheckGroupName(config.group_name); !valid.ok()) return valid;
-  if (LogsChanges()) {
+  if (version_.logs_changes()) {
     if (Status fits = CheckTableChange(proto::EncodeBody(config)); !fits.ok()) return fits;
   }
   {
@@ -225,7 +206,7 @@ Status GroupTable::Update(proto::SubscriptionGroupConfig config, Holder creator)
     const auto found = groups_.find(config.group_name);
     const bool exists = found != groups_.end();
     // A slave accepts whatever its master has accepted, even if its own limit is lower.
-    if (!exists && !follower_.load(std::memory_order_relaxed)) {
+    if (!exists && !version_.follower()) {
       if (Status admitted = deps_.limit.AdmitCreation(creator, std::ssize(groups_)); !admitted.ok())
         return admitted;
     }
@@ -238,11 +219,49 @@ Status GroupTable::Update(proto::SubscriptionGroupConfig config, Holder creator)
   return {};
 }
 
+std::vector<CopyStep> GroupTable::CopyFrom(const CopySource& source) {
+  if (source.kind == CopySource::Kind::kSlave) return {};
+  const auto groups = std::make_shared<std::optional<Copy::Pages>>();  // Set between the two steps.
+  CopyStep modes{.name = "consume modes"};
+  modes.next = [groups]() -> std::optional<proto::Command> {
+    if (!*groups) return std::nullopt;
+    return net::AllowMultiFrameResponse(net::BareRequest(proto::RequestCode::kGetAllMessageRequestMode));
+  };
+  modes.apply = [this, source, groups](const proto::Command& reply) {
+    Copy::Pages pages = *std::exchange(*groups, std::nullopt);
+    return InstallCopy(source, pages, reply);
+  };
+  return {copy_.Read(source, [groups](Copy::Pages& pages) { *groups = std::move(pages); }), modes};
+}
+
+// The version of the groups also covers the modes, so the modes are installed first.
+Status GroupTable::InstallCopy(const CopySource& source, Copy::Pages& groups, const proto::Command& modes) {
+  const proto::SubscriptionGroupWrapper& table = groups.table();
+  const int order = CompareVersions(table.data_version, version());
+  const bool from_master = source.kind == CopySource::Kind::kMaster;
+  if (!from_master && order <= 0) return {};
+  // If the master's groups are older than this slave's, so are its modes.
+  const Status modes_status = order >= 0 ? InstallModes(modes) : Status();
+  // A slave asks for the modes again in its next round, but a starting master has only this attempt.
+  if (groups.unchanged() || (!modes_status.ok() && !from_master)) return modes_status;
+  copy_.Installed(source, InstallSnapshot(table),
+                  {table.data_version, static_cast<int32_t>(table.subscription_group_table.size())});
+  return modes_status;
+}
+
+Status GroupTable::InstallModes(const proto::Command& reply) {
+  if (reply.code == proto::ResponseCode::kRequestCodeNotSupported) return {};  // Apache 4.x has no modes.
+  if (Status rejected = proto::StatusFromResponse(reply); !rejected.ok()) return rejected;
+  const Result<bool> changed = modes_.InstallSnapshot(reply.JoinedBody().view());
+  if (changed.ok() && *changed) Flush({});
+  return changed.status();
+}
+
 SnapshotOutcome GroupTable::InstallSnapshot(const proto::SubscriptionGroupWrapper& master) {
   SnapshotOutcome outcome = SnapshotOutcome::kReplaced;
   {
     MutexLock lock(mutex_);
-    const int order = CompareVersions(master.data_version, version_);
+    const int order = CompareVersions(master.data_version, version());
     if (order == 0) return SnapshotOutcome::kUnchanged;
     if (order < 0) outcome = SnapshotOutcome::kMerged;
     bool changed = outcome == SnapshotOutcome::kReplaced;
@@ -251,7 +270,7 @@ SnapshotOutcome GroupTable::InstallSnapshot(const proto::SubscriptionGroupWrappe
         return !master.subscription_group_table.contains(entry.first);
       });
       forbidden_ = master.forbidden_table;
-      version_ = master.data_version;
+      version_.Set(master.data_version);
     }
     for (const auto& [name, config] : master.subscription_group_table) {
       proto::SubscriptionGroupConfig copy = config;
@@ -278,7 +297,7 @@ bool GroupTable::Delete(std::string_view group) {
     const auto found = groups_.find(group);
     existed = found != groups_.end();
     // A replica may still have the group if an earlier master failed while deleting it.
-    if (!existed && !had_modes && !LogsChanges()) return false;
+    if (!existed && !had_modes && !version_.logs_changes()) return false;
     if (existed) {
       estimated_bytes_ -= FileBytesOf(*found->second);
       groups_.erase(found);
@@ -287,8 +306,7 @@ bool GroupTable::Delete(std::string_view group) {
       for (const auto& [topic, bits] : topics->second) estimated_bytes_ -= BytesOfForbidden(group, topic);
       forbidden_.erase(topics);
     }
-    BumpVersion();
-    if (LogsChanges()) changes_.push_back({version_, "delete", std::string(group)});
+    RecordChange("delete", std::string(group));
   }
   Save({});
   return existed;
@@ -298,17 +316,10 @@ Status GroupTable::SetMode(const RequestModes::Entry& entry) {
   if (Status set = modes_.Set(entry); !set.ok()) return set;
   {
     MutexLock lock(mutex_);
-    BumpVersion();
-    if (LogsChanges()) changes_.push_back({version_, "mode", proto::EncodeBody(entry)});
+    RecordChange("mode", proto::EncodeBody(entry));
   }
   Save({});
   return {};
-}
-
-Status GroupTable::InstallModes(std::string_view json) {
-  const Result<bool> changed = modes_.InstallSnapshot(json);
-  if (changed.ok() && *changed) Flush({});
-  return changed.status();
 }
 
 void GroupTable::Save(Completion<Done> done) { file_.Save(std::move(done)); }
@@ -336,9 +347,8 @@ Status GroupTable::SetReadable(std::string_view group, std::string_view topic, b
       entry->second |= kReadForbidden;
       if (added) estimated_bytes_ += estimated_bytes;
     }
-    BumpVersion();
     const proto::GroupForbidden rule{std::string(group), readable, std::string(topic)};
-    if (LogsChanges()) changes_.push_back({version_, "readable", proto::EncodeBody(rule)});
+    RecordChange("readable", proto::EncodeBody(rule));
   }
   Save({});
   return {};
@@ -376,7 +386,7 @@ proto::SubscriptionGroupWrapper GroupTable::All() const {
   std::vector<GroupRef> entries;
   {
     MutexLock lock(mutex_);
-    all.data_version = version_;
+    all.data_version = version();
     all.forbidden_table = forbidden_;
     entries = Entries();
   }

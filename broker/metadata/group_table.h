@@ -15,15 +15,22 @@ namespace orbitmq::broker {
 
 using GroupRef = std::shared_ptr<const proto::SubscriptionGroupConfig>;
 
-// The configurations of the consumer groups.
+// The configurations of the consumer groups, and their consume modes.
 // Threads: any; one leaf lock and immutable entries, as in TopicTable. Format: Apache's
 // config/subscriptionGroup.json.
 class GroupTable final : public ReplicatedTable {
  public:
-  using Dependencies = TopicTable::Dependencies;
+  struct Dependencies {
+    Env& env;
+    Executor& disk;
+    const SnapshotCell<BrokerOptions>& options;
+    SharedLimit& limit;
+    std::string path;
+    std::string modes_path;
+  };
   // Loads the groups file and the modes() file, and adds Apache's built-in groups. Blocks.
-  static Result<std::unique_ptr<GroupTable>> Load(Dependencies deps, std::string modes_path);
-  GroupTable(Dependencies deps, std::string modes_path);
+  static Result<std::unique_ptr<GroupTable>> Load(Dependencies deps);
+  explicit GroupTable(Dependencies deps);
 
   // Returns null if the group does not exist. Never creates it.
   GroupRef Find(std::string_view group) const;
@@ -43,17 +50,14 @@ class GroupTable final : public ReplicatedTable {
   // Apache's modes file has no version, so SetMode increments the version of this table: the broker with the
   // newer groups also has the newer modes. Errors: those of RequestModes::Set.
   Status SetMode(const RequestModes::Entry& entry);
-  // Replaces the modes with another broker's. A replica calls it before InstallSnapshot raises the
-  // version. Fails if `json` is invalid.
-  Status InstallModes(std::string_view json);
   const RequestModes& modes() const { return modes_; }
 
-  // See the TopicTable methods of the same names.
-  void SetFollower(bool follower);
-  SnapshotOutcome InstallSnapshot(const proto::SubscriptionGroupWrapper& master);
-  void BeginEpoch(int64_t epoch);
-  proto::DataVersion version() const override;
-  std::vector<TableChange> TakeChanges() override;
+  void SetFollower(bool follower) override { version_.SetFollower(follower); }
+  void BeginEpoch(int64_t epoch) override;
+  void Flush(Completion<Done> done) override;
+  std::vector<CopyStep> CopyFrom(const CopySource& source) override;
+  proto::DataVersion version() const override { return version_.Get(); }
+  std::vector<TableChange> TakeChanges() override { return version_.TakeChanges(); }
   Status Apply(std::string_view operation, std::string_view body) override;
 
   proto::SubscriptionGroupWrapper All() const;
@@ -62,8 +66,6 @@ class GroupTable final : public ReplicatedTable {
   // Writes both files, the modes first, so that the saved version never covers an unsaved mode. `done` may
   // be empty.
   void Save(Completion<Done> done);
-  // Like Save, but leaves nothing in the journal, so that any broker can use the file.
-  void Flush(Completion<Done> done);
 
  private:
   Status Read(std::string_view text);
@@ -74,21 +76,23 @@ class GroupTable final : public ReplicatedTable {
   // Checks that the file can hold an entry of `added_bytes` that replaces one of `removed_bytes`.
   Status CheckCapacity(uint64_t added_bytes, uint64_t removed_bytes) const ORBITMQ_REQUIRES(mutex_);
   void RecomputeEstimatedBytes() ORBITMQ_REQUIRES(mutex_);
-  // `put` is the new entry, if that is the only change.
-  void BumpVersion(const proto::SubscriptionGroupConfig* put = nullptr) ORBITMQ_REQUIRES(mutex_);
+  // For a change that the journal cannot hold.
+  void RecordChange(std::string_view operation, const std::string& body) ORBITMQ_REQUIRES(mutex_);
   Status ReplayJournal();
-  // Whether changes are collected for TakeChanges.
-  bool LogsChanges() const { return controller_mode_ && !follower_.load(std::memory_order_relaxed); }
+  using Copy = PagedCopy<proto::SubscriptionGroupWrapper>;
+  // Installs the groups and the modes together. `modes` is the response to the request for them.
+  Status InstallCopy(const CopySource& source, Copy::Pages& groups, const proto::Command& modes);
+  Status InstallModes(const proto::Command& reply);
+  // As in TopicTable.
+  SnapshotOutcome InstallSnapshot(const proto::SubscriptionGroupWrapper& master);
 
   Dependencies deps_;
-  const bool controller_mode_ = deps_.options.Get()->enable_controller_mode;
+  TableVersion version_{deps_.env.clock(), *deps_.options.Get(), TableVersion::Counter::kChanges};
+  Copy copy_{deps_.env.log(), "consumer groups"};
   mutable Mutex mutex_;
-  std::vector<TableChange> changes_ ORBITMQ_GUARDED_BY(mutex_);
   NameMap<GroupRef> groups_ ORBITMQ_GUARDED_BY(mutex_);
   std::map<std::string, std::map<std::string, int32_t>> forbidden_ ORBITMQ_GUARDED_BY(mutex_);
   uint64_t estimated_bytes_ ORBITMQ_GUARDED_BY(mutex_) = 0;  // Sum over all entries.
-  proto::DataVersion version_ ORBITMQ_GUARDED_BY(mutex_);
-  std::atomic<bool> follower_{false};
   RequestModes modes_;
   PersistedFile file_;
 };

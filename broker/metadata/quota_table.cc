@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/metadata/quota_table.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "broker/metadata/topic_table.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::broker {
@@ -44,32 +42,25 @@ Status QuotaTable::Put(const proto::Quota& quota) {
     const std::pair key(quota.kind, quota.name);
     if (quota.limits == proto::QuotaValues()) {
       entries_.erase(key);
-    } else if (entries_.size() < kQuotasMax || entries_.contains(key) || follower_) {
+    } else if (entries_.size() < kQuotasMax || entries_.contains(key) || version_.follower()) {
       entries_[key] = quota.limits;
     } else {
       return {StatusCode::kResourceExhausted,
               StrCat("a broker holds at most ", kQuotasMax, " quotas; delete some with mqadmin deleteQuota")};
     }
     used_ = true;
-    if (!follower_) BumpVersion();
-    if (!follower_ && controller_mode_) changes_.push_back({version_, "put", proto::EncodeBody(quota)});
+    version_.Record("put", [&] { return proto::EncodeBody(quota); });
   }
   deps_.on_change(quota);
-  Save({});
+  Flush({});
   return {};
-}
-
-// The counter follows the wall clock, so that with static roles the later of two masters' changes wins.
-void QuotaTable::BumpVersion() {
-  version_.timestamp = deps_.env.clock().WallMillis();
-  version_.counter = std::max(version_.counter + 1, version_.timestamp);
 }
 
 std::string QuotaTable::Snapshot() const {
   proto::StoredQuotas table;
   {
     const MutexLock lock(mutex_);
-    table.data_version = version_;
+    table.data_version = version();
     for (const auto& [key, values] : entries_) table.quotas.push_back({key.first, values, key.second});
   }
   return proto::EncodeBody(table);
@@ -79,10 +70,14 @@ std::string QuotaTable::SnapshotIfNewerThan(const proto::DataVersion& known) con
   return CompareVersions(version(), known) > 0 ? Snapshot() : std::string();
 }
 
-Status QuotaTable::InstallSnapshot(std::string_view snapshot) {
-  const Result<bool> installed = Install(snapshot);
-  if (installed.ok() && *installed) Save({});
-  return installed.status();
+std::vector<CopyStep> QuotaTable::CopyFrom(const CopySource& source) {
+  const auto install = [this](std::string_view snapshot) {
+    Result<bool> installed = Install(snapshot);
+    if (installed.ok() && *installed) Flush({});
+    return installed;
+  };
+  return {
+      CopySnapshot(deps_.env.log(), source, {proto::RequestCode::kGetQuotas, "quotas", version_, install})};
 }
 
 Result<bool> QuotaTable::Install(std::string_view snapshot) {
@@ -97,10 +92,8 @@ Result<bool> QuotaTable::Install(std::string_view snapshot) {
   Entries before;
   {
     const MutexLock lock(mutex_);
-    // A slave that has only applied records saves them under the initial version.
-    const int order = CompareVersions(table->data_version, version_);
-    if (order < 0 || (order == 0 && !entries_.empty())) return false;
-    version_ = table->data_version;
+    if (!SnapshotIsNewer(table->data_version, version(), entries_.size())) return false;
+    version_.Set(table->data_version);
     used_ = used_ || !entries.empty();
     before = std::exchange(entries_, entries);
   }
@@ -112,46 +105,22 @@ Result<bool> QuotaTable::Install(std::string_view snapshot) {
 }
 
 void QuotaTable::SetFollower(bool follower) {
-  {
-    const MutexLock lock(mutex_);
-    changes_.clear();
-    const bool promoted = std::exchange(follower_, follower) && !follower;
-    // The previous master must discard the changes that it did not replicate, so this table has to look
-    // newer. A table that has never been copied must not replace the real one.
-    if (!promoted || controller_mode_ || version_.counter == 0) return;
-    BumpVersion();
-  }
-  Save({});
+  if (version_.SetFollower(follower)) Flush({});
 }
 
 void QuotaTable::BeginEpoch(int64_t epoch) {
-  {
-    const MutexLock lock(mutex_);
-    version_.state_version = StateVersionForEpoch(epoch, version_.state_version);
-    BumpVersion();
-  }
-  Save({});
-}
-
-proto::DataVersion QuotaTable::version() const {
-  const MutexLock lock(mutex_);
-  return version_;
-}
-
-std::vector<TableChange> QuotaTable::TakeChanges() {
-  const MutexLock lock(mutex_);
-  return std::exchange(changes_, {});
+  version_.BeginEpoch(epoch);
+  Flush({});
 }
 
 Status QuotaTable::Apply(std::string_view operation, std::string_view body) {
-  if (operation != "put")
-    return {StatusCode::kCorrupt, StrCat("unknown operation '", Printable(operation), "'")};
+  if (operation != "put") return UnknownOperationError(operation);
   const auto quota = proto::DecodeBody<proto::Quota>(body);
   return quota.ok() ? Put(*quota) : quota.status();
 }
 
 // A store that has never had a quota gets no file.
-void QuotaTable::Save(Completion<Done> done) {
+void QuotaTable::Flush(Completion<Done> done) {
   bool used = false;
   {
     const MutexLock lock(mutex_);

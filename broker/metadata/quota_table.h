@@ -17,7 +17,7 @@
 
 namespace orbitmq::broker {
 
-// The configured quotas (decision 0137). It is versioned and replicated like UserTable. A quota belongs to a
+// The configured quotas (decision 0137). A quota belongs to a
 // name, so it outlives the topic, group or user.
 //
 // Threads: any; one leaf lock. Only one thread at a time may change the table.
@@ -44,33 +44,27 @@ class QuotaTable final : public ReplicatedTable {
 
   // The encoded table, or an empty string unless it is newer than `known`.
   std::string SnapshotIfNewerThan(const proto::DataVersion& known) const;
-  // Replaces the table if `snapshot` is newer. Fails if the snapshot is invalid.
-  Status InstallSnapshot(std::string_view snapshot);
 
-  // See the TopicTable methods of the same names.
-  void SetFollower(bool follower);
-  void BeginEpoch(int64_t epoch);
-  proto::DataVersion version() const override;
-  std::vector<TableChange> TakeChanges() override;
+  void SetFollower(bool follower) override;
+  void BeginEpoch(int64_t epoch) override;
+  void Flush(Completion<Done> done) override;
+  std::vector<CopyStep> CopyFrom(const CopySource& source) override;
+  proto::DataVersion version() const override { return version_.Get(); }
+  std::vector<TableChange> TakeChanges() override { return version_.TakeChanges(); }
   Status Apply(std::string_view operation, std::string_view body) override;
-  // `done` may be empty.
-  void Save(Completion<Done> done);
 
  private:
   using Entries = std::map<std::pair<std::string, std::string>, proto::QuotaValues>;  // By kind and name.
   std::string Snapshot() const;
+  // Replaces the table if `snapshot` is newer, and returns whether it was.
   Result<bool> Install(std::string_view snapshot);
   Status Put(const proto::Quota& quota);
-  void BumpVersion() ORBITMQ_REQUIRES(mutex_);
 
   Dependencies deps_;
-  const bool controller_mode_ = deps_.options.Get()->enable_controller_mode;
+  TableVersion version_{deps_.env.clock(), *deps_.options.Get(), TableVersion::Counter::kWallClock};
   mutable Mutex mutex_;
   Entries entries_ ORBITMQ_GUARDED_BY(mutex_);
-  proto::DataVersion version_ ORBITMQ_GUARDED_BY(mutex_);
   bool used_ ORBITMQ_GUARDED_BY(mutex_) = false;  // The table has held a quota, or has a file.
-  bool follower_ ORBITMQ_GUARDED_BY(mutex_) = deps_.options.Get()->broker_role == BrokerRole::kSlave;
-  std::vector<TableChange> changes_ ORBITMQ_GUARDED_BY(mutex_);
   PersistedFile file_;
 };
 

@@ -1,37 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <string>
+#include <cstdint>
+#include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "common/base/strings.h"
-#include "orbitmq/result.h"
-#include "remoting/protocol/bodies/data_version.h"
+#include "broker/metadata/table_copy.h"
+#include "broker/metadata/table_version.h"
+#include "common/base/completion.h"
+#include "common/base/ids.h"
 
 namespace orbitmq::broker {
 
-// One change to a table. It carries the complete new value of an entry, so applying it is idempotent.
-struct TableChange {
-  proto::DataVersion version;  // The table's version immediately after the change.
-  std::string operation;       // Defined by the table: "put", "delete", ...
-  std::string body;
-};
-
-// A change must fit into the smallest segment. A table rejects a larger change before applying it.
-inline constexpr size_t kTableChangeBytesMax = 32 * 1024;
-
-// kInvalidArgument: `body` is too large for a TableChange.
-inline Status CheckTableChange(std::string_view body) {
-  if (body.size() <= kTableChangeBytesMax) return {};
-  return {StatusCode::kInvalidArgument, StrCat("the configuration has ", body.size(), " bytes, but at most ",
-                                               kTableChangeBytesMax, " can be replicated; shorten it")};
-}
-
-// A table whose changes an elected master writes to the log (MetadataLog). Threads: any.
+// A table that every replica of a group holds. It travels in three ways: slaves poll their master
+// (StandbySync), a master without controllers reads its slaves before it leads (StaticRole), and an elected
+// master writes each change to the log (MetadataLog).
+//
+// Threads: any.
 class ReplicatedTable {
  public:
   virtual ~ReplicatedTable() = default;
+
+  // Called when the broker's role changes.
+  virtual void SetFollower(bool follower) = 0;
+  // Called when this broker is elected, before SetFollower. Makes its table newer than those of all earlier
+  // masters.
+  virtual void BeginEpoch(int64_t epoch) = 0;
+  // Writes the table in a form that any broker can load. `done` may be empty.
+  virtual void Flush(Completion<Done> done) = 0;
+  // The requests that bring this table up to date with another broker's. The steps refer to this object.
+  virtual std::vector<CopyStep> CopyFrom(const CopySource& source) = 0;
+
+  // The remaining methods serve MetadataLog.
   // On a master, increases with each change. On a slave, the version of the last snapshot; Apply does not
   // change it.
   virtual proto::DataVersion version() const = 0;
@@ -40,5 +42,23 @@ class ReplicatedTable {
   // Replays a master's change on a slave. kCorrupt: the operation is unknown or its body is invalid.
   virtual Status Apply(std::string_view operation, std::string_view body) = 0;
 };
+
+// A row of the list of all tables, which BrokerTables::Load builds.
+struct TableRow {
+  ReplicatedTable& table;
+  // The queue of names::kMetadataTopic that holds its changes, if MetadataLog writes them. Part of the
+  // format.
+  std::optional<QueueId> log_queue;
+};
+using TableList = std::vector<TableRow>;
+
+// The steps that copy all tables, in the order of the list.
+inline std::vector<CopyStep> CopySteps(const TableList& tables, const CopySource& source) {
+  std::vector<CopyStep> steps;
+  for (const TableRow& row : tables) {
+    for (CopyStep& step : row.table.CopyFrom(source)) steps.push_back(std::move(step));
+  }
+  return steps;
+}
 
 }  // namespace orbitmq::broker

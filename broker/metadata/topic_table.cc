@@ -37,17 +37,6 @@ void WarnOfIneffectiveDedup(const TopicTable& topics, Logger& log) {
 
 }  // namespace
 
-int CompareVersions(const proto::DataVersion& a, const proto::DataVersion& b) {
-  if (a.state_version != b.state_version) return a.state_version < b.state_version ? -1 : 1;
-  if (a.counter != b.counter) return a.counter < b.counter ? -1 : 1;
-  if (a.timestamp != b.timestamp) return a.timestamp < b.timestamp ? -1 : 1;
-  return 0;
-}
-
-int64_t StateVersionForEpoch(int64_t epoch, int64_t before) {
-  return before == INT64_MAX ? before : std::max<int64_t>(epoch, before + 1);
-}
-
 TopicTable::TopicTable(Dependencies deps)
     : deps_(std::move(deps)), file_(deps_.env, deps_.disk, deps_.path, [this] {
         return proto::EncodeBody(All(), proto::JsonStyle::kPretty);
@@ -55,7 +44,6 @@ TopicTable::TopicTable(Dependencies deps)
 
 Result<std::unique_ptr<TopicTable>> TopicTable::Load(Dependencies deps) {
   auto table = std::make_unique<TopicTable>(std::move(deps));
-  table->SetFollower(table->deps_.options.Get()->broker_role == BrokerRole::kSlave);
   const Status read = PersistedFile::Load(table->deps_.env, table->deps_.path,
                                           [&table](std::string_view text) { return table->Read(text); });
   if (!read.ok()) return read;
@@ -71,7 +59,7 @@ Status TopicTable::Read(std::string_view text) {
   auto wrapper = proto::DecodeBody<proto::TopicConfigSerializeWrapper>(text);
   if (!wrapper.ok()) return wrapper.status();
   MutexLock lock(mutex_);
-  version_ = wrapper->data_version;
+  version_.Set(wrapper->data_version);
   for (auto& [name, config] : wrapper->topic_config_table) {
     config.topic_name = name;
     AddLoaded(std::move(config));
@@ -93,8 +81,7 @@ Status TopicTable::ReplayJournal() {
     if (config.ok()) AddLoaded(*std::move(config));
     return config.ok();
   });
-  MutexLock lock(mutex_);
-  version_ = replayed;
+  version_.Set(replayed);
   return status;
 }
 
@@ -173,8 +160,7 @@ Status TopicTable::Admit(Holder creator) const {
 }
 
 TopicRef TopicTable::Insert(proto::TopicConfig config) {
-  RecordChange(&config);
-  if (LogsChanges()) changes_.push_back({version_, "put", proto::EncodeBody(config)});
+  RecordChange(version_.Record("put", [&] { return proto::EncodeBody(config); }), &config);
   TopicRef& slot = topics_[config.topic_name];
   if (config.kept_queue_nums) any_draining_.store(true, std::memory_order_relaxed);
   const int32_t advertised = slot == nullptr ? 0 : slot->advertised_queues_max;
@@ -206,16 +192,12 @@ bool TopicTable::FinishDraining(const TopicEntry& entry) {
   return true;
 }
 
-void TopicTable::RecordChange(const proto::TopicConfig* put) {
+void TopicTable::RecordChange(const std::optional<TableVersion::Step>& step, const proto::TopicConfig* put) {
   ++last_change_seq_;
-  if (follower_.load(std::memory_order_relaxed)) return file_.journal().RequireRewrite();
-  const proto::DataVersion before = version_;
-  ++version_.counter;
-  version_.timestamp = deps_.env.clock().WallMillis();
   // The store's recovery reads the batch topics from the file, before the journal is replayed.
-  if (put == nullptr || topics_.size() < TableJournal::kTableSizeMin || proto::IsBatchTopic(*put))
+  if (!step || put == nullptr || topics_.size() < TableJournal::kTableSizeMin || proto::IsBatchTopic(*put))
     return file_.journal().RequireRewrite();
-  file_.journal().Add(before, version_, proto::EncodeBody(*put));
+  file_.journal().Add(step->before, step->after, proto::EncodeBody(*put));
 }
 
 Result<TopicRef> TopicTable::CreateForSend(const AutoCreateRequest& request) {
@@ -312,7 +294,7 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
         changes.find(proto::kDedupWindowAttribute) != changes.npos) {
       return can_deduplicate;
     }
-    if (LogsChanges()) {
+    if (version_.logs_changes()) {
       if (Status fits = CheckTableChange(proto::EncodeBody(config)); !fits.ok()) return fits;
     }
     if (!creating) {
@@ -331,11 +313,25 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
   return {};
 }
 
+std::vector<CopyStep> TopicTable::CopyFrom(const CopySource& source) {
+  if (source.kind == CopySource::Kind::kSlave) return {};
+  return {copy_.Read(source, [this, source](Copy::Pages& pages) {
+    if (pages.unchanged()) return on_copied_(pages, SnapshotOutcome::kUnchanged);
+    const auto& table = pages.table();
+    const bool from_master = source.kind == CopySource::Kind::kMaster;
+    if (!from_master && CompareVersions(table.data_version, version()) <= 0) return;
+    const SnapshotOutcome outcome = InstallSnapshot(table);
+    copy_.Installed(source, outcome,
+                    {table.data_version, static_cast<int32_t>(table.topic_config_table.size())});
+    if (from_master) on_copied_(pages, outcome);
+  })};
+}
+
 SnapshotOutcome TopicTable::InstallSnapshot(const proto::TopicConfigAndMappingSerializeWrapper& master) {
   SnapshotOutcome outcome = SnapshotOutcome::kReplaced;
   {
     MutexLock lock(mutex_);
-    const int order = CompareVersions(master.data_version, version_);
+    const int order = CompareVersions(master.data_version, version());
     if (order == 0) return SnapshotOutcome::kUnchanged;
     if (order < 0) outcome = SnapshotOutcome::kMerged;
     bool changed = false;
@@ -354,8 +350,8 @@ SnapshotOutcome TopicTable::InstallSnapshot(const proto::TopicConfigAndMappingSe
       changed = true;
     }
     if (outcome == SnapshotOutcome::kMerged && !changed) return outcome;
-    if (outcome == SnapshotOutcome::kReplaced) version_ = master.data_version;
-    RecordChange();
+    if (outcome == SnapshotOutcome::kReplaced) version_.Set(master.data_version);
+    RecordChange(version_.Record());
   }
   SaveAndNotify();
   return outcome;
@@ -367,9 +363,8 @@ bool TopicTable::Delete(std::string_view topic) {
     MutexLock lock(mutex_);
     existed = topics_.erase(std::string(topic)) > 0;
     // A replica may still have the topic if an earlier master failed while deleting it.
-    if (!existed && !LogsChanges()) return false;
-    RecordChange();
-    if (LogsChanges()) changes_.push_back({version_, "delete", std::string(topic)});
+    if (!existed && !version_.logs_changes()) return false;
+    RecordChange(version_.Record("delete", [&] { return std::string(topic); }));
   }
   SaveAndNotify();
   return existed;
@@ -378,16 +373,13 @@ bool TopicTable::Delete(std::string_view topic) {
 void TopicTable::RaiseVersion() {
   {
     MutexLock lock(mutex_);
-    RecordChange();
+    RecordChange(version_.Record());
   }
   SaveAndNotify();
 }
 
 void TopicTable::BeginEpoch(int64_t epoch) {
-  {
-    MutexLock lock(mutex_);
-    version_.state_version = StateVersionForEpoch(epoch, version_.state_version);
-  }
+  version_.BeginEpoch(epoch);
   RaiseVersion();
 }
 
@@ -422,7 +414,7 @@ proto::TopicConfigSerializeWrapper TopicTable::All() const {
   std::vector<TopicRef> entries;
   {
     MutexLock lock(mutex_);
-    all.data_version = version_;
+    all.data_version = version();
     entries.reserve(topics_.size());
     for (const auto& [name, entry] : topics_) entries.push_back(entry);
   }
@@ -443,24 +435,12 @@ std::vector<TopicRef> TopicTable::List() const {
   return list;
 }
 
-void TopicTable::SetFollower(bool follower) {
-  MutexLock lock(mutex_);
-  follower_.store(follower, std::memory_order_relaxed);
-  changes_.clear();
-}
-
-std::vector<TableChange> TopicTable::TakeChanges() {
-  MutexLock lock(mutex_);
-  return std::exchange(changes_, {});
-}
-
 Status TopicTable::Apply(std::string_view operation, std::string_view body) {
   if (operation == "delete") {
     Delete(body);
     return {};
   }
-  if (operation != "put")
-    return {StatusCode::kCorrupt, StrCat("unknown operation '", Printable(operation), "'")};
+  if (operation != "put") return UnknownOperationError(operation);
   auto config = proto::DecodeBody<proto::TopicConfig>(body);
   if (!config.ok()) return config.status();
   {
@@ -469,11 +449,6 @@ Status TopicTable::Apply(std::string_view operation, std::string_view body) {
   }
   SaveAndNotify();
   return {};
-}
-
-proto::DataVersion TopicTable::version() const {
-  MutexLock lock(mutex_);
-  return version_;
 }
 
 size_t TopicTable::size() const {

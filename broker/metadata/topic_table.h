@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -64,21 +65,6 @@ struct TopicEntry {
   mutable TopicTraffic traffic;  // A cache; not part of the entry's value.
 };
 using TopicRef = std::shared_ptr<const TopicEntry>;
-
-// Returns a negative, zero or positive value if `a` is older than, equal to or newer than `b`, in Apache's
-// order.
-int CompareVersions(const proto::DataVersion& a, const proto::DataVersion& b);
-// The stateVersion of a table when its broker becomes master. This is normally the epoch, but it never
-// decreases, because slaves would mistake that for a lost disk. Epochs restart when a replica group returns
-// to controller mode.
-int64_t StateVersionForEpoch(int64_t epoch, int64_t before);
-
-// How a slave applied its master's table.
-enum class SnapshotOutcome : uint8_t {
-  kUnchanged,  // No change: the slave already has this version.
-  kReplaced,   // The slave replaced its table and version with the master's.
-  kMerged,  // The master's table is older than the last copy: its entries were copied, but none were removed.
-};
 
 // The broker's topics. Sends and pulls are validated against this table, and it is registered with the
 // NameServers.
@@ -143,28 +129,27 @@ class TopicTable final : public ReplicatedTable {
   }
   // Calls `done` on the disk executor once all earlier changes are on disk.
   void WhenDurable(Completion<Done> done) { Save(std::move(done)); }
-  // Like WhenDurable, but leaves nothing in the journal, so that any broker can use the file.
-  void Flush(Completion<Done> done);
 
-  // On a slave, local additions (retry topics of its consumers) do not increment the version, which would
-  // otherwise never match the master's again. May be called at any time, when the role changes.
-  void SetFollower(bool follower);
-  // Installs the master's table on a slave. A master that lost its disk or came back with an old one must not
-  // delete the slave's topics, so an older table is merged instead and the version is kept.
-  SnapshotOutcome InstallSnapshot(const proto::TopicConfigAndMappingSerializeWrapper& master);
+  void SetFollower(bool follower) override { version_.SetFollower(follower); }
+  void BeginEpoch(int64_t epoch) override;
+  void Flush(Completion<Done> done) override;
+  std::vector<CopyStep> CopyFrom(const CopySource& source) override;
+  proto::DataVersion version() const override { return version_.Get(); }
+  std::vector<TableChange> TakeChanges() override { return version_.TakeChanges(); }
+  Status Apply(std::string_view operation, std::string_view body) override;
+  using Copy = PagedCopy<proto::TopicConfigAndMappingSerializeWrapper>;
+  // `listener` is called on the worker after the master's table has been read and applied. Set it before use.
+  void OnCopiedFromMaster(UniqueFunction<void(Copy::Pages& pages, SnapshotOutcome outcome)> listener) {
+    on_copied_ = std::move(listener);
+  }
 
   proto::TopicConfigSerializeWrapper All() const;
   std::vector<TopicRef> List() const;  // Sorted by name.
-  proto::DataVersion version() const override;
-  std::vector<TableChange> TakeChanges() override;
-  Status Apply(std::string_view operation, std::string_view body) override;
   size_t size() const;
 
   // Increments the version without changing a topic, to make the NameServers reload the table; they ignore a
   // version that they already have. Needed when brokerPermission changes; Apache's broker does the same.
   void RaiseVersion();
-  // Called when this broker is elected. Makes its table newer than those of all earlier masters.
-  void BeginEpoch(int64_t epoch);
 
   // Called after every change, on the thread that made it; must not block. Set before use.
   void OnChange(UniqueFunction<void()> listener) { on_change_ = std::move(listener); }
@@ -174,26 +159,27 @@ class TopicTable final : public ReplicatedTable {
   void AddSystemTopics();
   void AddSystemTopic(std::string_view name, int32_t queues, int32_t perm);
   TopicRef Insert(proto::TopicConfig config) ORBITMQ_REQUIRES(mutex_);
-  // `put` is the new entry, if that is the only change.
-  void RecordChange(const proto::TopicConfig* put = nullptr) ORBITMQ_REQUIRES(mutex_);
+  // `step` is the result of TableVersion::Record, and `put` the new entry if that is the only change.
+  void RecordChange(const std::optional<TableVersion::Step>& step, const proto::TopicConfig* put = nullptr)
+      ORBITMQ_REQUIRES(mutex_);
   Status Admit(Holder creator) const ORBITMQ_REQUIRES(mutex_);
   Status ReplayJournal();
   void AddLoaded(proto::TopicConfig config) ORBITMQ_REQUIRES(mutex_);
-  // Whether changes are collected for TakeChanges.
-  bool LogsChanges() const { return controller_mode_ && !follower_.load(std::memory_order_relaxed); }
+  // A master that lost its disk or came back with an old one must not delete its slave's topics, so an older
+  // table is merged instead and the version is kept.
+  SnapshotOutcome InstallSnapshot(const proto::TopicConfigAndMappingSerializeWrapper& master);
   void Save(Completion<Done> done);
   void SaveAndNotify();
 
   Dependencies deps_;
-  const bool controller_mode_ = deps_.options.Get()->enable_controller_mode;
+  TableVersion version_{deps_.env.clock(), *deps_.options.Get(), TableVersion::Counter::kChanges};
+  Copy copy_{deps_.env.log(), "topics"};
+  UniqueFunction<void(Copy::Pages&, SnapshotOutcome)> on_copied_;
   mutable Mutex mutex_;
-  std::vector<TableChange> changes_ ORBITMQ_GUARDED_BY(mutex_);
   NameMap<TopicRef> topics_ ORBITMQ_GUARDED_BY(mutex_);
-  proto::DataVersion version_ ORBITMQ_GUARDED_BY(mutex_);
   uint64_t last_change_seq_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   std::atomic<uint64_t> persisted_change_seq_{0};
   UniqueFunction<void()> on_change_;
-  std::atomic<bool> follower_{false};
   // Whether a topic has draining queues, or had some at the last call to DrainingTopics().
   mutable std::atomic<bool> any_draining_{false};
   PersistedFile file_;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "broker/config/limits.h"
-#include "broker/metadata/topic_table.h"
 #include "common/base/base64.h"
 #include "common/base/crc32.h"
 #include "common/base/strings.h"
@@ -110,7 +109,7 @@ Status UserTable::Put(User user) {
     const MutexLock lock(mutex_);
     for (const auto& [name, entry] : stored_) table_bytes += name == user.name ? 0 : entry.encoded_bytes;
     // A slave accepts whatever its master has accepted. Disabling a user must always be possible.
-    if (table_bytes > limits::kUserTableBytesMax && !follower_ &&
+    if (table_bytes > limits::kUserTableBytesMax && !version_.follower() &&
         (user.enabled || !stored_.contains(user.name))) {
       return {StatusCode::kResourceExhausted,
               StrCat("all users and ACLs together would exceed ", limits::kUserTableBytesMax,
@@ -118,16 +117,14 @@ Status UserTable::Put(User user) {
     }
   }
   const std::string name = user.name;
-  Change(name, {std::make_shared<const User>(std::move(user)), json.size()},
-         {{}, "put", key_->Encrypt(json)});
+  Change(name, {std::make_shared<const User>(std::move(user)), json.size()}, json);
   return {};
 }
 
-void UserTable::Delete(std::string_view name) {
-  Change(std::string(name), {}, {{}, "delete", key_->Encrypt(name)});
-}
+void UserTable::Delete(std::string_view name) { Change(std::string(name), {}, name); }
 
-void UserTable::Change(const std::string& name, Entry entry, TableChange change) {
+void UserTable::Change(const std::string& name, Entry entry, std::string_view plaintext) {
+  const std::string_view operation = entry.user == nullptr ? "delete" : "put";
   UserRef before;
   UserRef after;
   {
@@ -139,19 +136,10 @@ void UserTable::Change(const std::string& name, Entry entry, TableChange change)
       stored_[name] = std::move(entry);
     }
     after = FindIn(stored_, name);
-    if (!follower_) BumpVersion();
-    change.version = version_;
-    if (!follower_ && controller_mode_) changes_.push_back(std::move(change));
+    version_.Record(operation, [&] { return key_->Encrypt(plaintext); });
   }
-  Save({});
+  Flush({});
   if (before != nullptr && IsRevocation(*before, after.get())) on_revoked_(name);
-}
-
-// The counter follows the wall clock. With static roles, the later of two masters' changes then wins, even if
-// that master has made fewer of them.
-void UserTable::BumpVersion() {
-  version_.timestamp = deps_.env.clock().WallMillis();
-  version_.counter = std::max(version_.counter + 1, version_.timestamp);
 }
 
 std::string UserTable::Snapshot() const {
@@ -159,7 +147,7 @@ std::string UserTable::Snapshot() const {
   std::vector<UserRef> users;
   {
     const MutexLock lock(mutex_);
-    table.data_version = version_;
+    table.data_version = version();
     for (const auto& [name, entry] : stored_) users.push_back(entry.user);
   }
   for (const UserRef& user : users) table.users.push_back(ToStoredUser(*user));
@@ -172,10 +160,15 @@ std::string UserTable::SnapshotIfNewerThan(const proto::DataVersion& known) cons
   return CompareVersions(version(), known) > 0 ? Snapshot() : std::string();
 }
 
-Result<bool> UserTable::InstallSnapshot(std::string_view snapshot) {
-  Result<bool> installed = Install(snapshot);
-  if (installed.ok() && *installed) Save({});
-  return installed;
+std::vector<CopyStep> UserTable::CopyFrom(const CopySource& source) {
+  if (!enabled()) return {};
+  const auto install = [this](std::string_view snapshot) {
+    Result<bool> installed = Install(snapshot);
+    if (installed.ok() && *installed) Flush({});
+    return installed;
+  };
+  return {
+      CopySnapshot(deps_.env.log(), source, {proto::RequestCode::kGetUserTable, "users", version_, install})};
 }
 
 Result<bool> UserTable::Install(std::string_view snapshot) {
@@ -190,10 +183,8 @@ Result<bool> UserTable::Install(std::string_view snapshot) {
   const std::vector<UserRef> before = List();
   {
     const MutexLock lock(mutex_);
-    // A slave that has only applied records saves them under the initial version.
-    const int order = CompareVersions(table->data_version, version_);
-    if (order < 0 || (order == 0 && !stored_.empty())) return false;
-    version_ = table->data_version;
+    if (!SnapshotIsNewer(table->data_version, version(), stored_.size())) return false;
+    version_.Set(table->data_version);
     stored_.swap(entries);
   }
   for (const UserRef& user : before) {
@@ -203,36 +194,13 @@ Result<bool> UserTable::Install(std::string_view snapshot) {
 }
 
 void UserTable::SetFollower(bool follower) {
-  {
-    const MutexLock lock(mutex_);
-    changes_.clear();
-    const bool promoted = std::exchange(follower_, follower) && !follower;
-    // The previous master must discard the changes that it did not replicate, so this table has to look
-    // newer. A table that has never been copied must not replace the real one.
-    if (!promoted || controller_mode_ || version_.counter == 0) return;
-    BumpVersion();
-  }
-  Save({});
+  if (version_.SetFollower(follower)) Flush({});
 }
 
 void UserTable::BeginEpoch(int64_t epoch) {
   if (!enabled()) return;
-  {
-    const MutexLock lock(mutex_);
-    version_.state_version = StateVersionForEpoch(epoch, version_.state_version);
-    BumpVersion();
-  }
-  Save({});
-}
-
-proto::DataVersion UserTable::version() const {
-  const MutexLock lock(mutex_);
-  return version_;
-}
-
-std::vector<TableChange> UserTable::TakeChanges() {
-  const MutexLock lock(mutex_);
-  return std::exchange(changes_, {});
+  version_.BeginEpoch(epoch);
+  Flush({});
 }
 
 Status UserTable::Apply(std::string_view operation, std::string_view body) {
@@ -243,15 +211,14 @@ Status UserTable::Apply(std::string_view operation, std::string_view body) {
     Delete(*plaintext);
     return {};
   }
-  if (operation != "put")
-    return {StatusCode::kCorrupt, StrCat("unknown operation '", Printable(operation), "'")};
+  if (operation != "put") return UnknownOperationError(operation);
   const auto stored = proto::DecodeBody<proto::StoredUser>(*plaintext);
   if (!stored.ok()) return stored.status();
   auto user = FromStoredUser(*stored);
   return user.ok() ? Put(*std::move(user)) : user.status();
 }
 
-void UserTable::Save(Completion<Done> done) {
+void UserTable::Flush(Completion<Done> done) {
   if (enabled()) return file_.Save(std::move(done));
   if (done) done(Done{});
 }

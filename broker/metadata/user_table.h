@@ -66,18 +66,14 @@ class UserTable final : public ReplicatedTable {
 
   // The encrypted table, or an empty string unless it is newer than `known`.
   std::string SnapshotIfNewerThan(const proto::DataVersion& known) const;
-  // Replaces the table if `snapshot` is newer, and returns whether it was. Errors: kCorrupt, or
-  // kPermissionDenied for another cluster key.
-  Result<bool> InstallSnapshot(std::string_view snapshot);
 
-  // See the TopicTable methods of the same names.
-  void SetFollower(bool follower);
-  void BeginEpoch(int64_t epoch);
-  proto::DataVersion version() const override;
-  std::vector<TableChange> TakeChanges() override;
+  void SetFollower(bool follower) override;
+  void BeginEpoch(int64_t epoch) override;
+  void Flush(Completion<Done> done) override;
+  std::vector<CopyStep> CopyFrom(const CopySource& source) override;
+  proto::DataVersion version() const override { return version_.Get(); }
+  std::vector<TableChange> TakeChanges() override { return version_.TakeChanges(); }
   Status Apply(std::string_view operation, std::string_view body) override;
-  // `done` may be empty.
-  void Save(Completion<Done> done);
 
  private:
   struct Entry {
@@ -86,22 +82,19 @@ class UserTable final : public ReplicatedTable {
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
   std::string Snapshot() const;
+  // Replaces the table if `snapshot` is newer, and returns whether it was.
   Result<bool> Install(std::string_view snapshot);
-  // Sets the entry, or removes it if entry.user is null. `change` is logged if this is an elected master.
-  void Change(const std::string& name, Entry entry, TableChange change);
+  // Sets the entry, or removes it if entry.user is null. An elected master logs `plaintext`, encrypted.
+  void Change(const std::string& name, Entry entry, std::string_view plaintext);
   UserRef FindIn(const Entries& entries, std::string_view name) const;
-  void BumpVersion() ORBITMQ_REQUIRES(mutex_);
 
   Dependencies deps_;
   const std::optional<net::ClusterKey> key_ = deps_.options.Get()->access.cluster_key;
-  const bool controller_mode_ = deps_.options.Get()->enable_controller_mode;
+  TableVersion version_{deps_.env.clock(), *deps_.options.Get(), TableVersion::Counter::kWallClock};
   Entries configured_;  // Constant after construction.
   UniqueFunction<void(const std::string& name)> on_revoked_ = [](const std::string&) {};
   mutable Mutex mutex_;
   Entries stored_ ORBITMQ_GUARDED_BY(mutex_);
-  proto::DataVersion version_ ORBITMQ_GUARDED_BY(mutex_);
-  bool follower_ ORBITMQ_GUARDED_BY(mutex_) = deps_.options.Get()->broker_role == BrokerRole::kSlave;
-  std::vector<TableChange> changes_ ORBITMQ_GUARDED_BY(mutex_);
   PersistedFile file_;
 };
 

@@ -244,12 +244,12 @@ uint64_t ImportCheckpoint(const PopContext& context, PopTracker& tracker, const 
 // Saves the groups' rewound offsets before it records that the revive log was imported. A restart with
 // Apache's offsets would treat the imported messages as consumed.
 void SaveImportProgress(ConsumerOffsets& offsets, std::vector<ReviveCursor> queues) {
-  offsets.Save([&offsets, read = std::move(queues)](const Result<Done>& saved) {
+  offsets.Flush([&offsets, read = std::move(queues)](const Result<Done>& saved) {
     if (!saved.ok()) return;
     for (const ReviveCursor& cursor : read)
       (void)offsets.Commit({names::kReviveTakeoverGroup, cursor.queue.topic, cursor.queue.queue_id},
                            cursor.end);
-    offsets.Save({});
+    offsets.Flush({});
   });
 }
 

@@ -306,7 +306,7 @@ MonoTime PopService::RunTermStep() {
     // Also catches changes that trigger no wake-up: a new permission, added queues, a read that failed
     // earlier.
     term.polls.WakeAll();
-    if (set) deps_.offsets.Save({});
+    if (set) deps_.offsets.Flush({});
   }
   for (auto& change : DrainOffsetChanges()) ApplyOffsetChange(std::move(change));
   for (Job& job : std::exchange(deferred_acks_, {})) RunJob(std::move(job));

@@ -2,16 +2,14 @@
 #include "broker/standby/standby_sync.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <utility>
 #include <vector>
 
-#include "broker/standby/quota_fetch.h"
-#include "broker/standby/user_fetch.h"
 #include "common/base/injected_bug.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
 #include "remoting/protocol/operations/unsupported_topics.h"
 #include "remoting/stubs/broker_stub.h"
 #include "remoting/stubs/stub_call.h"
@@ -19,6 +17,12 @@
 namespace orbitmq::broker {
 
 using proto::RequestCode;
+
+StandbySync::StandbySync(Dependencies deps)
+    : deps_(deps), fetch_({deps_.loop, deps_.worker, deps_.rpc, kTimeout}) {
+  deps_.topics.OnCopiedFromMaster(std::bind_front(&StandbySync::OnTopicsCopied, this));
+  deps_.offsets.OnAheadOfMaster(std::bind_front(&StandbySync::ForwardOffsets, this));
+}
 
 void StandbySync::SetMaster(const std::string& address) {
   CHECK_ON(deps_.loop);
@@ -82,39 +86,24 @@ void StandbySync::StartRound() {
   log_snapshot.generation = deps_.store.replication().generation();
   log_snapshot.end = deps_.store.watermarks().appended;
   log_snapshot.following = slave.state == HaSlaveState::kFollowing;
-  std::vector<TableFetch::Table> tables;
-  // First, so that a failure of another table cannot delay a revocation.
-  if (deps_.users.enabled()) tables.push_back(FetchUsers(deps_.env.log(), deps_.users));
-  using Self = StandbySync;
-  tables.push_back(
-      PagedTable<TopicPages>({&Self::ApplyTopics, &Self::applied_topics_version_, "topics"}, log_snapshot));
-  if (log_snapshot.generation != copied_generation_.load()) tables.push_back(TableForExpiredQueues());
-  tables.push_back(PagedTable<GroupPages>(
-      {&Self::StageGroups, &Self::applied_groups_version_, "consumer groups"}, log_snapshot));
-  tables.push_back({RequestCode::kGetAllMessageRequestMode, "consume modes",
-                    [this](const proto::Command& reply) { return ApplyModes(reply); }});
-  tables.push_back(
-      TableFor(&Self::ApplyOffsets, RequestCode::kGetAllConsumerOffset, "consumer offsets", log_snapshot));
-  for (const ServiceTable& table : deps_.services.tables()) tables.push_back(TableForService(table));
-  tables.push_back(FetchQuotas(deps_.quotas));
-  fetch_.Start(master_, std::move(tables),
+  // Runs after whatever the worker is still applying from the previous round.
+  deps_.worker.Post([this, master = master_, log_snapshot] {
+    applying_from_ = master;
+    applying_log_snapshot_ = log_snapshot;
+  });
+  std::vector<CopyStep> steps =
+      CopySteps(deps_.tables, {CopySource::Kind::kMaster, master_, deps_.store, master_generation_});
+  if (log_snapshot.generation != copied_generation_.load()) steps.push_back(CopyExpiredQueues());
+  for (const ServiceTable& table : deps_.services.tables()) steps.push_back(CopyServiceTable(table));
+  fetch_.Start(master_, std::move(steps),
                [this, generation = log_snapshot.generation](const Status& status, std::string_view table) {
                  if (status.ok()) copied_generation_.store(generation);
                  EndRound(status, table);
                });
 }
 
-TableFetch::Table StandbySync::TableFor(ApplyMethod apply_method, int32_t code, std::string_view name,
-                                        const LogSnapshot& log_snapshot) {
-  return {code, name, [this, apply_method, from = master_, log_snapshot](const proto::Command& reply) {
-            return ApplyReply(apply_method, from, log_snapshot, reply);
-          }};
-}
-
-TableFetch::Table StandbySync::TableForService(const ServiceTable& table) {
+CopyStep StandbySync::CopyServiceTable(const ServiceTable& table) {
   return {table.code, table.name, [&services = deps_.services, table](const proto::Command& reply) -> Status {
-            // A master that does not support this service must not prevent the slave from fetching the later
-            // tables.
             if (reply.code == proto::ResponseCode::kRequestCodeNotSupported) return {};
             if (Status rejected = proto::StatusFromResponse(reply); !rejected.ok()) {
               return table.optional ? Status() : rejected;
@@ -123,11 +112,11 @@ TableFetch::Table StandbySync::TableForService(const ServiceTable& table) {
           }};
 }
 
-TableFetch::Table StandbySync::TableForExpiredQueues() {
+CopyStep StandbySync::CopyExpiredQueues() {
   // nullopt after the last page.
   const auto next_header =
       std::make_shared<std::optional<proto::GetExpiredQueuesRequestHeader>>(std::in_place);
-  TableFetch::Table table;
+  CopyStep table;
   table.name = "expired queues";
   table.next = [&store = deps_.store, next_header]() -> std::optional<proto::Command> {
     const int64_t begin = store.watermarks().min.value;
@@ -148,51 +137,6 @@ TableFetch::Table StandbySync::TableForExpiredQueues() {
   return table;
 }
 
-template <class Pages>
-TableFetch::Table StandbySync::PagedTable(const PagedTableSpec<Pages>& spec,
-                                          const LogSnapshot& log_snapshot) {
-  struct PageFetch {
-    std::optional<Pages> pages;
-    Progress progress = Progress::kMore;
-  };
-  const auto fetch = std::make_shared<PageFetch>();
-  TableFetch::Table table;
-  table.name = spec.name;
-  table.next = [this, fetch, spec,
-                master_generation = master_generation_]() -> std::optional<proto::Command> {
-    if (!fetch->pages)
-      fetch->pages.emplace(applied_master_generation_ == master_generation ? this->*spec.applied_version
-                                                                           : std::nullopt);
-    if (fetch->progress == Progress::kIdle) return std::nullopt;
-    return fetch->pages->Request();
-  };
-  table.apply = [this, fetch, spec, from = master_, master_generation = master_generation_,
-                 log_snapshot](const proto::Command& reply) -> Status {
-    if (Status rejected = proto::StatusFromResponse(reply); !rejected.ok()) return rejected;
-    const Result<Progress> added = fetch->pages->Add(reply);
-    if (!added.ok()) return added.status();
-    fetch->progress = *added;
-    if (*added == Progress::kMore) return {};
-    applying_from_ = from;
-    applying_log_snapshot_ = log_snapshot;
-    if (std::exchange(applied_master_generation_, master_generation) != master_generation) {
-      applied_topics_version_.reset();
-      applied_groups_version_.reset();
-    }
-    (this->*spec.apply_method)(*fetch->pages);
-    return {};
-  };
-  return table;
-}
-
-Status StandbySync::ApplyReply(ApplyMethod apply_method, const Endpoint& from,
-                               const LogSnapshot& log_snapshot, const proto::Command& reply) {
-  if (Status rejected = proto::StatusFromResponse(reply); !rejected.ok()) return rejected;
-  applying_from_ = from;
-  applying_log_snapshot_ = log_snapshot;
-  return (this->*apply_method)(reply);
-}
-
 void StandbySync::EndRound(const Status& status, std::string_view table) {
   if (status.ok()) {
     if (std::exchange(failing_, false)) {
@@ -208,25 +152,9 @@ void StandbySync::EndRound(const Status& status, std::string_view table) {
                             : deps_.env.clock().Monotonic() + kSyncInterval);
 }
 
-void StandbySync::LogInstallOutcome(std::string_view table, SnapshotOutcome outcome) {
-  if (outcome == SnapshotOutcome::kReplaced) {
-    merged_logged_ = false;
-    deps_.env.log().Info("copied a table from the master",
-                         {{"table", table}, {"master", applying_from_.ToString()}});
-  } else if (outcome == SnapshotOutcome::kMerged && !std::exchange(merged_logged_, true)) {
-    deps_.env.log().Warn(
-        "the master's table is older than this slave's copy, possibly because the master lost its disk; "
-        "merged the two without deleting any entries",
-        {{"table", table}, {"master", applying_from_.ToString()}});
-  }
-}
-
-void StandbySync::ApplyTopics(TopicPages& pages) {
+void StandbySync::OnTopicsCopied(TopicTable::Copy::Pages& pages, SnapshotOutcome outcome) {
   if (!pages.unchanged()) {
     const auto& table = pages.table();
-    applied_topics_version_.reset();
-    const SnapshotOutcome outcome = deps_.topics.InstallSnapshot(table);
-    LogInstallOutcome("topics", outcome);
     // Replication continues, because the master's other topics depend on it.
     std::string unsupported = proto::DescribeUnsupportedTopicsOf(table);
     if (!unsupported.empty() && unsupported != unsupported_topics_) {
@@ -239,7 +167,6 @@ void StandbySync::ApplyTopics(TopicPages& pages) {
     masters_topics_.clear();
     for (const auto& [name, topic] : table.topic_config_table)
       masters_topics_.insert(masters_topics_.end(), name);
-    applied_topics_version_ = {table.data_version, static_cast<int32_t>(table.topic_config_table.size())};
   }
   DropDeletedTopics();
   // The master sends its purges with every reply.
@@ -289,43 +216,12 @@ void StandbySync::DropDeletedTopics() {
   }
 }
 
-void StandbySync::StageGroups(GroupPages& pages) {
-  fetched_groups_.reset();
-  if (!pages.unchanged()) fetched_groups_ = pages.table();
-}
-
-// The version of the groups also covers the modes, so both are installed together, the modes first.
-Status StandbySync::ApplyModes(const proto::Command& reply) {
-  const auto table = std::exchange(fetched_groups_, std::nullopt);
-  // Apache 4.x has no modes. If the master's groups are older than this slave's, so are its modes.
-  const bool current = table ? CompareVersions(table->data_version, deps_.groups.version()) >= 0
-                             : applied_groups_version_.has_value();
-  Status status;
-  if (reply.code == proto::ResponseCode::kSuccess && current)
-    status = deps_.groups.InstallModes(reply.JoinedBody().view());
-  if (table) {
-    const SnapshotOutcome outcome = deps_.groups.InstallSnapshot(*table);
-    LogInstallOutcome("consumer groups", outcome);
-    applied_groups_version_.reset();
-    if (outcome != SnapshotOutcome::kMerged) {
-      applied_groups_version_ = {table->data_version,
-                                 static_cast<int32_t>(table->subscription_group_table.size())};
-    }
-  }
-  return status;
-}
-
-Status StandbySync::ApplyOffsets(const proto::Command& reply) {
-  const auto table = proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(reply.JoinedBody().view());
-  if (!table.ok()) return table.status();
-  auto ahead = deps_.offsets.SyncFromMaster(*table);
-  if (BugInjected(Bug::kForgetStandbyOffsets)) ahead.clear();
-  if (ahead.empty()) return {};
+void StandbySync::ForwardOffsets(const std::vector<ConsumerOffsets::OffsetAheadOfMaster>& ahead) {
+  if (ahead.empty() || BugInjected(Bug::kForgetStandbyOffsets)) return;
   deps_.env.log().Info(
       "forwarding consumer offsets committed on this slave to the master",
       {{"master", applying_from_.ToString()}, {"count", static_cast<uint64_t>(ahead.size())}});
   for (const auto& offset : ahead) CommitAtMaster(applying_from_, offset);
-  return {};
 }
 
 // Never commits beyond the end of the master's queue. The master may have lost its last messages, and the

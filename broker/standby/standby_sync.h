@@ -7,12 +7,10 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/metadata/consumer_offsets.h"
-#include "broker/metadata/group_table.h"
-#include "broker/metadata/quota_table.h"
 #include "broker/metadata/topic_table.h"
-#include "broker/metadata/user_table.h"
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
 #include "broker/standby/table_fetch.h"
@@ -20,12 +18,10 @@
 #include "common/env/lifetime.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/rpc_client.h"
-#include "remoting/stubs/table_pages.h"
 
 namespace orbitmq::broker {
 
-// Copies a master's tables to its slave: users and quotas (OrbitMQ only), topics (21), consumer offsets (43),
-// consumer groups (201), their consume modes (402), and the tables of the master services
+// Copies a master's tables to its slave: each ReplicatedTable, and the tables of the master services
 // (MasterServices::tables). A round runs as soon as a master is known and every kSyncInterval after that.
 // Offsets that consumers committed to this slave while the master was down are committed to the master (15)
 // before its smaller offsets are accepted, unless the master has reached them by then (14). The request codes
@@ -58,17 +54,14 @@ class StandbySync final {
     Executor& loop;
     Executor& worker;  // May block.
     net::RpcClient& rpc;
+    const TableList& tables;
     TopicTable& topics;
-    GroupTable& groups;
-    UserTable& users;
-    QuotaTable& quotas;
     ConsumerOffsets& offsets;
     MasterServices& services;
     store::MessageStore& store;
     const HaService& ha;
   };
-  explicit StandbySync(Dependencies deps)
-      : deps_(deps), fetch_({deps_.loop, deps_.worker, deps_.rpc, kTimeout}) {}
+  explicit StandbySync(Dependencies deps);
 
   // The master's "ip:port" for clients; empty = no master.
   void SetMaster(const std::string& address);
@@ -88,37 +81,18 @@ class StandbySync final {
     LogOffset end;
     uint64_t generation = 0;
   };
-  using ApplyMethod = Status (StandbySync::*)(const proto::Command& reply);
   void StartRound();
   void ScheduleRound(MonoTime when);
-  TableFetch::Table TableFor(ApplyMethod apply_method, int32_t code, std::string_view name,
-                             const LogSnapshot& log_snapshot);
-  TableFetch::Table TableForService(const ServiceTable& table);
-  TableFetch::Table TableForExpiredQueues();
-  using TopicPages = net::TablePages<proto::TopicConfigAndMappingSerializeWrapper>;
-  using GroupPages = net::TablePages<proto::SubscriptionGroupWrapper>;
-  // A table that may arrive in pages. The master omits it if it still equals `applied_version`.
-  template <class Pages>
-  struct PagedTableSpec {
-    void (StandbySync::*apply_method)(Pages& pages) = nullptr;
-    std::optional<typename Pages::CachedTable> StandbySync::*applied_version = nullptr;
-    std::string_view name;
-  };
-  template <class Pages>
-  TableFetch::Table PagedTable(const PagedTableSpec<Pages>& spec, const LogSnapshot& log_snapshot);
+  CopyStep CopyServiceTable(const ServiceTable& table);
+  CopyStep CopyExpiredQueues();
   void EndRound(const Status& status, std::string_view table);
 
-  // Called on the worker, like the methods below. Returns an error if the table cannot be applied.
-  Status ApplyReply(ApplyMethod apply_method, const Endpoint& from, const LogSnapshot& log_snapshot,
-                    const proto::Command& reply);
-  void ApplyTopics(TopicPages& pages);
+  // Called on the worker, like the next three methods.
+  void OnTopicsCopied(TopicTable::Copy::Pages& pages, SnapshotOutcome outcome);
   // Hides the messages that were purged on the master, as far as the local log reaches.
   void ApplyPurges(const proto::TopicConfigAndMappingSerializeWrapper& table);
   void DropDeletedTopics();
-  Status ApplyOffsets(const proto::Command& reply);
-  // Only stores the table for ApplyModes.
-  void StageGroups(GroupPages& pages);
-  Status ApplyModes(const proto::Command& reply);
+  void ForwardOffsets(const std::vector<ConsumerOffsets::OffsetAheadOfMaster>& ahead);
   // An offset that is being committed to the master.
   struct ForwardedCommit {
     Endpoint master;
@@ -131,7 +105,6 @@ class StandbySync final {
   void EndCommit(const ForwardedCommit& commit, const Status& status);
   static bool IsRejection(const Status& status);
   bool IsCurrentMaster(const Endpoint& master) const { return has_master_ && master == master_; }
-  void LogInstallOutcome(std::string_view table, SnapshotOutcome outcome);
 
   static constexpr Duration kSyncInterval = std::chrono::seconds(5);
   static constexpr Duration kSyncIntervalMin = std::chrono::milliseconds(200);
@@ -153,16 +126,8 @@ class StandbySync final {
   // Owned by the worker.
   Endpoint applying_from_;
   LogSnapshot applying_log_snapshot_;
-  // The versions of the most recently applied tables. Valid while `master_generation_` equals
-  // `applied_master_generation_`.
-  uint64_t applied_master_generation_ = 0;
-  std::optional<TopicPages::CachedTable> applied_topics_version_;
-  std::optional<GroupPages::CachedTable> applied_groups_version_;
-  std::set<std::string, std::less<>>
-      masters_topics_;  // All topics of the master, if applied_topics_version_ is set.
-  std::optional<proto::SubscriptionGroupWrapper> fetched_groups_;
-  bool merged_logged_ = false;
-  std::string unsupported_topics_;  // As last logged.
+  std::set<std::string, std::less<>> masters_topics_;  // As of the last copy that was not merged.
+  std::string unsupported_topics_;                     // As last logged.
   Lifetime lifetime_;
 };
 

@@ -8,12 +8,13 @@
 
 namespace orbitmq::broker {
 
-void TableFetch::Start(const Endpoint& from, std::vector<Table> tables, DoneCallback on_done) {
+void TableFetch::Start(const Endpoint& from, std::vector<CopyStep> tables, DoneCallback on_done) {
   CHECK_ON(deps_.loop);
   ORBITMQ_CHECK(!tables.empty(), "there is nothing to fetch");
   fetch_lifetime_.Renew();
   from_ = from;
-  tables_ = std::make_shared<std::vector<Table>>(std::move(tables));
+  first_failure_ = {};
+  tables_ = std::make_shared<std::vector<CopyStep>>(std::move(tables));
   on_done_ = std::move(on_done);
   Fetch(0);
 }
@@ -28,8 +29,7 @@ void TableFetch::Fetch(size_t index) {
     return Call(index, net::AllowMultiFrameResponse(net::BareRequest((*tables_)[index].code)));
   auto on_request = fetch_lifetime_.GuardOn(deps_.loop, [this, index](std::optional<proto::Command> request) {
     if (request) return Call(index, *std::move(request));
-    if (index + 1 < tables_->size()) return Fetch(index + 1);
-    End(index, {});
+    FetchAfter(index);
   });
   deps_.worker.Post([tables = tables_, index, on_request = std::move(on_request)]() mutable {
     on_request((*tables)[index].next());
@@ -39,8 +39,9 @@ void TableFetch::Fetch(size_t index) {
 void TableFetch::Call(size_t index, proto::Command request) {
   deps_.rpc.Call(from_, std::move(request), deps_.timeout,
                  fetch_lifetime_.Guard([this, index](Result<proto::Command> reply) {
-                   if (!reply.ok()) return End(index, reply.status());
-                   Apply(index, *std::move(reply));
+                   if (reply.ok()) return Apply(index, *std::move(reply));
+                   RecordFailure(index, reply.status());
+                   End();
                  }));
 }
 
@@ -56,14 +57,26 @@ void TableFetch::Apply(size_t index, proto::Command reply) {
 void TableFetch::OnApplied(size_t index, const Status& status) {
   CHECK_ON(deps_.loop);
   if (status.ok() && (*tables_)[index].next) return Fetch(index);
-  if (status.ok() && index + 1 < tables_->size()) return Fetch(index + 1);
-  End(index, status);
+  RecordFailure(index, status);
+  FetchAfter(index);
 }
 
-void TableFetch::End(size_t index, const Status& status) {
+void TableFetch::RecordFailure(size_t index, const Status& status) {
+  if (!first_failure_.ok()) return;
+  first_failure_ = status;
+  failed_table_ = (*tables_)[index].name;
+}
+
+void TableFetch::FetchAfter(size_t index) {
+  if (index + 1 < tables_->size()) return Fetch(index + 1);
+  End();
+}
+
+void TableFetch::End() {
   // `on_done` may start the next fetch.
   DoneCallback on_done = std::move(on_done_);
-  on_done(status, (*tables_)[index].name);
+  const Status status = first_failure_;
+  on_done(status, failed_table_);
 }
 
 }  // namespace orbitmq::broker

@@ -132,7 +132,7 @@ TEST_F(SharedLimitsTest, ConsumerOffsets_HalfAMillionAreSavedAndLoaded) {
     ASSERT_TRUE(
         offsets->Commit({StrCat("G", i / 1600), StrCat("T", i / 8 % 200), i % 8}, i, {"client"}).ok());
   bool saved = false;
-  offsets->Save([&saved](const Result<Done>& done) { saved = done.ok(); });
+  offsets->Flush([&saved](const Result<Done>& done) { saved = done.ok(); });
   ASSERT_TRUE(scheduler_.RunUntil(scheduler_.now() + seconds(5), [&saved] { return saved; }));
   const auto loaded = ConsumerOffsets::Load(deps).value();
   EXPECT_EQ(loaded->table().size(), 500'000);

@@ -140,8 +140,8 @@ class GroupTableTest : public testing::Test {
   std::unique_ptr<Executor> disk_ = env_.NewExecutor({"disk", ExecutorKind::kCpu});
   const SnapshotCell<BrokerOptions> options_{BrokerOptions{}};
   LimitRegistry limits_{LimitScope::kBroker};
-  GroupTable groups_{{env_, *disk_, options_, limits_[Limit::kConsumerGroups], "/config/groups.json"},
-                     "/config/modes.json"};
+  GroupTable groups_{
+      {env_, *disk_, options_, limits_[Limit::kConsumerGroups], "/config/groups.json", "/config/modes.json"}};
 };
 
 // A file over the size limit could not be loaded at the next startup.

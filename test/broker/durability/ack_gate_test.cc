@@ -14,6 +14,7 @@
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "remoting/protocol/bodies/pop_codec.h"
 #include "remoting/protocol/headers/pop.h"
+#include "remoting/protocol/operations/quota_bodies.h"
 #include "remoting/protocol/operations/redelivery.h"
 #include "remoting/protocol/operations/timer_bodies.h"
 #include "test/broker/access/access_requests.h"

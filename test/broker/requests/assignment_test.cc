@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "broker/config/limits.h"
+#include "broker/metadata/group_table.h"
+#include "common/limits/limit_registry.h"
 #include "remoting/protocol/bodies/client_bodies.h"
 #include "test/broker/failover/role_change_fixture.h"
 
@@ -194,6 +196,35 @@ TEST_F(AssignmentTest, Mode_Slave_CopiesAndPersistsModesButRejectsUpdates) {
   StartSlave();
   Run(seconds(1));
   EXPECT_EQ(ModesAt(kSlave), kPopWith4);
+}
+
+TEST_F(AssignmentTest, Mode_OtherBrokerFailsAfterSendingItsGroups_NewMasterTakesNeither) {
+  Start(Master());
+  ASSERT_EQ(CreateTopic("T").code, ResponseCode::kSuccess);
+  ASSERT_EQ(SetMode(Mode::kPop, 4), ResponseCode::kSuccess);
+  const proto::Command groups = CallAt(kMaster, RequestCode::kGetAllSubscriptiongroupConfig);
+  const proto::Command modes = CallAt(kMaster, RequestCode::kGetAllMessageRequestMode);
+  Stop();
+  StartProcess();
+  const auto disk = broker_env_->NewExecutor({"disk", ExecutorKind::kMayBlock});
+  const SnapshotCell<BrokerOptions> options{BrokerOptions{}};
+  LimitRegistry limits{LimitScope::kBroker};
+  const auto store =
+      store::MessageStore::Open(*broker_env_, ToStoreOptions(Master()), [](const store::Arrival&) {}).value();
+  GroupTable table({*broker_env_, *disk, options, limits[Limit::kConsumerGroups], "/data/groups.json",
+                    "/data/modes.json"});
+  proto::Command busy;
+  busy.code = ResponseCode::kSystemBusy;
+  for (const bool succeeds : {false, true}) {
+    const auto steps = table.CopyFrom({CopySource::Kind::kSlaveThatMayBeAhead, kMaster, *store});
+    ASSERT_TRUE(steps[0].next() && steps[0].apply(groups).ok());
+    EXPECT_EQ(table.version(), proto::DataVersion{});
+    ASSERT_TRUE(steps[1].next());
+    EXPECT_EQ(steps[1].apply(succeeds ? modes : busy).ok(), succeeds);
+    EXPECT_EQ(table.version() != proto::DataVersion{}, succeeds);
+    EXPECT_EQ(table.modes().Find("T", "G").has_value(), succeeds);
+  }
+  disk->Stop();
 }
 
 TEST_F(AssignmentTest, Mode_SetJustBeforeMasterSwitch_ReachesNewMaster) {
