@@ -47,11 +47,6 @@ std::string Render(const Table& table) {
   return writer.Take();
 }
 
-std::string ParentOf(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return slash == std::string::npos ? "." : path.substr(0, slash);
-}
-
 }  // namespace
 
 KvConfig::KvConfig(FileSystem& files, std::string path, Table table)
@@ -73,7 +68,7 @@ Result<std::unique_ptr<KvConfig>> KvConfig::Load(FileSystem& files, Logger& log,
 }
 
 Status KvConfig::Replace(Table next) {
-  if (Status s = CreateDirectoriesDurably(files_, ParentOf(path_)); !s.ok())
+  if (Status s = CreateDirectoriesDurably(files_, DirectoryOf(path_)); !s.ok())
     return s.Annotate("save KV config");
   const std::string text = Render(next);
   if (text.size() > kFileBytesMax) {

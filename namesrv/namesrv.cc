@@ -21,11 +21,6 @@
 namespace orbitmq::namesrv {
 namespace {
 
-std::string ParentDirectory(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return slash == std::string::npos ? "." : path.substr(0, slash);
-}
-
 // Wires the components together. Members are declared in construction order and destroyed in reverse: first
 // the server (no more requests), then the executors (their remaining tasks are run or destroyed), then the
 // objects that the handlers use.
@@ -57,7 +52,7 @@ class NamesrvProcess final : public Namesrv {
     if (!tls.ok()) return tls.status();
     certificates_.Watch(*tls);
     auto access = net::ClusterAccess::Open(env_, *disk_executor_, options->access,
-                                           ParentDirectory(options->KvConfigPath()));
+                                           DirectoryOf(options->KvConfigPath()));
     if (!access.ok()) return access.status();
     access_ = *std::move(access);
     net::RpcServerOptions server;

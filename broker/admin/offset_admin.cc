@@ -171,7 +171,11 @@ void OffsetAdmin::CloneGroup(net::ServerRequest request) {
                                pending->administrative_holder());
   };
   const auto reply = [pending](const Result<Done>& cloned) {
-    cloned.ok() ? ReplyOk(*pending) : ReplyBadRequest(*pending, cloned.status());
+    if (cloned.ok()) {
+      ReplyOk(*pending);
+    } else {
+      ReplyBadRequest(*pending, cloned.status());
+    }
   };
   deps_.offsets.Request({.group = header->dest_group, .apply = clone, .done = reply});
 }

@@ -49,7 +49,7 @@ void AckGate::Barrier(Completion<Done> done) {
     offsets_.Barrier([this, done = std::move(done)](const Result<Done>& replicated) mutable {
       if (!replicated.ok()) return done(replicated);
       const Status in_sync = store_.replication().CheckInSyncMin();
-      in_sync.ok() ? done(Done{}) : done(in_sync);
+      done(ToResult(in_sync));
     });
   });
 }

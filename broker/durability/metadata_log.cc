@@ -164,7 +164,11 @@ void MetadataLog::WhenWritten(Completion<Done> done) {
     const MutexLock lock(mutex_);
     if (active_) new_waiters_.push_back(std::exchange(done, {}));
   }
-  done ? done(NotTheMaster()) : write_task_.Signal();
+  if (done) {
+    done(NotTheMaster());
+  } else {
+    write_task_.Signal();
+  }
 }
 
 void MetadataLog::Write() {
@@ -225,7 +229,7 @@ void MetadataLog::OnWritten(size_t count, const Status& status) {
 }
 
 void MetadataLog::CompleteWaiters(const Status& status) {
-  for (Completion<Done>& waiter : std::exchange(waiters_, {})) status.ok() ? waiter(Done{}) : waiter(status);
+  for (Completion<Done>& waiter : std::exchange(waiters_, {})) waiter(ToResult(status));
 }
 
 }  // namespace orbitmq::broker

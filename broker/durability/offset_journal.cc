@@ -112,7 +112,11 @@ void OffsetJournal::Barrier(Completion<Done> done) {
     const MutexLock lock(mutex_);
     if (active_) waiters_.push_back(std::exchange(done, {}));
   }
-  done ? done(NotCurrentMaster()) : step_task_.Signal();
+  if (done) {
+    done(NotCurrentMaster());
+  } else {
+    step_task_.Signal();
+  }
 }
 
 void OffsetJournal::Tick() {
@@ -199,7 +203,7 @@ void OffsetJournal::OnWritten(const Result<store::AppendReceipt>& receipt, Chang
       outcome = Status(StatusCode::kUnavailable, receipt.status().text());
     }
   }
-  for (Completion<Done>& waiter : waiters) outcome.ok() ? waiter(Done{}) : waiter(outcome);
+  for (Completion<Done>& waiter : waiters) waiter(ToResult(outcome));
   if (more_waiters) step_task_.Signal();
 }
 

@@ -23,7 +23,7 @@ PromotionTime::PromotionTime(Dependencies deps)
 Result<std::unique_ptr<PromotionTime>> PromotionTime::Load(Dependencies deps) {
   // The store does not create this directory until its first checkpoint. If creating it fails here, the next
   // save reports the error.
-  (void)CreateDirectoriesDurably(deps.env.files(), deps.path.substr(0, deps.path.rfind('/')));
+  (void)CreateDirectoriesDurably(deps.env.files(), DirectoryOf(deps.path));
   auto promotion_time = std::make_unique<PromotionTime>(std::move(deps));
   const Status read =
       PersistedFile::Load(promotion_time->deps_.env, promotion_time->deps_.path,

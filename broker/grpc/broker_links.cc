@@ -74,7 +74,11 @@ void BrokerLinks::Call(const TopicMaster& to, proto::Command request, Duration t
   }
   auto check = [done = std::move(done)](Result<proto::Command> reply) mutable {
     const Status status = reply.ok() ? proto::StatusFromResponse(*reply) : reply.status();
-    status.ok() ? done(std::move(reply)) : done(status);
+    if (status.ok()) {
+      done(std::move(reply));
+    } else {
+      done(status);
+    }
   };
   if (to.local) return local_->Call(std::move(request), timeout, std::move(check));
   Remote().Call(to.address, std::move(request), timeout, std::move(check));

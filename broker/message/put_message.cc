@@ -160,6 +160,11 @@ Result<QueueKey> CurrentDestination(const MessageView& record, const store::Mess
   return to;
 }
 
+void RemoveUntrustedRetryTopic(PutMessage& copy, std::string_view stored_topic) {
+  if (!IsRetryTopic(stored_topic) && !IsDlqTopic(stored_topic))
+    RemoveProperty(copy.properties, property::kRetryTopic);
+}
+
 PutMessage CopyStoredMessage(const MessageView& stored, QueueKey to) {
   PutMessage message;
   message.topic = std::move(to.topic);

@@ -105,6 +105,9 @@ Result<QueueKey> CurrentDestination(const MessageView& record, const store::Mess
 // CRC and prepared_transaction_offset. The caller adjusts it, runs any put hooks that apply, and passes it to
 // MakeAppend. The result points into `stored`.
 PutMessage CopyStoredMessage(const MessageView& stored, QueueKey to);
+// For a copy that becomes a retry. Clients present a retry as a message of its RETRY_TOPIC, so a producer
+// must not be able to choose it. It is kept only if the broker set it, which `stored_topic` shows.
+void RemoveUntrustedRetryTopic(PutMessage& copy, std::string_view stored_topic);
 
 // Whether this error means that a stored message can never be copied: its record is deleted or corrupt, its
 // topic was deleted, or it no longer fits into a record. Other errors may be transient.

@@ -173,7 +173,7 @@ Status ConsumerOffsets::CommitWithinQueue(const OffsetKey& key, int64_t offset, 
 void ConsumerOffsets::Request(RequestedChange change) {
   if (intercept_ && intercept_(change)) return;
   const Status applied = change.apply();
-  applied.ok() ? change.done(Done{}) : change.done(applied);
+  change.done(ToResult(applied));
 }
 
 std::optional<int64_t> ConsumerOffsets::Query(const OffsetKey& key) const {

@@ -61,13 +61,7 @@ Progress PersistedFile::Write() {
                      {{"path", path_}, {"error", status.ToString()}});
     retry_ = disk_.PostAt(env_.clock().Monotonic() + kRetryAfter, [this] { step_task_.Signal(); });
   }
-  for (Completion<Done>& done : waiting) {
-    if (status.ok()) {
-      done(Done{});
-    } else {
-      done(status);
-    }
-  }
+  for (Completion<Done>& done : waiting) done(ToResult(status));
   return Progress::kIdle;
 }
 

@@ -18,7 +18,7 @@ struct SaveSequence {
 
 void Finish(SaveSequence& sequence, const Status& status) {
   if (!sequence.done) return;
-  sequence.done(status.ok() ? Result<Done>(Done{}) : Result<Done>(status));
+  sequence.done(ToResult(status));
 }
 
 void RunFrom(std::unique_ptr<SaveSequence> sequence, size_t index) {

@@ -73,8 +73,7 @@ Status TableJournal::Append(std::string_view lines) {
   const std::string_view pieces[] = {lines};
   if (Status s = (*file)->WriteAt(bytes_, pieces); !s.ok()) return s;
   if (Status s = (*file)->Sync(); !s.ok()) return s;
-  if (Status s = empty() ? files_.SyncDirectory(path_.substr(0, path_.rfind('/'))) : Status(); !s.ok())
-    return s;
+  if (Status s = empty() ? files_.SyncDirectory(DirectoryOf(path_)) : Status(); !s.ok()) return s;
   bytes_ += lines.size();
   return {};
 }

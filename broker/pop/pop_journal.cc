@@ -166,7 +166,11 @@ void PopJournal::Write(PendingRecord& pending_record) {
                                                                          std::vector<WaiterEntry> remaining) {
     replicated_ = result.ok();
     const auto stored = result.ReceiptIgnoringReplicas();
-    stored.ok() ? OnWritten(*stored) : OnWriteFailed(stored.status(), std::move(remaining));
+    if (stored.ok()) {
+      OnWritten(*stored);
+    } else {
+      OnWriteFailed(stored.status(), std::move(remaining));
+    }
   });
   append->done = [on_appended = std::move(on_appended),
                   waiters = std::exchange(pending_record.waiters, {})](store::AppendResult result) mutable {

@@ -64,9 +64,7 @@ void AddRetryProperties(PutMessage& copy, const PopQueue& queue, const MessageVi
     if (!FindProperty(copy.properties, name)) AppendProperty(copy.properties, name, value);
   };
   RemoveProperties(copy.properties, kPropertiesNotCopied);
-  // Clients present a retry as a message of this topic, so a producer must not be able to choose it.
-  if (!IsRetryTopic(original.topic) && !IsDlqTopic(original.topic))
-    RemoveProperty(copy.properties, property::kRetryTopic);
+  RemoveUntrustedRetryTopic(copy, original.topic);
   add(kPopOriginProperty, OriginText(queue, offset, message));
   add(property::kFirstPopTime, StrCat(message.pop_ms));
   // This is the only record of the topic that the message was originally sent to.

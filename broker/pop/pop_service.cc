@@ -126,7 +126,11 @@ void PopService::ApplyOffsetChange(ConsumerOffsets::RequestedChange change) {
   }
   term_->journal.WhenWritten(
       term_->lifetime.GuardOn(deps_.executor, [done = std::move(change.done)](const Status& written) mutable {
-        written.ok() ? done(Done{}) : done(Status(StatusCode::kUnknown, written.text()));
+        if (written.ok()) {
+          done(Done{});
+        } else {
+          done(Status(StatusCode::kUnknown, written.text()));
+        }
       }));
 }
 
@@ -371,13 +375,21 @@ void PopService::RunJob(Job job) {
         proto::EncodeBody(ReleaseDeliveries(term_->tracker, *release, deps_.env.clock().Monotonic()));
     return term_->journal.WhenReplicated(
         [request = std::move(job.request), body = std::move(body)](const Status& written) mutable {
-          written.ok() ? ReplyBody(request, std::move(body)) : ReplyPopUnavailable(request, written);
+          if (written.ok()) {
+            ReplyBody(request, std::move(body));
+          } else {
+            ReplyPopUnavailable(request, written);
+          }
         });
   }
   if (!Ack(std::get<PopAcks>(job.operation))) return deferred_acks_.push_back(std::move(job));
   // An ack that changed nothing must also wait: it may duplicate one that has not been written yet.
   term_->journal.WhenReplicated([request = std::move(job.request)](const Status& written) mutable {
-    written.ok() ? ReplyOk(request) : ReplyPopUnavailable(request, written);
+    if (written.ok()) {
+      ReplyOk(request);
+    } else {
+      ReplyPopUnavailable(request, written);
+    }
   });
 }
 
@@ -420,8 +432,11 @@ void PopService::Renew(net::ServerRequest request, const PopRenewal& renewal) {
       .invisible_time = renewal.invisible.count() + std::max<int64_t>(0, now_ms - message.renewed_ms),
       .revive_qid = renewal.revive_queue};
   term_->journal.WhenWritten([request = std::move(request), header](const Status& written) mutable {
-    written.ok() ? ReplyTyped(request, ResponseCode::kSuccess, header)
-                 : ReplyPopUnavailable(request, written);
+    if (written.ok()) {
+      ReplyTyped(request, ResponseCode::kSuccess, header);
+    } else {
+      ReplyPopUnavailable(request, written);
+    }
   });
 }
 

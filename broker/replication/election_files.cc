@@ -86,7 +86,7 @@ Status ElectionFiles::LoadBootFile() {
     lost_power_.store(*before == kLostPower || (!same_boot && *before != kAllSynced));
     if (*before == (lost_power() ? kLostPower : boot_file_contents_)) return {};
   }
-  const std::string directory = boot_path_.substr(0, boot_path_.rfind('/'));
+  const std::string directory = DirectoryOf(boot_path_);
   if (Status s = CreateDirectoriesDurably(env_.files(), directory); !s.ok()) return s;
   return WriteOrEmpty(env_.files(), boot_path_, lost_power() ? kLostPower : boot_file_contents_);
 }
@@ -155,9 +155,7 @@ Status ElectionFiles::ForgetId(std::string_view why) {
   env_.log().Warn("this broker may have lost messages; discarding its id and joining as a new replica",
                   {{"id", std::exchange(loaded_id_, 0)}, {"reason", why}});
   if (Status s = env_.files().Remove(id_path_); !s.ok()) return s;
-  const size_t slash = id_path_.rfind('/');
-  return env_.files().SyncDirectory(
-      slash == std::string::npos ? "." : id_path_.substr(0, std::max<size_t>(slash, 1)));
+  return env_.files().SyncDirectory(DirectoryOf(id_path_));
 }
 
 Status ElectionFiles::SaveId(BrokerId id) {

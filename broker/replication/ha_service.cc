@@ -120,7 +120,7 @@ void HaService::BeginEpoch(int32_t epoch, Completion<Done> done) {
             ? deps_.files->SaveHistory(history->WithNewEpoch(epoch, deps_.store.watermarks().appended))
             : Status(StatusCode::kFailedPrecondition,
                      StrCat("the log already contains epoch ", history->last()));
-    saved.ok() ? done(Done{}) : done(saved);
+    done(ToResult(saved));
   });
 }
 

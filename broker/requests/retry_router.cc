@@ -118,9 +118,7 @@ std::optional<PutRejection> RetryRouter::BuildRetryMessage(const MessageView& me
   put = CopyStoredMessage(message, {destination.topic->config.topic_name, destination.queue_id});
   put.store_host = deps_.identity.store_host;
   ++put.reconsume_times;
-  // Clients present a retry as a message of this topic, so a producer must not be able to choose it.
-  if (!IsRetryTopic(message.topic) && !IsDlqTopic(message.topic))
-    RemoveProperty(put.properties, property::kRetryTopic);
+  RemoveUntrustedRetryTopic(put, message.topic);
   if (!FindProperty(put.properties, property::kRetryTopic)) {
     AppendProperty(put.properties, property::kRetryTopic, message.topic);
   }

@@ -66,7 +66,13 @@ void MasterServices::SetActive(bool active) {
   } else {
     terms_.End(env_.clock().Monotonic());
   }
-  for (const Entry& entry : services_) active ? entry.service->Begin() : entry.service->End();
+  for (const Entry& entry : services_) {
+    if (active) {
+      entry.service->Begin();
+    } else {
+      entry.service->End();
+    }
+  }
 }
 
 void MasterServices::WhenDrained(Task then) { DrainFrom(0, std::move(then)); }

@@ -80,7 +80,11 @@ OpMessageBody DecodeOpBody(std::string_view body) {
   while (!body.empty()) {
     const size_t end = std::min(body.find(','), body.size());
     if (const auto value = ParseInt<int64_t>(body.substr(0, end))) {
-      *value >= 0 ? op_body.ended.push_back(*value) : op_body.checked.push_back(-(*value + 1));
+      if (*value >= 0) {
+        op_body.ended.push_back(*value);
+      } else {
+        op_body.checked.push_back(-(*value + 1));
+      }
     }
     body.remove_prefix(std::min(end + 1, body.size()));
   }

@@ -75,7 +75,11 @@ Status TransactionTracker::Begin(const MasterTerm& term) {
   for (const int64_t offset : open) {
     OpenTransaction& half = *open_.Find(offset);
     if (EndedElsewhere(half.log_offset)) {
-      acting_master_ ? open_.RemoveWithoutOp(offset) : open_.End(offset);
+      if (acting_master_) {
+        open_.RemoveWithoutOp(offset);
+      } else {
+        open_.End(offset);
+      }
       continue;
     }
     CountAsOpen(half);

@@ -51,4 +51,9 @@ class Completion final {
 // The value type of operations that produce only a Status.
 struct Done final {};
 
+inline Result<Done> ToResult(Status status) {
+  if (status.ok()) return Done{};
+  return status;
+}
+
 }  // namespace orbitmq

@@ -18,8 +18,8 @@
 
 namespace orbitmq {
 
-// Coroutines for cold paths that are a sequence of asynchronous steps (decision 0124). Each step allocates
-// and posts a task, so hot paths keep using callbacks.
+// Coroutines for a sequence of asynchronous steps (decision 0124). Each step allocates and posts a task, so
+// the remoting send and pull paths use callbacks.
 //
 //   Async<int64_t> Consumer::Length(Queue queue) {
 //     const Result<Range> range = co_await Await<Range>([&](auto done) { Fetch(queue, std::move(done)); });

@@ -8,13 +8,15 @@ namespace {
 
 constexpr char kBackupSuffix[] = ".bak";
 
+}  // namespace
+
 std::string DirectoryOf(const std::string& path) {
   const size_t slash = path.rfind('/');
   if (slash == std::string::npos) return ".";
   return slash == 0 ? "/" : path.substr(0, slash);
 }
 
-}  // namespace
+std::string FileNameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t bytes_max) {
   auto file = files.Open(path, OpenMode::kReadOnly);

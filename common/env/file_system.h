@@ -127,6 +127,10 @@ class FileSystem {
   virtual Result<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
 };
 
+// The parts of `path` before and after its last slash. The directory of a path without one is ".".
+std::string DirectoryOf(const std::string& path);
+std::string FileNameOf(const std::string& path);
+
 // Reads the entire file. Returns kResourceExhausted if it is larger than `bytes_max`.
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t bytes_max);
 

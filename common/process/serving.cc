@@ -180,8 +180,7 @@ Result<std::unique_ptr<FileLogger>> OpenLog(FileSystem& files, const std::string
   auto min_level = ParseLogLevel(level);
   if (!min_level.ok()) return min_level.status().Annotate("--log-level");
   if (path.empty() || path == "-") return FileLogger::Open({{}, *min_level});
-  const size_t slash = path.rfind('/');
-  const std::string directory = slash == std::string::npos ? "." : path.substr(0, slash + 1);
+  const std::string directory = DirectoryOf(path);
   if (!files.Exists(directory)) {
     return Status(StatusCode::kInvalidArgument,
                   StrCat("--log ", path, ": directory ", directory, " does not exist; create it first"));

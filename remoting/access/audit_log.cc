@@ -19,9 +19,7 @@ AuditLog::AuditLog(Env& env, Executor& disk, std::string path)
     : env_(env), path_(std::move(path)), write_task_(disk, [this] { return WritePending(); }) {}
 
 Result<std::unique_ptr<AuditLog>> AuditLog::Open(Env& env, Executor& disk, std::string path) {
-  if (const size_t slash = path.rfind('/'); slash != std::string::npos && slash > 0) {
-    if (Status created = env.files().CreateDirectories(path.substr(0, slash)); !created.ok()) return created;
-  }
+  if (Status created = env.files().CreateDirectories(DirectoryOf(path)); !created.ok()) return created;
   if (const auto file = env.files().Open(path, OpenMode::kCreate); !file.ok()) return file.status();
   return std::make_unique<AuditLog>(env, disk, std::move(path));
 }

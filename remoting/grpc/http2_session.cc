@@ -294,7 +294,11 @@ void Http2Session::OnInput(std::string_view input) {
   }
   // nghttp2 treats a long queue of acknowledgements as a flood, and its queue counts against no budget.
   constexpr size_t kQueuedFramesMax = 256;
-  nghttp2_session_get_outbound_queue_size(session_) > kQueuedFramesMax ? Flush() : ScheduleFlush();
+  if (nghttp2_session_get_outbound_queue_size(session_) > kQueuedFramesMax) {
+    Flush();
+  } else {
+    ScheduleFlush();
+  }
 }
 
 void Http2Session::OnHeader(Stream& stream, std::string_view name, std::string_view value) {

@@ -46,7 +46,7 @@ void PopStub::Ack(const Endpoint& to, const proto::AckMessageRequestHeaderView& 
                    [done = std::move(done)](const Result<proto::CommandView>& reply) mutable {
                      const Status status =
                          reply.ok() ? proto::StatusFromResponse(reply->code, reply->remark) : reply.status();
-                     status.ok() ? done(Done{}) : done(status);
+                     done(ToResult(status));
                    });
 }
 
@@ -66,12 +66,6 @@ void PopStub::ChangeInvisibleTime(const Endpoint& to, const proto::ChangeInvisib
 void PopStub::Notification(const Endpoint& to, const proto::NotificationRequestHeader& header,
                            Duration timeout, Completion<proto::NotificationResponseHeader> done) {
   rpc_.Call(to, MakeRequest(RequestCode::kNotification, header), timeout, ExpectHeader(std::move(done)));
-}
-
-void PopStub::PollingInfo(const Endpoint& to, const proto::PollingInfoRequestHeader& header, Duration timeout,
-                          Completion<int32_t> done) {
-  rpc_.Call(to, MakeRequest(RequestCode::kPollingInfo, header), timeout,
-            ExpectField(&proto::PollingInfoResponseHeader::polling_num, std::move(done)));
 }
 
 void PopStub::QueryAssignment(const Endpoint& to, const proto::QueryAssignmentRequestBody& body,

@@ -34,9 +34,6 @@ class PopStub final {
                            Duration timeout, Completion<proto::ChangeInvisibleTimeResponseHeader> done);
   void Notification(const Endpoint& to, const proto::NotificationRequestHeader& header, Duration timeout,
                     Completion<proto::NotificationResponseHeader> done);
-  // Returns the number of parked pops.
-  void PollingInfo(const Endpoint& to, const proto::PollingInfoRequestHeader& header, Duration timeout,
-                   Completion<int32_t> done);
   void QueryAssignment(const Endpoint& to, const proto::QueryAssignmentRequestBody& body, Duration timeout,
                        Completion<proto::QueryAssignmentResponseBody> done);
 

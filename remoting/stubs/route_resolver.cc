@@ -118,7 +118,11 @@ RouteResolver::Query RouteResolver::RouteQuery(const std::string& topic, Duratio
     ResolvedRoute resolved = responses.ok() ? MergeRoutes(*responses) : ResolvedRoute();
     if (responses.ok() || responses.status().code() == StatusCode::kNotFound)
       KeepRingMembers(topic, resolved);
-    responses.ok() ? done(std::move(resolved)) : done(responses.status());
+    if (responses.ok()) {
+      done(std::move(resolved));
+    } else {
+      done(responses.status());
+    }
   };
   return {proto::MakeRequest(proto::RequestCode::kGetRouteinfoByTopic, header), timeout, decode,
           std::move(merge), topic};
@@ -205,7 +209,11 @@ void RouteResolver::Start(Query query) {
   query.first = preferred_;
   if (BugInjected(Bug::kTrustOneNamesrv)) query.asks_all = false;
   const auto shared = std::make_shared<Query>(std::move(query));
-  shared->asks_all ? AskRemaining(shared) : AskNext(shared);
+  if (shared->asks_all) {
+    AskRemaining(shared);
+  } else {
+    AskNext(shared);
+  }
 }
 
 void RouteResolver::AskRemaining(const QueryPtr& query) {

@@ -221,7 +221,7 @@ KeyIndex::Position KeyIndex::position() const {
   const auto current = all();
   if (current->empty()) return {};
   const std::string& path = current->back()->path();
-  return {path.substr(path.rfind('/') + 1), current->back()->header()};
+  return {FileNameOf(path), current->back()->header()};
 }
 
 std::optional<LogOffset> KeyIndex::end() const {

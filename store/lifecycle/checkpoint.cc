@@ -130,7 +130,7 @@ class FrameMerger final {
 }  // namespace
 
 // Apache's broker indexes a record after writing its queue unit, so an index time ahead of the queue time
-// must have been written by OrbitMQ and includes the lead.
+// must have been written by OrbitMQ and includes kIndexLeadMs.
 int64_t ApacheCheckpoint::SafeIndexTimeMs() const {
   return index_time_ms > logics_time_ms ? index_time_ms - kIndexLeadMs : index_time_ms;
 }

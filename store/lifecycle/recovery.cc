@@ -519,11 +519,11 @@ Status Recovery::TruncateQueues() {
     // The directory entries of files created by a killed process may be only in the page cache, so sync the
     // directories too.
     for (const std::string& file : out_.unsynced.files) {
-      const std::string queue = file.substr(0, file.rfind('/'));
+      const std::string queue = DirectoryOf(file);
       out_.unsynced.directories.insert(queue);
-      const std::string topic = queue.substr(0, queue.rfind('/'));
+      const std::string topic = DirectoryOf(queue);
       out_.unsynced.directories.insert(topic);
-      out_.unsynced.directories.insert(topic.substr(0, topic.rfind('/')));
+      out_.unsynced.directories.insert(DirectoryOf(topic));
     }
     out_.unsynced.directories.insert(deps_.queues.root());
   }

@@ -38,7 +38,7 @@ bool EndsWithRecord(const CommitLog& log, LogOffset at, LogOffset end) {
   return (found == LogScanner::Found::kRecord ? scanner.record().log_offset : scanner.position()) >= end;
 }
 
-// Whether no other broker has opened the store since the session with this token began.
+// Whether no other broker has opened the store since this token was written to it.
 bool TokenIsIntact(const CrcRanges::LoadContext& context, uint64_t token) {
   if (token == 0) return false;
   auto abort = ReadWholeFile(context.files, PathOf(context.root, StoreFile::kAbort), kSmallFileBytesMax);
@@ -115,7 +115,7 @@ void CrcRanges::Clip(LogOffset min, LogOffset end, LogOffset last_record) {
 }
 
 void CrcRanges::Open(LogOffset begin, uint64_t token) {
-  ORBITMQ_CHECK(token != 0 && token_ == 0, "a session opens one range");
+  ORBITMQ_CHECK(token != 0 && token_ == 0, "one range is open at a time");
   token_ = token;
   if (!ranges_.empty() && ranges_.back().end == begin) {
     ranges_.back().end = kOpen;

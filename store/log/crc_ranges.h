@@ -53,7 +53,7 @@ class CrcRanges final {
 
   // Clips the ranges to [min, end) after a truncation. `last_record` is the log's newest record.
   void Clip(LogOffset min, LogOffset end, LogOffset last_record);
-  // Starts a range at `begin`. `token` identifies this session and must not be 0.
+  // Starts a range at `begin`. `token` identifies this run of the broker and must not be 0.
   void Open(LogOffset begin, uint64_t token);
   // Ends this session's range cleanly at `end`.
   void Close(LogOffset end, LogOffset last_record);
