@@ -10,7 +10,7 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 if(PROJECT_IS_TOP_LEVEL AND CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # CCACHE_SLOPPINESS lets ccache cache objects compiled with a precompiled header. GLIBC_TUNABLES backs the
-  # compiler's heap with huge pages (decision 0101).
+  # compiler's heap with huge pages (decision 0068).
   set(_ccache env CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1
     "${CCACHE_PROGRAM}")
   set(CMAKE_C_COMPILER_LAUNCHER "${_ccache}" CACHE STRING "" FORCE)
@@ -76,7 +76,7 @@ if(ORBITMQ_SANITIZE)
   target_link_options(orbitmq_flags INTERFACE -fsanitize=${ORBITMQ_SANITIZE})
   if(ORBITMQ_SANITIZE MATCHES "undefined")
     # These checks cost 40% of the compile time, and cover errors that AddressSanitizer also catches or that
-    # this code base cannot have (decision 0062).
+    # this code base cannot have (decision 0068).
     target_compile_options(orbitmq_flags INTERFACE -fno-sanitize=null,object-size,alignment,vptr)
     # Clang 14 cannot compile a coroutine that is not a member function with this check (the error is "Cannot
     # represent a difference across sections"). A target that has any sets this property.

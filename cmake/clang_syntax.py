@@ -8,7 +8,7 @@ Reads BUILD_DIR/compile_commands.json (a configured tree is enough, nothing need
 file below the given prefixes, or all of them.
 
 Parsing headers is most of the work, so the sources of a target are checked in one run. Each source and each
-header is a submodule there, and sees only what it includes itself (decision 0103). The precompiled standard
+header is a submodule there, and sees only what it includes itself (decision 0068). The precompiled standard
 headers are visible to all; the lint rule standard-includes checks that they are included.
 """
 

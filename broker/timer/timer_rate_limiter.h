@@ -9,7 +9,7 @@
 namespace orbitmq::broker {
 
 // Decides when the next batch of timer messages may be delivered. Delivering a burst at full speed takes CPU
-// away from producers' sends, so bursts are throttled while producers are busy (decision 0104).
+// away from producers' sends, so bursts are throttled while producers are busy (decision 0093).
 //
 // Threads: one. This class does not read a clock.
 class TimerRateLimiter final {
