@@ -169,7 +169,7 @@ Status StoreRepair::MoveToBackup(const std::string& path) {
   FileSystem& files = env_.files();
   if (!files.Exists(path)) return {};
   const std::string to = backup_directory_ + path.substr(location_.root.size());
-  if (Status s = files.CreateDirectories(to.substr(0, to.rfind('/'))); !s.ok()) return s;
+  if (Status s = files.CreateDirectories(DirectoryOf(to)); !s.ok()) return s;
   return files.Rename(path, to);
 }
 

@@ -28,8 +28,6 @@ Status RemoveRestoredTree(FileSystem& files, const std::string& path) {
   return files.Remove(path);
 }
 
-std::string ParentOfRestored(const std::string& path) { return path.substr(0, path.rfind('/')); }
-
 }  // namespace
 
 StoreRestore::StoreRestore(FileSystem& files, RestoreOptions options,
@@ -132,7 +130,7 @@ Status StoreRestore::CheckFreeSpace() {
   if (options_.commit_log_dir.empty()) needed = manifest_.DataBytes();
   std::string directory = log_dir_;
   while (!files_.Exists(directory) && directory.find('/') != std::string::npos) {
-    directory = ParentOfRestored(directory);
+    directory = DirectoryOf(directory);
   }
   const auto space = files_.Space(directory);
   if (!space.ok() || std::cmp_greater_equal(space->free_bytes, needed)) return {};
@@ -205,9 +203,9 @@ Status StoreRestore::WriteFiles() {
     const std::string path = key.starts_with(kBackupLogPrefix)
                                  ? StrCat(log_dir_, "/", key.substr(kBackupLogPrefix.size()))
                                  : StrCat(options_.root, "/", key);
-    std::string directory = ParentOfRestored(path);
+    std::string directory = DirectoryOf(path);
     if (Status s = files_.CreateDirectories(directory); !s.ok()) return s;
-    while (directories.insert(directory).second) directory = ParentOfRestored(directory);
+    while (directories.insert(directory).second) directory = DirectoryOf(directory);
     auto file = files_.Open(path, OpenMode::kCreate);
     if (!file.ok()) return file.status();
     if (Status s = (*file)->Truncate(0); !s.ok()) return s;
@@ -243,9 +241,9 @@ Status StoreRestore::Run() {
   if (Status s = WriteMarker(kPhaseWriting); !s.ok()) return s;
   if (Status s = WriteFiles(); !s.ok()) return s;
   const std::string restored = store::PathOf(options_.root, store::StoreFile::kRestored);
-  if (Status s = CreateDirectoriesDurably(files_, ParentOfRestored(restored)); !s.ok()) return s;
+  if (Status s = CreateDirectoriesDurably(files_, DirectoryOf(restored)); !s.ok()) return s;
   if (Status s = WriteThenRename(files_, restored, ""); !s.ok()) return s;
-  if (Status s = files_.SyncDirectory(ParentOfRestored(restored)); !s.ok()) return s;
+  if (Status s = files_.SyncDirectory(DirectoryOf(restored)); !s.ok()) return s;
   if (Status s = files_.Remove(store::PathOf(options_.root, store::StoreFile::kRestoreIncomplete)); !s.ok())
     return s;
   return files_.SyncDirectory(options_.root);

@@ -84,7 +84,7 @@ Status Contexts::Save(FileSystem& files, const std::string& path) const {
       StrAppend(text, name, " ", setting, " = ", value, "\n");
     }
   }
-  const Status created = files.CreateDirectories(path.substr(0, path.rfind('/')));
+  const Status created = files.CreateDirectories(DirectoryOf(path));
   return created.ok() ? WriteFileAtomically(files, path, text) : created;
 }
 

@@ -129,7 +129,7 @@ void Session::ReportSuccess(std::string_view message) {
 
 Status Session::WriteFile(const std::string& path, std::string_view content) {
   if (dry_run()) return PrintPlannedWrite(path, content), Status();
-  const Status created = env().files().CreateDirectories(path.substr(0, path.rfind('/')));
+  const Status created = env().files().CreateDirectories(DirectoryOf(path));
   return created.ok() ? WriteFileAtomically(env().files(), path, content) : created;
 }
 
