@@ -48,11 +48,11 @@ orbitmq_module(NAME broker
     config/broker_ports.cc
     config/resolve_options.cc
     delay/delay_queues.cc
-    durability/ack_gate.cc
-    durability/durable_state.cc
-    durability/metadata_log.cc
-    durability/offset_journal.cc
-    durability/topic_commands.cc
+    elected_durability/ack_gate.cc
+    elected_durability/durable_state.cc
+    elected_durability/metadata_log.cc
+    elected_durability/offset_journal.cc
+    elected_durability/topic_commands.cc
     failover/controller_link.cc
     failover/elected_role.cc
     failover/master_health.cc

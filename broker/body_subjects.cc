@@ -4,11 +4,11 @@
 #include <string>
 
 #include "remoting/protocol/bodies/body_codec.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/heartbeat.h"
-#include "remoting/protocol/bodies/pop_codec.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -13,8 +13,8 @@
 #include "broker/timer/timers.h"
 #include "broker/transaction/transactions.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/batch_topics.h"
-#include "remoting/protocol/operations/unsupported_topics.h"
+#include "remoting/protocol/bodies/topics/batch_topics.h"
+#include "remoting/protocol/bodies/topics/unsupported_topics.h"
 #include "store/api/store_files.h"
 #include "store/api/unsupported_content.h"
 

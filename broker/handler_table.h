@@ -15,7 +15,7 @@
 #include "broker/admin/quota_admin.h"
 #include "broker/admin/topic_admin.h"
 #include "broker/admin/user_admin.h"
-#include "broker/durability/ack_gate.h"
+#include "broker/elected_durability/ack_gate.h"
 #include "broker/message/put_hooks.h"
 #include "broker/requests/assignment_handler.h"
 #include "broker/requests/client_handler.h"

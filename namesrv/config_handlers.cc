@@ -7,7 +7,7 @@
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
 #include "remoting/access/security_warnings.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/unsaved_config_reply.h"

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "remoting/protocol/bodies/data_version.h"
-#include "remoting/protocol/bodies/route.h"
 
 namespace orbitmq::namesrv {
 

@@ -13,7 +13,7 @@
 
 #include "common/base/clock.h"
 #include "namesrv/route_snapshot.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 
 namespace orbitmq::namesrv {
 

@@ -10,7 +10,7 @@
 #include "broker/config/limits.h"
 #include "common/base/strings.h"
 #include "remoting/access/security_warnings.h"
-#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

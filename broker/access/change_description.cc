@@ -5,7 +5,7 @@
 
 #include "broker/config/broker_options.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::broker {

@@ -6,7 +6,7 @@
 #include "common/message/limits.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/codes.h"
 #include "store/queue/light_queues.h"
 

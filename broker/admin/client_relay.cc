@@ -7,7 +7,7 @@
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
 #include "common/message/message_id.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/request_signature.h"
 

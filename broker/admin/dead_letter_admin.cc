@@ -11,8 +11,8 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/pop_codec.h"
-#include "remoting/protocol/operations/redelivery.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

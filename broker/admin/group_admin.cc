@@ -11,8 +11,8 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

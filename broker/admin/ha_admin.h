@@ -6,7 +6,7 @@
 #include "broker/failover/split_brain_detector.h"
 #include "broker/replication/ha_service.h"
 #include "broker/standby/role_view.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/rpc/rpc_server.h"
 #include "store/api/message_store.h"
 

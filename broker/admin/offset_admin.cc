@@ -8,8 +8,8 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/operations/topic_retention.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
 #include "store/queue/light_queues.h"
 

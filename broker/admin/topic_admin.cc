@@ -13,8 +13,8 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/operations/topic_retention.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

@@ -9,7 +9,7 @@
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
-#include "broker/durability/topic_commands.h"
+#include "broker/elected_durability/topic_commands.h"
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/stats/broker_stats.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/message/names.h"
-#include "remoting/protocol/operations/topic_retention.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <vector>
 
-#include "broker/durability/topic_commands.h"
+#include "broker/elected_durability/topic_commands.h"
 #include "broker/metadata/topic_table.h"
 #include "common/base/clock.h"
 #include "store/api/topic_retention.h"

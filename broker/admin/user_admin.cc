@@ -8,7 +8,7 @@
 #include "broker/config/limits.h"
 #include "common/base/strings.h"
 #include "remoting/access/audit_log.h"
-#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/config/limits.h"
-#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -17,7 +17,7 @@
 #include "common/base/clock.h"
 #include "common/base/memory_budget.h"
 #include "common/filter/message_filter.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {

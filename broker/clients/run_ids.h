@@ -9,7 +9,7 @@
 namespace orbitmq::broker {
 
 // Identifies this run of the broker and the one before it, from which lock epochs are derived
-// (remoting/protocol/bodies/lock_epochs.h).
+// (remoting/protocol/bodies/groups/lock_epochs.h).
 //
 // Format: <root>/orbitmq/run_id, the id of the latest run as a decimal number.
 struct RunIds {

@@ -16,7 +16,7 @@
 #include "common/env/coalesced_task.h"
 #include "common/env/env.h"
 #include "common/env/lifetime.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "remoting/protocol/headers/admin.h"
 #include "store/api/message_store.h"
 

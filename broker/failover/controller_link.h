@@ -14,7 +14,7 @@
 #include "common/env/coalesced_task.h"
 #include "common/env/lifetime.h"
 #include "common/env/log_throttle.h"
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 #include "remoting/rpc/rpc_client.h"
 
 namespace orbitmq::broker {

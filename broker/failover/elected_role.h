@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/durability/durable_state.h"
+#include "broker/elected_durability/durable_state.h"
 #include "broker/failover/controller_link.h"
 #include "broker/failover/master_health.h"
 #include "broker/failover/replica_context.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/stub_call.h"
 

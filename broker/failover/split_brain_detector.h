@@ -14,7 +14,7 @@
 #include "common/base/snapshot_cell.h"
 #include "common/env/env.h"
 #include "common/env/lifetime.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/rpc/rpc_client.h"
 
 namespace orbitmq::broker {

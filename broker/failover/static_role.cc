@@ -7,7 +7,7 @@
 #include "broker/standby/pull_redirector.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::broker {

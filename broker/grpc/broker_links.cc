@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "remoting/access/access_options.h"
-#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/command_codec.h"
 

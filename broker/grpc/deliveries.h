@@ -12,7 +12,7 @@
 
 #include "common/env/async.h"
 #include "remoting/grpc/grpc_call.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 
 namespace orbitmq::broker::grpc {
 

@@ -14,8 +14,8 @@
 #include "common/env/async.h"
 #include "remoting/grpc/grpc_call.h"
 #include "remoting/grpc/service_schema.h"
-#include "remoting/protocol/bodies/heartbeat.h"
-#include "remoting/protocol/bodies/running_info.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
 #include "remoting/protocol/headers/client.h"
 
 namespace orbitmq::broker::grpc {

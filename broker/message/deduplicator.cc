@@ -18,7 +18,7 @@
 #include "common/message/names.h"
 #include "common/message/recall_handle.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/operations/dedup_window.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -12,7 +12,7 @@
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
-#include "remoting/protocol/operations/timer_bodies.h"
+#include "remoting/protocol/bodies/messages/timer_bodies.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "common/base/java_int.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/operations/dedup_window.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 
 namespace orbitmq::broker {
 namespace {

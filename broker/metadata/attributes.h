@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "orbitmq/status.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 
 // The attributes of topics and groups. Administrators send changes, and the tables store the result.
 namespace orbitmq::broker {

@@ -18,7 +18,7 @@
 #include "common/base/completion.h"
 #include "common/base/ids.h"
 #include "common/base/limits.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "store/api/message_store.h"
 
 namespace orbitmq::broker {

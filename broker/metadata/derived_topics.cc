@@ -4,7 +4,7 @@
 #include <set>
 
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 
 namespace orbitmq::broker {
 namespace {

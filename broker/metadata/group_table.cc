@@ -8,7 +8,7 @@
 #include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/json/limits.h"
 #include "remoting/stubs/stub_call.h"
 #include "store/queue/light_queues.h"

@@ -9,7 +9,7 @@
 #include "broker/metadata/replicated_table.h"
 #include "broker/metadata/request_modes.h"
 #include "broker/metadata/topic_table.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 
 namespace orbitmq::broker {
 

@@ -13,7 +13,7 @@
 #include "broker/metadata/persisted_file.h"
 #include "broker/metadata/replicated_table.h"
 #include "common/base/mutex.h"
-#include "remoting/protocol/operations/quota_bodies.h"
+#include "remoting/protocol/bodies/security/quota_bodies.h"
 
 namespace orbitmq::broker {
 

@@ -8,7 +8,7 @@
 
 #include "common/base/mutex.h"
 #include "common/env/env.h"
-#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
 
 namespace orbitmq::broker {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 
 namespace orbitmq::broker {
 

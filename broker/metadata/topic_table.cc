@@ -9,8 +9,8 @@
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/batch_topics.h"
-#include "remoting/protocol/operations/dedup_window.h"
+#include "remoting/protocol/bodies/topics/batch_topics.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/rpc/replies.h"
 #include "store/queue/light_queues.h"
 

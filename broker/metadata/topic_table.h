@@ -18,7 +18,7 @@
 #include "broker/metadata/replicated_table.h"
 #include "common/base/ids.h"
 #include "common/limits/shared_limit.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 
 namespace orbitmq::broker {
 

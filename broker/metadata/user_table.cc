@@ -8,7 +8,7 @@
 #include "common/base/base64.h"
 #include "common/base/crc32.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 
 namespace orbitmq::broker {
 namespace {

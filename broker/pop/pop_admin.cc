@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "common/message/message_id.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "broker/pop/pop_requests.h"
 #include "broker/pop/pop_tracker.h"
-#include "remoting/protocol/operations/redelivery.h"
+#include "remoting/protocol/bodies/groups/redelivery.h"
 
 // An operator's view of the messages in flight. Messages whose invisible time has expired have no holder, so
 // both functions skip them. Threads: the pop service's executor.

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <cstddef>
 
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -10,7 +10,7 @@
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

@@ -10,7 +10,7 @@
 #include "broker/clients/request_filters.h"
 #include "broker/service/master_services.h"
 #include "common/filter/message_filter.h"
-#include "remoting/protocol/operations/redelivery.h"
+#include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/rpc/rpc_server.h"
 
 // Decoding and stateless validation of pop requests. Threads: any.

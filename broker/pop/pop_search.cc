@@ -12,7 +12,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 
 namespace orbitmq::broker {
 namespace {

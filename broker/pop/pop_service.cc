@@ -9,7 +9,7 @@
 #include "common/base/strings.h"
 #include "common/env/lifetime.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 

@@ -14,7 +14,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/metrics/exposition.h"
-#include "remoting/protocol/operations/quota_bodies.h"
+#include "remoting/protocol/bodies/security/quota_bodies.h"
 
 namespace orbitmq::broker {
 

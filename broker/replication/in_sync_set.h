@@ -10,7 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/ids.h"
 #include "orbitmq/status.h"
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 
 namespace orbitmq::broker {
 

@@ -9,8 +9,8 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/lock_epochs.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/lock_epochs.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

@@ -4,10 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "broker/durability/ack_gate.h"
+#include "broker/elected_durability/ack_gate.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
-#include "remoting/protocol/bodies/batch_topics.h"
+#include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

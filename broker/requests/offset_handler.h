@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/config/broker_options.h"
-#include "broker/durability/offset_journal.h"
+#include "broker/elected_durability/offset_journal.h"
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"

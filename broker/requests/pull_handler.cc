@@ -9,7 +9,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/operations/topic_retention.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 

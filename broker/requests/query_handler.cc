@@ -7,7 +7,7 @@
 #include "broker/config/limits.h"
 #include "broker/message/record_resolver.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/operations/key_query.h"
+#include "remoting/protocol/bodies/messages/key_query.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {

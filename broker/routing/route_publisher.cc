@@ -9,10 +9,10 @@
 #include "common/base/crc32.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/register_broker.h"
+#include "remoting/protocol/bodies/cluster/register_broker.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/protocol/limits.h"
-#include "remoting/protocol/operations/dedup_window.h"
 #include "remoting/stubs/namesrv_stub.h"
 
 namespace orbitmq::broker {

@@ -9,7 +9,7 @@
 #include "broker/routing/topic_routes.h"
 #include "common/env/lifetime.h"
 #include "orbitmq/message_queue.h"
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "remoting/rpc/rpc_client.h"
 #include "store/api/message_store.h"
 

@@ -14,7 +14,7 @@
 #include "common/base/snapshot_cell.h"
 #include "common/env/env.h"
 #include "common/env/lifetime.h"
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "remoting/protocol/headers/namesrv.h"
 #include "remoting/rpc/rpc_client.h"
 #include "remoting/stubs/route_resolver.h"

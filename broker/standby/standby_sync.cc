@@ -9,8 +9,8 @@
 
 #include "common/base/injected_bug.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/operations/unsupported_topics.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/topics/unsupported_topics.h"
 #include "remoting/stubs/broker_stub.h"
 #include "remoting/stubs/stub_call.h"
 

@@ -15,7 +15,7 @@
 #include "broker/metadata/topic_table.h"
 #include "common/base/clock.h"
 #include "common/metrics/metrics.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
 
 namespace orbitmq::broker {
 

@@ -8,7 +8,7 @@
 #include "common/base/crc32.h"
 #include "common/base/limits.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/admin.h"

@@ -11,7 +11,7 @@
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "broker/service/master_services.h"
 #include "broker/timer/timer_index.h"
-#include "remoting/protocol/operations/timer_bodies.h"
+#include "remoting/protocol/bodies/messages/timer_bodies.h"
 
 namespace orbitmq::broker {
 

@@ -13,7 +13,7 @@
 #include "common/env/log_throttle.h"
 #include "common/metrics/exposition.h"
 #include "common/metrics/metrics.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 
 namespace orbitmq::broker {
 

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "broker/durability/ack_gate.h"
+#include "broker/elected_durability/ack_gate.h"
 #include "broker/message/put_message.h"
 #include "broker/transaction/transaction_messages.h"
 #include "common/base/strings.h"

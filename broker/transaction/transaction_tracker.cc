@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/durability/ack_gate.h"
+#include "broker/elected_durability/ack_gate.h"
 #include "broker/transaction/transaction_messages.h"
 #include "broker/transaction/transaction_recovery.h"
 #include "common/base/injected_bug.h"

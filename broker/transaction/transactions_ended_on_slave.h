@@ -8,7 +8,7 @@
 #include "broker/metadata/persisted_file.h"
 #include "broker/service/master_services.h"
 #include "common/base/mutex.h"
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 
 namespace orbitmq::broker {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "common/base/clock.h"
-#include "remoting/protocol/bodies/running_info.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
 
 namespace orbitmq::client {
 

@@ -12,7 +12,7 @@
 #include "common/filter/subscription.h"
 #include "orbitmq/pull_consumer.h"
 #include "orbitmq/push_consumer.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 
 namespace orbitmq::client {
 

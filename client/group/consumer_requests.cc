@@ -5,8 +5,8 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/running_info.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/headers/headers.h"
 

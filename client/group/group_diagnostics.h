@@ -9,8 +9,8 @@
 
 #include "client/runtime/client_instance.h"
 #include "common/filter/subscription.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/running_info.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
 
 namespace orbitmq::client {
 

@@ -7,7 +7,7 @@
 #include "client/runtime/client_log.h"
 #include "common/base/strings.h"
 #include "common/env/file_with_backup.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 
 namespace orbitmq::client {
 namespace {

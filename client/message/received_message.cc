@@ -14,7 +14,7 @@
 #include "common/message/names.h"
 #include "common/message/priority.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/headers/headers.h"
 
 namespace orbitmq {

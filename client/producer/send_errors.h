@@ -9,8 +9,8 @@
 #include "common/base/clock.h"
 #include "common/base/reason.h"
 #include "orbitmq/status.h"
+#include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "remoting/protocol/codes.h"
-#include "remoting/protocol/operations/quota_bodies.h"
 
 namespace orbitmq::client {
 

@@ -17,7 +17,7 @@
 #include "common/env/env.h"
 #include "orbitmq/client_options.h"
 #include "orbitmq/received_message.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/rpc/rpc_client.h"
 #include "remoting/stubs/admin_stub.h"
 #include "remoting/stubs/broker_stub.h"

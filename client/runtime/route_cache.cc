@@ -8,7 +8,7 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/operations/dedup_window.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 
 namespace orbitmq::client {
 namespace {

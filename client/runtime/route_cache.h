@@ -13,7 +13,7 @@
 #include "common/base/ids.h"
 #include "orbitmq/message_queue.h"
 #include "orbitmq/result.h"
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "remoting/stubs/hash_ring.h"
 
 namespace orbitmq::client {

@@ -10,7 +10,7 @@
 #include "common/env/log_throttle.h"
 #include "namesrv/controller/controller_options.h"
 #include "namesrv/controller/raft_engine.h"
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 #include "remoting/rpc/rpc_client.h"
 
 namespace orbitmq::controller {

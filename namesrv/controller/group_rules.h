@@ -6,7 +6,7 @@
 
 #include "namesrv/controller/group_records.h"
 #include "namesrv/controller/heartbeats.h"
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 
 // The decisions that the controller leader makes about a replica group, as pure functions. A rejection is a
 // Status whose wire code is Apache's response code. A returned record is the one to propose.

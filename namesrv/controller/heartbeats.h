@@ -9,7 +9,7 @@
 
 #include "common/base/clock.h"
 #include "namesrv/controller/group_records.h"
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 #include "remoting/protocol/headers/namesrv.h"
 
 namespace orbitmq::controller {

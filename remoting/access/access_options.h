@@ -11,7 +11,7 @@
 #include "common/config/config.h"
 #include "common/env/env.h"
 #include "remoting/access/cluster_key.h"
-#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 #include "remoting/rpc/rpc_client.h"
 #include "remoting/rpc/server_options.h"
 #include "remoting/transport/address_list.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "orbitmq/result.h"
-#include "remoting/protocol/bodies/auth_bodies.h"
+#include "remoting/protocol/bodies/security/auth_bodies.h"
 #include "remoting/rpc/request_kind.h"
 #include "remoting/transport/address_list.h"
 

@@ -13,7 +13,7 @@
 #include "common/env/env.h"
 #include "common/env/log_throttle.h"
 #include "remoting/access/change_description.h"
-#include "remoting/protocol/operations/broker_inspection.h"
+#include "remoting/protocol/bodies/cluster/broker_inspection.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::net {

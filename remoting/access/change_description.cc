@@ -6,7 +6,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/access/limits.h"
-#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 #include "remoting/rpc/request_signature.h"
 
 namespace orbitmq::net {

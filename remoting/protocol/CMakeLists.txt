@@ -8,31 +8,31 @@ orbitmq_module(NAME protocol
     header_codec.cc
     json_header_reader.cc
     json_plain_header.cc
-    bodies/admin_bodies.cc
-    bodies/auth_bodies.cc
-    bodies/batch_topics.cc
-    bodies/client_bodies.cc
-    bodies/controller.cc
+    bodies/cluster/admin_bodies.cc
+    bodies/cluster/broker_inspection.cc
+    bodies/cluster/controller.cc
+    bodies/cluster/register_broker.cc
+    bodies/cluster/route.cc
+    bodies/cluster/stats_bodies.cc
+    bodies/cluster/unsaved_config.cc
     bodies/data_version.cc
-    bodies/heartbeat.cc
-    bodies/offset_bodies.cc
-    bodies/pop_codec.cc
-    operations/broker_inspection.cc
-    operations/dedup_window.cc
-    operations/redelivery.cc
-    bodies/register_broker.cc
-    operations/quota_bodies.cc
-    bodies/route.cc
-    bodies/running_info.cc
-    bodies/stats_bodies.cc
-    bodies/stored_users.cc
-    bodies/subscription_group.cc
-    bodies/topic_config.cc
-    operations/timer_bodies.cc
-    operations/topic_retention.cc
-    bodies/transaction_bodies.cc
-    operations/unsaved_config.cc
-    operations/unsupported_topics.cc
+    bodies/groups/client_bodies.cc
+    bodies/groups/heartbeat.cc
+    bodies/groups/offset_bodies.cc
+    bodies/groups/pop_codec.cc
+    bodies/groups/redelivery.cc
+    bodies/groups/running_info.cc
+    bodies/groups/subscription_group.cc
+    bodies/messages/timer_bodies.cc
+    bodies/messages/transaction_bodies.cc
+    bodies/security/auth_bodies.cc
+    bodies/security/quota_bodies.cc
+    bodies/security/stored_users.cc
+    bodies/topics/batch_topics.cc
+    bodies/topics/dedup_window.cc
+    bodies/topics/topic_config.cc
+    bodies/topics/topic_retention.cc
+    bodies/topics/unsupported_topics.cc
     json/json_document.cc
     json/json_writer.cc
   DEPS common)

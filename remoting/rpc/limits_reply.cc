@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::net {

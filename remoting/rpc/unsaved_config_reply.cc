@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/rpc/unsaved_config_reply.h"
 
-#include "remoting/protocol/operations/unsaved_config.h"
+#include "remoting/protocol/bodies/cluster/unsaved_config.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::net {

@@ -5,7 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
-#include "remoting/protocol/operations/key_query.h"
+#include "remoting/protocol/bodies/messages/key_query.h"
 #include "remoting/stubs/stub_call.h"
 #include "remoting/stubs/table_pages.h"
 

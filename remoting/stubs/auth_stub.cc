@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "remoting/protocol/bodies/stored_users.h"
-#include "remoting/protocol/operations/broker_inspection.h"
+#include "remoting/protocol/bodies/cluster/broker_inspection.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::net {

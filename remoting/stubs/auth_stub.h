@@ -5,7 +5,7 @@
 #include <string>
 
 #include "common/base/completion.h"
-#include "remoting/protocol/bodies/auth_bodies.h"
+#include "remoting/protocol/bodies/security/auth_bodies.h"
 #include "remoting/rpc/rpc_client.h"
 
 namespace orbitmq::net {

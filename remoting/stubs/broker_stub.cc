@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "remoting/protocol/bodies/lock_epochs.h"
+#include "remoting/protocol/bodies/groups/lock_epochs.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "common/base/completion.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/headers/client.h"
 #include "remoting/protocol/headers/message.h"
 #include "remoting/protocol/headers/offset.h"
@@ -30,7 +30,7 @@ struct PullReply {
 
 struct LockReply {
   std::set<MessageQueue> granted;  // The requested queues that the client now holds.
-  // See remoting/protocol/bodies/lock_epochs.h. Empty if the broker did not send them.
+  // See remoting/protocol/bodies/groups/lock_epochs.h. Empty if the broker did not send them.
   std::string epoch;
   std::string previous_epoch;
 };

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 
 namespace orbitmq::net {
 

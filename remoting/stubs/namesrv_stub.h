@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/base/completion.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "remoting/protocol/headers/namesrv.h"
 #include "remoting/rpc/rpc_client.h"
 #include "remoting/stubs/config_reply.h"

@@ -4,8 +4,8 @@
 #include <cstdint>
 
 #include "common/base/completion.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/headers/pop.h"
 #include "remoting/rpc/rpc_client.h"
 

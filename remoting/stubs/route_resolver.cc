@@ -12,7 +12,7 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/route_epochs.h"
+#include "remoting/protocol/bodies/cluster/route_epochs.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/namesrv_stub.h"
 #include "remoting/stubs/stub_call.h"

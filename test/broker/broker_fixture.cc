@@ -5,7 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/command_codec.h"
 #include "store/api/store_files.h"
 

@@ -4,13 +4,13 @@
 
 #include "broker/handler_table.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
-#include "remoting/protocol/operations/key_query.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/messages/key_query.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -4,12 +4,12 @@
 #include <algorithm>
 
 #include "common/message/message_properties.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/heartbeat.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -7,17 +7,17 @@
 #include <utility>
 
 #include "common/filter/subscription.h"
-#include "remoting/protocol/bodies/auth_bodies.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/heartbeat.h"
-#include "remoting/protocol/bodies/pop_codec.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/cluster/broker_inspection.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/protocol/bodies/groups/redelivery.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/messages/timer_bodies.h"
+#include "remoting/protocol/bodies/security/auth_bodies.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "remoting/protocol/headers/headers.h"
-#include "remoting/protocol/operations/broker_inspection.h"
-#include "remoting/protocol/operations/redelivery.h"
-#include "remoting/protocol/operations/timer_bodies.h"
 #include "test/remoting/sample_request.h"
 
 // A sample request for each row of the handler table.

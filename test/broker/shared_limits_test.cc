@@ -2,8 +2,8 @@
 // Each test exhausts one shared limit through the protocol, and checks what the client, a newcomer and the
 // operator see.
 #include "broker/metadata/consumer_offsets.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "test/broker/pop/pop_fixture.h"
 #include "test/broker/transaction/half_message.h"
 

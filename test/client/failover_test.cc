@@ -14,7 +14,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"
 #include "test/sim/pop_cluster.h"

@@ -10,7 +10,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::client {

@@ -12,8 +12,8 @@
 
 #include "common/env/env.h"
 #include "orbitmq/message_queue.h"
-#include "remoting/protocol/bodies/heartbeat.h"
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/rpc_server.h"
 

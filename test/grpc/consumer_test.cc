@@ -6,7 +6,7 @@
 
 #include "common/message/compression.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/running_info.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
 #include "test/grpc/grpc_fixture.h"
 
 namespace orbitmq::broker::grpc {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/message/message_properties.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "test/broker/access/access_fixture.h"
 #include "test/grpc/grpc_client.h"
 

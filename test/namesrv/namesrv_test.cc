@@ -7,9 +7,9 @@
 
 #include "common/base/crc32.h"
 #include "namesrv/namesrv.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/register_broker.h"
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/register_broker.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"

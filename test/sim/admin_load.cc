@@ -4,10 +4,10 @@
 #include <optional>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"
 

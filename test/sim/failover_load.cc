@@ -5,7 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_id.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/auth_bodies.h"
+#include "remoting/protocol/bodies/security/auth_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"

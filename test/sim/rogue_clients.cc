@@ -6,7 +6,7 @@
 #include "broker/replication/ha_frames.h"
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"

@@ -8,7 +8,7 @@
 #include <set>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"

@@ -9,7 +9,7 @@
 #include "common/message/message_codec.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "test/sim/run_history.h"
 #include "test/sim/sim_env.h"
 

@@ -8,7 +8,7 @@
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"

@@ -13,7 +13,7 @@
 #include "common/message/message_codec.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "store/api/store_files.h"
 #include "store/lifecycle/checkpoint.h"
 #include "store/log/segment_file.h"

@@ -8,7 +8,7 @@
 #include "common/base/bytes.h"
 #include "common/base/strings.h"
 #include "common/message/delay_levels.h"
-#include "remoting/protocol/bodies/batch_topics.h"
+#include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "store/api/store_files.h"
 #include "store/index/index_file.h"
 #include "store/lifecycle/checkpoint.h"

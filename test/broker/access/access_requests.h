@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "remoting/access/access_options.h"
-#include "remoting/protocol/bodies/auth_bodies.h"
+#include "remoting/protocol/bodies/security/auth_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/rpc/request_signature.h"

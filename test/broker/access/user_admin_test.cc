@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "remoting/protocol/bodies/stored_users.h"
+#include "remoting/protocol/bodies/security/stored_users.h"
 #include "test/broker/access/access_fixture.h"
 
 namespace orbitmq::broker::access {

@@ -8,8 +8,8 @@
 
 #include <gtest/gtest.h>
 
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/access/access_fixture.h"
 #include "test/broker/transaction/half_message.h"

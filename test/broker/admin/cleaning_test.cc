@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // On-demand cleanup (request codes 306, 316, 329), topic deletion, and the group fields of
 // QUERY_CONSUME_QUEUE.
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

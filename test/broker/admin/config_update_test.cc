@@ -2,8 +2,8 @@
 // How UPDATE_BROKER_CONFIG updates the broker's configuration file (decision 0026).
 #include <algorithm>
 
-#include "remoting/protocol/operations/broker_inspection.h"
-#include "remoting/protocol/operations/unsaved_config.h"
+#include "remoting/protocol/bodies/cluster/broker_inspection.h"
+#include "remoting/protocol/bodies/cluster/unsaved_config.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Requests that the broker relays to consumers on behalf of an admin tool.
-#include "remoting/protocol/bodies/heartbeat.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/running_info.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
 #include "remoting/rpc/limits.h"
 #include "test/broker/broker_fixture.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -5,7 +5,7 @@
 #include "broker/config/limits.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/broker_fixture.h"
 

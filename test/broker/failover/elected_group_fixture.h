@@ -12,8 +12,8 @@
 
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/controller.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"

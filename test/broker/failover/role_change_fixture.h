@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "test/broker/standby/standby_fixture.h"
 
 namespace orbitmq::broker {

@@ -2,7 +2,7 @@
 // Role changes at run time: planned switchovers, promotion after a crash, and changes that must be rejected.
 #include <algorithm>
 
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "test/broker/failover/role_change_fixture.h"
 #include "test/broker/transaction/half_message.h"
 

@@ -5,7 +5,7 @@
 
 #include "broker/failover/promotion_time.h"
 #include "broker/failover/split_brain_detector.h"
-#include "remoting/protocol/bodies/register_broker.h"
+#include "remoting/protocol/bodies/cluster/register_broker.h"
 #include "remoting/rpc/rpc_server.h"
 #include "test/broker/failover/role_change_fixture.h"
 

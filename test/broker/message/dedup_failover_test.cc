@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "common/message/message_properties.h"
-#include "remoting/protocol/bodies/route.h"
-#include "remoting/protocol/operations/dedup_window.h"
+#include "remoting/protocol/bodies/cluster/route.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "test/broker/failover/elected_group_fixture.h"
 
 namespace orbitmq::broker {

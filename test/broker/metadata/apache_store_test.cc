@@ -3,7 +3,7 @@
 #include <string>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/operations/unsupported_topics.h"
+#include "remoting/protocol/bodies/topics/unsupported_topics.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -2,8 +2,8 @@
 // The topic attribute reserve.time as clients see it. The tests move the wall clock to let hours pass.
 #include <string>
 
-#include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/operations/topic_retention.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "test/broker/pop/pop_service_fixture.h"
 
 namespace orbitmq::broker {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/metadata/table_journal.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

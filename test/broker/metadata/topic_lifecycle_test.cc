@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Topics that are re-created, purged or shrunk while their consumers are running.
-#include "remoting/protocol/bodies/heartbeat.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -6,7 +6,7 @@
 
 #include "broker/message/put_hooks.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/message/message_properties.h"
-#include "remoting/protocol/bodies/pop_codec.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "test/broker/failover/role_change_fixture.h"
 
 namespace orbitmq::broker {

@@ -6,8 +6,8 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/operations/redelivery.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/redelivery.h"
 #include "test/broker/pop/pop_service_fixture.h"
 
 namespace orbitmq::broker {

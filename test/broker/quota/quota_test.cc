@@ -8,8 +8,8 @@
 
 #include <gtest/gtest.h>
 
+#include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "remoting/protocol/headers/pop.h"
-#include "remoting/protocol/operations/quota_bodies.h"
 #include "test/broker/access/access_fixture.h"
 #include "test/broker/failover/elected_group_fixture.h"
 

@@ -11,7 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "store/log/tail_backup.h"
 #include "test/broker/broker_fixture.h"
 #include "test/broker/replication/last_file_master.h"

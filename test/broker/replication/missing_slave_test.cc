@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/message/message_id.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/broker_fixture.h"
 #include "test/broker/standby/standby_fixture.h"

@@ -7,7 +7,7 @@
 #include "broker/config/limits.h"
 #include "broker/metadata/group_table.h"
 #include "common/limits/limit_registry.h"
-#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "test/broker/failover/role_change_fixture.h"
 
 namespace orbitmq::broker {

@@ -6,7 +6,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "test/broker/pop/pop_service_fixture.h"
 
 namespace orbitmq::broker {

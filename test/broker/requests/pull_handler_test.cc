@@ -2,7 +2,7 @@
 // Pulls and long polling.
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -9,7 +9,7 @@
 
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/heartbeat.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

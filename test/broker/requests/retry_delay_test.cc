@@ -4,9 +4,9 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Registration of a broker with real NameServers: which of them have its routes, and how soon.
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "test/broker/broker_fixture.h"
 #include "test/broker/namesrv_process.h"
 

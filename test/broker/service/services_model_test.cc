@@ -10,7 +10,7 @@
 #include "common/base/random.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "test/broker/model_cluster.h"
 #include "test/broker/service/services_model.h"
 

@@ -4,9 +4,9 @@
 #include <string>
 
 #include "common/message/limits.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/register_broker.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/register_broker.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/rpc_server.h"
 #include "test/broker/standby/standby_fixture.h"

@@ -5,7 +5,7 @@
 
 #include "broker/standby/remote_escape_appender.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "test/broker/standby/standby_fixture.h"
 #include "test/broker/transaction/half_message.h"
 

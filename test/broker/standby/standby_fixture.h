@@ -7,9 +7,9 @@
 #include <string>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/route.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/cluster/route.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "test/broker/broker_fixture.h"
 #include "test/broker/namesrv_process.h"
 

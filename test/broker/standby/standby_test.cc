@@ -6,9 +6,9 @@
 #include <set>
 
 #include "broker/standby/standby_rules.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "test/broker/standby/standby_fixture.h"
 
 namespace orbitmq::broker {

@@ -5,7 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/recall_handle.h"
-#include "remoting/protocol/operations/timer_bodies.h"
+#include "remoting/protocol/bodies/messages/timer_bodies.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {

@@ -7,8 +7,8 @@
 #include "broker/timer/timer_index.h"
 #include "common/base/strings.h"
 #include "common/message/recall_handle.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "test/broker/transaction/half_message.h"
 
 namespace orbitmq::broker {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "test/broker/transaction/half_message.h"
 
 namespace orbitmq::broker {

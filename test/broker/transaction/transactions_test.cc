@@ -6,7 +6,7 @@
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "store/api/message_store.h"
 #include "test/broker/transaction/transactions_fixture.h"
 

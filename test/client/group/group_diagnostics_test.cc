@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "common/filter/subscription.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/running_info.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/headers/headers.h"
 #include "test/client/push/consumer_fixture.h"

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"
-#include "remoting/protocol/operations/dedup_window.h"
 #include "test/client/sim_client_fixture.h"
 
 namespace orbitmq::client {

@@ -6,9 +6,9 @@
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "orbitmq/push_consumer.h"
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/running_info.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
 #include "remoting/protocol/codes.h"
 #include "test/client/push/consumer_fixture.h"
 

@@ -12,7 +12,7 @@
 #include "client/group/offset_file.h"
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/headers/headers.h"
 #include "test/sim/order_cluster.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/route_epochs.h"
+#include "remoting/protocol/bodies/cluster/route_epochs.h"
 #include "remoting/protocol/codes.h"
 #include "test/client/sim_client_fixture.h"
 

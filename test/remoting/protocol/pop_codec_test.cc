@@ -6,7 +6,7 @@
 
 #include "common/base/base64.h"
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 
 namespace orbitmq::proto {
 namespace {

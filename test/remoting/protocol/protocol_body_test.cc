@@ -11,18 +11,18 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "remoting/protocol/bodies/client_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/register_broker.h"
+#include "remoting/protocol/bodies/cluster/route.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
 #include "remoting/protocol/bodies/data_version.h"
-#include "remoting/protocol/bodies/heartbeat.h"
-#include "remoting/protocol/bodies/offset_bodies.h"
-#include "remoting/protocol/bodies/register_broker.h"
-#include "remoting/protocol/bodies/route.h"
-#include "remoting/protocol/bodies/running_info.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
-#include "remoting/protocol/bodies/subscription_group.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "test/remoting/protocol/protocol_fixtures.h"
 
 namespace orbitmq::proto {

@@ -8,8 +8,8 @@
 
 #include <gtest/gtest.h>
 
-#include "remoting/protocol/bodies/controller.h"
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "remoting/protocol/headers/headers.h"
 #include "test/remoting/protocol/protocol_fixtures.h"
 

@@ -3,7 +3,7 @@
 
 #include "common/base/crc32.h"
 #include "common/message/compression.h"
-#include "remoting/protocol/bodies/register_broker.h"
+#include "remoting/protocol/bodies/cluster/register_broker.h"
 #include "remoting/protocol/limits.h"
 #include "test/remoting/protocol/protocol_fixtures.h"
 

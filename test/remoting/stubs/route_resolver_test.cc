@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/route_epochs.h"
+#include "remoting/protocol/bodies/cluster/route_epochs.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/rpc_server.h"

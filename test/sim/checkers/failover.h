@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 #include "test/sim/run_history.h"
 #include "test/sim/store_image.h"
 

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::sim {

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"

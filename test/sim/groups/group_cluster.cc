@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"
 

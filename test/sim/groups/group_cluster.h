@@ -11,7 +11,7 @@
 
 #include "common/base/strings.h"
 #include "common/env/lifetime.h"
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 #include "test/sim/node.h"
 #include "test/sim/simulation.h"
 #include "test/sim/virtual_time.h"

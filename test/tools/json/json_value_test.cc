@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/bodies/stats_bodies.h"
+#include "remoting/protocol/bodies/cluster/stats_bodies.h"
 #include "tools/json/json_value.h"
 
 namespace orbitmq::tools {

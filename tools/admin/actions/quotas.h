@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "remoting/protocol/operations/quota_bodies.h"
+#include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "tools/admin/client/cluster.h"
 
 // Lists and changes the quotas of brokers. A broker without quota support fails with kNotSupported.

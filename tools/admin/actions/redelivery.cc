@@ -9,7 +9,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
-#include "remoting/protocol/bodies/pop_codec.h"
+#include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "tools/admin/client/extension_call.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/operations/redelivery.h"
+#include "remoting/protocol/bodies/groups/redelivery.h"
 #include "tools/admin/query/groups/in_flight.h"
 #include "tools/admin/query/messages/dead_letters.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "tools/admin/client/cluster.h"
 #include "tools/json/json_value.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "tools/admin/client/admin_client.h"
 #include "tools/admin/client/usage_error.h"
 

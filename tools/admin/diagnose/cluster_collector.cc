@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/operations/dedup_window.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/retention_findings.h"
 #include "tools/admin/diagnose/unsaved_settings.h"

@@ -10,8 +10,8 @@
 
 #include "common/base/ids.h"
 #include "orbitmq/status.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "tools/admin/query/cluster/controller_state.h"
 #include "tools/admin/query/security/user_access.h"
 #include "tools/json/json_value.h"

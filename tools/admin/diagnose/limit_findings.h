@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "tools/admin/diagnose/cluster_findings.h"
 
 namespace orbitmq::tools {

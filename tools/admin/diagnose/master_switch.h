@@ -10,7 +10,7 @@
 #include "common/base/endpoint.h"
 #include "common/base/ids.h"
 #include "orbitmq/result.h"
-#include "remoting/protocol/bodies/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 
 namespace orbitmq::tools {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/operations/topic_retention.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 
 namespace orbitmq::tools {
 

@@ -2,7 +2,7 @@
 #include "tools/admin/diagnose/unsaved_settings.h"
 
 #include "common/base/strings.h"
-#include "remoting/protocol/operations/unsaved_config.h"
+#include "remoting/protocol/bodies/cluster/unsaved_config.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::tools {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "orbitmq/message_queue.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 
 namespace orbitmq::tools {
 

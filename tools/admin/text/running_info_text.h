@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/running_info.h"
-#include "remoting/protocol/bodies/subscription_group.h"
+#include "remoting/protocol/bodies/groups/running_info.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 
 namespace orbitmq::tools {
 

@@ -5,8 +5,8 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/protocol/codes.h"
-#include "remoting/protocol/operations/topic_retention.h"
 #include "tools/admin/actions/topic_change.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/topics/inventory.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/operations/dedup_window.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/query/messages/message_lookup.h"
 #include "tools/admin/query/messages/message_search.h"

@@ -4,7 +4,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
-#include "remoting/protocol/bodies/transaction_bodies.h"
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "tools/admin/actions/transactions.h"
 #include "tools/mqadmin/session/session.h"
 

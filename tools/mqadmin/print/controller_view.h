@@ -4,7 +4,7 @@
 #include <span>
 #include <string>
 
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 #include "tools/admin/query/cluster/controller_state.h"
 #include "tools/mqadmin/text/output.h"
 

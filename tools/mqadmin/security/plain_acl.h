@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "orbitmq/result.h"
-#include "remoting/protocol/bodies/auth_bodies.h"
+#include "remoting/protocol/bodies/security/auth_bodies.h"
 
 // Converts Apache's ACL 1.0 file, plain_acl.yml, to users and ACLs. This file does no I/O.
 namespace orbitmq::tools {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "remoting/protocol/bodies/route.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "tools/admin/client/cluster.h"
 #include "tools/mqadmin/cli/arguments.h"
 #include "tools/mqadmin/cli/tls_choice.h"

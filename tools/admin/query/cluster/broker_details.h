@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/bodies/client_bodies.h"
-#include "remoting/protocol/operations/broker_inspection.h"
+#include "remoting/protocol/bodies/cluster/broker_inspection.h"
+#include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "tools/admin/client/cluster.h"
 
 namespace orbitmq::tools {

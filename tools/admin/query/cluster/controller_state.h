@@ -10,7 +10,7 @@
 
 #include "common/base/endpoint.h"
 #include "orbitmq/result.h"
-#include "remoting/protocol/bodies/controller.h"
+#include "remoting/protocol/bodies/cluster/controller.h"
 #include "tools/json/json_value.h"
 
 namespace orbitmq::tools {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/operations/redelivery.h"
+#include "remoting/protocol/bodies/groups/redelivery.h"
 #include "tools/admin/client/cluster.h"
 #include "tools/json/json_value.h"
 

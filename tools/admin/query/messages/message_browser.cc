@@ -8,7 +8,7 @@
 
 #include "common/base/strings.h"
 #include "common/base/utf8.h"
-#include "remoting/protocol/bodies/topic_config.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 #include "tools/admin/query/topics/topic_view.h"
 
 namespace orbitmq::tools {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "remoting/protocol/operations/timer_bodies.h"
+#include "remoting/protocol/bodies/messages/timer_bodies.h"
 #include "tools/admin/client/cluster.h"
 #include "tools/json/json_value.h"
 

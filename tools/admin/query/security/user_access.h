@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "remoting/protocol/bodies/auth_bodies.h"
+#include "remoting/protocol/bodies/security/auth_bodies.h"
 
 namespace orbitmq::tools {
 

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "remoting/protocol/bodies/topics/dedup_window.h"
+
+#include <algorithm>
+#include <string>
+
+#include "common/base/java_int.h"
+
+namespace orbitmq::proto {
+
+std::chrono::seconds DedupWindowOf(const TopicConfig& topic) {
+  const auto found = topic.attributes.find(std::string(kDedupWindowAttribute));
+  if (found == topic.attributes.end()) return {};
+  const int64_t seconds = ParseJavaInt<int64_t>(found->second).value_or(0);
+  return std::chrono::seconds(std::clamp<int64_t>(seconds, 0, kDedupWindowMax.count()));
+}
+
+}  // namespace orbitmq::proto

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// The topic attribute reserve.time, and GET_TOPIC_RETENTION (900229), an OrbitMQ extension.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "remoting/protocol/bodies/topics/topic_config.h"
+
+namespace orbitmq::proto {
+
+// Parses a value of reserve.time. Returns nullopt if the broker's retention time applies: for -1, for 0 and
+// for text that is not a number. Values above 1,000,000 hours are treated as that value.
+std::optional<std::chrono::hours> ParseReserveTime(std::string_view value);
+// Like ParseReserveTime; also nullopt if the topic does not have the attribute.
+std::optional<std::chrono::hours> ReserveTimeOf(const TopicConfig& topic);
+
+struct GetTopicRetentionRequestHeader {
+  std::string after_topic{};  // The last topic of the previous page.
+  ORBITMQ_FIELDS(GetTopicRetentionRequestHeader, ORBITMQ_OPTIONAL(after_topic))
+};
+
+struct TopicRetentionEntry {
+  int64_t held_bytes = 0;  // Of the log segments that are older than fileReservedTime and kept for the topic.
+  std::optional<int64_t> oldest_age_ms{};  // Absent if the topic has no visible message.
+  int64_t reserve_hours = 0;
+  std::string topic{};
+  ORBITMQ_FIELDS(TopicRetentionEntry, ORBITMQ_OPTIONAL(held_bytes), ORBITMQ_OPTIONAL(oldest_age_ms),
+                 ORBITMQ_OPTIONAL(reserve_hours), ORBITMQ_OPTIONAL(topic))
+};
+
+// The members that describe the log are filled in only if some topic has its own retention time.
+struct TopicRetentionBody {
+  int64_t file_reserved_hours = 0;
+  std::string limit_option{};  // The option that determines log_bytes_max.
+  int64_t log_age_ms = 0;
+  int64_t log_bytes = 0;
+  int64_t log_bytes_max = 0;  // The size of the log at which the broker overrides reserve.time.
+  bool more = false;          // Whether another page follows.
+  std::vector<TopicRetentionEntry> topics{};  // Sorted by name.
+  ORBITMQ_FIELDS(TopicRetentionBody, ORBITMQ_OPTIONAL(file_reserved_hours), ORBITMQ_OPTIONAL(limit_option),
+                 ORBITMQ_OPTIONAL(log_age_ms), ORBITMQ_OPTIONAL(log_bytes), ORBITMQ_OPTIONAL(log_bytes_max),
+                 ORBITMQ_OPTIONAL(more), ORBITMQ_OPTIONAL(topics))
+};
+
+}  // namespace orbitmq::proto
