@@ -137,7 +137,9 @@ Result<RecallLookup> LookUpRecall(const RecallTarget& target, const TimerWheel& 
   RecallLookup lookup{.moved_to = std::move(moved_to)};
   if (pending.empty()) lookup.effect = recalled.empty() ? RecallEffect::kNoMatch : RecallEffect::kDuplicate;
   // This includes a message that is already recalled: its producer may be repeating the recall.
-  lookup.ambiguous = !pending.empty() && sent.size() > 1 && HasGeneratedFormat(target.unique_key);
+  // A moved message is still pending elsewhere, so it is ambiguous whatever the format of its id.
+  lookup.ambiguous = !pending.empty() && sent.size() > 1 &&
+                     (HasGeneratedFormat(target.unique_key) || !lookup.moved_to.empty());
   // A duplicate may name any message that is already recalled. A truncated search may have missed a message.
   if (pending.size() <= 1 && !sent.empty() && *search != KeySearch::kTruncated)
     lookup.content = *(pending.empty() ? sent : pending).begin();

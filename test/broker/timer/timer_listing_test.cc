@@ -182,6 +182,20 @@ TEST_F(TimerListingTest, MovedMessage_IsNotDeliveredAndItsOldHandleIsRejected) {
   EXPECT_EQ(Decode(Pull({})).size(), 1u);
 }
 
+TEST_F(TimerListingTest, MovedMessage_AnotherArrivesWithItsId_RecallCancelsNeither) {
+  Start(Options());
+  const int64_t due_ms = In(10);
+  const std::string handle = SendAt(due_ms, "id");
+  Move(handle);
+  const std::string properties = StrCat("UNIQ_KEY\001id\002TIMER_DELIVER_MS\001", due_ms, "\002");
+  ASSERT_EQ(Send({.body = "another", .properties = properties}).code, Response::kSuccess);
+  const auto recalled = Recall(handle);
+  EXPECT_EQ(recalled.code, Response::kIllegalOperation);
+  EXPECT_NE(recalled.remark.find("a different message"), std::string::npos) << recalled.remark;
+  Run(std::chrono::seconds(15));
+  EXPECT_EQ(Decode(Pull({})).size(), 1u);
+}
+
 TEST_F(TimerListingTest, MoveAfterRecall_ReportsTheRecall) {
   Start(Options());
   const std::string handle = SendAt(In(100), "id");
