@@ -168,6 +168,8 @@ void ElectedRole::UpdateView(const ControllerView& view) {
     deps_.worker.Post([this] { RaiseDefaultMinInSync(); });
   }
   view_ = view;
+  // An isolated slave that is elected must accept its own slaves before the next tick.
+  if (IsElected() && deps_.role_view.isolated()) CheckIsolation(deps_.env.clock().Monotonic());
   ReplicaView group;
   group.min_id = view.master == 0 ? view.own_id : kMasterId;
   group.master = view.master_address;
@@ -273,7 +275,8 @@ Status ElectedRole::ReplayMetadata(int32_t epoch) {
   // NameServers and slaves use the state version to detect that an older master's tables are stale. Raise it
   // before the tables start recording changes, so that the versions in the log keep increasing.
   const int64_t state_version = std::max<int64_t>(epoch, *replayed);
-  for (const TableRow& row : deps_.tables) row.table.BeginEpoch(state_version);
+  // Only the epoch is certain to increase for a table that has no records to take its version from.
+  for (const TableRow& row : deps_.tables) row.table.BeginEpoch(row.log_queue ? state_version : epoch);
   return {};
 }
 
