@@ -7,6 +7,7 @@
 #include "broker/metadata/saves.h"
 #include "common/base/check.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
 namespace {

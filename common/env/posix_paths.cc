@@ -8,6 +8,7 @@
 #include <system_error>
 #include <vector>
 
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 
 namespace orbitmq {
