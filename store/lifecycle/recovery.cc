@@ -402,7 +402,8 @@ Status Recovery::AddToQueueAndIndex(const MessageView& record) {
   }
   if (out_.disk_full.ok()) {
     const Status added = deps_.builder.AddToQueueAndIndex(record).status();
-    return added.ok() ? added : DeferIfDiskFull(added);
+    if (added.ok()) return {};
+    if (Status s = DeferIfDiskFull(added); !s.ok()) return s;
   }
   (void)deps_.builder.PutIntoQueue(record);
   return ++buffered_units_ > kBufferedUnitsMax ? out_.disk_full : Status();

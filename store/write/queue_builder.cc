@@ -62,9 +62,8 @@ QueueBuilder::AddResult QueueBuilder::PutIntoQueue(const MessageView& record) {
 }
 
 Result<QueueBuilder::AddResult> QueueBuilder::AddToQueueAndIndex(const MessageView& record) {
-  AddResult result = PutIntoQueue(record);
   if (Status s = index_.Put(record); !s.ok()) return s;
-  return result;
+  return PutIntoQueue(record);
 }
 
 }  // namespace orbitmq::store

@@ -27,10 +27,10 @@ class QueueBuilder final {
     int32_t message_count = 1;
     std::vector<LightQueuePosition> lmq_positions{};  // The light queues that the record was added to.
   };
-  // Idempotent. After an error the record is in its queue but may be missing from the index, so retry later
-  // with the same record.
+  // Idempotent. After an error the record is in no queue yet, so retry later with the same record: the call
+  // that succeeds is the one that reports `entered_queue`.
   Result<AddResult> AddToQueueAndIndex(const MessageView& record);
-  // The first half of AddToQueueAndIndex, which needs no disk space. Idempotent.
+  // The second half of AddToQueueAndIndex, which needs no disk space. Idempotent.
   AddResult PutIntoQueue(const MessageView& record);
 
  private:

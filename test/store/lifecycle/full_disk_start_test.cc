@@ -123,6 +123,24 @@ TEST_F(FullDiskStartTest, QueueFileOfAKilledProcess_SurvivesALaterPowerLoss) {
   ExpectQueue("New", 0, {"kept"});
 }
 
+// Open transactions are known only from their arrivals.
+TEST_F(FullDiskStartTest, NoSpaceForAnIndexFile_EveryRecordIsStillAnnouncedOnce) {
+  options.queue_file_units = 1000;  // The only file to be created is an index file.
+  options.segment_bytes = 256 * 1024;
+  Open();
+  AppendMany(10, {.keys = "k"});
+  RunFor(seconds(10));
+  RemoveFreeSpace();
+  for (int i = 0; i < options.index_entries; ++i) Send({.keys = "k"});
+  RunFor(seconds(3));
+  ASSERT_TRUE(Logged("create an index file"));
+  disk().SetQuota(kUnlimitedQuota);
+  RunFor(seconds(5));
+  const int64_t stored = store().Range({"T", 0})->max.value;
+  ASSERT_GE(stored, options.index_entries);
+  EXPECT_EQ(arrivals, NumberedBodies(static_cast<int>(stored), "T:0:"));
+}
+
 TEST_F(FullDiskStartTest, DerivedFilesMissing_RebuildsQueuesInMemory) {
   Open();
   FillUp(110'000);
