@@ -5,6 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
+#include "store/log/log_scanner.h"
 
 namespace orbitmq::store {
 namespace {
@@ -121,8 +122,6 @@ void Replication::BeginTruncation(Truncation truncation) {
 
 void Replication::PauseDispatch(std::shared_ptr<Truncation> truncation) {
   deps_.dispatcher.Pause();
-  // A checkpoint in progress must capture the queues again.
-  deps_.checkpointer.NotifyQueuesRemoved();
   (void)deps_.executors.disk->Post([this, truncation] { TruncateSegments(truncation); });
 }
 
@@ -144,11 +143,21 @@ Result<std::optional<TailBackup>> Replication::MaybeBackUpTail(const Truncation&
   return std::optional(*std::move(backup));
 }
 
+// The epoch if no record stays or it cannot be read, which only makes a recovery trust less.
+WallTime Replication::LastKeptStoreTime(const Truncation& truncation) const {
+  if (truncation.last_record >= truncation.to) return {};
+  LogScanner scanner(deps_.commit_log, truncation.last_record, LogScanner::BodyChecks::kTrust);
+  const bool kept = scanner.Next() == LogScanner::Found::kRecord && scanner.position() <= truncation.to;
+  return kept ? scanner.record().store_time : WallTime{};
+}
+
 void Replication::TruncateSegments(const std::shared_ptr<Truncation>& truncation) {
   const auto backup = deps_.write_state.failed()
                           ? Result<std::optional<TailBackup>>(deps_.write_state.failure())
                           : MaybeBackUpTail(*truncation);
-  Status status = backup.ok() ? deps_.checkpointer.RemoveExactCheckpoint() : backup.status();
+  truncation->last_store_time = LastKeptStoreTime(*truncation);
+  Status status =
+      backup.ok() ? deps_.checkpointer.BeginTruncation(truncation->last_store_time) : backup.status();
   generation_.fetch_add(1, std::memory_order_acq_rel);
   deps_.writes.acks().FailAll(
       Status(StatusCode::kUnknown, "the log was truncated before the record was replicated"));
@@ -184,7 +193,7 @@ void Replication::TruncateQueuesAndIndex(const std::shared_ptr<Truncation>& trun
   Status status = deps_.topics.Clip(truncation->to);
   if (status.ok()) {
     status = deps_.dispatcher.Truncate({.to = truncation->to,
-                                        .last_record = truncation->last_record,
+                                        .last = {truncation->last_record, truncation->last_store_time},
                                         .discard_all = truncation->discard_all});
   }
   // The log is already truncated, so a retry would not truncate the queues.
@@ -194,7 +203,7 @@ void Replication::TruncateQueuesAndIndex(const std::shared_ptr<Truncation>& trun
 
 void Replication::FinishTruncation(const std::shared_ptr<Truncation>& truncation, const Status& status) {
   deps_.dispatcher.Resume();
-  deps_.checkpointer.NotifyQueuesRemoved();
+  deps_.checkpointer.EndTruncation();
   // After a failure, the next startup rebuilds the queues from the log.
   if (!deps_.write_state.failed()) deps_.checkpointer.Write([](const Result<Done>&) {});
   busy_.store(false);

@@ -73,7 +73,9 @@ class Replication final : public ReplicatedLog {
     LogOffset last_record;
     bool discard_all = false;
     Completion<Done> done;
+    WallTime last_store_time{};  // Of `last_record`.
   };
+  WallTime LastKeptStoreTime(const Truncation& truncation) const;
   void BeginTruncation(Truncation truncation);
   void PauseDispatch(std::shared_ptr<Truncation> truncation);
   void TruncateSegments(const std::shared_ptr<Truncation>& truncation);

@@ -139,6 +139,12 @@ int64_t ApacheCheckpoint::SafeTimeMs() const {
   return std::max<int64_t>(0, std::min(physic_time_ms, logics_time_ms) - kApacheSlackMs);
 }
 
+ApacheCheckpoint ApacheCheckpoint::WithoutQueuesAndIndex() const {
+  ApacheCheckpoint out = *this;
+  out.logics_time_ms = out.index_time_ms = out.logics_log_offset = 0;
+  return out;
+}
+
 std::string ApacheCheckpoint::Encode() const {
   std::string out;
   ByteWriter writer(out);

@@ -30,6 +30,10 @@ struct ApacheCheckpoint {
   int64_t SafeTimeMs() const;
   // The equivalent for index files: index_time_ms, minus kIndexLeadMs if OrbitMQ wrote it.
   int64_t SafeIndexTimeMs() const;
+  // The checkpoint to save before queues or index are rewritten below it: it vouches for neither, so that
+  // recovery from a crash before the next checkpoint rebuilds both from the entire log. Lowering their times
+  // would not be enough, because the records that replace truncated ones can have any store time.
+  ApacheCheckpoint WithoutQueuesAndIndex() const;
   // After a crash, Apache's broker deletes every index file whose last record is newer than index_time_ms but
   // re-indexes only the last segments, which would lose the keys of all older records. This lead makes it
   // keep OrbitMQ's files, which are complete up to the checkpoint (decision 0025).

@@ -31,6 +31,24 @@ void Checkpointer::Write(Completion<Done> done) {
   });
 }
 
+Status Checkpointer::BeginTruncation(WallTime last_kept) {
+  CHECK_ON(deps_.disk_executor);
+  truncating_.store(true);
+  file_.Invalidate();
+  saved_dispatched_ = {-1};
+  if (Status s = DropExactCheckpoint(deps_.files, deps_.options.root); !s.ok()) return s;
+  ApacheCheckpoint next = apache_checkpoint_.WithoutQueuesAndIndex();
+  next.physic_time_ms = std::min(next.physic_time_ms, ToEpochMillis(last_kept));
+  if (Status s = SaveApacheCheckpoint(deps_.files, deps_.options.root, next); !s.ok()) return s;
+  apache_checkpoint_ = next;
+  return {};
+}
+
+void Checkpointer::EndTruncation() {
+  NotifyQueuesRemoved();
+  truncating_.store(false);
+}
+
 void Checkpointer::BeginCheckpoint() {
   CHECK_ON(deps_.disk_executor);
   ORBITMQ_CHECK(!busy_, "one checkpoint is written at a time");
@@ -150,8 +168,9 @@ void Checkpointer::SyncNextFiles() {
   if (status.ok()) status = deps_.index.Sync();
   // After a failed sync, a retry may succeed even though data was lost. This applies to directories too.
   if (status.fatal()) deps_.write_state.Fail(status);
-  if (status.ok() && capture_->removals == removals_.load()) status = Save();
-  if (status.ok() && capture_->removals != removals_.load()) {
+  const auto stale = [this] { return truncating_.load() || capture_->removals != removals_.load(); };
+  if (status.ok() && !stale()) status = Save();
+  if (status.ok() && stale()) {
     CaptureAgain();
     return;
   }

@@ -43,11 +43,12 @@ class Checkpointer final {
   // Call after removing queues, so that a checkpoint in progress captures them again, then call Write.
   // Threads: the dispatch executor.
   void NotifyQueuesRemoved() { removals_.fetch_add(1); }
-  // Durably removes the exact checkpoints. Call before truncating the log below them.
-  Status RemoveExactCheckpoint() {
-    file_.Invalidate();
-    return DropExactCheckpoint(deps_.files, deps_.options.root);
-  }
+  // Durably withdraws both checkpoints, and saves no other until EndTruncation. Call before truncating the
+  // log below them. `last_kept` is the store time of the newest record that stays.
+  Status BeginTruncation(WallTime last_kept);
+  // Call after the queues and the index were truncated, or the truncation failed, then call Write. Threads:
+  // the dispatch executor.
+  void EndTruncation();
 
  private:
   struct Capture {
@@ -74,6 +75,7 @@ class Checkpointer final {
   ExactCheckpointFile file_;
   LogOffset saved_dispatched_{-1};
   std::atomic<int64_t> removals_{0};
+  std::atomic<bool> truncating_{false};
   bool busy_ = false;
   std::vector<Completion<Done>> next_callbacks_;
   std::vector<Completion<Done>> current_callbacks_;

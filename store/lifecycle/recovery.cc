@@ -294,9 +294,6 @@ Result<bool> Recovery::TryExactCheckpoint(const Result<ExactCheckpoint>& exact) 
 }
 
 Status Recovery::StartFromFiles() {
-  // Drop the checkpoint first. If this recovery is interrupted, the next one could mistake the files rebuilt
-  // below for the checkpointed ones, because they have the same names.
-  if (Status s = DropExactCheckpoint(deps_.files, deps_.options.root); !s.ok()) return s;
   auto synced_below = FindSyncedBoundary();
   if (!synced_below.ok()) return synced_below.status();
   if (Status s = deps_.queues.LoadFromFiles(*synced_below); !s.ok()) return s;
@@ -306,6 +303,13 @@ Status Recovery::StartFromFiles() {
   }
   if (Status s = CheckAgainstQueues(queues_end); !s.ok()) return s;
   if (Status s = CheckQueuesMatchLog(*synced_below); !s.ok()) return s;
+  const bool queues_lost = system_queue_lost_ || queues_end.value == 0;
+  if (queues_lost && out_.apache_checkpoint.logics_time_ms > 0) {
+    if (Status s = BeginRebuild(); !s.ok() && !DeferIfDiskFull(s).ok()) return s;
+  }
+  // If this recovery is interrupted, the next one could mistake the files rebuilt below for the checkpointed
+  // ones, because they have the same names.
+  if (Status s = DropExactCheckpoint(deps_.files, deps_.options.root); !s.ok()) return s;
   if (Status s = deps_.index.Load(); !s.ok()) return s;
   if (!out_.report.clean_shutdown) {
     const int64_t index_time_ms = out_.apache_checkpoint.SafeIndexTimeMs();
@@ -335,6 +339,14 @@ Status Recovery::StartFromFiles() {
   if (scan_begin_.value > 0)
     out_.last = {scan_begin_, FromEpochMillis(out_.apache_checkpoint.logics_time_ms)};
   return {};
+}
+
+// Makes an interrupted rebuild look like a crash before any queue was synced, so that it starts over.
+Status Recovery::BeginRebuild() {
+  const auto abort = deps_.files.Open(PathOf(deps_.options.root, StoreFile::kAbort), OpenMode::kCreate);
+  if (!abort.ok()) return abort.status();
+  return SaveApacheCheckpoint(deps_.files, deps_.options.root,
+                              out_.apache_checkpoint.WithoutQueuesAndIndex());
 }
 
 void Recovery::HidePurgedAndExpired() {

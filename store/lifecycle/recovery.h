@@ -62,6 +62,7 @@ class Recovery final {
   bool MatchesApacheCheckpoint(const ExactCheckpoint& exact) const;
   bool IsStale(const ExactCheckpoint& exact);
   Status StartFromFiles();
+  Status BeginRebuild();
   // Both fail if the checkpoints or the queues refer to missing segments.
   Status CheckAgainstCheckpoints(const Result<ExactCheckpoint>& exact) const;
   Status CheckAgainstQueues(LogOffset queues_end) const;

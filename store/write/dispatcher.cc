@@ -96,7 +96,7 @@ void Dispatcher::AddUnsyncedFiles(UnsyncedFiles unsynced) {
 }
 
 Status Dispatcher::Truncate(const LogTruncation& truncation) {
-  last_.log_offset = truncation.last_record;
+  last_ = truncation.last;
   {
     // Otherwise tasks beyond the new end would block all later ones.
     const MutexLock lock(offset_tasks_mutex_);

@@ -44,14 +44,20 @@ class Dispatcher final {
   // error is retried, and any other error stops writes permanently (WriteState::Fail).
   void RunAt(LogOffset at, UniqueFunction<Status()> task);
 
+  // The newest record dispatched, for the checkpoint.
+  struct LastRecord {
+    LogOffset log_offset;
+    WallTime store_time;
+  };
+
   // Keeps the dispatcher away from log, queues and index until Resume, so that they can be truncated.
   // Threads: the dispatch executor.
   void Pause() { paused_ = true; }
-  // Truncates queues and index to match the log, which now ends at `to`, after the record at `last_record`.
+  // Truncates queues and index to match the log, which now ends at `to`, after the record `last`.
   // With `discard_all`, the log is empty and continues at `to`. Call between Pause and Resume.
   struct LogTruncation {
     LogOffset to;
-    LogOffset last_record;
+    LastRecord last;
     bool discard_all = false;
   };
   Status Truncate(const LogTruncation& truncation);
@@ -60,11 +66,6 @@ class Dispatcher final {
     step_task_.Signal();
   }
 
-  // The newest record dispatched, for the checkpoint.
-  struct LastRecord {
-    LogOffset log_offset;
-    WallTime store_time;
-  };
   void StartFrom(const LastRecord& last) { last_ = last; }
   const LastRecord& last() const { return last_; }
   // Writes the buffered units of up to `queues_max` queues to their files, and index entries according to

@@ -110,6 +110,57 @@ TEST_F(ResyncKillTest, KillDuringMultiSegmentTruncation_LeavesNoGap) {
   EXPECT_FALSE(HasScratch(follower_.disk()));
 }
 
+// A deposed master's last checkpoint is newer than the records that replace its truncated ones.
+TEST(ResyncPowerLossTest, BeforeTheNextCheckpoint_QueuesAndIndexMatchTheNewRecords) {
+  StoreHarness elected(1);
+  StoreHarness deposed(2);
+  deposed.options.follower = true;
+  deposed.options.flush_mode = FlushMode::kSync;
+  elected.Open();
+  deposed.Open();
+  elected.AppendMany(20, {.keys = "k"});
+  ReplicateLog(elected, deposed);
+  const LogOffset last_common = elected.Append({.topic = "Common"}).log_offsets.front();
+  ReplicateLog(elected, deposed);
+  const LogOffset common_end = deposed.store().watermarks().appended;
+  ASSERT_TRUE(ChangeRole(deposed, LogRole::kLeader).ok());
+  deposed.RunFor(std::chrono::minutes(1));
+  deposed.AppendMany(10, {.keys = "k"}, "never replicated ");
+  deposed.RunFor(std::chrono::seconds(10));
+  ASSERT_TRUE(ChangeRole(deposed, LogRole::kFollower).ok());
+  elected.AppendMany(20, {.keys = "new"}, "n");
+  elected.AppendMany(300, {.keys = "k"}, "in later segments ");
+  elected.Append({.topic = "Common"});  // If this unit survives, the queues seem to reach the end of the log.
+  elected.WaitForDispatch();
+
+  // Prevents the checkpoint that follows a truncation.
+  deposed.disk().DenyCreate("/store/orbitmq/checkpoint.tmp");
+  ASSERT_TRUE(AwaitStatus(deposed, [&](ReplicatedLog& log, Completion<Done> done) {
+                log.Truncate(common_end, last_common, std::move(done));
+              }).ok());
+  deposed.RunFor(std::chrono::seconds(1));
+  ReplicateLog(elected, deposed);
+  deposed.RunFor(std::chrono::seconds(2));
+  ASSERT_FALSE(deposed.files().Exists("/store/orbitmq/checkpoint"));
+
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
+    StoreHarness restarted(seed);
+    restarted.options = deposed.options;
+    restarted.SetClockSkew(std::chrono::minutes(2));
+    restarted.disk().CloneFrom(deposed.disk());
+    restarted.disk().Crash();
+    ASSERT_NO_FATAL_FAILURE(restarted.Open());
+    EXPECT_EQ(restarted.store().watermarks().appended, elected.store().watermarks().appended);
+    restarted.ExpectQueue("T", 0, elected.Bodies("T", 0));
+    const auto found = restarted.store().Query({.topic = "T",
+                                                .key = "new",
+
+                                                .begin = FromEpochMillis(0),
+                                                .end = FromEpochMillis(INT64_MAX)});
+    EXPECT_EQ(found->records.partial().size(), 20u) << seed;
+  }
+}
+
 // Happens if the log directory is a mount point, or its parent belongs to another user.
 TEST_F(ResyncKillTest, ParentDirectoryNotWritable_StillTruncates) {
   follower_.disk().DenyCreate("/store/commitlog.cut");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 
+#include "common/message/names.h"
 #include "store/lifecycle/recovery.h"
 #include "test/store/store_fixture.h"
 
@@ -369,6 +370,30 @@ TEST_F(RecoveryTest, QueuesAndIndexDeleted_AreRebuilt) {
     EXPECT_EQ(reply->records.partial().size(), 32u);
     ASSERT_TRUE(Close().ok());
   }
+}
+
+// A partly rebuilt queue must not pass for a complete one.
+TEST_F(RecoveryTest, InterruptedWhileRebuildingASystemQueue_TheNextStartRebuildsItAgain) {
+  const std::string topic(names::kTransHalfTopic);
+  Open();
+  AppendMany(40, {.topic = topic});
+  AppendMany(300, {});
+  RunFor(seconds(10));
+  Append({.keys = "k"});  // Without an index, every start would scan the entire log.
+  ASSERT_TRUE(Close().ok());
+  StartProcess();
+  RemoveTree("/store/consumequeue/" + topic);
+  int images = 0;
+  disk().SetObserver([&](const sim::SimDisk::Operation&) {
+    StoreHarness killed(static_cast<uint64_t>(++images));
+    killed.options = options;
+    killed.disk().CloneFrom(disk());
+    killed.Open();
+    killed.ExpectQueue(topic, 0, NumberedBodies(40));
+  });
+  Open();
+  disk().SetObserver({});
+  EXPECT_GT(images, 5);
 }
 
 TEST_F(RecoveryTest, SeveralIndexFilesFilledBetweenCheckpoints_SurvivePowerLoss) {
