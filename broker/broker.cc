@@ -98,7 +98,7 @@ class BrokerProcess final : public Broker {
   Status StartGrpcEndpoint();
   Status StartReplication();
   void SyncTablesIfTopicUnknown(const store::Arrival& arrival);
-  void OnLogTruncated();
+  void OnLogTruncated(Completion<Done> done);
   void FillIdentity(uint16_t port);
   Status StartMetricsServer();
   void StartMonitoring();
@@ -236,10 +236,8 @@ Status BrokerProcess::Open() {
   if (!run_ids.ok()) return run_ids.status();
   locks_ =
       std::make_unique<QueueLocks>(env_.clock(), (*limits_)[Limit::kQueueLockMemory], *std::move(run_ids));
-  const bool slave = options_.Get()->broker_role == BrokerRole::kSlave;
-  // A slave copies its master's offsets, which may legitimately be ahead of its own log.
-  const Result<size_t> clamped =
-      slave ? Result<size_t>(size_t{0}) : tables_.offsets->ClampToQueueEnds(*store_);
+  // On a slave too, which may have stopped right after truncating its log.
+  const Result<size_t> clamped = tables_.offsets->ClampToQueueEnds(*store_);
   if (!clamped.ok()) return clamped.status();
   offsets_lowered_ = *clamped;
   deleted_unread_ = std::make_unique<DeletedUnreadCounter>(
@@ -403,9 +401,11 @@ Status BrokerProcess::StartReplication() {
   if (!tls.ok()) return tls.status();
   certificates_.Watch(tls->server);
   certificates_.Watch(tls->client);
-  ha_ = std::make_unique<HaService>(HaService::Dependencies{
-      env_, options_, *store_, [this] { executors_.disk->Post([this] { OnLogTruncated(); }); },
-      *std::move(tls), election_files_.get()});
+  auto on_truncated = [this](Completion<Done> done) {
+    executors_.disk->Post([this, then = std::move(done)]() mutable { OnLogTruncated(std::move(then)); });
+  };
+  ha_ = std::make_unique<HaService>(
+      HaService::Dependencies{env_, options_, *store_, on_truncated, *std::move(tls), election_files_.get()});
   int32_t port = options->ha_listen_port;
   if (port == 0 && options->listen_port != 0) port = options->listen_port + 1;
   if (Status s = ha_->Start(options->bind_address, static_cast<uint16_t>(port)); !s.ok()) return s;
@@ -414,15 +414,15 @@ Status BrokerProcess::StartReplication() {
 }
 
 // Runs after a slave has truncated its log: committed offsets may now be past the end of their queues.
-void BrokerProcess::OnLogTruncated() {
-  const Result<size_t> clamped = tables_.offsets->ClampToQueueEnds(*store_);
-  if (!clamped.ok()) {
+void BrokerProcess::OnLogTruncated(Completion<Done> done) {
+  if (const Result<size_t> clamped = tables_.offsets->ClampToQueueEnds(*store_); clamped.ok()) {
+    env_.log().Warn("consumer offsets checked after log truncation",
+                    {{"lowered", static_cast<uint64_t>(*clamped)}});
+  } else {
     env_.log().Error("cannot clamp consumer offsets to the truncated log",
                      {{"status", clamped.status().ToString()}});
-    return;
   }
-  env_.log().Warn("consumer offsets checked after log truncation",
-                  {{"lowered", static_cast<uint64_t>(*clamped)}});
+  tables_.services->Save(std::move(done));
 }
 
 // A slave replicates the log continuously but syncs its master's tables only every few seconds. If it were

@@ -87,11 +87,11 @@ Result<LogOffset> Replication::FindRecordBeforeEnd(int64_t distance) {
 }
 
 void Replication::Truncate(LogOffset to, LogOffset last_record, Completion<Done> done) {
-  BeginTruncation({.to = to, .last_record = last_record, .discard_all = false, .done = std::move(done)});
+  BeginTruncation({{.to = to, .last = {last_record, {}}, .discard_all = false}, std::move(done)});
 }
 
 void Replication::ResetTo(LogOffset begin, Completion<Done> done) {
-  BeginTruncation({.to = begin, .last_record = begin, .discard_all = true, .done = std::move(done)});
+  BeginTruncation({{.to = begin, .last = {begin, {}}, .discard_all = true}, std::move(done)});
 }
 
 void Replication::BeginTruncation(Truncation truncation) {
@@ -145,8 +145,8 @@ Result<std::optional<TailBackup>> Replication::MaybeBackUpTail(const Truncation&
 
 // The epoch if no record stays or it cannot be read, which only makes a recovery trust less.
 WallTime Replication::LastKeptStoreTime(const Truncation& truncation) const {
-  if (truncation.last_record >= truncation.to) return {};
-  LogScanner scanner(deps_.commit_log, truncation.last_record, LogScanner::BodyChecks::kTrust);
+  if (truncation.last.log_offset >= truncation.to) return {};
+  LogScanner scanner(deps_.commit_log, truncation.last.log_offset, LogScanner::BodyChecks::kTrust);
   const bool kept = scanner.Next() == LogScanner::Found::kRecord && scanner.position() <= truncation.to;
   return kept ? scanner.record().store_time : WallTime{};
 }
@@ -155,16 +155,15 @@ void Replication::TruncateSegments(const std::shared_ptr<Truncation>& truncation
   const auto backup = deps_.write_state.failed()
                           ? Result<std::optional<TailBackup>>(deps_.write_state.failure())
                           : MaybeBackUpTail(*truncation);
-  truncation->last_store_time = LastKeptStoreTime(*truncation);
-  Status status =
-      backup.ok() ? deps_.checkpointer.BeginTruncation(truncation->last_store_time) : backup.status();
+  truncation->last.store_time = LastKeptStoreTime(*truncation);
+  Status status = backup.ok() ? deps_.checkpointer.BeginTruncation(*truncation) : backup.status();
   generation_.fetch_add(1, std::memory_order_acq_rel);
   deps_.writes.acks().FailAll(
       Status(StatusCode::kUnknown, "the log was truncated before the record was replicated"));
   if (status.ok()) {
     // Saved before the log is truncated. A crash in between leaves the ranges too short, which only means
     // that a few records are not checked.
-    deps_.crc_ranges.Clip(deps_.commit_log.min(), truncation->to, truncation->last_record);
+    deps_.crc_ranges.Clip(deps_.commit_log.min(), truncation->to, truncation->last.log_offset);
     if (truncation->discard_all) deps_.crc_ranges = CrcRanges();
     status = deps_.crc_ranges.Save(deps_.env.files(), deps_.options.root);
   }
@@ -191,11 +190,7 @@ void Replication::TruncateSegments(const std::shared_ptr<Truncation>& truncation
 
 void Replication::TruncateQueuesAndIndex(const std::shared_ptr<Truncation>& truncation) {
   Status status = deps_.topics.Clip(truncation->to);
-  if (status.ok()) {
-    status = deps_.dispatcher.Truncate({.to = truncation->to,
-                                        .last = {truncation->last_record, truncation->last_store_time},
-                                        .discard_all = truncation->discard_all});
-  }
+  if (status.ok()) status = deps_.dispatcher.Truncate(*truncation);
   // The log is already truncated, so a retry would not truncate the queues.
   if (!status.ok()) deps_.write_state.Fail(status);
   FinishTruncation(truncation, status.WithFatal());

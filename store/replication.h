@@ -68,12 +68,8 @@ class Replication final : public ReplicatedLog {
   void SetProgressListener(UniqueFunction<void()> listener) override;
 
  private:
-  struct Truncation {
-    LogOffset to;
-    LogOffset last_record;
-    bool discard_all = false;
+  struct Truncation : Dispatcher::LogTruncation {
     Completion<Done> done;
-    WallTime last_store_time{};  // Of `last_record`.
   };
   WallTime LastKeptStoreTime(const Truncation& truncation) const;
   void BeginTruncation(Truncation truncation);

@@ -21,6 +21,21 @@ QueueKey LevelQueue(int32_t level) { return QueueKey{std::string(names::kSchedul
 
 constexpr ServiceTable kDelayTables[] = {{proto::RequestCode::kGetAllDelayOffset, "delay offsets"}};
 
+// Once a truncated queue has grown again, an offset that was past its end would skip the new messages.
+// Returns whether an offset changed.
+bool LowerToQueueEnds(std::map<int32_t, int64_t>& offsets, store::MessageStore& store, Logger& log) {
+  bool lowered = false;
+  for (auto& [level, offset] : offsets) {
+    const int64_t end = store.Range(LevelQueue(level)).value_or(store::OffsetRange{}).max.value;
+    if (offset <= end) continue;
+    log.Warn("delay offset was outside its queue's range; clamped",
+             {{"level", level}, {"from", offset}, {"to", end}});
+    offset = end;
+    lowered = true;
+  }
+  return lowered;
+}
+
 }  // namespace
 
 DelayQueues::DelayQueues(Dependencies deps)
@@ -59,8 +74,14 @@ void DelayQueues::Attach(store::MessageStore& store, store::LogAppender& copies)
   copy_appender_ = &copies;
   // The copies of all messages that the file records as delivered were flushed before it was written.
   const LogOffset synced = store.watermarks().flushed;
-  MutexLock lock(mutex_);
-  copies_end_ = synced;
+  {
+    MutexLock lock(mutex_);
+    copies_end_ = synced;
+    if (!LowerToQueueEnds(durable_offsets_, store, deps_.env.log())) return;
+    dirty_ = true;
+  }
+  if (const Status saved = file_.SaveNow(); !saved.ok())
+    deps_.env.log().Error("cannot save the clamped delay offsets", {{"status", saved.ToString()}});
 }
 
 void DelayQueues::Begin() {
@@ -436,6 +457,8 @@ void DelayQueues::Save(Completion<Done> done) {
     bool dirty = false;
     {
       MutexLock lock(mutex_);
+      // A slave saves after each truncation of its log. Not logged: it may also just lack an expired queue.
+      if (!term_->active() && LowerToQueueEnds(durable_offsets_, *store_, NullLogger())) dirty_ = true;
       dirty = std::exchange(dirty_, false);
       if (dirty) ++version_counter_;
     }

@@ -35,8 +35,8 @@ class HaService final {
     Env& env;
     const SnapshotCell<BrokerOptions>& options;
     store::MessageStore& store;
-    // Called on bk-ha after a slave's log was truncated.
-    Task on_truncated;
+    // Called on bk-ha after a slave's log was truncated. Replication resumes once it completes.
+    UniqueFunction<void(Completion<Done>)> on_truncated;
     net::TlsPolicy tls{};            // For connections between brokers.
     ElectionFiles* files = nullptr;  // Null without a controller.
   };

@@ -197,7 +197,11 @@ Completion<Done> ReplicaSession::BeginTruncation() {
   ORBITMQ_CHECK(!std::exchange(truncating_, true), "one truncation at a time");
   Reconnect(Duration(0));
   handshake_->OnTruncating();
-  return lifetime_.GuardOn(deps_.loop, [this](const Result<Done>& done) { OnTruncated(done.status()); });
+  return lifetime_.GuardOn(deps_.loop, [this](const Result<Done>& truncated) {
+    if (!truncated.ok()) return OnTruncated(truncated.status());
+    // A failed save is retried in the background, and must not keep the slave from following.
+    deps_.on_truncated(lifetime_.GuardOn(deps_.loop, [this](const Result<Done>&) { OnTruncated({}); }));
+  });
 }
 
 void ReplicaSession::OnTruncated(const Status& status) {
@@ -207,7 +211,6 @@ void ReplicaSession::OnTruncated(const Status& status) {
     if (!address_.empty()) Fail(status.text(), Failure::kTruncation);
     return;
   }
-  deps_.on_truncated();
   Reconnect(Duration(0));
   const MutexLock lock(mutex_);
   ++status_.resync_count;

@@ -35,8 +35,9 @@ class ReplicaSession final : private ConnectionEvents {
     Executor& reader;  // May block.
     store::MessageStore& store;
     const SnapshotCell<BrokerOptions>& options;
-    // Called on the loop after a truncation: consumer offsets may now point beyond the end of their queues.
-    Task on_truncated;
+    // Called on the loop after a truncation, when saved offsets may point beyond the end of their queues.
+    // Replication resumes once it completes, so that the queues cannot grow past those offsets first.
+    UniqueFunction<void(Completion<Done>)> on_truncated;
   };
   enum class Failure : uint8_t {
     kConnect,     // The connection attempt failed.

@@ -127,6 +127,16 @@ class FrameMerger final {
   std::unordered_map<QueueKey, size_t, QueueKeyHash> index_of_;
 };
 
+Status DropWithBackup(FileSystem& files, const std::string& path) {
+  bool removed = false;
+  for (const std::string& version : {path + ".bak", path}) {
+    if (!files.Exists(version)) continue;
+    if (Status s = files.Remove(version); !s.ok()) return s;
+    removed = true;
+  }
+  return removed ? files.SyncDirectory(DirectoryOf(path)) : Status();
+}
+
 }  // namespace
 
 // Apache's broker indexes a record after writing its queue unit, so an index time ahead of the queue time
@@ -141,7 +151,8 @@ int64_t ApacheCheckpoint::SafeTimeMs() const {
 
 ApacheCheckpoint ApacheCheckpoint::WithoutQueuesAndIndex() const {
   ApacheCheckpoint out = *this;
-  out.logics_time_ms = out.index_time_ms = out.logics_log_offset = 0;
+  out.logics_time_ms = out.index_time_ms = 0;
+  if (logics_log_offset != kQueuesDiscarded) out.logics_log_offset = 0;
   return out;
 }
 
@@ -270,14 +281,12 @@ Status SaveExactCheckpoint(FileSystem& files, const std::string& root, const Exa
   return WriteFileAtomically(files, ExactPath(root), checkpoint.Encode());
 }
 
+Status DropApacheCheckpoint(FileSystem& files, const std::string& root) {
+  return DropWithBackup(files, ApachePath(root));
+}
+
 Status DropExactCheckpoint(FileSystem& files, const std::string& root) {
-  bool removed = false;
-  for (const std::string& path : {ExactPath(root), ExactPath(root) + ".bak"}) {
-    if (!files.Exists(path)) continue;
-    if (Status s = files.Remove(path); !s.ok()) return s;
-    removed = true;
-  }
-  return removed ? files.SyncDirectory(PathOf(root, StoreFile::kOrbitmqDirectory)) : Status();
+  return DropWithBackup(files, ExactPath(root));
 }
 
 bool ExactCheckpointFile::needs_full() const {

@@ -34,6 +34,8 @@ struct ApacheCheckpoint {
   // recovery from a crash before the next checkpoint rebuilds both from the entire log. Lowering their times
   // would not be enough, because the records that replace truncated ones can have any store time.
   ApacheCheckpoint WithoutQueuesAndIndex() const;
+  // As `logics_log_offset`, says that the queue files may belong to a log that a slave has discarded.
+  static constexpr int64_t kQueuesDiscarded = -1;
   // After a crash, Apache's broker deletes every index file whose last record is newer than index_time_ms but
   // re-indexes only the last segments, which would lose the keys of all older records. This lead makes it
   // keep OrbitMQ's files, which are complete up to the checkpoint (decision 0025).
@@ -49,6 +51,8 @@ struct ApacheCheckpoint {
 Result<ApacheCheckpoint> LoadApacheCheckpoint(FileSystem& files, Logger& log, WallTime now,
                                               const std::string& root);
 Status SaveApacheCheckpoint(FileSystem& files, const std::string& root, const ApacheCheckpoint& checkpoint);
+// Durably removes the file and its previous version, which needs no disk space.
+Status DropApacheCheckpoint(FileSystem& files, const std::string& root);
 
 // OrbitMQ's checkpoint, <root>/orbitmq/checkpoint. Log, queues and index are synced below `dispatched`, and
 // the checkpoint stores the exact bounds of queues and index at that offset. Recovery scans the log only from

@@ -31,14 +31,15 @@ void Checkpointer::Write(Completion<Done> done) {
   });
 }
 
-Status Checkpointer::BeginTruncation(WallTime last_kept) {
+Status Checkpointer::BeginTruncation(const Dispatcher::LogTruncation& truncation) {
   CHECK_ON(deps_.disk_executor);
   truncating_.store(true);
   file_.Invalidate();
   saved_dispatched_ = {-1};
   if (Status s = DropExactCheckpoint(deps_.files, deps_.options.root); !s.ok()) return s;
   ApacheCheckpoint next = apache_checkpoint_.WithoutQueuesAndIndex();
-  next.physic_time_ms = std::min(next.physic_time_ms, ToEpochMillis(last_kept));
+  next.physic_time_ms = std::min(next.physic_time_ms, ToEpochMillis(truncation.last.store_time));
+  if (truncation.discard_all) next.logics_log_offset = ApacheCheckpoint::kQueuesDiscarded;
   if (Status s = SaveApacheCheckpoint(deps_.files, deps_.options.root, next); !s.ok()) return s;
   apache_checkpoint_ = next;
   return {};
@@ -169,8 +170,10 @@ void Checkpointer::SyncNextFiles() {
   // After a failed sync, a retry may succeed even though data was lost. This applies to directories too.
   if (status.fatal()) deps_.write_state.Fail(status);
   const auto stale = [this] { return truncating_.load() || capture_->removals != removals_.load(); };
-  if (status.ok() && !stale()) status = Save();
-  if (status.ok() && stale()) {
+  // A truncation since BeginCheckpoint has removed the file that an incremental checkpoint would extend.
+  const bool savable = (capture_->full || !file_.needs_full()) && !stale();
+  if (status.ok() && savable) status = Save();
+  if (status.ok() && (!savable || stale())) {
     CaptureAgain();
     return;
   }

@@ -44,8 +44,8 @@ class Checkpointer final {
   // Threads: the dispatch executor.
   void NotifyQueuesRemoved() { removals_.fetch_add(1); }
   // Durably withdraws both checkpoints, and saves no other until EndTruncation. Call before truncating the
-  // log below them. `last_kept` is the store time of the newest record that stays.
-  Status BeginTruncation(WallTime last_kept);
+  // log below them.
+  Status BeginTruncation(const Dispatcher::LogTruncation& truncation);
   // Call after the queues and the index were truncated, or the truncation failed, then call Write. Threads:
   // the dispatch executor.
   void EndTruncation();

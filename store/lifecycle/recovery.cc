@@ -297,6 +297,11 @@ Status Recovery::StartFromFiles() {
   auto synced_below = FindSyncedBoundary();
   if (!synced_below.ok()) return synced_below.status();
   if (Status s = deps_.queues.LoadFromFiles(*synced_below); !s.ok()) return s;
+  if (out_.apache_checkpoint.logics_log_offset == ApacheCheckpoint::kQueuesDiscarded) {
+    for (const auto& queue : deps_.queues.All()) {
+      if (Status s = deps_.queues.Remove(queue->topic()); !s.ok()) return s;
+    }
+  }
   LogOffset queues_end{0};
   for (const auto& queue : deps_.queues.All()) {
     queues_end = std::max(queues_end, queue->bounds().end_log_offset);
@@ -305,7 +310,7 @@ Status Recovery::StartFromFiles() {
   if (Status s = CheckQueuesMatchLog(*synced_below); !s.ok()) return s;
   const bool queues_lost = system_queue_lost_ || queues_end.value == 0;
   if (queues_lost && out_.apache_checkpoint.logics_time_ms > 0) {
-    if (Status s = BeginRebuild(); !s.ok() && !DeferIfDiskFull(s).ok()) return s;
+    if (Status s = BeginRebuild(); !s.ok()) return s;
   }
   // If this recovery is interrupted, the next one could mistake the files rebuilt below for the checkpointed
   // ones, because they have the same names.
@@ -345,8 +350,10 @@ Status Recovery::StartFromFiles() {
 Status Recovery::BeginRebuild() {
   const auto abort = deps_.files.Open(PathOf(deps_.options.root, StoreFile::kAbort), OpenMode::kCreate);
   if (!abort.ok()) return abort.status();
-  return SaveApacheCheckpoint(deps_.files, deps_.options.root,
-                              out_.apache_checkpoint.WithoutQueuesAndIndex());
+  const std::string& root = deps_.options.root;
+  const Status saved =
+      SaveApacheCheckpoint(deps_.files, root, out_.apache_checkpoint.WithoutQueuesAndIndex());
+  return saved.code() == StatusCode::kResourceExhausted ? DropApacheCheckpoint(deps_.files, root) : saved;
 }
 
 void Recovery::HidePurgedAndExpired() {

@@ -293,31 +293,31 @@ void ConsumeQueue::MarkOpened() {
 
 Status ConsumeQueue::TruncateAbove(LogOffset log_end) {
   if (bounds().end_log_offset <= log_end) return {};
-  // Unlike ReadUnits, this also reads below min.
-  const auto unit_before = [this](QueueOffset at) -> std::optional<QueueUnit> {
+  // Unlike ReadUnits, this also reads below min. Returns nullopt for a filler too.
+  const auto unit_before = [this](QueueOffset at) -> Result<std::optional<QueueUnit>> {
+    const auto unless_filler = [](const QueueUnit& unit) {
+      return IsFiller(unit) ? std::nullopt : std::optional(unit);
+    };
     const int64_t number = at.value - 1;
-    if (number < 0) return std::nullopt;
+    if (number < 0) return std::optional<QueueUnit>();
     {
       const MutexLock lock(mutex_);
-      if (number >= written_) return DecodeUnit(tail_->data() + (number - written_) * files_.unit_bytes);
+      if (number >= written_)
+        return unless_filler(DecodeUnit(tail_->data() + (number - written_) * files_.unit_bytes));
     }
-    if (!directory().HasFileFor(number)) return std::nullopt;
     const auto units = directory().TryReadFiles(number, 1);
-    if (!units.ok() || units->empty()) return std::nullopt;
-    return units->front();
+    if (!units.ok()) return units.status();
+    return units->empty() ? std::nullopt : unless_filler(units->front());
   };
+  // The search ends too high if a read fails, or if the truncated records are already hidden. The new leader
+  // reuses their queue offsets.
   QueueOffset keep = FirstAtOrAfter(log_end);
-  // The truncated records may already be hidden, and the new leader reuses their queue offsets.
-  for (auto unit = unit_before(keep); unit && !IsFiller(*unit) && unit->log_offset >= log_end;
-       unit = unit_before(keep)) {
-    keep += -1;
-  }
+  auto last = unit_before(keep);
+  for (; last.ok() && *last && (*last)->log_offset >= log_end; last = unit_before(keep)) keep += -1;
+  if (!last.ok()) return last.status();
   const auto end = OffsetOfUnit(keep.value);
   if (!end.ok()) return end.status();
-  int64_t end_log_offset = 0;
-  if (const auto last = unit_before(keep); last && !IsFiller(*last)) {
-    end_log_offset = last->log_offset.value + last->record_bytes;
-  }
+  const int64_t end_log_offset = *last ? (*last)->log_offset.value + (*last)->record_bytes : 0;
   const MutexLock lock(mutex_);
   max_ = keep.value;
   min_ = std::min(min_, max_);

@@ -19,8 +19,8 @@ Status Count(FaultyFiles::Plan& plan, std::string_view operation, const std::str
   ++plan.calls;
   const Fault& fault = plan.fault;
   const bool chosen =
-      fault.at != 0 && (plan.calls == fault.at ||
-                        (fault.persistence == Fault::Persistence::kPermanent && plan.calls > fault.at));
+      fault.at != 0 && plan.calls >= fault.at &&
+      (fault.persistence == Fault::Persistence::kPermanent || plan.calls < fault.at + fault.burst);
   if (!chosen || (fault.error == Fault::Error::kSpace && needs == Needs::kNothing)) return {};
   if (fault.error == Fault::Error::kDescriptors) {
     constexpr std::string_view kOpen[] = {"open", "list", "fsync", "lock"};

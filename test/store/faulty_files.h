@@ -21,6 +21,7 @@ struct Fault {
   uint64_t at = 0;  // The number of the first failing call; 0 = none.
   Error error = Error::kIo;
   Persistence persistence = Persistence::kOnce;
+  uint64_t burst = 1;  // With kOnce, how many consecutive calls fail.
 };
 
 // A file system that fails at a chosen call. A failed write leaves half of its bytes written, as the kernel

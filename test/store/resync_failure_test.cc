@@ -29,7 +29,7 @@ class DivergedStores {
     follower_.AppendMany(150, {.keys = "k"}, "a stray message ");
     follower_.AppendMany(9, {.topic = "Diverged"});
     EXPECT_TRUE(ChangeRole(follower_, LogRole::kFollower).ok());
-    follower_.WaitForDispatch();
+    follower_.RunFor(std::chrono::seconds(2));  // Until the queue units are in their files.
     leader_.AppendMany(60, {.keys = "k"}, "other");
     leader_.AppendMany(20, {.topic = "Other", .queue_id = 3}, "other");
     leader_.WaitForDispatch();
@@ -144,16 +144,17 @@ TEST(ResyncFailureTest, DiskAboveRatio_TruncatesWithoutBackup) {
   EXPECT_TRUE(ListTailBackups(follower.files(), follower.options.root).empty());
 }
 
-class ResyncFaultTest : public testing::TestWithParam<std::tuple<ResyncKind, Fault::Error>> {};
+class ResyncFaultTest : public testing::TestWithParam<std::tuple<ResyncKind, Fault>> {};
 
 TEST_P(ResyncFaultTest, ErrorAtAnyCall_StoreStopsOrRetrySucceeds) {
-  const auto [kind, error] = GetParam();
+  const auto [kind, fault] = GetParam();
   int stopped = 0;
   for (uint64_t call = 1; !testing::Test::HasFailure(); ++call) {
     DivergedStores stores(kind);
     const LogOffset before = stores.follower().store().watermarks().appended;
     const uint64_t calls = stores.plan().calls;
-    stores.plan().fault = {.at = calls + call, .error = error};
+    stores.plan().fault = fault;
+    stores.plan().fault.at = calls + call;
     const Status outcome = stores.Resync();
     if (stores.plan().calls < calls + call) break;
     stores.plan().fault = {};
@@ -178,7 +179,8 @@ TEST_P(ResyncFaultTest, ErrorAtAnyCall_StoreStopsOrRetrySucceeds) {
 
 INSTANTIATE_TEST_SUITE_P(ResyncKind, ResyncFaultTest,
                          testing::Combine(testing::Values(ResyncKind::kTruncateTail, ResyncKind::kDiscardAll),
-                                          testing::Values(Fault::Error::kIo, Fault::Error::kSpace)));
+                                          testing::Values(Fault{}, Fault{.error = Fault::Error::kSpace},
+                                                          Fault{.burst = 5})));
 
 }  // namespace
 }  // namespace orbitmq::store

@@ -161,6 +161,21 @@ TEST(ResyncPowerLossTest, BeforeTheNextCheckpoint_QueuesAndIndexMatchTheNewRecor
   }
 }
 
+// With many queues, a checkpoint takes so many steps that an entire truncation fits between them.
+TEST_F(ResyncKillTest, TruncationDuringAnIncrementalCheckpoint_AFullOneFollows) {
+  follower_.RunFor(std::chrono::milliseconds(100));
+  for (QueueId id = 0; id < 4096; ++id) leader_.Send({.topic = "Many", .queue_id = id});
+  leader_.RunFor(std::chrono::seconds(1));
+  ReplicateLog(leader_, follower_);
+  ASSERT_TRUE(DropTopic(follower_, "T", end_).ok());  // Begins a checkpoint.
+  ASSERT_TRUE(TruncateTail().ok());
+  follower_.RunFor(std::chrono::seconds(2));
+  follower_.Crash(StoreHarness::Loss::kPower);
+  follower_.Open();
+  EXPECT_EQ(follower_.store().recovery().bounds_source, BoundsSource::kCheckpoint);
+  EXPECT_EQ(follower_.store().watermarks().appended, truncate_at_);
+}
+
 // Happens if the log directory is a mount point, or its parent belongs to another user.
 TEST_F(ResyncKillTest, ParentDirectoryNotWritable_StillTruncates) {
   follower_.disk().DenyCreate("/store/commitlog.cut");

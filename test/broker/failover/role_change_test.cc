@@ -312,6 +312,46 @@ TEST_F(RoleChangeTest, OldMasterReturns_NewMasterExists_RejectsRequestsUntilDemo
   EXPECT_TRUE(Eventually([&] { return RouteOf("T").size() == 2; }));
 }
 
+// Otherwise it would skip the new master's delayed messages if it were promoted before its first table sync.
+TEST_F(RoleChangeTest, OldMasterTruncatesItsLog_LowersItsDelayOffsets) {
+  ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
+  ASSERT_TRUE(Eventually([&] { return IsReplicating(kSlave) && MaxOffsetAt(kSlave, 0) == 10; }));
+  network_.Block(kBrokerIp, kSlaveIp);
+  ASSERT_EQ(SendAt(kMaster, Delayed(3)), ResponseCode::kSuccess);
+  ASSERT_TRUE(Eventually([&] { return DelayOffsetAt(kMaster, 3) == 1; }));
+  Run(seconds(11));  // Until the offset is saved.
+  Crash();
+  network_.RemoveAllFaults();
+  ASSERT_TRUE(PromoteSlave());
+  for (int i = 0; i < 5; ++i) ASSERT_EQ(SendAt(kSlave, Delayed(3)), ResponseCode::kSuccess);
+  network_.Reject(kSlave);  // Prevents table syncs, but not replication.
+  BrokerOptions demoted = Slave();
+  demoted.broker_ip1 = kBrokerIp;
+  Start(demoted);
+  ASSERT_TRUE(Eventually([&] { return Logged("truncating it to the last common record"); }));
+  ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kMaster, 2, "SCHEDULE_TOPIC_XXXX") == 5; }));
+  Crash();
+  Start(demoted);
+  EXPECT_EQ(DelayOffsetAt(kMaster, 3), 0);
+}
+
+// As after a crash right after a truncation.
+TEST_F(RoleChangeTest, SlaveStarts_OffsetsPastItsQueues_AreLowered) {
+  {
+    sim::SimEnv writer(scheduler_, network_, slave_host_, log_);
+    const std::string config = Slave().store_path_root_dir + "/config";
+    ASSERT_TRUE(writer.files().CreateDirectories(config).ok());
+    for (const auto& [name, text] : {std::pair("/delayOffset.json", R"({"offsetTable":{3:7}})"),
+                                     std::pair("/consumerOffset.json", R"({"offsetTable":{"T@G":{0:7}}})")})
+      ASSERT_TRUE(WriteFileAtomically(writer.files(), config + name, text).ok());
+  }
+  Start(Master());
+  network_.Block(kBrokerIp, kSlaveIp);
+  StartSlave();
+  EXPECT_EQ(DelayOffsetAt(kSlave, 3), 0);
+  EXPECT_EQ(OffsetAtSlave(), 0);
+}
+
 TEST_F(RoleChangeTest, OldMasterReturns_OtherMasterStops_ResumesServing) {
   Start(Master());
   ASSERT_TRUE(Eventually([&] { return Send().code == ResponseCode::kSuccess; }));

@@ -195,7 +195,11 @@ TEST_F(MissingLogTest, KilledWhileFollowerDiscardsLog_Opens) {
       image.options = follower.options;
       image.disk().CloneFrom(follower.disk());
       const Status opened = image.TryOpen();
-      EXPECT_TRUE(opened.ok()) << opened.ToString();
+      ASSERT_TRUE(opened.ok()) << opened.ToString();
+      // A queue of the old log would reject the records of the new one.
+      if (image.store().watermarks().min.value > 0) {
+        EXPECT_FALSE(image.store().Range({"T", 0}));
+      }
       ++killed;
     });
     const Status ended = AwaitStatus(follower, [&](ReplicatedLog& log, Completion<Done> done) {

@@ -383,17 +383,23 @@ TEST_F(RecoveryTest, InterruptedWhileRebuildingASystemQueue_TheNextStartRebuilds
   ASSERT_TRUE(Close().ok());
   StartProcess();
   RemoveTree("/store/consumequeue/" + topic);
-  int images = 0;
-  disk().SetObserver([&](const sim::SimDisk::Operation&) {
-    StoreHarness killed(static_cast<uint64_t>(++images));
-    killed.options = options;
-    killed.disk().CloneFrom(disk());
-    killed.Open();
-    killed.ExpectQueue(topic, 0, NumberedBodies(40));
-  });
-  Open();
-  disk().SetObserver({});
-  EXPECT_GT(images, 5);
+  for (const bool disk_full : {false, true}) {
+    StoreHarness rebuilding(2);
+    rebuilding.options = options;
+    rebuilding.disk().CloneFrom(disk());
+    if (disk_full) rebuilding.disk().SetQuota(rebuilding.disk().UsedBytes());
+    int images = 0;
+    rebuilding.disk().SetObserver([&](const sim::SimDisk::Operation&) {
+      StoreHarness killed(static_cast<uint64_t>(++images));
+      killed.options = options;
+      killed.disk().CloneFrom(rebuilding.disk());
+      killed.Open();
+      killed.ExpectQueue(topic, 0, NumberedBodies(40));
+    });
+    rebuilding.Open();
+    rebuilding.disk().SetObserver({});
+    EXPECT_GT(images, 5);
+  }
 }
 
 TEST_F(RecoveryTest, SeveralIndexFilesFilledBetweenCheckpoints_SurvivePowerLoss) {
