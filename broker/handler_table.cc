@@ -125,7 +125,8 @@ constexpr std::array kRows = {
     ROW(kGetTimerMetrics, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, services, Serve),
     ROW(kUpdateAndCreateSubscriptiongroup, kCreate, InBody(SubjectsOfGroupConfig), kAdmin, kTableChange,
         kFenced, group_admin, Update),
-    ROW(kGetAllSubscriptiongroupConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, group_admin, GetAll),
+    ROW(kGetAllSubscriptiongroupConfig, kGet, InFields(GroupIn(net::kOnlyGroupField)), kAdmin, kAnyRole,
+        kReadOnly, group_admin, GetAll),
     ROW(kGetTopicStatsInfo, kGet, kTopic, kAdmin, kAnyRole, kReadOnly, topic_admin, Stats),
     ROW(kGetConsumerConnectionList, kGet, kConsumerGroup, kAdmin, kAnyRole, kReadOnly, group_admin,
         ConsumerConnections),
@@ -245,6 +246,7 @@ constexpr std::array kRows = {
 constexpr int32_t kCodes[] = {
 #define ORBITMQ_REQUEST_CODE(name, value) value,
 #include "remoting/protocol/codes.def"
+#include "remoting/stubs/table_pages.h"
 };
 
 constexpr bool IsServed(int32_t code) {

@@ -4,6 +4,8 @@ orbitmq_module(NAME client
     admin/admin_client.cc
     admin/admin_core.cc
     admin/admin_operations.cc
+    admin/admin_rpc.cc
+    admin/server_changes.cc
     admin/cluster_operation.cc
     config/option_keys.cc
     config/option_values.cc

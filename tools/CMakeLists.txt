@@ -47,7 +47,7 @@ orbitmq_module(NAME admin COLD
     admin/actions/timer_recall.cc
     admin/actions/topic_change.cc
     admin/actions/transactions.cc
-    admin/client/admin_client.cc
+    admin/client/admin_connection.cc
     admin/client/busy_retry_client.cc
     admin/client/cluster.cc
     admin/client/extension_call.cc

@@ -14,6 +14,7 @@
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/rpc/replies.h"
+#include "remoting/stubs/table_pages.h"
 
 namespace orbitmq::broker {
 
@@ -115,7 +116,12 @@ void GroupAdmin::Delete(net::ServerRequest request) {
 void GroupAdmin::GetAll(net::ServerRequest request) {
   const auto params = HeaderOrReply<proto::GetAllSubscriptionGroupRequestHeader>(request);
   if (!params) return;
-  proto::SubscriptionGroupWrapper all = deps_.groups.All();
+  proto::SubscriptionGroupWrapper all;
+  if (const auto only = request.command().Ext(net::kOnlyGroupField); !only || only->empty()) {
+    all = deps_.groups.All();
+  } else if (const GroupRef group = deps_.groups.Find(*only)) {
+    all.subscription_group_table.emplace(*only, *group);
+  }
   const proto::GetAllSubscriptionGroupResponseHeader header{
       .total_group_num = static_cast<int32_t>(all.subscription_group_table.size())};
   auto& groups = all.subscription_group_table;

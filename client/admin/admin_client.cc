@@ -125,11 +125,9 @@ Result<std::map<MessageQueue, int64_t>> RunAdminReset(const std::shared_ptr<Proc
 }  // namespace client
 
 Result<AdminClient> AdminClient::Start(AdminClientOptions options) {
-  auto context = client::ProcessContext::GetOrCreate();
-  if (!context.ok()) return context.status();
-  auto core = client::AdminCore::Start((*context)->runtime(), std::move(options));
-  if (!core.ok()) return core.status();
-  return AdminClient(*std::move(context), *std::move(core));
+  auto started = client::StartCore<client::AdminCore>(std::move(options));
+  if (!started.ok()) return started.status();
+  return AdminClient(std::move(started->context), std::move(started->core));
 }
 
 AdminClient::AdminClient(std::shared_ptr<client::ProcessContext> context,
@@ -138,11 +136,7 @@ AdminClient::AdminClient(std::shared_ptr<client::ProcessContext> context,
 AdminClient::AdminClient(AdminClient&&) noexcept = default;
 
 AdminClient& AdminClient::operator=(AdminClient&& other) noexcept {
-  if (this != &other) {
-    if (core_) client::DestroyHandle(std::move(context_), std::move(core_));
-    context_ = std::move(other.context_);
-    core_ = std::move(other.core_);
-  }
+  client::AssignHandle(context_, core_, other.context_, other.core_);
   return *this;
 }
 

@@ -24,45 +24,32 @@ Result<std::shared_ptr<AdminCore>> AdminCore::Start(std::shared_ptr<ClientRuntim
   // The application decides when to retry, so a call must not fail because an earlier connect did.
   rpc_options.backoff_min = rpc_options.backoff_max = Millis(1);
   auto core = std::make_shared<AdminCore>(std::move(runtime), std::move(options), settings.namesrvs);
-  core->runtime_->loop().Post([core, rpc_options = std::move(rpc_options)] {
-    core->rpc_ = net::RpcClient::New(core->runtime_->env(), rpc_options, core->runtime_->loop());
-    core->resolver_ = std::make_unique<net::RouteResolver>(net::RouteResolver::Dependencies{
-        .env = core->runtime_->env(),
-        .loop = core->runtime_->loop(),
-        .rpc = *core->rpc_,
-        .namesrvs = core->namesrvs_,
-        .slow_after = net::RouteResolver::kAdminSlowAfter,
-        .on_failure = [&log = core->log_](const Endpoint& namesrv, const Status& error) {
-          log.Warn("continuing without a NameServer",
-                   {{"namesrv", namesrv.ToString()}, {"reason", error.ToString()}});
-        }});
-  });
+  core->rpc_ = net::RpcClient::New(core->env(), rpc_options, core->loop());
+  core->resolver_ = std::make_unique<net::RouteResolver>(net::RouteResolver::Dependencies{
+      .env = core->env(),
+      .loop = core->loop(),
+      .rpc = *core->rpc_,
+      .namesrvs = core->namesrvs_,
+      .slow_after = net::RouteResolver::kAdminSlowAfter,
+      .on_failure = [&log = core->log_](const Endpoint& namesrv, const Status& error) {
+        log.Warn("continuing without a NameServer",
+                 {{"namesrv", namesrv.ToString()}, {"reason", error.ToString()}});
+      }});
   return core;
 }
 
 AdminCore::AdminCore(std::shared_ptr<ClientRuntime> runtime, AdminClientOptions options,
                      std::vector<Endpoint> namesrvs)
-    : runtime_(std::move(runtime)),
+    : AdminRpc(runtime->env(), options.client.request_timeout),
+      runtime_(std::move(runtime)),
       options_(std::move(options)),
       namesrvs_(std::move(namesrvs)),
       name_space_(options_.client.name_space),
       log_(options_.client, runtime_->env().clock(), runtime_->env().log()) {}
 
-void AdminCore::Sleep(Duration duration) {
-  BlockingWait<Done> wait;
-  runtime_->loop().Post([self = shared_from_this(), duration, done = wait.done()]() mutable {
-    Task wake = [then = std::move(done)]() mutable { then(Done{}); };
-    self->runtime_->loop().PostAt(self->Now() + duration, std::move(wake)).Detach();
-  });
-  (void)wait.Wait();
-}
-
 Result<proto::ClusterInfo> AdminCore::FetchCluster() {
   BlockingWait<proto::ClusterInfo> wait;
-  runtime_->loop().Post([self = shared_from_this(), done = wait.done()]() mutable {
-    if (!self->resolver_) return done(Status(StatusCode::kCancelled, "the admin client is closed"));
-    self->resolver_->FetchCluster(self->options_.client.request_timeout, std::move(done));
-  });
+  loop().Post([this, done = wait.done()]() mutable { resolver_->FetchCluster(timeout(), std::move(done)); });
   return wait.Wait();
 }
 

@@ -3,10 +3,9 @@
 
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "client/runtime/blocking_wait.h"
+#include "client/admin/admin_rpc.h"
 #include "client/runtime/client_log.h"
 #include "client/runtime/client_runtime.h"
 #include "client/runtime/name_space.h"
@@ -17,16 +16,12 @@
 
 namespace orbitmq::client {
 
-// The connections of an AdminClient, and blocking calls over them. It does not join a ClientInstance, because
-// it needs no client id, heartbeats or cached routes.
+// The connections of an AdminClient. It does not join a ClientInstance, because it needs no client id,
+// heartbeats or cached routes.
 //
-// Threads: thread-safe. FetchCluster, Call, CallAll and Sleep block, and must not be called on the loop.
-class AdminCore final : public std::enable_shared_from_this<AdminCore> {
+// Threads: thread-safe. Calls block, and must not be made on the loop or after Shutdown.
+class AdminCore final : public AdminRpc, public std::enable_shared_from_this<AdminCore> {
  public:
-  // A method of a stub in remoting/stubs. It takes an endpoint, the arguments, a timeout and a completion.
-  template <class Stub, class... Parameters>
-  using Method = void (Stub::*)(const Endpoint&, Parameters...);
-
   static Result<std::shared_ptr<AdminCore>> Start(std::shared_ptr<ClientRuntime> runtime,
                                                   AdminClientOptions options);
   AdminCore(std::shared_ptr<ClientRuntime> runtime, AdminClientOptions options,
@@ -36,31 +31,8 @@ class AdminCore final : public std::enable_shared_from_this<AdminCore> {
   const std::vector<Endpoint>& namesrvs() const { return namesrvs_; }
   const Namespace& name_space() const { return name_space_; }
   MonoTime Now() const { return runtime_->env().clock().Monotonic(); }
-  void Sleep(Duration duration);
-
+  net::RpcClient& rpc() override { return *rpc_; }
   Result<proto::ClusterInfo> FetchCluster();
-
-  // Sends the same request to all `servers` concurrently, and returns the results in the same order.
-  template <class T, class Stub, class... Parameters, class... Args>
-  std::vector<Result<T>> CallAll(const std::vector<Endpoint>& servers, Method<Stub, Parameters...> method,
-                                 const Args&... args) {
-    std::vector<BlockingWait<T>> waits(servers.size());
-    for (size_t i = 0; i < servers.size(); ++i) {
-      runtime_->loop().Post(
-          [self = shared_from_this(), method, to = servers[i], args..., done = waits[i].done()]() mutable {
-            if (!self->rpc_) return done(Status(StatusCode::kCancelled, "the admin client is closed"));
-            Stub stub(*self->rpc_);
-            (stub.*method)(to, args..., self->options_.client.request_timeout, std::move(done));
-          });
-    }
-    std::vector<Result<T>> results;
-    for (BlockingWait<T>& wait : waits) results.push_back(wait.Wait());
-    return results;
-  }
-  template <class T, class Stub, class... Parameters, class... Args>
-  Result<T> Call(const Endpoint& server, Method<Stub, Parameters...> method, const Args&... args) {
-    return std::move(CallAll<T>({server}, method, args...).front());
-  }
 
   // The interface that DestroyHandle requires.
   void Shutdown(Duration drain, Completion<Done> done);
@@ -70,12 +42,14 @@ class AdminCore final : public std::enable_shared_from_this<AdminCore> {
   ClientLog& log() { return log_; }
 
  private:
+  Executor& loop() override { return runtime_->loop(); }
+
   const std::shared_ptr<ClientRuntime> runtime_;
   const AdminClientOptions options_;
   const std::vector<Endpoint> namesrvs_;
   const Namespace name_space_;
   ClientLog log_;
-  std::unique_ptr<net::RpcClient> rpc_;           // Owned by the loop. Null after Shutdown.
+  std::unique_ptr<net::RpcClient> rpc_;           // Destroyed on the loop, by Shutdown.
   std::unique_ptr<net::RouteResolver> resolver_;  // Likewise.
 };
 

@@ -11,7 +11,6 @@
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/admin_stub.h"
 #include "remoting/stubs/broker_stub.h"
-#include "remoting/stubs/namesrv_stub.h"
 
 namespace orbitmq::client {
 namespace {
@@ -20,26 +19,16 @@ using BrokerNames = ClusterOperation::Names;
 using net::AdminStub;
 using proto::ResponseCode;
 
-constexpr Duration kRouteCheckInterval = Millis(20);
 // Apache's brokers have system topics that OrbitMQ's lack, such as RMQ_SYS_ROCKSDB_TRANS_HALF_TOPIC.
 constexpr std::string_view kApacheInternalPrefix = "RMQ_SYS_";
 constexpr int32_t kPermReadWrite = proto::kPermRead | proto::kPermWrite;
 
-// Fetches entire tables, because brokers before 5.0 cannot return a single topic.
-auto TopicTables(ClusterOperation& operation) {
-  return operation.Call<proto::TopicConfigAndMappingSerializeWrapper>(operation.healthy(),
-                                                                      &AdminStub::GetAllTopics);
-}
-
-// Fetches entire tables, because requesting a single group would create it.
-auto GroupTables(ClusterOperation& operation) {
-  return operation.Call<proto::SubscriptionGroupWrapper>(operation.healthy(), &AdminStub::GetAllGroups);
-}
-
-BrokerNames BrokersWithGroup(ClusterOperation& operation, const std::string& group) {
+// The healthy replica groups on which `find`, which is FindTopic or FindGroup, finds `name`.
+template <class Find>
+BrokerNames BrokersWith(ClusterOperation& operation, Find find, const std::string& name) {
   BrokerNames holders;
-  for (const auto& [name, table] : GroupTables(operation)) {
-    if (table.subscription_group_table.contains(group)) holders.insert(name);
+  for (const auto& [broker, found] : operation.Call(operation.healthy(), find, name)) {
+    if (found) holders.insert(broker);
   }
   return holders;
 }
@@ -59,13 +48,6 @@ std::string TopicDifference(const proto::TopicConfig& existing, const TopicOptio
   return {};
 }
 
-// Returns an empty route if the NameServer does not know the topic.
-Result<proto::TopicRouteData> RouteAt(AdminCore& core, const Endpoint& namesrv, const std::string& topic) {
-  auto route = core.Call<proto::TopicRouteData>(namesrv, &net::NamesrvStub::GetRoute, topic);
-  if (route.status().wire_code() == ResponseCode::kTopicNotExist) return proto::TopicRouteData{};
-  return route;
-}
-
 // Waits until the NameServers route `topic` to all healthy replica groups. Brokers register a new topic in
 // the background. A NameServer that stops responding is skipped, because producers cannot use it either.
 Status AwaitTopicRoute(ClusterOperation& operation, const std::string& topic, int32_t queues) {
@@ -75,15 +57,15 @@ Status AwaitTopicRoute(ClusterOperation& operation, const std::string& topic, in
   for (const Endpoint& namesrv : core.namesrvs()) {
     // Each has its own deadline, so that a hung NameServer does not use up the others' time.
     const MonoTime deadline = core.Now() + core.options().route_timeout;
-    for (;; core.Sleep(kRouteCheckInterval)) {
-      const auto route = RouteAt(core, namesrv, topic);
-      if (!route.ok()) {
-        unreachable = route.status();
+    for (;; core.Pause(kRouteCheckInterval)) {
+      const auto routed = RoutedQueuesAt(core, namesrv, {topic, operation.cluster()});
+      if (!routed.ok()) {
+        unreachable = routed.status();
         break;
       }
       BrokerNames missing = operation.healthy();
-      for (const proto::QueueData& entry : route->queue_datas) {
-        if (entry.write_queue_nums == queues) missing.erase(entry.broker_name);
+      for (const auto& [name, writable] : *routed) {
+        if (writable == queues) missing.erase(name);
       }
       if (missing.empty()) {
         confirmed = true;
@@ -100,61 +82,40 @@ Status AwaitTopicRoute(ClusterOperation& operation, const std::string& topic, in
   return confirmed ? Status() : unreachable.Annotate("the topic exists, but its route cannot be checked");
 }
 
-// Removes the cluster from the route of `topic` on one NameServer. Returns whether the route had it. Checks
-// the result, because a registration that a broker sent before the deletion can restore the route.
-Result<bool> RemoveRouteAt(ClusterOperation& operation, const Endpoint& namesrv, const std::string& topic) {
-  AdminCore& core = operation.core();
-  const MonoTime deadline = core.Now() + core.options().route_timeout;
-  const proto::DeleteTopicFromNamesrvRequestHeader header{.topic = topic,
-                                                          .cluster_name = operation.cluster()};
-  for (bool found = false;; found = true) {
-    const auto route = RouteAt(core, namesrv, topic);
-    if (!route.ok()) return route.status();
-    if (std::ranges::count(route->broker_datas, operation.cluster(), &proto::BrokerData::cluster) == 0)
-      return found;
-    if (found && core.Now() >= deadline)
-      return Status(StatusCode::kUnavailable, "a broker keeps registering the topic").WithRetriable(true);
-    const auto deleted = core.Call<Done>(namesrv, &net::NamesrvStub::DeleteTopic, header);
-    if (!deleted.ok()) return deleted.status();
-    core.Sleep(kRouteCheckInterval);
-  }
-}
-
-// Deletes `topics` from the masters and then from the NameServers. Returns whether any of them existed.
-Result<bool> RemoveTopics(ClusterOperation& operation, const std::vector<std::string>& topics) {
-  bool existed = false;
-  const auto tables = TopicTables(operation);
-  for (const std::string& topic : topics) {
-    BrokerNames holders;
-    for (const auto& [name, table] : tables) {
-      if (table.topic_config_table.contains(topic)) holders.insert(name);
-    }
-    existed = existed || !holders.empty();
-    operation.Call<Done>(holders, &AdminStub::DeleteTopic, topic);
-  }
-  // NameServers remove routes by cluster, which would also hide the queues that still exist.
+// Deletes `topic` from the masters and then from the NameServers. Returns whether it existed.
+Result<bool> RemoveTopic(ClusterOperation& operation, const std::string& topic) {
+  const BrokerNames holders = BrokersWith(operation, &AdminStub::FindTopic, topic);
+  operation.Call(holders, &AdminStub::DeleteTopic, topic);
   if (Status deleted = operation.status(); !deleted.ok()) return deleted;
+  AdminCore& core = operation.core();
+  const TopicInCluster target{topic, operation.cluster()};
+  bool existed = !holders.empty();
   Status first_error;
-  for (const Endpoint& namesrv : operation.core().namesrvs()) {
-    for (const std::string& topic : topics) {
-      const Result<bool> routed = RemoveRouteAt(operation, namesrv, topic);
-      existed = existed || (routed.ok() && *routed);
-      if (routed.ok()) continue;
-      if (first_error.ok()) {
-        first_error = routed.status().Annotate(StrCat("deleted from the brokers, but NameServer ",
-                                                      namesrv.ToString(), " may still route '", topic, "'"));
-      }
-      break;
-    }
+  for (const Endpoint& namesrv : core.namesrvs()) {
+    const auto routed = RoutedQueuesAt(core, namesrv, target);
+    existed = existed || (routed.ok() && !routed->empty());
+    const Status removed =
+        routed.ok() ? DeleteRouteAt(core, namesrv, target, core.options().route_timeout) : routed.status();
+    if (removed.ok() || !first_error.ok()) continue;
+    first_error =
+        removed.Annotate(StrCat("deleted from the brokers, but a NameServer may still route '", topic, "'"));
   }
   if (!first_error.ok()) return first_error;
   return existed;
 }
 
+// Whether a topic that the user may not look up on the brokers can be assumed not to exist.
+bool IsUnrouted(ClusterOperation& operation, const std::string& topic) {
+  return std::ranges::all_of(operation.core().namesrvs(), [&](const Endpoint& namesrv) {
+    const auto routed = RoutedQueuesAt(operation.core(), namesrv, {topic, operation.cluster()});
+    return routed.ok() && routed->empty();
+  });
+}
+
 // Fetches the stored offsets of `topic` from the masters that have it.
 auto TopicStats(ClusterOperation& operation, const std::string& topic) {
   return operation.Tolerate(ResponseCode::kTopicNotExist)
-      .Call<proto::TopicStatsTable>(operation.healthy(), &AdminStub::GetTopicStats, topic);
+      .Call(operation.healthy(), &AdminStub::GetTopicStats, topic);
 }
 
 // Brokers report a missing committed offset as 0 in their statistics, so 0 needs a second request.
@@ -163,43 +124,17 @@ Result<std::optional<int64_t>> CommittedOffset(ClusterOperation& operation, cons
                                                int64_t reported) {
   if (reported > 0) return std::optional(reported);
   header.set_zero_if_not_found = false;
-  return operation.core().Call<std::optional<int64_t>>(master, &net::BrokerStub::QueryConsumerOffset, header);
-}
-
-// Commits the offsets for `timestamp` directly, in the queues of one master.
-Result<std::map<MessageQueue, int64_t>> CommitOffsetsAt(AdminCore& core, const Endpoint& master,
-                                                        const proto::ResetOffsetRequestHeader& reset,
-                                                        const proto::TopicStatsTable& stats) {
-  std::map<MessageQueue, int64_t> offsets;
-  for (const auto& [queue, stored] : stats.offset_table) {
-    Result<int64_t> offset = stored.max_offset;
-    if (reset.timestamp != kResetToEnd) {
-      const proto::SearchOffsetRequestHeader search{
-          .topic = reset.topic, .queue_id = queue.queue_id, .timestamp = reset.timestamp};
-      offset = core.Call<int64_t>(master, &net::BrokerStub::SearchOffset, search);
-    }
-    if (!offset.ok()) return offset.status();
-    const proto::UpdateConsumerOffsetRequestHeader commit{.consumer_group = reset.group,
-                                                          .topic = reset.topic,
-                                                          .queue_id = queue.queue_id,
-                                                          .commit_offset = *offset};
-    const auto committed = core.Call<Done>(master, &net::AdminStub::SetConsumerOffset, commit);
-    if (!committed.ok()) return committed.status();
-    offsets.emplace(queue, *offset);
-  }
-  return offsets;
+  return operation.core().Call(&net::BrokerStub::QueryConsumerOffset, master, header);
 }
 
 }  // namespace
 
 Status CreateTopic(ClusterOperation& operation, const std::string& topic, const TopicOptions& options) {
   BrokerNames lacking;
-  for (const auto& [name, table] : TopicTables(operation)) {
-    const auto existing = table.topic_config_table.find(topic);
-    if (existing == table.topic_config_table.end()) {
+  for (const auto& [name, existing] : operation.Call(operation.healthy(), &AdminStub::FindTopic, topic)) {
+    if (!existing) {
       lacking.insert(name);
-    } else if (const std::string difference = TopicDifference(existing->second, options);
-               !difference.empty()) {
+    } else if (const std::string difference = TopicDifference(*existing, options); !difference.empty()) {
       return {StatusCode::kAlreadyExists, StrCat("the topic already exists on ", Printable(name), " and ",
                                                  difference, "; change it with mqadmin updateTopic")};
     }
@@ -211,19 +146,19 @@ Status CreateTopic(ClusterOperation& operation, const std::string& topic, const 
                                          .perm = kPermReadWrite};
   for (const auto& [name, value] : options.attributes)
     StrAppend(header.attributes, header.attributes.empty() ? "+" : ",+", name, "=", value);
-  operation.Call<Done>(lacking, &AdminStub::UpdateTopic, header);
+  operation.Call(lacking, &AdminStub::UpdateTopic, header);
   if (Status created = operation.status(); !created.ok()) return created;
   return AwaitTopicRoute(operation, topic, options.queues);
 }
 
 Status DeleteTopic(ClusterOperation& operation, const std::string& topic) {
-  const Result<bool> existed = RemoveTopics(operation, {topic});
+  const Result<bool> existed = RemoveTopic(operation, topic);
   return !existed.ok() || *existed ? existed.status() : operation.NotFound("topic", topic);
 }
 
 Result<std::set<std::string>> ListTopics(ClusterOperation& operation) {
   std::set<std::string> topics;
-  for (const auto& [name, table] : TopicTables(operation)) {
+  for (const auto& [name, table] : operation.Call(operation.healthy(), &AdminStub::GetAllTopics)) {
     for (const auto& [topic, config] : table.topic_config_table) {
       // Each broker also creates topics that are named after itself and its cluster.
       const bool internal = IsSystemTopic(topic) || topic.starts_with(kApacheInternalPrefix) ||
@@ -238,34 +173,41 @@ Result<std::set<std::string>> ListTopics(ClusterOperation& operation) {
 
 Status CreateGroup(ClusterOperation& operation, const std::string& group) {
   BrokerNames lacking = operation.healthy();
-  for (const std::string& name : BrokersWithGroup(operation, group)) lacking.erase(name);
-  operation.Call<Done>(lacking, &AdminStub::UpdateGroup, proto::SubscriptionGroupConfig{.group_name = group});
+  for (const std::string& name : BrokersWith(operation, &AdminStub::FindGroup, group)) lacking.erase(name);
+  operation.Call(lacking, &AdminStub::UpdateGroup, proto::SubscriptionGroupConfig{.group_name = group});
   return operation.status();
 }
 
 Status DeleteGroup(ClusterOperation& operation, const std::string& group) {
   // A member's next heartbeat and commit would bring the group back.
-  const auto connections =
-      operation.Tolerate(ResponseCode::kConsumerNotOnline)
-          .Call<proto::ConsumerConnection>(operation.healthy(), &AdminStub::GetConsumers, group);
+  const auto connections = operation.Tolerate(ResponseCode::kConsumerNotOnline)
+                               .Call(operation.healthy(), &AdminStub::GetConsumers, group);
   for (const auto& [name, members] : connections) {
     if (members.connection_set.empty()) continue;
     return {StatusCode::kFailedPrecondition,
             StrCat("member ", Printable(members.connection_set.front().client_id), " is connected to ",
                    Printable(name), "; shut down the group's consumers first")};
   }
-  const BrokerNames holders = BrokersWithGroup(operation, group);
-  operation.Call<Done>(
-      holders, &AdminStub::DeleteGroup,
-      proto::DeleteSubscriptionGroupRequestHeader{.group_name = group, .clean_offset = true});
-  const Result<bool> had_topics = RemoveTopics(operation, {RetryTopic(group), DlqTopic(group)});
-  if (!had_topics.ok()) return had_topics.status();
-  return holders.empty() && !*had_topics ? operation.NotFound("group", group) : Status();
+  const BrokerNames holders = BrokersWith(operation, &AdminStub::FindGroup, group);
+  operation.Call(holders, &AdminStub::DeleteGroup,
+                 proto::DeleteSubscriptionGroupRequestHeader{.group_name = group, .clean_offset = true});
+  bool existed = !holders.empty();
+  Status first_error;
+  for (const std::string& topic : TopicsOfGroup(group)) {
+    const Result<bool> removed = RemoveTopic(operation, topic);
+    existed = existed || (removed.ok() && *removed);
+    // The dead-letter topic has rights of its own, which are needed only if it exists.
+    if (removed.status().code() == StatusCode::kPermissionDenied && first_error.ok() && IsDlqTopic(topic) &&
+        IsUnrouted(operation, topic))
+      continue;
+    if (first_error.ok()) first_error = removed.status();
+  }
+  return existed || !first_error.ok() ? first_error : operation.NotFound("group", group);
 }
 
 Result<std::set<std::string>> ListGroups(ClusterOperation& operation) {
   std::set<std::string> groups;
-  for (const auto& [name, table] : GroupTables(operation)) {
+  for (const auto& [name, table] : operation.Call(operation.healthy(), &AdminStub::GetAllGroups)) {
     for (const auto& [group, config] : table.subscription_group_table) {
       if (!IsSystemGroup(group) && !IsPredefinedGroup(group)) groups.insert(group);
     }
@@ -288,7 +230,7 @@ Result<std::map<MessageQueue, OffsetRange>> StoredOffsets(ClusterOperation& oper
 }
 
 Result<GroupProgress> ProgressOf(ClusterOperation& operation, const GroupInTopic& subject) {
-  const auto responses = operation.Call<proto::ConsumeStats>(
+  const auto responses = operation.Call(
       operation.healthy(), &AdminStub::GetConsumeStats,
       proto::GetConsumeStatsRequestHeader{.consumer_group = subject.group, .topic = subject.topic});
   std::set<std::string> topics;
@@ -325,7 +267,7 @@ Result<GroupProgress> ProgressOf(ClusterOperation& operation, const GroupInTopic
     }
   }
   // Brokers return statistics for any name, so a misspelled group would look like one that has not started.
-  const bool exists = has_committed || !BrokersWithGroup(operation, subject.group).empty();
+  const bool exists = has_committed || !BrokersWith(operation, &AdminStub::FindGroup, subject.group).empty();
   if (Status fetched = operation.status(); !fetched.ok()) return fetched;
   if (!exists) return operation.NotFound("group", subject.group);
   return progress;
@@ -334,35 +276,23 @@ Result<GroupProgress> ProgressOf(ClusterOperation& operation, const GroupInTopic
 Result<std::map<MessageQueue, int64_t>> ResetOffsets(ClusterOperation& operation, const GroupInTopic& subject,
                                                      int64_t timestamp) {
   const auto stats = TopicStats(operation, subject.topic);
-  const BrokerNames with_group = BrokersWithGroup(operation, subject.group);
+  const BrokerNames with_group = BrokersWith(operation, &AdminStub::FindGroup, subject.group);
   if (operation.status().ok() && stats.empty()) return operation.NotFound("topic", subject.topic);
   if (operation.status().ok() && with_group.empty()) return operation.NotFound("group", subject.group);
-  BrokerNames with_topic;
   for (const auto& [name, table] : stats) {
-    with_topic.insert(name);
     if (with_group.contains(name)) continue;
     operation.Fail(name, {StatusCode::kNotFound, "the group does not exist there; call CreateGroup()"});
   }
-  const proto::ResetOffsetRequestHeader header{
-      .topic = subject.topic, .group = subject.group, .timestamp = timestamp, .force = true};
-  auto responses = operation.Tolerate(ResponseCode::kConsumerNotOnline)
-                       .Call<proto::ResetOffsetBody>(with_topic, &AdminStub::ResetOffset, header);
-  std::map<MessageQueue, int64_t> offsets;
+  OffsetResetResult moved;
   for (const std::string& name : operation.healthy()) {
-    if (const auto response = responses.find(name); response != responses.end()) {
-      offsets.merge(response->second.offset_table);
-    } else if (with_topic.contains(name)) {
-      // With useServerSideResetOffset=false, a broker only forwards the reset to members, and there are none.
-      auto committed = CommitOffsetsAt(operation.core(), operation.master(name), header, stats.at(name));
-      if (committed.ok()) {
-        offsets.merge(*committed);
-      } else {
-        operation.Fail(name, committed.status());
-      }
-    }
+    if (!stats.contains(name)) continue;
+    const OffsetReset reset{subject.group, subject.topic, timestamp};
+    if (Status s = ResetOffsetsAt(operation.core(), operation.master(name), reset, moved); !s.ok())
+      operation.Fail(name, s);
   }
+  for (const QueueReset& row : moved.rows) moved.queues.emplace(row.queue, row.target);
   if (Status reset = operation.status(); !reset.ok()) return reset;
-  return offsets;
+  return moved.queues;
 }
 
 }  // namespace orbitmq::client

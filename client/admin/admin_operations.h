@@ -9,6 +9,7 @@
 #include <string>
 
 #include "client/admin/cluster_operation.h"
+#include "client/admin/server_changes.h"
 #include "orbitmq/admin_client.h"
 
 namespace orbitmq::client {
@@ -31,8 +32,6 @@ struct GroupInTopic {
 // An empty topic stands for all topics in which the group has offsets.
 Result<GroupProgress> ProgressOf(ClusterOperation& operation, const GroupInTopic& subject);
 
-// The timestamp that brokers interpret as the end of a queue.
-inline constexpr int64_t kResetToEnd = -1;
 Result<std::map<MessageQueue, int64_t>> ResetOffsets(ClusterOperation& operation, const GroupInTopic& subject,
                                                      int64_t timestamp);
 

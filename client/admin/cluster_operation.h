@@ -32,7 +32,7 @@ class ClusterOperation final {
 
   // Sends a request to the masters of those `names` that are healthy, concurrently. Returns the successful
   // responses by replica group. Any error fails its replica group, except the wire code given to Tolerate.
-  template <class T, class Method, class... Args>
+  template <class Method, class... Args, class T = AdminRpc::ValueOf<Method>>
   std::map<std::string, T> Call(const Names& names, Method method, const Args&... args) {
     std::vector<std::string> called;
     std::vector<Endpoint> servers;
@@ -41,7 +41,7 @@ class ClusterOperation final {
       called.push_back(name);
       servers.push_back(master(name));
     }
-    std::vector<Result<T>> results = core_->CallAll<T>(servers, method, args...);
+    std::vector<Result<T>> results = core_->CallAll(method, servers, args...);
     std::map<std::string, T> responses;
     for (size_t i = 0; i < results.size(); ++i) {
       if (results[i].ok()) {

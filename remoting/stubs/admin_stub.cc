@@ -55,6 +55,16 @@ Result<AdminStub::Election> ParseElection(const proto::Command& reply) {
   return election;
 }
 
+// Adapts `done` to the delivery of a table, from which it receives the entry `name`.
+template <class Table, class Entries, class Entry>
+Completion<Table> EntryOf(Entries Table::*entries, std::string name, Completion<std::optional<Entry>> done) {
+  return [entries, name = std::move(name), done = std::move(done)](Result<Table> table) mutable {
+    if (!table.ok()) return done(table.status());
+    const auto found = ((*table).*entries).find(name);
+    done(found == ((*table).*entries).end() ? std::nullopt : std::optional<Entry>(std::move(found->second)));
+  };
+}
+
 }  // namespace
 
 void AdminStub::UpdateTopic(const Endpoint& to, const proto::CreateTopicRequestHeader& header,
@@ -115,6 +125,24 @@ void AdminStub::GetTopic(const Endpoint& to, const std::string& topic, Duration 
          timeout, std::move(done));
 }
 
+void AdminStub::FindTopic(const Endpoint& to, const std::string& topic, Duration timeout,
+                          Completion<std::optional<proto::TopicConfig>> done) {
+  using Table = proto::TopicConfigAndMappingSerializeWrapper;
+  auto on_reply = [&rpc = rpc_, to, topic, timeout,
+                   then = std::move(done)](Result<proto::TopicConfig> found) mutable {
+    if (found.ok()) return then(std::optional(*std::move(found)));
+    const int32_t code = found.status().wire_code();
+    if (code == proto::ResponseCode::kTopicNotExist) return then(std::optional<proto::TopicConfig>());
+    // Older brokers lack the request, or report a missing topic as a system error.
+    if (code != proto::ResponseCode::kRequestCodeNotSupported && code != proto::ResponseCode::kSystemError)
+      return then(found.status());
+    FetchTable<Table>(rpc, to, timeout, EntryOf(&Table::topic_config_table, topic, std::move(then)));
+  };
+  Invoke<proto::TopicConfig>(
+      rpc_, to, NameRequest(RequestCode::kGetTopicConfig, &proto::GetTopicConfigRequestHeader::topic, topic),
+      timeout, std::move(on_reply));
+}
+
 void AdminStub::GetAllTopics(const Endpoint& to, Duration timeout,
                              Completion<proto::TopicConfigAndMappingSerializeWrapper> done) {
   FetchTable<proto::TopicConfigAndMappingSerializeWrapper>(rpc_, to, timeout, std::move(done));
@@ -165,6 +193,15 @@ void AdminStub::UpdateGroups(const Endpoint& to, const proto::SubscriptionGroupL
 void AdminStub::DeleteGroup(const Endpoint& to, const proto::DeleteSubscriptionGroupRequestHeader& header,
                             Duration timeout, Completion<Done> done) {
   Invoke(rpc_, to, MakeRequest(RequestCode::kDeleteSubscriptiongroup, header), timeout, std::move(done));
+}
+
+void AdminStub::FindGroup(const Endpoint& to, const std::string& group, Duration timeout,
+                          Completion<std::optional<proto::SubscriptionGroupConfig>> done) {
+  using Table = proto::SubscriptionGroupWrapper;
+  auto pages = std::make_shared<TablePages<Table>>();
+  pages->LimitToGroup(group);
+  FetchTable<Table>(rpc_, to, timeout, EntryOf(&Table::subscription_group_table, group, std::move(done)),
+                    std::move(pages));
 }
 
 void AdminStub::GetAllGroups(const Endpoint& to, Duration timeout,

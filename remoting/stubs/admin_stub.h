@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -44,6 +45,9 @@ class AdminStub final {
   void PurgeTopic(const Endpoint& to, const std::string& topic, Duration timeout, Completion<Done> done);
   void GetTopic(const Endpoint& to, const std::string& topic, Duration timeout,
                 Completion<proto::TopicConfigAndQueueMapping> done);
+  // Like GetTopic, but delivers nullopt if the broker lacks the topic, and also works before Apache 5.0.
+  void FindTopic(const Endpoint& to, const std::string& topic, Duration timeout,
+                 Completion<std::optional<proto::TopicConfig>> done);
   void GetAllTopics(const Endpoint& to, Duration timeout,
                     Completion<proto::TopicConfigAndMappingSerializeWrapper> done);
   void GetTopicStats(const Endpoint& to, const std::string& topic, Duration timeout,
@@ -83,6 +87,10 @@ class AdminStub final {
                     Completion<Done> done);
   void DeleteGroup(const Endpoint& to, const proto::DeleteSubscriptionGroupRequestHeader& header,
                    Duration timeout, Completion<Done> done);
+  // Delivers nullopt if the broker lacks the group, and does not create it. Apache's brokers send their
+  // entire table for this, which needs a right on the cluster.
+  void FindGroup(const Endpoint& to, const std::string& group, Duration timeout,
+                 Completion<std::optional<proto::SubscriptionGroupConfig>> done);
   void GetAllGroups(const Endpoint& to, Duration timeout, Completion<proto::SubscriptionGroupWrapper> done);
   // kNotFound with CONSUMER_NOT_ONLINE if no member of the group is connected to this broker.
   void GetConsumers(const Endpoint& to, const std::string& group, Duration timeout,

@@ -78,6 +78,7 @@ proto::Command TablePages<Table>::Request() const {
   }
   proto::Command request = proto::MakeRequest(Traits::kCode, Traits::PageHeader(from, std::move(version)));
   request.flag = proto::kFlagInParts;
+  if (!only_group_.empty()) request.ext.Set(kOnlyGroupField, only_group_);
   return request;
 }
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/base/completion.h"
@@ -17,6 +18,10 @@
 #include "remoting/rpc/rpc_client.h"
 
 namespace orbitmq::net {
+
+// In request 201, limits the response to one group, and the required right to that group. Apache's brokers
+// ignore the field. Their request for a single group (352) is of no use, because it creates the group.
+inline constexpr std::string_view kOnlyGroupField = "orbitmqGroup";
 
 // Reads a broker's complete table of topics (request 21) or consumer groups (201). Since 5.3, Apache's
 // brokers return it in pages of at most 2,000 entries; older brokers and OrbitMQ return it in a single page.
@@ -33,6 +38,9 @@ class TablePages final {
   };
   explicit TablePages(std::optional<CachedTable> cached = {}) : cached_(std::move(cached)) {}
 
+  // Lets the broker omit all other groups; see kOnlyGroupField.
+  void LimitToGroup(std::string group) { only_group_ = std::move(group); }
+
   // The next request to send.
   proto::Command Request() const;
   // Adds the successful response to that request. Returns kMore if another request is needed. Fails with
@@ -45,6 +53,7 @@ class TablePages final {
 
  private:
   std::optional<CachedTable> cached_;
+  std::string only_group_;
   Table table_;
   int32_t entries_read_ = 0;
   bool started_ = false;

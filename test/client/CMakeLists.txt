@@ -86,6 +86,7 @@ orbitmq_test(NAME test_broker_test
     testing/test_broker_test.cc
   DEPS temp_directory LIBS OrbitMQ::testing
   LABEL e2e)
+target_compile_definitions(test_broker_test PRIVATE "ORBITMQ_MQADMIN=\"$<TARGET_FILE:mqadmin>\"")
 orbitmq_label_test(test_broker_test e2e "mqbroker;mqadmin")
 
 # librocketmq, from C99 and C++17. The interop suite c-api runs the same program against Apache's servers.

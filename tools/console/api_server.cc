@@ -45,7 +45,7 @@ std::optional<NameValues> MatchPath(std::string_view pattern, std::span<const st
 }
 
 int HttpStatusOf(const Status& error) {
-  if (AdminClient::Unreachable(error)) return 503;
+  if (AdminConnection::Unreachable(error)) return 503;
   switch (error.code()) {
     case StatusCode::kInvalidArgument:
       return 400;
@@ -86,6 +86,7 @@ std::pair<int, Json> RunHandler(const Route& route, Workspace& workspace, Report
   // A query should wait for an unresponsive server only once, but a change may retry, as it does in mqadmin.
   if (IsChange(route)) call.admin().StopCachingUnreachableServers();
   ApiResult result = route.handle(call);
+  if (route.kind != Route::Kind::kLocal) call.cluster().ReportLostBrokers();
   // Even a failed change may have reached some servers.
   if (IsChange(route) && !call.dry_run()) workspace.ClearCache();
   std::vector<std::string> warnings = report.warnings();

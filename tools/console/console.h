@@ -8,14 +8,14 @@
 #include "common/base/endpoint.h"
 #include "common/env/env.h"
 #include "remoting/transport/tls.h"
-#include "tools/admin/client/admin_client.h"
+#include "tools/admin/client/admin_connection.h"
 
 namespace orbitmq::tools::console {
 
 struct ConsoleOptions {
   Endpoint listen{"127.0.0.1", 8080};  // Port 0 picks a free port.
   // How to reach the cluster. Its credentials are ignored: requests are signed as the user who has logged in.
-  AdminClient::Options cluster{};
+  AdminConnection::Options cluster{};
   net::TlsOptions tls{};  // For browsers. Without a certificate, the console serves plain HTTP.
   bool read_only = false;
   // Whether a console that listens beyond loopback serves a cluster without access control.

@@ -35,7 +35,7 @@ bool NamesServer(std::string_view text, const Endpoint& server) {
 std::string Remedy(const Status& status, bool tls, const std::vector<Endpoint>& name_servers) {
   if (status.reason() == Reason::kPlaintextCredentials)
     return "; use --tls, or --allow-plaintext on a network that you trust";
-  if (AdminClient::Unreachable(status)) {
+  if (AdminConnection::Unreachable(status)) {
     if (std::string tls_remedy = TlsRemedy(status, tls); !tls_remedy.empty()) return tls_remedy;
     if (status.reason() == Reason::kNoController)
       return "; check that the controller is running and its address is correct (-a, controllerAddr)";
@@ -92,7 +92,7 @@ Result<ClientCredentials> ChooseCredentials(FileSystem& files, const std::string
 
 // A NameServer returns the same error for a topic whose brokers are all down as for a topic that never
 // existed. Listing the lost brokers lets the user distinguish the two cases.
-Status WithLostBrokers(const Status& status, AdminClient& admin) {
+Status WithLostBrokers(const Status& status, AdminConnection& admin) {
   if (status.wire_code() != proto::ResponseCode::kTopicNotExist || admin.name_servers().empty())
     return status;
   const auto view = admin.FetchCluster();
@@ -108,7 +108,7 @@ Status WithLostBrokers(const Status& status, AdminClient& admin) {
 int ExitCodeOf(const Status& status) {
   if (status.ok()) return kExitSuccess;
   if (IsUsageError(status)) return kExitUsage;
-  if (AdminClient::Unreachable(status)) return kExitUnreachable;
+  if (AdminConnection::Unreachable(status)) return kExitUnreachable;
   if (status.code() == StatusCode::kPermissionDenied) return kExitDenied;
   return kExitFailed;
 }
@@ -219,9 +219,9 @@ void Driver::ErrorObject(std::string_view text) {
   if (json_) deps_.out << Json::Object({{"error", text}}).text() << "\n";
 }
 
-Result<AdminClient::Options> Driver::ResolveConnection(const CommandSpec& command,
-                                                       const Arguments& arguments) {
-  if (command.needs == ServerRequirement::kNoServer) return AdminClient::Options();
+Result<AdminConnection::Options> Driver::ResolveConnection(const CommandSpec& command,
+                                                           const Arguments& arguments) {
+  if (command.needs == ServerRequirement::kNoServer) return AdminConnection::Options();
   const ProcessEnvironment& process = deps_.process;
   TlsSources tls{.options = TlsSettingsOf(arguments),
                  .context = {},
@@ -248,7 +248,7 @@ Result<AdminClient::Options> Driver::ResolveConnection(const CommandSpec& comman
       if (credentials_path.empty()) credentials_path = contexts->CredentialsOf(name);
     }
   }
-  AdminClient::Options options;
+  AdminConnection::Options options;
   if (!addresses.empty()) {
     auto servers = ParseEndpoints(addresses);
     if (!servers.ok()) return from_env ? servers.status().Annotate("NAMESRV_ADDR") : servers.status();
@@ -294,7 +294,7 @@ int Driver::RunCommand(const CommandSpec& command, const Arguments& arguments) {
   name_servers_ = options->name_servers;
   tls_ = options->tls.enabled;
   signed_ = !options->credentials.access_key.empty();
-  AdminClient admin(deps_.env, *std::move(options));
+  AdminConnection admin(deps_.env, *std::move(options));
   while (true) {
     const int code = RunOnce(command, arguments, admin);
     if (watch == 0 || code == kExitUsage) return code;
@@ -306,7 +306,7 @@ int Driver::RunCommand(const CommandSpec& command, const Arguments& arguments) {
   }
 }
 
-int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, AdminClient& admin) {
+int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, AdminConnection& admin) {
   Output out(deps_.out, arguments.Has("json") ? OutputForm::kJson : OutputForm::kText);
   if (deps_.process.output_is_terminal) {
     out.set_terminal();

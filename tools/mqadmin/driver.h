@@ -43,9 +43,9 @@ class Driver final {
   int UnknownCommand(const std::string& name);
   int ReportUsageError(const CommandSpec* command, std::string_view text);
   int RunCommand(const CommandSpec& command, const Arguments& arguments);
-  int RunOnce(const CommandSpec& command, const Arguments& arguments, AdminClient& admin);
+  int RunOnce(const CommandSpec& command, const Arguments& arguments, AdminConnection& admin);
   // Resolves the NameServer addresses, the credentials and the TLS settings.
-  Result<AdminClient::Options> ResolveConnection(const CommandSpec& command, const Arguments& arguments);
+  Result<AdminConnection::Options> ResolveConnection(const CommandSpec& command, const Arguments& arguments);
   int Fail(const CommandSpec& command, const Status& why);
   // Like Fail, for errors that occur before the command has printed anything.
   int Reject(const CommandSpec& command, const Status& why);

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // AdminClient against real brokers. test/interop/suite_sdk_admin.py runs it against Apache's.
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <chrono>
+#include <cstdlib>
+#include <fstream>
 #include <map>
 #include <optional>
 #include <string>
@@ -16,6 +19,7 @@
 #include "orbitmq/producer.h"
 #include "orbitmq/pull_consumer.h"
 #include "orbitmq/testing.h"
+#include "test/common/temp_directory.h"
 
 namespace orbitmq {
 namespace {
@@ -265,6 +269,88 @@ TEST_F(AdminClientTest, Namespace_QualifiesArgumentsAndHidesOtherNames) {
   EXPECT_EQ(dev.DeleteTopic("Shared").code(), StatusCode::kNotFound);
   EXPECT_EQ(dev.DeleteGroup("billing").ToString(), kOk);
   EXPECT_EQ(dev.DeleteTopic("Orders").ToString(), kOk);
+}
+
+// The admin client and mqadmin, as a user that has rights only on names that begin with "team-".
+class AdminRightsTest : public AdminClientTest {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(Run("initSecurity --no-context --dir " + directory_.path()), 0);
+    StartBroker("a", ReadSettings("server.conf"));
+    client_.tls = {.enabled = true, .trusted_ca_path = directory_ / "ca.pem"};
+    auto root = ReadSettings("admin.credentials");
+    client_.credentials = {.access_key = root["access_key"], .secret_key = root["secret_key"]};
+    std::ofstream(directory_ / "password") << kPassword;
+    std::ofstream(directory_ / "team.credentials") << "access_key=team\nsecret_key=" << kPassword << "\n";
+    ASSERT_EQ(chmod((directory_ / "team.credentials").c_str(), 0600), 0);
+    ASSERT_EQ(
+        Mqadmin("admin", "createUser -c DefaultCluster -u team --password-file " + directory_ / "password"),
+        0);
+    ASSERT_EQ(Mqadmin("admin",
+                      "createAcl -c DefaultCluster -s team -r 'Topic:team-*,Group:team-*' -a All -d Allow"),
+              0);
+  }
+  std::map<std::string, std::string> ReadSettings(const std::string& name) const {
+    std::map<std::string, std::string> settings;
+    std::ifstream file(directory_ / name);
+    for (std::string line; std::getline(file, line);) {
+      const size_t at = line.find('=');
+      if (at != std::string::npos && line[0] != '#') settings[line.substr(0, at)] = line.substr(at + 1);
+    }
+    return settings;
+  }
+  // Returns mqadmin's exit code.
+  static int Run(const std::string& arguments) {
+    const int status = std::system(("'" ORBITMQ_MQADMIN "' " + arguments).c_str());
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+  }
+  int Mqadmin(const std::string& user, const std::string& arguments) const {
+    return Run(arguments + " -n " + client_.namesrv_addr + " --tls-ca " + directory_ / "ca.pem" +
+               " --credentials " + directory_ / (user + ".credentials"));
+  }
+  AdminClient Team() const {
+    ClientOptions team = client_;
+    team.credentials = {.access_key = "team", .secret_key = kPassword};
+    return AdminClient::Start({.client = team}).value();
+  }
+
+  static constexpr char kPassword[] = "password-of-the-team-0123456789";
+  const TempDirectory directory_;
+};
+
+TEST_F(AdminRightsTest, AdminClient_NeedsRightsOnlyOnTheNamesOfACall) {
+  AdminClient team = Team();
+  ASSERT_EQ(team.CreateTopic("team-t").ToString(), kOk);
+  EXPECT_TRUE(FailsWith(team.ResetToEnd("team-g", "team-t").status(), StatusCode::kNotFound, "'team-g'"));
+  ASSERT_EQ(team.CreateGroup("team-g").ToString(), kOk);
+  EXPECT_EQ(team.Offsets("team-t").status().ToString(), kOk);
+  EXPECT_EQ(team.Progress("team-g", "team-t").status().ToString(), kOk);
+  EXPECT_EQ(team.ResetToEnd("team-g", "team-t").status().ToString(), kOk);
+  EXPECT_EQ(team.DeleteGroup("team-g").ToString(), kOk);
+  EXPECT_EQ(team.DeleteTopic("team-t").ToString(), kOk);
+
+  ASSERT_EQ(Admin().CreateGroup("other").ToString(), kOk);
+  EXPECT_EQ(team.CreateGroup("other").code(), StatusCode::kPermissionDenied);
+  EXPECT_EQ(team.ListGroups().status().code(), StatusCode::kPermissionDenied);
+  // Dead letters that exist have rights of their own.
+  ASSERT_EQ(team.CreateGroup("team-g").ToString(), kOk);
+  ASSERT_EQ(Admin().CreateTopic("%DLQ%team-g").ToString(), kOk);
+  EXPECT_TRUE(FailsWith(team.DeleteGroup("team-g"), StatusCode::kPermissionDenied, "%DLQ%team-g"));
+}
+
+TEST_F(AdminRightsTest, Mqadmin_NeedsRightsOnlyOnTheNamesOfACommand) {
+  AdminClient root = Admin();
+  ASSERT_EQ(root.CreateTopic("team-t").ToString(), kOk);
+  ASSERT_EQ(root.CreateGroup("other").ToString(), kOk);
+  ASSERT_EQ(root.ResetToBegin("other", "team-t").status().ToString(), kOk);
+  EXPECT_NE(Mqadmin("team", "getConsumerConfig -g other"), 0);
+  for (const char* command :
+       {"updateTopic -c DefaultCluster -t team-t -w 4 -r 4",
+        "updateTopicPerm -c DefaultCluster -t team-t -p 6", "updateSubGroup -c DefaultCluster -g team-g",
+        "getConsumerConfig -g team-g", "resetOffsetByTime -g team-g -t team-t -s now --yes",
+        "purgeTopic -c DefaultCluster -t team-t --yes", "deleteSubGroup -c DefaultCluster -g team-g --yes",
+        "deleteTopic -c DefaultCluster -t team-t --yes"})
+    EXPECT_EQ(Mqadmin("team", command), 0) << command;
 }
 
 TEST_F(AdminClientTest, InvalidArguments_AreRejectedWithoutAServer) {

@@ -139,7 +139,7 @@ class MqadminConventionsTest : public MqadminDriverTest {
   void Show(const std::string& id, const std::string& body, const Args& args) {
     out_.str("");
     Output out(out_, OutputForm::kText);
-    AdminClient admin(*env_, {});
+    AdminConnection admin(*env_, {});
     Session session({.env = *env_,
                      .process = process_,
                      .command = kShow,

@@ -96,7 +96,7 @@ Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
     if (!IsApplicationTopic(topic, broker)) continue;
     cluster.observer().ReportProgress(StrCat("checking the route of ", topic));
     const auto route = cluster.Route(topic);
-    if (!route.ok() && AdminClient::Unreachable(route.status())) return route.status();
+    if (!route.ok() && AdminConnection::Unreachable(route.status())) return route.status();
     const auto accepts_sends = [&plan](const proto::QueueData& queues) {
       return queues.broker_name != plan.target.name && AcceptsSends(queues);
     };

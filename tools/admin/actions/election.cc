@@ -58,7 +58,7 @@ Result<bool> ActsAsMaster(Cluster& cluster, const Endpoint& broker, const std::s
 }
 
 Result<ElectionResult> ApplyElection(Cluster& cluster, const ElectionPlan& plan) {
-  AdminClient& admin = cluster.admin();
+  AdminConnection& admin = cluster.admin();
   const Duration before = admin.timeout();
   admin.set_timeout(std::max(before, kElectionTimeoutMin));
   ElectionResult result;

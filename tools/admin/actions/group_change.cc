@@ -3,6 +3,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "tools/admin/actions/topic_change.h"
 #include "tools/admin/text/java_text.h"
 #include "tools/admin/text/running_info_text.h"
 
@@ -38,14 +39,11 @@ proto::SubscriptionGroupConfig WithGroupUpdate(const GroupUpdate& update,
 }
 
 // Returns the group's configuration on `broker`, or `fallback` if the group does not exist there.
-// Fetches the entire table, because requesting a single group would create it.
 Result<proto::SubscriptionGroupConfig> GroupAt(Cluster& cluster, const Endpoint& broker,
                                                const proto::SubscriptionGroupConfig& fallback) {
-  const auto groups = cluster.admin().Call(&net::AdminStub::GetAllGroups, broker);
-  if (!groups.ok()) return groups.status();
-  const auto found = groups->subscription_group_table.find(fallback.group_name);
-  if (found == groups->subscription_group_table.end()) return fallback;
-  proto::SubscriptionGroupConfig group = found->second;
+  const auto found = cluster.admin().Call(&net::AdminStub::FindGroup, broker, fallback.group_name);
+  if (!found.ok()) return found.status();
+  proto::SubscriptionGroupConfig group = found->value_or(fallback);
   group.group_name = fallback.group_name;
   return group;
 }
@@ -55,19 +53,11 @@ Result<proto::SubscriptionGroupConfig> GroupAt(Cluster& cluster, const Endpoint&
 void DeleteTopicsOfGroup(Cluster& cluster, const std::string& group, const std::string& cluster_name) {
   const auto brokers = cluster.MastersAndSlavesOf(cluster_name);
   if (!brokers.ok()) return cluster.observer().Warn(brokers.status());
-  for (const std::string& topic : {RetryTopic(group), StrCat(names::kDlqPrefix, group)}) {
+  for (const std::string& topic : client::TopicsOfGroup(group)) {
     const std::string what = StrCat("delete topic ", topic);
     const auto quiet = [](const Endpoint&) {};
     Status deleted = cluster.ChangeAll(what, *brokers, quiet, &net::AdminStub::DeleteTopic, topic).status();
-    if (deleted.ok()) {
-      proto::DeleteTopicFromNamesrvRequestHeader header;
-      header.topic = topic;
-      header.cluster_name = cluster_name;
-      deleted =
-          cluster
-              .ChangeAll(what, cluster.admin().name_servers(), quiet, &net::NamesrvStub::DeleteTopic, header)
-              .status();
-    }
+    if (deleted.ok()) deleted = DeleteRoutes(cluster, {topic, cluster_name});
     if (!deleted.ok()) cluster.observer().Warn(deleted);
   }
 }

@@ -106,7 +106,8 @@ class TimerMover final {
       return failed->second;
     auto page = FetchTimerPage(cluster_, master,
                                {.topic = timer.topic, .from_ms = timer.due_ms, .msg_id = timer.msg_id});
-    if (!page.ok() && AdminClient::Unreachable(page.status())) failed_servers_.emplace(master, page.status());
+    if (!page.ok() && AdminConnection::Unreachable(page.status()))
+      failed_servers_.emplace(master, page.status());
     return page;
   }
 
@@ -217,7 +218,7 @@ class TimerMover final {
     const auto moved = wait.Wait();
     if (!moved.ok()) {
       const Status error = moved.status().Annotate("copied, but the original may still be pending");
-      if (AdminClient::Unreachable(error)) failed_servers_.emplace(*source_.master, error);
+      if (AdminConnection::Unreachable(error)) failed_servers_.emplace(*source_.master, error);
       return error;
     }
     for (const Copy& copy : move) {

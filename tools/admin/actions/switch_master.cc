@@ -35,7 +35,7 @@ void ProbeMembers(Cluster& cluster, std::vector<ProbedReplica>& members) {
       if (member.probe_status.ok()) servers.push_back(member.address);
     }
     auto responses = cluster.admin().CallAll(method, servers);
-    std::vector<std::optional<AdminClient::ValueOf<Method>>> given(members.size());
+    std::vector<std::optional<AdminConnection::ValueOf<Method>>> given(members.size());
     for (size_t i = 0, next = 0; i < members.size(); ++i) {
       if (!members[i].probe_status.ok()) continue;
       auto& response = responses[next++];
@@ -64,7 +64,7 @@ void ProbeMembers(Cluster& cluster, std::vector<ProbedReplica>& members) {
 // One NameServer's view of the replica group. ViewsOf returns one view per NameServer, in order.
 using ReplicaAddresses = std::map<BrokerId, std::string>;
 std::vector<Result<ReplicaAddresses>> ViewsOf(Cluster& cluster, const std::string& broker) {
-  AdminClient& admin = cluster.admin();
+  AdminConnection& admin = cluster.admin();
   std::vector<Result<ReplicaAddresses>> views;
   for (const auto& view : admin.CallAll(&net::NamesrvStub::GetClusterInfo, admin.name_servers())) {
     if (!view.ok()) {
@@ -150,7 +150,7 @@ class MasterSwitch final {
   // A broker can return an error even though it changed its role, for example if it could not write its
   // configuration file. Such errors are only reported as warnings.
   Status ChangeRole(const ProbedReplica& member, const std::string& role, BrokerId id) {
-    AdminClient& admin = cluster_.admin();
+    AdminConnection& admin = cluster_.admin();
     const Duration before = admin.timeout();
     admin.set_timeout(std::max(before, kChangeTimeout));
     const auto response = cluster_.Change(

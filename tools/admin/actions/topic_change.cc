@@ -138,20 +138,19 @@ Status SetOrderOf(Cluster& cluster, const TopicUpdate& update, const ChangedTopi
 
 }  // namespace
 
-std::string UnreadText(const std::map<std::string, int64_t>& unread) {
+std::string UnreadText(const UnreadByGroup& unread) {
   std::string text;
   for (const auto& [group, count] : unread) {
-    StrAppend(text, text.empty() ? "" : ", ", "group ", Printable(group), " has ", count, " unread");
+    StrAppend(text, text.empty() ? "" : ", ", "group ", Printable(group),
+              count ? StrCat(" has ", *count, " unread") : " may have unread messages");
   }
   return text.empty() ? "no group has unread messages" : text;
 }
 
 Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, proto::TopicConfig fallback) {
-  auto topics = cluster.admin().Call(&net::AdminStub::GetAllTopics, broker);
-  if (!topics.ok()) return topics.status();
-  const auto found = topics->topic_config_table.find(fallback.topic_name);
-  if (found == topics->topic_config_table.end()) return fallback;
-  proto::TopicConfig topic = std::move(found->second);
+  const auto found = cluster.admin().Call(&net::AdminStub::FindTopic, broker, fallback.topic_name);
+  if (!found.ok()) return found.status();
+  proto::TopicConfig topic = found->value_or(fallback);
   topic.topic_name = std::move(fallback.topic_name);
   return topic;
 }
@@ -199,6 +198,15 @@ Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpo
   return changed;
 }
 
+Status DeleteRoutes(Cluster& cluster, const TopicInCluster& target) {
+  AdminConnection& admin = cluster.admin();
+  const auto remove = [&](const Endpoint& namesrv) {
+    return cluster.Apply(StrCat("delete topic ", target.topic), namesrv,
+                         [&] { return client::DeleteRouteAt(admin, namesrv, target, admin.timeout()); });
+  };
+  return cluster.ApplyToEach(admin.name_servers(), remove).status();
+}
+
 Status ApplyTopicDeletion(Cluster& cluster, const std::vector<Endpoint>& masters,
                           const TopicInCluster& target) {
   const std::string& topic = target.topic;
@@ -208,12 +216,7 @@ Status ApplyTopicDeletion(Cluster& cluster, const std::vector<Endpoint>& masters
   if (!deleted.ok()) return deleted;
   cluster.observer().ReportSuccess(
       StrCat("delete topic [", topic, "] from cluster [", target.cluster_name, "] success."));
-  proto::DeleteTopicFromNamesrvRequestHeader header;
-  header.topic = topic;
-  header.cluster_name = target.cluster_name;
-  deleted =
-      cluster.ChangeAll(what, cluster.admin().name_servers(), quiet, &net::NamesrvStub::DeleteTopic, header)
-          .status();
+  deleted = DeleteRoutes(cluster, target);
   if (deleted.ok())
     cluster.observer().ReportSuccess(StrCat("delete topic [", topic, "] from NameServer success."));
   return deleted;

@@ -8,7 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/server_changes.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/admin/query/topics/topic_view.h"
 
 namespace orbitmq::tools {
 
@@ -28,16 +30,13 @@ struct TopicUpdate {
   std::map<std::string, std::string> attributes{};  // Changes, as returned by ParseAttributes.
 };
 
-struct TopicInCluster {
-  std::string topic;
-  std::string cluster_name;
-};
+using client::TopicInCluster;
 
 // The new configuration on each master.
 using ChangedTopics = std::map<Endpoint, proto::TopicConfig>;
 
 // Describes the result of UnreadIn.
-std::string UnreadText(const std::map<std::string, int64_t>& unread);
+std::string UnreadText(const UnreadByGroup& unread);
 
 // Returns the topic's configuration on `broker`, or `fallback` if the topic does not exist there.
 Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, proto::TopicConfig fallback);
@@ -53,6 +52,9 @@ Status CheckTopicUpdate(const TopicUpdate& update);
 // Creates or updates the topic on `brokers`, and the orderConf of an ordered topic on the NameServers.
 Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpoint>& brokers,
                                        const TopicUpdate& update);
+
+// Removes the cluster from the topic's route on every NameServer; see client::DeleteRouteAt.
+Status DeleteRoutes(Cluster& cluster, const TopicInCluster& target);
 
 // Deletes the topic from `masters` and, if that succeeds everywhere, from the NameServers.
 Status ApplyTopicDeletion(Cluster& cluster, const std::vector<Endpoint>& masters,

@@ -29,7 +29,22 @@ std::vector<Endpoint> EndpointsOf(const proto::ClusterInfo& view, const std::set
 
 }  // namespace
 
-Result<proto::ClusterInfo> Cluster::View() { return admin_.FetchCluster(); }
+Result<proto::ClusterInfo> Cluster::View() {
+  auto view = admin_.FetchCluster();
+  lost_groups_.emplace();
+  if (view.ok() && view->lost_broker_table) {
+    for (const auto& [name, broker] : *view->lost_broker_table) lost_groups_->push_back(name);
+  }
+  return view;
+}
+
+void Cluster::ReportLostBrokers() {
+  if (!lost_groups_) (void)View();
+  for (const std::string& name : *lost_groups_) {
+    observer_.ReportIncomplete(
+        StrCat("broker ", Printable(name), " is down: results omit it, and changes do not reach it"));
+  }
+}
 
 Result<proto::TopicRouteData> Cluster::Route(const std::string& topic) {
   return std::move(admin_.FetchRoutes({topic}).front());

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "remoting/protocol/bodies/cluster/route.h"
-#include "tools/admin/client/admin_client.h"
+#include "tools/admin/client/admin_connection.h"
 #include "tools/admin/client/usage_error.h"
 
 namespace orbitmq::tools {
@@ -64,10 +64,10 @@ class AdminObserver {
 // Threads: one at a time.
 class Cluster final {
  public:
-  Cluster(AdminClient& admin, AdminObserver& observer, ChangeMode mode = ChangeMode::kApply)
+  Cluster(AdminConnection& admin, AdminObserver& observer, ChangeMode mode = ChangeMode::kApply)
       : admin_(admin), observer_(observer), mode_(mode) {}
 
-  AdminClient& admin() { return admin_; }
+  AdminConnection& admin() { return admin_; }
   AdminObserver& observer() { return observer_; }
   Env& env() { return admin_.env(); }
 
@@ -84,18 +84,29 @@ class Cluster final {
   // Returns and forgets the replica groups that the last of the four lookups above found without a master.
   std::vector<std::string> TakeGroupsWithoutMaster() { return std::exchange(groups_without_master_, {}); }
 
+  // Reports the replica groups that the NameServers have lost. They have no routes, so a result or a change
+  // without them would look complete. Uses the last View, or else fetches one.
+  void ReportLostBrokers();
+
   // Options for SDK clients that use the same servers.
   ClientOptions SdkOptions() const;
 
   bool dry_run() const { return mode_ == ChangeMode::kDryRun; }
-  // Calls `method` like AdminClient::Call. A dry run only reports `what` as a planned change, and returns an
-  // empty response.
+  // Returns step(), a Status. A dry run only reports `what` as a planned change to `server`.
+  template <class Step>
+  Status Apply(std::string_view what, const Endpoint& server, Step step) {
+    if (!dry_run()) return step();
+    observer_.ReportPlannedChange(what, server);
+    return {};
+  }
+  // Calls `method` like AdminConnection::Call. A dry run only reports `what` as a planned change, and returns
+  // an empty response.
   template <class Method, class... Args>
-  Result<AdminClient::ValueOf<Method>> Change(std::string_view what, Method method, const Endpoint& to,
-                                              const Args&... args) {
+  Result<AdminConnection::ValueOf<Method>> Change(std::string_view what, Method method, const Endpoint& to,
+                                                  const Args&... args) {
     if (!dry_run()) return admin_.Call(method, to, args...);
     observer_.ReportPlannedChange(what, to);
-    return AdminClient::ValueOf<Method>{};
+    return AdminConnection::ValueOf<Method>{};
   }
   // Calls change(server), which returns a Status, for each server in turn, continuing after failures. A
   // replica group that the last lookup found without a master also counts as a failure. Failures after the
@@ -115,7 +126,7 @@ class Cluster final {
     return ApplyToEach(servers, [&](const Endpoint& server) -> Status {
       const auto result = Change(what, method, server, args...);
       if (!result.ok()) return result.status();
-      if constexpr (std::is_invocable_v<Done&, const Endpoint&, const AdminClient::ValueOf<Method>&>) {
+      if constexpr (std::is_invocable_v<Done&, const Endpoint&, const AdminConnection::ValueOf<Method>&>) {
         done(server, *result);
       } else {
         done(server);
@@ -129,10 +140,11 @@ class Cluster final {
   void FinishChanges(ChangeOutcomes& outcomes);
   Result<std::vector<Endpoint>> BrokersOf(const std::string& cluster, bool masters_only);
 
-  AdminClient& admin_;
+  AdminConnection& admin_;
   AdminObserver& observer_;
   const ChangeMode mode_;
   std::vector<std::string> groups_without_master_;
+  std::optional<std::vector<std::string>> lost_groups_;  // Set by View.
 };
 
 // Like Apache's BrokerData.selectBrokerAddr: returns the master's address, or else that of any replica.

@@ -8,7 +8,7 @@
 
 namespace orbitmq::tools {
 
-Result<proto::Command> CallExtension(AdminClient& admin, const Endpoint& broker, proto::Command request,
+Result<proto::Command> CallExtension(AdminConnection& admin, const Endpoint& broker, proto::Command request,
                                      std::string_view feature) {
   client::BlockingWait<proto::Command> wait;
   admin.rpc().Call(broker, std::move(request), admin.timeout(), wait.done());
@@ -38,14 +38,6 @@ Status BrokerWait::Pause(const std::string& waiting_for) {
 
 Status InterruptedError() {
   return {StatusCode::kCancelled, "interrupted; run the command again to continue"};
-}
-
-void ReportLostBrokers(Cluster& cluster, const proto::ClusterInfo& view, std::string_view what) {
-  if (!view.lost_broker_table) return;
-  for (const auto& [name, broker] : *view.lost_broker_table) {
-    cluster.observer().ReportIncomplete(
-        StrCat("broker ", Printable(name), " is down and may hold more ", what));
-  }
 }
 
 }  // namespace orbitmq::tools

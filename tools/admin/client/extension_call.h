@@ -11,7 +11,7 @@ namespace orbitmq::tools {
 
 // Sends a request that only OrbitMQ brokers serve, and returns the successful response. An error includes the
 // broker's address. Another broker causes kNotSupported, whose text names `feature`. Blocks.
-Result<proto::Command> CallExtension(AdminClient& admin, const Endpoint& broker, proto::Command request,
+Result<proto::Command> CallExtension(AdminConnection& admin, const Endpoint& broker, proto::Command request,
                                      std::string_view feature);
 
 // Repeats a request while the broker responds that it is waiting for something.
@@ -32,8 +32,5 @@ class BrokerWait final {
 
 // The error of an operation that stopped because AdminObserver::Interrupted returned true.
 Status InterruptedError();
-
-// Reports the brokers that the NameServers have lost, because they may hold more of `what`.
-void ReportLostBrokers(Cluster& cluster, const proto::ClusterInfo& view, std::string_view what);
 
 }  // namespace orbitmq::tools

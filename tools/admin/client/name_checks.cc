@@ -16,11 +16,10 @@ Status CheckTopicIsKnown(Cluster& cluster, const std::vector<Endpoint>& brokers,
   return {StatusCode::kNotFound, StrCat("no broker has the topic ", Printable(topic))};
 }
 
-// Lists all groups, because a request for a single one makes Apache's broker create it.
 Status CheckGroupIsKnown(Cluster& cluster, const std::vector<Endpoint>& brokers, const std::string& group) {
   if (brokers.empty()) return {};
-  for (const auto& groups : cluster.admin().CallAll(&net::AdminStub::GetAllGroups, brokers)) {
-    if (!groups.ok() || groups->subscription_group_table.contains(group)) return {};
+  for (const auto& found : cluster.admin().CallAll(&net::AdminStub::FindGroup, brokers, group)) {
+    if (!found.ok() || *found) return {};
   }
   return {StatusCode::kNotFound, StrCat("no broker has the group ", Printable(group))};
 }

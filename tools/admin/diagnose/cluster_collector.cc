@@ -58,7 +58,7 @@ void ProbeBrokers(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
     servers.push_back(*std::move(server));
     queried.push_back(&broker);
   }
-  AdminClient& admin = cluster.admin();
+  AdminConnection& admin = cluster.admin();
   const auto runtime = admin.CallAllTimed(&net::AdminStub::GetRuntimeStats, servers);
   std::vector<Endpoint> alive;
   std::vector<BrokerSnapshot*> responsive;

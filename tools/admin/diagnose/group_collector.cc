@@ -102,7 +102,7 @@ void RecordMemberKind(const std::string& client, const proto::ConsumerRunningInf
 
 // An unresponsive broker has already been reported with the group's offsets.
 void ReportRejection(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error) {
-  if (!AdminClient::Unreachable(error)) ReportGap(cluster, what, broker, error);
+  if (!AdminConnection::Unreachable(error)) ReportGap(cluster, what, broker, error);
 }
 
 // Returns the number of messages in the group's dead-letter topic, or 0 if the topic does not exist.
@@ -183,12 +183,10 @@ std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& gr
   std::vector<std::string> disabled;
   const auto brokers = BrokersOfGroup(cluster, group, "");
   if (!brokers.ok()) return disabled;
-  const auto tables = cluster.admin().CallAll(&net::AdminStub::GetAllGroups, *brokers);
-  for (size_t i = 0; i < tables.size(); ++i) {
-    if (!tables[i].ok()) continue;
-    const auto config = tables[i]->subscription_group_table.find(group);
-    if (config == tables[i]->subscription_group_table.end() || config->second.consume_enable) continue;
-    disabled.push_back((*brokers)[i].ToString());
+  const auto found = cluster.admin().CallAll(&net::AdminStub::FindGroup, *brokers, group);
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (found[i].ok() && *found[i] && !(*found[i])->consume_enable)
+      disabled.push_back((*brokers)[i].ToString());
   }
   return disabled;
 }
@@ -268,7 +266,7 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     snapshot.responding_members = infos->size();
     snapshot.same_subscriptions = SameSubscriptions(*infos, cluster.env().clock().WallMillis());
     AddMembers(group, *infos, snapshot);
-  } else if (AdminClient::Unreachable(members.status()) && !stats.ok()) {
+  } else if (AdminConnection::Unreachable(members.status()) && !stats.ok()) {
     // In the other cases, the brokers that responded have no members, which is conclusive because members
     // register with every broker that they can reach.
     return members.status();

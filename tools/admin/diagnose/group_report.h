@@ -28,7 +28,7 @@ struct GroupReport {
 };
 Json::Members ToJson(const GroupReport& report);
 
-// Fails like CollectGroupSnapshot. Turns on AdminClient::CacheUnreachableServers.
+// Fails like CollectGroupSnapshot. Turns on AdminConnection::CacheUnreachableServers.
 Result<GroupReport> ExplainGroup(Cluster& cluster, const std::string& group);
 
 }  // namespace orbitmq::tools

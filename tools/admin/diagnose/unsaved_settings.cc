@@ -36,7 +36,7 @@ UnsavedSettingWarning DescribeUnsaved(size_t server, const std::string& file,
 
 std::vector<UnsavedSettingWarning> FindUnsavedSettings(Cluster& cluster,
                                                        const std::vector<Endpoint>& servers) {
-  AdminClient& admin = cluster.admin();
+  AdminConnection& admin = cluster.admin();
   std::vector<client::BlockingWait<proto::UnsavedConfig>> waits(servers.size());
   for (size_t i = 0; i < servers.size(); ++i) {
     net::Invoke<proto::UnsavedConfig>(admin.rpc(), servers[i],

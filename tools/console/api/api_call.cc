@@ -59,10 +59,6 @@ std::optional<std::string> ApiCall::Given(std::string_view name) const {
   return parameters_.Has(name) ? std::optional(parameters_.Text(name)) : std::nullopt;
 }
 
-void ApiCall::WarnOfLostBrokers(std::string_view what) {
-  if (const auto view = cluster_.View(); view.ok()) ReportLostBrokers(cluster_, *view, what);
-}
-
 Result<std::string> ApiCall::ClusterName() {
   if (parameters_.Has("cluster")) return parameters_.Text("cluster");
   const auto view = cluster_.View();

@@ -33,7 +33,7 @@ class ApiCall final {
 
   const Parameters& parameters() const { return parameters_; }
   Cluster& cluster() { return cluster_; }
-  AdminClient& admin() { return cluster_.admin(); }
+  AdminConnection& admin() { return cluster_.admin(); }
   Workspace& workspace() { return workspace_; }
   Report& report() { return report_; }
   bool dry_run() const { return cluster_.dry_run(); }
@@ -49,9 +49,6 @@ class ApiCall final {
 
   // The value of a parameter as that of an option; null if the request lacks it.
   std::optional<std::string> Given(std::string_view name) const;
-
-  // A broker that is down has no routes, so a result without it would otherwise look complete.
-  void WarnOfLostBrokers(std::string_view what);
 
   // The parameter "cluster", which can be omitted if the NameServers know only one.
   Result<std::string> ClusterName();

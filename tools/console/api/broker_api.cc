@@ -19,7 +19,6 @@ namespace {
 ApiResult GetBrokers(ApiCall& call) {
   const auto brokers = FetchBrokerRuntimes(call.cluster(), "");
   if (!brokers.ok()) return brokers.status();
-  call.WarnOfLostBrokers("messages");
   std::vector<Row> rows;
   for (const BrokerRuntime& broker : *brokers) {
     const auto known = [&broker](Json value) { return broker.stats ? value : Json(); };

@@ -65,7 +65,7 @@ std::map<std::string, ShownReplicaGroup> ReplicaGroupsOf(const ClusterSnapshot& 
     groups[broker.name].cluster = broker.cluster;
     ShownReplica& replica = groups[broker.name].replicas[broker.address];
     replica.master = replica.master || broker.id == 0;
-    replica.up = !AdminClient::Unreachable(broker.probe_status);
+    replica.up = !AdminConnection::Unreachable(broker.probe_status);
     replica.problem = broker.probe_status.text();
     if (const auto permission = ParseInt<int32_t>(ValueIn(broker.config, "brokerPermission"));
         permission && broker.id == 0)
@@ -192,7 +192,7 @@ ApiResult GetQuota(ApiCall& call) {
   if (!masters.ok()) return masters.status();
   std::vector<Json> items;
   for (const auto& [broker, list] : ListQuotas(call.cluster(), *masters)) {
-    if (!list.ok() && !AdminClient::Unreachable(list.status())) return list.status();
+    if (!list.ok() && !AdminConnection::Unreachable(list.status())) return list.status();
     if (!list.ok()) call.report().ReportServerFailure(list.status());
     for (const proto::QuotaStatus& status : list.ok() ? list->quotas : std::vector<proto::QuotaStatus>()) {
       if (status.quota.kind != call.parameters().Text("kind") ||
@@ -226,7 +226,6 @@ ApiResult PutQuota(ApiCall& call) {
   if (Status valid = CheckQuotaUpdate(update); !valid.ok()) return valid;
   const auto masters = call.cluster().MastersOf(*cluster);
   if (!masters.ok()) return masters.status();
-  call.WarnOfLostBrokers("quotas, which this change does not reach");
   call.Describe(StrCat("change the quota of ", update.kind, " ", update.name, " on each broker"));
   call.AddCommand("updateQuota", options);
   const auto apply = [&](const Endpoint& master) { return UpdateQuota(call.cluster(), master, update); };

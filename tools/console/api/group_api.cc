@@ -94,13 +94,19 @@ ApiResult GetGroupHistory(ApiCall& call) {
 }
 
 ApiResult GetGroupSettings(ApiCall& call) {
-  const auto groups = CachedGroups(call);
-  if (!groups.ok()) return groups.status();
-  const auto found = (*groups)->find(call.parameters().Text("group"));
-  if (found == (*groups)->end()) return UnknownGroup(call.parameters().Text("group"));
-  return Json::Members{{"consumeEnable", found->second.consume_enable},
-                       {"consumeMessageOrderly", found->second.consume_message_orderly},
-                       {"retryMaxTimes", found->second.retry_max_times}};
+  const std::string group = call.parameters().Text("group");
+  const auto view = call.cluster().View();
+  if (!view.ok()) return view.status();
+  Status failure = UnknownGroup(group);
+  for (const auto& found :
+       call.admin().CallAll(&net::AdminStub::FindGroup, OneReplicaOfEachGroup(*view), group)) {
+    if (!found.ok()) failure = found.status();
+    if (!found.ok() || !*found) continue;
+    return Json::Members{{"consumeEnable", (*found)->consume_enable},
+                         {"consumeMessageOrderly", (*found)->consume_message_orderly},
+                         {"retryMaxTimes", (*found)->retry_max_times}};
+  }
+  return failure;
 }
 
 ApiResult PutGroupSettings(ApiCall& call) {
@@ -118,7 +124,6 @@ ApiResult PutGroupSettings(ApiCall& call) {
       CheckGroupIsKnown(call.cluster(), *masters, update.group).ok())
     return Status(StatusCode::kAlreadyExists,
                   StrCat("the group ", update.group, " already exists, or a broker did not list its groups"));
-  call.WarnOfLostBrokers("settings, which this change does not reach");
   call.Describe(
       StrCat("create or change the group ", update.group, " on ", Pluralize(std::ssize(*masters), "broker")));
   CommandOptions options = {{"groupName", update.group}, {"clusterName", *cluster}};
@@ -137,7 +142,6 @@ ApiResult DeleteGroup(ApiCall& call) {
   if (!masters.ok()) return masters.status();
   const GroupDeletion deletion{call.parameters().Text("group"),
                                call.parameters().Bool("removeOffset").value_or(false), *cluster};
-  call.WarnOfLostBrokers("offsets, which this change does not reach");
   call.Describe(DescribeGroupDeletion(deletion));
   call.AddCommand("deleteSubGroup", {{"groupName", deletion.group},
                                      {"clusterName", *cluster},
@@ -152,15 +156,13 @@ ApiResult ResetOffsets(ApiCall& call) {
   if (parameters.Has("time") != (to == "time")) return UsageError("to=time and time need each other");
   const OffsetReset reset{.group = parameters.Text("group"),
                           .topic = parameters.Text("topic"),
-                          .cluster = "",
                           .timestamp = to == "newest" ? kResetToEnd : parameters.Integer("time").value_or(0)};
   const auto route = call.cluster().Route(reset.topic);
   if (!route.ok()) return route.status();
-  call.WarnOfLostBrokers("offsets, which this change does not reach");
   std::vector<Json> queues;
   int64_t skipped = 0, repeated = 0;
   for (const Endpoint& master : call.cluster().MastersOfRoute(*route)) {
-    const auto plan = PlanOffsetReset(call.cluster(), reset, master);
+    const auto plan = client::PlanOffsetReset(call.admin(), master, reset);
     if (!plan.ok()) return plan.status();
     for (const QueueReset& queue : *plan) {
       (queue.target > queue.committed ? skipped : repeated) += std::abs(queue.target - queue.committed);

@@ -92,7 +92,6 @@ ApiResult BrowseTopic(ApiCall& call) {
   query.filter = *std::move(filter);
   const auto page = BrowseMessages(call.cluster(), query);
   if (!page.ok()) return page.status();
-  call.WarnOfLostBrokers("messages");
   return Json::Members{{"items", Json::ArrayOf(page->messages, SummaryToJson)},
                        {"cursor", EncodeCursor(page->cursor)},
                        {"more", page->more},
@@ -157,7 +156,6 @@ ApiResult SearchTopic(ApiCall& call) {
     if (!messages.ok() && messages.status().wire_code() != proto::ResponseCode::kNoMessage)
       return messages.status();
   }
-  call.WarnOfLostBrokers("messages");
   if (const auto message = FindByOffsetId(call.cluster(), topic, text)) add(*message);
   return Json::Members{
       {"items", Json::ArrayOf(found, [](const auto& entry) { return SummaryToJson(entry.second); })}};

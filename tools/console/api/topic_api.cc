@@ -75,7 +75,6 @@ ApiResult GetTopic(ApiCall& call) {
   if (!route.ok()) return route.status();
   const auto stats = FetchTopicStats(cluster, topic, topic);
   if (!stats.ok()) return stats.status();
-  call.WarnOfLostBrokers("queues");
   std::vector<Json> brokers;
   for (const proto::BrokerData& broker : route->broker_datas) {
     const auto address = SelectAddress(broker);
@@ -125,7 +124,6 @@ Result<TopicMasters> MastersOfTopic(ApiCall& call, const std::string& topic) {
   auto route = call.cluster().Route(topic);
   if (route.status().wire_code() == proto::ResponseCode::kTopicNotExist) route = proto::TopicRouteData();
   if (!route.ok()) return route.status();
-  call.WarnOfLostBrokers("queues, which this change does not reach");
   std::set<std::string> clusters;
   for (const proto::BrokerData& broker : route->broker_datas) clusters.insert(broker.cluster);
   const auto name =

@@ -52,11 +52,11 @@ bool AnyIs(const std::map<std::string, PasswordVerdict>& verdicts, PasswordVerdi
 
 }  // namespace
 
-Logins::Logins(Env& env, AdminClient::Options cluster, const std::atomic<bool>& stopping)
+Logins::Logins(Env& env, AdminConnection::Options cluster, const std::atomic<bool>& stopping)
     : env_(env), cluster_(std::move(cluster)), stopping_(stopping), anonymous_(NewWorkspace({})) {}
 
 std::shared_ptr<Workspace> Logins::NewWorkspace(ClientCredentials credentials) const {
-  AdminClient::Options options = cluster_;
+  AdminConnection::Options options = cluster_;
   options.credentials = std::move(credentials);
   options.on_notice = nullptr;
   return std::make_shared<Workspace>(env_, std::move(options));
@@ -83,7 +83,7 @@ Result<Logins::Verdicts> Logins::Ask(Workspace& workspace, const std::string& br
 
 Result<std::set<std::string>> Logins::EnforcingGroups() {
   // An unsigned request would prove nothing, because a client certificate or a whitelist can admit it.
-  AdminClient::Options probe =
+  AdminConnection::Options probe =
       NewWorkspace({.access_key = "console-probe", .secret_key = RandomToken()})->options();
   probe.allow_plaintext = true;  // These credentials are worthless.
   Workspace workspace(env_, std::move(probe));

@@ -24,7 +24,7 @@ class Logins final {
  public:
   static constexpr std::chrono::seconds kSessionLifetime = std::chrono::hours(12);
 
-  Logins(Env& env, AdminClient::Options cluster, const std::atomic<bool>& stopping);
+  Logins(Env& env, AdminConnection::Options cluster, const std::atomic<bool>& stopping);
 
   // Finds out whether any broker enforces access control. Once one has, a login is required for good.
   Result<bool> Probe();
@@ -65,7 +65,7 @@ class Logins final {
   Result<std::string> StartSession(std::shared_ptr<Workspace> workspace, std::set<std::string> verifiers);
 
   Env& env_;
-  const AdminClient::Options cluster_;
+  const AdminConnection::Options cluster_;
   const std::atomic<bool>& stopping_;
   const std::shared_ptr<Workspace> anonymous_;
   std::atomic<bool> anonymous_allowed_{false};

@@ -19,7 +19,7 @@ constexpr Duration kCacheTimeMax = std::chrono::seconds(30);
 Workspace::Lease::Lease(Workspace& workspace) : workspace_(workspace) {
   const MutexLock lock(workspace.mutex_);
   if (workspace.idle_clients_.empty()) {
-    admin_ = std::make_unique<AdminClient>(workspace.env_, workspace.options_);
+    admin_ = std::make_unique<AdminConnection>(workspace.env_, workspace.options_);
   } else {
     admin_ = std::move(workspace.idle_clients_.back());
     workspace.idle_clients_.pop_back();

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "common/base/mutex.h"
-#include "tools/admin/client/admin_client.h"
+#include "tools/admin/client/admin_connection.h"
 #include "tools/console/state/history.h"
 #include "tools/console/state/report.h"
 
@@ -23,21 +23,21 @@ namespace orbitmq::tools::console {
 // rights.
 class Workspace final {
  public:
-  Workspace(Env& env, AdminClient::Options options) : env_(env), options_(std::move(options)) {}
+  Workspace(Env& env, AdminConnection::Options options) : env_(env), options_(std::move(options)) {}
 
-  // The exclusive use of an AdminClient. The workspace must outlive it.
+  // The exclusive use of an AdminConnection. The workspace must outlive it.
   class Lease final {
    public:
     explicit Lease(Workspace& workspace);
     ~Lease();
-    AdminClient& admin() { return *admin_; }
+    AdminConnection& admin() { return *admin_; }
 
    private:
     Workspace& workspace_;
-    std::unique_ptr<AdminClient> admin_;
+    std::unique_ptr<AdminConnection> admin_;
   };
 
-  const AdminClient::Options& options() const { return options_; }
+  const AdminConnection::Options& options() const { return options_; }
   History& history() { return history_; }
   // Remembered, because the NameServers would treat repeated attempts as password guessing.
   std::atomic<bool>& denied_by_name_servers() { return denied_by_name_servers_; }
@@ -77,11 +77,11 @@ class Workspace final {
   void Store(const std::string& key, CacheEntry entry);
 
   Env& env_;
-  const AdminClient::Options options_;
+  const AdminConnection::Options options_;
   History history_;
   std::atomic<bool> denied_by_name_servers_{false};
   mutable Mutex mutex_;
-  std::vector<std::unique_ptr<AdminClient>> idle_clients_ ORBITMQ_GUARDED_BY(mutex_);
+  std::vector<std::unique_ptr<AdminConnection>> idle_clients_ ORBITMQ_GUARDED_BY(mutex_);
   std::map<std::string, CacheEntry> cache_ ORBITMQ_GUARDED_BY(mutex_);
   MonoTime cache_cleared_ ORBITMQ_GUARDED_BY(mutex_){};
   std::map<int64_t, std::shared_ptr<Report>> jobs_ ORBITMQ_GUARDED_BY(mutex_);

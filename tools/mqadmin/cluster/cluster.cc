@@ -110,7 +110,7 @@ Status PrintResponse(Session& session, const Result<Body>& body) {
 Status RunQueryServer(Session& session) {
   const auto server = session.Address("address");
   if (!server.ok()) return server.status();
-  AdminClient& admin = session.admin();
+  AdminConnection& admin = session.admin();
   if (session.args().Has("sync-state"))
     return PrintResponse(session,
                          admin.Call(&net::AdminStub::GetSyncStateData, *server, proto::BrokerNames()));

@@ -26,7 +26,7 @@ Status RunDoctor(Session& session) {
   if (!snapshot.ok()) return snapshot.status();
   int64_t errors = 0;
   std::vector<Finding> findings = ExamineCluster(*snapshot);
-  const AdminClient::Options& own = session.admin().options();
+  const AdminConnection::Options& own = session.admin().options();
   for (const std::string& path : {own.credentials_path, own.tls.private_key_path}) {
     if (path.empty() || !session.env().files().IsOpenToOthers(path)) continue;
     const auto hints = std::ranges::find(findings, Severity::kHint, &Finding::severity);

@@ -183,21 +183,20 @@ Status RunGetConsumerConfig(Session& session) {
     }
   }
   const std::string group = session.args().Text("groupName");
-  // Avoid GetGroup: a broker that auto-creates groups would create this one.
-  const auto all = session.admin().CallAll(&net::AdminStub::GetAllGroups, brokers);
+  const auto all = session.admin().CallAll(&net::AdminStub::FindGroup, brokers, group);
   const std::string line(29, '=');
   bool known = false;
   for (size_t i = 0; i < all.size(); ++i) {
     if (!all[i].ok()) return all[i].status();
-    const auto config = all[i]->subscription_group_table.find(group);
-    if (config == all[i]->subscription_group_table.end()) continue;
+    const std::optional<proto::SubscriptionGroupConfig>& config = *all[i];
+    if (!config) continue;
     known = true;
     session.out().Line(StrCat(line, titles[i], line));
-    for (const auto& [name, value] : FieldsOf(config->second)) {
+    for (const auto& [name, value] : FieldsOf(*config)) {
       const std::string arguments[] = {name, value};
       session.out().Text(JavaFormat("%-40s=  %s%n", arguments));
     }
-    session.out().JsonField(titles[i], Json::OfBody(config->second));
+    session.out().JsonField(titles[i], Json::OfBody(*config));
   }
   if (known) return {};
   return {StatusCode::kNotFound, StrCat("group ", group, " does not exist on any broker")};

@@ -82,7 +82,7 @@ Status RunStartMonitoring(Session& session) {
     session.BeginRound();
     checked = CheckGroups(session);
     // Keep running while a NameServer is temporarily down.
-    if (AdminClient::Unreachable(checked)) {
+    if (AdminConnection::Unreachable(checked)) {
       session.Warn(checked);
       checked = Status();
     }

@@ -23,10 +23,7 @@ constexpr TableFormat kOldSkip = {
     "#brokerName|#queueId|#brokerOffset|#consumerOffset|#timestampOffset|#rollbackOffset"};
 
 OffsetReset ResetFromOptions(const Arguments& args) {
-  return {.group = args.Text("group"),
-          .topic = args.Text("topic"),
-          .cluster = args.Text("cluster"),
-          .force = args.Bool("force", true)};
+  return {.group = args.Text("group"), .topic = args.Text("topic"), .force = args.Bool("force", true)};
 }
 
 // Prints the new offsets, including those that were reset before a broker failed. A non-empty heading is
@@ -55,12 +52,13 @@ Status ResetOneQueue(Session& session, const OffsetReset& reset, int32_t queue_i
   if (!broker.ok()) return broker.status();
   session.ReportSuccess(StrCat("start reset consumer offset by specified, group[", reset.group, "], topic[",
                                reset.topic, "], queueId[", queue_id, "], broker[", broker->ToString(),
-                               "], timestamp(string)[", reset.given, "], timestamp(long)[", reset.timestamp,
-                               "]"));
+                               "], timestamp(string)[", session.args().Text("timestamp"),
+                               "], timestamp(long)[", reset.timestamp, "]"));
   const MessageQueue queue{reset.topic, "", queue_id};
   const int64_t given = session.args().Number("offset", kByTime);
-  const auto offset = given != kByTime ? Result<int64_t>(given)
-                                       : OffsetAtTime(session.cluster(), *broker, queue, reset.timestamp);
+  const auto offset = given != kByTime
+                          ? Result<int64_t>(given)
+                          : client::OffsetAtTime(session.admin(), *broker, queue, reset.timestamp);
   if (!offset.ok()) return offset.status();
   if (Status moved = SetQueueOffset(session.cluster(), reset, *broker, queue, *offset); !moved.ok())
     return moved;
@@ -71,11 +69,11 @@ Status ResetOneQueue(Session& session, const OffsetReset& reset, int32_t queue_i
 Status RunResetOffsetByTime(Session& session) {
   const Arguments& args = session.args();
   OffsetReset reset = ResetFromOptions(args);
-  reset.given = args.Text("timestamp");
-  if (reset.given == "now") {
+  const std::string given = args.Text("timestamp");
+  if (given == "now") {
     reset.timestamp = session.env().clock().WallMillis();
   } else {
-    const auto time = ParseToolTime(reset.given);
+    const auto time = ParseToolTime(given);
     if (!time.ok()) return UsageError(StrCat("option -s/--timestamp: ", time.status().text(), ", or now"));
     reset.timestamp = *time;
   }
@@ -84,17 +82,17 @@ Status RunResetOffsetByTime(Session& session) {
   // Apache's mqadmin ignores an incomplete selection and resets every queue, which can skip the backlog.
   if (args.Has("broker") != args.Has("queue") || (args.Number("offset", -1) != -1 && !args.Has("queue")))
     return UsageError("to reset one queue, give both -b and -q; to reset all queues, omit -b, -q and -o");
-  if (Status confirmed = session.Confirm(StrCat("reset the offsets of group ", reset.group, " in topic ",
-                                                reset.topic, " to time ", reset.given));
+  if (Status confirmed = session.Confirm(
+          StrCat("reset the offsets of group ", reset.group, " in topic ", reset.topic, " to time ", given));
       !confirmed.ok()) {
     return confirmed;
   }
   if (args.Has("queue")) return ResetOneQueue(session, reset, queue_id);
   OffsetResetResult moved;
-  const Status done = ApplyOffsetReset(session.cluster(), reset, moved);
+  const Status done = ApplyOffsetReset(session.cluster(), reset, moved, session.args().Text("cluster"));
   const std::string rest =
       StrCat("group[", reset.group, "], topic[", reset.topic, "], force[", reset.force,
-             "], timestamp(string)[", reset.given, "], timestamp(long)[", reset.timestamp, "]");
+             "], timestamp(string)[", given, "], timestamp(long)[", reset.timestamp, "]");
   PrintResetResult(session, moved, kOldReset, StrCat("start reset consumer offset by specified, ", rest),
                    StrCat("reset consumer offset by specified ", rest));
   return done;
@@ -108,7 +106,7 @@ Status RunSkipAccumulatedMessage(Session& session) {
     return confirmed;
   }
   OffsetResetResult moved;
-  const Status done = ApplyOffsetReset(session.cluster(), reset, moved);
+  const Status done = ApplyOffsetReset(session.cluster(), reset, moved, session.args().Text("cluster"));
   PrintResetResult(session, moved, kOldSkip);
   return done;
 }

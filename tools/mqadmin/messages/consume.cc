@@ -70,7 +70,7 @@ Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
 Status CheckGroupOffline(Session& session, const std::string& group) {
   const auto members = ConsumersOfGroup(session.cluster(), group);
   if (!members.ok()) {
-    return AdminClient::Unreachable(members.status()) ? members.status() : Status();
+    return AdminConnection::Unreachable(members.status()) ? members.status() : Status();
   }
   return {StatusCode::kFailedPrecondition,
           StrCat("group ", group, " has ", Pluralize(std::ssize(members->connection_set), "member"),
@@ -120,7 +120,7 @@ class TopicReader final {
       if (Status opened = Open(session_, options_, queue); !opened.ok()) {
         // With --until-end, still print the messages from the other brokers. Without it, fail: the command
         // would otherwise miss new messages on this broker.
-        if (!options_.until_end || !AdminClient::Unreachable(opened)) return opened;
+        if (!options_.until_end || !AdminConnection::Unreachable(opened)) return opened;
         session_.ReportServerFailure(opened);
         unreachable_.insert(queue.span.broker);
         continue;

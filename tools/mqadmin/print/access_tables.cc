@@ -13,8 +13,8 @@ Result<std::vector<Endpoint>> AccessTargets(Session& session) {
   return AccessBrokers(session.cluster(), session.args().Text("clusterName"));
 }
 
-Result<AdminClient::Options> CopySourceOptions(Session& session) {
-  AdminClient::Options options = session.admin().options();
+Result<AdminConnection::Options> CopySourceOptions(Session& session) {
+  AdminConnection::Options options = session.admin().options();
   if (!session.args().Has("from-credentials")) return options;
   auto credentials = ReadCredentialsFile(session.env().files(), session.args().Text("from-credentials"));
   if (!credentials.ok()) return credentials.status();

@@ -65,7 +65,7 @@ Result<std::vector<std::vector<Cell>>> ReadAccess(Session& session, RowsOf rows_
 }
 
 // The connection options for the source broker of a copy.
-Result<AdminClient::Options> CopySourceOptions(Session& session);
+Result<AdminConnection::Options> CopySourceOptions(Session& session);
 
 // Reports the outcome of a copy, item by item.
 class CopyReport final {

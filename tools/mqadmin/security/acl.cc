@@ -200,7 +200,7 @@ Status RunCopyAcl(Session& session) {
   if (!from.ok() || !to.ok()) return from.ok() ? to.status() : from.status();
   auto options = CopySourceOptions(session);
   if (!options.ok()) return options.status();
-  AdminClient source(session.env(), *std::move(options));
+  AdminConnection source(session.env(), *std::move(options));
   auto acls = source.Call(&net::AuthStub::ListAcls, *from, proto::ListAclsRequestHeader());
   if (!acls.ok()) return acls.status();
   // Deleting the last entry of a policy can leave it behind empty, but brokers do not accept an empty one.

@@ -60,7 +60,7 @@ Result<int64_t> ImportAt(Session& session, const Endpoint& broker,
   for (const PlainAccount& account : accounts) {
     const Status imported = ImportAccount(session, broker, account, *existing);
     if (imported.ok()) continue;
-    if (AdminClient::Unreachable(imported)) return imported;
+    if (AdminConnection::Unreachable(imported)) return imported;
     session.ReportIncomplete(StrCat("user ", Printable(account.user.username), " is not imported at ",
                                     broker.ToString(), ": ", imported.text()));
     ++failures;

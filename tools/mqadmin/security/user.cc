@@ -133,7 +133,7 @@ Status RunCopyUser(Session& session) {
   if (!from.ok() || !to.ok()) return from.ok() ? to.status() : from.status();
   auto options = CopySourceOptions(session);
   if (!options.ok()) return options.status();
-  AdminClient source(session.env(), *std::move(options));
+  AdminConnection source(session.env(), *std::move(options));
   const auto users = source.Call(&net::AuthStub::ListUsers, *from, std::string());
   if (!users.ok()) return users.status();
   const auto existing = session.admin().Call(&net::AuthStub::ListUsers, *to, std::string());

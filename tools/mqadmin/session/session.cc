@@ -18,7 +18,7 @@ constexpr Millis kInterruptPollInterval{200};
 constexpr Millis kProgressInterval{200};
 }  // namespace
 
-bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminClient& admin, Duration span) {
+bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminConnection& admin, Duration span) {
   const Clock& clock = admin.env().clock();
   const MonoTime end = clock.Monotonic() + span;
   while (process.interrupted == nullptr || !process.interrupted()) {
@@ -29,7 +29,7 @@ bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminClient& admin
   return process.release_interrupts == nullptr || !process.release_interrupts();
 }
 
-Session::Session(Dependencies deps, AdminClient& admin)
+Session::Session(Dependencies deps, AdminConnection& admin)
     : deps_(std::move(deps)),
       admin_(admin),
       cluster_(admin, *this, args().Has("dry-run") ? ChangeMode::kDryRun : ChangeMode::kApply),

@@ -45,7 +45,7 @@ struct ProcessEnvironment {
 
 // Sleeps for `span`, polling for interrupts, and then restores the signal handlers. Returns false as soon as
 // the user interrupts.
-bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminClient& admin, Duration span);
+bool WaitUnlessInterrupted(const ProcessEnvironment& process, AdminConnection& admin, Duration span);
 
 // The context of one command execution: its options, its output and its server connections.
 // Threads: the main thread only.
@@ -60,14 +60,14 @@ class Session final : public AdminObserver {
     std::ostream& errors;
     std::istream& input;
   };
-  Session(Dependencies deps, AdminClient& admin);
+  Session(Dependencies deps, AdminConnection& admin);
 
   const Arguments& args() const { return deps_.arguments; }
   const CommandSpec& command() const { return deps_.command; }
   const ProcessEnvironment& process() const { return deps_.process; }
   Output& out() { return deps_.out; }
   Env& env() { return deps_.env; }
-  AdminClient& admin() { return admin_; }
+  AdminConnection& admin() { return admin_; }
   std::istream& input() { return deps_.input; }
   std::ostream& errors() { return deps_.errors; }
   Cluster& cluster() { return cluster_; }
@@ -99,11 +99,11 @@ class Session final : public AdminObserver {
   void BeginRound();
 
   bool dry_run() const { return cluster_.dry_run(); }
-  // Calls `method` like AdminClient::Call. With --dry-run it only prints `what`, which completes the sentence
-  // "would ...".
+  // Calls `method` like AdminConnection::Call. With --dry-run it only prints `what`, which completes the
+  // sentence "would ...".
   template <class Method, class... Args>
-  Result<AdminClient::ValueOf<Method>> Change(std::string_view what, Method method, const Endpoint& to,
-                                              const Args&... args) {
+  Result<AdminConnection::ValueOf<Method>> Change(std::string_view what, Method method, const Endpoint& to,
+                                                  const Args&... args) {
     return cluster_.Change(what, method, to, args...);
   }
   // Like the methods of Cluster, but return only the first failure.
@@ -153,7 +153,7 @@ class Session final : public AdminObserver {
   void PrintPlannedWrite(std::string_view path, std::string_view content);
 
   Dependencies deps_;
-  AdminClient& admin_;
+  AdminConnection& admin_;
   Cluster cluster_;
   std::set<std::string> incomplete_{};  // Messages that have already been reported.
   Status server_failure_{};

@@ -44,7 +44,7 @@ Status RunStatsAll(Session& session) {
   for (const std::string& topic : topics->topic_list) {
     if (IsRetryTopic(topic) || IsDlqTopic(topic) || (!wanted.empty() && topic != wanted)) continue;
     const Status printed = PrintTopic(session, topic);
-    if (AdminClient::Unreachable(printed)) return printed;
+    if (AdminConnection::Unreachable(printed)) return printed;
     // Only a warning: the topic may have been deleted since it was listed.
     if (!printed.ok()) session.Warn(printed);
   }
@@ -74,10 +74,10 @@ Result<proto::QueryConsumeQueueResponseBody> QueryWithFallback(
       if (!std::exchange(is_first_master, false) || id != kMasterId) {
         session.Warn(StrCat("querying ", broker.broker_name, " at ", text,
                             id == kMasterId ? "" : ", a slave,", " because the topic's first master ",
-                            AdminClient::Unreachable(failure) ? failure.text() : "is not registered"));
+                            AdminConnection::Unreachable(failure) ? failure.text() : "is not registered"));
       }
       auto reply = session.admin().Call(&net::AdminStub::QueryConsumeQueue, *address, header);
-      if (reply.ok() || !AdminClient::Unreachable(reply.status())) return reply;
+      if (reply.ok() || !AdminConnection::Unreachable(reply.status())) return reply;
       failure = reply.status();
     }
   }

@@ -36,7 +36,7 @@ Result<std::vector<BusyRow>> CollectRows(Session& session) {
   for (const std::string& topic : topics->topic_list) {
     if (IsRetryTopic(topic) || IsDlqTopic(topic)) continue;
     const auto traffic = TrafficOfTopic(session.cluster(), topic);
-    if (AdminClient::Unreachable(traffic.status())) return traffic.status();
+    if (AdminConnection::Unreachable(traffic.status())) return traffic.status();
     if (!traffic.ok()) continue;  // The topic has since been deleted, or has no broker.
     const double in_tps = traffic->in.tps;
     if (traffic->groups.empty() && in_tps > 0) rows.push_back({topic, std::string(), in_tps, 0, 0});

@@ -99,7 +99,8 @@ Status RunPurgeTopic(Session& session) {
   const auto unread = UnreadIn(session.cluster(), *targets, topic, 0);
   if (!unread.ok()) return unread.status().Annotate("nothing was purged");
   session.out().TableHeader(kUnread);
-  for (const auto& [group, count] : *unread) session.out().Row(kUnread, {group, count});
+  for (const auto& [group, count] : *unread)
+    session.out().Row(kUnread, {group, count ? Cell(*count) : Cell::Null()});
   if (Status confirmed =
           session.Confirm(StrCat("delete all messages in topic ", topic, "; ", UnreadText(*unread)));
       !confirmed.ok()) {

@@ -23,7 +23,7 @@ class ClusterChangesTest : public ::testing::Test, public AdminObserver {
   bool Interrupted() const override { return false; }
 
   const std::unique_ptr<Env> env_ = net::NewRealEnv(NullLogger());
-  AdminClient admin_{*env_, {}};
+  AdminConnection admin_{*env_, {}};
   const std::vector<Endpoint> servers_ = {{"127.0.0.1", 1}, {"127.0.0.1", 2}, {"127.0.0.1", 3}};
   std::vector<std::string> warnings_;
   std::vector<std::string> planned_;

@@ -152,7 +152,7 @@ TEST(MasterSwitch, NoValidTarget_ReportsRemedy) {
   early.replication.master = true;
   EXPECT_NE(Rejection({early}, {.force = true}).find("is already the master"), std::string::npos);
   const auto unreachable = PlanSwitch(kName, std::vector{Master(), Dead(Slave(1, "10.0.0.2:10911"))}, {});
-  EXPECT_TRUE(AdminClient::Unreachable(unreachable.status())) << unreachable.status().text();
+  EXPECT_TRUE(AdminConnection::Unreachable(unreachable.status())) << unreachable.status().text();
 }
 
 TEST(MasterSwitch, PromotionRejectedWhileMasterAlive_ReportsRemedy) {
@@ -188,7 +188,7 @@ TEST(MasterSwitch, DeadMaster_RequiresForceAndPicksLongestLog) {
   const std::string rejection = Rejection(members);
   EXPECT_NE(rejection.find("is not responding: cannot connect"), std::string::npos) << rejection;
   EXPECT_NE(rejection.find("promote slave 10.0.0.3:10911 with --force"), std::string::npos) << rejection;
-  EXPECT_FALSE(AdminClient::Unreachable(PlanSwitch(kName, members, {}).status()));
+  EXPECT_FALSE(AdminConnection::Unreachable(PlanSwitch(kName, members, {}).status()));
   const auto plan = PlanSwitch(kName, members, {.force = true});
   ASSERT_TRUE(plan.ok()) << plan.status().text();
   EXPECT_FALSE(plan->master);

@@ -53,7 +53,7 @@ Result<std::vector<BrokerClient>> FetchBrokerClients(Cluster& cluster, const End
       requests.emplace_back(broker, next->first);
     const auto consumers = cluster.admin().CallEach(&net::AdminStub::GetConsumers, requests);
     for (size_t i = 0; i < consumers.size(); ++i) {
-      if (AdminClient::Unreachable(consumers[i].status())) return consumers[i].status();
+      if (AdminConnection::Unreachable(consumers[i].status())) return consumers[i].status();
       if (consumers[i].ok()) {
         for (const proto::Connection& member : consumers[i]->connection_set)
           clients.push_back({false, requests[i].second, member});

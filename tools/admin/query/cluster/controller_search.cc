@@ -22,8 +22,8 @@ constexpr Duration kProbeTimeout = std::chrono::seconds(1);
 
 // Queries servers[index]. Only the last server gets the full timeout.
 template <class Method>
-Result<AdminClient::ValueOf<Method>> QueryCandidate(AdminClient& admin, Method method,
-                                                    const std::vector<Endpoint>& servers, size_t index) {
+Result<AdminConnection::ValueOf<Method>> QueryCandidate(AdminConnection& admin, Method method,
+                                                        const std::vector<Endpoint>& servers, size_t index) {
   const Duration full_timeout = admin.timeout();
   if (index + 1 < servers.size()) admin.set_timeout(std::min(full_timeout, kProbeTimeout));
   auto response = admin.Call(method, servers[index]);
@@ -38,7 +38,7 @@ void RecordResponse(ControllerState& controller, Result<proto::GetMetaDataRespon
 
 // Queries each controller in turn, and the leader that it names, until one reports that it is the leader.
 // Returns the controllers that were queried.
-std::vector<ControllerState> SearchLeader(AdminClient& admin, std::vector<Endpoint> candidates) {
+std::vector<ControllerState> SearchLeader(AdminConnection& admin, std::vector<Endpoint> candidates) {
   std::vector<ControllerState> queried;
   const size_t given = candidates.size();
   for (size_t i = 0; i < candidates.size(); ++i) {
@@ -115,7 +115,8 @@ Result<std::vector<Endpoint>> ControllerAddresses(Cluster& cluster, const Replic
                 "controllers with -a host:port");
 }
 
-std::vector<ControllerState> QueryControllers(AdminClient& admin, const std::vector<Endpoint>& addresses) {
+std::vector<ControllerState> QueryControllers(AdminConnection& admin,
+                                              const std::vector<Endpoint>& addresses) {
   std::vector<ControllerState> given;
   for (auto& response : admin.CallAll(&net::AdminStub::GetControllerMetadata, addresses)) {
     given.push_back({.address = addresses[given.size()]});

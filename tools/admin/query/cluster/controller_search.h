@@ -24,7 +24,7 @@ Result<std::vector<Endpoint>> ControllerAddresses(Cluster& cluster, const Replic
 
 // Fetches the state of these controllers and their peers. Returns one entry per peer, or one per address if
 // no controller responds.
-std::vector<ControllerState> QueryControllers(AdminClient& admin, const std::vector<Endpoint>& addresses);
+std::vector<ControllerState> QueryControllers(AdminConnection& admin, const std::vector<Endpoint>& addresses);
 
 // Calls `request` with the leader and returns its result. If there is no leader, or `request` fails with
 // CONTROLLER_NOT_LEADER, retries for the typical duration of an election.

@@ -165,7 +165,7 @@ Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStat
       AddStats(*responses[i], shown.stats);
       continue;
     }
-    if (!AdminClient::Unreachable(responses[i].status())) return responses[i].status();
+    if (!AdminConnection::Unreachable(responses[i].status())) return responses[i].status();
     if (first_unreachable.ok()) first_unreachable = responses[i].status();
     cluster.observer().ReportServerFailure(responses[i].status());
     shown.unknown.push_back(brokers[i].ToString());

@@ -30,7 +30,7 @@ Result<HeldMessages> FindInFlightMessages(Cluster& cluster, const InFlightSelect
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
   if (selection.broker_name.empty()) {
-    ReportLostBrokers(cluster, *view, "in-flight messages");
+    cluster.ReportLostBrokers();
   } else if (!view->broker_addr_table.contains(selection.broker_name)) {
     return Status(
         StatusCode::kNotFound,

@@ -107,7 +107,7 @@ Result<std::vector<DeadLetter>> SelectDeadLetters(const DeadLetterPage& page, co
 Result<std::vector<DeadLetterQueue>> FindDeadLetterQueues(Cluster& cluster, const std::string& group) {
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
-  ReportLostBrokers(cluster, *view, "dead letters");
+  cluster.ReportLostBrokers();
   std::vector<DeadLetterQueue> queues;
   const auto route = cluster.Route(DlqTopic(group));
   if (route.status().wire_code() == proto::ResponseCode::kTopicNotExist) {

@@ -31,7 +31,7 @@ Result<std::vector<QueueSpan>> ReadableQueues(Cluster& cluster, const std::strin
 }
 
 Result<int64_t> OffsetAt(Cluster& cluster, const QueueSpan& span, const QueuePosition& position) {
-  AdminClient& admin = cluster.admin();
+  AdminConnection& admin = cluster.admin();
   if (const int64_t* time_ms = std::get_if<int64_t>(&position)) {
     proto::SearchOffsetRequestHeader header;
     header.topic = span.queue.topic;

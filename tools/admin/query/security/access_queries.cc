@@ -29,7 +29,7 @@ Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name) 
   return brokers;
 }
 
-Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker) {
+Result<AccessTable> FetchAccessTable(AdminConnection& admin, const Endpoint& broker) {
   const auto users = admin.Call(&net::AuthStub::ListUsers, broker, std::string());
   if (!users.ok()) return users.status();
   const auto acls = admin.Call(&net::AuthStub::ListAcls, broker, proto::ListAclsRequestHeader());
@@ -53,7 +53,7 @@ Status CheckGrantable(const std::string& resource) {
   return valid.ok() ? valid : UsageError(valid.text());
 }
 
-Result<PasswordVerdict> CheckPassword(AdminClient& admin, const Endpoint& broker,
+Result<PasswordVerdict> CheckPassword(AdminConnection& admin, const Endpoint& broker,
                                       const std::string& browser_address) {
   Status reply;
   if (!browser_address.empty())

@@ -18,7 +18,7 @@ namespace orbitmq::tools {
 Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name);
 
 // Returns all users of a broker with their ACLs. Only a super user can.
-Result<AccessTable> FetchAccessTable(AdminClient& admin, const Endpoint& broker);
+Result<AccessTable> FetchAccessTable(AdminConnection& admin, const Endpoint& broker);
 
 // Returns a usage error for a resource that can never match. Brokers accept any name, even a mistyped one.
 Status CheckGrantable(const std::string& resource);
@@ -27,13 +27,13 @@ Status CheckGrantable(const std::string& resource);
 // broker without access control accepts all credentials.
 // If `browser_address` is not empty, the broker audits the attempt as a login to the console.
 enum class PasswordVerdict : uint8_t { kAccepted, kRejected, kTooManyFailures };
-Result<PasswordVerdict> CheckPassword(AdminClient& admin, const Endpoint& broker,
+Result<PasswordVerdict> CheckPassword(AdminConnection& admin, const Endpoint& broker,
                                       const std::string& browser_address);
 
 // Queries `brokers` and returns the first reply. Reports each broker for which same(first, reply) is false.
 template <class Same, class Method, class Arg>
-Result<AdminClient::ValueOf<Method>> QueryAccess(Cluster& cluster, const std::vector<Endpoint>& brokers,
-                                                 Same same, Method method, const Arg& arg) {
+Result<AdminConnection::ValueOf<Method>> QueryAccess(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                     Same same, Method method, const Arg& arg) {
   if (brokers.empty()) return Status(StatusCode::kUnavailable, "the cluster has no registered master");
   const auto replies = cluster.admin().CallAll(method, brokers, arg);
   const auto first = std::ranges::find_if(replies, [](const auto& reply) { return reply.ok(); });

@@ -65,7 +65,7 @@ Result<std::vector<ListedTopic>> ListTopics(Cluster& cluster, TopicSource source
   if (!view.ok()) return view.status();
   auto names = TopicNames(cluster, *view, source);
   if (!names.ok()) return names.status();
-  ReportLostBrokers(cluster, *view, "topics");
+  cluster.ReportLostBrokers();
   std::ranges::sort(*names);
   std::vector<ListedTopic> topics;
   for (std::string& name : *names) {
@@ -84,7 +84,7 @@ Result<std::vector<ListedTopic>> ListTopics(Cluster& cluster, TopicSource source
 Result<GroupTable> ListGroups(Cluster& cluster) {
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
-  ReportLostBrokers(cluster, *view, "groups");
+  cluster.ReportLostBrokers();
   GroupTable groups;
   Status failure;
   bool listed = false;
@@ -104,7 +104,7 @@ Result<GroupTable> ListGroups(Cluster& cluster) {
 
 std::vector<std::optional<TopicTotals>> SumUpTopics(Cluster& cluster,
                                                     const std::vector<std::string>& topics) {
-  AdminClient& admin = cluster.admin();
+  AdminConnection& admin = cluster.admin();
   return InBatches<TopicTotals>(cluster, topics, [&](const auto& names, auto& totals, auto fail) {
     std::vector<std::pair<Endpoint, std::string>> requests;
     const auto routes = admin.FetchRoutes({names.begin(), names.end()});

@@ -16,7 +16,7 @@ constexpr char kReserveTimeUnsupported[] = "only OrbitMQ brokers apply reserve.t
 
 Result<int64_t> CountMessagesToHideAt(Cluster& cluster, const Endpoint& broker,
                                       const ReserveTimeChange& change) {
-  AdminClient& admin = cluster.admin();
+  AdminConnection& admin = cluster.admin();
   const auto probe = admin.Call(&net::AdminStub::GetTopicRetention, broker, std::string());
   if (probe.status().wire_code() == proto::ResponseCode::kRequestCodeNotSupported) {
     cluster.observer().Warn(StrCat(broker.ToString(), ": ", kReserveTimeUnsupported));
@@ -60,10 +60,10 @@ Result<proto::TopicRetentionBody> QueryTopicRetention(Cluster& cluster, const En
 }
 
 Result<proto::TopicRetentionBody> QueryCurrentTopicRetention(Cluster& cluster, const Endpoint& broker) {
-  AdminClient& admin = cluster.admin();
+  AdminConnection& admin = cluster.admin();
   const auto topics = admin.Call(&net::AdminStub::GetAllTopics, broker);
   if (!topics.ok()) {
-    if (AdminClient::Unreachable(topics.status())) return topics.status();
+    if (AdminConnection::Unreachable(topics.status())) return topics.status();
     return QueryTopicRetention(cluster, broker);
   }
   std::map<std::string, int64_t> configured;

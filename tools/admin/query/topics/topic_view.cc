@@ -51,7 +51,7 @@ Result<proto::TopicStatsTable> FetchTopicStats(Cluster& cluster, const std::stri
   proto::TopicStatsTable all;
   Status failure;
   for (const auto& stats : cluster.admin().CallAll(&net::AdminStub::GetTopicStats, brokers, topic)) {
-    if (!stats.ok() && !AdminClient::Unreachable(stats.status())) return stats.status();
+    if (!stats.ok() && !AdminConnection::Unreachable(stats.status())) return stats.status();
     if (!stats.ok()) {
       if (failure.ok()) failure = stats.status();
       cluster.observer().ReportServerFailure(stats.status());
@@ -64,9 +64,9 @@ Result<proto::TopicStatsTable> FetchTopicStats(Cluster& cluster, const std::stri
   return all;
 }
 
-Result<std::map<std::string, int64_t>> UnreadIn(Cluster& cluster, const std::vector<Endpoint>& brokers,
-                                                const std::string& topic, int32_t first) {
-  std::map<std::string, int64_t> unread;
+Result<UnreadByGroup> UnreadIn(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                               const std::string& topic, int32_t first) {
+  UnreadByGroup unread;
   for (const Endpoint& broker : brokers) {
     const auto groups = cluster.admin().Call(&net::AdminStub::GetGroupsOfTopic, broker, topic);
     if (!groups.ok()) return groups.status();
@@ -75,10 +75,14 @@ Result<std::map<std::string, int64_t>> UnreadIn(Cluster& cluster, const std::vec
       header.consumer_group = group;
       header.topic = topic;
       const auto stats = cluster.admin().Call(&net::AdminStub::GetConsumeStats, broker, header);
+      if (stats.status().code() == StatusCode::kPermissionDenied) {
+        unread.try_emplace(group);
+        continue;
+      }
       if (!stats.ok()) return stats.status();
       for (const auto& [queue, offset] : stats->offset_table) {
         const int64_t lag = offset.broker_offset - offset.consumer_offset;
-        if (queue.queue_id >= first && lag > 0) unread[group] += lag;
+        if (queue.queue_id >= first && lag > 0) unread[group] = unread[group].value_or(0) + lag;
       }
     }
   }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,7 +41,9 @@ Result<proto::TopicStatsTable> FetchTopicStats(Cluster& cluster, const std::stri
 
 // Returns each group's lag in the topic, summed over `brokers` and over the queues with an id of `first` or
 // higher. Groups without lag are omitted.
-Result<std::map<std::string, int64_t>> UnreadIn(Cluster& cluster, const std::vector<Endpoint>& brokers,
-                                                const std::string& topic, int32_t first);
+// A group on which the user has no right has no count.
+using UnreadByGroup = std::map<std::string, std::optional<int64_t>>;
+Result<UnreadByGroup> UnreadIn(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                               const std::string& topic, int32_t first);
 
 }  // namespace orbitmq::tools

@@ -13,7 +13,7 @@ namespace {
 // Reports only unreachable brokers. A rejection just means that the broker has no data for the topic or
 // group.
 void ReportIfUnreachable(Cluster& cluster, const Status& status) {
-  if (AdminClient::Unreachable(status)) cluster.observer().ReportServerFailure(status);
+  if (AdminConnection::Unreachable(status)) cluster.observer().ReportServerFailure(status);
 }
 
 Traffic TrafficOf(Cluster& cluster, const std::vector<Endpoint>& masters, const std::string& name,

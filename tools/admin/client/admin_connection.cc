@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/admin/client/admin_client.h"
+#include "tools/admin/client/admin_connection.h"
 
 #include "client/runtime/client_credentials.h"
 #include "common/base/strings.h"
@@ -7,14 +7,10 @@
 
 namespace orbitmq::tools {
 
-Status AtServer(const Endpoint& server, const Status& error) {
-  const std::string address = server.ToString();
-  return error.text().starts_with(address + " ") ? error : error.Annotate(address);
-}
+AdminConnection::AdminConnection(Env& env, Options options)
+    : AdminRpc(env, options.timeout), options_(std::move(options)) {}
 
-AdminClient::AdminClient(Env& env, Options options) : env_(env), options_(std::move(options)) {}
-
-AdminClient::~AdminClient() {
+AdminConnection::~AdminConnection() {
   if (rpc_ == nullptr) return;
   // Shut down the client on its own loop, after pending one-way requests have been sent.
   client::BlockingWait<Done> ended;
@@ -26,20 +22,16 @@ AdminClient::~AdminClient() {
   loop_->Stop();
 }
 
-net::RpcClient& AdminClient::rpc() {
+net::RpcClient& AdminConnection::rpc() {
   if (rpc_ == nullptr) {
-    loop_ = env_.NewExecutor({.name = "mqadmin", .kind = ExecutorKind::kIo});
+    loop_ = env().NewExecutor({.name = "mqadmin", .kind = ExecutorKind::kIo});
     const net::RpcClientOptions rpc_options{
         .tls = options_.tls_context,
         .sign = net::ExceptPublicQueries(client::NewSigner(options_.credentials)),
         .allow_plaintext_credentials = options_.allow_plaintext};
-    rpc_ = NewBusyRetryClient(env_, *loop_, net::RpcClient::New(env_, rpc_options, *loop_));
-    admin_ = std::make_unique<net::AdminStub>(*rpc_);
-    auth_ = std::make_unique<net::AuthStub>(*rpc_);
-    broker_ = std::make_unique<net::BrokerStub>(*rpc_);
-    namesrv_ = std::make_unique<net::NamesrvStub>(*rpc_);
+    rpc_ = NewBusyRetryClient(env(), *loop_, net::RpcClient::New(env(), rpc_options, *loop_));
     resolver_ = std::make_unique<net::RouteResolver>(
-        net::RouteResolver::Dependencies{.env = env_,
+        net::RouteResolver::Dependencies{.env = env(),
                                          .loop = *loop_,
                                          .rpc = *rpc_,
                                          .namesrvs = options_.name_servers,
@@ -49,22 +41,13 @@ net::RpcClient& AdminClient::rpc() {
   return *rpc_;
 }
 
-bool AdminClient::Unreachable(const Status& status) {
-  return status.wire_code() < 0 &&
-         (status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kTimeout ||
-          status.code() == StatusCode::kUnknown);
-}
-
-void AdminClient::Pause(Duration span) {
+Executor& AdminConnection::loop() {
   rpc();
-  client::BlockingWait<Done> over;
-  const Timer timer =
-      loop_->PostAt(env_.clock().Monotonic() + span, [done = over.done()]() mutable { done(Done{}); });
-  (void)over.Wait();
+  return *loop_;
 }
 
 template <class T, class StartOne>
-std::vector<Result<T>> AdminClient::Resolve(size_t count, StartOne start) {
+std::vector<Result<T>> AdminConnection::Resolve(size_t count, StartOne start) {
   if (name_servers().empty())
     return std::vector<Result<T>>(count, Status(StatusCode::kInvalidArgument, kNoNameServer));
   rpc();
@@ -80,12 +63,13 @@ std::vector<Result<T>> AdminClient::Resolve(size_t count, StartOne start) {
   return results;
 }
 
-Result<proto::ClusterInfo> AdminClient::FetchCluster() {
+Result<proto::ClusterInfo> AdminConnection::FetchCluster() {
   const auto start = [this](size_t, auto done) { resolver_->FetchCluster(timeout(), std::move(done)); };
   return std::move(Resolve<proto::ClusterInfo>(1, start).front());
 }
 
-std::vector<Result<proto::TopicRouteData>> AdminClient::FetchRoutes(const std::vector<std::string>& topics) {
+std::vector<Result<proto::TopicRouteData>> AdminConnection::FetchRoutes(
+    const std::vector<std::string>& topics) {
   const auto start = [&](size_t i, Completion<proto::TopicRouteData> done) {
     resolver_->FetchRoute(topics[i], timeout(),
                           [then = std::move(done)](Result<net::ResolvedRoute> resolved) mutable {
@@ -99,17 +83,17 @@ std::vector<Result<proto::TopicRouteData>> AdminClient::FetchRoutes(const std::v
   return Resolve<proto::TopicRouteData>(topics.size(), start);
 }
 
-Result<proto::TopicList> AdminClient::FetchTopics() {
+Result<proto::TopicList> AdminConnection::FetchTopics() {
   const auto start = [this](size_t, auto done) { resolver_->FetchTopics(timeout(), std::move(done)); };
   return std::move(Resolve<proto::TopicList>(1, start).front());
 }
 
-Result<std::string> AdminClient::FetchValue(const proto::GetKVConfigRequestHeader& key) {
+Result<std::string> AdminConnection::FetchValue(const proto::GetKVConfigRequestHeader& key) {
   const auto start = [&](size_t, auto done) { resolver_->FetchValue(key, timeout(), std::move(done)); };
   return std::move(Resolve<std::string>(1, start).front());
 }
 
-void AdminClient::ReportSilentNameServers() {
+void AdminConnection::ReportSilentNameServers() {
   if (!options_.on_notice) return;
   client::BlockingWait<std::set<Endpoint>> wait;
   loop_->Post([this, done = wait.done()]() mutable { done(resolver_->silent()); });

@@ -2,33 +2,17 @@
 #pragma once
 
 #include <algorithm>
-#include <functional>
 #include <map>
-#include <memory>
-#include <set>
-#include <string>
-#include <string_view>
 #include <tuple>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "client/runtime/blocking_wait.h"
-#include "client/runtime/client_tls.h"
 #include "common/base/endpoint.h"
 #include "common/env/env.h"
 #include "remoting/rpc/rpc_client.h"
-#include "remoting/stubs/admin_stub.h"
-#include "remoting/stubs/auth_stub.h"
-#include "remoting/stubs/broker_stub.h"
-#include "remoting/stubs/namesrv_stub.h"
-#include "remoting/stubs/route_resolver.h"
 
-namespace orbitmq::tools {
-
-inline constexpr char kNoNameServer[] =
-    "no NameServer specified; use -n host:port, set NAMESRV_ADDR, or create a context with: mqadmin context "
-    "set NAME host:port";
+namespace orbitmq::client {
 
 // Adds the server's address to an error, unless the error already begins with it.
 Status AtServer(const Endpoint& server, const Status& error);
@@ -47,37 +31,21 @@ struct MethodShape<void (StubType::*)(Parameters...)> {
 };
 }  // namespace admin_internal
 
-// A blocking RPC client for one mqadmin invocation. Calls stub methods on one server, or on many
-// concurrently, and waits for the results. All connections share one I/O thread, which starts on the first
-// call.
-// Threads: the main thread only.
-class AdminClient final {
+// Calls the methods of the stubs in remoting/stubs on one server, or on many concurrently, and waits for the
+// results. The SDK's AdminClient and the tools provide the connections.
+// Threads: any but the loop, and only one once the timeout is changed or unreachable servers are cached.
+class AdminRpc {
  public:
-  struct Options {
-    std::vector<Endpoint> name_servers;
-    Duration timeout = std::chrono::seconds(5);
-    ClientTlsOptions tls{};  // For the SDK clients that a command starts.
-    // The same settings for this client's calls; null for plaintext.
-    std::shared_ptr<net::TlsContext> tls_context{};
-    ClientCredentials credentials{};  // Empty if requests are not signed.
-    bool allow_plaintext = false;     // Whether credentials may go to another machine without TLS.
-    std::string credentials_path{};   // The file that they came from, if any.
-    // Prints a notice to the user.
-    std::function<void(std::string_view text)> on_notice{};
-  };
-  AdminClient(Env& env, Options options);
-  ~AdminClient();
-  AdminClient(const AdminClient&) = delete;
-  AdminClient& operator=(const AdminClient&) = delete;
+  virtual ~AdminRpc() = default;
+  AdminRpc(const AdminRpc&) = delete;
+  AdminRpc& operator=(const AdminRpc&) = delete;
 
   template <class Method>
   using ValueOf = typename admin_internal::MethodShape<Method>::Value;
 
   // Sets the timeout for subsequent calls. Commands that fetch a lot of data may need a longer one.
-  void set_timeout(Duration timeout) { options_.timeout = timeout; }
-  Duration timeout() const { return options_.timeout; }
-  const std::vector<Endpoint>& name_servers() const { return options_.name_servers; }
-  const Options& options() const { return options_; }
+  void set_timeout(Duration timeout) { timeout_ = timeout; }
+  Duration timeout() const { return timeout_; }
 
   // Calls stub.method(to, args..., timeout, completion) and waits for the result. An error includes the
   // server's address.
@@ -85,7 +53,7 @@ class AdminClient final {
   Result<ValueOf<Method>> Call(Method method, const Endpoint& to, const Args&... args) {
     if (const auto unreachable = unreachable_.find(to); unreachable != unreachable_.end())
       return unreachable->second;
-    client::BlockingWait<ValueOf<Method>> wait;
+    BlockingWait<ValueOf<Method>> wait;
     Start(method, to, wait.done(), args...);
     auto result = WithServer(to, wait.Wait());
     RecordIfUnreachable(to, result.status());
@@ -142,13 +110,6 @@ class AdminClient final {
         [&](size_t i, auto& wait) { Start(method, calls[i].first, wait.done(), calls[i].second); });
   }
 
-  // These read from all NameServers; see net::RouteResolver. An error includes a NameServer's address.
-  Result<proto::ClusterInfo> FetchCluster();
-  // The results are in the order of `topics`.
-  std::vector<Result<proto::TopicRouteData>> FetchRoutes(const std::vector<std::string>& topics);
-  Result<proto::TopicList> FetchTopics();
-  Result<std::string> FetchValue(const proto::GetKVConfigRequestHeader& key);
-
   // Limits the wait for each unreachable server to one timeout, for commands that send many requests to many
   // servers. Subsequent calls to that server fail immediately with the same error. Failures of CallEach are
   // not recorded, because its servers may only be relaying to an unresponsive client. Clears any earlier
@@ -170,42 +131,28 @@ class AdminClient final {
   void Pause(Duration span);
 
   Env& env() { return env_; }
-  net::RpcClient& rpc();
+  virtual net::RpcClient& rpc() = 0;
 
- private:
+ protected:
   static constexpr size_t kConcurrentCallsMax = 64;
 
+  AdminRpc(Env& env, Duration timeout) : env_(env), timeout_(timeout) {}
+  virtual Executor& loop() = 0;  // The loop of rpc().
+
+ private:
   void RecordIfUnreachable(const Endpoint& server, const Status& status) {
     if (cache_failures_ && Unreachable(status)) unreachable_.emplace(server, status);
   }
-  // Calls start(i, completion) on the loop for each i below `count`, and waits for the results.
-  template <class T, class StartOne>
-  std::vector<Result<T>> Resolve(size_t count, StartOne start);
-  void ReportSilentNameServers();
-
-  template <class Stub>
-  Stub& StubOf() {
-    rpc();
-    if constexpr (std::is_same_v<Stub, net::AdminStub>) {
-      return *admin_;
-    } else if constexpr (std::is_same_v<Stub, net::AuthStub>) {
-      return *auth_;
-    } else if constexpr (std::is_same_v<Stub, net::BrokerStub>) {
-      return *broker_;
-    } else {
-      return *namesrv_;
-    }
-  }
   template <class Method, class... Args>
   void Start(Method method, const Endpoint& to, Completion<ValueOf<Method>> done, const Args&... args) {
-    auto& stub = StubOf<typename admin_internal::MethodShape<Method>::Stub>();
-    (stub.*method)(to, args..., options_.timeout, std::move(done));
+    typename admin_internal::MethodShape<Method>::Stub stub(rpc());
+    (stub.*method)(to, args..., timeout_, std::move(done));
   }
   template <class T, class Server, class StartOne>
   std::vector<Result<T>> Gather(size_t count, Server server, StartOne start) {
     std::vector<Result<T>> results;
     for (size_t first = 0; first < count; first += kConcurrentCallsMax) {
-      std::vector<client::BlockingWait<T>> waits(std::min(kConcurrentCallsMax, count - first));
+      std::vector<BlockingWait<T>> waits(std::min(kConcurrentCallsMax, count - first));
       for (size_t i = 0; i < waits.size(); ++i) {
         if (!unreachable(server(first + i))) start(first + i, waits[i]);
       }
@@ -224,17 +171,9 @@ class AdminClient final {
   }
 
   Env& env_;
-  Options options_;
-  std::set<Endpoint> silent_name_servers_;  // Already reported to the user.
+  Duration timeout_;
   bool cache_failures_ = false;
   std::map<Endpoint, Status> unreachable_;  // Unreachable servers and their errors.
-  std::unique_ptr<Executor> loop_;
-  std::unique_ptr<net::RpcClient> rpc_;
-  std::unique_ptr<net::AdminStub> admin_;
-  std::unique_ptr<net::AuthStub> auth_;
-  std::unique_ptr<net::BrokerStub> broker_;
-  std::unique_ptr<net::NamesrvStub> namesrv_;
-  std::unique_ptr<net::RouteResolver> resolver_;  // Owned by the loop.
 };
 
-}  // namespace orbitmq::tools
+}  // namespace orbitmq::client

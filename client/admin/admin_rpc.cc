@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/admin_rpc.h"
+
+#include <string>
+
+namespace orbitmq::client {
+
+Status AtServer(const Endpoint& server, const Status& error) {
+  const std::string address = server.ToString();
+  return error.text().starts_with(address + " ") ? error : error.Annotate(address);
+}
+
+bool AdminRpc::Unreachable(const Status& status) {
+  return status.wire_code() < 0 &&
+         (status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kTimeout ||
+          status.code() == StatusCode::kUnknown);
+}
+
+void AdminRpc::Pause(Duration span) {
+  BlockingWait<Done> over;
+  loop().PostAt(env_.clock().Monotonic() + span, [done = over.done()]() mutable { done(Done{}); }).Detach();
+  (void)over.Wait();
+}
+
+}  // namespace orbitmq::client
