@@ -236,10 +236,11 @@ Status BrokerProcess::Open() {
   if (!run_ids.ok()) return run_ids.status();
   locks_ =
       std::make_unique<QueueLocks>(env_.clock(), (*limits_)[Limit::kQueueLockMemory], *std::move(run_ids));
-  // On a slave too, which may have stopped right after truncating its log.
+  // On a slave too, which may have stopped right after a truncation. It must start even on a full disk.
   const Result<size_t> clamped = tables_.offsets->ClampToQueueEnds(*store_);
-  if (!clamped.ok()) return clamped.status();
-  offsets_lowered_ = *clamped;
+  if (!clamped.ok() && options->broker_role != BrokerRole::kSlave) return clamped.status();
+  if (!clamped.ok()) env_.log().Error("cannot save offsets", {{"status", clamped.status().ToString()}});
+  offsets_lowered_ = clamped.ok() ? *clamped : 0;
   deleted_unread_ = std::make_unique<DeletedUnreadCounter>(
       DeletedUnreadCounter::Dependencies{env_, options_, *tables_.offsets, *store_});
   deleted_unread_->Scan();

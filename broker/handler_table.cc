@@ -9,6 +9,7 @@
 #include "broker/body_subjects.h"
 #include "common/base/check.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/stubs/table_pages.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -246,7 +247,6 @@ constexpr std::array kRows = {
 constexpr int32_t kCodes[] = {
 #define ORBITMQ_REQUEST_CODE(name, value) value,
 #include "remoting/protocol/codes.def"
-#include "remoting/stubs/table_pages.h"
 };
 
 constexpr bool IsServed(int32_t code) {

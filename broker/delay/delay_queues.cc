@@ -458,8 +458,10 @@ void DelayQueues::Save(Completion<Done> done) {
     {
       MutexLock lock(mutex_);
       // A slave saves after each truncation of its log. Not logged: it may also just lack an expired queue.
-      if (!term_->active() && LowerToQueueEnds(durable_offsets_, *store_, NullLogger())) dirty_ = true;
-      dirty = std::exchange(dirty_, false);
+      const bool lowered = !term_->active() && LowerToQueueEnds(durable_offsets_, *store_, NullLogger());
+      dirty = dirty_ || lowered;
+      // If a periodic save lowered them first, the truncation's own must still wait for a write.
+      dirty_ = lowered && !done;
       if (dirty) ++version_counter_;
     }
     if (!dirty) {

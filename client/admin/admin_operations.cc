@@ -82,9 +82,20 @@ Status AwaitTopicRoute(ClusterOperation& operation, const std::string& topic, in
   return confirmed ? Status() : unreachable.Annotate("the topic exists, but its route cannot be checked");
 }
 
+// Whether a topic that the user may not look up on the brokers can be assumed not to exist.
+bool IsUnrouted(ClusterOperation& operation, const std::string& topic) {
+  return std::ranges::all_of(operation.core().namesrvs(), [&](const Endpoint& namesrv) {
+    const auto routed = RoutedQueuesAt(operation.core(), namesrv, {topic, operation.cluster()});
+    return routed.ok() && routed->empty();
+  });
+}
+
 // Deletes `topic` from the masters and then from the NameServers. Returns whether it existed.
 Result<bool> RemoveTopic(ClusterOperation& operation, const std::string& topic) {
   const BrokerNames holders = BrokersWith(operation, &AdminStub::FindTopic, topic);
+  // A group's dead-letter topic has rights of its own, which are needed only if it exists.
+  const bool denied = operation.status().code() == StatusCode::kPermissionDenied;
+  if (denied && holders.empty() && IsDlqTopic(topic) && IsUnrouted(operation, topic)) return false;
   operation.Call(holders, &AdminStub::DeleteTopic, topic);
   if (Status deleted = operation.status(); !deleted.ok()) return deleted;
   AdminCore& core = operation.core();
@@ -93,7 +104,9 @@ Result<bool> RemoveTopic(ClusterOperation& operation, const std::string& topic) 
   Status first_error;
   for (const Endpoint& namesrv : core.namesrvs()) {
     const auto routed = RoutedQueuesAt(core, namesrv, target);
-    existed = existed || (routed.ok() && !routed->empty());
+    // Older NameServers ignore the cluster, and would delete the route of another one.
+    if (routed.ok() && routed->empty() && holders.empty()) continue;
+    existed = existed || routed.ok();
     const Status removed =
         routed.ok() ? DeleteRouteAt(core, namesrv, target, core.options().route_timeout) : routed.status();
     if (removed.ok() || !first_error.ok()) continue;
@@ -102,14 +115,6 @@ Result<bool> RemoveTopic(ClusterOperation& operation, const std::string& topic) 
   }
   if (!first_error.ok()) return first_error;
   return existed;
-}
-
-// Whether a topic that the user may not look up on the brokers can be assumed not to exist.
-bool IsUnrouted(ClusterOperation& operation, const std::string& topic) {
-  return std::ranges::all_of(operation.core().namesrvs(), [&](const Endpoint& namesrv) {
-    const auto routed = RoutedQueuesAt(operation.core(), namesrv, {topic, operation.cluster()});
-    return routed.ok() && routed->empty();
-  });
 }
 
 // Fetches the stored offsets of `topic` from the masters that have it.
@@ -196,10 +201,6 @@ Status DeleteGroup(ClusterOperation& operation, const std::string& group) {
   for (const std::string& topic : TopicsOfGroup(group)) {
     const Result<bool> removed = RemoveTopic(operation, topic);
     existed = existed || (removed.ok() && *removed);
-    // The dead-letter topic has rights of its own, which are needed only if it exists.
-    if (removed.status().code() == StatusCode::kPermissionDenied && first_error.ok() && IsDlqTopic(topic) &&
-        IsUnrouted(operation, topic))
-      continue;
     if (first_error.ok()) first_error = removed.status();
   }
   return existed || !first_error.ok() ? first_error : operation.NotFound("group", group);

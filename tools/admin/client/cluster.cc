@@ -31,7 +31,7 @@ std::vector<Endpoint> EndpointsOf(const proto::ClusterInfo& view, const std::set
 
 Result<proto::ClusterInfo> Cluster::View() {
   auto view = admin_.FetchCluster();
-  lost_groups_.emplace();
+  if (view.ok() || !lost_groups_) lost_groups_.emplace();
   if (view.ok() && view->lost_broker_table) {
     for (const auto& [name, broker] : *view->lost_broker_table) lost_groups_->push_back(name);
   }

@@ -76,13 +76,14 @@ Result<UnreadByGroup> UnreadIn(Cluster& cluster, const std::vector<Endpoint>& br
       header.topic = topic;
       const auto stats = cluster.admin().Call(&net::AdminStub::GetConsumeStats, broker, header);
       if (stats.status().code() == StatusCode::kPermissionDenied) {
-        unread.try_emplace(group);
+        unread[group].reset();
         continue;
       }
       if (!stats.ok()) return stats.status();
       for (const auto& [queue, offset] : stats->offset_table) {
         const int64_t lag = offset.broker_offset - offset.consumer_offset;
-        if (queue.queue_id >= first && lag > 0) unread[group] = unread[group].value_or(0) + lag;
+        if (queue.queue_id < first || lag <= 0) continue;
+        if (auto& count = unread.try_emplace(group, 0).first->second) *count += lag;
       }
     }
   }
