@@ -32,13 +32,17 @@ Status DeleteRouteAt(AdminRpc& rpc, const Endpoint& namesrv, const TopicInCluste
   const MonoTime deadline = clock.Monotonic() + timeout;
   const proto::DeleteTopicFromNamesrvRequestHeader header{.topic = target.topic,
                                                           .cluster_name = target.cluster_name};
+  Status deleted;
   for (;;) {
-    const auto deleted = rpc.Call(&net::NamesrvStub::DeleteTopic, namesrv, header);
-    if (!deleted.ok()) return deleted.status();
+    if (deleted.ok()) deleted = rpc.Call(&net::NamesrvStub::DeleteTopic, namesrv, header).status();
+    // Only super users may change a NameServer, but the next registration of an OrbitMQ broker has the same
+    // effect.
+    if (!deleted.ok() && deleted.code() != StatusCode::kPermissionDenied) return deleted;
     rpc.Pause(kRouteCheckInterval);
     const auto routed = RoutedQueuesAt(rpc, namesrv, target);
     if (!routed.ok() || routed->empty()) return routed.status();
     if (clock.Monotonic() < deadline) continue;
+    if (!deleted.ok()) return deleted;
     const std::string text = StrCat("broker ", Printable(routed->begin()->first), " keeps registering topic ",
                                     Printable(target.topic), "; stop its clients and delete it again");
     return AtServer(namesrv, Status(StatusCode::kUnavailable, text).WithRetriable(true));
