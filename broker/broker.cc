@@ -98,7 +98,6 @@ class BrokerProcess final : public Broker {
   Status StartGrpcEndpoint();
   Status StartReplication();
   void SyncTablesIfTopicUnknown(const store::Arrival& arrival);
-  void OnLogTruncated(Completion<Done> done);
   void FillIdentity(uint16_t port);
   Status StartMetricsServer();
   void StartMonitoring();
@@ -236,10 +235,9 @@ Status BrokerProcess::Open() {
   if (!run_ids.ok()) return run_ids.status();
   locks_ =
       std::make_unique<QueueLocks>(env_.clock(), (*limits_)[Limit::kQueueLockMemory], *std::move(run_ids));
-  // On a slave too, which may have stopped right after a truncation. It must start even on a full disk.
-  const Result<size_t> clamped = tables_.offsets->ClampToQueueEnds(*store_);
+  // A slave starts even on a full disk, because it tries again before it replicates.
+  const Result<size_t> clamped = ClampProgressToLog(*tables_.offsets, *tables_.services, *store_);
   if (!clamped.ok() && options->broker_role != BrokerRole::kSlave) return clamped.status();
-  if (!clamped.ok()) env_.log().Error("cannot save offsets", {{"status", clamped.status().ToString()}});
   offsets_lowered_ = clamped.ok() ? *clamped : 0;
   deleted_unread_ = std::make_unique<DeletedUnreadCounter>(
       DeletedUnreadCounter::Dependencies{env_, options_, *tables_.offsets, *store_});
@@ -402,28 +400,18 @@ Status BrokerProcess::StartReplication() {
   if (!tls.ok()) return tls.status();
   certificates_.Watch(tls->server);
   certificates_.Watch(tls->client);
-  auto on_truncated = [this](Completion<Done> done) {
-    executors_.disk->Post([this, then = std::move(done)]() mutable { OnLogTruncated(std::move(then)); });
+  auto clamp_progress = [this](Completion<Done> done) {
+    executors_.disk->Post([this, then = std::move(done)]() mutable {
+      then(ToResult(ClampProgressToLog(*tables_.offsets, *tables_.services, *store_).status()));
+    });
   };
-  ha_ = std::make_unique<HaService>(
-      HaService::Dependencies{env_, options_, *store_, on_truncated, *std::move(tls), election_files_.get()});
+  ha_ = std::make_unique<HaService>(HaService::Dependencies{env_, options_, *store_, clamp_progress,
+                                                            *std::move(tls), election_files_.get()});
   int32_t port = options->ha_listen_port;
   if (port == 0 && options->listen_port != 0) port = options->listen_port + 1;
   if (Status s = ha_->Start(options->bind_address, static_cast<uint16_t>(port)); !s.ok()) return s;
   FillIdentity(static_cast<uint16_t>(options->listen_port));
   return {};
-}
-
-// Runs after a slave has truncated its log: committed offsets may now be past the end of their queues.
-void BrokerProcess::OnLogTruncated(Completion<Done> done) {
-  if (const Result<size_t> clamped = tables_.offsets->ClampToQueueEnds(*store_); clamped.ok()) {
-    env_.log().Warn("consumer offsets checked after log truncation",
-                    {{"lowered", static_cast<uint64_t>(*clamped)}});
-  } else {
-    env_.log().Error("cannot clamp consumer offsets to the truncated log",
-                     {{"status", clamped.status().ToString()}});
-  }
-  tables_.services->Save(std::move(done));
 }
 
 // A slave replicates the log continuously but syncs its master's tables only every few seconds. If it were

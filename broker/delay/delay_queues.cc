@@ -21,21 +21,6 @@ QueueKey LevelQueue(int32_t level) { return QueueKey{std::string(names::kSchedul
 
 constexpr ServiceTable kDelayTables[] = {{proto::RequestCode::kGetAllDelayOffset, "delay offsets"}};
 
-// Once a truncated queue has grown again, an offset that was past its end would skip the new messages.
-// Returns whether an offset changed.
-bool LowerToQueueEnds(std::map<int32_t, int64_t>& offsets, store::MessageStore& store, Logger& log) {
-  bool lowered = false;
-  for (auto& [level, offset] : offsets) {
-    const int64_t end = store.Range(LevelQueue(level)).value_or(store::OffsetRange{}).max.value;
-    if (offset <= end) continue;
-    log.Warn("delay offset was outside its queue's range; clamped",
-             {{"level", level}, {"from", offset}, {"to", end}});
-    offset = end;
-    lowered = true;
-  }
-  return lowered;
-}
-
 }  // namespace
 
 DelayQueues::DelayQueues(Dependencies deps)
@@ -74,14 +59,32 @@ void DelayQueues::Attach(store::MessageStore& store, store::LogAppender& copies)
   copy_appender_ = &copies;
   // The copies of all messages that the file records as delivered were flushed before it was written.
   const LogOffset synced = store.watermarks().flushed;
+  MutexLock lock(mutex_);
+  copies_end_ = synced;
+}
+
+Status DelayQueues::ClampToLog(store::MessageStore& store) {
+  const LogOffset log_end = store.watermarks().appended;
+  bool dirty = false;
   {
     MutexLock lock(mutex_);
-    copies_end_ = synced;
-    if (!LowerToQueueEnds(durable_offsets_, store, deps_.env.log())) return;
-    dirty_ = true;
+    dirty = std::exchange(dirty_, false);
+    // It is unknown whose copies a truncation has removed, so trust no offset until the next table sync.
+    // Under controllers, offsets cover only confirmed copies, which are never removed.
+    const bool copies_lost = copies_end_ > log_end && !deps_.options.Get()->enable_controller_mode;
+    copies_end_ = std::min(copies_end_, log_end);
+    for (auto& [level, offset] : durable_offsets_) {
+      const auto range = store.Range(LevelQueue(level)).value_or(store::OffsetRange{});
+      const int64_t end = copies_lost ? range.min.value : range.max.value;
+      if (offset <= end) continue;
+      deps_.env.log().Warn("delay offset is ahead of the log; lowering it",
+                           {{"level", level}, {"from", offset}, {"to", end}});
+      offset = end;
+      dirty = true;
+    }
+    if (dirty) ++version_counter_;
   }
-  if (const Status saved = file_.SaveNow(); !saved.ok())
-    deps_.env.log().Error("cannot save the clamped delay offsets", {{"status", saved.ToString()}});
+  return file_.SaveNowIfStale(dirty);
 }
 
 void DelayQueues::Begin() {
@@ -101,7 +104,6 @@ void DelayQueues::BeginLevels(std::shared_ptr<const MasterTerm> term) {
   generation_ = store_->replication().generation();
   ApplyPendingOffsets();
   DropPendingOffsets();
-  bool clamped = false;
   for (auto& level : levels_) {
     const int32_t number = level->number;
     const auto range = store_->Range(LevelQueue(number));
@@ -115,20 +117,11 @@ void DelayQueues::BeginLevels(std::shared_ptr<const MasterTerm> term) {
     level->next_offset = std::clamp(stored, min, max);
     durable_offsets_[number] = current_offsets_[number] = level->next_offset;
     if (level->next_offset == stored) continue;
-    dirty_ = clamped = true;
+    dirty_ = true;
     deps_.env.log().Warn("delay offset was outside its queue's range; clamped",
                          {{"level", number}, {"from", stored}, {"to", level->next_offset}});
   }
-  if (!clamped) return SignalLevels();
-  // The clamped offsets must be on disk before new messages get offsets below the old ones. PersistedFile
-  // retries a failed write automatically.
-  auto begin = term_lifetime_.GuardOn(deps_.executor, [this] { SignalLevels(); });
-  file_.Save([this, begin = std::move(begin)](const Result<Done>& saved) mutable {
-    if (!saved.ok()) {
-      deps_.env.log().Error("cannot save the clamped delay offsets", {{"status", saved.status().ToString()}});
-    }
-    begin();
-  });
+  SignalLevels();
 }
 
 void DelayQueues::DropPendingOffsets() {
@@ -446,8 +439,11 @@ size_t DelayQueues::MergeFromSlave(const proto::DelayOffsetSerializeWrapper& oth
         {{"copies_end", copies_end.value}, {"log_end", end.value}});
     return 0;
   }
+  std::map<int32_t, int64_t> offsets = other.offset_table;
+  for (auto& [level, offset] : offsets)
+    offset = std::min(offset, store_->Range(LevelQueue(level)).value_or(store::OffsetRange{}).max.value);
   MutexLock lock(mutex_);
-  return ApplyLargerOffsets(other.offset_table, copies_end);
+  return ApplyLargerOffsets(offsets, copies_end);
 }
 
 void DelayQueues::Save(Completion<Done> done) {
@@ -457,11 +453,7 @@ void DelayQueues::Save(Completion<Done> done) {
     bool dirty = false;
     {
       MutexLock lock(mutex_);
-      // A slave saves after each truncation of its log. Not logged: it may also just lack an expired queue.
-      const bool lowered = !term_->active() && LowerToQueueEnds(durable_offsets_, *store_, NullLogger());
-      dirty = dirty_ || lowered;
-      // If a periodic save lowered them first, the truncation's own must still wait for a write.
-      dirty_ = lowered && !done;
+      dirty = std::exchange(dirty_, false);
       if (dirty) ++version_counter_;
     }
     if (!dirty) {

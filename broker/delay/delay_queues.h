@@ -48,6 +48,7 @@ class DelayQueues final : public MasterService {
   SegmentUse PrepareSegmentDeletion(const SegmentRange& file) override;
   void Arrived(const store::Arrival& arrival) override;
   void Save(Completion<Done> done) override;
+  Status ClampToLog(store::MessageStore& store) override;
   void Serve(net::ServerRequest request) override;
   // One table: the delivered offset of each level.
   std::span<const ServiceTable> tables() const override;

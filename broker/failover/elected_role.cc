@@ -116,8 +116,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
                        watermarks.confirmed,
                        {.resigned_epoch = resigned_epoch_.load()}};
   proto::BrokerStatusHeader& details = state.details;
-  if (metadata_replay_failed_.exchange(false))
-    health_.MarkUnfit("the changes to topics, groups and users cannot be read from the disk", now);
+  if (const char* failure = promotion_failure_.exchange(nullptr)) health_.MarkUnfit(failure, now);
   details.ineligible_reason = health_.Evaluate(
       {.time = now,
        .writable = deps_.store.writable(),
@@ -253,6 +252,7 @@ Async<Done> ElectedRole::Promote() {
   master_query_lifetime_.Renew();
   context_.tables.SetMaster({});
   RoleMachine::PromotionSteps steps;
+  steps.on_save_failed = [this] { promotion_failure_.store("the offsets cannot be written to the disk"); };
   steps.after_store_promoted = [&](Completion<Done> done) {
     deps_.ha.BeginEpoch(view.epoch, std::move(done));
   };
@@ -269,7 +269,7 @@ Status ElectedRole::ReplayMetadata(int32_t epoch) {
   CHECK_ON(deps_.worker);
   const Result<int64_t> replayed = durable_.metadata.Replay();
   if (!replayed.ok()) {
-    metadata_replay_failed_.store(true);  // Otherwise the controller might elect this broker again and again.
+    promotion_failure_.store("the changes to topics, groups and users cannot be read from the disk");
     return replayed.status();
   }
   // NameServers and slaves use the state version to detect that an older master's tables are stale. Raise it

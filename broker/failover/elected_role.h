@@ -92,7 +92,8 @@ class ElectedRole final : public RolePolicy {
   // Read by BuildHeartbeatState on the link's executor, which also owns health_ and unfit_logged_.
   std::atomic<int32_t> leading_epoch_{0};  // The epoch in which slaves are served; 0 = none.
   std::atomic<int32_t> resigned_epoch_;
-  std::atomic<bool> metadata_replay_failed_{false};
+  // Why the last promotion failed on the disk. Reported, so that the controllers elect another broker.
+  std::atomic<const char*> promotion_failure_{nullptr};
   std::atomic<uint64_t> last_led_log_generation_{0};  // The log generation when this broker last led.
   std::atomic<MonoTime> loop_alive_at_;
   MasterHealth health_;

@@ -82,6 +82,12 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
   ORBITMQ_CHECK(changing() && !deps_.services.active(),
                 "Promote requires BeginChange and stopped master services");
   TransitionTo(RoleState::kPromoting);
+  const auto clamp_progress = [this] {
+    return ClampProgressToLog(deps_.offsets, deps_.services, deps_.store).status();
+  };
+  const Result<Done> clamped = co_await RunOn(deps_.disk, clamp_progress);
+  if (!clamped.ok() && steps.on_save_failed) steps.on_save_failed();
+  if (!clamped.ok()) co_return clamped;
   Result<Done> leads = co_await Await<Done>(
       [&](auto done) { deps_.ha.ChangeRole(store::LogRole::kLeader, {}, std::move(done)); });
   if (leads.ok() && steps.after_store_promoted) {
@@ -93,16 +99,15 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
     if (steps.before_tables_promoted) prepared = steps.before_tables_promoted();
     if (!prepared.ok()) return prepared;
     ApplyRole(role, kMasterId);
-    const Status after = steps.after_tables_promoted ? steps.after_tables_promoted() : Status();
-    // Otherwise consumers would skip the new messages that are assigned these offsets.
-    const Result<size_t> lowered = deps_.offsets.ClampToQueueEnds(deps_.store);
-    return after.ok() ? lowered.status() : after;
+    return steps.after_tables_promoted ? steps.after_tables_promoted() : Status();
   });
   if (!prepared.ok()) co_return prepared;
+  // The replay may have raised offsets, and replication ran until the store changed its role.
+  const Result<Done> clamped_again = co_await RunOn(deps_.disk, clamp_progress);
   // Continue despite an error: redelivering some messages is better than having no master.
-  if (!updated.ok()) {
+  if (const Status status = updated.ok() ? clamped_again.status() : updated.status(); !status.ok()) {
     deps_.env.log().Error("failed to update consumer offsets during promotion",
-                          {{"error", updated.status().ToString()}});
+                          {{"error", status.ToString()}});
   }
   co_return Done{};
 }

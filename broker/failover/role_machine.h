@@ -57,14 +57,15 @@ class RoleMachine final {
 
   // Policy-specific steps of a promotion. Each step may be null.
   struct PromotionSteps {
+    std::function<void()> on_save_failed{};  // On the loop, if ClampProgressToLog aborts the promotion.
     std::function<void(Completion<Done>)>
         after_store_promoted{};  // On the loop. An error aborts the promotion.
     // On the worker, while the tables still follow. An error aborts the promotion.
     std::function<Status()> before_tables_promoted{};
     std::function<Status()> after_tables_promoted{};  // On the worker. An error is only logged.
   };
-  // Enters kPromoting, switches the store and the tables to the leader role, and clamps consumer offsets to
-  // the end of their queues. After an error the state remains kPromoting. `steps` must outlive the operation.
+  // Enters kPromoting, runs ClampProgressToLog, and switches the store and the tables to the leader role.
+  // After an error the state remains kPromoting. `steps` must outlive the operation.
   Async<Done> Promote(BrokerRole role, const PromotionSteps& steps);
   // Returns to kSlave after the store failed to become the leader.
   void AbortPromotion() { TransitionTo(RoleState::kSlave); }

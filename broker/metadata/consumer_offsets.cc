@@ -302,10 +302,11 @@ Result<size_t> ConsumerOffsets::ClampToQueueEnds(store::QueueReader& queues) {
       ++clamped;
     }
   });
-  if (clamped == 0) return clamped;
-  change_count_.fetch_add(1, std::memory_order_relaxed);
-  if (Status saved = file_.SaveNow(); !saved.ok())
-    return saved.Annotate("write the lowered consumer offsets");
+  if (clamped > 0) change_count_.fetch_add(1, std::memory_order_relaxed);
+  const uint64_t changes = change_count_.load(std::memory_order_relaxed);
+  const Status saved = file_.SaveNowIfStale(changes != saved_change_count_.load(std::memory_order_relaxed));
+  if (!saved.ok()) return saved.Annotate("save the consumer offsets");
+  saved_change_count_.store(changes, std::memory_order_relaxed);
   return clamped;
 }
 

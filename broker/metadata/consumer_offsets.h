@@ -103,10 +103,8 @@ class ConsumerOffsets final : public ReplicatedTable {
   std::optional<int64_t> TakePendingReset(const OffsetKey& key, int64_t pulled_from);
   bool ResetPending(const OffsetKey& key) const;
 
-  // Lowers and logs every offset that is past the end of its queue. A crash can leave such offsets, and the
-  // consumer would then skip new messages. The result is on disk when this returns, because after a second
-  // crash the old offsets might fall inside queues that have since grown. Returns the number of offsets
-  // lowered. Call it after recovery and before serving, and after a slave has truncated its log.
+  // Lowers and logs every offset that is past the end of its queue, and saves the table if the file differs.
+  // Returns the number of offsets lowered. Called through ClampProgressToLog.
   Result<size_t> ClampToQueueEnds(store::QueueReader& queues);
 
   void RemoveGroup(std::string_view group);

@@ -18,6 +18,7 @@ PersistedFile::PersistedFile(Env& env, Executor& disk, std::string path, Render 
       step_task_(disk, [this] { return Write(); }) {}
 
 void PersistedFile::Save(Completion<Done> done) {
+  stale_.store(true);
   if (done) {
     MutexLock lock(mutex_);
     waiting_.push_back(std::move(done));
@@ -26,9 +27,12 @@ void PersistedFile::Save(Completion<Done> done) {
 }
 
 Status PersistedFile::SaveNow() {
+  stale_.store(false);
   const std::string content = render_();
-  if (Status ready = before_write_ ? before_write_() : Status(); !ready.ok()) return ready;
-  return WriteFileAtomically(env_.files(), path_, content);
+  Status status = before_write_ ? before_write_() : Status();
+  if (status.ok()) status = WriteFileAtomically(env_.files(), path_, content);
+  if (!status.ok()) stale_.store(true);
+  return status;
 }
 
 Status PersistedFile::AppendOrRewrite() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <string>
 #include <vector>
 
@@ -33,9 +34,11 @@ class PersistedFile final {
   // A table that reports its changes here may have them appended instead of rewriting the file. The file is
   // then rewritten within kFoldJournalAfter.
   TableJournal& journal() { return journal_; }
-  // Writes on the calling thread, which must be allowed to block. Other classes may call it only before the
-  // first Save.
+  // Writes on the calling thread: the disk executor, or any that may block before the first Save.
   Status SaveNow();
+  // Like SaveNow, but writes only if the table has `changed` or an earlier write is outstanding or has
+  // failed.
+  Status SaveNowIfStale(bool changed) { return changed || stale_.load() ? SaveNow() : Status(); }
 
   // Passes the file's content to `read`. If the file is missing or `read` rejects it, falls back to the .bak
   // file and logs which one was used. If neither exists, `read` is not called. kCorrupt: neither file is
@@ -55,6 +58,7 @@ class PersistedFile final {
   Render render_;
   BeforeWrite before_write_;
   TableJournal journal_;
+  std::atomic<bool> stale_{false};
   // The timers are owned by the disk executor.
   Timer retry_;
   Timer fold_journal_;

@@ -36,7 +36,7 @@ HaService::HaService(Dependencies deps)
       master_(std::make_unique<HaMaster>(
           HaMaster::Dependencies{deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options})),
       session_({deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options,
-                std::move(deps_.on_truncated)}),
+                std::move(deps_.clamp_progress)}),
       role_(deps_.store.replication().role()) {
   if (deps_.files != nullptr) {
     epoch_handshake_.emplace(session_, *deps_.files);

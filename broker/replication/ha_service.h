@@ -35,8 +35,8 @@ class HaService final {
     Env& env;
     const SnapshotCell<BrokerOptions>& options;
     store::MessageStore& store;
-    // Called on bk-ha after a slave's log was truncated. Replication resumes once it completes.
-    UniqueFunction<void(Completion<Done>)> on_truncated;
+    // Runs ClampProgressToLog. Called on bk-ha.
+    UniqueFunction<void(Completion<Done>)> clamp_progress;
     net::TlsPolicy tls{};            // For connections between brokers.
     ElectionFiles* files = nullptr;  // Null without a controller.
   };

@@ -69,6 +69,10 @@ OffsetHandshake::Settings OffsetHandshake::settings() const {
   return {.connect_timeout = kOffsetConnectTimeout, .backoff_min = kBackOffMin, .backoff_max = kBackOffMax};
 }
 
+bool OffsetHandshake::MayAppend() const {
+  return peer_read_ == nullptr || peer_read_->mode != PeerReadMode::kCompareOnly;
+}
+
 void OffsetHandshake::OnConnected() {
   stream_ = {};
   PlanRequest();
@@ -96,6 +100,8 @@ void OffsetHandshake::OnFailure(ReplicaSession::Failure failure, std::string_vie
       [[fallthrough]];
     case Failure::kProtocol:
       return log.Warn("closing the connection to the master", fields);
+    case Failure::kSave:
+      return log.Error("cannot replicate until the offsets are saved; check the disk", fields);
     case Failure::kTruncation:
       return log.Error("failed to truncate the log", fields);
   }

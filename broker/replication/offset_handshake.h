@@ -99,6 +99,7 @@ class OffsetHandshake final : private ReplicaSession::Handshake {
   };
 
   Settings settings() const override;
+  bool MayAppend() const override;
   void OnConnected() override;
   void OnDisconnected() override;
   size_t OnInput(std::string_view input) override;

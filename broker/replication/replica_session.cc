@@ -46,10 +46,18 @@ void ReplicaSession::Connect() {
   ORBITMQ_CHECK(!connected() && !connecting_ && !truncating_, "a session has one connection at a time");
   const Handshake::Settings settings = handshake_->settings();
   if (bytes_in_store_queue_ > 0 || !handshake_->MayConnect()) return Reconnect(settings.backoff_min);
+  if (!handshake_->MayAppend()) return Dial();
+  deps_.clamp_progress(connection_lifetime_.GuardOn(deps_.loop, [this](const Result<Done>& clamped) {
+    if (!clamped.ok()) return Fail(clamped.status().text(), Failure::kSave);
+    Dial();
+  }));
+}
+
+void ReplicaSession::Dial() {
   const auto endpoint = ParseEndpoint(address_);
   if (!endpoint.ok()) return Fail(endpoint.status().text(), Failure::kConnect);
   connecting_ = true;
-  deps_.network.Connect(*endpoint, deps_.loop, settings.connect_timeout,
+  deps_.network.Connect(*endpoint, deps_.loop, handshake_->settings().connect_timeout,
                         connection_lifetime_.Guard([this](Result<std::unique_ptr<Connection>> connection) {
                           OnConnectResult(std::move(connection));
                         }));
@@ -197,11 +205,7 @@ Completion<Done> ReplicaSession::BeginTruncation() {
   ORBITMQ_CHECK(!std::exchange(truncating_, true), "one truncation at a time");
   Reconnect(Duration(0));
   handshake_->OnTruncating();
-  return lifetime_.GuardOn(deps_.loop, [this](const Result<Done>& truncated) {
-    if (!truncated.ok()) return OnTruncated(truncated.status());
-    // A failed save is retried in the background, and must not keep the slave from following.
-    deps_.on_truncated(lifetime_.GuardOn(deps_.loop, [this](const Result<Done>&) { OnTruncated({}); }));
-  });
+  return lifetime_.GuardOn(deps_.loop, [this](const Result<Done>& done) { OnTruncated(done.status()); });
 }
 
 void ReplicaSession::OnTruncated(const Status& status) {

@@ -25,7 +25,8 @@ namespace orbitmq::broker {
 //
 // Threads: the loop, except for Signal and AddStatus.
 // Invariants: (1) the session is disconnected while the log is being truncated; (2) it does not connect while
-// the store is still writing records of an earlier connection.
+// the store is still writing records of an earlier connection; (3) `clamp_progress` has succeeded before each
+// connection, because the new source may continue the log differently.
 class ReplicaSession final : private ConnectionEvents {
  public:
   struct Dependencies {
@@ -35,14 +36,14 @@ class ReplicaSession final : private ConnectionEvents {
     Executor& reader;  // May block.
     store::MessageStore& store;
     const SnapshotCell<BrokerOptions>& options;
-    // Called on the loop after a truncation, when saved offsets may point beyond the end of their queues.
-    // Replication resumes once it completes, so that the queues cannot grow past those offsets first.
-    UniqueFunction<void(Completion<Done>)> on_truncated;
+    // Runs ClampProgressToLog. Called on the loop.
+    UniqueFunction<void(Completion<Done>)> clamp_progress;
   };
   enum class Failure : uint8_t {
     kConnect,     // The connection attempt failed.
     kClosed,      // The source closed the connection, or it broke.
     kProtocol,    // The handshake cannot continue on this connection.
+    kSave,        // The consumer offsets or the services' progress could not be saved.
     kRejected,    // The received bytes are not valid records, or the store rejected them.
     kTruncation,  // The local log could not be truncated.
   };
@@ -60,6 +61,8 @@ class ReplicaSession final : private ConnectionEvents {
     virtual Settings settings() const = 0;
     // False postpones the next connection.
     virtual bool MayConnect() const { return true; }
+    // False if the next connection only reads the source's log, and appends nothing.
+    virtual bool MayAppend() const { return true; }
     virtual void OnConnected() = 0;
     // The connection has closed, or the connection attempt has ended.
     virtual void OnDisconnected() = 0;
@@ -139,6 +142,7 @@ class ReplicaSession final : private ConnectionEvents {
   void OnClosed(const Status& why) override;
 
   void Connect();
+  void Dial();
   void OnConnectResult(Result<std::unique_ptr<Connection>> connection);
   void Append(store::ReplicaChunk chunk);
   void Throttle();

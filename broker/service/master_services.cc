@@ -105,6 +105,12 @@ void MasterServices::Save(Completion<Done> done) {
   SaveSequentially(std::move(steps), std::move(done));
 }
 
+Status MasterServices::ClampToLog(store::MessageStore& store) {
+  Status status;
+  for (const Entry& entry : services_) status = CombineStatuses(status, entry.service->ClampToLog(store));
+  return status;
+}
+
 void MasterServices::Serve(net::ServerRequest request) {
   MasterService& service = ServiceFor(request.command().code);
   service.Serve(std::move(request));
@@ -141,6 +147,16 @@ std::map<std::string, std::string> MasterServices::RuntimeInfo() const {
 
 void MasterServices::AddMetrics(Exposition& scrape, const MetricLabels& node) const {
   for (const Entry& entry : services_) entry.service->AddMetrics(scrape, node);
+}
+
+Result<size_t> ClampProgressToLog(ConsumerOffsets& offsets, MasterServices& services,
+                                  store::MessageStore& store) {
+  // The services come first, because they keep part of their progress in consumer offsets.
+  const Status clamped = services.ClampToLog(store);
+  const Result<size_t> lowered = offsets.ClampToQueueEnds(store);
+  const Status status = CombineStatuses(clamped, lowered.status());
+  if (!status.ok()) return status;
+  return lowered;
 }
 
 }  // namespace orbitmq::broker

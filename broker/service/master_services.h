@@ -88,6 +88,9 @@ class MasterService {
   // Persists the service's progress if it has changed. `done` (may be empty) gets kIoError if a restart would
   // find an older state.
   virtual void Save(Completion<Done> done) = 0;
+  // Forgets progress beyond the end of `store`'s log, and saves the rest if the file differs. Called through
+  // ClampProgressToLog, possibly before Attach. Blocks.
+  virtual Status ClampToLog(store::MessageStore& /*store*/) { return {}; }
 
   // The request codes that this service handles, in addition to those of its tables.
   virtual std::span<const int32_t> codes() const { return {}; }
@@ -149,6 +152,7 @@ class MasterServices final {
   // See MasterService. `code` must be one of tables().
   void Arrived(const store::Arrival& arrival);
   void Save(Completion<Done> done);
+  Status ClampToLog(store::MessageStore& store);
   std::vector<ServiceTable> tables() const;
   Status SyncFromMaster(int32_t code, const proto::Command& reply) {
     return ServiceFor(code).SyncFromMaster(code, reply);
@@ -175,5 +179,15 @@ class MasterServices final {
   MasterTerms terms_;
   std::vector<Entry> services_;
 };
+
+// Lowers all progress that is kept outside the log to the end of the log, in memory and on disk. A crash, a
+// truncation or a lagging replica leaves progress beyond it, which would skip the records that get those
+// offsets next. So the log may grow only after this has succeeded: at startup, on promotion, and before a
+// slave connects to its master.
+//
+// Returns the number of consumer offsets lowered. Threads: the disk executor, or the one that opens the
+// broker.
+Result<size_t> ClampProgressToLog(ConsumerOffsets& offsets, MasterServices& services,
+                                  store::MessageStore& store);
 
 }  // namespace orbitmq::broker

@@ -72,6 +72,8 @@ Status TimerCheckpoint::Load(const std::string& root) {
     if (valid) {
       SetPosition(DecodePosition(head));
       AddUnloggedProgress(TimerProgress::Decode(text).value_or(TimerProgress()));
+      MutexLock lock(mutex_);
+      dirty_ = false;
     } else {
       env_.log().Warn("replacing corrupt timer checkpoint; timer messages may be redelivered",
                       {{"path", path_}});
@@ -103,6 +105,15 @@ void TimerCheckpoint::Save(Completion<Done> done) {
     if (saved.ok()) written_version_.store(version);
     if (done) done(std::move(saved));
   });
+}
+
+Status TimerCheckpoint::SaveNow() {
+  bool changed = false;
+  {
+    MutexLock lock(mutex_);
+    changed = dirty_;  // Stays set, so that Save keeps track of the written version.
+  }
+  return file_.SaveNowIfStale(changed);
 }
 
 void TimerCheckpoint::SetPosition(const Position& position) {

@@ -42,6 +42,8 @@ class TimerCheckpoint final {
   Status Load(const std::string& root);
   // Writes the file if anything has changed. `done` may be empty.
   void Save(Completion<Done> done);
+  // Like Save, on the threads that PersistedFile::SaveNow allows.
+  Status SaveNow();
 
   void SetPosition(const Position& position);
   TimerProgress unlogged_progress() const;

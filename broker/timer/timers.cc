@@ -57,8 +57,11 @@ void Timers::Attach(store::MessageStore& store, store::LogAppender& copies) {
   store_ = &store;
   copies_ = &copies;
   generation_ = store.replication().generation();
-  checkpoint_.TruncateAt(QueueEnd());
-  checkpoint_.Save({});
+}
+
+Status Timers::ClampToLog(store::MessageStore& store) {
+  checkpoint_.TruncateAt(store.Range(TimerQueue()).value_or(store::OffsetRange{}).max.value);
+  return checkpoint_.SaveNow();
 }
 
 int64_t Timers::QueueEnd() const {

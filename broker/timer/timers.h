@@ -51,6 +51,7 @@ class Timers final : public MasterService {
   SegmentUse PrepareSegmentDeletion(const SegmentRange& file) override;
   void Arrived(const store::Arrival& arrival) override;
   void Save(Completion<Done> done) override;
+  Status ClampToLog(store::MessageStore& store) override;
   std::span<const int32_t> codes() const override;
   void Serve(net::ServerRequest request) override;
   std::span<const ServiceTable> tables() const override;

@@ -34,6 +34,7 @@ Result<std::unique_ptr<Transactions>> Transactions::Load(Dependencies deps) {
 }
 
 void Transactions::Attach(store::MessageStore& store, store::LogAppender& copies) {
+  store_ = &store;
   tracker_.Attach(store, copies);
   requests_.Attach(store);
   deps_.limits.OnRelease([this](const std::string& user) {
@@ -83,6 +84,19 @@ SegmentUse Transactions::PrepareSegmentDeletion(const SegmentRange& file) {
 void Transactions::Arrived(const store::Arrival& arrival) { tracker_.Arrived(arrival); }
 void Transactions::Serve(net::ServerRequest request) { requests_.Serve(std::move(request)); }
 
+Status Transactions::ClampToLog(store::MessageStore& store) {
+  const auto is_empty = [&store](std::string_view topic) {
+    return store.Range({std::string(topic), 0}).value_or(store::OffsetRange{}).max.value == 0;
+  };
+  // Recovery takes its start from the last op message, and from these offsets only if there is none.
+  const bool all_ops_lost =
+      is_empty(names::kTransOpHalfTopic) &&
+      deps_.offsets.Query({names::kTransConsumerGroup, names::kTransOpHalfTopic, 0}).value_or(0) > 0;
+  if (all_ops_lost && !is_empty(names::kTransHalfTopic))
+    (void)deps_.offsets.Commit({names::kTransConsumerGroup, names::kTransHalfTopic, 0}, 0);
+  return ended_on_slave_.ClampToLog(store.watermarks().appended);
+}
+
 void Transactions::Save(Completion<Done> done) {
   deps_.executor.Post([this, done = std::move(done)]() mutable {
     tracker_.PublishScanStart();
@@ -97,8 +111,11 @@ Status Transactions::SyncFromMaster(int32_t /*code*/, const proto::Command& /*re
 }
 
 size_t Transactions::MergeFromSlave(int32_t /*code*/, const proto::Command& reply) {
-  const auto ended = proto::DecodeBody<proto::EndedTransactions>(reply.JoinedBody().view());
+  auto ended = proto::DecodeBody<proto::EndedTransactions>(reply.JoinedBody().view());
   if (!ended.ok()) return 0;
+  // A new half message may get the log offset of one that this broker has lost.
+  const LogOffset end = store_->watermarks().appended;
+  std::erase_if(ended->log_offsets, [end](int64_t half) { return half >= end.value; });
   ended_on_slave_.MergeFromSlave(*ended);
   return ended->log_offsets.size();
 }

@@ -30,6 +30,7 @@ class Transactions final : public MasterService {
   SegmentUse PrepareSegmentDeletion(const SegmentRange& file) override;
   void Arrived(const store::Arrival& arrival) override;
   void Save(Completion<Done> done) override;
+  Status ClampToLog(store::MessageStore& store) override;
   // END_TRANSACTION, RESUME_CHECK_HALF_MESSAGE, and the admin query for open transactions.
   std::span<const int32_t> codes() const override;
   void Serve(net::ServerRequest request) override;
@@ -46,6 +47,7 @@ class Transactions final : public MasterService {
   Progress Step();
 
   Dependencies deps_;
+  store::MessageStore* store_ = nullptr;
   std::shared_ptr<const MasterTerm> term_ = deps_.terms.latest();
   TransactionsEndedOnSlave ended_on_slave_;
   TransactionTracker tracker_;

@@ -29,6 +29,16 @@ void TransactionsEndedOnSlave::Save(Completion<Done> done) {
   });
 }
 
+Status TransactionsEndedOnSlave::ClampToLog(LogOffset end) {
+  {
+    const MutexLock lock(mutex_);
+    const auto beyond_end = [end](int64_t half) { return half >= end.value; };
+    if (std::erase_if(locally_ended_, beyond_end) > 0) dirty_.store(true);
+    std::erase_if(ended_on_other_slaves_, beyond_end);
+  }
+  return file_.SaveNowIfStale(dirty_.exchange(false));
+}
+
 void TransactionsEndedOnSlave::Add(LogOffset half) {
   const MutexLock lock(mutex_);
   locally_ended_.insert(half.value);

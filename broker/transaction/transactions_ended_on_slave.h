@@ -23,6 +23,8 @@ class TransactionsEndedOnSlave final {
   Status Load(const MasterService::Dependencies& deps);
   // Writes the file if it has changed. `done` may be empty.
   void Save(Completion<Done> done);
+  // See MasterService::ClampToLog.
+  Status ClampToLog(LogOffset end);
 
   // Records a transaction that this broker ended as acting master.
   void Add(LogOffset half);

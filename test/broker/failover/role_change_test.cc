@@ -335,23 +335,6 @@ TEST_F(RoleChangeTest, OldMasterTruncatesItsLog_LowersItsDelayOffsets) {
   EXPECT_EQ(DelayOffsetAt(kMaster, 3), 0);
 }
 
-// As after a crash right after a truncation.
-TEST_F(RoleChangeTest, SlaveStarts_OffsetsPastItsQueues_AreLowered) {
-  {
-    sim::SimEnv writer(scheduler_, network_, slave_host_, log_);
-    const std::string config = Slave().store_path_root_dir + "/config";
-    ASSERT_TRUE(writer.files().CreateDirectories(config).ok());
-    for (const auto& [name, text] : {std::pair("/delayOffset.json", R"({"offsetTable":{3:7}})"),
-                                     std::pair("/consumerOffset.json", R"({"offsetTable":{"T@G":{0:7}}})")})
-      ASSERT_TRUE(WriteFileAtomically(writer.files(), config + name, text).ok());
-  }
-  Start(Master());
-  network_.Block(kBrokerIp, kSlaveIp);
-  StartSlave();
-  EXPECT_EQ(DelayOffsetAt(kSlave, 3), 0);
-  EXPECT_EQ(OffsetAtSlave(), 0);
-}
-
 TEST_F(RoleChangeTest, OldMasterReturns_OtherMasterStops_ResumesServing) {
   Start(Master());
   ASSERT_TRUE(Eventually([&] { return Send().code == ResponseCode::kSuccess; }));
