@@ -19,7 +19,7 @@ bool FetchBudget::MayFetch(size_t queue_bytes, size_t queue_count, const std::we
   return false;
 }
 
-size_t FetchBudget::RoomBeside(size_t taken_bytes, size_t queue_count) const {
+size_t FetchBudget::RoomAfter(size_t taken_bytes, size_t queue_count) const {
   const size_t half = bytes_max_ / 2;
   return std::max(half - std::min(half, taken_bytes), HalfShare(queue_count));
 }

@@ -42,8 +42,8 @@ class FetchBudget final {
   bool MayFetch(size_t queue_bytes, size_t queue_count, const std::weak_ptr<Waiter>& waiter);
   // How much such a queue should request, and how large a response it may keep. A queue may always keep a
   // single message.
-  size_t RequestBytesMax(size_t queue_count) const { return RoomBeside(used(), queue_count); }
-  size_t ResponseBytesMax(size_t queue_count) const { return RoomBeside(held(), queue_count); }
+  size_t RequestBytesMax(size_t queue_count) const { return RoomAfter(used(), queue_count); }
+  size_t ResponseBytesMax(size_t queue_count) const { return RoomAfter(held(), queue_count); }
   // Call after usage has decreased.
   void WakeWaiters();
 
@@ -59,7 +59,7 @@ class FetchBudget final {
   size_t used() const { return total_.held + total_.expected; }
   // A queue refills half of its share at a time, so that its pulls do not shrink to single messages.
   size_t HalfShare(size_t queue_count) const { return bytes_max_ / 4 / std::max<size_t>(queue_count, 1); }
-  size_t RoomBeside(size_t taken_bytes, size_t queue_count) const;
+  size_t RoomAfter(size_t taken_bytes, size_t queue_count) const;
   bool HasRoomFor(WaitList list) const { return list == kWithinShare ? available() > 0 : !half_used(); }
 
   const size_t bytes_max_;

@@ -15,12 +15,9 @@ namespace {
 constexpr uint64_t kOffsetFileBytesMax = uint64_t{64} << 20;
 
 Result<WallTime> ModificationTimeOf(FileSystem& files, const std::string& path) {
-  const size_t slash = path.rfind('/');
-  const auto entries = files.List(slash == std::string::npos ? "."
-                                  : slash == 0               ? "/"
-                                                             : path.substr(0, slash));
+  const auto entries = files.List(DirectoryOf(path));
   if (!entries.ok()) return entries.status();
-  const std::string name = slash == std::string::npos ? path : path.substr(slash + 1);
+  const std::string name = FileNameOf(path);
   for (const DirEntry& entry : *entries) {
     if (entry.name == name) return FromEpochMillis(entry.modified_ms);
   }
@@ -46,10 +43,7 @@ Result<std::shared_ptr<OffsetFile>> OffsetFile::Open(ClientRuntime& runtime, con
 
 Status OffsetFile::Load(Logger& log) {
   FileSystem& files = env_.files();
-  if (const size_t slash = path_.rfind('/'); slash != std::string::npos && slash > 0) {
-    if (Status created = CreateDirectoriesDurably(files, path_.substr(0, slash)); !created.ok())
-      return created;
-  }
+  if (Status created = CreateDirectoriesDurably(files, DirectoryOf(path_)); !created.ok()) return created;
   auto lock = files.Lock(path_ + ".lock");
   if (lock.status().code() == StatusCode::kAlreadyExists) {
     return {StatusCode::kAlreadyExists,

@@ -62,8 +62,6 @@ inline constexpr std::string_view kPopCk = "POP_CK";
 inline constexpr std::string_view kPopCkOffset = "POP_CK_OFFSET";
 inline constexpr std::string_view kFirstPopTime = "1ST_POP_TIME";
 inline constexpr std::string_view kShardingKey = "__SHARDINGKEY";
-inline constexpr std::string_view kForwardQueueId = "PROPERTY_FORWARD_QUEUE_ID";
-inline constexpr std::string_view kRedirect = "REDIRECT";
 inline constexpr std::string_view kInnerMultiDispatch = "INNER_MULTI_DISPATCH";
 inline constexpr std::string_view kInnerMultiQueueOffset = "INNER_MULTI_QUEUE_OFFSET";
 inline constexpr std::string_view kTraceContext = "TRACE_CONTEXT";
@@ -82,8 +80,7 @@ inline constexpr std::string_view kBornTimestamp = "BORN_TIMESTAMP";
 inline constexpr std::string_view kDlqOriginTopic = "DLQ_ORIGIN_TOPIC";
 inline constexpr std::string_view kDlqOriginMessageId = "DLQ_ORIGIN_MESSAGE_ID";
 inline constexpr std::string_view kCrc32 = "__CRC32#";
-inline constexpr std::string_view kTransientPrefix = "__RMQ.TRANSIENT.";  // Never stored.
-inline constexpr char kKeySeparator = ' ';                                // Separates the keys in KEYS.
+inline constexpr char kKeySeparator = ' ';  // Separates the keys in KEYS.
 }  // namespace property
 
 struct PropertyEntry {

@@ -33,8 +33,6 @@ inline constexpr std::string_view kOffsetJournalTopic = "rmq_sys_ORBITMQ_OFFSETS
 inline constexpr std::string_view kOffsetJournalGroup = "CID_RMQ_SYS_ORBITMQ_OFFSETS";
 // OrbitMQ only: records topic and group changes in controller mode.
 inline constexpr std::string_view kMetadataTopic = "rmq_sys_ORBITMQ_METADATA";
-// The common prefix of the OrbitMQ-only topics above.
-inline constexpr std::string_view kOrbitmqTopicPrefix = "rmq_sys_ORBITMQ_";
 // Apache's clients write their traces to topics with this prefix if their access channel is CLOUD.
 inline constexpr std::string_view kCloudTracePrefix = "rmq_sys_TRACE_DATA_";
 inline constexpr std::string_view kReviveTopicPrefix = "rmq_sys_REVIVE_LOG_";

@@ -34,7 +34,6 @@ namespace pull_flag {
 inline constexpr int32_t kCommitOffset = 0x1;
 inline constexpr int32_t kSuspend = 0x2;
 inline constexpr int32_t kSubscription = 0x4;
-inline constexpr int32_t kClassFilter = 0x8;
 inline constexpr int32_t kLitePull = 0x10;
 }  // namespace pull_flag
 

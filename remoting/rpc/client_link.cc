@@ -246,7 +246,7 @@ void ClientLink::WriteQueued() {
     call.written = true;
     call.stream_begin = written_bytes_;
     Write(std::move(call.frame));
-    unsent_frames_.push_back({written_bytes_, std::move(call.units), nullptr});
+    unsent_frames_.push_back({written_bytes_, std::move(call.reservation), nullptr});
     if (!call.oneway) {
       liveness_.OnRequestWritten();
     } else if (auto taken = TakeCall(call.opaque); taken->sent) {

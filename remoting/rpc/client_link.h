@@ -37,7 +37,7 @@ struct ClientCall final : DeadlineWheel::Entry {
   BytesChain frame;
   size_t frame_bytes = 0;
   BytesChain parts;  // The body received so far, for a multi-frame response.
-  MemoryBudget::Units units;
+  MemoryBudget::Units reservation;
   ClientLink* link = nullptr;
   bool written = false;       // The frame was written to the connection and may be sent at any moment.
   uint64_t stream_begin = 0;  // The frame's position in the connection's byte stream, once written.
@@ -148,7 +148,7 @@ class ClientLink final : public ConnectionEvents {
   uint64_t written_bytes_ = 0;  // The stream position after the last frame written to the connection.
   struct UnsentFrame {
     uint64_t end;
-    MemoryBudget::Units units;
+    MemoryBudget::Units reservation;
     std::unique_ptr<ClientCall> oneway;  // Set if the caller waits for a one-way request to be sent.
   };
   std::deque<UnsentFrame> unsent_frames_;

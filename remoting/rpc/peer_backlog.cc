@@ -34,12 +34,12 @@ PeerBacklog::Usage PeerBacklog::UnsentOutputUsage(Unsent unsent) {
 
 void PeerBacklog::TrackUnsentOutput(Unsent unsent) {
   const size_t counted = reply_units_.bytes();
-  const size_t total = unsent.pending + unsent.withheld;
+  const size_t total = unsent.total();
   if (total <= kUnsentOutputExemptBytes) return reply_units_.Release();
   const uint64_t read = ReadPosition(unsent);
   if (counted == 0 || read >= age_reset_position_) {
     age_start_position_ = read;
-    age_reset_position_ = written_bytes_ + unsent.withheld;
+    age_reset_position_ = written_bytes_ + unsent.withheld + unsent.held;
     unsent_since_ = clock_.Monotonic();
   }
   if (total == counted) return;

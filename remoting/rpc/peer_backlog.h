@@ -23,6 +23,10 @@ class PeerBacklog final {
   struct Unsent {
     size_t pending = 0;   // Written to the connection: its PendingBytes().
     size_t withheld = 0;  // Not written yet, because a ProtocolSession is waiting for the peer.
+    size_t held = 0;      // Not produced yet: see ProtocolSession::held_bytes().
+
+    size_t queued() const { return pending + withheld; }
+    size_t total() const { return queued() + held; }
   };
   // The budget is shared by all connections of one I/O executor and must outlive this object.
   PeerBacklog(const Clock& clock, MemoryBudget& unsent_output_budget)

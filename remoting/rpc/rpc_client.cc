@@ -107,11 +107,11 @@ class RemotingClient final : public RpcClient {
   Status SetFrame(BytesChain frame, ClientCall& call) {
     call.frame = std::move(frame);
     call.frame_bytes = ChainBytes(call.frame);
-    auto units = core_->budget.TryTake(call.frame_bytes);
-    if (!units)
+    auto reservation = core_->budget.TryTake(call.frame_bytes);
+    if (!reservation)
       return {StatusCode::kBusy,
               StrCat("more than ", core_->budget.bytes_max(), " bytes are waiting to be sent")};
-    call.units = std::move(*units);
+    call.reservation = std::move(*reservation);
     return Status::Ok();
   }
 

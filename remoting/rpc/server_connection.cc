@@ -152,11 +152,11 @@ size_t ServerConnection::ReadFrames(std::string_view input) {
       Yield();
       return consumed;
     }
-    MemoryBudget::Units units;
-    if (!Admit((*frame)->frame_bytes, units)) return consumed;
+    MemoryBudget::Units reservation;
+    if (!Admit((*frame)->frame_bytes, reservation)) return consumed;
     ReleasePartialFrame(PartialFrames::Outcome::kCompleted);
     consumed += (*frame)->frame_bytes;
-    if (const Status status = OnFrame(**frame, std::move(units)); !status.ok())
+    if (const Status status = OnFrame(**frame, std::move(reservation)); !status.ok())
       Drop(status.Annotate("bad frame header"));
   }
   return consumed;
@@ -172,7 +172,7 @@ size_t ServerConnection::ReadOtherProtocol(std::string_view input) {
     }
     const std::string_view piece = input.substr(consumed, ProtocolSession::kInputBytesMax);
     // Only a check: the session charges each request once it is complete.
-    if (MemoryBudget::Units units; !Admit(piece.size(), units)) break;
+    if (MemoryBudget::Units reservation; !Admit(piece.size(), reservation)) break;
     consumed += piece.size();
     protocol_->OnInput(piece);
     // One piece can open thousands of streams. The guard closes the connection when this function returns.
@@ -231,7 +231,7 @@ bool ServerConnection::ExceedsFairShare(size_t frame_bytes) const {
 }
 
 // Returns whether the server may process the next frame. If not, pauses reading until memory is available.
-bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& units) {
+bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& reservation) {
   const size_t pending = connection_->PendingBytes();
   const size_t used = in_flight_bytes_.load(std::memory_order_relaxed) + pending;
   const bool exceeds_share = ExceedsFairShare(frame_bytes);
@@ -256,7 +256,7 @@ bool ServerConnection::Admit(size_t frame_bytes, MemoryBudget::Units& units) {
     PauseForServerBudget();
     return false;
   }
-  units = std::move(*taken);
+  reservation = std::move(*taken);
   return true;
 }
 
@@ -277,8 +277,8 @@ void ServerConnection::ReleasePartialFrame(PartialFrames::Outcome outcome) {
 
 void ServerConnection::TrackUnsentOutput() {
   const PeerBacklog::Unsent unsent = UnsentOutput();
-  unsent_bytes_.store(UnsentBytes(), std::memory_order_relaxed);
-  unread_bytes_.store(unsent.pending + unsent.withheld, std::memory_order_relaxed);
+  unsent_bytes_.store(unsent.queued(), std::memory_order_relaxed);
+  unread_bytes_.store(unsent.total(), std::memory_order_relaxed);
   backlog_.TrackUnsentOutput(unsent);
 }
 
@@ -336,24 +336,25 @@ void ServerConnection::OnFrameFreed(size_t bytes) {
   io().Post([self = shared_from_this()] { self->MaybeResume(); });
 }
 
-Status ServerConnection::OnFrame(const proto::FrameView& frame, MemoryBudget::Units units) {
+Status ServerConnection::OnFrame(const proto::FrameView& frame, MemoryBudget::Units reservation) {
   auto view = shard_.decoder.Decode(frame);
   if (!view.ok()) return view.status();
   if (view->response()) {
     OnResponse(*view);
   } else {
-    OnRequest(std::move(*view), frame.frame_bytes, std::move(units));
+    OnRequest(std::move(*view), frame.frame_bytes, std::move(reservation));
   }
   return Status::Ok();
 }
 
-void ServerConnection::OnRequest(proto::CommandView view, size_t frame_bytes, MemoryBudget::Units units) {
+void ServerConnection::OnRequest(proto::CommandView view, size_t frame_bytes,
+                                 MemoryBudget::Units reservation) {
   frame_bytes =
       std::max(frame_bytes, core_->options.connection_bytes_max / limits::kConnectionRequestsInFlightMax);
   in_flight_bytes_.fetch_add(frame_bytes, std::memory_order_relaxed);
   const int32_t code = view.code;
   auto rep = std::make_unique<ServerRequest::Rep>(shared_from_this(), std::move(view), frame_bytes,
-                                                  std::move(units));
+                                                  std::move(reservation));
   const auto found = core_->handlers.find(code);
   if (found == core_->handlers.end()) {
     ServerRequest::Rep::Respond(std::move(rep), {proto::ResponseCode::kRequestCodeNotSupported,
@@ -491,7 +492,7 @@ void ServerConnection::Send(BytesChain frame) {
   active_ = true;
   // The server paused reading requests long before this limit, yet the peer is still not reading while more
   // data is sent to it.
-  const size_t pending = UnsentBytes();
+  const size_t pending = UnsentOutput().queued();
   if (pending > 2 * core_->options.connection_bytes_max + limits::kFrameBytesMax) {
     return Drop(Status(StatusCode::kResourceExhausted, StrCat("the peer left ", pending, " bytes unread")));
   }

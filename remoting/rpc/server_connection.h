@@ -113,14 +113,11 @@ class ServerConnection final : public Peer,
   SniffResult SniffFirstByte(char first);
   size_t ReadFrames(std::string_view input);
   size_t ReadOtherProtocol(std::string_view input);
-  size_t UnsentBytes() const {
-    return connection_->PendingBytes() + (protocol_ == nullptr ? 0 : protocol_->unsent_bytes());
-  }
   PeerBacklog::Unsent UnsentOutput() const {
-    return {connection_->PendingBytes(),
-            protocol_ == nullptr ? 0 : protocol_->unsent_bytes() + protocol_->held_bytes()};
+    if (protocol_ == nullptr) return {.pending = connection_->PendingBytes()};
+    return {connection_->PendingBytes(), protocol_->unsent_bytes(), protocol_->held_bytes()};
   }
-  bool Admit(size_t frame_bytes, MemoryBudget::Units& units);
+  bool Admit(size_t frame_bytes, MemoryBudget::Units& reservation);
   bool ExceedsFairShare(size_t frame_bytes) const;
   size_t bytes_in_flight_max() const {
     return identity_.authenticated ? core_->options.connection_bytes_max
@@ -131,8 +128,8 @@ class ServerConnection final : public Peer,
   void Yield(Duration delay = Duration::zero());
   void PauseForConnectionLimit();
   void PauseForServerBudget();
-  Status OnFrame(const proto::FrameView& frame, MemoryBudget::Units units);
-  void OnRequest(proto::CommandView view, size_t frame_bytes, MemoryBudget::Units units);
+  Status OnFrame(const proto::FrameView& frame, MemoryBudget::Units reservation);
+  void OnRequest(proto::CommandView view, size_t frame_bytes, MemoryBudget::Units reservation);
   void OnResponse(const proto::CommandView& view);
   void StartCall(proto::Command request, MonoTime deadline, Completion<proto::Command> done);
   void Detach();
@@ -184,7 +181,7 @@ class ServerRequest::Rep final {
  public:
   Rep(std::shared_ptr<ServerConnection> from, proto::CommandView request, size_t frame,
       MemoryBudget::Units taken)
-      : peer(std::move(from)), view(std::move(request)), frame_bytes(frame), units(std::move(taken)) {}
+      : peer(std::move(from)), view(std::move(request)), frame_bytes(frame), reservation(std::move(taken)) {}
   ~Rep();
   Rep(const Rep&) = delete;
   Rep& operator=(const Rep&) = delete;
@@ -209,7 +206,7 @@ class ServerRequest::Rep final {
   std::optional<MonoTime> send_at;
   proto::CommandView view;
   size_t frame_bytes;
-  MemoryBudget::Units units;
+  MemoryBudget::Units reservation;
   std::unique_ptr<char[]> retained;
   std::vector<proto::ExtEntry> retained_ext;
   bool responded = false;

@@ -132,17 +132,17 @@ bool ServerRequest::Rep::ReserveForDelay(size_t response_bytes) {
   MemoryBudget& budget = connection().request_memory();
   ReleaseFrame();
   if (budget.bytes_in_use() + bytes > budget.bytes_max() / 4) return false;
-  units = budget.ForceTake(bytes);
+  reservation = budget.ForceTake(bytes);
   return true;
 }
 
 ServerRequest::Rep::~Rep() {
-  units.Release();
+  reservation.Release();
   connection().OnFrameFreed(frame_bytes);
 }
 
 void ServerRequest::Rep::ReleaseFrame() {
-  units.Release();
+  reservation.Release();
   connection().OnFrameFreed(std::exchange(frame_bytes, 0));
   view.remark = view.body = {};
   view.ext = {};

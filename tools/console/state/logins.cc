@@ -62,8 +62,8 @@ std::shared_ptr<Workspace> Logins::NewWorkspace(ClientCredentials credentials) c
   return std::make_shared<Workspace>(env_, std::move(options));
 }
 
-Result<Logins::Verdicts> Logins::Ask(Workspace& workspace, const std::string& browser_address,
-                                     const std::set<std::string>* only) {
+Result<Logins::Verdicts> Logins::QueryBrokers(Workspace& workspace, const std::string& browser_address,
+                                              const std::set<std::string>* only) {
   Workspace::Lease lease(workspace);
   Report report(stopping_);
   const auto view = Cluster(lease.admin(), report).View();
@@ -87,7 +87,7 @@ Result<std::set<std::string>> Logins::EnforcingGroups() {
       NewWorkspace({.access_key = "console-probe", .secret_key = RandomToken()})->options();
   probe.allow_plaintext = true;  // These credentials are worthless.
   Workspace workspace(env_, std::move(probe));
-  const auto verdicts = Ask(workspace, {});
+  const auto verdicts = QueryBrokers(workspace, {});
   if (!verdicts.ok()) return verdicts.status();
   std::set<std::string> enforcing;
   for (const auto& [name, verdict] : *verdicts) {
@@ -104,30 +104,30 @@ Result<bool> Logins::Probe() {
   return !enforcing->empty();
 }
 
-bool Logins::ChargeAttempt(const Attempter& attempter) {
+bool Logins::ChargeAttempt(const AttemptSource& source) {
   const MonoTime now = env_.clock().Monotonic();
   const MutexLock lock(mutex_);
-  if (!failures_.contains(attempter) && failures_.size() >= limits::kConsoleFailingLoginsMax)
+  if (!failures_.contains(source) && failures_.size() >= limits::kConsoleFailingLoginsMax)
     failures_.erase(
         std::ranges::min_element(failures_, {}, [](const auto& other) { return other.second.forgotten_at; }));
-  Failures& failures = failures_[attempter];
+  Failures& failures = failures_[source];
   if (now - failures.forgotten_at > kFailureMemory) failures.count = 0;
   if (!TakeAttempt(failures.forgotten_at, kLoginBurst, kLoginInterval, now)) return false;
   const bool first = ++failures.count <= kFirstAttemptsMax;
-  if (known_.contains(attempter)) return true;
+  if (known_.contains(source)) return true;
   std::erase_if(shared_attempts_, [now](const auto& name) { return name.second <= now; });
-  return TakeAttempt(shared_attempts_[{attempter.second, first}], kSharedBurst, kSharedInterval, now);
+  return TakeAttempt(shared_attempts_[{source.second, first}], kSharedBurst, kSharedInterval, now);
 }
 
 Result<std::string> Logins::LogIn(const ClientCredentials& credentials, const std::string& peer) {
   if (Status valid = client::CheckCredentials(credentials); !valid.ok()) return valid;
   // Charged in advance, so that concurrent attempts count too.
-  const Attempter attempter{net::SubscriberOf(peer),
-                            credentials.access_key.substr(0, limits::kFailingNameBytesMax)};
+  const AttemptSource source{net::SubscriberOf(peer),
+                             credentials.access_key.substr(0, limits::kFailingNameBytesMax)};
   const Status busy(StatusCode::kBusy, "too many failed logins; wait a few seconds and try again");
-  if (!ChargeAttempt(attempter)) return busy;
+  if (!ChargeAttempt(source)) return busy;
   std::shared_ptr<Workspace> workspace = NewWorkspace(credentials);
-  const auto verdicts = Ask(*workspace, peer);
+  const auto verdicts = QueryBrokers(*workspace, peer);
   if (!verdicts.ok()) return verdicts.status().Annotate("cannot verify the password");
   const Status wrong(StatusCode::kPermissionDenied, "the user name or the password is wrong");
   if (!AnyIs(*verdicts, PasswordVerdict::kAccepted))
@@ -146,9 +146,9 @@ Result<std::string> Logins::LogIn(const ClientCredentials& credentials, const st
   if (verifiers->empty()) return wrong;
   {
     const MutexLock lock(mutex_);
-    failures_.erase(attempter);
+    failures_.erase(source);
     if (known_.size() >= limits::kConsoleFailingLoginsMax) known_.erase(known_.begin());
-    known_.insert(attempter);
+    known_.insert(source);
   }
   return StartSession(std::move(workspace), *std::move(verifiers));
 }
@@ -207,7 +207,7 @@ void Logins::Maintain() {
     if (stopping_) return;
     const std::shared_ptr<Workspace>& workspace = entry.first;
     // Other visitors' failures must not end a session.
-    const auto verdicts = Ask(*workspace, {}, &entry.second);
+    const auto verdicts = QueryBrokers(*workspace, {}, &entry.second);
     if (verdicts.ok() && !AnyIs(*verdicts, PasswordVerdict::kAccepted) &&
         !AnyIs(*verdicts, PasswordVerdict::kTooManyFailures)) {
       const MutexLock lock(mutex_);

@@ -52,16 +52,16 @@ class Logins final {
     MonoTime last_used;
     std::set<std::string> verifiers;  // The replica groups that verified the password.
   };
-  using Attempter = std::pair<std::string, std::string>;  // An address and a user name.
+  using AttemptSource = std::pair<std::string, std::string>;  // An address and a user name.
   std::shared_ptr<Workspace> NewWorkspace(ClientCredentials credentials) const;
   // By the name of the replica group, whether it accepts the credentials. Omits those that do not respond,
   // and fails if none does.
   using Verdicts = std::map<std::string, PasswordVerdict>;
-  Result<Verdicts> Ask(Workspace& workspace, const std::string& browser_address,
-                       const std::set<std::string>* only = nullptr);
+  Result<Verdicts> QueryBrokers(Workspace& workspace, const std::string& browser_address,
+                                const std::set<std::string>* only = nullptr);
   // The replica groups that reject a made-up user.
   Result<std::set<std::string>> EnforcingGroups();
-  bool ChargeAttempt(const Attempter& attempter);
+  bool ChargeAttempt(const AttemptSource& source);
   Result<std::string> StartSession(std::shared_ptr<Workspace> workspace, std::set<std::string> verifiers);
 
   Env& env_;
@@ -77,8 +77,8 @@ class Logins final {
     MonoTime forgotten_at{};
     int32_t count = 0;  // Since the last login or long pause.
   };
-  std::map<Attempter, Failures> failures_ ORBITMQ_GUARDED_BY(mutex_);
-  std::set<Attempter> known_ ORBITMQ_GUARDED_BY(mutex_);  // Those that have logged in.
+  std::map<AttemptSource, Failures> failures_ ORBITMQ_GUARDED_BY(mutex_);
+  std::set<AttemptSource> known_ ORBITMQ_GUARDED_BY(mutex_);  // Those that have logged in.
   // When the attempts of all others are forgotten, by user name and by whether they were an address's first.
   std::map<std::pair<std::string, bool>, MonoTime> shared_attempts_ ORBITMQ_GUARDED_BY(mutex_);
 };

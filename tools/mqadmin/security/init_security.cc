@@ -75,12 +75,11 @@ class SecurityDirectory final {
 
   // Existing files are never replaced, so a file must not appear under its name until it is complete.
   Status Write(const NewFile& file) const {
-    const size_t slash = path_.rfind('/');
-    const std::string parent = path_.substr(0, std::max<size_t>(slash, 1));
+    const std::string parent = DirectoryOf(path_);
     const std::string temporary = StrCat(file.name, ".tmp");
     Status status = CreateDirectoriesDurably(files_, parent);
     if (status.ok())
-      status = files_.WritePrivateFile(parent, StrCat(path_.substr(slash + 1), "/", temporary), file.content);
+      status = files_.WritePrivateFile(parent, StrCat(FileNameOf(path_), "/", temporary), file.content);
     if (!status.ok()) return status;
     const auto written = files_.Open(PathOf(temporary), OpenMode::kReadWrite);
     status = written.ok() ? (*written)->Sync() : written.status();
