@@ -189,17 +189,17 @@ def browsing_returns_each_message_once_and_consumes_nothing(plain, _):
     for start in ("oldest", "newest"):
         messages = browse(start=start)
         assert sorted(int(one["bodyStart"]) for one in messages) == list(range(1, 141)), start
-        times = [one["storeMs"] for one in messages]
+        times = [one["storeTimestamp"] for one in messages]
         assert times == sorted(times, reverse=start == "newest"), start
     late = browse(tag="late")
     assert len(late) == 10 and late == browse(sql="n > 1")
-    assert len(browse(start="time", time=late[-1]["storeMs"])) == 10
-    assert [one["offset"] for one in browse(start="offset", offset=3, queueId=2)][:2] == [3, 4]
+    assert len(browse(start="time", time=late[-1]["storeTimestamp"])) == 10
+    assert [one["queueOffset"] for one in browse(start="offset", offset=3, queueId=2)][:2] == [3, 4]
     tail = api.get("/topics/pages/messages", start="tail")
     assert tail["items"] == []
     sent = api.call("POST", "/topics/pages/messages", body="new", keys="k1 k2")
     new = first_item(api, "/topics/pages/messages", start="tail", cursor=tail["cursor"])
-    for text in (sent["id"], "k2", api.get(message_path(new))["offsetId"]):
+    for text in (sent["id"], "k2", api.get(message_path(new))["offsetMsgId"]):
         assert first_item(api, "/topics/pages/search", q=text) == new, text
     assert api.get("/topics/pages")["groups"] == []
     api.call("POST", "/topics/pages/purge")
@@ -244,14 +244,14 @@ def every_query_and_preview_works_under_traffic(plain, _):
         api, "/transactions", sort="ageMs", order="desc"
     )
     demo.kill()
-    message = first_item(api, "/topics/orders/search", q=dead["id"])
+    message = first_item(api, "/topics/orders/search", q=dead["msgId"])
     states = {one["group"]: one["state"] for one in api.get(message_path(message) + "/deliveries")["items"]}
     assert states["shipping"] == "deadLetter" and states["billing"] == "committed", states
     assert {"group": "warehouse", "state": "inFlight"} in api.get(message_path(held) + "/deliveries")["items"]
     assert first_item(api, "/groups/shipping/dead-letters/export") == json.loads(
         plain.shell("mqadmin deadLetters -g shipping --json -c 1")
     )
-    first_item(api, "/trace", id=dead["id"])
+    first_item(api, "/trace", id=dead["msgId"])
     for path in (
         "/overview",
         "/clusters",
@@ -279,7 +279,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
         ("POST", "/groups/billing/reset", {"topic": "orders", "to": "oldest"}),
         ("POST", "/groups/billing/reset", {"topic": "orders", "to": "newest"}),
         ("POST", "/groups/warehouse/in-flight/release", {"offset": held["offset"], "olderThanSeconds": 1}),
-        ("POST", "/groups/shipping/dead-letters/resend", {"ids": [dead["offsetId"]], "again": True}),
+        ("POST", "/groups/shipping/dead-letters/resend", {"ids": [dead["offsetMsgId"]], "again": True}),
         ("POST", "/topics/reminders/timers/recall", {"handle": timer["recallHandle"]}),
         (
             "POST",
@@ -296,7 +296,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
     ), "a preview made a change"
     assert api.get("/quotas/topic/orders")["items"] == []
     first_item(api, "/groups/warehouse/in-flight", offset=held["offset"], queueId=held["queueId"])
-    assert first_item(api, "/groups/shipping/dead-letters")["resentMs"] is None
+    assert first_item(api, "/groups/shipping/dead-letters")["resentTimestamp"] is None
     assert api.get(f"/brokers/{plain.broker}/settings", q="fileReservedTime", changed="true")["items"] == []
     assert (
         transaction["messageId"] in str(api.get("/transactions"))

@@ -75,8 +75,9 @@ def url_of(console):
 
 
 def message_path(message):
+    offset = message.get("queueOffset", message.get("offset"))  # The latter for an in-flight message.
     return path_of(
-        "topics", message["topic"], "messages", message["brokerName"], message["queueId"], message["offset"]
+        "topics", message["topic"], "messages", message["brokerName"], message["queueId"], offset
     )
 
 

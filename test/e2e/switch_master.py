@@ -56,7 +56,7 @@ class Site(Sandbox):
         views = []
         for server in namesrv.split(";"):
             rows = json.loads(self.admin("clusterList", "-n", server, "--json").stdout)["brokers"]
-            views.append({row["brokerId"]: row["addr"] for row in rows if row["brokerName"] == NAME})
+            views.append({row["brokerId"]: row["address"] for row in rows if row["brokerName"] == NAME})
         assert all(view == views[0] for view in views), views
         return views[0]
 

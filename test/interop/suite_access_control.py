@@ -228,7 +228,7 @@ class Secured:
         works('2', 0)
         change('updateUser', '-s', 'disable')
         works('2', EXIT_DENIED)
-        expected = [{'username': 'carol', 'userType': 'Super', 'userStatus': 'disable'}]
+        expected = [{'name': 'carol', 'type': 'Super', 'status': 'disable'}]
         check(self.described('carol') == expected, 'wrong user', self.described('carol'))
         listed = self.admin('listUser', *self.on, '-f', 'aro').split()
         check(listed[3:] == ['carol', 'Super', 'disable'], 'wrong table', listed)

@@ -249,7 +249,7 @@ def traces_are_read(fixture):
     assert (shown[1][:3], shown[1][-2:]) == (["Pub", "Sales", "127.0.0.1"], ["12ms", "success"]), shown
     assert (shown[4][:2], shown[4][-2:]) == (["Sub", "Billing"], ["3ms", "failed"]) and len(shown) == 6
     report = fixture.json(*args)
-    assert report["sent"][0]["sendTime"] == 1700000000000 and report["consumed"][0]["costMs"] == 3, report
+    assert report["sent"][0]["timeMs"] == 1700000000000 and report["consumed"][0]["durationMs"] == 3, report
     out = fixture.run("queryMsgTraceById", "-i", "ID-3", "-t", topic, code=1).stderr
     assert "ID-3" in out, out
 
@@ -307,7 +307,7 @@ def broker_status_and_config_are_shown(fixture):
     table = fixture.run("clusterList").stdout.splitlines()
     assert table[0].startswith("#Cluster Name           #Broker Name            #BID  #Addr"), table
     row = fixture.json("clusterList")["brokers"][0]
-    assert (row["brokerName"], row["brokerId"], row["addr"]) == ("broker-a", 0, fixture.broker), row
+    assert (row["brokerName"], row["brokerId"], row["address"]) == ("broker-a", 0, fixture.broker), row
     assert "#InTotalYest" in fixture.run("clusterList", "-m").stdout
     metrics = fixture.run("brokerStatus", "-b", fixture.broker).stdout
     assert re.search(r"^brokerVersionDesc +: V5_5_0$", metrics, re.M), metrics

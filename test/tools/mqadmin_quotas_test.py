@@ -32,7 +32,7 @@ def quotas_are_set_listed_and_deleted(fixture):
     assert "would" in fixture.run(*update, "--dry-run").stdout
     assert quotas(fixture) == {}
     assert "no broker has the topic Orders" in fixture.run(*update).stderr
-    assert {name: row["quota"] for name, row in quotas(fixture).items()} == {"sendMessages": 2000,
+    assert {name: row["capacity"] for name, row in quotas(fixture).items()} == {"sendMessages": 2000,
                                                                              "sendBytes": 10 << 20}
     assert "10.0 MiB/s" in fixture.run("quotas").stdout
     fixture.run("updateQuota", "-c", CLUSTER, "-t", "Orders", "--sendMessages", "unlimited")

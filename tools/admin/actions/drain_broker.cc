@@ -142,7 +142,6 @@ std::vector<std::string> DrainWarnings(const DrainPlan& plan) {
 }
 
 Status SetWritePermission(Cluster& cluster, const DrainTarget& target, WritePermission permission) {
-  if (cluster.dry_run()) return {};
   const auto set = [&](const Endpoint& replica) -> Status {
     const auto old = FetchBrokerPermission(cluster, replica);
     if (!old.ok()) return old.status();
@@ -156,8 +155,11 @@ Status SetWritePermission(Cluster& cluster, const DrainTarget& target, WritePerm
     return reply.status();
   };
   Status first_failure;
+  const std::string what = StrCat(permission == WritePermission::kGranted ? "restore" : "revoke",
+                                  " the write permission of ", target.name);
   for (const Endpoint& replica : target.replicas) {
-    if (Status s = set(replica); first_failure.ok()) first_failure = std::move(s);
+    const Status status = cluster.Apply(what, replica, [&] { return set(replica); });
+    if (first_failure.ok()) first_failure = status;
   }
   return first_failure;
 }

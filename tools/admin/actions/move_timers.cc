@@ -284,15 +284,16 @@ Result<std::vector<TimerDestination>> FindTimerDestinations(Cluster& cluster, co
 MovedTimers MoveTimers(Cluster& cluster, const DrainTarget& source, Duration after) {
   if (!source.master)
     return {.error = Status(StatusCode::kUnavailable, StrCat(source.name, " has no master"))};
-  if (cluster.dry_run()) return {};
   TimerMover mover(cluster, source);
   const int64_t from_ms =
       cluster.env().clock().WallMillis() + std::max(after, kMoveTimersAfterMin) / Millis(1);
-  mover.result().error = ForEachTimerPage(cluster, *source.master, {.from_ms = from_ms},
-                                          [&mover](const proto::PendingTimerPage& page) {
-                                            mover.MovePage(page.timers);
-                                            return true;
-                                          });
+  const auto move_page = [&mover](const proto::PendingTimerPage& page) {
+    mover.MovePage(page.timers);
+    return true;
+  };
+  mover.result().error = cluster.Apply("move the timer messages", *source.master, [&] {
+    return ForEachTimerPage(cluster, *source.master, {.from_ms = from_ms}, move_page);
+  });
   return std::move(mover.result());
 }
 

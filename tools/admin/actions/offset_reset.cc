@@ -67,4 +67,12 @@ ChangeOutcomes CloneOffsets(Cluster& cluster, const proto::TopicRouteData& route
   });
 }
 
+Json::Members ToJson(const QueueReset& queue) {
+  return {{"brokerName", queue.queue.broker_name},
+          {"queueId", queue.queue.queue_id},
+          {"maxOffset", queue.broker_offset},
+          {"before", queue.committed},
+          {"after", queue.target}};
+}
+
 }  // namespace orbitmq::tools

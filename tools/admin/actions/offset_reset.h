@@ -10,6 +10,7 @@
 #include "client/admin/server_changes.h"
 #include "orbitmq/message_queue.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -35,5 +36,7 @@ Status SetQueueOffset(Cluster& cluster, const OffsetReset& reset, const Endpoint
 // Commits the offsets in `stats` for the group `to`, on each master of `route`.
 ChangeOutcomes CloneOffsets(Cluster& cluster, const proto::TopicRouteData& route,
                             const proto::ConsumeStats& stats, const std::string& to);
+
+Json::Members ToJson(const QueueReset& queue);
 
 }  // namespace orbitmq::tools

@@ -117,13 +117,18 @@ void WarnIfQuotaNameIsUnknown(Cluster& cluster, const std::vector<Endpoint>& mas
 }
 
 Status UpdateQuota(Cluster& cluster, const Endpoint& master, const proto::UpdateQuotaRequestHeader& update) {
-  if (cluster.dry_run()) return {};
-  client::BlockingWait<Done> wait;
-  net::Invoke<Done>(cluster.admin().rpc(), master,
-                    proto::MakeRequest(proto::RequestCode::kUpdateQuota, update), cluster.admin().timeout(),
-                    wait.done());
-  const Result<Done> updated = wait.Wait();
-  return updated.ok() ? Status() : QuotaCallError(master, updated.status());
+  const bool deletes = std::ranges::all_of(
+      proto::kQuotaLimits, [&update](const proto::QuotaLimit& limit) { return update.*limit.update == 0; });
+  const std::string what =
+      StrCat(deletes ? "delete" : "update", " the quota of ", update.kind, " ", update.name);
+  return cluster.Apply(what, master, [&] {
+    client::BlockingWait<Done> wait;
+    net::Invoke<Done>(cluster.admin().rpc(), master,
+                      proto::MakeRequest(proto::RequestCode::kUpdateQuota, update), cluster.admin().timeout(),
+                      wait.done());
+    const Result<Done> updated = wait.Wait();
+    return updated.ok() ? Status() : QuotaCallError(master, updated.status());
+  });
 }
 
 Result<int64_t> ParseQuotaValue(const proto::QuotaLimit& limit, std::string_view text) {
@@ -155,6 +160,19 @@ std::string QuotaValueText(const proto::QuotaLimit& limit, int64_t value) {
     return StrCat(value / unit.factor, ".", value % unit.factor * 10 / unit.factor, " ", unit.name, "/s");
   }
   return StrCat(value, " B/s");
+}
+
+Json::Members ToJson(const Endpoint& broker, const proto::QuotaStatus& status,
+                     const proto::QuotaLimit& limit) {
+  return {{"broker", broker.ToString()},
+          {"kind", status.quota.kind},
+          {"name", status.quota.name},
+          {"limit", limit.name},
+          {"capacity", status.quota.limits.*limit.value},
+          {"used", status.used.*limit.value},
+          {"delayed", status.delayed.*limit.value},
+          {"rejected", status.rejected.*limit.value},
+          {"inherited", status.inherited}};
 }
 
 }  // namespace orbitmq::tools

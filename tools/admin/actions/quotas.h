@@ -8,6 +8,7 @@
 
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 // Lists and changes the quotas of brokers. A broker without quota support fails with kNotSupported.
 namespace orbitmq::tools {
@@ -34,12 +35,16 @@ Status CheckQuotaUpdate(const proto::UpdateQuotaRequestHeader& update);
 // Warns if none of the masters has the update's topic or group. Such a quota is valid, but often a typo.
 void WarnIfQuotaNameIsUnknown(Cluster& cluster, const std::vector<Endpoint>& masters,
                               const proto::UpdateQuotaRequestHeader& update);
-// Idempotent. A dry run does nothing.
+// Idempotent.
 Status UpdateQuota(Cluster& cluster, const Endpoint& master, const proto::UpdateQuotaRequestHeader& update);
 
 // Parses "500", "2.5k", "10MB", "1MiB/s" or "unlimited", which is 0. Errors: kInvalidArgument.
 Result<int64_t> ParseQuotaValue(const proto::QuotaLimit& limit, std::string_view text);
 // For example "500/s", "1.5 MiB/s", or "20" for connections.
 std::string QuotaValueText(const proto::QuotaLimit& limit, int64_t value);
+
+// One limit of a quota on one broker.
+Json::Members ToJson(const Endpoint& broker, const proto::QuotaStatus& status,
+                     const proto::QuotaLimit& limit);
 
 }  // namespace orbitmq::tools

@@ -174,10 +174,10 @@ Result<ResendPlan> PlanResend(Cluster& cluster, const ResendOptions& options) {
 }
 
 ResendTotals ApplyResend(Cluster& cluster, const ResendPlan& plan, const ResendListener& on_result) {
-  if (cluster.dry_run()) return {};
   DeadLetterResender resender(cluster, plan.options, on_result);
   for (const DeadLetterQueue& queue : plan.queues) {
-    const Status status = resender.ResendQueue(queue);
+    const Status status =
+        cluster.Apply("resend dead letters", queue.broker, [&] { return resender.ResendQueue(queue); });
     if (status.code() == StatusCode::kCancelled) {
       ResendTotals totals = resender.totals();
       totals.interrupted = true;
@@ -196,27 +196,30 @@ std::vector<ReleaseOutcome> ReleaseInFlightMessages(Cluster& cluster, const std:
     by_broker_and_topic[{messages[i].broker, topic}].push_back(i);
   }
   std::vector<ReleaseOutcome> outcomes(messages.size(), ReleaseOutcome::kUnknown);
-  if (cluster.dry_run()) return outcomes;
-  for (const auto& [target, indexes] : by_broker_and_topic) {
+  const auto release = [&](const Endpoint& broker, const std::string& topic,
+                           const std::vector<size_t>& indexes) -> Status {
     proto::InFlightDeliveryList body;
     for (const size_t i : indexes) body.messages.push_back(messages[i].delivery);
     proto::Command request = proto::MakeRequest(proto::RequestCode::kReleaseInFlightMessages,
-                                                proto::ReleaseInFlightRequestHeader{group, target.second});
+                                                proto::ReleaseInFlightRequestHeader{group, topic});
     request.body.emplace_back(proto::EncodeBody(body));
     const auto reply =
-        CallExtension(cluster.admin(), target.first, std::move(request), "releasing in-flight messages");
-    const Result<proto::ReleasedDeliveries> released =
-        reply.ok() ? proto::DecodeBody<proto::ReleasedDeliveries>(reply->JoinedBody().view())
-                   : reply.status();
-    if (!released.ok()) {
-      cluster.observer().ReportServerFailure(released.status());
-      continue;
-    }
+        CallExtension(cluster.admin(), broker, std::move(request), "releasing in-flight messages");
+    if (!reply.ok()) return reply.status();
+    const auto released = proto::DecodeBody<proto::ReleasedDeliveries>(reply->JoinedBody().view());
+    if (!released.ok()) return released.status();
     const std::set<int32_t> done(released->indexes.begin(), released->indexes.end());
     for (size_t i = 0; i < indexes.size(); ++i) {
       outcomes[indexes[i]] =
           done.contains(static_cast<int32_t>(i)) ? ReleaseOutcome::kReleased : ReleaseOutcome::kNotInFlight;
     }
+    return {};
+  };
+  for (const auto& entry : by_broker_and_topic) {
+    const Endpoint& broker = entry.first.first;
+    const Status status = cluster.Apply("release in-flight messages", broker,
+                                        [&] { return release(broker, entry.first.second, entry.second); });
+    if (!status.ok()) cluster.observer().ReportServerFailure(status);
   }
   return outcomes;
 }

@@ -63,7 +63,6 @@ Status RecallTimer(Cluster& cluster, const std::string& topic, const std::string
             StrCat("the recall handle belongs to topic '", Printable(target->topic), "', not '",
                    Printable(topic), "'")};
   }
-  if (cluster.dry_run()) return {};
   const auto route = cluster.Route(topic);
   if (!route.ok()) return route.status();
   const auto broker =
@@ -76,7 +75,10 @@ Status RecallTimer(Cluster& cluster, const std::string& topic, const std::string
   proto::RecallMessageRequestHeader header{
       .producer_group = ToolProducerOptions(cluster).group, .topic = topic, .recall_handle = handle};
   header.rpc.bname = target->broker_name;
-  const Status reply = cluster.admin().Call(&net::AdminStub::RecallMessage, *master, header).status();
+  const Status reply = cluster
+                           .Change(StrCat("recall a message in topic ", topic),
+                                   &net::AdminStub::RecallMessage, *master, header)
+                           .status();
   return reply.ok() ? reply : reply.Annotate(net::DescribeRecallError(reply));
 }
 

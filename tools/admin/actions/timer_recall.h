@@ -21,7 +21,6 @@ struct RecallableTimer {
 Result<std::vector<RecallableTimer>> FindRecallableTimers(Cluster& cluster, const std::string& topic,
                                                           const std::string& key);
 
-// A dry run does nothing.
 Status RecallTimer(Cluster& cluster, const std::string& topic, const std::string& handle);
 
 }  // namespace orbitmq::tools

@@ -38,4 +38,19 @@ std::vector<Finding> ExamineLimits(const proto::LimitList& list, const std::stri
   return findings;
 }
 
+Json::Members ToJson(std::string_view server, const proto::LimitStatus& limit) {
+  const auto holder_to_json = [](const proto::LimitHolder& holder) {
+    return Json::Object({{"name", holder.name}, {"used", holder.used}});
+  };
+  return {{"name", limit.name},
+          {"where", server},
+          {"used", limit.used},
+          {"capacity", limit.capacity},
+          {"percent", PercentUsed(limit)},
+          {"warning", limit.warning},
+          {"rejected", limit.rejections},
+          {"option", limit.option},
+          {"largestHolders", Json::ArrayOf(limit.largest, holder_to_json)}};
+}
+
 }  // namespace orbitmq::tools

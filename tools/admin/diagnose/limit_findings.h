@@ -6,6 +6,7 @@
 
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "tools/admin/diagnose/cluster_findings.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -17,5 +18,7 @@ std::vector<Finding> ExamineLimits(const proto::LimitList& list, const std::stri
 int64_t PercentUsed(const proto::LimitStatus& limit);
 // For example "billing (1200), audit (40)"; empty if nothing is in use.
 std::string LargestHoldersText(const proto::LimitStatus& limit);
+
+Json::Members ToJson(std::string_view server, const proto::LimitStatus& limit);
 
 }  // namespace orbitmq::tools

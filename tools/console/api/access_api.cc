@@ -15,54 +15,24 @@ namespace {
 constexpr int kAuditReadsPerPageMax = 16;
 
 // Returns the rows of the first master's reply, and warns about masters whose rows differ.
-template <class Method, class Argument, class RowsOf>
-ApiResult ListAccess(ApiCall& call, Method method, const Argument& argument, RowsOf rows_of) {
+template <class Method, class Argument>
+ApiResult ListAccess(ApiCall& call, Method method, const Argument& argument) {
   const auto cluster = call.ClusterName();
   if (!cluster.ok()) return cluster.status();
   const auto masters = call.cluster().MastersOf(*cluster);
   if (!masters.ok()) return masters.status();
-  const auto sorted_rows = [&rows_of](const auto& reply) {
-    std::vector<Row> rows = rows_of(reply);
-    std::ranges::sort(rows, {}, [](const Row& row) { return Json::Object(row).text(); });
-    return rows;
-  };
-  const auto same = [&sorted_rows](const auto& a, const auto& b) { return sorted_rows(a) == sorted_rows(b); };
-  const auto reply = QueryAccess(call.cluster(), *masters, same, method, argument);
-  if (!reply.ok()) return reply.status();
-  return PageOf(call.parameters(), sorted_rows(*reply));
+  const auto entries = QueryAccess(call.cluster(), *masters, method, argument);
+  if (!entries.ok()) return entries.status();
+  std::vector<Row> rows;
+  for (const auto& entry : *entries) rows.push_back(ToJson(entry));
+  std::ranges::sort(rows, {}, [](const Row& row) { return Json::Object(row).text(); });
+  return PageOf(call.parameters(), rows);
 }
 
-ApiResult GetUsers(ApiCall& call) {
-  return ListAccess(call, &net::AuthStub::ListUsers, std::string(), [](const proto::UserInfoList& users) {
-    std::vector<Row> rows;
-    for (const proto::UserInfo& user : users) {
-      rows.push_back({{"name", user.username},
-                      {"type", user.user_type.value_or("Normal")},
-                      {"status", user.user_status.value_or("enable")}});
-    }
-    return rows;
-  });
-}
+ApiResult GetUsers(ApiCall& call) { return ListAccess(call, &net::AuthStub::ListUsers, std::string()); }
 
 ApiResult GetAcls(ApiCall& call) {
-  return ListAccess(
-      call, &net::AuthStub::ListAcls, proto::ListAclsRequestHeader(), [](const proto::AclInfoList& acls) {
-        std::vector<Row> rows;
-        for (const proto::AclInfo& acl : acls) {
-          for (const proto::PolicyInfo& policy : acl.policies) {
-            for (const proto::PolicyEntryInfo& entry : policy.entries) {
-              rows.push_back(
-                  {{"user", acl.subject.substr(acl.subject.find(':') + 1)},
-                   {"resource", entry.resource},
-                   {"actions", Json::ArrayOf(entry.actions)},
-                   {"decision", entry.decision},
-                   {"sourceIps", Json::ArrayOf(entry.source_ips.value_or(std::vector<std::string>()))},
-                   {"policyType", policy.policy_type.value_or("Custom")}});
-            }
-          }
-        }
-        return rows;
-      });
+  return ListAccess(call, &net::AuthStub::ListAcls, proto::ListAclsRequestHeader());
 }
 
 template <class Method, class Argument>

@@ -20,18 +20,7 @@ ApiResult GetBrokers(ApiCall& call) {
   const auto brokers = FetchBrokerRuntimes(call.cluster(), "");
   if (!brokers.ok()) return brokers.status();
   std::vector<Row> rows;
-  for (const BrokerRuntime& broker : *brokers) {
-    const auto known = [&broker](Json value) { return broker.stats ? value : Json(); };
-    rows.push_back({{"address", broker.address},
-                    {"brokerName", broker.broker},
-                    {"cluster", broker.cluster},
-                    {"role", broker.id == 0 ? "master" : "slave"},
-                    {"inPerSecond", known(broker.FirstTps("putTps"))},
-                    {"outPerSecond", known(broker.FirstTps("getTransferredTps"))},
-                    {"diskUsedRatio", known(broker.Real("commitLogDiskRatio"))},
-                    {"startedMs", Json::Time(broker.Number("bootTimestamp"))},
-                    {"problem", broker.stats ? Json() : broker.status.text()}});
-  }
+  for (const BrokerRuntime& broker : *brokers) rows.push_back(ToJson(broker));
   return PageOf(call.parameters(), rows);
 }
 
@@ -85,12 +74,8 @@ ApiResult GetConnections(ApiCall& call) {
   if (!clients.ok()) return clients.status();
   std::vector<Row> rows;
   for (const auto& [producer, group, connection] : **clients) {
-    rows.push_back({{"clientId", connection.client_id},
-                    {"address", connection.client_addr},
-                    {"role", producer ? "producer" : "consumer"},
-                    {"group", group},
-                    {"language", proto::LanguageName(connection.language)},
-                    {"version", proto::VersionName(connection.version)}});
+    Row& row = rows.emplace_back(ToJson(connection));
+    row.insert(row.end(), {{"role", producer ? "producer" : "consumer"}, {"group", group}});
   }
   return PageOf(call.parameters(), rows);
 }

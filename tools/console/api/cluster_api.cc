@@ -129,13 +129,7 @@ Json LimitsToJson(const ClusterSnapshot& snapshot) {
     }
   }
   return Json::ArrayOf(fullest, [](const auto& entry) {
-    const proto::LimitStatus& limit = *entry.second.second;
-    return Json::Object({{"name", limit.name},
-                         {"where", *entry.second.first},
-                         {"used", limit.used},
-                         {"capacity", limit.capacity},
-                         {"warning", limit.warning},
-                         {"largestHolders", LargestHoldersText(limit)}});
+    return Json::Object(ToJson(*entry.second.first, *entry.second.second));
   });
 }
 
@@ -200,10 +194,7 @@ ApiResult GetQuota(ApiCall& call) {
         continue;
       for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
         if (status.quota.limits.*limit.value == 0) continue;
-        items.push_back(Json::Object({{"broker", broker.ToString()},
-                                      {"limit", limit.name},
-                                      {"capacity", status.quota.limits.*limit.value},
-                                      {"used", status.used.*limit.value}}));
+        items.push_back(Json::Object(ToJson(broker, status, limit)));
       }
     }
   }

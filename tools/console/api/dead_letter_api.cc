@@ -90,16 +90,16 @@ ApiResult GetDeadLetters(ApiCall& call) {
     const auto text = [&message](std::string_view name) {
       return FindProperty(message.view.properties, name).value_or("").substr(0, 300);
     };
-    return Json::Object({{"id", message.id},
-                         {"offsetId", message.offset_id},
+    return Json::Object({{"msgId", message.id},
+                         {"offsetMsgId", message.offset_id},
                          {"topic", message.topic},
                          {"brokerName", message.broker_name},
-                         {"offset", message.view.queue_offset.value},
+                         {"queueOffset", message.view.queue_offset.value},
                          {"tag", text(property::kTags)},
                          {"keys", text(property::kKeys)},
                          {"reconsumeTimes", message.view.reconsume_times},
-                         {"storeMs", ToEpochMillis(message.view.store_time)},
-                         {"resentMs", Json::Time(message.resent_ms.value_or(0))}});
+                         {"storeTimestamp", ToEpochMillis(message.view.store_time)},
+                         {"resentTimestamp", Json::Time(message.resent_ms.value_or(0))}});
   });
 }
 

@@ -13,6 +13,7 @@
 #include "tools/admin/actions/redelivery.h"
 #include "tools/admin/client/name_checks.h"
 #include "tools/admin/diagnose/group_report.h"
+#include "tools/admin/query/cluster/broker_details.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/groups/in_flight.h"
 #include "tools/admin/query/topics/inventory.h"
@@ -57,12 +58,8 @@ ApiResult GetGroups(ApiCall& call) {
 Json MembersToJson(Cluster& cluster, const std::string& group) {
   const auto members = ConsumersOfGroup(cluster, group);
   if (!members.ok()) return Json::Array({});
-  return Json::ArrayOf(members->connection_set, [](const proto::Connection& member) {
-    return Json::Object({{"clientId", member.client_id},
-                         {"address", member.client_addr},
-                         {"language", proto::LanguageName(member.language)},
-                         {"version", proto::VersionName(member.version)}});
-  });
+  return Json::ArrayOf(members->connection_set,
+                       [](const auto& member) { return Json::Object(ToJson(member)); });
 }
 
 ApiResult GetGroup(ApiCall& call) {
@@ -166,11 +163,7 @@ ApiResult ResetOffsets(ApiCall& call) {
     if (!plan.ok()) return plan.status();
     for (const QueueReset& queue : *plan) {
       (queue.target > queue.committed ? skipped : repeated) += std::abs(queue.target - queue.committed);
-      queues.push_back(Json::Object({{"brokerName", queue.queue.broker_name},
-                                     {"queueId", queue.queue.queue_id},
-                                     {"maxOffset", queue.broker_offset},
-                                     {"before", queue.committed},
-                                     {"after", queue.target}}));
+      queues.push_back(Json::Object(ToJson(queue)));
     }
   }
   std::vector<std::string> effects;

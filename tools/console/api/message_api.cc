@@ -25,23 +25,6 @@ constexpr size_t kShownBodyBytesMax = 512 * 1024;
 // Linux limits each argument of a command to 128 KiB.
 constexpr size_t kCommandBodyBytesMax = 64 * 1024;
 
-Json::Members SummaryMembers(const MessageSummary& message) {
-  return {{"topic", message.queue.topic},
-          {"brokerName", message.queue.broker_name},
-          {"queueId", message.queue.queue_id},
-          {"offset", message.offset},
-          {"id", message.id},
-          {"storeMs", message.store_ms},
-          {"bornHost", message.born_host},
-          {"tag", message.tag},
-          {"keys", message.keys},
-          {"bodyBytes", message.body_bytes},
-          {"compressed", message.compressed},
-          {"bodyStart", message.body_start}};
-}
-
-Json SummaryToJson(const MessageSummary& message) { return Json::Object(SummaryMembers(message)); }
-
 // Each queue becomes "id.offset", joined by underscores. The first queue of a broker adds its name in hex.
 std::string EncodeCursor(const BrowseCursor& cursor) {
   std::string text;
@@ -92,7 +75,7 @@ ApiResult BrowseTopic(ApiCall& call) {
   query.filter = *std::move(filter);
   const auto page = BrowseMessages(call.cluster(), query);
   if (!page.ok()) return page.status();
-  return Json::Members{{"items", Json::ArrayOf(page->messages, SummaryToJson)},
+  return Json::Members{{"items", Json::ArrayOf(page->messages)},
                        {"cursor", EncodeCursor(page->cursor)},
                        {"more", page->more},
                        {"scanned", page->scanned}};
@@ -158,7 +141,7 @@ ApiResult SearchTopic(ApiCall& call) {
   }
   if (const auto message = FindByOffsetId(call.cluster(), topic, text)) add(*message);
   return Json::Members{
-      {"items", Json::ArrayOf(found, [](const auto& entry) { return SummaryToJson(entry.second); })}};
+      {"items", Json::ArrayOf(found, [](const auto& entry) { return Json::Object(ToJson(entry.second)); })}};
 }
 
 Result<ShownMessage> MessageOfPath(ApiCall& call) {
@@ -192,12 +175,10 @@ ApiResult GetMessage(ApiCall& call) {
   if (!message.ok()) return message.status();
   for (const std::string_view added_by_pull : {property::kMinOffset, property::kMaxOffset})
     message->properties.erase(std::string(added_by_pull));
-  Json::Members members = SummaryMembers(SummarizeMessage(*message));
+  Json::Members members = ToJson(*message);
   members.insert(members.end(),
-                 {{"offsetId", message->OffsetId()},
-                  {"bornMs", ToEpochMillis(message->view.born_time)},
-                  {"reconsumeTimes", message->view.reconsume_times},
-                  {"properties", Json::ObjectOf(message->properties)},
+                 {{"bodyBytes", message->body.size()},
+                  {"compressed", message->still_compressed},
                   {"userProperties", Json::ObjectOf(UserPropertiesOf(*message))},
                   {"bodyBase64", Base64(std::string_view(message->body).substr(0, kShownBodyBytesMax))}});
   return members;
@@ -220,16 +201,7 @@ ApiResult GetTrace(ApiCall& call) {
                                            .body_bytes_max = kListedBodyBytesMax});
   if (events.status().code() == StatusCode::kNotFound) events = Capped<std::vector<TraceEvent>>();
   if (!events.ok()) return events.status();
-  return Json::Members{
-      {"items", Json::ArrayOf(events->partial(), [](const TraceEvent& event) {
-         constexpr const char* kKinds[] = {"sent", "received", "consumed", "transactionEnded", "recalled"};
-         return Json::Object({{"kind", kKinds[static_cast<size_t>(event.record.kind)]},
-                              {"group", event.record.group},
-                              {"host", event.client_host},
-                              {"timeMs", Json::Time(event.record.time_ms)},
-                              {"durationMs", event.record.cost_ms},
-                              {"success", event.record.success}});
-       })}};
+  return Json::Members{{"items", Json::ArrayOf(events->partial())}};
 }
 
 void AddSendCommand(ApiCall& call, const QueueSpan& to, const MessageToSend& message) {

@@ -95,21 +95,13 @@ ApiResult GetTopic(ApiCall& call) {
   }
   const auto traffic = TrafficOfTopic(cluster, topic);
   if (!traffic.ok()) return traffic.status();
-  const auto group_to_json = [](const GroupTraffic& group) {
-    return Json::Object({{"name", group.name}, {"outPerSecond", group.out.tps}, {"lag", group.lag}});
-  };
   const auto queue_to_json = [](const auto& entry) {
-    return Json::Object({{"brokerName", entry.first.broker_name},
-                         {"queueId", entry.first.queue_id},
-                         {"minOffset", entry.second.min_offset},
-                         {"maxOffset", entry.second.max_offset},
-                         {"lastWriteMs", Json::Time(entry.second.last_update_timestamp)}});
+    return Json::Object(ToJson(entry.first, entry.second));
   };
-  return Json::Members{{"name", topic},
-                       {"inPerSecond", traffic->in.tps},
-                       {"brokers", Json::Array(brokers)},
-                       {"queues", Json::ArrayOf(stats->offset_table, queue_to_json)},
-                       {"groups", Json::ArrayOf(traffic->groups, group_to_json)}};
+  Json::Members members = ToJson(*traffic);
+  members.emplace_back("brokers", Json::Array(brokers));
+  members.emplace_back("queues", Json::ArrayOf(stats->offset_table, queue_to_json));
+  return members;
 }
 
 struct TopicMasters {

@@ -265,10 +265,11 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [name, inPerSecond, brokers, queues, groups, warnings]
+                required: [name, inPerSecond, inPerDay, brokers, queues, groups, warnings]
                 properties:
                   name: {type: string}
                   inPerSecond: {type: number}
+                  inPerDay: {type: integer}
                   brokers: {type: array, items: {$ref: '#/components/schemas/TopicSettings'}}
                   queues: {type: array, items: {$ref: '#/components/schemas/TopicQueue'}}
                   groups: {type: array, items: {$ref: '#/components/schemas/TopicGroup'}}
@@ -458,27 +459,26 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [topic, brokerName, queueId, offset, id, storeMs, bornHost, tag, keys, bodyBytes,
-                  compressed, bodyStart, offsetId, bornMs, reconsumeTimes, properties, userProperties,
-                  bodyBase64, warnings]
+                required: [msgId, offsetMsgId, topic, brokerName, queueId, queueOffset, commitLogOffset,
+                  reconsumeTimes, bornTimestamp, storeTimestamp, bornHost, storeHost, sysFlag, bodyBytes,
+                  compressed, properties, userProperties, bodyBase64, warnings]
                 properties:
+                  msgId: {type: string}
+                  offsetMsgId: {type: string}
                   topic: {type: string}
                   brokerName: {type: string}
                   queueId: {type: integer}
-                  offset: {type: integer}
-                  id: {type: string}
-                  storeMs: {type: integer}
+                  queueOffset: {type: integer}
+                  commitLogOffset: {type: integer}
+                  reconsumeTimes: {type: integer}
+                  bornTimestamp: {type: integer}
+                  storeTimestamp: {type: integer}
                   bornHost: {type: string}
-                  tag: {type: string}
-                  keys: {type: string}
+                  storeHost: {type: string}
+                  sysFlag: {type: integer}
                   bodyBytes: {type: integer}
                   compressed: {type: boolean, description: Whether the body is too large to decompress
                       or corrupt.}
-                  bodyStart: {type: [string, 'null'], description: 'The first 300 bytes, or null if
-                      they are not text.'}
-                  offsetId: {type: string}
-                  bornMs: {type: integer}
-                  reconsumeTimes: {type: integer}
                   properties: {type: object, additionalProperties: {type: string}}
                   userProperties: {type: object, additionalProperties: {type: string}, description: Those
                       that a copy keeps.}
@@ -1461,14 +1461,23 @@ components:
     Limit:
       type: object
       additionalProperties: false
-      required: [name, where, used, capacity, warning, largestHolders]
+      required: [name, where, used, capacity, warning, largestHolders, percent, rejected, option]
       properties:
         name: {type: string}
         where: {type: string, description: The server that is closest to this limit.}
         used: {type: integer}
         capacity: {type: integer}
         warning: {type: boolean}
-        largestHolders: {type: string}
+        largestHolders:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, used]
+            properties: {name: {type: string}, used: {type: integer}}
+        percent: {type: integer}
+        rejected: {type: integer}
+        option: {type: string, description: The setting that changes the limit.}
     ClusterSample:
       type: object
       additionalProperties: false
@@ -1491,12 +1500,17 @@ components:
     QuotaLimit:
       type: object
       additionalProperties: false
-      required: [broker, limit, capacity, used]
+      required: [broker, limit, capacity, used, kind, name, delayed, rejected, inherited]
       properties:
         broker: {type: string}
         limit: {type: string}
         capacity: {type: integer}
         used: {type: integer}
+        kind: {type: string}
+        name: {type: string}
+        delayed: {type: integer}
+        rejected: {type: integer}
+        inherited: {type: boolean, description: Whether this is the default quota.}
     TopicRow:
       type: object
       additionalProperties: false
@@ -1533,11 +1547,12 @@ components:
     TopicGroup:
       type: object
       additionalProperties: false
-      required: [name, outPerSecond, lag]
+      required: [name, outPerSecond, lag, outPerDay]
       properties:
         name: {type: string}
         outPerSecond: {type: number}
         lag: {type: integer}
+        outPerDay: {type: integer}
     Producer:
       type: object
       additionalProperties: false
@@ -1549,15 +1564,15 @@ components:
     MessageSummary:
       type: object
       additionalProperties: false
-      required: [topic, brokerName, queueId, offset, id, storeMs, bornHost, tag, keys, bodyBytes,
-        compressed, bodyStart]
+      required: [topic, brokerName, queueId, queueOffset, msgId, storeTimestamp, bornHost, tag, keys,
+        bodyBytes, compressed, bodyStart]
       properties:
         topic: {type: string}
         brokerName: {type: string}
         queueId: {type: integer}
-        offset: {type: integer}
-        id: {type: string}
-        storeMs: {type: integer}
+        queueOffset: {type: integer}
+        msgId: {type: string}
+        storeTimestamp: {type: integer}
         bornHost: {type: string}
         tag: {type: string}
         keys: {type: string}
@@ -1648,18 +1663,19 @@ components:
     DeadLetter:
       type: object
       additionalProperties: false
-      required: [id, offsetId, topic, brokerName, offset, tag, keys, reconsumeTimes, storeMs, resentMs]
+      required: [msgId, offsetMsgId, topic, brokerName, queueOffset, tag, keys, reconsumeTimes,
+        storeTimestamp, resentTimestamp]
       properties:
-        id: {type: string}
-        offsetId: {type: string}
+        msgId: {type: string}
+        offsetMsgId: {type: string}
         topic: {type: string, description: The original topic.}
         brokerName: {type: string}
-        offset: {type: integer}
+        queueOffset: {type: integer}
         tag: {type: string}
         keys: {type: string}
         reconsumeTimes: {type: integer}
-        storeMs: {type: integer}
-        resentMs: {type: [integer, 'null']}
+        storeTimestamp: {type: integer}
+        resentTimestamp: {type: [integer, 'null']}
     ExportedDeadLetter:
       type: object
       additionalProperties: false
@@ -1764,7 +1780,7 @@ components:
       type: object
       additionalProperties: false
       required: [address, brokerName, cluster, role, inPerSecond, outPerSecond, diskUsedRatio, startedMs,
-        problem]
+        problem, brokerId, version, oldestMessageMs]
       properties:
         address: {type: string}
         brokerName: {type: string}
@@ -1775,6 +1791,9 @@ components:
         diskUsedRatio: {type: [number, 'null']}
         startedMs: {type: [integer, 'null']}
         problem: {type: [string, 'null']}
+        brokerId: {type: integer}
+        version: {type: [string, 'null']}
+        oldestMessageMs: {type: [integer, 'null']}
     Setting:
       type: object
       additionalProperties: false

@@ -36,7 +36,7 @@ export const link = (href, ...content) => h('a', {href}, content);
 export const topicLink = (name) => link(url`/topics/${name}`, name);
 export const groupLink = (name) => link(url`/groups/${name}`, name);
 export const brokerLink = (address) => link(url`/brokers/${address}`, address);
-export function messagePath({topic, brokerName, queueId, offset}) {
+export function messagePath({topic, brokerName, queueId, queueOffset, offset = queueOffset}) {
   return url`/topics/${topic}/messages/${brokerName}/${queueId}/${offset}`;
 }
 

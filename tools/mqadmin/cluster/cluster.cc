@@ -12,11 +12,11 @@ namespace {
 constexpr TableFormat kLoad = {
     "brokers", "%-22s  %-22s  %-4s  %-22s %-16s  %16s  %30s  %-22s  %-11s  %-12s  %-8s  %-10s%n",
     "%-22s  %-22s  %-4s  %-22s %-16s  %16s  %30s  %-22s  %11s  %-12s  %-8s  %10s%n",
-    "#Cluster Name|#Broker Name|#BID=brokerId|#Addr|#Version|#InTPS(LOAD)|#OutTPS(LOAD)|"
-    "#Timer(Progress)|#PCWait(ms)=pageCacheWaitMs|#Hour|#SPACE|#ACTIVATED"};
+    "#Cluster Name|#Broker Name|#BID|#Addr|#Version|#InTPS(LOAD)|#OutTPS(LOAD)|"
+    "#Timer(Progress)|#PCWait(ms)|#Hour|#SPACE|#ACTIVATED"};
 constexpr TableFormat kTotals = {
     "brokers", "%-16s  %-32s %14s %14s %14s %14s%n", "%-16s  %-32s %14s %14s %14s %14s%n",
-    "#Cluster Name|#Broker Name|#InTotalYest|#OutTotalYest|#InTotalToday|#OutTotalToday"};
+    "#Cluster Name=cluster|#Broker Name|#InTotalYest|#OutTotalYest|#InTotalToday|#OutTotalToday"};
 
 std::string TimerText(const BrokerRuntime& broker) {
   return StrCat(broker.Number("timerReadBehind"), "-", broker.Number("timerOffsetBehind"), "(",
@@ -31,31 +31,25 @@ std::string TpsText(double tps) {
   return JavaFormat("%9s", arguments);
 }
 
-Cell NumberOrText(const std::string& text) {
-  const auto number = ParseInt<int64_t>(text);
-  return number ? Cell(text, *number) : Cell(text);
-}
-
 void PrintLoad(Session& session, const BrokerRuntime& broker) {
-  const double in = broker.FirstTps("putTps");
-  const double out = broker.FirstTps("getTransferredTps");
-  const std::string in_text = StrCat(TpsText(in), "(", broker.Get("sendThreadPoolQueueSize"), ",",
-                                     broker.Get("sendThreadPoolQueueHeadWaitTimeMills"), "ms)");
-  const std::string out_text = StrCat(TpsText(out), "(", broker.Get("pullThreadPoolQueueSize"), ",",
-                                      broker.Get("pullThreadPoolQueueHeadWaitTimeMills"), "ms|",
-                                      broker.Get("ackThreadPoolQueueSize", "N"), ",",
-                                      broker.Get("ackThreadPoolQueueHeadWaitTimeMills", "N"), "ms)");
+  const std::string in_text =
+      StrCat(TpsText(broker.FirstTps("putTps")), "(", broker.Get("sendThreadPoolQueueSize"), ",",
+             broker.Get("sendThreadPoolQueueHeadWaitTimeMills"), "ms)");
+  const std::string out_text = StrCat(
+      TpsText(broker.FirstTps("getTransferredTps")), "(", broker.Get("pullThreadPoolQueueSize"), ",",
+      broker.Get("pullThreadPoolQueueHeadWaitTimeMills"), "ms|", broker.Get("ackThreadPoolQueueSize", "N"),
+      ",", broker.Get("ackThreadPoolQueueHeadWaitTimeMills", "N"), "ms)");
   const auto earliest = ParseInt<int64_t>(broker.Get("earliestMessageTimeStamp"));
   // A broker without messages reports -1.
   const double hours = earliest && *earliest > 0
                            ? static_cast<double>(session.env().clock().WallMillis() - *earliest) / 3600000.0
                            : 0.0;
-  const double space = broker.Real("commitLogDiskRatio");
   session.out().Row(
-      kLoad, {broker.cluster, broker.broker, Cell::Number(static_cast<int64_t>(broker.id)), broker.address,
-              broker.Get("brokerVersionDesc"), Cell(in_text, in), Cell(out_text, out), TimerText(broker),
-              NumberOrText(broker.Get("pageCacheLockTimeMills")), Cell::Fixed(hours, 2),
-              Cell::Fixed(space, 4), broker.Get("brokerActive") == "true"});
+      kLoad,
+      {broker.cluster, broker.broker, broker.id, broker.address, broker.Get("brokerVersionDesc"), in_text,
+       out_text, TimerText(broker), broker.Get("pageCacheLockTimeMills"), Cell::Fixed(hours, 2),
+       Cell::Fixed(broker.Real("commitLogDiskRatio"), 4), broker.Get("brokerActive") == "true"},
+      ToJson(broker));
 }
 
 void PrintTotals(Session& session, const BrokerRuntime& broker) {

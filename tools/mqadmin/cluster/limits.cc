@@ -18,7 +18,7 @@ namespace {
 constexpr char kLimitFormat[] = "%-22s %-20s %-11s %-11s %-5s %-10s %-25s %s%n";
 constexpr TableFormat kLimitTable = {
     "limits", kLimitFormat, kLimitFormat,
-    "#Server|#Limit|#Used|#Capacity|#Use=percent|#Rejected|#Option|#Largest Consumers=largest"};
+    "#Server|#Limit|#Used|#Capacity|#Use|#Rejected|#Option|#Largest Consumers"};
 
 // The server given with -b, or else all brokers followed by the NameServers.
 Result<std::vector<Endpoint>> ServersToShow(Session& session) {
@@ -37,16 +37,9 @@ Result<std::vector<Endpoint>> ServersToShow(Session& session) {
   return servers;
 }
 
-Cell LargestHoldersCell(const proto::LimitStatus& limit) {
-  const auto holder_json = [](const proto::LimitHolder& holder) {
-    return Json::Object({{"name", holder.name}, {"used", holder.used}});
-  };
-  return {LargestHoldersText(limit), Json::ArrayOf(limit.largest, holder_json)};
-}
-
 constexpr char kUserLimitFormat[] = "%-22s %-20s %-11s %-11s %s%n";
 constexpr TableFormat kUserLimitTable = {"limits", kUserLimitFormat, kUserLimitFormat,
-                                         "#Server|#Limit|#Held|#Used|#Capacity"};
+                                         "#Server=where|#Limit=name|#Held|#Used|#Capacity"};
 
 // Prints the limits of which `user` holds something, and returns the brokers on which there are any.
 std::vector<Endpoint> ShowUserLimits(Session& session, const std::vector<Endpoint>& brokers,
@@ -111,10 +104,10 @@ Status RunLimits(Session& session) {
       continue;
     }
     for (const proto::LimitStatus& limit : lists[i]->limits) {
-      const int64_t percent = PercentUsed(limit);
       session.out().Row(kLimitTable,
-                        {server, limit.name, limit.used, limit.capacity, Cell(StrCat(percent, "%"), percent),
-                         limit.rejections, limit.option, LargestHoldersCell(limit)});
+                        {server, limit.name, limit.used, limit.capacity, StrCat(PercentUsed(limit), "%"),
+                         limit.rejections, limit.option, LargestHoldersText(limit)},
+                        ToJson(server, limit));
     }
   }
   return failure;
@@ -159,12 +152,13 @@ Status RunQuotas(Session& session) {
       for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
         if (quota.limits.*limit.value == 0) continue;
         const auto amount = [&limit](const proto::QuotaValues& values) {
-          return Cell(QuotaValueText(limit, values.*limit.value), values.*limit.value);
+          return QuotaValueText(limit, values.*limit.value);
         };
         session.out().Row(
             kQuotaTable,
             {broker.ToString(), quota.kind, quota.name, limit.name, amount(quota.limits), amount(status.used),
-             status.delayed.*limit.value, status.rejected.*limit.value, status.inherited});
+             status.delayed.*limit.value, status.rejected.*limit.value, status.inherited},
+            ToJson(broker, status, limit));
       }
     }
   }
@@ -175,14 +169,10 @@ Status RunQuotas(Session& session) {
 Status ApplyQuota(Session& session, const std::vector<Endpoint>& masters,
                   const proto::UpdateQuotaRequestHeader& update, std::string_view verb) {
   return session.ApplyToEach(masters, [&](const Endpoint& master) -> Status {
-    const std::string what =
-        StrCat(" the quota of ", update.kind, " ", update.name, " on ", master.ToString());
-    if (session.dry_run()) {
-      session.out().Message(StrCat("would ", verb, what));
-      return {};
-    }
     Status updated = UpdateQuota(session.cluster(), master, update);
-    if (updated.ok()) session.ReportSuccess(StrCat(verb, "d", what));
+    if (updated.ok())
+      session.ReportSuccess(
+          StrCat(verb, "d the quota of ", update.kind, " ", update.name, " on ", master.ToString()));
     return updated;
   });
 }

@@ -3,6 +3,7 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/query/cluster/broker_details.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/text/java_text.h"
 #include "tools/mqadmin/session/session.h"
@@ -29,8 +30,10 @@ Status RunConsumerConnection(Session& session) {
   Output& out = session.out();
   out.TableHeader(kClients);
   for (const proto::Connection& client : group->connection_set) {
-    out.Row(kClients, {client.client_id, client.client_addr, proto::EnumName(client.language),
-                       proto::VersionName(client.version)});
+    out.Row(kClients,
+            {client.client_id, client.client_addr, proto::EnumName(client.language),
+             proto::VersionName(client.version)},
+            ToJson(client));
   }
   out.Text("\nBelow is subscription:\n");
   out.TableHeader(kSubscriptions);
@@ -63,8 +66,10 @@ Status RunProducerConnection(Session& session) {
     int number = 1;
     session.out().TableHeader(kProducers);
     for (const proto::Connection& client : found->connection_set) {
-      session.out().Row(kProducers, {number++, client.client_id, client.client_addr,
-                                     proto::EnumName(client.language), proto::VersionName(client.version)});
+      session.out().Row(kProducers,
+                        {number++, client.client_id, client.client_addr, proto::EnumName(client.language),
+                         proto::VersionName(client.version)},
+                        ToJson(client));
     }
     return {};
   }

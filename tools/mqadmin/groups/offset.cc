@@ -13,7 +13,7 @@ namespace {
 constexpr int64_t kByTime = -1;  // Offset value that selects a reset by timestamp.
 
 constexpr TableFormat kOffsets = {"offsets", "%-40s  %-40s  %-40s%n", "%-40s  %-40s  %-40s%n",
-                                  "#brokerName|#queueId|#offset"};
+                                  "#brokerName|#queueId|#offset=after"};
 constexpr char kOldFormat[] = "%-20s  %-20s  %-20s  %-20s  %-20s  %-20s%n";
 constexpr TableFormat kOldReset = {
     "offsets", kOldFormat, kOldFormat,
@@ -41,8 +41,10 @@ void PrintResetResult(Session& session, const OffsetResetResult& moved, const Ta
   if (!head_by_offsets.empty()) session.ReportSuccess(head_by_offsets);
   session.out().TableHeader(by_offsets);
   for (const QueueReset& row : moved.rows) {
-    session.out().Row(by_offsets, {Cell::Truncated(row.queue.broker_name, 32), row.queue.queue_id,
-                                   row.broker_offset, row.committed, row.at_time, row.target});
+    session.out().Row(by_offsets,
+                      {Cell::Truncated(row.queue.broker_name, 32), row.queue.queue_id, row.broker_offset,
+                       row.committed, row.at_time, row.target},
+                      ToJson(row));
   }
 }
 

@@ -119,10 +119,6 @@ Status RunTimers(Session& session) {
 Status RunRecallMessage(Session& session) {
   const std::string topic = session.args().Text("topic");
   const std::string what = StrCat("recall a message in topic ", topic, ", cancelling its delivery");
-  if (session.dry_run()) {
-    session.out().Message(StrCat("would ", what));
-    return {};
-  }
   if (Status confirmed = session.Confirm(what); !confirmed.ok()) return confirmed;
   Status recalled = RecallTimer(session.cluster(), topic, session.args().Text("handle"));
   if (recalled.ok()) session.ReportSuccess("recalled");

@@ -15,16 +15,16 @@ namespace {
 
 constexpr char kTraceFormat[] = "%-10s %-20s %-20s %-20s %-10s %-10s%n";
 constexpr TableFormat kSent = {"sent", kTraceFormat, kTraceFormat,
-                               "#Type|#ProducerGroup|#ClientHost|#SendTime|#CostTimes=costMs|#Status"};
-constexpr TableFormat kConsumed = {
-    "consumed", kTraceFormat, kTraceFormat,
-    "#Type|#ConsumerGroup|#ClientHost|#ConsumerTime|#CostTimes=costMs|#Status"};
+                               "#Type|#ProducerGroup|#ClientHost|#SendTime|#CostTimes|#Status"};
+constexpr TableFormat kConsumed = {"consumed", kTraceFormat, kTraceFormat,
+                                   "#Type|#ConsumerGroup|#ClientHost|#ConsumerTime|#CostTimes|#Status"};
 
 void PrintRow(Session& session, const TableFormat& shape, std::string_view type, const TraceEvent& found) {
   const TraceRecord& record = found.record;
-  session.out().Row(
-      shape, {type, record.group, found.client_host, Cell(HumanSeconds(record.time_ms), record.time_ms),
-              Cell(StrCat(record.cost_ms, "ms"), record.cost_ms), record.success ? "success" : "failed"});
+  session.out().Row(shape,
+                    {type, record.group, found.client_host, HumanSeconds(record.time_ms),
+                     StrCat(record.cost_ms, "ms"), record.success ? "success" : "failed"},
+                    ToJson(found));
 }
 
 // Uses the same order as Apache's mqadmin: each send under its own heading, then each consumer group.

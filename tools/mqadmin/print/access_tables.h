@@ -46,22 +46,11 @@ Status ChangeAccess(Session& session, std::string_view what, std::string_view na
   return session.ChangeAll(StrCat(what, " ", name), *targets, on_changed, method, arg);
 }
 
-// Queries the broker of -b or all masters of -c, and returns the first reply. Warns about each broker whose
-// reply, as converted by `rows_of`, is different.
-template <class RowsOf, class Method, class Arg>
-Result<std::vector<std::vector<Cell>>> ReadAccess(Session& session, RowsOf rows_of, Method method,
-                                                  const Arg& arg) {
+// Applies QueryAccess to the broker of -b or to all masters of -c.
+template <class Method, class Arg>
+auto ReadAccess(Session& session, Method method, const Arg& arg) {
   const auto brokers = session.Targets("brokerAddr", "clusterName");
-  if (!brokers.ok()) return brokers.status();
-  const auto same_row = [](const std::vector<Cell>& a, const std::vector<Cell>& b) {
-    return std::ranges::equal(a, b, {}, &Cell::json, &Cell::json);
-  };
-  const auto same = [&](const auto& a, const auto& b) {
-    return std::ranges::is_permutation(rows_of(a), rows_of(b), same_row);
-  };
-  const auto reply = QueryAccess(session.cluster(), *brokers, same, method, arg);
-  if (!reply.ok()) return reply.status();
-  return rows_of(*reply);
+  return brokers.ok() ? QueryAccess(session.cluster(), *brokers, method, arg) : brokers.status();
 }
 
 // The connection options for the source broker of a copy.

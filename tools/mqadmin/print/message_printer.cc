@@ -75,25 +75,14 @@ std::string MessageText(const ShownMessage& message, TextForm form) {
 }
 
 Json MessageJson(const ShownMessage& message) {
-  const MessageView& view = message.view;
+  Json::Members members = ToJson(message);
   // JSON text cannot represent a body that is not valid UTF-8.
-  const bool is_text = IsUtf8(message.body);
-  return Json::Object(
-      {{"msgId", message.Id()},
-       {"offsetMsgId", message.OffsetId()},
-       {"topic", view.topic},
-       {"brokerName", message.broker_name},
-       {"queueId", view.queue_id},
-       {"queueOffset", view.queue_offset.value},
-       {"commitLogOffset", view.log_offset.value},
-       {"reconsumeTimes", view.reconsume_times},
-       {"bornTimestamp", ToEpochMillis(view.born_time)},
-       {"storeTimestamp", ToEpochMillis(view.store_time)},
-       {"bornHost", view.born_host.ToString()},
-       {"storeHost", view.store_host.ToString()},
-       {"sysFlag", view.sys_flag},
-       {"properties", Json::ObjectOf(message.properties)},
-       {is_text ? "body" : "bodyBase64", is_text ? Json(message.body) : Json(Base64(message.body))}});
+  if (IsUtf8(message.body)) {
+    members.emplace_back("body", message.body);
+  } else {
+    members.emplace_back("bodyBase64", Base64(message.body));
+  }
+  return Json::Object(members);
 }
 
 Status ShowMessage(Session& session, const ShownMessage& message, const ShowOptions& options) {

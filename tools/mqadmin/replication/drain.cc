@@ -79,7 +79,7 @@ Status UndoDrain(Session& session) {
   const std::string what = StrCat("the write permission of ", target->name, " on ",
                                   Pluralize(std::ssize(target->replicas), "replica"));
   if (Status s = SetWritePermission(session.cluster(), *target, WritePermission::kGranted); !s.ok()) return s;
-  session.out().Message(StrCat(session.dry_run() ? "would restore " : "restored ", what));
+  session.ReportSuccess(StrCat("restored ", what));
   return {};
 }
 

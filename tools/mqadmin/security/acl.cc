@@ -158,40 +158,30 @@ Status RunDeleteAcl(Session& session) {
   return {};
 }
 
-std::vector<std::vector<Cell>> AclRows(const proto::AclInfoList& acls) {
-  std::vector<std::vector<Cell>> rows;
-  for (const proto::AclInfo& acl : acls) {
-    for (const proto::PolicyInfo& policy : acl.policies) {
-      for (const proto::PolicyEntryInfo& entry : policy.entries) {
-        rows.push_back({acl.subject, policy.policy_type.value_or(kCustomPolicy), entry.resource,
-                        ListCell(entry.actions),
-                        ListCell(entry.source_ips.value_or(std::vector<std::string>())), entry.decision});
-      }
-    }
-  }
-  return rows;
-}
-
-Status PrintAcls(Session& session, const Result<std::vector<std::vector<Cell>>>& rows) {
+Status PrintAcls(Session& session, const Result<std::vector<ListedAclEntry>>& rows) {
   constexpr std::string_view kAclFormat = "%-16s  %-11s  %-22s  %-20s  %-24s  %s%n";
-  constexpr TableFormat kAcls = {
-      "entries", kAclFormat, kAclFormat,
-      "#Subject|#PolicyType=policyType|#Resource|#Actions|#SourceIp=sourceIps|#Decision"};
+  constexpr TableFormat kAcls = {"entries", kAclFormat, kAclFormat,
+                                 "#Subject|#PolicyType|#Resource|#Actions|#SourceIp|#Decision"};
   if (!rows.ok()) return rows.status();
   session.out().TableHeader(kAcls);
-  for (const std::vector<Cell>& row : *rows) session.out().Row(kAcls, row);
+  for (const ListedAclEntry& entry : *rows) {
+    session.out().Row(kAcls,
+                      {entry.subject, entry.policy_type, entry.resource, ListCell(entry.actions),
+                       ListCell(entry.source_ips), entry.decision},
+                      ToJson(entry));
+  }
   return {};
 }
 
 Status RunGetAcl(Session& session) {
   const std::string subject = SubjectOf(session.args().Text("subject"));
-  return PrintAcls(session, ReadAccess(session, AclRows, &net::AuthStub::GetAcl, subject));
+  return PrintAcls(session, ReadAccess(session, &net::AuthStub::GetAcl, subject));
 }
 
 Status RunListAcl(Session& session) {
   const proto::ListAclsRequestHeader filters{.subject_filter = session.args().Text("subject"),
                                              .resource_filter = session.args().Text("resource")};
-  return PrintAcls(session, ReadAccess(session, AclRows, &net::AuthStub::ListAcls, filters));
+  return PrintAcls(session, ReadAccess(session, &net::AuthStub::ListAcls, filters));
 }
 
 Status RunCopyAcl(Session& session) {

@@ -78,25 +78,18 @@ Status RunDeleteUser(Session& session) {
   return ChangeAccess(session, "delete user", user->username, &net::AuthStub::DeleteUser, user->username);
 }
 
-std::vector<std::vector<Cell>> UserRows(const proto::UserInfoList& users) {
-  std::vector<std::vector<Cell>> rows;
-  for (const proto::UserInfo& user : users)
-    rows.push_back({user.username, user.user_type.value_or("Normal"), user.user_status.value_or("enable")});
-  return rows;
-}
-
-void PrintUsers(Session& session, const std::vector<std::vector<Cell>>& rows) {
+void PrintUsers(Session& session, const std::vector<ListedUser>& users) {
   constexpr std::string_view kUserFormat = "%-16s  %-22s  %s%n";
-  constexpr TableFormat kUsers = {"users", kUserFormat, kUserFormat,
-                                  "#UserName=username|#UserType=userType|#UserStatus=userStatus"};
+  constexpr TableFormat kUsers = {"users", kUserFormat, kUserFormat, "#UserName|#UserType|#UserStatus"};
   session.out().TableHeader(kUsers);
-  for (const std::vector<Cell>& row : rows) session.out().Row(kUsers, row);
+  for (const ListedUser& user : users)
+    session.out().Row(kUsers, {user.name, user.type, user.status}, ToJson(user));
 }
 
 Status RunGetUser(Session& session) {
   const auto user = UserOfOptions(session);
   if (!user.ok()) return user.status();
-  const auto rows = ReadAccess(session, UserRows, &net::AuthStub::GetUser, user->username);
+  const auto rows = ReadAccess(session, &net::AuthStub::GetUser, user->username);
   if (!rows.ok()) return rows.status();
   if (rows->empty()) {
     return {StatusCode::kNotFound,
@@ -107,7 +100,7 @@ Status RunGetUser(Session& session) {
 }
 
 Status RunListUser(Session& session) {
-  const auto rows = ReadAccess(session, UserRows, &net::AuthStub::ListUsers, session.args().Text("filter"));
+  const auto rows = ReadAccess(session, &net::AuthStub::ListUsers, session.args().Text("filter"));
   if (rows.ok()) PrintUsers(session, *rows);
   return rows.status();
 }

@@ -18,16 +18,22 @@ constexpr TableFormat kTraffic = {
 constexpr std::string_view kSeparator = "======================================";
 
 Status PrintTopic(Session& session, const std::string& topic) {
-  const auto traffic = TrafficOfTopic(session.cluster(), topic);
+  auto traffic = TrafficOfTopic(session.cluster(), topic);
   if (!traffic.ok()) return traffic.status();
-  const bool active_only = session.args().Has("activeTopic");
   const Traffic& in = traffic->in;
-  if (traffic->groups.empty() && (!active_only || in.daily_total > 0)) {
-    session.out().Row(kTraffic, {Cell::Truncated(topic, 64), Cell::Null(""), 0, Cell::Fixed(in.tps, 2),
-                                 Cell::Null(""), in.daily_total, "NO_CONSUMER"});
+  if (session.args().Has("activeTopic") && in.daily_total == 0) {
+    std::erase_if(traffic->groups, [](const GroupTraffic& group) { return group.out.daily_total == 0; });
+    if (traffic->groups.empty()) return {};
+  }
+  if (session.out().json()) {
+    session.out().Append(kTraffic.key, Json::Object(ToJson(*traffic)));
+    return {};
+  }
+  if (traffic->groups.empty()) {
+    session.out().Row(kTraffic, {Cell::Truncated(topic, 64), "", 0, Cell::Fixed(in.tps, 2), "",
+                                 in.daily_total, "NO_CONSUMER"});
   }
   for (const GroupTraffic& group : traffic->groups) {
-    if (active_only && in.daily_total == 0 && group.out.daily_total == 0) continue;
     session.out().Row(kTraffic, {Cell::Truncated(topic, 64), Cell::Truncated(group.name, 64), group.lag,
                                  Cell::Fixed(in.tps, 2), Cell::Fixed(group.out.tps, 2), in.daily_total,
                                  group.out.daily_total});

@@ -108,7 +108,8 @@ Status RunTopicStatus(Session& session) {
   for (const auto& [queue, offset] : all.offset_table) {
     session.out().Row(kTopicQueues,
                       {Cell::Truncated(queue.broker_name, 32), queue.queue_id, offset.min_offset,
-                       offset.max_offset, Cell::Time(offset.last_update_timestamp)});
+                       offset.max_offset, Cell::Time(offset.last_update_timestamp)},
+                      ToJson(queue, offset));
   }
   const std::string tps = proto::FormatJavaDouble(all.topic_put_tps);
   session.out().Line("");

@@ -75,4 +75,11 @@ Result<proto::AuditLogPage> FetchAuditLog(Cluster& cluster, const Endpoint& brok
   return proto::DecodeBody<proto::AuditLogPage>(reply->JoinedBody().view());
 }
 
+Json::Members ToJson(const proto::Connection& client) {
+  return {{"clientId", client.client_id},
+          {"address", client.client_addr},
+          {"language", proto::LanguageName(client.language)},
+          {"version", proto::VersionName(client.version)}};
+}
+
 }  // namespace orbitmq::tools

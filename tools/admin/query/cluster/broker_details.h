@@ -10,6 +10,7 @@
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -33,5 +34,7 @@ Result<std::vector<BrokerClient>> FetchBrokerClients(Cluster& cluster, const End
 // Reads the audit log backwards. kNotSupported if the broker is Apache's or has no user table.
 Result<proto::AuditLogPage> FetchAuditLog(Cluster& cluster, const Endpoint& broker,
                                           std::optional<int64_t> before);
+
+Json::Members ToJson(const proto::Connection& client);
 
 }  // namespace orbitmq::tools

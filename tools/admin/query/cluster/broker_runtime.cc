@@ -46,4 +46,20 @@ Result<std::vector<Endpoint>> BrokersAndNameServers(Cluster& cluster) {
   return servers;
 }
 
+Json::Members ToJson(const BrokerRuntime& broker) {
+  const auto known = [&broker](Json value) { return broker.stats ? value : Json(); };
+  return {{"address", broker.address},
+          {"brokerName", broker.broker},
+          {"brokerId", broker.id},
+          {"cluster", broker.cluster},
+          {"role", broker.id == 0 ? "master" : "slave"},
+          {"version", known(broker.Get("brokerVersionDesc"))},
+          {"inPerSecond", known(broker.FirstTps("putTps"))},
+          {"outPerSecond", known(broker.FirstTps("getTransferredTps"))},
+          {"diskUsedRatio", known(broker.Real("commitLogDiskRatio"))},
+          {"oldestMessageMs", Json::Time(broker.Number("earliestMessageTimeStamp"))},
+          {"startedMs", Json::Time(broker.Number("bootTimestamp"))},
+          {"problem", broker.stats ? Json() : broker.status.text()}};
+}
+
 }  // namespace orbitmq::tools

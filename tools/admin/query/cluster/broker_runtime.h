@@ -11,6 +11,7 @@
 
 #include "common/base/strings.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -42,5 +43,8 @@ Result<std::vector<BrokerRuntime>> FetchBrokerRuntimes(Cluster& cluster, const s
 
 // Returns all masters and slaves, followed by the NameServers.
 Result<std::vector<Endpoint>> BrokersAndNameServers(Cluster& cluster);
+
+// The statistics are null if the broker did not respond.
+Json::Members ToJson(const BrokerRuntime& broker);
 
 }  // namespace orbitmq::tools

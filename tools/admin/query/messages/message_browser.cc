@@ -171,4 +171,19 @@ Result<BrowsePage> BrowseMessages(Cluster& cluster, const BrowseQuery& query) {
   return page;
 }
 
+Json::Members ToJson(const MessageSummary& message) {
+  return {{"msgId", message.id},
+          {"topic", message.queue.topic},
+          {"brokerName", message.queue.broker_name},
+          {"queueId", message.queue.queue_id},
+          {"queueOffset", message.offset},
+          {"storeTimestamp", message.store_ms},
+          {"bornHost", message.born_host},
+          {"tag", message.tag},
+          {"keys", message.keys},
+          {"bodyBytes", message.body_bytes},
+          {"compressed", message.compressed},
+          {"bodyStart", message.body_start}};
+}
+
 }  // namespace orbitmq::tools

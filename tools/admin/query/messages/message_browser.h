@@ -12,6 +12,7 @@
 #include "common/filter/message_filter.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/query/messages/queue_reading.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -60,5 +61,7 @@ struct BrowsePage {
 // keeps its position. Errors: kNotFound if no readable queue matches, or the first failure if nothing was
 // read.
 Result<BrowsePage> BrowseMessages(Cluster& cluster, const BrowseQuery& query);
+
+Json::Members ToJson(const MessageSummary& message);
 
 }  // namespace orbitmq::tools

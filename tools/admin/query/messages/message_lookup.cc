@@ -106,4 +106,14 @@ Status ScanQueue(Cluster& cluster, const QueueSpan& span, const std::string& exp
   return {};
 }
 
+Json::Members ToJson(const TraceEvent& event) {
+  constexpr const char* kKinds[] = {"sent", "received", "consumed", "transactionEnded", "recalled"};
+  return {{"kind", kKinds[static_cast<size_t>(event.record.kind)]},
+          {"group", event.record.group},
+          {"host", event.client_host},
+          {"timeMs", Json::Time(event.record.time_ms)},
+          {"durationMs", event.record.cost_ms},
+          {"success", event.record.success}};
+}
+
 }  // namespace orbitmq::tools

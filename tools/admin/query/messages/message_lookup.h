@@ -11,6 +11,7 @@
 #include "tools/admin/query/messages/message_search.h"
 #include "tools/admin/query/messages/queue_reading.h"
 #include "tools/admin/text/trace_record.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -44,5 +45,7 @@ Result<Capped<std::vector<TraceEvent>>> FindTrace(Cluster& cluster, const KeyQue
 Status ScanQueue(Cluster& cluster, const QueueSpan& span, const std::string& expression,
                  const std::function<void(const std::vector<ShownMessage>&)>& on_messages,
                  const std::function<void(net::PullStatus, int64_t)>& on_empty);
+
+Json::Members ToJson(const TraceEvent& event);
 
 }  // namespace orbitmq::tools

@@ -118,4 +118,22 @@ Result<net::PullReply> PullOnce(Cluster& cluster, const Endpoint& broker, const 
   return cluster.admin().Call(&net::BrokerStub::Pull, broker, PullHeader(pull));
 }
 
+Json::Members ToJson(const ShownMessage& message) {
+  const MessageView& view = message.view;
+  return {{"msgId", message.Id()},
+          {"offsetMsgId", message.OffsetId()},
+          {"topic", view.topic},
+          {"brokerName", message.broker_name},
+          {"queueId", view.queue_id},
+          {"queueOffset", view.queue_offset.value},
+          {"commitLogOffset", view.log_offset.value},
+          {"reconsumeTimes", view.reconsume_times},
+          {"bornTimestamp", ToEpochMillis(view.born_time)},
+          {"storeTimestamp", ToEpochMillis(view.store_time)},
+          {"bornHost", view.born_host.ToString()},
+          {"storeHost", view.store_host.ToString()},
+          {"sysFlag", view.sys_flag},
+          {"properties", Json::ObjectOf(message.properties)}};
+}
+
 }  // namespace orbitmq::tools

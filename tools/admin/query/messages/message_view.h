@@ -11,6 +11,7 @@
 #include "common/message/message_properties.h"
 #include "orbitmq/message_queue.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -63,5 +64,8 @@ struct ToolPull {
 };
 proto::PullMessageRequestHeader PullHeader(const ToolPull& pull);
 Result<net::PullReply> PullOnce(Cluster& cluster, const Endpoint& broker, const ToolPull& pull);
+
+// Omits the body, which each front end limits and encodes in its own way.
+Json::Members ToJson(const ShownMessage& message);
 
 }  // namespace orbitmq::tools

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "client/admin/server_changes.h"
+
 namespace orbitmq::tools {
 
 std::vector<QueueSpan> QueuesOfRoute(const proto::TopicRouteData& route, const std::string& topic,
@@ -32,13 +34,8 @@ Result<std::vector<QueueSpan>> ReadableQueues(Cluster& cluster, const std::strin
 
 Result<int64_t> OffsetAt(Cluster& cluster, const QueueSpan& span, const QueuePosition& position) {
   AdminConnection& admin = cluster.admin();
-  if (const int64_t* time_ms = std::get_if<int64_t>(&position)) {
-    proto::SearchOffsetRequestHeader header;
-    header.topic = span.queue.topic;
-    header.queue_id = span.queue.queue_id;
-    header.timestamp = *time_ms;
-    return admin.Call(&net::BrokerStub::SearchOffset, span.broker, header);
-  }
+  if (const int64_t* time_ms = std::get_if<int64_t>(&position))
+    return client::OffsetAtTime(admin, span.broker, span.queue, *time_ms);
   const bool first = std::get<QueueEdge>(position) == QueueEdge::kFirst;
   return admin.Call(first ? &net::BrokerStub::GetMinOffset : &net::BrokerStub::GetMaxOffset, span.broker,
                     span.queue.topic, span.queue.queue_id);

@@ -69,4 +69,37 @@ Result<PasswordVerdict> CheckPassword(AdminConnection& admin, const Endpoint& br
   return unchecked ? PasswordVerdict::kTooManyFailures : PasswordVerdict::kRejected;
 }
 
+std::vector<ListedUser> ListedEntries(const proto::UserInfoList& users) {
+  std::vector<ListedUser> listed;
+  for (const proto::UserInfo& user : users)
+    listed.push_back({user.username, user.user_type.value_or("Normal"), user.user_status.value_or("enable")});
+  return listed;
+}
+
+std::vector<ListedAclEntry> ListedEntries(const proto::AclInfoList& acls) {
+  std::vector<ListedAclEntry> listed;
+  for (const proto::AclInfo& acl : acls) {
+    for (const proto::PolicyInfo& policy : acl.policies) {
+      for (const proto::PolicyEntryInfo& entry : policy.entries) {
+        listed.push_back({acl.subject, policy.policy_type.value_or("Custom"), entry.resource, entry.actions,
+                          entry.source_ips.value_or(std::vector<std::string>()), entry.decision});
+      }
+    }
+  }
+  return listed;
+}
+
+Json::Members ToJson(const ListedUser& user) {
+  return {{"name", user.name}, {"type", user.type}, {"status", user.status}};
+}
+
+Json::Members ToJson(const ListedAclEntry& entry) {
+  return {{"user", entry.subject.substr(entry.subject.find(':') + 1)},
+          {"resource", entry.resource},
+          {"actions", Json::ArrayOf(entry.actions)},
+          {"decision", entry.decision},
+          {"sourceIps", Json::ArrayOf(entry.source_ips)},
+          {"policyType", entry.policy_type}};
+}
+
 }  // namespace orbitmq::tools

@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "tools/admin/client/cluster.h"
 #include "tools/admin/query/security/user_access.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -30,25 +31,48 @@ enum class PasswordVerdict : uint8_t { kAccepted, kRejected, kTooManyFailures };
 Result<PasswordVerdict> CheckPassword(AdminConnection& admin, const Endpoint& broker,
                                       const std::string& browser_address);
 
-// Queries `brokers` and returns the first reply. Reports each broker for which same(first, reply) is false.
-template <class Same, class Method, class Arg>
-Result<AdminConnection::ValueOf<Method>> QueryAccess(Cluster& cluster, const std::vector<Endpoint>& brokers,
-                                                     Same same, Method method, const Arg& arg) {
+// A user, or one entry of its ACL, with Apache's defaults filled in.
+struct ListedUser {
+  std::string name;
+  std::string type;
+  std::string status;
+  friend bool operator==(const ListedUser&, const ListedUser&) = default;
+};
+struct ListedAclEntry {
+  std::string subject;  // "User:" and the name.
+  std::string policy_type;
+  std::string resource;
+  std::vector<std::string> actions;
+  std::vector<std::string> source_ips;
+  std::string decision;
+  friend bool operator==(const ListedAclEntry&, const ListedAclEntry&) = default;
+};
+std::vector<ListedUser> ListedEntries(const proto::UserInfoList& users);
+std::vector<ListedAclEntry> ListedEntries(const proto::AclInfoList& acls);
+Json::Members ToJson(const ListedUser& user);
+Json::Members ToJson(const ListedAclEntry& entry);
+
+// Queries `brokers` and returns the ListedEntries of the first reply. Reports each broker whose entries
+// differ.
+template <class Method, class Arg>
+auto QueryAccess(Cluster& cluster, const std::vector<Endpoint>& brokers, Method method, const Arg& arg)
+    -> Result<decltype(ListedEntries(AdminConnection::ValueOf<Method>()))> {
   if (brokers.empty()) return Status(StatusCode::kUnavailable, "the cluster has no registered master");
   const auto replies = cluster.admin().CallAll(method, brokers, arg);
   const auto first = std::ranges::find_if(replies, [](const auto& reply) { return reply.ok(); });
   if (first == replies.end()) return replies.front().status();
+  auto entries = ListedEntries(**first);
   for (size_t i = 0; i < replies.size(); ++i) {
     if (!replies[i].ok()) {
       cluster.observer().ReportServerFailure(replies[i].status());
-    } else if (!same(**first, *replies[i])) {
+    } else if (!std::ranges::is_permutation(entries, ListedEntries(*replies[i]))) {
       cluster.observer().ReportIncomplete(
           StrCat(brokers[i].ToString(), " differs from ",
                  brokers[static_cast<size_t>(first - replies.begin())].ToString(),
                  ", which is shown; use -b to inspect it"));
     }
   }
-  return *first;
+  return entries;
 }
 
 }  // namespace orbitmq::tools

@@ -90,4 +90,12 @@ Result<UnreadByGroup> UnreadIn(Cluster& cluster, const std::vector<Endpoint>& br
   return unread;
 }
 
+Json::Members ToJson(const MessageQueue& queue, const proto::TopicOffset& range) {
+  return {{"brokerName", queue.broker_name},
+          {"queueId", queue.queue_id},
+          {"minOffset", range.min_offset},
+          {"maxOffset", range.max_offset},
+          {"lastWriteMs", Json::Time(range.last_update_timestamp)}};
+}
+
 }  // namespace orbitmq::tools

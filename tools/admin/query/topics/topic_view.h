@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -45,5 +46,7 @@ Result<proto::TopicStatsTable> FetchTopicStats(Cluster& cluster, const std::stri
 using UnreadByGroup = std::map<std::string, std::optional<int64_t>>;
 Result<UnreadByGroup> UnreadIn(Cluster& cluster, const std::vector<Endpoint>& brokers,
                                const std::string& topic, int32_t first);
+
+Json::Members ToJson(const MessageQueue& queue, const proto::TopicOffset& range);
 
 }  // namespace orbitmq::tools

@@ -64,6 +64,7 @@ Result<TopicTraffic> TrafficOfTopic(Cluster& cluster, const std::string& topic) 
     if (auto master = MasterAddress(broker)) masters.push_back(*std::move(master));
   }
   TopicTraffic traffic;
+  traffic.topic = topic;
   for (const auto& list : cluster.admin().CallAll(&net::AdminStub::GetGroupsOfTopic, masters, topic)) {
     if (list.ok()) groups.insert(list->group_list.begin(), list->group_list.end());
     if (!list.ok()) ReportIfUnreachable(cluster, list.status());
@@ -74,6 +75,20 @@ Result<TopicTraffic> TrafficOfTopic(Cluster& cluster, const std::string& topic) 
     traffic.groups.push_back({group, out, LagOf(cluster, group, topic)});
   }
   return traffic;
+}
+
+Json::Members ToJson(const GroupTraffic& group) {
+  return {{"name", group.name},
+          {"outPerSecond", group.out.tps},
+          {"outPerDay", group.out.daily_total},
+          {"lag", group.lag}};
+}
+
+Json::Members ToJson(const TopicTraffic& traffic) {
+  return {{"name", traffic.topic},
+          {"inPerSecond", traffic.in.tps},
+          {"inPerDay", traffic.in.daily_total},
+          {"groups", Json::ArrayOf(traffic.groups)}};
 }
 
 }  // namespace orbitmq::tools

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tools/admin/client/cluster.h"
+#include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
 
@@ -20,6 +21,7 @@ struct GroupTraffic {
   int64_t lag = 0;  // In messages; never negative.
 };
 struct TopicTraffic {
+  std::string topic;
   Traffic in;
   std::vector<GroupTraffic> groups;  // The groups that have offsets in the topic, by name.
 };
@@ -30,5 +32,8 @@ int64_t DailyTotal(const proto::BrokerStatsData& stats);
 // A broker without statistics for a topic or group returns an error, which is treated as zero traffic.
 // Unresponsive brokers are reported through AdminObserver::ReportServerFailure and omitted from the totals.
 Result<TopicTraffic> TrafficOfTopic(Cluster& cluster, const std::string& topic);
+
+Json::Members ToJson(const GroupTraffic& group);
+Json::Members ToJson(const TopicTraffic& traffic);
 
 }  // namespace orbitmq::tools

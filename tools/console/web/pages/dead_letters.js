@@ -147,13 +147,13 @@ export function deadLettersPage({group}) {
   };
   document.addEventListener('clusterchange', clearSelection, {signal: pageSignal()});
 
-  const checkbox = ({id, offsetId}) =>
+  const checkbox = ({msgId, offsetMsgId}) =>
     h('input', {
       type: 'checkbox',
-      'aria-label': `Select ${id}`,
-      '.checked': selected.has(offsetId),
+      'aria-label': `Select ${msgId}`,
+      '.checked': selected.has(offsetMsgId),
       onchange: ({target}) => {
-        selected[target.checked ? 'add' : 'delete'](offsetId);
+        selected[target.checked ? 'add' : 'delete'](offsetMsgId);
         onSelection();
       },
     });
@@ -165,17 +165,19 @@ export function deadLettersPage({group}) {
         column('Dead since', (letter) =>
           link(
             messagePath({...letter, topic: PREFIX + group, queueId: 0}),
-            h('span.nowrap', {}, format.time(letter.storeMs)),
+            h('span.nowrap', {}, format.time(letter.storeTimestamp)),
           ),
         ),
-        column('Message id', ({id}) => h('code.clipped', {}, id)),
+        column('Message id', ({msgId}) => h('code.clipped', {}, msgId)),
         column('Topic', (letter) => clipped(letter.topic)),
         column('Tag', (letter) => clipped(letter.tag)),
         column('Keys', ({keys}) => clipped(keys)),
-        column('Resent', ({resentMs}) => (resentMs ? badge('good', format.time(resentMs)) : muted('No'))),
+        column('Resent', ({resentTimestamp}) =>
+          resentTimestamp ? badge('good', format.time(resentTimestamp)) : muted('No'),
+        ),
       ],
       items,
-      {key: ({offsetId}) => offsetId},
+      {key: ({offsetMsgId}) => offsetMsgId},
     );
   const controls = form(
     'form.toolbar',

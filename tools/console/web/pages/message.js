@@ -40,10 +40,10 @@ export function messageTable(messages, whenEmpty) {
     'Messages',
     [
       column('Stored', (message) =>
-        link(messagePath(message), h('span.nowrap', {}, format.preciseTime(message.storeMs))),
+        link(messagePath(message), h('span.nowrap', {}, format.preciseTime(message.storeTimestamp))),
       ),
       column('Queue', ({brokerName, queueId}) => h('span.nowrap', {}, `${brokerName} / ${queueId}`)),
-      numberColumn('Offset', 'offset'),
+      numberColumn('Offset', 'queueOffset'),
       column('Tag', ({tag}) => clipped(tag)),
       column('Keys', ({keys}) => clipped(keys)),
       column('Body', ({bodyStart, compressed}) =>
@@ -95,7 +95,7 @@ export function sendButton(topic, draft = {}, {text = 'Send a message', ...optio
 function messageActions(message) {
   if (message.topic.startsWith(PREFIX)) {
     const group = message.topic.slice(PREFIX.length);
-    return resendButton('Resend', {group, selection: () => ({ids: [message.offsetId]})});
+    return resendButton('Resend', {group, selection: () => ({ids: [message.offsetMsgId]})});
   }
   if (message.compressed || message.topic.startsWith('%RETRY%')) return null;
   const bytes = decodeBase64(message.bodyBase64);
@@ -140,17 +140,18 @@ function timeline(message, {items}) {
     transactionEnded: 'Transaction ended by',
     recalled: 'Recalled by',
   };
+  const bornMs = message.bornTimestamp;
   const events = [
-    {timeMs: message.bornMs, title: 'Created', detail: message.bornHost, success: true},
+    {timeMs: bornMs, title: 'Created', detail: message.bornHost, success: true},
     ...items.map(({kind, group, host, timeMs, durationMs, success}) => ({
       // The Java client starts timing a send before it sets the message's time of birth.
-      timeMs: kind === 'sent' ? timeMs && Math.max(timeMs, message.bornMs) : timeMs,
+      timeMs: kind === 'sent' ? timeMs && Math.max(timeMs, bornMs) : timeMs,
       success,
       title: `${kind === 'consumed' && !success ? 'Failed in' : titles[kind]} ${group}`,
       detail: ['sent', 'consumed'].includes(kind) ? `${host} · took ${format.duration(durationMs)}` : host,
     })),
     {
-      timeMs: message.storeMs,
+      timeMs: message.storeTimestamp,
       title: `Stored by ${message.brokerName}`,
       detail: `queue ${message.queueId}`,
       success: true,
@@ -174,7 +175,7 @@ function timeline(message, {items}) {
           h(
             'span.muted.nowrap',
             {title: format.preciseTime(timeMs)},
-            timeMs && `${timeMs < message.bornMs ? '' : '+'}${format.duration(timeMs - message.bornMs)}`,
+            timeMs && `${timeMs < bornMs ? '' : '+'}${format.duration(timeMs - bornMs)}`,
           ),
         ),
       ),
@@ -192,14 +193,14 @@ function messageCards(message) {
       card(
         'Message',
         facts([
-          ['Id', mono(message.id)],
+          ['Id', mono(message.msgId)],
           ['Topic', topicLink(message.topic)],
           [
             'Position',
-            `${message.brokerName}, queue ${message.queueId}, offset ${format.count(message.offset)}`,
+            `${message.brokerName}, queue ${message.queueId}, offset ${format.count(message.queueOffset)}`,
           ],
-          ['Offset id', mono(message.offsetId)],
-          ['Stored', format.preciseTime(message.storeMs)],
+          ['Offset id', mono(message.offsetMsgId)],
+          ['Stored', format.preciseTime(message.storeTimestamp)],
           ['Producer', message.bornHost],
           ['Size', format.bytes(message.bodyBytes)],
           ['Retries', message.reconsumeTimes],
@@ -221,7 +222,7 @@ function messageCards(message) {
       card(
         'Trace',
         live(
-          () => get('/trace', {id: message.id}),
+          () => get('/trace', {id: message.msgId}),
           (trace) => timeline(message, trace),
         ),
       ),
