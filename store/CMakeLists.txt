@@ -21,6 +21,7 @@ orbitmq_module(NAME store
     log/log_scanner.cc
     log/segment_file.cc
     log/tail_backup.cc
+    queue/clock_setbacks.cc
     queue/consume_queue.cc
     queue/deleted_topics.cc
     queue/file_cache.cc

@@ -69,7 +69,8 @@ Result<ExactCheckpoint> DecodePayload(std::string_view payload) {
     if (!bounds.ok()) return bounds.status();
     out.queues.push_back(*std::move(bounds));
   }
-  if (!reader.ok() || reader.remaining() != 0) return Corrupt();
+  while (reader.ok() && reader.remaining() > 0) out.clock_setbacks.push_back({reader.Read<int64_t>()});
+  if (!reader.ok()) return Corrupt();
   return out;
 }
 
@@ -237,6 +238,7 @@ std::string ExactCheckpoint::EncodeFrame() const {
     writer.Write<int64_t>(bounds.max.value);
     writer.Write<int64_t>(bounds.end_log_offset.value);
   }
+  for (const LogOffset setback : clock_setbacks) writer.Write<int64_t>(setback.value);
   StoreBigEndian<uint32_t>(out.data(), static_cast<uint32_t>(out.size() - 4));
   writer.Write<uint32_t>(Crc32(out));
   return out;

@@ -72,6 +72,7 @@ struct ExactCheckpoint {
   KeyIndex::Position index;
   std::vector<std::string> removed_topics;  // Incremental frames only. Applied before `queues`.
   std::vector<QueueBounds> queues;
+  std::vector<LogOffset> clock_setbacks;  // All of them, in every frame; see ClockSetbacks.
 
   std::string Encode() const;       // A complete file with a single frame.
   std::string EncodeFrame() const;  // A frame to append to an existing file.

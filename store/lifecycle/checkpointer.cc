@@ -83,6 +83,8 @@ void Checkpointer::CaptureBounds(bool full) {
   exact.last_record = deps_.dispatcher.last().log_offset;
   exact.last_store_time_ms = ToEpochMillis(deps_.dispatcher.last().store_time);
   exact.index = deps_.index.position();
+  deps_.queues.clock_setbacks().RemoveBelow(exact.log_min);
+  exact.clock_setbacks = *deps_.queues.clock_setbacks().offsets();
   QueueTable::Changes changes = deps_.queues.TakeChanges();
   if (full) {
     for (const auto& queue : deps_.queues.All()) exact.queues.push_back(queue->bounds());

@@ -290,6 +290,7 @@ Result<bool> Recovery::TryExactCheckpoint(const Result<ExactCheckpoint>& exact) 
   scan_begin_ = dispatch_from_ = exact->dispatched;
   log_min_before_ = exact->log_min;
   out_.last = {exact->last_record, FromEpochMillis(exact->last_store_time_ms)};
+  deps_.queues.clock_setbacks().Restore(exact->clock_setbacks, exact->dispatched + -1, out_.last.store_time);
   return true;
 }
 

@@ -16,6 +16,22 @@ constexpr int kCachedTopicsPerStep = 256;
 // A fingerprint can miss a truncation or the re-creation of a topic, so cached states also time out.
 constexpr Duration kExpiryCacheTimeout = std::chrono::minutes(30);
 
+// The first offset in `range` whose record starts at or above `position`; nullopt after a read error.
+std::optional<int64_t> FirstAtOrAbove(const ConsumeQueue& queue, OffsetRange range, LogOffset position) {
+  int64_t low = range.min.value;
+  for (int64_t high = range.max.value; low < high;) {
+    const int64_t middle = low + (high - low) / 2;
+    const auto units = queue.Read({middle}, 1);
+    if (units.empty()) return std::nullopt;
+    if (units[0].log_offset < position) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
 }  // namespace
 
 TopicExpiry::TopicExpiry(Dependencies deps)
@@ -152,26 +168,33 @@ TopicExpiry::TopicState TopicExpiry::ScanTopic(const std::string& topic, std::ch
 }
 
 // Hiding cannot be undone, so only a message that was read and found expired moves the start of the queue.
-// The search doubles its stride from the start, because few messages expire between two scans. It stops at a
-// message that is dated before an earlier one: a slow clock stored it, so it says nothing about its
-// neighbours.
+// Store times ascend only between two setbacks of the clock, so each such run is searched separately. The
+// search doubles its stride from the start, because few messages expire between two scans.
 QueueOffset TopicExpiry::FirstUnexpired(const ConsumeQueue& queue, WallTime cutoff) const {
   const QueueKey key = queue.key();
   const OffsetRange range = queue.range();
+  const auto setbacks = deps_.queues.clock_setbacks().offsets();
   QueueOffset first = range.min;
   int64_t low = range.min.value;
-  int64_t high = range.max.value;
-  WallTime latest = WallTime::min();
-  for (int64_t stride = 0; low < high; stride = std::min(stride * 2 + 1, high - low)) {
-    const int64_t probe = low + std::min(stride, (high - low) / 2);
-    const auto time = deps_.store_time_at(key, {probe});
-    if (time && (*time >= cutoff || *time < latest)) {
-      high = probe;
-      continue;
+  for (size_t run = 0; run <= setbacks->size(); ++run) {
+    const auto end = run < setbacks->size() ? FirstAtOrAbove(queue, {{low}, range.max}, (*setbacks)[run])
+                                            : range.max.value;
+    if (!end) break;
+    int64_t high = *end;
+    WallTime latest = WallTime::min();
+    for (int64_t stride = 0; low < high; stride = std::min(stride * 2 + 1, high - low)) {
+      const int64_t probe = low + std::min(stride, (high - low) / 2);
+      const auto time = deps_.store_time_at(key, {probe});
+      // The setbacks are unknown in the part of the log that Apache's broker has dispatched.
+      if (time && (*time >= cutoff || *time < latest)) {
+        high = probe;
+        continue;
+      }
+      if (time) first = QueueOffset{probe + 1};
+      latest = time.value_or(latest);
+      low = probe + 1;
     }
-    if (time) first = QueueOffset{probe + 1};
-    latest = time.value_or(latest);
-    low = probe + 1;
+    if (high < *end) break;
   }
   return first;
 }

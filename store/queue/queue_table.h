@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/base/mutex.h"
+#include "store/queue/clock_setbacks.h"
 #include "store/queue/consume_queue.h"
 
 namespace orbitmq::store {
@@ -74,6 +75,7 @@ class QueueTable final {
   }
   QueueFiles& FilesOf(std::string_view topic, QueueId id);
   const std::string& root() const { return ordinary_files_.root; }
+  ClockSetbacks& clock_setbacks() { return clock_setbacks_; }
 
   // After a crash, any queue may have stale units of lost records past its end. Checking 80,000 files would
   // delay startup, so ClearStaleUnitsOfNextQueues clears a few queues at a time in the background, and a
@@ -129,6 +131,7 @@ class QueueTable final {
   size_t large_tails_ = 0;
   std::vector<std::shared_ptr<ConsumeQueue>> queues_to_clear_;
   std::atomic<bool> stale_units_cleared_{true};
+  ClockSetbacks clock_setbacks_;
 };
 
 }  // namespace orbitmq::store

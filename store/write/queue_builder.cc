@@ -35,6 +35,7 @@ int64_t TagsCodeOf(const MessageView& record, const std::vector<Duration>& delay
 }
 
 QueueBuilder::AddResult QueueBuilder::PutIntoQueue(const MessageView& record) {
+  queues_.clock_setbacks().Observe(record.log_offset, record.store_time);
   AddResult result;
   const TransactionType type = TransactionTypeOf(record.sys_flag);
   if (type != TransactionType::kNone && type != TransactionType::kCommit) return result;

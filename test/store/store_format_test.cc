@@ -62,9 +62,11 @@ TEST(StoreFormatTest, ExactCheckpoint_RoundTripsAndRejectsCorruption) {
   checkpoint.index = {"20260101000000000", {.begin_time_ms = 1, .next_entry = 5}};
   checkpoint.removed_topics = {"Gone"};
   checkpoint.queues = {{{"T", 3}, {1}, {9}, {2000}}, {{"%RETRY%g", 0}, {0}, {0}, {0}}};
+  checkpoint.clock_setbacks = {{300}, {700}};
   const std::string bytes = checkpoint.Encode();
   const auto back = ExactCheckpoint::Decode(bytes);
   ASSERT_TRUE(back.ok());
+  EXPECT_EQ(back->clock_setbacks, checkpoint.clock_setbacks);
   EXPECT_EQ(back->Encode(), bytes);
   ASSERT_EQ(back->queues.size(), 2u);
   EXPECT_EQ(back->queues[0].queue, (QueueKey{"T", 3}));

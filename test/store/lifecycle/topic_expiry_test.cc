@@ -81,6 +81,24 @@ TEST_F(TopicExpiryTest, MessagesDatedByASlowClock_DoNotExpireEarlierOnes) {
   EXPECT_TRUE(Bodies("T", 0).empty());
 }
 
+// Found by --groups seed 1401782. The search probes offsets 14 and 27, whose times are in order.
+TEST_F(TopicExpiryTest, ClockWasSlowForAWhile_TheSearchDoesNotJumpOverNewerMessages) {
+  OpenWith({});
+  AppendMany(15, {}, "old");
+  Pass(hours(3));
+  AppendMany(9, {}, "new");
+  SetClockSkew(skew_ - hours(3));
+  AppendMany(13, {}, "misdated");
+  SetClockSkew(skew_);
+  AppendMany(3, {}, "newest");
+  ASSERT_TRUE(Close().ok());
+  StartProcess();
+  OpenWith({{"T", hours(2)}});
+  EXPECT_EQ(store().Range({"T", 0})->min.value, 15);
+  Pass(hours(3));
+  EXPECT_TRUE(Bodies("T", 0).empty());
+}
+
 TEST_F(TopicExpiryTest, Start_QueuesRebuiltFromTheLog_HidesBeforeItReturns) {
   OpenWith({{"T", hours(1)}});
   AppendMany(4, {});
