@@ -63,19 +63,40 @@ void DelayQueues::Attach(store::MessageStore& store, store::LogAppender& copies)
   copies_end_ = synced;
 }
 
+// For each level, the first message whose copy may come after the log's newest delayed message.
+std::map<int32_t, int64_t> DelayQueues::OffsetsOfRecentCopies(store::MessageStore& store) const {
+  WallTime newest{};
+  for (int32_t level = 1; level <= level_max(); ++level) {
+    const auto range = store.Range(LevelQueue(level));
+    if (range)
+      newest = std::max(newest, store.StoreTimeAt(LevelQueue(level), range->max + -1).value_or(newest));
+  }
+  std::map<int32_t, int64_t> offsets;
+  for (int32_t level = 1; level <= level_max(); ++level) {
+    const WallTime stored = newest - kDeliveryLagMax - delays_[static_cast<size_t>(level) - 1];
+    offsets[level] = store.OffsetAtTime(LevelQueue(level), stored, store::TimeBoundary::kLower).value;
+  }
+  return offsets;
+}
+
 Status DelayQueues::ClampToLog(store::MessageStore& store) {
-  const LogOffset log_end = store.watermarks().appended;
+  bool copies_lost = false;
+  {
+    MutexLock lock(mutex_);
+    const LogOffset log_end = store.watermarks().appended;
+    // Under controllers, offsets cover only confirmed copies, which no truncation removes.
+    copies_lost = copies_end_ > log_end && !deps_.options.Get()->enable_controller_mode;
+    copies_end_ = std::min(copies_end_, log_end);
+  }
+  // It is unknown whose copies were truncated, so the recent ones count as lost until the next table sync.
+  const auto limits = copies_lost ? OffsetsOfRecentCopies(store) : std::map<int32_t, int64_t>();
   bool dirty = false;
   {
     MutexLock lock(mutex_);
     dirty = std::exchange(dirty_, false);
-    // It is unknown whose copies a truncation has removed, so trust no offset until the next table sync.
-    // Under controllers, offsets cover only confirmed copies, which are never removed.
-    const bool copies_lost = copies_end_ > log_end && !deps_.options.Get()->enable_controller_mode;
-    copies_end_ = std::min(copies_end_, log_end);
     for (auto& [level, offset] : durable_offsets_) {
       const auto range = store.Range(LevelQueue(level)).value_or(store::OffsetRange{});
-      const int64_t end = copies_lost ? range.min.value : range.max.value;
+      const int64_t end = limits.contains(level) ? limits.at(level) : range.max.value;
       if (offset <= end) continue;
       deps_.env.log().Warn("delay offset is ahead of the log; lowering it",
                            {{"level", level}, {"from", offset}, {"to", end}});

@@ -125,9 +125,12 @@ class DelayQueues final : public MasterService {
       ORBITMQ_REQUIRES(mutex_);
   void ApplyPendingOffsets();
   void DropPendingOffsets();
+  std::map<int32_t, int64_t> OffsetsOfRecentCopies(store::MessageStore& store) const;
 
   static constexpr size_t kDeliveriesMax = 64;
   static constexpr Duration kRetryDelay = std::chrono::milliseconds(100);
+  // How late a delivery is assumed to be at worst. Scanning all levels again would repeat days of retries.
+  static constexpr Millis kDeliveryLagMax = std::chrono::minutes(10);
   Dependencies deps_;
   std::vector<Millis> delays_;
   store::MessageStore* store_ = nullptr;

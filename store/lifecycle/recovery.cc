@@ -266,6 +266,9 @@ Result<bool> Recovery::TryExactCheckpoint(const Result<ExactCheckpoint>& exact) 
     }
     return false;
   }
+  // Also from a stale checkpoint: a superfluous setback is harmless, and the scan may not cover the others.
+  deps_.queues.clock_setbacks().Restore(exact->clock_setbacks, exact->dispatched + -1,
+                                        FromEpochMillis(exact->last_store_time_ms));
   if (IsStale(*exact)) {
     deps_.log.Warn(
         "the store has changed since orbitmq/checkpoint was written (another broker used it, or files were "
@@ -290,7 +293,6 @@ Result<bool> Recovery::TryExactCheckpoint(const Result<ExactCheckpoint>& exact) 
   scan_begin_ = dispatch_from_ = exact->dispatched;
   log_min_before_ = exact->log_min;
   out_.last = {exact->last_record, FromEpochMillis(exact->last_store_time_ms)};
-  deps_.queues.clock_setbacks().Restore(exact->clock_setbacks, exact->dispatched + -1, out_.last.store_time);
   return true;
 }
 

@@ -185,7 +185,7 @@ QueueOffset TopicExpiry::FirstUnexpired(const ConsumeQueue& queue, WallTime cuto
     for (int64_t stride = 0; low < high; stride = std::min(stride * 2 + 1, high - low)) {
       const int64_t probe = low + std::min(stride, (high - low) / 2);
       const auto time = deps_.store_time_at(key, {probe});
-      // The setbacks are unknown in the part of the log that Apache's broker has dispatched.
+      // Setbacks are unknown where Apache's broker has dispatched the log, or if the checkpoint was lost.
       if (time && (*time >= cutoff || *time < latest)) {
         high = probe;
         continue;

@@ -103,7 +103,8 @@ function messageActions(message) {
   // A text area would change carriage returns and NUL characters.
   const base64 = text === null || /[\r\0]/.test(text);
   const draft = {
-    ...message,
+    tag: message.properties.TAGS,
+    keys: message.properties.KEYS,
     base64,
     body: base64 ? message.bodyBase64 : text,
     properties: JSON.stringify(message.userProperties),
