@@ -22,8 +22,11 @@ import threading
 import time
 import urllib.request
 
+sys.path.insert(1, f"{sys.path[0]}/../test")
+
+from harness import wire
 from measure import standalone
-from scale import CREATE_GROUPS, call, commit_request, create_topics, run_all, wire
+from scale import CREATE_GROUPS, call, commit_request, create_topics, run_all
 
 LISTS = (
     "/topics?sort=name",

@@ -22,12 +22,11 @@ import subprocess
 import sys
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / 'test' / 'interop'))
-sys.path.insert(0, str(HERE))
-import measure  # noqa: E402  (found by the lines above)
-import peers  # noqa: E402
-import servers  # noqa: E402
+sys.path.insert(1, f'{sys.path[0]}/../test')
+
+import measure
+from harness import free_ports, servers
+from interop import peers
 
 WIDTH, ROW, TOP = 1200, 17, 40
 KERNEL, ORBITMQ, OTHER = '#e8a35c', '#7fb2e5', '#b5d99c'
@@ -187,18 +186,18 @@ def record(options, work):
     if options.load in SDK_LOADS:
         return record_sdk(options, work)
     flush, args = LOADS[options.load]
-    port = servers.free_ports(4) + 2
+    port = free_ports(4) + 2
     directory = os.path.join(work, 'broker')
     servers.write_properties(os.path.join(directory, 'broker.conf'), {
         'listenPort': port, 'bindAddress': '127.0.0.1', 'brokerIP1': '127.0.0.1', 'flushDiskType': flush,
         'storePathRootDir': 'store', 'brokerName': 'broker-a'})
     bins = options.build.resolve() / 'bin'
-    program = servers.Program('broker', [str(bins / 'mqbroker'), '-c', 'broker.conf'], directory)
+    program = servers.launch('broker', [str(bins / 'mqbroker'), '-c', 'broker.conf'], directory)
     perf = [str(bins / 'mqperf'), '--broker', f'127.0.0.1:{port}', '--broker-name', 'broker-a',
             '--warmup-seconds', '0']
     data = os.path.join(work, 'perf.data')
     try:
-        program.wait_for('boot success')
+        program.await_boot()
         subprocess.run([*perf, '--mode', 'produce', '--count', '200000'], check=True,
                        stdout=subprocess.DEVNULL)
         with subprocess.Popen([*perf, *args, '--seconds', str(options.seconds + 1)],

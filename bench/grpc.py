@@ -23,13 +23,12 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/../test")
 
-import measure  # noqa: E402
-import peers  # noqa: E402
-import servers  # noqa: E402
-from pop_fixture import Fixture  # noqa: E402
+import measure
+from harness import free_ports, servers
+from interop import peers
+from interop.pop_fixture import Fixture
 
 TOPIC, QUEUES, BODY_BYTES, IN_FLIGHT = "bench", 8, 1024, 64
 SEND_MS, SHORT_SEND_MS = 6000, 300
@@ -51,7 +50,7 @@ class Server:
 
     def __init__(self, kind, options, work, running):
         self.kind, self.title = kind, "OrbitMQ" if kind == "ours" else "Apache's proxy and broker"
-        port, work = servers.free_ports(2), os.path.join(work, kind)
+        port, work = free_ports(2), os.path.join(work, kind)
         conf = dict(BROKER_CONF, grpcServerPort=port) if kind == "ours" else BROKER_CONF
         pair = servers.Servers(kind, str(options.build), options.peers, work, conf=conf, jvm=BROKER_JVM)
         pair.namesrv_kind = "ours"
@@ -102,7 +101,7 @@ def thread_count(pid):
 
 
 def start_and_idle(build, metrics):
-    for title, port in (("gRPC off", 0), ("gRPC on", servers.free_ports(1))):
+    for title, port in (("gRPC off", 0), ("gRPC on", free_ports(1))):
         with tempfile.TemporaryDirectory() as directory:
             arguments = ("--set", f"grpcServerPort={port}")
             with measure.standalone(build, directory, arguments=arguments) as (process, ready, _):

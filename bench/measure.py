@@ -15,45 +15,32 @@ import json
 import os
 import pathlib
 import re
-import select
-import signal
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
 
-READY = b"boot success"
+sys.path.insert(1, f"{sys.path[0]}/../test")
+
+from harness import Process
+
 START_LIMIT_S = 30
 STOP_LIMIT_S = 15
 
 
 @contextlib.contextmanager
 def server(args):
-    """Runs a server and yields (process, seconds until it was ready, its output so far)."""
-    started = time.monotonic()
-    process = subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                               stderr=subprocess.DEVNULL)
+    """Runs a server and yields (process, seconds until it was ready)."""
+    process = Process(*args, timeout=START_LIMIT_S, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
-        output, last = b"", b""
         # The standalone broker prints the NameServer's line first.
-        wanted = 2 if "--standalone" in args else 1
-        while output.count(READY) < wanted:
-            left = started + START_LIMIT_S - time.monotonic()
-            readable, _, _ = select.select([process.stdout], [], [], max(0.0, left))
-            last = os.read(process.stdout.fileno(), 65536) if readable else b""
-            if not last:
-                raise RuntimeError(f"{args[0]} was not ready within {START_LIMIT_S} s: {output!r}")
-            output += last
-        yield process, time.monotonic() - started, output.decode()
+        if "--standalone" in args:
+            process.await_broker()
+        process.await_boot()
+        yield process, time.monotonic() - process.began
     finally:
-        process.send_signal(signal.SIGTERM)
-        try:
-            process.wait(STOP_LIMIT_S)
-        except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
-        process.stdout.close()
+        process.stop(STOP_LIMIT_S)
 
 
 @contextlib.contextmanager
@@ -62,8 +49,8 @@ def standalone(build, directory, flush="ASYNC_FLUSH", arguments=()):
     args = [str(pathlib.Path(build) / "bin" / "mqbroker"), "--standalone", "--data-dir", str(directory),
              "--namesrv-port", "0", "--console", "off", "--set", f"listenPort=0,flushDiskType={flush}",
              *arguments]
-    with server(args) as (process, ready, output):
-        yield process, ready, re.search(r"Name Server boot success.* address (\S+)", output).group(1)
+    with server(args) as (process, ready):
+        yield process, ready, process.await_namesrv()
 
 
 def memory_mib(pid):
@@ -116,12 +103,12 @@ class Bench:
     def start_and_idle(self):
         with tempfile.TemporaryDirectory() as directory:
             args = self.program("mqnamesrv", "--set", f"listenPort=0,rocketmqHome={directory}")
-            with server(args) as (process, ready, _):
+            with server(args) as (process, ready):
                 self.metrics.add("mqnamesrv: start to ready", "ms", ready * 1000)
                 self.metrics.add("mqnamesrv: idle memory", "MiB", memory_mib(process.pid)[0])
             args = self.program("mqbroker", "--data-dir", directory + "/data", "--set",
                                  "listenPort=0,brokerIP1=127.0.0.1")
-            with server(args) as (process, ready, _):
+            with server(args) as (process, ready):
                 self.metrics.add("mqbroker: start to ready, empty store", "ms", ready * 1000)
                 self.metrics.add("mqbroker: idle memory", "MiB", memory_mib(process.pid)[0])
             with standalone(self.build, pathlib.Path(directory) / "one") as (process, ready, _):
@@ -204,7 +191,7 @@ def main():
         return 0
     try:
         bench.run(1)
-    except (RuntimeError, subprocess.TimeoutExpired, OSError, ValueError) as error:
+    except (AssertionError, RuntimeError, subprocess.TimeoutExpired, OSError, ValueError) as error:
         print(f"FAILED: {error}")
         print("0 passed, 1 failed")
         return 1

@@ -16,7 +16,6 @@ import collections
 import itertools
 import json
 import pathlib
-import re
 import resource
 import selectors
 import socket
@@ -24,10 +23,10 @@ import sys
 import tempfile
 import time
 
-from measure import memory_mib, server, thread_cpu_seconds
+sys.path.insert(1, f"{sys.path[0]}/../test")
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "interop"))
-import wire  # noqa: E402
+from harness import wire
+from measure import memory_mib, server, thread_cpu_seconds
 
 REGISTER_BROKER, GET_ROUTE, BROKER_HEARTBEAT = 103, 105, 904
 INTERVAL_SECONDS, TOPICS_PER_CLIENT, GROUPS_PER_TOPIC, TOPICS_PER_BROKER = 30, 5, 16, 320
@@ -156,8 +155,8 @@ def main():
     with tempfile.TemporaryDirectory() as home:
         command = [str(options.build / "bin" / "mqnamesrv"), "--set",
                    f"listenPort=0,bindAddress=127.0.0.1,rocketmqHome={home}"]
-        with server(command) as (process, _, output):
-            load = Load(int(re.search(r"address \S+:(\d+)", output).group(1)))
+        with server(command) as (process, _):
+            load = Load(int(process.await_namesrv().rpartition(":")[2]))
             for name, streams, seconds in workloads(options, load):
                 before = thread_cpu_seconds(process.pid)
                 elapsed = load.run(streams, seconds)

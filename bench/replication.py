@@ -23,11 +23,10 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(1, f"{sys.path[0]}/../test")
+
 import measure
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "interop"))
-
-from ports import free_ports  # noqa: E402
+from harness import free_ports
 
 ELECTED = "with a controller"
 CATCH_UP_TIMEOUT_S = 120  # Seconds that a slave may take to catch up.

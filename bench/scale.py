@@ -20,11 +20,10 @@ import tempfile
 import time
 import urllib.request
 
-from measure import memory_mib, server, thread_cpu_seconds
+sys.path.insert(1, f"{sys.path[0]}/../test")
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "interop"))
-import servers  # noqa: E402
-import wire  # noqa: E402
+from harness import free_ports, wire
+from measure import memory_mib, server, thread_cpu_seconds
 
 COMMIT, CREATE_TOPICS, CREATE_GROUP, CREATE_GROUPS, CLONE_OFFSETS = 15, 18, 200, 225, 314
 OFFSETS_PER_GROUP = 1000  # 125 topics with 8 queues.
@@ -98,12 +97,12 @@ KINDS = {"topics": (fill_topics, (100, 5000, 30_000)), "groups": (fill_groups, (
 
 def measure(options, fill, size, directory):
     """Returns the cells of one row."""
-    port = servers.free_ports(5) + 2
+    port = free_ports(5) + 2
     command = [str(options.build / "bin" / "mqbroker"), "--standalone", "--data-dir", directory,
                "--namesrv-port", "0", "--console", "off", "--set",
                f"listenPort={port},metricsExporterType=PROM,metricsPromExporterPort={port + 2}"]
     additions, settle_seconds = (5, 0) if options.smoke else (1000, 6)  # Offsets are saved every 5 s.
-    with server(command) as (process, _, _), contextlib.ExitStack() as connections:
+    with server(command) as (process, _), contextlib.ExitStack() as connections:
         def cpu_of(work):
             before = thread_cpu_seconds(process.pid)
             result = work()
@@ -119,7 +118,7 @@ def measure(options, fill, size, directory):
             page_bytes = len(response.read())
         scrape_seconds = time.monotonic() - began
         process.kill()
-    with server(command) as (_, restart_seconds, _):
+    with server(command) as (_, restart_seconds):
         return (f"{fill_cpu:.2f}", f"{add_cpu / additions * 1000:.2f}", f"{memory:.0f}",
                 f"{page_bytes / 1e6:.1f}", f"{scrape_seconds:.2f}", f"{restart_seconds:.2f}")
 

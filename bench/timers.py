@@ -28,13 +28,15 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/../test')
+
+from harness import until, wire
+
 HERE = pathlib.Path(__file__).resolve().parent
 # A plain import only finds files that end in .py.
 _loader = importlib.machinery.SourceFileLoader('compare_apache', str(HERE / 'compare_apache'))
 compare = importlib.util.module_from_spec(importlib.util.spec_from_loader(_loader.name, _loader))
 _loader.exec_module(compare)
-wire = compare.wire
 
 QUEUES = 8
 WAIT_SECONDS = 300
@@ -44,13 +46,9 @@ FIXED_RATE_ARGS = ['--rate', str(FIXED_RATE), '--connections', '2', '--in-flight
 GET_MAX_OFFSET, GET_TIMER_METRICS, SEND_MESSAGE_V2 = 30, 61, 310
 
 
-def until(description, condition, pause=0.01):
+def time_when(description, condition, pause=0.01):
     """Polls until `condition` is true, and returns the time at which it first was."""
-    end = time.monotonic() + WAIT_SECONDS
-    while not condition():
-        if time.monotonic() > end:
-            raise RuntimeError(f'timed out after {WAIT_SECONDS} s waiting until {description}')
-        time.sleep(pause)
+    until(condition, WAIT_SECONDS, description, pause)
     return time.time()
 
 
@@ -114,12 +112,12 @@ def schedule(broker, count, spread_ms, spare_seconds):
         # Apache assigns an exact second to the previous second's slot, so add 1 ms.
         stats = topic.send(count, '--deliver-at-ms', due * 1000 + 1, '--spread-ms', spread_ms)
         acked, sent = time.time(), stats['sent']
-        indexed = until('all timers are pending', lambda: topic.pending() >= sent or time.time() > due)
+        indexed = time_when('all timers are pending', lambda: topic.pending() >= sent or time.time() > due)
         if indexed < due - spare_seconds:
             broker.index_rate = sent / (stats['seconds'] + indexed - acked)
             return Batch(topic, sent, due, stats['send_per_second'])
         compare.log(f'{broker.kind} did not index the timers within {lead:.1f} s; retrying with more time')
-        until('all timers are delivered', lambda: topic.delivered() >= sent)
+        time_when('all timers are delivered', lambda: topic.delivered() >= sent)
         lead = 2 * lead + 1
     raise RuntimeError(f'{broker.kind} never counted {count} timers as pending')
 
@@ -139,7 +137,7 @@ def rates(broker, options):
             began = now
         return delivered >= batch.count
 
-    ended = until('all timers are delivered', all_delivered, 0.02)
+    ended = time_when('all timers are delivered', all_delivered, 0.02)
     return {'timer sends acknowledged per second': batch.ack_rate,
             'timers indexed per second': broker.index_rate,
             f'timers delivered per second, {options.count:,} due together': batch.count / (ended - began)}
@@ -159,7 +157,7 @@ def pending(broker, options):
     rows = {'anonymous memory with no timers, MiB': broker.anonymous_kib() / 1024}
     sent = topic.send(options.pending, '--delay-ms', HOUR_MS,
                       '--spread-ms', int(options.pending_hours * HOUR_MS))['sent']
-    until('all timers are pending', lambda: topic.pending() >= sent)
+    time_when('all timers are pending', lambda: topic.pending() >= sent)
     rows[f'anonymous memory with {options.pending:,} pending, MiB'] = broker.anonymous_kib() / 1024
     for how in ('SIGKILL', 'SIGTERM'):
         if how == 'SIGKILL':
@@ -174,10 +172,11 @@ def pending(broker, options):
         probe = Topic(broker)
         header = {'a': 'probe', 'b': probe.name, 'c': 'TBW102', 'd': QUEUES, 'e': 0, 'f': 0, 'g': 0, 'h': 0,
                   'i': wire.properties({'TIMER_DELAY_MS': 10})}
-        until('a timer is accepted', lambda: broker.link.call(SEND_MESSAGE_V2, header, b'probe').code == 0)
-        ended = until('a timer is delivered', probe.delivered)
+        time_when('a timer is accepted',
+                  lambda: broker.link.call(SEND_MESSAGE_V2, header, b'probe').code == 0)
+        ended = time_when('a timer is delivered', probe.delivered)
         rows[f'after {how}: start until a new timer is delivered, s'] = ended - began
-        until('all timers are pending again', lambda: topic.pending() >= sent)
+        time_when('all timers are pending again', lambda: topic.pending() >= sent)
         rows[f'after {how}: anonymous memory, MiB'] = broker.anonymous_kib() / 1024
     return rows
 
@@ -188,7 +187,7 @@ def sends_between(broker, begin, finished):
     command = broker.perf_command('produce', 1, *topic.args, *FIXED_RATE_ARGS, '--until-input-ends',
                                   '--warmup-seconds', str(max(0, begin - time.time())))
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
-        ended = until('the measurement is finished', finished, 0.05)
+        ended = time_when('the measurement is finished', finished, 0.05)
         printed, _ = perf.communicate(timeout=WAIT_SECONDS)
     stats = json.loads(printed)
     if stats['send_failed']:

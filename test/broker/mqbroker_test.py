@@ -3,7 +3,7 @@
 """Command-line tests of mqbroker and mqnamesrv: each user error produces one clear message and an exit code.
 
 Exit codes: 1 = runtime failure, 2 = invalid flags, options or configuration file.
-usage: mqbroker_test.py PATH_OF_MQBROKER PATH_OF_MQNAMESRV PATH_OF_MQCONTROLLER PATH_OF_MQADMIN
+usage: mqbroker_test.py PATH_OF_MQBROKER PATH_OF_MQNAMESRV PATH_OF_MQCONTROLLER PATH_OF_MQADMIN [CASE...]
 """
 
 import contextlib
@@ -11,45 +11,26 @@ import os
 import re
 import resource
 import shutil
-import signal
 import socket
 import ssl
 import subprocess
 import sys
-import tempfile
 import threading
-import time
 
+sys.path.insert(1, f'{sys.path[0]}/..')
+
+from harness import CASES, Sandbox, case, run_cases, until
+
+BROKER, NAMESRV, CONTROLLER, MQADMIN = sys.argv[1:5]
 WAIT = 60
 
 
-class Broker:
-    """A running mqbroker on a free port."""
-
-    running = []
-
-    def __init__(self, program, directory, *arguments, env=None):
-        self.process = subprocess.Popen(
-            [program, '--data-dir=' + directory, '--set=listenPort=0,brokerIP1=127.0.0.1', '--console=off',
-             '--set=grpcServerPort=0', *arguments],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            env=env,
-        )
-        Broker.running.append(self.process)
-        self.lines = []
-        for line in self.process.stdout:
-            self.lines.append(line.rstrip())
-            if 'The broker[' in line:
-                break
-        self.port = int(re.search(r'127\.0\.0\.\d:(\d+)\] boot success', self.lines[-1]).group(1))
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        code = self.process.wait(WAIT)
-        self.process.stdout.close()
-        return code
+def start(sandbox, directory, *arguments, env=None):
+    """Starts a broker on a free port, and returns its process with the port as `port`."""
+    broker = sandbox.start(BROKER, '--data-dir=' + directory, '--set=listenPort=0,brokerIP1=127.0.0.1',
+                           '--console=off', '--set=grpcServerPort=0', *arguments, env=env)
+    broker.port = int(re.fullmatch(r'127\.0\.0\.\d:(\d+)', broker.await_broker()).group(1))
+    return broker
 
 
 class PortMapping:
@@ -96,90 +77,100 @@ def output_of(*command, **options):
 
 
 def mqadmin(*arguments):
-    return output_of(sys.argv[4], *arguments)
+    return output_of(MQADMIN, *arguments)
 
 
 def option_variables(**values):
     return {**os.environ, **{'ORBITMQ_SET_' + name: value for name, value in values.items()}}
 
 
-def low_open_file_limit(program, directory, *arguments):
+def check_open_file_limit(program, *arguments):
     """Startup fails if the open file limit is too low to accept clients."""
     def lower_limit():
         resource.setrlimit(resource.RLIMIT_NOFILE, (64, 64))
-    code, output = run_failing(program, '--set=listenPort=0', *(arguments or ('--data-dir=' + directory,)),
-                               preexec_fn=lower_limit)
+    code, output = run_failing(program, '--set=listenPort=0', *arguments, preexec_fn=lower_limit)
     assert code == 1 and 'open file limit is 64, but' in output and 'ulimit -Hn' in output, (code, output)
 
 
-def port_in_use(program, directory):
+@case
+def low_open_file_limit(_, directory):
+    check_open_file_limit(BROKER, '--data-dir=' + directory)
+
+
+@case
+def port_in_use(sandbox, directory):
     """The error explains how to choose another port, and the failed startup leaves no abort file."""
-    broker = Broker(program, directory + '/a')
-    assert Broker(program, directory + '/b').stop() == 0
+    broker = start(sandbox, directory + '/a')
+    assert start(sandbox, directory + '/b').stop() == 0
     used_port = broker.port
     for option in ('listenPort=%d', 'listenPort=0,haListenPort=%d',
                    'listenPort=0,metricsExporterType=PROM,metricsPromExporterPort=%d'):
-        code, output = run_failing(program, '--data-dir=' + directory + '/b', '--set=' + option % used_port)
+        code, output = run_failing(BROKER, '--data-dir=' + directory + '/b', '--set=' + option % used_port)
         name = option.split(',')[-1].split('=')[0]
         assert code == 1 and str(used_port) in output and 'in use' in output, output
         assert output.endswith('choose another port with --set %s=N' % name), output
         assert 'slaves cannot connect' not in output, output
-    code, output = run_failing(program, '--standalone', '--data-dir=' + directory + '/b',
+    code, output = run_failing(BROKER, '--standalone', '--data-dir=' + directory + '/b',
                                '--namesrv-port=%d' % used_port)
     assert code == 1 and output.endswith('choose another port with --namesrv-port N'), output
     assert not os.path.exists(directory + '/b/abort')
     assert broker.stop() == 0
 
 
-def no_nameserver(program, directory):
+@case
+def no_nameserver(sandbox, directory):
     """A broker without a NameServer logs a warning that includes the remedy."""
     for arguments, warned in (((), True), (('-n', '127.0.0.1:1'), False),
                               (('--standalone', '--namesrv-port=0'), False)):
-        broker = Broker(program, directory + '/a', *arguments)
+        broker = start(sandbox, directory + '/a', *arguments)
         lines = [line for line in broker.lines if 'no NameServer is configured' in line]
         assert bool(lines) == warned, broker.lines
         assert not warned or (' W ' in lines[0] and '-n ' in lines[0] and '--standalone' in lines[0]), lines
         assert broker.stop() == 0
 
 
-def new_directory(program, directory):
+@case
+def new_directory(sandbox, directory):
     """A first start does not log that its files are missing."""
-    broker = Broker(program, directory + '/a')
-    broker.process.send_signal(signal.SIGTERM)
-    output = '\n'.join(broker.lines) + broker.process.stdout.read()
+    broker = start(sandbox, directory + '/a')
+    broker.terminate()
+    output = '\n'.join(broker.drain())
     assert 'store recovered' in output and 'does not exist yet' not in output, output
     assert broker.stop() == 0
 
 
-def directory_in_use(program, directory):
-    broker = Broker(program, directory + '/a')
-    code, output = run_failing(program, '--data-dir=' + directory + '/a',
+@case
+def directory_in_use(sandbox, directory):
+    broker = start(sandbox, directory + '/a')
+    code, output = run_failing(BROKER, '--data-dir=' + directory + '/a',
                                '--set=listenPort=0,brokerIP1=127.0.0.1')
     assert code == 1 and directory + '/a/lock' in output, output
     assert broker.stop() == 0
 
 
-def log_missing(program, directory):
+@case
+def log_missing(sandbox, directory):
     """An Apache store whose commit log is missing, as if its disk were not mounted."""
     data = directory + '/a'
     golden = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'golden', 'store')
     shutil.copytree(golden, data)
     shutil.rmtree(data + '/commitlog')
-    code, output = run_failing(program, '--data-dir=' + data, '--set=listenPort=0,brokerIP1=127.0.0.1')
+    code, output = run_failing(BROKER, '--data-dir=' + data, '--set=listenPort=0,brokerIP1=127.0.0.1')
     assert code == 1 and data + '/commitlog' in output and '--accept-missing' in output, (code, output)
     assert not os.path.exists(data + '/commitlog')
     for derived in ('consumequeue', 'index'):
         shutil.rmtree(data + '/' + derived)
-    assert Broker(program, data, '--accept-missing').stop() == 0
+    assert start(sandbox, data, '--accept-missing').stop() == 0
 
 
-def second_standalone(program, directory):
+@case
+def second_standalone(sandbox, directory):
     """The error names the lock file even though the ports are also in use, and no boot line is printed."""
     base_flags = ('--standalone', '--data-dir=' + directory + '/a', '--set=brokerIP1=127.0.0.1')
-    broker = Broker(program, directory + '/a', '--standalone', '--namesrv-port=0')
+    broker = start(sandbox, directory + '/a', '--standalone', '--namesrv-port=0')
     namesrv = re.search(r'name server is 127\.0\.0\.1:(\d+)', broker.lines[-1]).group(1)
     result = subprocess.run(
-        [program, *base_flags, '--namesrv-port=' + namesrv, '--set=listenPort=%d' % broker.port],
+        [BROKER, *base_flags, '--namesrv-port=' + namesrv, '--set=listenPort=%d' % broker.port],
         capture_output=True, text=True, timeout=WAIT, check=False,
     )
     assert result.returncode == 1 and 'in use by another broker' in result.stderr, result.stderr
@@ -187,11 +178,12 @@ def second_standalone(program, directory):
     assert broker.stop() == 0
 
 
-def standalone_port_in_use(program, directory):
+@case
+def standalone_port_in_use(sandbox, directory):
     """If the broker's port is in use, neither server prints a boot line."""
-    broker = Broker(program, directory + '/a')
+    broker = start(sandbox, directory + '/a')
     result = subprocess.run(
-        [program, '--standalone', '--console=off', '--namesrv-port=0', '--data-dir=' + directory + '/b',
+        [BROKER, '--standalone', '--console=off', '--namesrv-port=0', '--data-dir=' + directory + '/b',
          '--set=listenPort=%d' % broker.port],
         capture_output=True, text=True, timeout=WAIT, check=False,
     )
@@ -199,32 +191,36 @@ def standalone_port_in_use(program, directory):
     assert broker.stop() == 0
 
 
-def directory_unwritable(program, directory):
+@case
+def directory_unwritable(_, directory):
     path = directory + '/file'
     with open(path, 'w', encoding='ascii') as file:
         file.write('no directory')
-    code, output = run_failing(program, '--data-dir=' + path + '/data', '--set=listenPort=0')
+    code, output = run_failing(BROKER, '--data-dir=' + path + '/data', '--set=listenPort=0')
     assert code == 1 and 'data directory ' + path + '/data' in output, (code, output)
     assert '--data-dir' in output, (code, output)
     assert 'log file' not in output, output
 
 
-def log_directory_missing(program, directory):
+@case
+def log_directory_missing(_, directory):
     path = directory + '/no/such/broker.log'
-    code, output = run_failing(program, '--data-dir=' + directory + '/a', '--log', path, '--set=listenPort=0')
+    code, output = run_failing(BROKER, '--data-dir=' + directory + '/a', '--log', path, '--set=listenPort=0')
     assert code == 2 and path in output and 'does not exist; create it' in output, (code, output)
     assert not os.path.exists(directory + '/no')
 
 
-def binary_config(program, directory):
+@case
+def binary_config(_, directory):
     path = directory + '/broker.conf'
     with open(path, 'wb') as file:
         file.write(b'brokerName=x\n\x00\x01\xfe\xff=\x7f\n')
-    code, output = run_failing(program, '-c', path)
+    code, output = run_failing(BROKER, '-c', path)
     assert code == 2 and path + ':2: not a text file' in output, (code, output)
 
 
-def bad_flags(program, directory):
+@case
+def bad_flags(_, directory):
     misspelt = directory + '/misspelt.conf'
     with open(misspelt, 'w', encoding='utf-8') as file:
         file.write('authenticationEnable=true\n')
@@ -249,16 +245,17 @@ def bad_flags(program, directory):
         (['--strict', '--set=brokerNam=b', data], 'brokerNam: unknown key; did you mean brokerName?'),
         (['start'], "unexpected argument 'start'"),
     ):
-        code, output = run_failing(program, *arguments)
+        code, output = run_failing(BROKER, *arguments)
         assert code == 2 and text in output, (arguments, code, output)
 
 
-def repeated_set(program, directory):
+@case
+def repeated_set(_, directory):
     path = directory + '/secret.conf'
     with open(path, 'w', encoding='ascii') as file:
         file.write('tls.server.keyPassword=hunter2\ntls.client.keyPassword=hunter2\n')
     result = subprocess.run(
-        [program, '-p', '--set=listenPort=1', '--set', 'brokerName=b7,fileReservedTime=5',
+        [BROKER, '-p', '--set=listenPort=1', '--set', 'brokerName=b7,fileReservedTime=5',
          '--set=listenPort=2', '-c', path, '--data-dir', directory],
         capture_output=True, text=True, timeout=WAIT, check=False,
     )
@@ -269,27 +266,29 @@ def repeated_set(program, directory):
     assert 'hunter2' not in result.stdout + result.stderr, result
 
 
-def apache_flag_names(program, directory):
+@case
+def apache_flag_names(_, directory):
     path = directory + '/broker.conf'
     with open(path, 'w', encoding='ascii') as file:
         file.write('brokerName=b7\n')
     for flags in (['--configFile', path], ['--configFile=' + path], ['-c', path]):
         result = subprocess.run(
-            [program, *flags, '--namesrvAddr', '127.0.0.1:9', '-d', directory, '--printConfigItem'],
+            [BROKER, *flags, '--namesrvAddr', '127.0.0.1:9', '-d', directory, '--printConfigItem'],
             capture_output=True, text=True, timeout=WAIT, check=False)
         lines = result.stdout.split('\n')
         assert result.returncode == 0 and 'brokerName=b7' in lines, result
         assert 'namesrvAddr=127.0.0.1\\:9' in lines or 'namesrvAddr=127.0.0.1:9' in lines, result.stdout
         assert 'storePathRootDir=' + directory in lines, result.stdout
-    result = subprocess.run([program, '--printImportantConfig'], capture_output=True, text=True, timeout=WAIT,
+    result = subprocess.run([BROKER, '--printImportantConfig'], capture_output=True, text=True, timeout=WAIT,
                           check=False)
     assert result.returncode == 0 and 'flushDelayOffsetInterval=10000' not in result.stdout, result
 
 
-def important_options(program, _):
+@case
+def important_options(*_):
     """-m prints the most important options. -p prints all options, even when combined with -m."""
     for flags, prints_all in ((['-m'], False), (['-p'], True), (['-m', '-p'], True)):
-        result = subprocess.run([program, *flags, '--set=brokerName=b7'], capture_output=True, text=True,
+        result = subprocess.run([BROKER, *flags, '--set=brokerName=b7'], capture_output=True, text=True,
                               timeout=WAIT, check=False)
         lines = result.stdout.split('\n')
         assert result.returncode == 0 and 'brokerName=b7' in lines and 'listenPort=10911' in lines, result
@@ -297,7 +296,8 @@ def important_options(program, _):
         assert 'brokerIP1=' not in lines, 'host-dependent defaults must not be printed'
 
 
-def notifies_systemd(program, directory):
+@case
+def notifies_systemd(sandbox, directory):
     """Sends READY=1 after the boot line and STOPPING=1 on SIGTERM, as systemd's Type=notify expects."""
     path = directory + '/notify'
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
@@ -305,7 +305,7 @@ def notifies_systemd(program, directory):
         manager.settimeout(WAIT)
         os.environ['NOTIFY_SOCKET'] = path
         try:
-            broker = Broker(program, directory + '/a')
+            broker = start(sandbox, directory + '/a')
         finally:
             del os.environ['NOTIFY_SOCKET']
         assert manager.recv(100) == b'READY=1'
@@ -313,46 +313,44 @@ def notifies_systemd(program, directory):
         assert manager.recv(100) == b'STOPPING=1'
 
 
-def unreachable_address(program, directory):
+@case
+def unreachable_address(sandbox, directory):
     """Advertising loopback to a remote NameServer logs a warning. An invalid address is rejected."""
-    broker = Broker(program, directory + '/a', '-n', '203.0.113.9:9876')
+    broker = start(sandbox, directory + '/a', '-n', '203.0.113.9:9876')
     warned = [line for line in broker.lines if '203.0.113.9:9876' in line and 'set brokerIP1' in line]
     assert warned and ' W ' in warned[0], broker.lines
     assert broker.stop() == 0
-    code, output = run_failing(program, '--data-dir=' + directory + '/b',
+    code, output = run_failing(BROKER, '--data-dir=' + directory + '/b',
                                '--set=listenPort=0,brokerIP1=10.0.0')
     assert code == 2 and "brokerIP1: '10.0.0' is neither" in output, (code, output)
 
 
-def advertises_host_name(program, directory):
-    process = subprocess.Popen([program, '--data-dir=' + directory + '/a',
-                                '--set=listenPort=0,brokerIP1=localhost'], stdout=subprocess.PIPE,
-                               stderr=subprocess.DEVNULL, text=True)
-    Broker.running.append(process)
-    assert re.search(r', localhost:\d+\] boot success', process.stdout.readline())
-    process.send_signal(signal.SIGTERM)
-    assert process.wait(WAIT) == 0
-    process.stdout.close()
+@case
+def advertises_host_name(sandbox, directory):
+    process = sandbox.start(BROKER, '--data-dir=' + directory + '/a',
+                            '--set=listenPort=0,brokerIP1=localhost', stderr=subprocess.DEVNULL)
+    assert re.fullmatch(r'localhost:\d+', process.await_broker()) and len(process.lines) == 1, process.lines
+    assert process.stop() == 0
 
 
-def advertises_mapped_ports(program, directory):
+@case
+def advertises_mapped_ports(sandbox, directory):
     """Routes, message ids and replication all use the outer ports."""
     clients, slaves = PortMapping(), PortMapping()
-    master = Broker(
-        program, directory + '/a', '--standalone', '--namesrv-port=0',
+    master = start(
+        sandbox, directory + '/a', '--standalone', '--namesrv-port=0',
         '--set=brokerName=a,brokerRole=SYNC_MASTER,bindAddress=127.0.0.2',
         '--set=listenPort=%d,advertisedPort=%d' % (clients.inner, clients.outer),
         '--set=haListenPort=%d,haAdvertisedPort=%d' % (slaves.inner, slaves.outer),
     )
     assert master.port == clients.outer, master.lines
     namesrv = ('-n', master.lines[-1].split()[-1])
-    slave = Broker(program, directory + '/b', *namesrv,
-                   '--set=brokerName=a,brokerId=1,brokerRole=SLAVE,bindAddress=127.0.0.1')
+    slave = start(sandbox, directory + '/b', *namesrv,
+                  '--set=brokerName=a,brokerId=1,brokerRole=SLAVE,bindAddress=127.0.0.1')
     assert slaves.used.wait(WAIT), 'the slave did not connect to haAdvertisedPort'
     # A send succeeds once the slave has caught up.
-    deadline = time.monotonic() + WAIT
-    while 'SEND_OK' not in (output := mqadmin('sendMessage', *namesrv, '-t', 'a', '-p', 'mapped')):
-        assert time.monotonic() < deadline, output
+    until(lambda: 'SEND_OK' in mqadmin('sendMessage', *namesrv, '-t', 'a', '-p', 'mapped'), WAIT,
+          'a send succeeds')
     assert clients.used.is_set()
     output = mqadmin('queryMsgByOffset', *namesrv, '-t', 'a', '-b', 'a', '-i', '0', '-o', '0')
     offset_id = re.search(r'7F000001%08X\w{16}' % clients.outer, output)
@@ -362,25 +360,28 @@ def advertises_mapped_ports(program, directory):
     assert slave.stop() == 0 and master.stop() == 0
 
 
-def help_and_version(program, _):
+@case
+def help_and_version(*_):
     for flag in ('help', '-h', '--help', '--version'):
-        result = subprocess.run([program, flag], capture_output=True, text=True, timeout=WAIT, check=False)
+        result = subprocess.run([BROKER, flag], capture_output=True, text=True, timeout=WAIT, check=False)
         assert result.returncode == 0 and result.stdout and not result.stderr, (flag, result)
         assert 'main.cc' not in result.stdout, result.stdout
         row = r'\n  --log-level VALUE +log level: debug, info, .* \[info\]\n'
         assert flag == '--version' or re.search(row, result.stdout), result.stdout
 
 
-def standalone_with_external_nameserver(program, directory):
+@case
+def standalone_with_external_nameserver(sandbox, directory):
     """A standalone broker warns if it also registers with an external NameServer."""
-    broker = Broker(program, directory + '/a', '--standalone', '--namesrv-port=0', '-n', '127.0.0.1:1')
+    broker = start(sandbox, directory + '/a', '--standalone', '--namesrv-port=0', '-n', '127.0.0.1:1')
     warned = [line for line in broker.lines if 'registers with its own NameServer and also with' in line]
     assert warned and '127.0.0.1:1 (from -n)' in warned[0], broker.lines
     assert broker.stop() == 0
 
 
-def namesrv_errors(program, directory):
-    """mqnamesrv follows the same rules. Here `program` is the path of mqnamesrv."""
+@case
+def namesrv_errors(_, directory):
+    """mqnamesrv follows the same rules."""
     path = directory + '/n.conf'
     with open(path, 'wb') as file:
         file.write(b'\x00')
@@ -395,35 +396,38 @@ def namesrv_errors(program, directory):
         (['--log', directory + '/no/n.log'], 2, 'does not exist; create it'),
         (['--set', 'bindAddress=203.0.113.7', '--set=listenPort=0'], 1, '203.0.113.7'),
     ):
-        code, output = run_failing(program, *arguments)
+        code, output = run_failing(NAMESRV, *arguments)
         assert code == expected_code and text in output, (arguments, code, output)
-    low_open_file_limit(program, directory, '--log-level=info')
+    check_open_file_limit(NAMESRV, '--log-level=info')
 
 
-def bad_value(program, directory):
+@case
+def bad_value(_, directory):
     path = directory + '/broker.conf'
     with open(path, 'w', encoding='ascii') as file:
         file.write('brokerName=x\nlistenPort=70000\n')
-    code, output = run_failing(program, '-c', path)
+    code, output = run_failing(BROKER, '-c', path)
     assert code == 2 and path + ':2: listenPort' in output and '0..65535' in output, output
 
 
-def environment_precedence(program, directory):
+@case
+def environment_precedence(_, directory):
     """A variable overrides the file, and --set overrides the variable."""
     path = directory + '/broker.conf'
     with open(path, 'w', encoding='ascii') as file:
         file.write('brokerName=file\nregionId=file\nbrokerClusterName=file\n')
     env = option_variables(REGION_ID='a,b=c\n', BROKER_CLUSTER_NAME='variable', brokerIP_1='127.0.0.9')
     env['ORBITMQ_PORT'] = 'tcp://127.0.0.1:9876'  # As Kubernetes defines it.
-    output = output_of(program, '-p', '-c', path, '--set=brokerClusterName=flag', env=env)
+    output = output_of(BROKER, '-p', '-c', path, '--set=brokerClusterName=flag', env=env)
     for line in ('brokerName=file', 'regionId=a,b=c', 'brokerClusterName=flag', 'brokerIP1=127.0.0.9'):
         assert line in output.replace('\\', '').splitlines(), (line, output)
     assert 'warning' not in output, output
 
 
+@case
 def environment_reaches_every_option(*_):
     """Every server accepts the variables of all its options together, so no two options share a name."""
-    for server in sys.argv[1:4]:
+    for server in (BROKER, NAMESRV, CONTROLLER):
         keys = re.findall(r'^([\w.]+)=', output_of(server, '-p'), re.MULTILINE)
         names = {key: re.sub(r'(?<=[a-z])(?=[A-Z])|\.', '_', key).upper() for key in keys}
         env = option_variables(**{name: '?' for name in names.values()})
@@ -432,7 +436,8 @@ def environment_reaches_every_option(*_):
         assert all(names[key] == name for name, key in re.findall(r'_SET_(\w+): ([\w.]+): ', output)), output
 
 
-def environment_errors(program, _):
+@case
+def environment_errors(*_):
     for values, text in (
         ({'LISTEN_PORT': '70000'}, 'ORBITMQ_SET_LISTEN_PORT: listenPort: "70000" not in range'),
         ({'LISTEN_PORT': ''}, 'ORBITMQ_SET_LISTEN_PORT: listenPort: "" is not an integer'),
@@ -441,19 +446,20 @@ def environment_errors(program, _):
         ({'LISTEN_PORT': '1', 'LISTENPORT': '2'}, 'both set listenPort'),
         ({'ACL_ENABLE': 'true'}, 'ORBITMQ_SET_ACL_ENABLE: aclEnable: true is not supported'),
     ):
-        code, output = run_failing(program, '-p', env=option_variables(**values))
+        code, output = run_failing(BROKER, '-p', env=option_variables(**values))
         assert code == 2 and text in output and 'hunter2' not in output, (values, code, output)
 
 
-def environment_secret(program, directory):
+@case
+def environment_secret(sandbox, directory):
     """A secret from the environment is neither printed nor saved with a run-time change."""
     path = directory + '/broker.conf'
     with open(path, 'w', encoding='ascii') as file:
         file.write('brokerName=a\n')
     env = option_variables(TLS_SERVER_KEY_PASSWORD='hunter2', BIND_ADDRESS='127.0.0.1')
-    output = output_of(program, '-p', env=env)
+    output = output_of(BROKER, '-p', env=env)
     assert '# tls.server.keyPassword is set' in output, output
-    broker = Broker(program, directory + '/a', '-c', path, env=env)
+    broker = start(sandbox, directory + '/a', '-c', path, env=env)
     target = ('-n', '127.0.0.1:1', '-b', '127.0.0.1:%d' % broker.port)
     mqadmin('updateBrokerConfig', *target, '-k', 'fileReservedTime', '-v', '5')
     assert 'hunter2' not in output + mqadmin('getBrokerConfig', *target) + ''.join(broker.lines)
@@ -462,18 +468,21 @@ def environment_secret(program, directory):
     assert broker.stop() == 0
 
 
-def missing_file(program, directory):
-    code, output = run_failing(program, '-c', directory + '/none.conf')
+@case
+def missing_file(_, directory):
+    code, output = run_failing(BROKER, '-c', directory + '/none.conf')
     assert code == 2 and 'none.conf' in output, output
 
 
-def unknown_argument(program, _):
-    code, output = run_failing(program, 'start')
+@case
+def unknown_argument(*_):
+    code, output = run_failing(BROKER, 'start')
     assert code == 2 and "'start'" in output, output
 
 
-def standalone(program, directory):
-    broker = Broker(program, directory + '/a', '--standalone', '--namesrv-port=0')
+@case
+def standalone(sandbox, directory):
+    broker = start(sandbox, directory + '/a', '--standalone', '--namesrv-port=0')
     assert any('The Name Server boot success' in line for line in broker.lines), broker.lines
     assert 'and name server is 127.0.0.1:' in broker.lines[-1], broker.lines
     assert broker.stop() == 0
@@ -481,24 +490,26 @@ def standalone(program, directory):
     assert os.path.exists(directory + '/a/config/topics.json')
 
 
-def standalone_bind_address(program, directory):
+@case
+def standalone_bind_address(sandbox, directory):
     """bindAddress also moves the NameServer, and is the default of brokerIP1."""
-    broker = Broker(program, directory + '/a', '--standalone', '--namesrv-port=0',
-                    '--set=bindAddress=127.0.0.2,brokerIP1=')
+    broker = start(sandbox, directory + '/a', '--standalone', '--namesrv-port=0',
+                   '--set=bindAddress=127.0.0.2,brokerIP1=')
     namesrv = re.search(r'name server is (127\.0\.0\.2:\d+)', broker.lines[-1])
     assert namesrv, broker.lines
     assert '127.0.0.2:%d' % broker.port in mqadmin('clusterList', '-n', namesrv.group(1))
     assert broker.stop() == 0
-    output = output_of(program, '--standalone', '-m').splitlines()
+    output = output_of(BROKER, '--standalone', '-m').splitlines()
     assert 'bindAddress=127.0.0.1' in output and 'brokerIP1=127.0.0.1' in output, output
     wildcard = ('-m', '--set=bindAddress=0.0.0.0')
-    assert output_of(program, '--standalone', *wildcard) == output_of(program, *wildcard)
+    assert output_of(BROKER, '--standalone', *wildcard) == output_of(BROKER, *wildcard)
 
 
-def standalone_enforces_tls_everywhere(program, directory):
+@case
+def standalone_enforces_tls_everywhere(sandbox, directory):
     """The embedded NameServer also enforces TLS, and the broker registers with it over TLS."""
-    broker = Broker(
-        program, directory + '/a', '--standalone', '--namesrv-port=0', '--set=tls.server.mode=enforcing'
+    broker = start(
+        sandbox, directory + '/a', '--standalone', '--namesrv-port=0', '--set=tls.server.mode=enforcing'
     )
     namesrv = int(re.search(r'name server is 127\.0\.0\.1:(\d+)', broker.lines[-1]).group(1))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -510,85 +521,30 @@ def standalone_enforces_tls_everywhere(program, directory):
         with socket.create_connection(('127.0.0.1', port), WAIT) as raw, context.wrap_socket(raw) as tls:
             assert tls.version() is not None
     # The logger has its own thread, so this line may appear after the boot line.
-    broker.process.send_signal(signal.SIGTERM)
-    output = '\n'.join(broker.lines) + broker.process.stdout.read()
+    broker.terminate()
+    output = '\n'.join(broker.drain())
     assert 'registered with a NameServer' in output, output
     assert broker.stop() == 0
 
 
-def tables_not_saved(program, directory):
-    broker = Broker(program, directory + '/a')
+@case
+def tables_not_saved(sandbox, directory):
+    broker = start(sandbox, directory + '/a')
     os.rename(directory + '/a/config', directory + '/a/gone')
     with open(directory + '/a/config', 'w', encoding='utf-8'):
         pass
     assert broker.stop() == 1, 'losing offsets at shutdown must cause a non-zero exit code'
 
 
-def killed(program, directory):
-    broker = Broker(program, directory + '/a')
-    broker.process.kill()
-    broker.process.wait(WAIT)
-    broker.process.stdout.close()
+@case
+def killed(sandbox, directory):
+    broker = start(sandbox, directory + '/a')
+    broker.kill()
     assert os.path.exists(directory + '/a/abort')
-    assert Broker(program, directory + '/a').stop() == 0
-
-
-def main():
-    broker, namesrv = sys.argv[1:3]
-    failed = 0
-    cases = (
-        port_in_use,
-        no_nameserver,
-        new_directory,
-        directory_in_use,
-        second_standalone,
-        standalone_port_in_use,
-        directory_unwritable,
-        log_missing,
-        log_directory_missing,
-        binary_config,
-        bad_flags,
-        low_open_file_limit,
-        repeated_set,
-        apache_flag_names,
-        important_options,
-        notifies_systemd,
-        unreachable_address,
-        advertises_host_name,
-        advertises_mapped_ports,
-        help_and_version,
-        standalone_with_external_nameserver,
-        namesrv_errors,
-        bad_value,
-        environment_precedence,
-        environment_reaches_every_option,
-        environment_errors,
-        environment_secret,
-        missing_file,
-        unknown_argument,
-        standalone,
-        standalone_bind_address,
-        standalone_enforces_tls_everywhere,
-        tables_not_saved,
-        killed,
-    )
-    for case in cases:
-        with tempfile.TemporaryDirectory() as directory:
-            try:
-                case(namesrv if case is namesrv_errors else broker, directory)
-                print('ok      ' + case.__name__)
-            except (AssertionError, subprocess.TimeoutExpired) as error:
-                failed += 1
-                print('FAILED  %s: %s' % (case.__name__, error))
-            finally:
-                # Only a failed case leaves a process running.
-                for process in Broker.running:
-                    process.kill()
-                    process.wait(WAIT)
-                Broker.running.clear()
-    print('%d passed, %d failed' % (len(cases) - failed, failed))
-    return 1 if failed else 0
+    assert start(sandbox, directory + '/a').stop() == 0
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    sys.exit(run_cases(
+        lambda workdir: Sandbox(workdir, timeout=WAIT), sys.argv[5:],
+        {test.__name__: lambda sandbox, test=test: test(sandbox, sandbox.workdir) for test in CASES}))

@@ -5,11 +5,12 @@ import http.client
 import json
 import pathlib
 import re
-import time
 import urllib.parse
 
 import jsonschema
 import yaml
+
+from harness import until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SPECIFICATION = yaml.safe_load((ROOT / "tools/console/web/openapi.yaml").read_text())
@@ -95,8 +96,7 @@ class Api:
         return self.call("GET", path, status, **parameters)
 
     def await_job(self, job):
-        deadline = time.monotonic() + 40
-        while (state := self.get(f"/jobs/{job}"))["state"] == "running":
-            assert time.monotonic() < deadline, state
-            time.sleep(0.1)
-        return state
+        def final_state():
+            return (state := self.get(f"/jobs/{job}"))["state"] != "running" and state
+
+        return until(final_state, what=f"job {job} has ended")

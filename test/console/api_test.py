@@ -14,17 +14,13 @@ import signal
 import socket
 import ssl
 import sys
-import tempfile
 import zlib
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from cases import run_in_order  # noqa: E402
-from api_client import OPERATIONS, Api, documented_parameters, path_of, succeeded  # noqa: E402
-from elected_group import eventually  # noqa: E402
-from processes import Sandbox  # noqa: E402
-from standalone import BIN, JSON, ROOT_USER, Standalone, first_item, message_path, url_of  # noqa: E402
-import wire  # noqa: E402
+from api_client import OPERATIONS, Api, documented_parameters, path_of, succeeded
+from harness import Sandbox, eventually, run_in_order, wire
+from standalone import BIN, JSON, ROOT_USER, Standalone, first_item, message_path, url_of
 
 
 def routes_match_the_specification(plain, _):
@@ -114,7 +110,7 @@ def bad_input_is_explained(plain, _):
 
 def hostile_connections_do_not_block_others(plain, _):
     host, port = plain.api.address.split(":")
-    descriptors = pathlib.Path(f"/proc/{plain.process.child.pid}/fd")
+    descriptors = pathlib.Path(f"/proc/{plain.process.pid}/fd")
     before = len(list(descriptors.iterdir()))
     requests = (
         b"GET / HTTP/1.1\r\nHost",
@@ -422,9 +418,9 @@ def busy_port_is_only_a_warning_for_the_broker(plain, _):
     first = start("first")
     first.wait_for("web console is at http://127.0.0.1:8080$")
     first.wait_for("gRPC clients can connect to 127.0.0.1:8081$")
-    first.wait_for("broker.* boot success")
+    first.await_broker()
     second = start("second")
-    second.wait_for("broker.* boot success")
+    second.await_broker()
     assert plain.console().wait() == 1
     assert first.stop() == 0 and second.stop() == 0
     assert any("web console is not available" in line for line in second.drain())
@@ -572,24 +568,17 @@ CASES = (
 )
 
 
-def main():
-    with tempfile.TemporaryDirectory() as workdir:
-        sandbox = Sandbox((None, BIN / "mqbroker", None), workdir)
-        key, conf = pathlib.Path(workdir, "cluster.key"), pathlib.Path(workdir, "secured.conf")
-        key.write_text(os.urandom(32).hex())
-        conf.write_text(
-            f"authenticationEnabled=true\nauthorizationEnabled=true\nclusterKeyFile={key}\n"
-            "initAuthenticationUser=" + json.dumps({"username": "root", "password": ROOT_USER["password"]})
-        )
-        try:
-            return run_in_order(
-                [case for case in CASES if case.__name__ in (sys.argv[2:] or [case.__name__])],
-                Standalone(sandbox, "plain", f"--set=auditLogFile={workdir}/audit.jsonl"),
-                Standalone(sandbox, "secured", "-c", conf),
-            )
-        finally:
-            sandbox.close()
+def start_brokers(sandbox):
+    key, conf = pathlib.Path(sandbox.workdir, "cluster.key"), pathlib.Path(sandbox.workdir, "secured.conf")
+    key.write_text(os.urandom(32).hex())
+    conf.write_text(
+        f"authenticationEnabled=true\nauthorizationEnabled=true\nclusterKeyFile={key}\n"
+        "initAuthenticationUser=" + json.dumps({"username": "root", "password": ROOT_USER["password"]})
+    )
+    plain = Standalone(sandbox, "plain", f"--set=auditLogFile={sandbox.workdir}/audit.jsonl")
+    return plain, Standalone(sandbox, "secured", "-c", conf)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_in_order(start_brokers, lambda workdir: Sandbox(workdir, (None, BIN / "mqbroker", None)),
+                          sys.argv[2:], CASES))

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Drives the console in headless Chromium, the way a person would: by labels and button texts."""
 
+import functools
 import os
 import pathlib
 import shutil
@@ -14,9 +15,12 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.select import Select
 
-TIMEOUT = 40
+import harness
+
 # Debian has no axe-core. Its makers publish it in this jar.
 AXE_ARTIFACT = "com.deque.html.axe-core:selenium:4.10.1"
+# A page that is still rendering makes the driver fail in many ways.
+eventually = functools.partial(harness.eventually, tolerated=[WebDriverException], interval=0.1)
 
 
 def fetch_axe(directory):
@@ -38,18 +42,6 @@ def fetch_axe(directory):
             )
     with zipfile.ZipFile(jar) as archive:
         return archive.read("axe.min.js").decode()
-
-
-def eventually(check):
-    """Retries `check` until it raises nothing, and returns its result."""
-    deadline = time.monotonic() + TIMEOUT
-    while True:
-        try:
-            return check()
-        except (AssertionError, WebDriverException):
-            if time.monotonic() > deadline:
-                raise
-        time.sleep(0.1)
 
 
 class Browser:

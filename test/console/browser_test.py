@@ -7,23 +7,22 @@ With --screenshots, it also saves every page in both themes and at the size of a
 """
 
 import argparse
+import contextlib
 import json
 import os
 import pathlib
 import re
 import subprocess
 import sys
-import tempfile
 import time
 
-sys.dont_write_bytecode = True
+from selenium.webdriver import ActionChains, Keys
 
-from cases import run_in_order  # noqa: E402
-from browser import Browser, eventually, fetch_axe  # noqa: E402
-from elected_group import Group  # noqa: E402
-from processes import Sandbox  # noqa: E402
-from selenium.webdriver import ActionChains, Keys  # noqa: E402
-import wire  # noqa: E402
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from browser import Browser, eventually, fetch_axe
+from harness import Sandbox, isolate, run_in_order, wire
+from harness.cluster import Group
 
 SETTINGS = ("traceTopicEnable=true", "transactionCheckMax=100000")
 ATTACK = "<img src=x onerror=window.hacked=1><script>window.hacked=1</script>"
@@ -481,33 +480,19 @@ def main():
         "bin", type=lambda text: pathlib.Path(text).resolve(), help="the directory with the programs"
     )
     parser.add_argument("--screenshots", type=pathlib.Path, metavar="DIR")
-    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     axe = fetch_axe(options.bin.parent / "axe")  # Before this process loses its network.
-    if not options.inside:
-        # The process namespace ends Chromium's helpers, which detach from their parent.
-        with tempfile.TemporaryDirectory() as workdir:
-            return subprocess.call(
-                [
-                    "unshare",
-                    "--net",
-                    "--pid",
-                    "--kill-child",
-                    "--mount-proc",
-                    sys.executable,
-                    *sys.argv,
-                    "--inside",
-                ],
-                env={**os.environ, "TMPDIR": workdir},
-            )
-    sandbox = Sandbox((options.bin / "mqnamesrv", options.bin / "mqbroker", None), tempfile.mkdtemp())
-    try:
-        site = Site(sandbox, options, axe)
-        code = run_in_order([without_browser_errors(case) for case in CASES], site)
-        site.browser.close()
-        return code
-    finally:
-        sandbox.close()
+    # The process namespace ends Chromium and its helpers, which detach from their parent.
+    isolate("--net", "--pid", "--kill-child", "--mount-proc", scratch=True)
+    programs = options.bin / "mqnamesrv", options.bin / "mqbroker", None
+    with contextlib.ExitStack() as stack:
+        def prepare(sandbox):
+            site = Site(sandbox, options, axe)
+            stack.callback(site.browser.close)
+            return [site]
+
+        return run_in_order(prepare, lambda workdir: Sandbox(workdir, programs),
+                            cases=map(without_browser_errors, CASES))
 
 
 if __name__ == "__main__":

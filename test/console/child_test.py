@@ -13,16 +13,14 @@ import shutil
 import signal
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from elected_group import eventually  # noqa: E402
-from processes import Sandbox, run_cases, select_cases  # noqa: E402
-from standalone import BIN, Standalone  # noqa: E402
+from harness import eventually, run_cases
+from standalone import BIN, Standalone
 
 
 def console_pid(broker):
-    pid = broker.process.child.pid
+    pid = broker.process.pid
     return int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text())
 
 
@@ -38,7 +36,7 @@ def child_inherits_nothing_and_ends_with_the_broker(sandbox):
         broker.create("reached")
         child = pathlib.Path(f"/proc/{console_pid(broker)}")
         assert not {line.split("=")[0] for line in (child / "environ").read_text().split("\0")} & {*variables}
-        shared = {path for path in open_files(child) & open_files(f"/proc/{broker.process.child.pid}")
+        shared = {path for path in open_files(child) & open_files(f"/proc/{broker.process.pid}")
                   if not path.startswith("anon_inode:")}
         assert not shared, shared
         os.kill(int(child.name), signal.SIGSTOP)  # It must not depend on the child's cooperation.
@@ -77,7 +75,7 @@ def broker_runs_without_mqadmin(sandbox):
             "env", f"PATH={BIN}", program, "--standalone", "--namesrv-port=0", "--console=127.0.0.1:0",
             f"--data-dir={folder}/data", "--set=listenPort=0,grpcServerPort=0",
         )
-        broker.wait_for("broker.* boot success")
+        broker.await_broker()
         assert broker.stop() == 0
         assert re.search(expected, "\n".join(broker.drain())), broker.lines
         (folder / "mqadmin").touch(0o755)
@@ -97,5 +95,4 @@ def child_reaches_a_broker_that_enforces_tls(sandbox):
 if __name__ == "__main__":
     CASES = (child_inherits_nothing_and_ends_with_the_broker, broker_outlives_its_console,
              broker_runs_without_mqadmin, child_reaches_a_broker_that_enforces_tls)
-    sys.exit(run_cases(select_cases(CASES, sys.argv[2:]),
-                       lambda workdir: Sandbox((None, None, None), workdir)))
+    sys.exit(run_cases(names=sys.argv[2:], cases=CASES))

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 from api_client import Api, path_of
-from elected_group import eventually
+from harness import eventually
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 JSON = {"Content-Type": "application/json"}
@@ -28,8 +28,8 @@ class Standalone:
             *flags,
         )
         self.url = self.process.wait_for(r"web console is at (\S+)").group(1)
-        self.namesrv = self.process.wait_for(r"Name Server boot success.* (\S+)$").group(1)
-        self.broker = self.process.wait_for(r"broker\[a, (\S+)\] boot").group(1)
+        self.namesrv = self.process.await_namesrv()
+        self.broker = self.process.await_broker()
         self.api = Api(self.url)
 
     def console(self, *flags):

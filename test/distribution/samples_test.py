@@ -5,27 +5,17 @@
 usage: samples_test.py DISTRIBUTION_DIR MQNAMESRV MQBROKER MQCONTROLLER E2E_CLIENT [CASE...]
 """
 
-import pathlib
 import socket
 import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part) for part in ("e2e", "interop")]
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-import replicas  # noqa: E402
-from ports import free_ports  # noqa: E402
-from processes import Sandbox, acked, select_cases, run_cases  # noqa: E402
-from scripts_test import Site, until  # noqa: E402
+from harness import Sandbox, acked, case, free_ports, replicas, run_cases, until
+from scripts_test import TIMEOUT, Site
 
-CASES = []
 TOPIC = "samples"
 REPLICAS = ["broker-n0", "broker-n1", "broker-n2"]
 NAMESRVS = ["namesrv-n0", "namesrv-n1", "namesrv-n2"]
-
-
-def case(function):
-    """Registers a test case, which is called with a SampleSite."""
-    CASES.append(function)
-    return function
 
 
 class SampleSite(Site):
@@ -33,7 +23,7 @@ class SampleSite(Site):
 
     def __init__(self, args, workdir):
         super().__init__(args, workdir)
-        self.sandbox = Sandbox([self.bin / name for name in ("mqnamesrv", "mqbroker", "e2e_client")], workdir)
+        self.sandbox = Sandbox(workdir, [self.bin / name for name in ("mqnamesrv", "mqbroker", "e2e_client")])
 
     def close(self):
         self.sandbox.close()
@@ -76,7 +66,8 @@ def three_replicas_survive_master_loss(site):
     assert sorted(site.running().values()) == 3 * ["mqbroker"] + 3 * ["mqnamesrv"], site.running()
     site.send(status, range(20))
     site.cluster("kill", "3-replicas", "broker-n0")
-    (successor,) = until(lambda: masters(site.cluster("status", "3-replicas", code=1)), "an election")
+    (successor,) = until(lambda: masters(site.cluster("status", "3-replicas", code=1)), TIMEOUT,
+                         "a master is elected")
     site.send(status, range(20, 40))
     restarted = site.cluster("start", "3-replicas")
     assert restarted["running"] and masters(restarted) == [successor] != ["broker-n0"], restarted
@@ -122,8 +113,8 @@ def standalone_controller_starts_and_stops(site):
         "sh", site.home / "bin/mqcontroller", "-c", site.home / "conf/controller.conf", "--strict", "--set",
         f"bindAddress=127.0.0.1,controllerDLegerPeers=n0-127.0.0.1:{free_ports(1)},"
         f"controllerStorePath={site.workdir}/controller")
-    controller.wait_for("The Controller Server boot success")
-    assert f"mqcontroller({controller.child.pid}) OK" in site.run("mqshutdown", "controller").stdout
+    controller.await_boot("The Controller Server boot success")
+    assert f"mqcontroller({controller.pid}) OK" in site.run("mqshutdown", "controller").stdout
     assert controller.wait() == 0
 
 
@@ -161,7 +152,7 @@ def single_name_server_is_replaced_via_dns(site):
         server = sandbox.start(sandbox.namesrv_program, "-c", sample / "namesrv.conf", "--set",
                                f"bindAddress={host},listenPort={port},"
                                f"kvConfigPath={site.workdir}/{host}.json")
-        server.wait_for("boot success")
+        server.await_boot()
         return server
 
     def by_name(command, *args):
@@ -173,7 +164,7 @@ def single_name_server_is_replaced_via_dns(site):
     hosts.write_text("127.0.0.1 namesrv.example.org\n")
     first = name_server("127.0.0.1")
     sandbox.start(*resolving, sandbox.broker_program, "-c", options, "--data-dir", site.workdir / "data",
-                  "--set", "listenPort=0,bindAddress=127.0.0.1,brokerIP1=127.0.0.1").wait_for("boot success")
+                  "--set", "listenPort=0,bindAddress=127.0.0.1,brokerIP1=127.0.0.1").await_boot()
     assert acked(by_name("send", "count=10")) == set(range(10))
     first.kill()
     name_server("127.0.0.2")
@@ -185,10 +176,5 @@ def single_name_server_is_replaced_via_dns(site):
     sandbox.receive(f"127.0.0.2:{port}", TOPIC, "all", range(20))
 
 
-def main():
-    args = sys.argv[1:6]
-    return run_cases(select_cases(CASES, sys.argv[6:]), lambda workdir: SampleSite(args, workdir))
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_cases(lambda workdir: SampleSite(sys.argv[1:6], workdir), sys.argv[6:]))

@@ -16,31 +16,13 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 import urllib.request
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part) for part in ("e2e", "interop")]
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from ports import free_ports  # noqa: E402
-from processes import select_cases, run_cases  # noqa: E402
+from harness import case, free_ports, run_cases, until
 
-CASES = []
 TIMEOUT = 120  # Seconds, for operations that take one second on an idle machine.
-
-
-def case(function):
-    """Registers a test case, which is called with a Site."""
-    CASES.append(function)
-    return function
-
-
-def until(condition, what):
-    """Returns the first true value of the condition."""
-    deadline = time.monotonic() + TIMEOUT
-    while not (value := condition()):
-        assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.01)
-    return value
 
 
 class Site:
@@ -96,7 +78,7 @@ class Site:
 
     def await_none_running(self):
         """Waits until all processes of this installation have exited."""
-        until(lambda: not self.running(), f"the exit of {self.running()}")
+        until(lambda: not self.running(), TIMEOUT, lambda: f"{self.running()} have exited", 0.01)
 
     def close(self):
         """Kills the processes that a failed case left behind."""
@@ -111,14 +93,16 @@ def ports_of(status):
 
 def await_text(path, text):
     """Waits until the file contains `text`."""
-    until(lambda: path.exists() and text in path.read_text(errors="replace"), f"'{text}' in {path}")
+    until(lambda: path.exists() and text in path.read_text(errors="replace"), TIMEOUT,
+          f"'{text}' is in {path}", 0.01)
 
 
 def hang(pid):
     """Stops all threads of a process."""
     os.kill(pid, signal.SIGSTOP)
     until(lambda: all(task.read_text().rpartition(")")[2].split()[0] == "T"
-                      for task in pathlib.Path(f"/proc/{pid}/task").glob("*/stat")), f"{pid} to stop")
+                      for task in pathlib.Path(f"/proc/{pid}/task").glob("*/stat")),
+          TIMEOUT, f"{pid} has stopped", 0.01)
 
 
 @case
@@ -152,9 +136,8 @@ def killed_members_restart_on_same_ports(site):
     assert [member["state"] for member in state["members"]] == ["running", "running", "stopped", "running"]
     (crashed_pid,) = [member["pid"] for member in first["members"] if member["name"] == "broker-b"]
     os.kill(crashed_pid, signal.SIGKILL)
-    deadline = time.monotonic() + TIMEOUT
-    while site.cluster("status", "2m-noslave", code=1)["members"][3]["state"] != "dead":
-        assert time.monotonic() < deadline, "the crash was not detected"
+    until(lambda: site.cluster("status", "2m-noslave", code=1)["members"][3]["state"] == "dead", TIMEOUT,
+          "the crash is detected")
     site.fails("stop", "2m-noslave", "broker-z", code=2, messages=["broker-z", "broker-a broker-b"])
     resumed = site.cluster("start", "2m-noslave")
     assert resumed["running"] and ports_of(resumed) == ports_of(first), (first, resumed)
@@ -296,10 +279,8 @@ def start_interrupted_during_launch_leaves_nothing(site):
     started = subprocess.Popen([site.home / "bin/cluster.sh", "start", "standalone"], cwd=site.workdir,
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                env={**os.environ, "PATH": f"{slow}:{os.environ['PATH']}"})
-    deadline = time.monotonic() + TIMEOUT
-    while not marker.exists():
-        assert time.monotonic() < deadline and started.poll() is None, "the pid was never written"
-        time.sleep(0.01)
+    until(lambda: marker.exists() or started.poll() is not None, TIMEOUT, "the pid is written", 0.01)
+    assert marker.exists(), "the pid was never written"
     started.send_signal(signal.SIGTERM)
     output = started.communicate(timeout=TIMEOUT)[0]
     assert started.returncode == 143, (started.returncode, output)
@@ -538,10 +519,5 @@ def launchers_run_under_sh(site):
             assert f"{option}=" in output, output
 
 
-def main():
-    args = sys.argv[1:5]
-    return run_cases(select_cases(CASES, sys.argv[5:]), lambda workdir: Site(args, workdir))
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_cases(lambda workdir: Site(sys.argv[1:5], workdir), sys.argv[5:]))

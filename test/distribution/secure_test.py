@@ -10,18 +10,10 @@ import stat
 import subprocess
 import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part) for part in ("e2e", "interop")]
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from processes import select_cases, run_cases  # noqa: E402
-from scripts_test import TIMEOUT, Site, until  # noqa: E402
-
-CASES = []
-
-
-def case(function):
-    """Registers a test case, which is called with a SecureSite."""
-    CASES.append(function)
-    return function
+from harness import case, run_cases, until
+from scripts_test import TIMEOUT, Site
 
 
 class SecureSite(Site):
@@ -61,7 +53,7 @@ def secured_replicas_survive_master_loss(site):
                input="shop-password")
     site.admin(status, admin, "grant", "-u", "shop", "-t", "orders", "--producer", "--consumer", "-g", "shop")
     until(lambda: site.admin(status, None, "topicRoute", "-t", "orders", code=None).returncode == 0,
-          "the route")
+          TIMEOUT, "the topic has a route")
     site.admin(status, shop, "produce", "-t", "orders", input="before\n")
     site.admin(status, admin, "createAcl", "-c", "DefaultCluster", "-s", "shop", "-r", "Cluster:*", "-a",
                "Get",
@@ -72,9 +64,10 @@ def secured_replicas_survive_master_loss(site):
     assert all("disk usage" in line for line in findings), report
 
     site.run("cluster.sh", "kill", "3-replicas", "broker-n0")
-    until(lambda: masters(site.cluster("status", "3-replicas", code=1)), "an election")
+    until(lambda: masters(site.cluster("status", "3-replicas", code=1)), TIMEOUT, "a master is elected")
     produce = ("produce", "-t", "orders")
-    until(lambda: site.admin(status, shop, *produce, input="after\n", code=None).returncode == 0, "a send")
+    until(lambda: site.admin(status, shop, *produce, input="after\n", code=None).returncode == 0, TIMEOUT,
+          "a send succeeds")
     consume = ("consume", "-t", "orders", "-g", "shop", "-e")
     assert set(site.admin(status, shop, *consume).stdout.split()) == {"before", "after"}
     assert "username cannot be null" in site.admin(status, None, "produce", "-t", "orders", input="x\n",
@@ -116,9 +109,5 @@ def running_cluster_is_secured_by_a_restart(site):
     site.cluster("kill", "own")
 
 
-def main():
-    return run_cases(select_cases(CASES, sys.argv[5:]), lambda workdir: SecureSite(sys.argv[1:5], workdir))
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_cases(lambda workdir: SecureSite(sys.argv[1:5], workdir), sys.argv[5:]))

@@ -11,11 +11,11 @@ import os
 import re
 import sys
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/..')
 
-import tested_by  # noqa: E402  (also extends sys.path for the imports below)
-import mqadmin_compare  # noqa: E402
-from report import Report, check  # noqa: E402
+import tested_by
+from harness import Report, check
+from interop import mqadmin_compare
 
 FORMS_MIN = 3
 SUMMARY_PAGE = 'README.md'

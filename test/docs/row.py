@@ -11,9 +11,9 @@ import argparse
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/..')
 
-import tested_by  # noqa: E402
+import tested_by
 
 
 def matching_rows(text):

@@ -13,15 +13,12 @@ import collections
 import fnmatch
 import os
 import re
-import sys
+
+from dropin.chains import CHAINS
+from interop.suites import SUITES
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..'))
 COMPATIBILITY = os.path.join('docs', 'reference', 'compatibility')
-sys.path[:0] = [os.path.join(ROOT, 'test', part) for part in ('interop', 'golden', 'dropin')]
-
-from chains import CHAINS  # noqa: E402
-from suites import SUITES  # noqa: E402
-
 COLUMN = 'Tested by'
 # Instead of having that column, a table can cite one test at the end of the paragraph above it.
 EVERY_ROW = re.compile(r'every row is tested by `([^`]+)`:$', re.IGNORECASE)

@@ -6,15 +6,11 @@ import copy
 import os
 import threading
 
-import flood
-import snapshot
-import store_broker
-import transactions
-import wire
-from report import check, wait_until
-from snapshot import Snapshot, compare
-from store_broker import StoreBroker
-from workload import LATE, LONG, Workload
+from dropin import flood, snapshot, store_broker, transactions
+from dropin.snapshot import Snapshot, compare
+from dropin.store_broker import StoreBroker
+from dropin.workload import LATE, LONG, Workload
+from harness import check, until, wire
 
 APACHE, OLD, ORBITMQ = 'apache-5.5.0', 'apache-4.9.7', 'orbitmq'
 # Topics that snapshots skip. Delayed messages become due between snapshots, and the flood arrives after the
@@ -159,10 +155,10 @@ class Chain:
         orbitmq.begin()
         orbitmq.kill()
         orbitmq.begin()
-        wait_until(lambda: os.path.exists(state_dir), 20, 'the first checkpoint is being written')
+        until(lambda: os.path.exists(state_dir), 20, 'the first checkpoint is being written')
         orbitmq.kill()
         orbitmq.begin()
-        orbitmq.program.wait_for('boot success')
+        orbitmq.program.await_boot()
         orbitmq.kill()
 
     def recreate_topic(self, broker, name, strict, load=None):

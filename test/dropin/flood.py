@@ -3,9 +3,8 @@
 
 import threading
 
-import snapshot
-import wire
-from report import check, wait_until
+from dropin import snapshot
+from harness import check, until, wire
 
 TOPIC, QUEUES = 'DropFlood', 2
 SENDERS = 3
@@ -31,7 +30,7 @@ class Flood:
             return dict(self._acknowledged)
 
     def await_acks(self):
-        wait_until(lambda: len(self.acknowledged()) >= MIN_ACKS, 30, 'enough messages are acknowledged')
+        until(lambda: len(self.acknowledged()) >= MIN_ACKS, 30, 'enough messages are acknowledged')
         return self.acknowledged()
 
     def stop(self):

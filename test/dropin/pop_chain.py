@@ -4,14 +4,13 @@
 import base64
 import collections
 
-import lenient_json
-import popping
-import wire
-from chains import APACHE, ORBITMQ, Chain
-from popping import TIMEOUT_SECONDS, call
-from report import check, wait_until
-from store_broker import StoreBroker
-from timer_messages import BUSY, now_ms
+from dropin.chains import APACHE, ORBITMQ, Chain
+from dropin.store_broker import StoreBroker
+from golden import lenient_json
+from harness import check, until, wire
+from interop import popping
+from interop.popping import TIMEOUT_SECONDS, call
+from interop.timer_messages import BUSY, now_ms
 
 TOPIC, GROUP, COUNT = 'Jobs', 'Workers', 9
 RETRY = '%%RETRY%%%s_%s' % (GROUP, TOPIC)
@@ -45,7 +44,7 @@ class PopChain(Chain):
             header = {'a': 'P', 'b': TOPIC, 'c': 'TBW102', 'd': 1, 'e': 0, 'f': 0, 'g': now_ms(), 'h': 0}
             for number in range(COUNT):
                 check(connection.call(310, header, b'%d' % number).code == 0, 'a send failed')
-        wait_until(
+        until(
             lambda: popping.end_of(self.broker.address, TOPIC) == COUNT,
             TIMEOUT_SECONDS,
             'all messages are readable',
@@ -123,7 +122,7 @@ class PopChain(Chain):
             got.extend(self._receive(len(numbers) - len(got)))
             return len(got) >= len(numbers)
 
-        wait_until(complete, TIMEOUT_SECONDS, lambda: 'messages %s arrive; got %s' % (numbers, got))
+        until(complete, TIMEOUT_SECONDS, lambda: 'messages %s arrive; got %s' % (numbers, got))
         check(sorted(delivery.number for delivery in got) == list(numbers), 'wrong messages', got, numbers)
         return {delivery.number: delivery for delivery in got}
 

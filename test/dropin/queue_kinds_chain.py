@@ -8,10 +8,9 @@ import pathlib
 import struct
 import subprocess
 
-import wire
-from chains import APACHE, ORBITMQ, Chain
-from report import check, wait_until
-from store_broker import StoreBroker
+from dropin.chains import APACHE, ORBITMQ, Chain
+from dropin.store_broker import StoreBroker
+from harness import check, until, wire
 
 CONF = {'enableLmq': 'true', 'enableMultiDispatch': 'true', 'mapperFileSizeBatchConsumeQueue': 46 * 7}
 LIGHT = ('%LMQ%a', '%LMQ%home%+%')
@@ -41,7 +40,7 @@ class QueueKindsChain(Chain):
             for at in range(12):
                 self._send(link, at)
             for topic, bodies in self.sent.items():
-                wait_until(lambda: self._read(link, topic) == bodies, 20, 'all messages are in ' + topic)
+                until(lambda: self._read(link, topic) == bodies, 20, 'all messages are in ' + topic)
             for topic, group in READERS:
                 where = {'topic': topic, 'consumerGroup': group, 'queueId': 0}
                 found = link.call(14, where).ext.get('offset')

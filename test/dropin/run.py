@@ -11,17 +11,14 @@ import sys
 import tempfile
 import threading
 
-sys.dont_write_bytecode = True
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, '..', 'interop'), os.path.join(HERE, '..', 'golden')]
+sys.path.insert(1, f'{sys.path[0]}/..')
 
-import chains  # noqa: E402
-import command_line  # noqa: E402
-import peers  # noqa: E402
-from pop_chain import PopChain  # noqa: E402
-from queue_kinds_chain import QueueKindsChain  # noqa: E402
-from report import Report  # noqa: E402
-from timer_chain import TimerChain  # noqa: E402
+from dropin import chains
+from dropin.pop_chain import PopChain
+from dropin.queue_kinds_chain import QueueKindsChain
+from dropin.timer_chain import TimerChain
+from harness import Report
+from interop import command_line, peers
 
 CHAINS = {**chains.CHAINS, 'timers': TimerChain, 'pop': PopChain, 'queue-kinds': QueueKindsChain}
 

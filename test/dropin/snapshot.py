@@ -9,8 +9,8 @@ import collections
 import json
 import struct
 
-import lenient_json
-import wire
+from golden import lenient_json
+from harness import wire
 
 FOREVER = (1 << 63) - 1
 HOUR = 3600 * 1000

@@ -8,10 +8,8 @@ import signal
 import struct
 import subprocess
 
-import lenient_json
-import servers
-import wire
-from report import check, wait_until
+from golden import lenient_json
+from harness import check, free_ports, servers, until, wire
 
 SEGMENT = 128 << 10
 # Level 1 fires under the same broker, level 2 under the next one, and level 3 stays pending.
@@ -24,7 +22,7 @@ class StoreBroker:
     def __init__(self, context, kind, store, conf=None):
         self.kind, self.store, self._context = kind, store, context
         self.work = context.directory(kind)
-        port = servers.free_ports(4) + 2
+        port = free_ports(4) + 2
         self.address = '127.0.0.1:%d' % port
         self.conf = {
             'brokerClusterName': 'DefaultCluster',
@@ -72,7 +70,7 @@ class StoreBroker:
             command = [os.path.join(self._context.build, 'bin', 'mqbroker')]
         else:
             command = self._java()
-        self.program = servers.Program('broker', command + ['-c', 'broker.conf'], self.work)
+        self.program = servers.launch('broker', command + ['-c', 'broker.conf'], self.work)
         self._context.started(self.program)
 
     def _java(self):
@@ -90,9 +88,9 @@ class StoreBroker:
         return ['java', *servers.JVM, *home, *servers.EXPORTS, *opens, '-cp', classes, main]
 
     def ready(self):
-        self.program.wait_for('boot success')
+        self.program.await_boot()
         # Apache's broker loads more classes for its first request, while other JVMs compete for the CPU.
-        wait_until(self._responds, servers.BOOT_SECONDS, 'the broker responds')
+        until(self._responds, servers.BOOT_SECONDS, 'the broker responds')
         return self
 
     def _responds(self):
@@ -122,8 +120,7 @@ class StoreBroker:
     def stop(self, seconds=90):
         """Shuts the broker down gracefully. Apache's broker takes 18 s."""
         self.terminate()
-        status = self.program.wait(seconds)
-        check(status is not None, '%s did not stop within %d s' % (self.kind, seconds), self.output())
+        self.program.wait(seconds)
         abort_file = os.path.join(self.store, 'abort')
         check(
             not os.path.exists(abort_file),
@@ -147,10 +144,10 @@ class StoreBroker:
             except (OSError, ValueError, LookupError):
                 return False  # The broker is replacing the file.
 
-        wait_until(holds, 30, '%s writes %s' % (self.kind, name))
+        until(holds, 30, '%s writes %s' % (self.kind, name))
 
     def output(self):
-        return '--- %s\n%s' % (self.kind, servers.tail(self.program.log, 30))
+        return '--- %s\n%s' % (self.kind, self.program.tail(30))
 
 
 def copy(source, target):

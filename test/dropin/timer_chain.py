@@ -4,10 +4,10 @@
 They use a separate store because they keep the log growing.
 """
 
-import timer_messages
-from chains import APACHE, OLD, ORBITMQ, Chain
-from report import check
-from store_broker import StoreBroker
+from dropin.chains import APACHE, OLD, ORBITMQ, Chain
+from dropin.store_broker import StoreBroker
+from harness import check
+from interop import timer_messages
 
 WINDOW_SLOTS = 9
 CONF = {'recallMessageEnable': 'true', 'timerRollWindowSlot': WINDOW_SLOTS, 'mappedFileSizeTimerLog': 4096}

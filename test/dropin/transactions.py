@@ -8,9 +8,8 @@ import collections
 import json
 import time
 
-import snapshot
-import wire
-from report import check, wait_until
+from dropin import snapshot
+from harness import check, until, wire
 
 TOPIC, GROUP = 'DropPaid', 'DropPayer'
 HALF, OP = 'RMQ_SYS_TRANS_HALF_TOPIC', 'RMQ_SYS_TRANS_OP_HALF_TOPIC'
@@ -124,7 +123,7 @@ class OpenTransactions:
 
     def _check_counts(self, broker):
         """OrbitMQ's counts must include the checks that Apache's brokers sent since it last ran."""
-        wait_until(
+        until(
             lambda: set(self._open) <= set(list_open(broker)), 20, 'OrbitMQ lists the open transactions'
         )
         with broker.connect() as connection:  # The last copy of each half message has the current count.
@@ -144,7 +143,7 @@ class OpenTransactions:
 
     def _update_counts(self, broker, checks):
         """Verifies and saves OrbitMQ's counts. It may have sent more checks than the test has read."""
-        wait_until(
+        until(
             lambda: set(list_open(broker)) == set(self._open),
             10,
             'exactly the expected transactions are open',

@@ -3,13 +3,10 @@
 
 import json
 import struct
-import time
 import zlib
 
-import flood
-import snapshot
-import wire
-from report import check, wait_until
+from dropin import flood, snapshot
+from harness import attempts, check, until, wire
 
 MIX, FILL, LATE = 'DropMix', 'DropFill', 'DropLate'
 DELETED = 'DropGone'  # Created, filled and deleted by each broker that writes to the store.
@@ -96,7 +93,7 @@ class Workload:
                 reply = self._send(body, {'UNIQ_KEY': self._id()}, topic=DELETED, queue=at % 2)
                 sent[int(reply.ext['queueId']), int(reply.ext['queueOffset'])] = body.encode()
             for (queue, offset), body in sent.items():
-                wait_until(lambda: self._max(DELETED, queue) > offset, 20, 'the message is dispatched')
+                until(lambda: self._max(DELETED, queue) > offset, 20, 'the message is dispatched')
                 record = self._record(DELETED, queue, offset)
                 check(record['body'] == body, 'wrong message', record)
             ends = [(self._min(DELETED, queue), self._max(DELETED, queue)) for queue in range(2)]
@@ -130,7 +127,7 @@ class Workload:
     def await_timer(self, broker):
         """Waits for the timer message that was sent to the first broker."""
         with broker.connect() as self._connection:
-            wait_until(lambda: set(self.timed) <= set(self._delayed_keys()), 40, 'the timer message arrives')
+            until(lambda: set(self.timed) <= set(self._delayed_keys()), 40, 'the timer message arrives')
 
     # Writing.
 
@@ -171,7 +168,7 @@ class Workload:
         ends = [int(self._send('gone %s %d' % (name, at), {'UNIQ_KEY': self._id(), 'KEYS': 'gone-' + name},
                                topic=DELETED, queue=at % 2).ext['queueOffset']) + 1 for at in range(6)]
         for queue in range(2):
-            wait_until(
+            until(
                 lambda: self._max(DELETED, queue) >= ends[4 + queue], 20, 'the messages are dispatched'
             )
         self._call(215, {'topic': DELETED})
@@ -190,7 +187,7 @@ class Workload:
         before = self._max('rmq_sys_wheel_timer')
         properties = {'UNIQ_KEY': self._id(), 'KEYS': 'late-timer', 'TIMER_DELAY_SEC': '12'}
         self._send('delayed late-timer', properties, topic=LATE)
-        wait_until(lambda: self._max('rmq_sys_wheel_timer') == before + 1, 20, 'the timer message is stored')
+        until(lambda: self._max('rmq_sys_wheel_timer') == before + 1, 20, 'the timer message is stored')
         self.timed.append('late-timer')
 
     def _id(self):
@@ -198,13 +195,11 @@ class Workload:
         return '7F00000100000000000000%010X' % self._unique
 
     def _call(self, code, ext, body=b''):
-        end = time.monotonic() + 20
-        while True:
+        for _ in attempts(20, 0.05):
             reply = self._connection.call(code, ext, body, language='JAVA')
             # A cold JVM sometimes rejects requests. Codes 2 and 14 guarantee that nothing was stored.
-            if reply.code not in (2, 14) or time.monotonic() > end:
+            if reply.code not in (2, 14):
                 break
-            time.sleep(0.05)
         check(reply.code == 0, 'request %d was rejected' % code, reply)
         return reply
 
@@ -262,7 +257,7 @@ class Workload:
         for group in groups:
             topic = '%RETRY%' + group
             count = self._retries.get(topic, 0) + more
-            wait_until(
+            until(
                 lambda: self._max(topic) >= count,
                 20,
                 'the retry topic of %s has %d messages' % (group, count),
@@ -276,7 +271,7 @@ class Workload:
         def all_delivered():
             return set(keys) <= set(self._delayed_keys())
 
-        wait_until(all_delivered, seconds, lambda: 'the delayed messages arrive: %s' % self._delayed_keys())
+        until(all_delivered, seconds, lambda: 'the delayed messages arrive: %s' % self._delayed_keys())
         keys_found = self._delayed_keys()
         for key in self.delivered:
             check(keys_found.count(key) == 1, 'delivered more than once: %s' % key, keys_found)

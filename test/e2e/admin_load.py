@@ -11,18 +11,13 @@ import collections
 import concurrent.futures
 import itertools
 import json
-import pathlib
 import re
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
-
-import wire  # noqa: E402
-from feature_checker import Violation  # noqa: E402
-from processes import TIMEOUT  # noqa: E402
+from feature_checker import Violation
+from harness import TIMEOUT, wire
 
 CLUSTER = "DefaultCluster"
 GROUP_TOPIC = "plain"  # The topic for which the groups get offsets and consume modes.

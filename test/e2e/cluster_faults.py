@@ -7,6 +7,7 @@ usage: cluster_faults.py CLUSTER_SH MQNAMESRV MQBROKER E2E_CLIENT SAMPLE...
 cluster.sh starts the cluster, and kills and restarts its members. Each sample is a test case.
 """
 
+import functools
 import json
 import os
 import pathlib
@@ -15,9 +16,10 @@ import subprocess
 import sys
 import time
 
-import replicas
+sys.path.insert(1, f"{sys.path[0]}/..")
+
 from cluster_load import Load
-from processes import Sandbox, run_cases
+from harness import Sandbox, replicas, run_cases
 
 SCRIPT_TIMEOUT = 150
 STANDALONE = {"standalone": "broker-a"}  # Member name to broker name, where they differ.
@@ -159,8 +161,8 @@ def run(script, sandbox, sample):
 
 def main():
     script, *programs = sys.argv[1:5]
-    cases = [(sample, lambda sandbox, sample=sample: run(script, sandbox, sample)) for sample in sys.argv[5:]]
-    return run_cases(cases, lambda workdir: Sandbox(programs, workdir))
+    cases = {sample: functools.partial(run, script, sample=sample) for sample in sys.argv[5:]}
+    return run_cases(lambda workdir: Sandbox(workdir, programs), cases=cases)
 
 
 if __name__ == "__main__":

@@ -3,17 +3,12 @@
 
 import pathlib
 import signal
-import sys
-import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
-
-import wire  # noqa: E402
-from journals import QUEUES, Journals, Scan, assert_none, stop_senders, lost, duplicated  # noqa: E402
-from processes import TIMEOUT  # noqa: E402
+from harness import TIMEOUT, attempts, wire
+from harness.sandbox import receive_all
+from journals import QUEUES, Journals, Scan, assert_none, duplicated, lost, stop_senders
 
 TOPIC = "faults"
-CREATE_TOPIC = 17
 RATE = 400  # Messages per second per sender; limited because this script reads them all.
 # The arguments for `e2e_client journal`.
 SENDERS = ({"first": 0, "window": 32, "rate": RATE}, {"first": 1_000_000_000, "window": 32, "rate": RATE},
@@ -30,7 +25,7 @@ class Load:
         self.queue_count = QUEUES * len(masters)
         for address in masters.values():
             create_topic(address)
-        await_queues(sandbox, namesrv, TOPIC, self.queue_count)
+        sandbox.await_route(namesrv, TOPIC, self.queue_count)
         paths = []
         self.senders = []
         for options in senders:
@@ -74,22 +69,22 @@ class Load:
                     f"nothing was acknowledged by {broker}")
 
     def _await(self, condition, message):
-        deadline = time.monotonic() + 3 * TIMEOUT
-        while not condition():
-            assert time.monotonic() < deadline, message
-            time.sleep(0.05)
+        for _ in attempts(3 * TIMEOUT, 0.05):
             self.journals.catch_up()
+            if condition():
+                return
+        raise AssertionError(message)
 
     def verify(self):
         """Checks that acknowledged messages are stored and stored ones were sent. All masters must be up."""
         # Pause the senders: they would send faster than this script can read.
         for sender in self.senders:
-            sender.child.send_signal(signal.SIGSTOP)
+            sender.signal(signal.SIGSTOP)
         try:
             self.compare()
         finally:
             for sender in self.senders:
-                sender.child.send_signal(signal.SIGCONT)
+                sender.signal(signal.SIGCONT)
 
     def compare(self):
         """Like verify(), but without pausing the senders, which must be slower than this script."""
@@ -102,11 +97,10 @@ class Load:
 
     def _scan_until_found(self, acked):
         """A message becomes visible in its queue shortly after the acknowledgement."""
-        deadline = time.monotonic() + TIMEOUT
-        self.scan.update(self.masters)
-        while any(lost(acked, self.scan)) and time.monotonic() < deadline:
-            time.sleep(0.1)
+        for _ in attempts(TIMEOUT, 0.1):
             self.scan.update(self.masters)
+            if not any(lost(acked, self.scan)):
+                break
         assert_none(lost(acked, self.scan))
 
     def finish(self):
@@ -116,16 +110,7 @@ class Load:
         full_scan.update(self.masters)
         assert_none(lost([*self.journals.acked.items(), *self.journals.degraded], full_scan))
         assert_none(duplicated(full_scan.found, self.journals, full_scan))
-        missing = set(self.journals.acked)
-        deadline = time.monotonic() + 3 * TIMEOUT
-        while missing:
-            line = self.receiver.next_line(deadline)
-            assert line is not None, f"{len(missing)} messages never reached the group: {sorted(missing)[:9]}"
-            assert not line.startswith("corrupt"), line[:200]
-            if line.startswith("got "):
-                missing.discard(int(line[4:]))
-        self.receiver.child.stdin.close()
-        assert self.receiver.wait() == 0
+        receive_all(self.receiver, self.journals.acked, 3 * TIMEOUT)
         by_broker = {broker: sum(position[0] == broker for position in self.journals.acked.values())
                      for broker in self.masters}
         print(f"        {len(self.journals.acked)} acknowledged {by_broker}, all stored and consumed; failed "
@@ -135,17 +120,5 @@ class Load:
 def create_topic(address):
     """Creates the load's topic on one broker."""
     with wire.Connection(address) as connection:
-        reply = connection.call(CREATE_TOPIC, {
-            "topic": TOPIC, "defaultTopic": "TBW102", "readQueueNums": QUEUES, "writeQueueNums": QUEUES,
-            "perm": 6, "topicFilterType": "SINGLE_TAG", "topicSysFlag": 0, "order": "false"})
+        reply = wire.create_topic(connection, TOPIC, QUEUES)
     assert reply.code == 0, f"cannot create the topic on {address}: {reply.remark}"
-
-
-def await_queues(sandbox, namesrv, topic, count):
-    """Waits until the topic's route has `count` queues."""
-    deadline = time.monotonic() + TIMEOUT
-    while True:
-        lines = sandbox.client("queues", namesrv=namesrv, topic=topic).drain()
-        if f"queues {count}" in lines:
-            return
-        assert time.monotonic() < deadline, f"{topic} never had {count} queues: {lines}"

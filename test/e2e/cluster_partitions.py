@@ -9,106 +9,19 @@ bridge in the namespace of this script and the clients. The addresses exist only
 which disappear with their last process. Requires root. Each partition is a test case.
 """
 
-import os
+import contextlib
 import pathlib
-import subprocess
 import sys
 import tempfile
-import time
 
-import replicas
-from cluster_load import Load, await_queues
-from processes import TIMEOUT, Sandbox
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-INSIDE = "--inside"
-NETWORK = "10.77.0"
-NAMESRV_PORT, BROKER_PORT = 9876, 10911
-BLACKHOLE_MAC = "02:00:00:00:00:01"  # No interface has this MAC address.
+from cluster_load import Load
+from harness import Report, Sandbox, isolate, replicas
+from harness.network import BROKER_PORT, NAMESRV_PORT, Host, make_hub
+
 # Shorter than the defaults, so that a master drops an unresponsive slave and times out its sends sooner.
 SHORT_TIMEOUTS = "haHousekeepingInterval=6000,haSendHeartbeatInterval=1000,slaveTimeout=1000"
-
-
-def execute(*args, feed=None):
-    """Runs a command that must succeed; returns its output."""
-    return subprocess.run([*map(str, args)], input=feed, check=True, timeout=60, capture_output=True,
-                          text=True).stdout
-
-
-def ip(*args):
-    """Runs the `ip` command."""
-    execute("ip", *args)
-
-
-def make_hub():
-    """Creates the bridge that connects the hosts. It has the address of this script and the clients."""
-    ip("link", "set", "lo", "up")
-    ip("link", "add", "hub", "type", "bridge")
-    ip("addr", "add", f"{NETWORK}.1/24", "dev", "hub")
-    ip("link", "set", "hub", "up")
-
-
-class Hub:
-    """The network namespace of this script and the clients. Implements part of Host's interface."""
-
-    address, device = f"{NETWORK}.1", "hub"
-
-    def inside(self, program):
-        return [program]
-
-    def ip(self, commands):
-        execute("ip", "-batch", "-", feed="\n".join(commands))
-
-
-class Host:
-    """A network namespace with one address, connected to the bridge."""
-
-    device = "eth0"
-
-    def __init__(self, sandbox, number):
-        self.sandbox = sandbox
-        self.link = f"m{number}"
-        self.address = f"{NETWORK}.{number}"
-        # The namespace lives as long as this process.
-        self.holder = sandbox.start("unshare", "-n", "cat")
-        self.namespace = f"/proc/{self.holder.child.pid}/ns/net"
-        deadline = time.monotonic() + TIMEOUT
-        while os.readlink(self.namespace) == os.readlink("/proc/self/ns/net"):
-            assert time.monotonic() < deadline, "unshare did not create a namespace"
-            time.sleep(0.01)
-        ip("link", "add", self.link, "type", "veth", "peer", "name", "eth0", "netns", self.holder.child.pid)
-        ip("link", "set", self.link, "master", "hub", "up")
-        for args in (["link", "set", "lo", "up"], ["addr", "add", f"{self.address}/24", "dev", "eth0"],
-                     ["link", "set", "eth0", "up"]):
-            subprocess.run([*self.inside("ip"), *args], check=True, timeout=60)
-
-    def inside(self, program):
-        """Returns the command line that runs `program` in this namespace."""
-        return ["nsenter", f"--net={self.namespace}", "--", program]
-
-    def ip(self, commands):
-        """Runs `ip` commands in this namespace, in one process so that they take effect together."""
-        execute(*self.inside("ip"), "-batch", "-", feed="\n".join(commands))
-
-    def disconnect(self):
-        """Drops all packets to and from this host."""
-        ip("link", "set", self.link, "down")
-
-    def reconnect(self):
-        """Undoes disconnect()."""
-        ip("link", "set", self.link, "up")
-
-    def block(self, other):
-        """Drops the packets that this host sends to `other`."""
-        self.neighbour("replace", other, "lladdr", BLACKHOLE_MAC, "nud", "permanent")
-
-    def unblock(self, other):
-        """Undoes block()."""
-        self.neighbour("del", other)
-
-    def neighbour(self, verb, other, *args):
-        """Runs `ip neigh` in this namespace."""
-        subprocess.run([*self.inside("ip"), "neigh", verb, other.address, *args, "dev", "eth0"],
-                       check=True, timeout=60, capture_output=True, text=True)
 
 
 class Cluster:
@@ -132,7 +45,7 @@ class Cluster:
             home = f"{sandbox.workdir}/namesrv{number}"
             process = sandbox.start(*host.inside(sandbox.namesrv_program),
                                     f"--set=listenPort={NAMESRV_PORT},kvConfigPath={home}")
-            process.wait_for("Name Server boot success")
+            process.await_namesrv()
         for name in self.hosts:
             self.start_broker(name)
 
@@ -143,7 +56,7 @@ class Cluster:
             *host.inside(self.sandbox.broker_program), "-c", self.files[name],
             f"--data-dir={self.sandbox.workdir}/{name}", "-n", self.namesrv,
             f"--set=listenPort={BROKER_PORT},{SHORT_TIMEOUTS}")
-        process.wait_for(rf"{host.address}:{BROKER_PORT}\] boot success")
+        assert process.await_broker() == f"{host.address}:{BROKER_PORT}", process.lines
         self.processes[name] = process
 
     def compare_logs(self):
@@ -179,14 +92,14 @@ def nameservers_are_partitioned(cluster, load):
     assert not any(line.startswith("queues ") for line in lines), f"a NameServer was reached: {lines}"
     for host in cluster.namesrv_hosts:
         host.reconnect()
-    await_queues(cluster.sandbox, cluster.namesrv, load.topic, load.queue_count)
+    cluster.sandbox.await_route(cluster.namesrv, load.topic, load.queue_count)
     load.verify()
 
 
 def one_nameserver_is_partitioned(cluster, load):
     """Clients that start during the partition use the other NameServer."""
     cluster.namesrv_hosts[0].disconnect()
-    await_queues(cluster.sandbox, cluster.namesrv, load.topic, load.queue_count)
+    cluster.sandbox.await_route(cluster.namesrv, load.topic, load.queue_count)
     load.await_progress()
     cluster.namesrv_hosts[0].reconnect()
     load.verify()
@@ -267,51 +180,24 @@ CASES = {
 }
 
 
-def run(sandbox, conf, sample):
-    """Runs all cases on one cluster; returns the number that passed and the failure message, if any."""
-    passed, cases = 0, CASES[sample]
-    try:
-        cluster = Cluster(sandbox, conf, sample)
-        load = Load(sandbox, cluster.namesrv, cluster.masters)
-        load.await_progress()
-        for case in cases:
-            began = time.monotonic()
-            case(cluster, load)
-            passed += 1
-            print(f"ok      {sample}: {case.__name__} ({time.monotonic() - began:.1f} s)", flush=True)
+def run(report, sandbox, conf, sample):
+    """Runs the sample's cases on one cluster, and stops at the first failure."""
+    cluster = Cluster(sandbox, conf, sample)
+    load = Load(sandbox, cluster.namesrv, cluster.masters)
+    load.await_progress()
+    if all(report.case(f"{sample}: {case.__name__}", case, cluster, load) for case in CASES[sample]):
         load.finish()
         cluster.compare_logs()
-    except (AssertionError, subprocess.SubprocessError, OSError, EOFError, ValueError) as error:
-        stderr = getattr(error, "stderr", None) or ""
-        at = cases[passed].__name__ if passed < len(cases) else "final check"
-        return passed, f"{sample}: {at}: {error} {stderr}"
-    return passed, ""
-
-
-def run_inside(conf, programs, sample):
-    """Runs in a private network namespace; returns the exit code."""
-    with tempfile.TemporaryDirectory() as workdir:
-        sandbox = Sandbox(programs, workdir)
-        try:
-            passed, failure = run(sandbox, conf, sample)
-        finally:
-            sandbox.close()
-    if failure:
-        print(f"FAILED  {failure}")
-    print(f"{passed} passed, {1 if failure else 0} failed")
-    return 1 if failure else 0
 
 
 def main():
-    conf, *programs = sys.argv[1:5]
-    sample, *inside = sys.argv[5:]
-    if os.geteuid() != 0:
-        print(f"FAILED  {sample}: the partition tests use network namespaces; run them as root")
-        print("0 passed, 1 failed")
-        return 1
-    if inside != [INSIDE]:
-        os.execvp("unshare", ["unshare", "-n", sys.executable, pathlib.Path(__file__), *sys.argv[1:], INSIDE])
-    return run_inside(conf, programs, sample)
+    conf, *programs, sample = sys.argv[1:]
+    isolate("--net")
+    report = Report()
+    with report.guard(f"{sample}: setup or final check"), tempfile.TemporaryDirectory() as workdir:
+        with contextlib.closing(Sandbox(workdir, programs)) as sandbox:
+            run(report, sandbox, conf, sample)
+    return report.finish()
 
 
 if __name__ == "__main__":

@@ -42,13 +42,15 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
 from cluster_load import Load
-from cluster_partitions import INSIDE, NETWORK
-from elected_group import CONTROLLER_PORT, NAME, Group, eventually
 from feature_checker import CONSUMERS, PRODUCERS
 from feature_load import BROKER_SETTINGS, FeatureLoad
 from group_faults import FAULTS, killed
-from processes import TIMEOUT, Sandbox
+from harness import TIMEOUT, Report, Sandbox, eventually, isolate
+from harness.cluster import CONTROLLER_PORT, NAME, Group
+from harness.network import NETWORK
 
 DEFAULT_RATE = 200  # Messages per second. This script reads them all and cannot keep up with thousands.
 COPIES_PER_ATTEMPT = 3  # The SDK retries a send twice.
@@ -152,7 +154,7 @@ class FeatureTrial:
         self.load = FeatureLoad(self.group, mqadmin)
 
     def run_fault(self, kind):
-        """Injects one fault and waits for recovery; returns a summary of the measurements."""
+        """Injects one fault and waits for recovery, and prints the measurements."""
         group, load, fault = self.group, self.load, FAULTS[kind]
         victim, epoch_min = group.master, group.epoch + fault.deposes
         load.begin_period(kind)
@@ -171,13 +173,13 @@ class FeatureTrial:
             group.await_healthy(group.epoch + 1)
         gaps = load.end_period(began)
         producer, consumer = (max(clients, key=gaps.get) for clients in (PRODUCERS, CONSUMERS))
-        summary = (f": longest gaps {gaps[producer]:.1f} s ({producer}) and "
+        summary = (f"longest gaps {gaps[producer]:.1f} s ({producer}) and "
                    f"{gaps[consumer]:.1f} s ({consumer})")
         if stalled and not fault.permanent:
             summary += f"; stalled until the repair: {', '.join(stalled)}"
         if load.admin.violations:
             summary += f"; {len(load.admin.violations)} admin changes undone so far"
-        return summary
+        print(f"        {summary}")
 
     def finish(self):
         self.load.finish()
@@ -189,7 +191,7 @@ class FeatureTrial:
 
 
 def fail_over(trial, kind):
-    """Injects one fault at the master and waits for it to rejoin; returns a summary of the measurements."""
+    """Injects one fault at the master and waits for it to rejoin, and prints the measurements."""
     victim, failed_before = trial.group.master, trial.failed_count()
     with FAULTS[kind].inject(trial.group, victim) as began:
         seconds = trial.await_successor(victim, began)
@@ -198,7 +200,8 @@ def fail_over(trial, kind):
     trial.results.setdefault(kind, []).append((seconds, failed))
     assert kind != "kill" or failed == 0, (
         f"{failed} sends failed; since the start: {dict(trial.load.journals.failures)}")
-    return f": acknowledged after {seconds * 1000:.0f} ms, {failed} sends failed, epoch {trial.group.epoch}"
+    print(f"        acknowledged after {seconds * 1000:.0f} ms, {failed} sends failed, "
+          f"epoch {trial.group.epoch}")
 
 
 def planned_election_fails_no_send(trial):
@@ -311,23 +314,15 @@ def print_log_tails(workdir):
 
 def run(sandbox, arguments):
     """Runs all steps on one group, stopping at the first failure; returns the exit code."""
-    passed, failed, name, trial = 0, 0, "startup", None
-    try:
+    report, trial = Report(), None
+    with report.guard("startup"):
         trial = (FeatureTrial(sandbox, arguments.mqadmin, arguments.secured) if arguments.features
                  else Trial(sandbox, arguments.mqadmin, arguments.rate))
-        for name, step in steps_of(arguments):
-            began = time.monotonic()
-            summary = step(trial) or ""
-            passed += 1
-            print(f"ok      {name}{summary} ({time.monotonic() - began:.1f} s)", flush=True)
-    except (AssertionError, subprocess.SubprocessError, OSError, EOFError, ValueError) as error:
-        failed = 1
+    if not (trial and all(report.case(name, step, trial) for name, step in steps_of(arguments))):
         print_log_tails(sandbox.workdir)
-        print(f"FAILED  {name}: {error} {getattr(error, 'stderr', None) or ''}")
     if trial:
         trial.report()
-    print(f"{passed} passed, {failed} failed")
-    return failed
+    return report.finish()
 
 
 def kind_list(text):
@@ -349,7 +344,6 @@ def parse_arguments():
     parser.add_argument("--rate", type=int, default=DEFAULT_RATE, metavar="N",
                         help="messages per second (not used with --features)")
     parser.add_argument("--keep", metavar="DIR", help="keep the stores and logs in this new directory")
-    parser.add_argument(INSIDE, action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if not arguments.features and not set(arguments.kinds or ()) <= set(SEND_KINDS):
         parser.error(f"kinds other than {','.join(SEND_KINDS)} need --features")
@@ -360,21 +354,14 @@ def parse_arguments():
 
 def main():
     arguments = parse_arguments()
-    if os.geteuid() != 0:
-        print("FAILED  the failover tests use network namespaces; run them as root")
-        print("0 passed, 1 failed")
-        return 1
-    if not arguments.inside:
-        os.execvp("unshare", ["unshare", "-n", "-m", sys.executable, __file__, *sys.argv[1:], INSIDE])
+    isolate("--net", "--mount")
     if arguments.keep:
         os.makedirs(arguments.keep)
     with tempfile.TemporaryDirectory() as temporary:
         workdir = os.path.abspath(arguments.keep or temporary)
-        sandbox = Sandbox((arguments.mqnamesrv, arguments.mqbroker, arguments.e2e_client), workdir)
-        try:
+        programs = arguments.mqnamesrv, arguments.mqbroker, arguments.e2e_client
+        with contextlib.closing(Sandbox(workdir, programs)) as sandbox:
             return run(sandbox, arguments)
-        finally:
-            sandbox.close()
 
 
 if __name__ == "__main__":

@@ -4,9 +4,12 @@
 
 import sys
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
 import feature_checker
 from admin_load import LIFE_CYCLES, Subject
 from feature_checker import DEAD_LETTERS, History, Stored
+from harness import Report
 
 # One line per millisecond. The send of message 2 of each topic failed.
 JOURNAL = """
@@ -112,15 +115,10 @@ def admin_cases():
 
 
 def main():
-    passed = failed = 0
+    report = Report(quiet=True)
     for name, result, expected in [*journal_cases(), *progress_cases(), *admin_cases()]:
-        if result == expected:
-            passed += 1
-        else:
-            failed += 1
-            print(f"FAILED  {name}: expected {expected}, got {result}")
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed else 0
+        report.expect(name, result == expected, f"expected {expected}, got {result}")
+    return report.finish()
 
 
 if __name__ == "__main__":

@@ -5,17 +5,13 @@ import bisect
 import collections
 import math
 import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
-
-import feature_checker  # noqa: E402
-import wire  # noqa: E402
-from admin_load import CLUSTER, LIFE_CYCLES, AdminLoad, Tables  # noqa: E402
-from elected_group import NAME, POLL_INTERVAL, eventually  # noqa: E402
-from feature_checker import CONSUMERS, DEAD_LETTERS, DEDUPLICATED, PRODUCERS, History, Stored  # noqa: E402
-from processes import TIMEOUT  # noqa: E402
+import feature_checker
+from admin_load import CLUSTER, LIFE_CYCLES, AdminLoad, Tables
+from feature_checker import CONSUMERS, DEAD_LETTERS, DEDUPLICATED, PRODUCERS, History, Stored
+from harness import TIMEOUT, attempts, eventually, wire
+from harness.cluster import NAME
 
 QUEUE_COUNT = 2  # As in feature_clients.cc.
 GRPC_PORT = 8081  # Each broker has a network namespace of its own.
@@ -70,7 +66,7 @@ class FeatureLoad:
 
     def _catch_up(self):
         for process in self.processes:
-            assert process.child.poll() is None, f"the clients have exited: {process.drain()[-8:]}"
+            assert process.running(), f"the clients have exited: {process.drain()[-8:]}"
         for journal, position in self._read_to.items():
             with open(journal, "rb") as file:
                 file.seek(position)
@@ -82,13 +78,11 @@ class FeatureLoad:
 
     def stalled_after(self, since, timeout):
         """Waits until all clients succeed with messages sent after `since`; returns those that did not."""
-        deadline = time.monotonic() + timeout
-        while True:
+        for _ in attempts(timeout, 0.025):
             self._catch_up()
-            stalled = self.history.stalled(since, QUEUE_COUNT)
-            if not stalled or time.monotonic() > deadline:
-                return stalled
-            time.sleep(POLL_INTERVAL)
+            if not (stalled := self.history.stalled(since, QUEUE_COUNT)):
+                break
+        return stalled
 
     def await_clients(self):
         """Waits until all clients succeed with messages sent from now on."""
@@ -144,22 +138,20 @@ class FeatureLoad:
         self.begin_period(NO_FAULT)
         self.admin.stop()
         for process in self.processes:
-            print(file=process.child.stdin, flush=True)
+            print(file=process.stdin, flush=True)
             process.wait_for("^stopped")
-        deadline = time.monotonic() + TIMEOUT
-        while True:
+        for _ in attempts(TIMEOUT, 1):
             # The journal is read first: the store then has everything that the journal says it should.
             self._catch_up()
             found = feature_checker.violations(self.history, self._read_store())
             self.tolerated = [violation for violation in found if self._is_tolerated(violation)]
             found = [violation for violation in found if violation not in self.tolerated]
-            if not found or time.monotonic() > deadline:
+            if not found:
                 break
-            time.sleep(1)
         self.admin.verify(everything=True)
         self.violations = sorted(found + self.admin.violations)
         for process in self.processes:
-            process.child.stdin.close()
+            process.stdin.close()
             assert process.wait() == 0, f"the clients failed to shut down: {process.drain()[-8:]}"
         assert not self.violations, f"{len(self.violations)} violations; the report below lists them"
         self._check_all_kinds_acknowledged()

@@ -11,8 +11,8 @@ import contextlib
 import signal
 import time
 
-from cluster_partitions import NETWORK, BLACKHOLE_MAC, Hub, execute
-from elected_group import eventually
+from harness import eventually
+from harness.network import BLACKHOLE_MAC, NETWORK, Hub, execute
 
 # This routing table sends everything to a gateway that does not exist, so the sender sees no error.
 VOID_TABLE, VOID_GATEWAY = 9, f"{NETWORK}.254"

@@ -2,13 +2,8 @@
 """Compares the producers' journals (journal_sender.h) with the contents of the brokers' queues."""
 
 import collections
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
-
-import wire  # noqa: E402
-from processes import TIMEOUT  # noqa: E402
+from harness import TIMEOUT, wire
 
 QUEUE_OFFSET_MAX, PULL = 30, 11
 QUEUES = 4  # Queues of the topic on each broker.
@@ -128,7 +123,7 @@ def assert_none(problems):
 def stop_senders(senders, journals):
     """Lets the senders finish their pending sends, then reads the rest of their journals."""
     for sender in senders:
-        sender.child.stdin.close()
+        sender.stdin.close()
     for sender in senders:
         assert sender.wait(3 * TIMEOUT) == 0
     journals.catch_up()

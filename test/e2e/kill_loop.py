@@ -12,6 +12,7 @@ corrupt or unknown. Each cycle counts as a test case.
 """
 
 import argparse
+import contextlib
 import pathlib
 import random
 import signal
@@ -19,8 +20,10 @@ import sys
 import tempfile
 import time
 
-from journals import Journals, Scan, assert_none, stop_senders, lost, duplicated
-from processes import Sandbox
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import Report, Sandbox
+from journals import Journals, Scan, assert_none, duplicated, lost, stop_senders
 
 TOPIC = "killed"
 # Small files, so that kills also hit the broker while it rolls over to new files.
@@ -80,12 +83,12 @@ class Loop:
         self.start_broker(number)
         # Pause the senders: on an idle machine they would send faster than this script can read.
         for sender in self.senders:
-            sender.child.send_signal(signal.SIGSTOP)
+            sender.signal(signal.SIGSTOP)
         try:
             self.compare()
         finally:
             for sender in self.senders:
-                sender.child.send_signal(signal.SIGCONT)
+                sender.signal(signal.SIGCONT)
 
     def compare(self):
         """Checks that every acknowledged message is stored, and that every stored message was sent."""
@@ -116,22 +119,16 @@ class Loop:
               f"slowest start {max(self.restart_seconds) * 1000:.0f} ms")
 
 
-def run(sandbox, cycles, seed):
-    """Returns the number of cycles that passed, and the failure message, if any."""
-    loop = Loop(sandbox, seed)
-    passed = 0
-    try:
-        loop.begin()
-        for number in range(1, cycles + 1):
-            loop.cycle(number)
-            passed += 1
-            if number % 10 == 0:
-                print(f"cycle {number}: {len(loop.journals.acked)} acknowledged", flush=True)
-        loop.finish()
+def run(report, loop, cycles):
+    """Stops at the first failure."""
+    loop.begin()
+    for number in range(1, cycles + 1):
+        if not report.case(f"cycle {number}", loop.cycle, number):
+            return
+        if number % 10 == 0:
+            print(f"cycle {number}: {len(loop.journals.acked)} acknowledged", flush=True)
+    if report.case("final scan", loop.finish):
         loop.report()
-    except (AssertionError, OSError, EOFError, ValueError) as error:
-        return passed, f"after {passed} cycles, seed {seed}: {error}"
-    return passed + 1, ""
 
 
 def main():
@@ -140,21 +137,16 @@ def main():
     parser.add_argument("--cycles", type=int, default=50)
     parser.add_argument("--seed", type=int, default=1)
     args = parser.parse_args()
-    began = time.monotonic()
+    began, report = time.monotonic(), Report(quiet=True)
     with tempfile.TemporaryDirectory() as workdir:
-        sandbox = Sandbox(args.programs, workdir)
-        try:
-            passed, failure = run(sandbox, args.cycles, args.seed)
-            if failure:
-                print(f"FAILED  {failure}")
+        with contextlib.closing(Sandbox(workdir, args.programs)) as sandbox:
+            with report.guard("setup"):
+                run(report, Loop(sandbox, args.seed), args.cycles)
+            if report.failed:
                 for process in sandbox.started[-6:]:
-                    print("  " + process.args[0])
-                    print("\n".join("    " + line for line in process.lines[-5:]))
-        finally:
-            sandbox.close()
-    print(f"{args.cycles} cycles took {time.monotonic() - began:.0f} s")
-    print(f"{passed} passed, {1 if failure else 0} failed")
-    return 1 if failure else 0
+                    print(f"last lines of {process.args[0]}:\n{process.tail(5)}")
+    print(f"{args.cycles} cycles with seed {args.seed} took {time.monotonic() - began:.0f} s")
+    return report.finish()
 
 
 if __name__ == "__main__":

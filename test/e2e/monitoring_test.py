@@ -12,19 +12,15 @@ import json
 import os
 import pathlib
 import re
-import subprocess
 import sys
-import tempfile
-import time
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from cluster_partitions import execute  # noqa: E402
-from elected_group import Group, eventually  # noqa: E402
-from feature_load import BROKER_SETTINGS, FeatureLoad  # noqa: E402
-from processes import Sandbox  # noqa: E402
-from prometheus import Prometheus, unpack_prometheus  # noqa: E402
-import wire  # noqa: E402
+from feature_load import BROKER_SETTINGS, FeatureLoad
+from harness import Sandbox, eventually, isolate, run_in_order, wire
+from harness.cluster import Group
+from harness.network import execute
+from prometheus import Prometheus, unpack_prometheus
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RULES = ROOT / "distribution/monitoring/alerts.yaml"
@@ -191,32 +187,12 @@ CASES = (rules_are_valid_and_have_runbooks, healthy_cluster_raises_no_alert,
          every_alert_was_provoked)
 
 
-def run(cluster):
-    failed = 0
-    for case in CASES:
-        began = time.monotonic()
-        try:
-            case(cluster)
-            print(f"ok      {case.__name__} ({time.monotonic() - began:.1f} s)", flush=True)
-        except (AssertionError, subprocess.SubprocessError, OSError, EOFError) as error:
-            failed += 1
-            print(f"FAILED  {case.__name__}: {error}", flush=True)
-    print(f"{len(CASES) - failed} passed, {failed} failed")
-    return 1 if failed else 0
-
-
 def main():
     *servers, mqadmin, directory = sys.argv[1:6]
     programs = unpack_prometheus(pathlib.Path(directory))  # Before this process loses its network.
-    if sys.argv[6:] != ["--inside"]:
-        with tempfile.TemporaryDirectory() as workdir:  # Removed outside, where nothing is mounted in it.
-            return subprocess.call(["unshare", "-n", "-m", sys.executable, *sys.argv, "--inside"],
-                                   env={**os.environ, "TMPDIR": workdir})
-    sandbox = Sandbox(servers, tempfile.mkdtemp())
-    try:
-        return run(Monitored(sandbox, mqadmin, programs))
-    finally:
-        sandbox.close()
+    isolate("--net", "--mount", scratch=True)
+    return run_in_order(lambda sandbox: [Monitored(sandbox, mqadmin, programs)],
+                        lambda workdir: Sandbox(workdir, servers), cases=CASES)
 
 
 if __name__ == "__main__":

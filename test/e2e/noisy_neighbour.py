@@ -16,25 +16,18 @@ import json
 import pathlib
 import re
 import resource
-import socket
 import subprocess
 import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
-import wire  # noqa: E402
-from processes import TIMEOUT, Sandbox, run_cases, select_cases  # noqa: E402
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import TIMEOUT, Sandbox, attempts, case, free_ports, run_cases, wire
 
 PULL, COMMIT, GET_ALL_TOPICS, MEMBERS_CHANGED, POP = 11, 15, 21, 40, 200050
 GET_CONTROLLER_METADATA, GET_SYNC_STATE, APPLY_BROKER_ID = 1005, 1006, 1013
 LONG_POLL = {"sysFlag": 6, "suspendTimeoutMillis": 20_000}
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 def succeeded(reply):
@@ -55,7 +48,7 @@ class Site(Sandbox):
     """A broker with the topics `quiet`, for the well-behaved client, and `noisy`."""
 
     def __init__(self, programs, mqadmin, workdir):
-        super().__init__(programs, workdir)
+        super().__init__(workdir, programs)
         self.mqadmin = mqadmin
         self.connections = []
 
@@ -109,7 +102,7 @@ class Site(Sandbox):
             finally:
                 done.set()
             result.result()
-        status = pathlib.Path(f"/proc/{self.server.child.pid}/status").read_text()
+        status = pathlib.Path(f"/proc/{self.server.pid}/status").read_text()
         used_mib = int(re.search(r"RssAnon:\s+(\d+)", status).group(1)) >> 10
         assert used_mib <= memory_mib, f"the broker uses {used_mib} MiB"
 
@@ -249,24 +242,19 @@ def heartbeat_lists_too_many_groups(site):
 
 @case
 def queries_flood_the_controller(site):
-    ports = []
-    for _ in range(3):
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            ports.append(free.getsockname()[1])
+    ports = [free_ports(1) for _ in range(3)]
     peers = ";".join(f"n{n}-127.0.0.1:{port}" for n, port in enumerate(ports))
     for n in range(3):
         site.namesrv(settings=["enableControllerInNamesrv=true", "controllerDLegerGroup=g",
                                f"controllerDLegerPeers={peers}", f"controllerDLegerSelfId=n{n}",
                                f"controllerStorePath={site.workdir}/controller{n}"])
-    deadline = time.monotonic() + TIMEOUT
-    for port in itertools.cycle(ports):
+    for port, _ in zip(itertools.cycle(ports), attempts(TIMEOUT, 0.1)):
         site.address = f"127.0.0.1:{port}"
         with wire.Connection(site.address) as quiet:
             before = quiet.call(GET_CONTROLLER_METADATA).ext
         if before.get("isLeader") == "true":
             break
-        assert time.monotonic() < deadline, "no leader was elected"
-        time.sleep(0.1)
+    assert before.get("isLeader") == "true", "no leader was elected"
     for _ in range(2):
         site.started[ports.index(port)].wait_for("promoting it to voter")
     noisy, quiet = site.connect(), site.connect()
@@ -289,7 +277,7 @@ def main():
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     *programs, mqadmin = sys.argv[1:5]
-    return run_cases(select_cases(CASES, sys.argv[5:]), lambda workdir: Site(programs, mqadmin, workdir))
+    return run_cases(lambda workdir: Site(programs, mqadmin, workdir), sys.argv[5:])
 
 
 if __name__ == "__main__":

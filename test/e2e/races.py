@@ -13,14 +13,13 @@ import os
 import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "console"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from api_client import Api  # noqa: E402
-from cluster_partitions import INSIDE  # noqa: E402
-from elected_group import Group, eventually  # noqa: E402
-from failover import elect, print_log_tails  # noqa: E402
-from feature_load import BROKER_SETTINGS, FeatureLoad  # noqa: E402
-from processes import Sandbox, run_cases, select_cases  # noqa: E402
+from console.api_client import Api
+from failover import elect, print_log_tails
+from feature_load import BROKER_SETTINGS, FeatureLoad
+from harness import Sandbox, eventually, isolate, run_cases
+from harness.cluster import Group
 
 MQNAMESRV, MQBROKER, E2E_CLIENT, MQADMIN, LIBRARY_WITH_A_RACE = sys.argv[1:6]
 SLOWDOWN = 3
@@ -32,7 +31,7 @@ CONSOLE_PAGES = ("/overview", "/history", "/topics", "/topics/plain", "/topics/p
 def new_sandbox(workdir):
     """Each process writes its reports to a file of its own, so that even those of a killed one count."""
     os.environ["TSAN_OPTIONS"] = f"log_path={workdir}/tsan-report second_deadlock_stack=1"
-    return Sandbox((MQNAMESRV, MQBROKER, E2E_CLIENT), workdir)
+    return Sandbox(workdir, (MQNAMESRV, MQBROKER, E2E_CLIENT))
 
 
 def check_no_reports(sandbox):
@@ -117,7 +116,6 @@ def replica_group_has_no_race(sandbox):
 
 
 if __name__ == "__main__":
-    if INSIDE not in sys.argv:
-        os.execvp("unshare", ["unshare", "-n", sys.executable, *sys.argv, INSIDE])
+    isolate("--net")
     CASES = (programs_are_instrumented, deliberate_race_is_reported, replica_group_has_no_race)
-    sys.exit(run_cases(select_cases(CASES, ()), new_sandbox))
+    sys.exit(run_cases(new_sandbox, cases=CASES))

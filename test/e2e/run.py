@@ -12,18 +12,13 @@ import subprocess
 import sys
 import time
 
-from processes import Sandbox, acked, select_cases, run_cases
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-CASES = []
+from harness import Sandbox, acked, case, run_cases
+
 # Brokers re-register within 2 s of a NameServer restart; the other 3 s allow for starting the querying client
 # on a busy machine. The documented bound is 10 s.
 ROUTE_RESTORE_SECONDS = 2 + 3
-
-
-def case(function):
-    """Registers a test case, which is called with a Sandbox."""
-    CASES.append(function)
-    return function
 
 
 @case
@@ -144,8 +139,8 @@ def standalone_starts_quickly(sandbox):
     """A single process runs both the NameServer and the broker."""
     process = sandbox.start(sandbox.broker_program, "--standalone", "--namesrv-port=0",
                             f"--data-dir={sandbox.workdir}/data", "--set=listenPort=0")
-    namesrv = process.wait_for(r"Name Server boot success.*address (\S+)$").group(1)
-    process.wait_for("boot success")
+    namesrv = process.await_namesrv()
+    process.await_broker()
     seconds = time.monotonic() - process.began
     print(f"        mqbroker --standalone was ready after {seconds * 1000:.0f} ms")
     assert seconds < 5, f"ready after {seconds:.1f} s"
@@ -337,10 +332,5 @@ def tls_permissive_serves_both(sandbox):
     sandbox.receive(namesrv, "both", "mixed", range(100))
 
 
-def main():
-    programs = sys.argv[1:4]
-    return run_cases(select_cases(CASES, sys.argv[4:]), lambda workdir: Sandbox(programs, workdir))
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_cases(lambda workdir: Sandbox(workdir, sys.argv[1:4]), sys.argv[4:]))

@@ -21,13 +21,9 @@ import struct
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-import wire  # noqa: E402
-from elected_group import eventually  # noqa: E402
-from ports import free_ports  # noqa: E402
-from processes import TIMEOUT, Sandbox, run_cases, select_cases  # noqa: E402
+from harness import TIMEOUT, eventually, free_ports, run_cases, wire
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 HOST, ATTACKER = "127.0.0.1", "127.0.0.66"
@@ -62,14 +58,14 @@ class Secured:
             f"--set=listenPort={self.broker},grpcServerPort={self.grpc},haListenPort={self.replication},"
             f"metricsExporterType=PROM,metricsPromExporterPort={self.metrics},bindAddress={host},"
             + ",".join([f"brokerIP1={host}", *settings]))
-        self.process.wait_for(r"broker\[.*\] boot success")
+        self.process.await_broker()
 
     def mqadmin(self, *args, code=0, tls=True):
         return run("mqadmin", *args, "-n", f"{self.host}:{self.namesrv}", "--credentials", self.credentials,
                    *(("--tls-ca", self.files / "ca.pem") if tls else ()), code=code)
 
     def resident_mib(self):
-        status = pathlib.Path(f"/proc/{self.process.child.pid}/status").read_text()
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
         return int(re.search(r"RssAnon:\s*(\d+)", status).group(1)) >> 10
 
     def expect_served(self):
@@ -251,7 +247,7 @@ def files_are_closed_to_others_and_open_secrets_are_reported(sandbox):
     reported = " ".join(row["finding"] for row in findings if "every local user" in row["finding"])
     for secret in ("the configuration file", "clusterKeyFile", "tls.server.keyPath", "admin.credentials"):
         assert secret in reported, findings
-    server.process.stop()
+    assert server.process.stop() == 0
     assert not [path for path in server.data.rglob("*") if path.stat().st_mode & 0o007]
     sandbox.start(*server.process.args).wait_for("by every local user.*cluster.key")
 
@@ -272,7 +268,7 @@ def mqstore_follows_only_the_links_that_the_operator_names(sandbox):
     server = Secured(sandbox)
     with wire.Connection(f"{HOST}:{server.broker}", TIMEOUT, server.trust) as client:
         assert wire.create_topic(client, "T", 1).code == wire.send(client, "T", b"body", {}).code == 0
-    server.process.stop()
+    assert server.process.stop() == 0
     backups, disk, secret = (pathlib.Path(sandbox.workdir, name) for name in ("backups", "disk", "secret"))
     secret.write_text("only for root")
     (server.data / "commitlog").rename(disk)
@@ -307,4 +303,4 @@ CASES = [strangers_on_all_ports_hold_bounded_memory, unfinished_handshakes_are_c
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    sys.exit(run_cases(select_cases(CASES, sys.argv[2:]), lambda workdir: Sandbox((None,) * 3, workdir)))
+    sys.exit(run_cases(names=sys.argv[2:], cases=CASES))

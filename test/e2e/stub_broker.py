@@ -2,14 +2,10 @@
 """A stub broker that responds to admin queries, and accepts or rejects role changes as a test directs."""
 
 import json
-import pathlib
 import socketserver
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
-
-import wire  # noqa: E402
+from harness import wire
 
 UPDATE_CONFIG, GET_CONFIG, GET_RUNTIME, REGISTER, GET_HA_STATUS = 25, 26, 28, 103, 907
 SYSTEM_ERROR = 1

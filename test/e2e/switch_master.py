@@ -14,31 +14,24 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 
-import replicas
-import wire
+sys.path.insert(1, f"{sys.path[0]}/..")
+
 from cluster_faults import Cluster
 from cluster_load import Load
-from processes import TIMEOUT, Sandbox, select_cases, run_cases
+from harness import TIMEOUT, Sandbox, attempts, case, replicas, run_cases, until, wire
 from stub_broker import StubBroker
 
 PULL, SERVICE_NOT_AVAILABLE = 11, 14
 NAME = "broker-a"
 SLAVE_1, MASTER = "brokerRole=SLAVE\nbrokerId=1\n", "brokerRole=SYNC_MASTER\nbrokerId=0\n"
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 class Site(Sandbox):
     """A Sandbox that also has cluster.sh and mqadmin."""
 
     def __init__(self, script, programs, mqadmin, workdir):
-        super().__init__(programs, workdir)
+        super().__init__(workdir, programs)
         self.script, self.mqadmin = script, mqadmin
 
     def admin(self, *args, code=0):
@@ -62,9 +55,8 @@ class Site(Sandbox):
 
     def await_registered(self, namesrv, *ids):
         """Waits until exactly these members of the group are registered."""
-        deadline = time.monotonic() + TIMEOUT
-        while (view := self.registered(namesrv)).keys() != set(ids):
-            assert time.monotonic() < deadline, f"{ids} are not registered: {view}"
+        until(lambda: self.registered(namesrv).keys() == set(ids), TIMEOUT,
+              lambda: f"{ids} are registered: {self.registered(namesrv)}", interval=0)
 
     def rejected(self, namesrv, *args, message, code=1):
         """Expects switchMaster to fail, with `message` on a single line of stderr and no other output."""
@@ -213,11 +205,12 @@ def diverged_slave_is_reported_with_remedy(site):
         cluster.call("start", "namesrv-1", "namesrv-2", NAME)
         site.admin("updateTopic", "-n", namesrv, "-b", first, "-t", "kept", "-r", "1", "-w", "1")
         site.admin("sendMessage", "-n", namesrv, "-t", "kept", "-p", "newer")
-        output, deadline = "", time.monotonic() + TIMEOUT
         # The slave may register with the NameServers before it has compared its log.
-        while "is not replicating from its master" not in output:
-            assert time.monotonic() < deadline and "has another master" not in output, output
+        for _ in attempts(TIMEOUT, 0):
             output = cluster.run("restart", slave, codes=(0, 1)).stderr
+            if "is not replicating from its master" in output or "has another master" in output:
+                break
+        assert "is not replicating from its master" in output, output
         command = output.partition("To keep the master's log: ")[2].splitlines()[0]
         site.admin(*shlex.split(command)[1:])
         replicas.await_replicated(first)
@@ -360,8 +353,7 @@ def terminal_prompts_for_confirmation(site):
 
 def main():
     script, *programs, mqadmin = sys.argv[1:6]
-    return run_cases(select_cases(CASES, sys.argv[6:]),
-                     lambda workdir: Site(script, programs, mqadmin, workdir))
+    return run_cases(lambda workdir: Site(script, programs, mqadmin, workdir), sys.argv[6:])
 
 
 if __name__ == "__main__":

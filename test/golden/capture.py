@@ -8,13 +8,11 @@ import shutil
 import sys
 import tempfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/..')
 
-import peers  # noqa: E402
-from frame_session import FrameSession  # noqa: E402
-from store_session import StoreSession  # noqa: E402
+from golden.frame_session import FrameSession
+from golden.store_session import StoreSession
+from interop import peers
 
 
 def main():

@@ -5,12 +5,10 @@ import json
 import os
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'interop'))
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/..')
 
-import frame_shape  # noqa: E402
-import store_shape  # noqa: E402
+from golden import frame_shape, store_shape
+from harness import Report
 
 
 def differences(expected, actual, path=''):
@@ -51,9 +49,9 @@ def load(directory):
 
 
 def compare(committed, fresh):
-    """Prints the differences. Returns the numbers of matching and of differing golden files."""
+    """Counts each golden file as a case; returns the exit code."""
     expected, actual = load(committed), load(fresh)
-    failed = 0
+    report = Report(quiet=True)
     for name in sorted(set(expected) | set(actual)):
         found = list(
             differences(
@@ -61,13 +59,9 @@ def compare(committed, fresh):
                 {name: actual[name]} if name in actual else {},
             )
         )
-        failed += bool(found)
-        for line in found:
-            print('differs: ' + line)
-    return len(set(expected) | set(actual)) - failed, failed
+        report.expect(name, not found, '\n'.join(found))
+    return report.finish()
 
 
 if __name__ == '__main__':
-    PASSED, FAILED = compare(sys.argv[1], sys.argv[2])
-    print('%d passed, %d failed' % (PASSED, FAILED))
-    sys.exit(1 if FAILED else 0)
+    sys.exit(compare(sys.argv[1], sys.argv[2]))

@@ -2,14 +2,11 @@
 """Records the frames that Apache's client, broker and NameServer exchange in a small scenario."""
 
 import os
-import time
 
-import peers
-import probes
-import recording_proxy
-import servers
-import wire
-from recording_proxy import TO_CLIENT, TO_SERVER
+from golden import probes, recording_proxy
+from golden.recording_proxy import TO_CLIENT, TO_SERVER
+from harness import servers, until, wire
+from interop import peers
 
 TOPIC, GROUP = 'GoldenTopic', 'GoldenGroup'
 
@@ -140,13 +137,9 @@ class FrameSession:
 
         Java's consumer commits one-way and at intervals, so a commit may be lost at its shutdown.
         """
-        end = time.monotonic() + 30
-        for queue in range(4):
-            query = {'consumerGroup': GROUP, 'topic': TOPIC, 'queueId': queue, 'setZeroIfNotFound': 'false'}
-            while connection.call(14, query).code != 0:
-                if time.monotonic() > end:
-                    raise SystemExit('capture: %s never committed an offset for queue %d' % (GROUP, queue))
-                time.sleep(0.1)
+        query = {'consumerGroup': GROUP, 'topic': TOPIC, 'setZeroIfNotFound': 'false'}
+        until(lambda: all(connection.call(14, {**query, 'queueId': queue}).code == 0 for queue in range(4)),
+              30, GROUP + ' has committed an offset for every queue')
 
     def _binary_client(self):
         """Runs the Java client with binary headers."""
@@ -247,14 +240,8 @@ class FrameSession:
 
     def _keep(self, name, proxy, direction, code, accepts=None, reply=None, serialize=wire.JSON):
         """Saves the first matching request and its response."""
-        found = None
-        end = time.monotonic() + 8
-        while found is None and time.monotonic() < end:
-            found = self._first(proxy, direction, code, accepts, reply, serialize)
-            if found is None:
-                time.sleep(0.2)
-        if found is None:
-            raise SystemExit('capture: no %s request (code %d) was recorded' % (name, code))
+        found = until(lambda: self._first(proxy, direction, code, accepts, reply, serialize), 8,
+                      'a %s request (code %d) is recorded' % (name, code), 0.2)
         sender = {
             ('namesrv', TO_SERVER): 'client or broker to NameServer',
             ('broker', TO_SERVER): 'client to broker',

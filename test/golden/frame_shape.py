@@ -6,8 +6,8 @@ import re
 import struct
 import zlib
 
-import lenient_json
-import wire
+from golden import lenient_json
+from harness import wire
 
 # Numeric fields that vary between runs: they depend on the clock, a producer's first queue or timing.
 VOLATILE = re.compile(

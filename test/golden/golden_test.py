@@ -7,7 +7,9 @@ import subprocess
 import sys
 import tempfile
 
-import compare
+sys.path.insert(1, f'{sys.path[0]}/..')
+
+from golden import compare
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -26,9 +28,7 @@ def main():
         if captured.returncode != 0:
             print('the capture failed\n0 passed, 1 failed')
             return 1
-        passed, failed = compare.compare(HERE, fresh)
-    print('%d passed, %d failed' % (passed, failed))
-    return 1 if failed else 0
+        return compare.compare(HERE, fresh)
 
 
 if __name__ == '__main__':

@@ -3,7 +3,7 @@
 
 import time
 
-import wire
+from harness import wire
 
 
 def send_header(topic, **changes):

@@ -4,7 +4,7 @@
 import socket
 import threading
 
-import wire
+from harness import wire
 
 TO_SERVER, TO_CLIENT = 'to_server', 'to_client'
 

@@ -6,13 +6,11 @@ import os
 import shutil
 import socket
 import struct
-import time
 import zlib
 
-import recording_proxy
-import servers
-import wire
-from recording_proxy import TO_SERVER
+from golden import recording_proxy
+from golden.recording_proxy import TO_SERVER
+from harness import servers, until, wire
 
 TOPIC, GROUP, LONG_GROUP = 'GoldenStore', 'GoldenStoreGroup', 'GoldenLong' * 15
 BORN = 1700000000000
@@ -63,11 +61,11 @@ class StoreSession:
             self.pair.start_namesrv()
             self._ipv6_records()
             self.pair.start_broker()
-            self.pair.broker_process.wait_for('boot success')
+            self.pair.broker_process.await_boot()
             with wire.Connection(self.pair.broker) as self.connection:
                 self._records()
                 self._binary_replies()
-            wait_until(
+            until(
                 lambda: self.proxy.find(TO_SERVER, full_registration),
                 60,
                 'the broker registers all its topics',
@@ -116,8 +114,8 @@ class StoreSession:
         host = '::1' if ipv6_loopback() else '127.0.0.1'
         self.pair.conf.update({'brokerIP1': '::1', 'bindAddress': host})
         self.pair.start_broker()
-        self.pair.broker_process.wait_for('boot success')
-        self.pair.name_server.wait_for('boot success')
+        self.pair.broker_process.await_boot()
+        self.pair.name_server.await_boot()
         with wire.Connection('[%s]:%d' % (host, self.pair.broker_port)) as self.connection:
             self._create_topic()
             self._send('an IPv6 store host', {'UNIQ_KEY': unique(0), 'KEYS': 'v6'})
@@ -178,7 +176,7 @@ class StoreSession:
             reply = self.connection.call(30, {'topic': topic, 'queueId': queue})
             return reply.code == 0 and int(reply.ext['offset']) >= count
 
-        wait_until(has_entries, 20, '%s queue %d has %d entries' % (topic, queue, count))
+        until(has_entries, 20, '%s queue %d has %d entries' % (topic, queue, count))
 
     def _records(self):
         self._send('no properties')
@@ -290,14 +288,6 @@ class StoreSession:
                 wire.Frame(connection.last_request),
                 reply,
             )
-
-
-def wait_until(condition, seconds, what):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            raise SystemExit('capture: timed out after %d s waiting until %s' % (seconds, what))
-        time.sleep(0.05)
 
 
 def full_registration(frame):

@@ -5,9 +5,8 @@ import json
 import os
 import struct
 
-import frame_shape
-import lenient_json
-import wire
+from golden import frame_shape, lenient_json
+from harness import wire
 
 UNIT = 20
 INDEX_HEADER, INDEX_SLOT, INDEX_ENTRY = 40, 4, 20

@@ -15,9 +15,11 @@ import socket
 import struct
 import subprocess
 import threading
-import time
+
+from harness import until
 
 HOST = "192.0.2.1"
+WAIT_SECONDS = 120
 
 # Runs in the container's new namespaces. Arguments: the root, the volume, its mount point, resolv.conf, and
 # the command. The root file system is read-only.
@@ -40,14 +42,6 @@ def run(*command, **options):
                             check=False, **options)
     assert result.returncode == 0, f"{command} exited with {result.returncode}:\n{result.stderr[-3000:]}"
     return result.stdout
-
-
-def until(what, condition):
-    deadline = time.monotonic() + 120
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.2)
-    return result
 
 
 def in_background(function, *args):
@@ -172,7 +166,7 @@ class Container:
     def pid(self):
         assert self.process.poll() is None, f"{self.spec.dns_name} exited with {self.process.returncode}"
         children = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children")
-        return int(until("the container's process", children.read_text))
+        return int(until(children.read_text, WAIT_SECONDS, "the container has a process"))
 
     def exec_command(self, command):
         """Returns the command line that runs `command` in the container."""

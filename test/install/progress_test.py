@@ -17,12 +17,11 @@ import subprocess
 import sys
 import time
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import TIMEOUT, run_cases
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "test/e2e"))
-sys.dont_write_bytecode = True
-
-from processes import TIMEOUT, Sandbox, run_cases  # noqa: E402
-
 GAP_SECONDS_MAX = 10
 AWAIT = 'await() { until [ -e "$1" ]; do sleep 0.05; done; }'
 STAND_INS = {
@@ -104,8 +103,8 @@ def stage_shows_the_latest_counter(sandbox):
 
 
 if __name__ == "__main__":
-    sys.exit(run_cases([("quickstart_on_a_terminal", functools.partial(quickstart_shows_each_phase, True)),
-                        ("quickstart_in_a_pipe", functools.partial(quickstart_shows_each_phase, False)),
-                        ("failure_of_apt_is_shown", failure_of_apt_is_shown),
-                        ("stage_shows_the_latest_counter", stage_shows_the_latest_counter)],
-                       lambda workdir: Sandbox((None, None, None), workdir)))
+    sys.exit(run_cases(cases={
+        "quickstart_on_a_terminal": functools.partial(quickstart_shows_each_phase, True),
+        "quickstart_in_a_pipe": functools.partial(quickstart_shows_each_phase, False),
+        "failure_of_apt_is_shown": failure_of_apt_is_shown,
+        "stage_shows_the_latest_counter": stage_shows_the_latest_counter}))

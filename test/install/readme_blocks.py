@@ -28,12 +28,11 @@ import signal
 import subprocess
 import sys
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import Process, Report
+
 PROJECT = pathlib.Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(PROJECT / "test/e2e"))
-sys.dont_write_bytecode = True
-
-from processes import Process  # noqa: E402
-
 # The installation page comes last because it ends by uninstalling.
 PAGES = ("README.md", "docs/getting-started/first-application.md", "docs/getting-started/local-cluster.md",
          "docs/getting-started/install.md")
@@ -108,8 +107,8 @@ class Reader:
         """Runs the lines of a block in a shell, and stops at the first one that fails."""
         script = "".join(f"{line}\n[ $? = 0 ] || exit 1\n" for line in text.splitlines())
         # Line-buffer the output, as on a terminal.
-        return Process([*self.words, "stdbuf", "-oL", "bash", "-c",
-                        f"cd '{self.folder}'\n{script}echo \"{DONE}$PWD\""])
+        return Process(*self.words, "stdbuf", "-oL", "bash", "-c",
+                       f"cd '{self.folder}'\n{script}echo \"{DONE}$PWD\"")
 
     def follow(self, block):
         """Executes one block. Raises AssertionError if it fails."""
@@ -122,16 +121,16 @@ class Reader:
         process = self.start("cat" + f" >'{block.argument}'" if block.action == "file" else block.text)
         try:
             if block.action == "file":
-                process.child.stdin.write(block.text)
-                process.child.stdin.close()
+                process.stdin.write(block.text)
+                process.stdin.close()
             elif block.argument:
                 process.wait_for(re.escape(block.argument), BLOCK_SECONDS)
             if block.action == "serves":
                 self.servers.append(process)
                 return
             if block.action == "Enter":
-                process.child.stdin.write("\n")
-                process.child.stdin.flush()
+                process.stdin.write("\n")
+                process.stdin.flush()
             self.folder = process.wait_for(f"^{DONE}(.*)", BLOCK_SECONDS)[1]
         finally:
             print("\n".join("    " + line for line in process.lines[-LINES_SHOWN:]))
@@ -143,7 +142,7 @@ class Reader:
         self.folder = PROJECT
         servers, self.servers = self.servers, []
         for server in servers:
-            shell = server.child.pid
+            shell = server.pid
             for child in pathlib.Path(f"/proc/{shell}/task/{shell}/children").read_text().split():
                 os.kill(int(child), signal.SIGTERM)
             server.wait_for(DONE)
@@ -155,18 +154,6 @@ def own_network():
     libc = ctypes.CDLL(None, use_errno=True)
     assert libc.unshare(new_network) == 0, "no network namespace; this needs root"
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-
-
-def run_case(name, function, *arguments):
-    """Runs one test case; returns whether it passed."""
-    print(f"--- {name}", flush=True)
-    try:
-        function(*arguments)
-    except (AssertionError, OSError, subprocess.SubprocessError) as error:
-        print(f"FAILED: {name}: {error}", flush=True)
-        return False
-    print(f"ok: {name}", flush=True)
-    return True
 
 
 def check_classification():
@@ -184,18 +171,19 @@ def check_known(block):
 
 def main():
     words = sys.argv[1:]
-    results = [run_case("blocks are classified", check_classification)]
+    report = Report()
+    report.case("blocks are classified", check_classification)
     reader = Reader(words)
     for page in PAGES:
         blocks = [block for block in blocks_of((PROJECT / page).read_text()) if block.action != "not run"]
         assert blocks, f"{page} has no code blocks"
         for block in blocks:
             name = f"{page}:{block.line}, {block.section}: {block.text.splitlines()[0]}"
-            results.append(run_case(name, reader.follow if words else check_known, block))
+            print(f"--- {name}", flush=True)  # A block can run for many minutes.
+            report.case(name, reader.follow if words else check_known, block)
         if reader.servers:
-            results.append(run_case(f"{page}: the servers shut down gracefully", reader.stop_servers))
-    print(f"{results.count(True)} passed, {results.count(False)} failed")
-    return 0 if all(results) else 1
+            report.case(f"{page}: the servers shut down gracefully", reader.stop_servers)
+    return report.finish()
 
 
 if __name__ == "__main__":

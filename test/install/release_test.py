@@ -15,25 +15,21 @@ import subprocess
 import sys
 import tempfile
 import threading
-import traceback
 import urllib.request
 import zipfile
 
 import jsonschema
 import yaml
 
-from containers import HOST, Container, Network, PublishedPort, Spec, run, until
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from containers import HOST, WAIT_SECONDS, Container, Network, PublishedPort, Spec, run
+from harness import case, run_in_order, until
 
 HERE = pathlib.Path(__file__).resolve().parent
 DISTRIBUTION = HERE.parent.parent / "distribution"
 GLIBC = ("libc.so.6", "libm.so.6", "libpthread.so.0")
 NAMESPACE = "messaging"
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 class Image:
@@ -145,7 +141,7 @@ class Client:
             rows = [line.split()[2:4] for line in self.admin("clusterList").splitlines()]
             return address if ["0", address] in rows else None
 
-        return until(f"a master and {in_sync} in-sync replicas", settled)
+        return until(settled, WAIT_SECONDS, f"there are a master and {in_sync} in-sync replicas")
 
 
 @case
@@ -211,13 +207,15 @@ def image_serves_on_a_mapped_port(fixture):
         stdin=subprocess.DEVNULL)
     ports = [PublishedPort((HOST, 30876), (address, 9876)), PublishedPort((HOST, 30911), (address, 10911))]
     try:
-        until("readiness", lambda: server.poll() is not None or http_ok(f"{address}:5557/readyz"))
+        until(lambda: server.poll() is not None or http_ok(f"{address}:5557/readyz"), WAIT_SECONDS,
+              "the broker is ready")
         client = Client(fixture.mqadmin(f"{HOST}:30876"))
         client.send()
         client.check_nothing_lost()
         # The console listens only on the container's loopback address.
         connect = [*enter, "bash", "-c", ": </dev/tcp/127.0.0.1/8080"]
-        until("the console", lambda: subprocess.run(connect, check=False).returncode == 0)
+        until(lambda: subprocess.run(connect, check=False).returncode == 0, WAIT_SECONDS,
+              "the console listens")
     finally:
         server.kill()
         server.wait()
@@ -290,13 +288,13 @@ def compose_specs(fixture, name, variables):
 def compose_broker_keeps_messages_across_a_restart(fixture):
     specs = compose_specs(fixture, "compose.yaml", {"ORBITMQ_BROKER_PORT": "20911"})
     with fixture.running(specs) as (broker,):
-        until("the health check", broker.healthy)
+        until(broker.healthy, WAIT_SECONDS, "the health check passes")
         client = Client(fixture.mqadmin("127.0.0.1:9876"))
         assert "broker-a" in client.admin("clusterList"), "the broker's name must not be the host name"
         client.send()
         broker.stop()
         broker.start()
-        until("the health check", broker.healthy)
+        until(broker.healthy, WAIT_SECONDS, "the health check passes")
         client.check_nothing_lost()
 
 
@@ -304,14 +302,14 @@ def compose_broker_keeps_messages_across_a_restart(fixture):
 def compose_replicas_survive_a_crash_of_the_master(fixture):
     with fixture.running(compose_specs(fixture, "compose.replicas.yaml", {"ORBITMQ_HOST": HOST})) as services:
         for service in services:
-            until("the health check", service.healthy)
+            until(service.healthy, WAIT_SECONDS, "the health check passes")
         client = Client(fixture.mqadmin(f"{HOST}:9876;{HOST}:9886;{HOST}:9896"))
         # The controllers' ports are not published.
         inside = Client(services[0].exec_command(["mqadmin", "-n", "127.0.0.1:9876"]))
         address = inside.master(in_sync=3)
         client.send()
         next(service for service in services if address == "%s:%d" % service.spec.ports[0][:2]).kill()
-        until("a new master", lambda: inside.master(in_sync=2) != address)
+        until(lambda: inside.master(in_sync=2) != address, WAIT_SECONDS, "there is a new master")
         client.send()
         client.check_nothing_lost()
 
@@ -358,7 +356,7 @@ def await_probes(pod, manifest):
     ports = {port["name"]: port["containerPort"] for port in manifest["ports"]}
     for probe in (manifest["livenessProbe"]["httpGet"], manifest["readinessProbe"]["httpGet"]):
         location = f"{pod.address}:{ports[probe['port']]}{probe['path']}"
-        until(location, lambda: pod.pid() and http_ok(location))
+        until(lambda: pod.pid() and http_ok(location), WAIT_SECONDS, f"{location} responds")
 
 
 @case
@@ -395,25 +393,10 @@ def download_schemas(directory):
     shutil.copy(requirements, stamp)
 
 
-def run_cases(build, scratch, names):
-    fixture = Fixture(build, scratch)
-    cases = [function for function in CASES if not names or function.__name__ in names]
-    failed = 0
-    for function in cases:
-        try:
-            function(fixture)
-            print(f"ok: {function.__name__}", flush=True)
-        except Exception:
-            failed += 1
-            print(f"FAILED: {function.__name__}\n{traceback.format_exc()[-5000:]}", flush=True)
-    print(f"{len(cases) - failed} passed, {failed} failed")
-    return 1 if failed else 0
-
-
 def main():
     build = pathlib.Path(sys.argv[1]).resolve()
     if scratch := os.environ.get("ORBITMQ_RELEASE_TEST_DIR"):
-        return run_cases(build, pathlib.Path(scratch), sys.argv[2:])
+        return run_in_order(lambda _: [Fixture(build, pathlib.Path(scratch))], names=sys.argv[2:])
     download_schemas(build / "schemas")
     # The cases run in new namespaces, so that their processes, mounts and interfaces disappear with them.
     with tempfile.TemporaryDirectory(prefix="release-test.", dir=build) as scratch:

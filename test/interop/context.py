@@ -4,8 +4,8 @@
 import os
 import threading
 
-import peers
-import servers
+from harness import servers
+from interop import peers
 
 # Retries and transaction checks fire after one second. The default delay table would retry after ten.
 SHORT_DELAYS = {

@@ -5,10 +5,8 @@ import json
 import os
 import threading
 
-import servers
-import wire
-from report import check, wait_until
-from suite_cluster import route, table
+from harness import check, servers, until, wire
+from interop.suite_cluster import route, table
 
 CLUSTER = 'DefaultCluster'
 TIMEOUT_SECONDS = 90
@@ -35,7 +33,7 @@ class Stage:
 
     def start(self):
         self._host.start_namesrv()
-        self._host.name_server.wait_for('boot success')
+        self._host.name_server.await_boot()
 
     def host(self, kind, name, **more):
         work = os.path.join(self.work, name)
@@ -64,8 +62,8 @@ class Controller:
         if self._host.kind == 'apache':
             conf.update(mappedFileSize=1 << 20, scanNotActiveBrokerInterval=500)
         self._host.start_controller(conf)
-        self._host.name_server.wait_for('boot success')
-        wait_until(
+        self._host.name_server.await_boot()
+        until(
             lambda: self._call(1005).ext.get('isLeader') == 'true',
             TIMEOUT_SECONDS,
             'the controller is the leader',
@@ -98,13 +96,13 @@ class Group:
         broker.number = number
         self.brokers.append(broker)
         broker.start_broker()
-        broker.broker_process.wait_for('boot success')
+        broker.broker_process.await_boot()
         self.await_roles(self.brokers[0], *self.brokers[1:])
         if number == 1:
             with wire.Connection(broker.broker) as connection:
                 reply = wire.create_topic(connection, self.topic, 1)
             check(reply.code == 0, 'cannot create the topic', reply)
-            wait_until(self._has_topic, TIMEOUT_SECONDS, 'the topic has a route')
+            until(self._has_topic, TIMEOUT_SECONDS, 'the topic has a route')
         return broker
 
     def epoch(self):
@@ -121,7 +119,7 @@ class Group:
             in_sync = sorted(item['brokerId'] for item in state.get('inSyncReplicas', []))
             return state.get('masterAddress'), self.master(), in_sync, state.get('masterEpoch', 0) > after
 
-        wait_until(
+        until(
             lambda: seen() == wanted,
             TIMEOUT_SECONDS,
             lambda: 'the roles are %s; the NameServer reports %s, the controller reports %s'
@@ -146,7 +144,7 @@ class Group:
             return not missing
 
         check(acknowledged, 'nothing was acknowledged')
-        wait_until(
+        until(
             complete, 20, lambda: '%d missing messages are readable: %s' % (len(missing), missing[:10])
         )
 
@@ -170,7 +168,7 @@ class Journal:
     def check(self, more=20):
         """Waits for `more` acknowledgements, then checks that all acknowledged messages are readable."""
         wanted = len(self._acknowledged) + more
-        wait_until(lambda: len(self._acknowledged) >= wanted, TIMEOUT_SECONDS, 'messages are acknowledged')
+        until(lambda: len(self._acknowledged) >= wanted, TIMEOUT_SECONDS, 'messages are acknowledged')
         self._group.check_holds(list(self._acknowledged))
 
     def stop(self):

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Scenarios for the official gRPC clients. Each runs with every language and against every kind of server."""
 
-import peers
-import wire
-from pop_fixture import FAST_RETRY_POLICY, RETRIES, Fixture, await_events, keys_of
-from popping import TIMEOUT_SECONDS
-from report import check, wait_until
-from timer_messages import RECALL_AHEAD_MS, SLOT_MS, now_ms
+from harness import check, until, wire
+from interop import peers
+from interop.pop_fixture import FAST_RETRY_POLICY, RETRIES, Fixture, await_events, keys_of
+from interop.popping import TIMEOUT_SECONDS
+from interop.timer_messages import RECALL_AHEAD_MS, SLOT_MS, now_ms
 
 ATTEMPTS = list(range(1, RETRIES + 2))
 TEXT = 'grüße-订单'
@@ -86,9 +85,9 @@ def warm_up(fixture):
         return job.of('received')
 
     fixture.create()
-    wait_until(lambda: succeeds(fixture.begin('send', prefix='warm', count=1), 'sent'), TIMEOUT_SECONDS,
-               lambda: 'a send succeeds\n' + fixture.client.tail())
-    wait_until(receives, TIMEOUT_SECONDS, lambda: 'a receive succeeds\n' + fixture.client.tail())
+    until(lambda: succeeds(fixture.begin('send', prefix='warm', count=1), 'sent'), TIMEOUT_SECONDS,
+          lambda: 'a send succeeds\n' + fixture.client.tail())
+    until(receives, TIMEOUT_SECONDS, lambda: 'a receive succeeds\n' + fixture.client.tail())
 
 
 def receives_all(fixture, kind, values):

@@ -10,8 +10,8 @@ import pathlib
 import re
 import zipfile
 
-import peers
-from report import check
+from harness import check
+from interop import peers
 
 HEADERS = pathlib.Path(peers.HERE).parent.parent / 'remoting' / 'grpc'
 # The jar contains only Apache's own files. These two messages are Google's.

@@ -10,12 +10,11 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/..')
 
-import command_line  # noqa: E402
-import peers  # noqa: E402
-from context import Context  # noqa: E402
-from elected import Controller, Group, Stage, await_more, steady_java  # noqa: E402
+from interop import command_line, peers
+from interop.context import Context
+from interop.elected import Controller, Group, Stage, await_more, steady_java
 
 CASES = ('down', 'restarted')
 

@@ -12,8 +12,7 @@ import os
 import re
 import shlex
 
-from mqadmin_mask import mask
-from report import CheckFailed
+from interop.mqadmin_mask import mask
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 FORMS = os.path.join(HERE, 'mqadmin_forms.txt')
@@ -117,7 +116,7 @@ class Comparison:
                 if result == 'MISMATCH':
                     bad.append('%s, %s: mqadmin %s\n%s' % (command, form.name, shlex.join(form.words), text))
         if bad:
-            raise CheckFailed('the output differs:\n' + '\n'.join(bad))
+            raise AssertionError('the output differs:\n' + '\n'.join(bad))
 
     def unused(self):
         return [row for row in self._listed if row not in self._used]

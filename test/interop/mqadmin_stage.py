@@ -10,9 +10,7 @@ import os
 import threading
 import time
 
-import servers
-import wire
-from report import check, wait_until
+from harness import check, free_ports, servers, until, wire
 
 BORN_MS = 1700000000000
 TAGS = ('TagA', 'TagB')
@@ -56,7 +54,7 @@ class Stage:
             conf=slave,
             registrar=self.pair.namesrv,
         )
-        self.down = '127.0.0.1:%d' % servers.free_ports(1)
+        self.down = '127.0.0.1:%d' % free_ports(1)
         self._ended, self._beat = threading.Event(), None
         self._connection = None
         self.names = {}
@@ -75,9 +73,9 @@ class Stage:
         self._prepare_billing()
         self._connect_producer()
         self._connect_consumer(peer)
-        wait_until(self._shipping_committed, WAIT, 'the offsets of Shipping are stored')
-        wait_until(self._indexed, WAIT, 'the keys are indexed')
-        wait_until(self._has_rates, WAIT, 'the broker has rates')
+        until(self._shipping_committed, WAIT, 'the offsets of Shipping are stored')
+        until(self._indexed, WAIT, 'the keys are indexed')
+        until(self._has_rates, WAIT, 'the broker has rates')
         self._write_lists()
         self.names = {
             'ns': self.pair.namesrv,
@@ -112,12 +110,12 @@ class Stage:
             with wire.Connection(self.pair.namesrv) as connection:
                 return (connection.call(105, {'topic': topic}).code == 0) == wanted
 
-        wait_until(known, WAIT, 'the NameServer %s %s' % ('knows' if wanted else 'has removed', topic))
+        until(known, WAIT, 'the NameServer %s %s' % ('knows' if wanted else 'has removed', topic))
 
     def _await_slave(self):
         """Starts the slave and waits until it has acknowledged the entire log and replication is idle."""
         self.slave.start_broker()
-        self.slave.broker_process.wait_for('boot success')
+        self.slave.broker_process.await_boot()
 
         # Uses a new connection, because Apache's broker closes the first one after two idle minutes.
         def is_idle():
@@ -130,13 +128,13 @@ class Stage:
                 for replica in replicas
             )
 
-        wait_until(is_idle, WAIT, 'the slave has the log')
+        until(is_idle, WAIT, 'the slave has the log')
 
         def follows():
             with wire.Connection(self.slave.broker) as connection:
                 return json.loads(connection.call(907).body)['haClientRuntimeInfo']['lastWriteTimestamp'] > 0
 
-        wait_until(follows, WAIT, 'the slave has reported to its master')
+        until(follows, WAIT, 'the slave has reported to its master')
 
     def _await_no_slave(self):
         self.slave.kill()
@@ -146,7 +144,7 @@ class Stage:
                 response = connection.call(901, {'clusterName': 'DefaultCluster', 'brokerName': 'broker-a'})
             return self.slave.broker.encode() not in response.body
 
-        wait_until(unregistered, WAIT, 'the NameServer has removed the slave')
+        until(unregistered, WAIT, 'the NameServer has removed the slave')
 
     def _send(self, topic, queue, body, properties):
         ext = {
@@ -223,7 +221,7 @@ class Stage:
         def offline():
             return self._connection.call(203, {'consumerGroup': 'Billing'}).code != 0
 
-        wait_until(offline, WAIT, 'Billing is offline')
+        until(offline, WAIT, 'Billing is offline')
         self.await_route('%RETRY%Billing', True)
 
     def _connect_producer(self):

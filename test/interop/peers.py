@@ -4,19 +4,20 @@
 import itertools
 import json
 import os
+import pathlib
 import subprocess
 import threading
 import time
 import zlib
 
-import servers
+from harness import servers
 
 COMPRESSED_BODY_SIZE = 8192
 HERE = os.path.dirname(os.path.abspath(__file__))
 GRPC_PEERS = {'java': 'Peer', 'python': HERE + '/grpc/peer.py', 'nodejs': HERE + '/grpc/peer.js'}
 
 
-class PeerError(Exception):
+class PeerError(AssertionError):
     """A peer failed or timed out. The message names the command and includes the peer's last output."""
 
 
@@ -93,22 +94,24 @@ class Peer:
         self.name, self.ended = name, False
         self._jobs, self._numbers, self._lock = {}, itertools.count(1), threading.Lock()
         self._jobs['0'] = self._boot = Job(self, 0, 'start')
-        self._program = servers.Program(name, command, work, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        # Only the standard output has events, and other lines must not interrupt them.
+        os.makedirs(work, exist_ok=True)
+        self._errors = pathlib.Path(work, name + '.err')
+        with open(self._errors, 'wb') as errors:
+            self._program = servers.launch(name, command, work, stdin=subprocess.PIPE, stderr=errors,
+                                           on_line=self._dispatch)
         self.pid = self._program.pid
-        self._lines = []
-        self._reader = threading.Thread(target=self._read, daemon=True)
-        self._reader.start()
 
-    def _read(self):
-        for line in self._program.stdout:
-            self._lines = self._lines[-40:] + [line.decode('utf-8', 'replace')]
-            try:
-                event = json.loads(line)
-                job = self._jobs[event['id']]
-            except (ValueError, KeyError, TypeError):
-                continue  # Not an event: log output from the client library.
-            job.add(event)
-        self.ended = True
+    def _dispatch(self, line):
+        if line is None:
+            self.ended = True
+            return
+        try:
+            event = json.loads(line)
+            job = self._jobs[event['id']]
+        except (ValueError, KeyError, TypeError):
+            return  # Not an event: log output from the client library.
+        job.add(event)
 
     def ready(self, seconds=30):
         self._boot.until(lambda job: job.of('ready'), seconds, 'the ready event')
@@ -121,9 +124,9 @@ class Peer:
         job = self._jobs[number] = Job(self, number, line)
         with self._lock:
             try:
-                self._program.stdin.write(line.encode() + b'\n')
+                self._program.stdin.write(line + '\n')
                 self._program.stdin.flush()
-            except OSError:
+            except (OSError, ValueError):  # ValueError: kill() has closed the pipe.
                 raise PeerError('%s exited before "%s"\n%s' % (self.name, line, self.tail())) from None
         return job
 
@@ -132,15 +135,11 @@ class Peer:
         return self.begin(name, *words, **values).wait(seconds)
 
     def tail(self):
-        return '--- last lines of %s\n%s%s' % (
-            self.name,
-            ''.join(self._lines[-12:]),
-            servers.tail(self._program.log, 15),
-        )
+        errors = self._errors.read_text(errors='replace').splitlines(keepends=True)[-15:]
+        return '--- last lines of %s\n%s%s' % (self.name, self._program.tail(12), ''.join(errors))
 
     def kill(self):
         self._program.kill()
-        self._reader.join(5)
 
 
 def java(version, peers, work, flags=(), jars=None):

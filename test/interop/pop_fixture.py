@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The fixture of the cases in which a client pops, over remoting or gRPC."""
 
-import peers
-import popping
-import wire
-from popping import TIMEOUT_SECONDS
-from report import check, wait_until
-from suite_cluster import route
+from harness import check, until, wire
+from interop import peers, popping
+from interop.popping import TIMEOUT_SECONDS
+from interop.suite_cluster import route
 
 QUEUES, RETRIES = 2, 2
 FAST_RETRY_POLICY = {'type': 'CUSTOMIZED', 'customizedRetryPolicy': {'next': [1000] * 5}}
@@ -27,7 +25,7 @@ class Fixture:
         check(reply.code == 0, 'cannot create the topic', reply)
         settings = {'retryMaxTimes': retries, 'groupRetryPolicy': policy}
         popping.create_group(self.pair.broker, self.name, consumeMessageOrderly=kind == 'FIFO', **settings)
-        wait_until(lambda: route(self.pair.namesrv, self.name), TIMEOUT_SECONDS, 'the topic has a route')
+        until(lambda: route(self.pair.namesrv, self.name), TIMEOUT_SECONDS, 'the topic has a route')
 
     def sent(self, job, count):
         """Waits until the job has sent `count` messages and returns their keys."""

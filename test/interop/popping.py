@@ -3,8 +3,7 @@
 
 import json
 
-import wire
-from report import check, wait_until
+from harness import check, until, wire
 
 POP, ACK, CHANGE, ACK_BATCH = 200050, 200051, 200053, 200151
 PEEK, NOTIFICATION, POLLING_INFO = 200052, 200054, 200055
@@ -46,14 +45,14 @@ def await_committed(broker, topic, group, queues):
         offset = committed_offset(broker, topic, group, queue)
         return end_of(broker, topic, queue) - offset
 
-    wait_until(
+    until(
         lambda: not any(map(behind, range(queues))), TIMEOUT_SECONDS, group + ' has committed everything'
     )
 
 
 def dead_letters(broker, group):
     """Waits for the group's first dead letter, then returns the keys of all of them."""
-    wait_until(lambda: end_of(broker, '%DLQ%' + group), TIMEOUT_SECONDS, group + ' has a dead letter')
+    until(lambda: end_of(broker, '%DLQ%' + group), TIMEOUT_SECONDS, group + ' has a dead letter')
     with wire.Connection(broker) as connection:
         records = wire.read_queue(connection, '%DLQ%' + group, 'TOOLS_CONSUMER')
     return [record['properties']['KEYS'] for record in records]

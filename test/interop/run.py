@@ -9,14 +9,12 @@ import shutil
 import sys
 import tempfile
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/..')
 
-import command_line  # noqa: E402
-import peers  # noqa: E402
-import servers  # noqa: E402
-from context import Context  # noqa: E402
-from report import Report  # noqa: E402
-from suites import STAGES, SUITES  # noqa: E402
+from harness import Report
+from interop import command_line, peers
+from interop.context import Context
+from interop.suites import STAGES, SUITES
 
 
 def main():
@@ -35,11 +33,8 @@ def main():
     try:
         for name in options.parts:
             failures = len(report.failed)
-            try:
+            with report.guard('suite ' + name):
                 SUITES[name](context, report)
-            except (servers.BootError, peers.PeerError) as error:
-                text = str(error)
-                report.case('suite ' + name, fail, text)
             if len(report.failed) > failures:
                 print(context.outputs())
     finally:
@@ -49,10 +44,6 @@ def main():
         else:
             shutil.rmtree(work, ignore_errors=True)
     return report.finish()
-
-
-def fail(text):
-    raise peers.PeerError(text)
 
 
 if __name__ == '__main__':

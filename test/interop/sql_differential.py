@@ -10,11 +10,9 @@ import random
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/..')
 
-import servers  # noqa: E402
-import wire  # noqa: E402
-from report import check  # noqa: E402
+from harness import check, servers, wire
 
 NAMES = 'a b c A TAGS _x$1 android'.split()
 SMALL = '0 1 2 3 5 7'.split()

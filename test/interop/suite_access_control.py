@@ -6,14 +6,12 @@ import json
 import os
 import subprocess
 
-import peers
-import servers
-import wire
-from context import SHORT_DELAYS
-from report import check, wait_until
-from suite_c_api import run_concurrently
-from suite_clients import SERVERS
-from suite_mqadmin import HELP_OPTION
+from harness import check, servers, until, wire
+from interop import peers
+from interop.context import SHORT_DELAYS
+from interop.suite_c_api import run_concurrently
+from interop.suite_clients import SERVERS
+from interop.suite_mqadmin import HELP_OPTION
 
 KINDS = ('apache', 'ours')
 JAVA = 'java-5.5.0'
@@ -129,7 +127,7 @@ class Secured:
         self.admin('updateTopic', *self.on, '-t', name, '-r', '4', '-w', '4')
         self.admin('updateSubGroup', *self.on, '-g', name)
         with wire.Connection(self.pair.namesrv) as namesrv:
-            wait_until(lambda: namesrv.call(105, {'topic': name}).code == 0, 60, name + ' has a route')
+            until(lambda: namesrv.call(105, {'topic': name}).code == 0, 60, name + ' has a route')
         return {'namesrv': self.pair.namesrv, 'topic': name, 'group': name}
 
     def entries(self, name):

@@ -4,7 +4,7 @@
 
 import re
 
-from report import check, wait_until
+from harness import check, until
 
 TOPIC, GROUP, COUNT = 'AdminTopic', 'AdminGroup', 10
 
@@ -63,7 +63,7 @@ class Admin:
         def routed():
             return '"readQueueNums":3' in self._admin_quiet('topicRoute', '-t', TOPIC)
 
-        wait_until(routed, 20, 'the NameServer knows the topic')
+        until(routed, 20, 'the NameServer knows the topic')
 
     def _admin_quiet(self, *words):
         events = self.client.run('admin', *words, '-n', self.pair.namesrv)
@@ -133,7 +133,7 @@ class Admin:
             )
             return all(row[3] == row[4] and row[5] == '0' for row in rows)
 
-        wait_until(consumed, 15, 'the group has consumed everything')
+        until(consumed, 15, 'the group has consumed everything')
 
     def _consumer_connection(self):
         job = self.client.begin(
@@ -182,7 +182,7 @@ class Admin:
             rows = self._rows(self._admin('queryMsgByKey', '-t', TOPIC, '-k', self.sent[1]['key']))
             return [row for row in rows if row[0] == self.sent[1]['msgId']]
 
-        rows = wait_until(found, 10, 'the key is indexed')
+        rows = until(found, 10, 'the key is indexed')
         check(len(rows) == 1, 'found more than once', rows)
         check(
             rows[0][1:3] == [str(self.sent[1]['queue']), str(self.sent[1]['offset'])],

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A topic of type BatchCQ: every client sends batches to it and receives individual messages."""
 
-import wire
-from report import check, wait_until
-from suite_clients import COUNT
+from harness import check, until, wire
+from interop.suite_clients import COUNT
 
 NAMES = ('java-5.5.0', 'java-4.9.7', 'go', 'sdk')
 TOPIC = 'InnerBatches'
@@ -30,7 +29,7 @@ def fill(context, pair, senders=NAMES):
         )
         empty = broker.call(31, {'topic': TOPIC, 'queueId': 0})
         check(empty.ext.get('offset') == '-1', 'wrong minimum offset of an empty queue', empty)
-        wait_until(lambda: namesrv.call(105, {'topic': TOPIC}).code == 0, 60, 'the topic has a route')
+        until(lambda: namesrv.call(105, {'topic': TOPIC}).code == 0, 60, 'the topic has a route')
         where = {'namesrv': pair.namesrv, 'group': 'P-batches', 'topic': TOPIC}
         for name in senders:
             job = context.peer(name).begin('send', mode='batch', count=COUNT, prefix=name, tag=name, **where)

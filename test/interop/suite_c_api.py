@@ -6,10 +6,9 @@ import os
 import subprocess
 import sys
 
-import python_peer
-import wire
-from report import CheckFailed, check, wait_until
-from servers import without_load_shedding
+from harness import check, until, wire
+from harness.servers import without_load_shedding
+from interop import python_peer
 
 CASE_SECONDS = 90
 
@@ -64,7 +63,7 @@ class Cases:
         with wire.Connection(self.pair.broker) as broker:
             check(wire.create_topic(broker, topic, 4).code == 0, 'cannot create ' + topic)
         with wire.Connection(self.pair.namesrv) as namesrv:
-            wait_until(lambda: namesrv.call(105, {'topic': topic}).code == 0, 60, topic + ' has a route')
+            until(lambda: namesrv.call(105, {'topic': topic}).code == 0, 60, topic + ' has a route')
 
     def _run(self, command, topic, **variables):
         self._create(topic)
@@ -76,7 +75,7 @@ class Cases:
                 command + [self.pair.namesrv, topic], cwd=self.work, env=environment, stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT, text=True, errors='replace', timeout=CASE_SECONDS, check=False)
         except subprocess.TimeoutExpired as error:
-            raise CheckFailed('no exit within %d s; output: %s' % (CASE_SECONDS, error.output)) from None
+            raise AssertionError('no exit within %d s; output: %s' % (CASE_SECONDS, error.output)) from None
         # Python only prints an exception that a callback raises.
         clean = result.returncode == 0 and not result.stdout
         check(clean, 'exit status %d' % result.returncode, result.stdout)

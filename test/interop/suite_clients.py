@@ -3,9 +3,8 @@
 
 import collections
 
-import peers
-import wire
-from report import check, wait_until
+from harness import check, until, wire
+from interop import peers
 
 MODES = ('sync', 'async', 'oneway', 'batch', 'compressed')
 COUNT = 8
@@ -165,7 +164,7 @@ def retry(context, pair, name, group):
     )
     total = RETRY_MESSAGES * (RETRY_TIMES + 1)
     job.until(lambda job: len(job.of('received')) >= total, 50, '%d deliveries' % total)
-    dead = wait_until(
+    dead = until(
         lambda: dead_letters(pair.broker, group), 20, 'the dead-letter queue of %s has all messages' % group
     )
     job.stop()

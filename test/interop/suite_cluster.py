@@ -8,11 +8,9 @@ import re
 import subprocess
 import threading
 
-import servers
-import timer_messages
-import wire
-from logs import log_end
-from report import check, wait_until
+from harness import check, servers, until, wire
+from harness.logs import log_end
+from interop import timer_messages
 
 # Apache's slave first syncs its master's metadata 60 s after startup, and every 60 s after that.
 APACHE_SYNC_SECONDS = 100
@@ -40,7 +38,7 @@ class Cluster:
     def run(self, report):
         try:
             self.namesrv.start_namesrv()
-            self.namesrv.name_server.wait_for('boot success')
+            self.namesrv.name_server.await_boot()
             self.context.begin_peers('java-5.5.0', 'sdk')
             crossed = [
                 ReplicaPair(self, 'cross-a', 'apache', 'ours'),
@@ -91,8 +89,8 @@ class Cluster:
 
     def boot(self, pair):
         pair.start_broker()
-        pair.broker_process.wait_for('boot success')
-        wait_until(
+        pair.broker_process.await_boot()
+        until(
             lambda: self.members(pair.name).get(str(pair.number)) == pair.broker,
             30,
             '%s-%d is registered' % (pair.name, pair.number),
@@ -133,14 +131,14 @@ class Cluster:
         pair = [self.broker('ours', 'far-a', number, **small_cache) for number in (0, 1)]
         topic = 'FarBehind'
         create_topic(pair[0].broker, topic)
-        wait_until(lambda: route(self.address, topic), 20, 'the topic has a route')
+        until(lambda: route(self.address, topic), 20, 'the topic has a route')
         self.context.peer('sdk').run(
             'send', namesrv=self.address, group='FarProducer', topic=topic, count=LARGE_BACKLOG, prefix='far'
         )
         fill(pair[0].broker, os.sysconf('SC_PHYS_PAGES') * os.sysconf('SC_PAGE_SIZE') // 90)
         end = log_end(pair[0].broker)
-        wait_until(lambda: log_end(pair[1].broker) == end, 120, 'the slave has the log up to %d' % end)
-        wait_until(lambda: topic_known(pair[1], topic), 30, 'the slave has the topic')
+        until(lambda: log_end(pair[1].broker) == end, 120, 'the slave has the log up to %d' % end)
+        until(lambda: topic_known(pair[1], topic), 30, 'the slave has the topic')
         before = [served_count(item) for item in pair]
         events = self.context.peer('java-5.5.0').run(
             'consume',
@@ -163,7 +161,7 @@ class Cluster:
         pairs = [self.broker('ours', 'load-a', 0), self.broker('ours', 'load-b', 0)]
         for pair in pairs:
             create_topic(pair.broker, 'Load')
-        wait_until(lambda: len(route(self.address, 'Load')['brokerDatas']) == 2, 20, 'both serve the topic')
+        until(lambda: len(route(self.address, 'Load')['brokerDatas']) == 2, 20, 'both serve the topic')
         jobs = {
             name: self.context.peer(name).begin(
                 'send',
@@ -220,7 +218,7 @@ class ReplicaPair:
                 and seen['offsets'].get(topic + '@' + group, {}).get('1') == 5
             )
 
-        wait_until(synced, seconds, lambda: 'the slave has the metadata: %s' % json.dumps(seen)[:1500])
+        until(synced, seconds, lambda: 'the slave has the metadata: %s' % json.dumps(seen)[:1500])
 
     def timers(self):
         """Kills the master. The slave must deliver pending timer messages and skip those known as delivered.
@@ -229,11 +227,11 @@ class ReplicaPair:
         sent.schedule(master.broker)
         known = sent.settle(master.broker, os.path.join(master.work, 'store'))
         end = log_end(master.broker)
-        wait_until(lambda: (log_end(slave.broker) or 0) >= end, 90, 'the slave has the log up to %d' % end)
-        wait_until(lambda: self._slave_has_checkpoint(known), 90, 'the slave has synced %s' % (known,))
+        until(lambda: (log_end(slave.broker) or 0) >= end, 90, 'the slave has the log up to %d' % end)
+        until(lambda: self._slave_has_checkpoint(known), 90, 'the slave has synced %s' % (known,))
         master.kill()
         sent.ended(known)
-        wait_until(lambda: '0' not in self.cluster.members(self.name), 30, 'the master is unregistered')
+        until(lambda: '0' not in self.cluster.members(self.name), 30, 'the master is unregistered')
         if slave.kind == 'ours':
             self.cluster.switch_to(slave, '--force')
         else:
@@ -265,18 +263,18 @@ class Failover:
 
     def run(self, consumer):
         create_topic(self.master.broker, self.topic)
-        wait_until(lambda: route(self.cluster.address, self.topic), 20, 'the topic has a route')
+        until(lambda: route(self.cluster.address, self.topic), 20, 'the topic has a route')
         self._send(BACKLOG, 'held')
-        wait_until(
+        until(
             lambda: sum(ends(self.slave, self.topic)) == BACKLOG,
             90,
             lambda: 'the slave has the log: %s' % ends(self.slave, self.topic),
         )
-        wait_until(
+        until(
             lambda: topic_known(self.slave, self.topic), APACHE_SYNC_SECONDS, 'the slave has the topic'
         )
         self.master.kill()
-        wait_until(
+        until(
             lambda: '0' not in self.cluster.members(self.master.name), 30, 'the master is unregistered'
         )
         job = self.cluster.context.peer(consumer).begin(
@@ -288,9 +286,9 @@ class Failover:
         )
         try:
             job.until(lambda item: len(item.of('received')) >= BACKLOG, 60, 'the backlog on the slave')
-            wait_until(lambda: self._committed(self.slave) == BACKLOG, 30, 'the slave has the commits')
+            until(lambda: self._committed(self.slave) == BACKLOG, 30, 'the slave has the commits')
             self.cluster.boot(self.master)
-            wait_until(
+            until(
                 lambda: self._committed(self.master) == BACKLOG,
                 30,
                 lambda: "the master has the slave's commits: %s" % self._committed(self.master),
@@ -301,7 +299,7 @@ class Failover:
                 60,
                 'the messages sent after the restart',
             )
-            wait_until(
+            until(
                 lambda: self._committed(self.master) == BACKLOG + MORE, 30, 'the master has the last commits'
             )
         finally:

@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each client compresses bodies with each algorithm, and every client must decompress them."""
 
-import peers
-import suite_clients
-import wire
-from report import check
+from harness import check, wire
+from interop import peers, suite_clients
 
 # sysFlag: bit 0 and the algorithm in bits 8 to 10.
 FLAGS = {'ZLIB': 0x301, 'LZ4': 0x101, 'ZSTD': 0x201}

@@ -7,9 +7,7 @@ import re
 import urllib.error
 import urllib.request
 
-import servers
-import wire
-from report import check, wait_until
+from harness import check, servers, until, wire
 
 TOPIC, GROUP = 'ConsoleTopic', 'ConsoleGroup'
 UPDATE_CONSUMER_OFFSET = 15
@@ -19,9 +17,9 @@ class Console:
     def __init__(self, context):
         self.apache = context.servers('apache')
         command = [os.path.join(context.build, 'bin/mqadmin'), 'console', '-n', self.apache.namesrv]
-        self.program = servers.Program('console', [*command, '--listen=127.0.0.1:0'], context.work)
+        self.program = servers.launch('console', [*command, '--listen=127.0.0.1:0'], context.work)
         self.program.wait_for('to stop it')
-        self.url = re.search(r'http://\S+', servers.tail(self.program.log)).group() + '/api/v1'
+        self.url = re.search(r'http://\S+', self.program.tail()).group() + '/api/v1'
 
     def call(self, path, method='GET', status=200, **parameters):
         body = json.dumps(parameters).encode() if method in ('POST', 'PUT') else None
@@ -42,11 +40,11 @@ class Console:
 
     def messages(self):
         self.call('/topics/' + TOPIC, 'PUT', queues=1)
-        wait_until(lambda: self.items('/topics?q=' + TOPIC), 40, 'the topic is listed')
+        until(lambda: self.items('/topics?q=' + TOPIC), 40, 'the topic is listed')
         path = '/topics/%s/messages' % TOPIC
         for number in range(3):
             self.call(path, 'POST', body='b%d' % number, keys='k%d' % number, properties={'n': str(number)})
-        wait_until(
+        until(
             lambda: len(self.items(path)) == 3 and self.items('/topics/%s/search?q=k2' % TOPIC),
             40,
             'the messages are indexed',
@@ -76,7 +74,7 @@ class Console:
         self.call(path + '?removeOffset=true', 'DELETE')
 
     def cluster(self):
-        wait_until(lambda: self.call('/history')['samples'], 40, 'the console has a sample')
+        until(lambda: self.call('/history')['samples'], 40, 'the console has a sample')
         check(not self.call('/session')['extensions'], 'the console has mistaken the broker for OrbitMQ')
         check(self.call('/overview')['replicaGroups'][0]['replicas'][0]['master'], self.call('/overview'))
         broker = '/brokers/' + self.apache.broker

@@ -11,10 +11,10 @@ import re
 import subprocess
 import threading
 
-import wire
-from elected import CLUSTER, TIMEOUT_SECONDS, Controller, Group, Journal, Stage, await_more, steady_java
-from report import check, wait_until
-from suite_mqadmin import ATTEMPTS, TRY_AGAIN, java_tool
+from harness import check, until, wire
+from interop.elected import (CLUSTER, TIMEOUT_SECONDS, Controller, Group, Journal, Stage, await_more,
+                             steady_java)
+from interop.suite_mqadmin import ATTEMPTS, TRY_AGAIN, java_tool
 
 OPTION = 'enableElectUncleanMaster'
 
@@ -173,7 +173,7 @@ class Mixed:
         def others():
             return self.controller.replicas(self.group.name)['notInSyncReplicas']
 
-        wait_until(
+        until(
             lambda: [replica['alive'] for replica in others()] == [False],
             TIMEOUT_SECONDS,
             'the other broker is reported as dead',
@@ -298,7 +298,7 @@ class UnderApache(Mixed):
         """
         epoch = self.group.epoch()
         self.orbitmq.broker_process.kill()
-        wait_until(
+        until(
             lambda: self.group.epoch() > epoch, TIMEOUT_SECONDS, "the controller detects the master's failure"
         )
         heartbeat = {'clusterName': CLUSTER, 'brokerName': self.group.name, 'brokerAddr': self.orbitmq.broker}

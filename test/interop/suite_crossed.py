@@ -3,10 +3,8 @@
 
 import os
 
-import servers
-import suite_clients
-import wire
-from report import check, wait_until
+from harness import check, servers, until, wire
+from interop import suite_clients
 
 CLIENTS = ('java-5.5.0', 'sdk')
 OTHER = {'ours': 'apache', 'apache': 'ours'}
@@ -82,7 +80,7 @@ class Crossed:
             return connection.call(105, {'topic': topic})
 
     def _routed(self, topic, queues):
-        reply = wait_until(
+        reply = until(
             lambda: self._route(topic).code == 0 and self._route(topic), 20, 'the NameServer knows ' + topic
         )
         check(self.pair.broker.encode() in reply.body, 'the route has the wrong broker', reply)
@@ -93,12 +91,12 @@ class Crossed:
         topic = 'Crossed-' + self.kind
         self.registry.name_server.kill()
         self.registry.start_namesrv()
-        self.registry.name_server.wait_for('boot success')
+        self.registry.name_server.await_boot()
         self.pair.name_server = self.registry.name_server
-        wait_until(lambda: self._route(topic).code == 0, 45, 'the route of %s is back' % topic)
+        until(lambda: self._route(topic).code == 0, 45, 'the route of %s is back' % topic)
         self._routed(topic, 4)
 
     def _broker_killed(self):
         check(self._route('TBW102').code == 0, 'the route is missing before the kill')
         self.pair.broker_process.kill()
-        wait_until(lambda: self._route('TBW102').code == 17, 15, 'the route is removed')
+        until(lambda: self._route('TBW102').code == 17, 15, 'the route is removed')

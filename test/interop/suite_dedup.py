@@ -6,9 +6,7 @@ import socket
 import socketserver
 import threading
 
-import servers
-import wire
-from report import check, wait_until
+from harness import check, servers, until, wire
 
 SEND_CODES = (10, 310, 320)
 SYSTEM_ERROR = 1
@@ -81,7 +79,7 @@ def retry(peer, pair, proxy, mode, window, recognized):
     with wire.Connection(pair.broker) as broker, wire.Connection(pair.namesrv) as namesrv:
         created = wire.create_topic(broker, topic, 2, attributes='+dedup.window=%d' % window)
         check(created.code == 0, 'cannot create the topic', created)
-        wait_until(lambda: namesrv.call(105, {'topic': topic}).code == 0, 30, 'the topic has a route')
+        until(lambda: namesrv.call(105, {'topic': topic}).code == 0, 30, 'the topic has a route')
         proxy.withheld_ids.clear()
         events = peer.run('send', namesrv=pair.namesrv, group=topic, topic=topic, mode=mode, count=COUNT,
                           prefix=topic)
@@ -92,4 +90,4 @@ def retry(peer, pair, proxy, mode, window, recognized):
             return sum(len(wire.read_queue(broker, topic, 'checker', queue)) for queue in range(2))
 
         expected = COUNT if recognized else 2 * COUNT
-        wait_until(lambda: stored() == expected, 10, '%d messages are stored' % expected)
+        until(lambda: stored() == expected, 10, '%d messages are stored' % expected)

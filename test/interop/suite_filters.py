@@ -2,10 +2,9 @@
 """SQL92 filters: Java clients and the SDK against OrbitMQ, the SDK against Apache, and a differential test.
 """
 
-import sql_differential
-import wire
-from report import check, wait_until
-from suite_clients import SERVERS
+from harness import check, until, wire
+from interop import sql_differential
+from interop.suite_clients import SERVERS
 
 CONDITION = "TAGS IN ('paid', 'sent') AND n BETWEEN 2 AND 7 AND city NOT STARTSWITH 'L''A'"
 # (properties, matches). The last message matches, so receiving it shows that all earlier ones were filtered.
@@ -50,7 +49,7 @@ def fill(pair, topic, prefix):
             reply = wire.send(broker, topic, b'order', {**properties, 'KEYS': prefix + str(at)})
             check(reply.code == 0, 'a send failed', reply.remark)
     with wire.Connection(pair.namesrv) as namesrv:
-        wait_until(lambda: namesrv.call(105, {'topic': topic}).code == 0, 60, 'there is a route for ' + topic)
+        until(lambda: namesrv.call(105, {'topic': topic}).code == 0, 60, 'there is a route for ' + topic)
     return [prefix + str(at) for at, (_, matches) in enumerate(MESSAGES) if matches]
 
 
@@ -87,7 +86,7 @@ def filters_disabled(context):
     set_property_filter(pair, b'false')
     keys = fill(pair, 'Sql-off', 'old')
     job = subscribe(context, pair, 'sdk', 'Sql-off')
-    wait_until(
+    until(
         lambda: 'enablePropertyFilter=true' in job.peer.tail(), 60, 'the SDK logs the option to enable'
     )
     set_property_filter(pair, b'true')

@@ -4,11 +4,10 @@
 import os
 import subprocess
 
-import wire
-from report import check, wait_until
-from suite_clients import dead_letters
-from suite_filters import selects_matching
-from suite_ordered import Topic, same_shares
+from harness import check, until, wire
+from interop.suite_clients import dead_letters
+from interop.suite_filters import selects_matching
+from interop.suite_ordered import Topic, same_shares
 
 COUNT = 20
 
@@ -50,7 +49,7 @@ class FedTopic(Topic):
                     queue: broker.call(14, {**header, 'queueId': queue}).ext.get('offset') for queue in ends
                 }
 
-            wait_until(lambda: offsets() == ends, 30, lambda: 'the offsets %s are %s' % (offsets(), ends))
+            until(lambda: offsets() == ends, 30, lambda: 'the offsets %s are %s' % (offsets(), ends))
 
 
 def by_queue(events):
@@ -80,7 +79,7 @@ def retries(context):
     topic.feed(2)
     job = topic.member('go', ordered='on', fail='on', max_reconsume=0)
     try:
-        dead = wait_until(
+        dead = until(
             lambda: dead_letters(topic.pair.broker, topic.name), 40, 'both messages are dead-lettered'
         )
     finally:
@@ -110,7 +109,7 @@ def pull_from(context):
     sent = topic.feed(5)
     with wire.Connection(topic.pair.broker) as broker:
         queue = {'topic': topic.name, 'queueId': 0}
-        wait_until(lambda: broker.call(30, queue).ext['offset'] == '5', 30, 'all messages are readable')
+        until(lambda: broker.call(30, queue).ext['offset'] == '5', 30, 'all messages are readable')
     job = context.peer('go').begin('poll', **topic.where, broker='broker-a', queue=0, offset=2)
     job.wait()
     check(by_queue(job.of('received')) == by_queue(sent[2:]), 'wrong messages', job.events)
@@ -155,6 +154,6 @@ def await_trace(job, topic, trace, message_id, kind):
         return [line.split()[:2] for line in shown().splitlines() if line.strip().endswith('success')]
 
     try:
-        wait_until(lambda: rows() == [[kind, topic.name]], 30, lambda: 'the trace is shown: ' + shown())
+        until(lambda: rows() == [[kind, topic.name]], 30, lambda: 'the trace is shown: ' + shown())
     finally:
         job.stop()

@@ -12,17 +12,14 @@ import contextlib
 import os
 import pathlib
 
-import grpc_schema
-import peers
-import servers
-import wire
-from certificates import make_certificates
-from context import SHORT_DELAYS
-from grpc_scenarios import CASES, COMPRESSIONS, DENIALS, TRANSPORT, GrpcFixture, warm_up
-from popping import TIMEOUT_SECONDS
-from report import check
-from suite_access_control import INNER, SECRET, Secured
-from suite_filters import set_property_filter
+from harness import check, free_ports, servers, wire
+from harness.certificates import make_certificates
+from interop import grpc_schema, peers
+from interop.context import SHORT_DELAYS
+from interop.grpc_scenarios import CASES, COMPRESSIONS, DENIALS, TRANSPORT, GrpcFixture, warm_up
+from interop.popping import TIMEOUT_SECONDS
+from interop.suite_access_control import INNER, SECRET, Secured
+from interop.suite_filters import set_property_filter
 
 LANGUAGES = tuple(peers.GRPC_PEERS)
 EXAMPLES = pathlib.Path(peers.HERE).parent.parent / 'example' / 'grpc'
@@ -68,7 +65,7 @@ def grpc(context, report):
                                   'tls.server.certPath': certificates + '/server.pem',
                                   'tls.server.keyPath': certificates + '/server.key'})
         for pair in (plain, secured.pair):
-            pair.conf['grpcServerPort'] = servers.free_ports(1)
+            pair.conf['grpcServerPort'] = free_ports(1)
             running.callback(pair.kill)
             pair.start()
         plans = []
@@ -120,7 +117,7 @@ def start_clients(context, running, suite):
 
 
 def start_proxy(context, running, title, pair, users, **settings):
-    port, work = servers.free_ports(2), os.path.join(context.work, title.replace(' ', '-'))
+    port, work = free_ports(2), os.path.join(context.work, title.replace(' ', '-'))
     program = servers.start_proxy(context.peer_directory, work, pair.namesrv, port, **settings)
     running.callback(program.kill)
     program.wait_for('startup successfully')
@@ -176,8 +173,8 @@ def run_cases(report, language, client, target, cases):
 
 def run_examples(context, report):
     """Runs the manual's first programs against a standalone broker with no topics."""
-    work, port = os.path.join(context.work, 'grpc-examples'), servers.free_ports(1)
-    broker = servers.Program('broker', [
+    work, port = os.path.join(context.work, 'grpc-examples'), free_ports(1)
+    broker = servers.launch('broker', [
         os.path.join(context.build, 'bin', 'mqbroker'), '--standalone', '--namesrv-port', '0',
         '--console', 'off', '--set', 'listenPort=0,grpcServerPort=%d' % port], work)
 
@@ -186,15 +183,16 @@ def run_examples(context, report):
         copy = pathlib.Path(work, EXAMPLE_OF[language])
         copy.write_text(source.replace('127.0.0.1:8081', '127.0.0.1:%d' % port), 'utf-8')
         command = peers.grpc_launcher(language, context.peer_directory, work) + [str(copy)]
-        program = servers.Program(language, command, work)
-        status = program.wait(TIMEOUT_SECONDS)
-        program.kill()
-        output = servers.tail(program.log)
+        program = servers.launch(language, command, work)
+        with contextlib.suppress(AssertionError):  # The check below reports the kill.
+            program.wait(TIMEOUT_SECONDS)
+        status = program.kill()
+        output = program.tail()
         check(status == 0 and 'received: hello from ' + language in output.lower().replace('.', ''),
               'exit status %s' % status, output)
 
     try:
-        broker.wait_for('The broker[')
+        broker.await_broker()
         for language in LANGUAGES:
             report.case('grpc: example/grpc/' + EXAMPLE_OF[language], run, language)
     finally:

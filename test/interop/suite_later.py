@@ -7,9 +7,8 @@ All scenarios start up front, because most of them wait several seconds for the 
 import os
 import time
 
-import peers
-import wire
-from report import check, wait_until
+from harness import check, until, wire
+from interop import peers
 
 COUNT = 3
 NAMES = {'ours': "OrbitMQ's broker", 'apache': "Apache's broker"}
@@ -36,7 +35,7 @@ class Part:
         with wire.Connection(self.pair.broker) as connection:
             reply = wire.create_topic(connection, topic, 1)
             check(reply.code == 0, 'cannot create topic ' + topic, reply)
-        wait_until(lambda: self._routed(topic), 20, topic + ' has a route')
+        until(lambda: self._routed(topic), 20, topic + ' has a route')
         return topic
 
     def _routed(self, topic):
@@ -56,7 +55,7 @@ class Part:
         return sorted(record['properties']['KEYS'] for record in self.records(topic))
 
     def await_keys(self, topic, keys):
-        wait_until(
+        until(
             lambda: self.keys(topic) == sorted(keys),
             40,
             lambda: '%s are in %s, which has %s' % (sorted(keys), topic, self.keys(topic)),

@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Light message queues: the Java client and the SDK send to them and consume from them."""
 
-import wire
-from report import check, wait_until
-from suite_clients import COUNT, SERVERS
-from suite_ordered import BOTH, JAVA, Topic
+from harness import check, until, wire
+from interop.suite_clients import COUNT, SERVERS
+from interop.suite_ordered import BOTH, JAVA, Topic
 
 
 def light_queues(context, report):
@@ -29,7 +28,7 @@ def exchange(context, kind, name):
             return [record['properties']['KEYS'] for record in wire.read_queue(broker, queue, 'Reader')]
 
     for queue in (first, second):
-        wait_until(lambda: stored(queue) == keys, 60, lambda: 'all are in %s: %s' % (queue, stored(queue)))
+        until(lambda: stored(queue) == keys, 60, lambda: 'all are in %s: %s' % (queue, stored(queue)))
     where.update(topic=first, parent=topic.name, expect=COUNT, timeout_ms=90000)
     job = context.peer(JAVA).begin('consume', **where)
     where.update(topic=second, group=topic.name + '-sdk')

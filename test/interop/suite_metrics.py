@@ -5,11 +5,10 @@ import json
 import re
 import urllib.request
 
-import wire
-from popping import POP
-from report import check, wait_until
-from suite_pop_queries import Queue
-from timer_messages import now_ms
+from harness import check, until, wire
+from interop.popping import POP
+from interop.suite_pop_queries import Queue
+from interop.timer_messages import now_ms
 
 TOPIC, GROUP, PRODUCER = 'MetricsTopic', 'MetricsGroup', 'MetricsProducer'
 SENT = {'normal': 3, 'fifo': 2, 'delay': 1}
@@ -85,8 +84,8 @@ def compare_pops(context):
         queue = Queue(kind, context.servers(kind).broker, name)
         queue.send('a', 'b')
         for invisible_ms in (1000, 600000, 600000):
-            wait_until(lambda: queue.call(POP, maxMsgNums=1, pollTime=2000, invisibleTime=invisible_ms)[2],
-                       90, 'a message is popped')
+            until(lambda: queue.call(POP, maxMsgNums=1, pollTime=2000, invisibleTime=invisible_ms)[2],
+                  90, 'a message is popped')
         families = scrape(context.servers(kind))
         series[kind] = {key: value if 'messages' in key[0] else value > 0
                         for family in ('rocketmq_messages_out_total', 'rocketmq_throughput_out_total')
@@ -105,7 +104,7 @@ def generate_traffic(context, kind, pages):
             for _ in range(count):
                 reply = client.call(310, send_header(PROPERTIES[kind_of_message]), b'0123456789')
                 check(reply.code == 0, 'a send failed', reply)
-        wait_until(lambda: queue_end(client) == 5, 10, 'all but the delayed message are in the queue')
+        until(lambda: queue_end(client) == 5, 10, 'all but the delayed message are in the queue')
         pulled = pull(client, 4)
         client.call(15, {'consumerGroup': GROUP, 'topic': TOPIC, 'queueId': 0, 'commitOffset': 2})
         reply = client.call(
@@ -133,7 +132,7 @@ def generate_traffic(context, kind, pages):
             lag = of_this_suite(families['rocketmq_consumer_lag_messages'].series)
             return sum(lag.values()) == sum(SENT.values()) - 2 + TRANSACTIONS.count(COMMIT) and families
 
-        pages[kind] = wait_until(page, 30, 'the metrics reflect the traffic')
+        pages[kind] = until(page, 30, 'the metrics reflect the traffic')
 
 
 def send_timers(client):

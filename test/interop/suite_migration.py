@@ -8,12 +8,10 @@ file and data directory. The same Java producers and consumer run from the first
 import os
 import subprocess
 
-import peers
-import servers
-import wire
-from logs import first_difference, log_end
-from report import check, wait_until
-from suite_cluster import create_topic, ends, route, table
+from harness import check, servers, until, wire
+from harness.logs import first_difference, log_end
+from interop import peers
+from interop.suite_cluster import create_topic, ends, route, table
 
 TOPIC, GROUP = 'Migrated', 'MigratedGroup'
 NAMES = {'ours': 'OrbitMQ', 'apache': 'Apache'}
@@ -73,14 +71,14 @@ class Migration:
         for server in self.name_servers:
             server.start_namesrv()
         for server in self.name_servers:
-            server.name_server.wait_for('boot success')
+            server.name_server.await_boot()
         for broker in self.brokers:
             broker.start_broker()
         for broker in self.brokers:
-            broker.broker_process.wait_for('boot success')
+            broker.broker_process.await_boot()
         self._await_registrations()
         create_topic(self.master.broker, TOPIC)
-        wait_until(self._routed, TIMEOUT_SECONDS, 'the topic has a route')
+        until(self._routed, TIMEOUT_SECONDS, 'the topic has a route')
         java = self.context.peer('java-5.5.0')
         self.consumer = java.begin(
             'consume', namesrv=self.address, group=GROUP, topic=TOPIC, timeout_ms=1_800_000
@@ -98,9 +96,9 @@ class Migration:
             stop_gracefully(server.name_server)
             server.kind = kind
             server.start_namesrv()
-            server.name_server.wait_for('boot success')
+            server.name_server.await_boot()
             self._await_registrations()
-            wait_until(self._routed, TIMEOUT_SECONDS, 'the topic has a route')
+            until(self._routed, TIMEOUT_SECONDS, 'the topic has a route')
             listed = self._tool('mqadmin', 'clusterList', '-n', server.namesrv)
             check(all(broker.broker in listed for broker in self.brokers), 'a broker is not listed', listed)
             self._await_sends()
@@ -110,7 +108,7 @@ class Migration:
         self._tool('mqstore', 'verify', os.path.join(broker.work, 'store'))
         broker.kind = kind
         broker.start_broker()
-        broker.broker_process.wait_for('boot success')
+        broker.broker_process.await_boot()
         self._await_registrations()
         self._await_sends()
         self._await_replication()
@@ -133,7 +131,7 @@ class Migration:
         finally:
             audit.stop()
         self._await_replication()
-        wait_until(
+        until(
             lambda: ends(self.slave, TOPIC) == ends(self.master, TOPIC),
             TIMEOUT_SECONDS,
             'both brokers have the same queues',
@@ -157,7 +155,7 @@ class Migration:
         return {event['key'] for job in self.producers for event in job.of('sent')}
 
     def _await_delivery(self, job, keys):
-        wait_until(
+        until(
             lambda: keys <= intact_keys(job),
             TIMEOUT_SECONDS,
             lambda: '%d of %d acknowledged messages are delivered to "%s"'
@@ -173,12 +171,12 @@ class Migration:
             )
 
     def _await_replication(self):
-        end = wait_until(lambda: log_end(self.master.broker), TIMEOUT_SECONDS, 'the master responds')
-        wait_until(lambda: (log_end(self.slave.broker) or 0) >= end, TIMEOUT_SECONDS, 'the slave catches up')
+        end = until(lambda: log_end(self.master.broker), TIMEOUT_SECONDS, 'the master responds')
+        until(lambda: (log_end(self.slave.broker) or 0) >= end, TIMEOUT_SECONDS, 'the slave catches up')
 
     def _await_registrations(self):
         expected = {str(number): broker.broker for number, broker in enumerate(self.brokers)}
-        wait_until(
+        until(
             lambda: all(members(server.namesrv) == expected for server in self.name_servers),
             TIMEOUT_SECONDS,
             'both NameServers list both brokers',
@@ -198,7 +196,7 @@ class Migration:
 
 def stop_gracefully(program):
     program.terminate()
-    check(program.wait(TIMEOUT_SECONDS) is not None, '%s did not shut down' % program.name)
+    program.wait(TIMEOUT_SECONDS)
 
 
 def members(namesrv):

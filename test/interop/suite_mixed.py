@@ -6,8 +6,7 @@ import itertools
 import json
 import time
 
-import wire
-from report import check, wait_until
+from harness import check, until, wire
 
 QUEUES = 8
 COUNT = 80
@@ -32,7 +31,7 @@ class Mixed:
         with wire.Connection(self.pair.broker) as connection:
             reply = wire.create_topic(connection, self.topic, QUEUES)
         check(reply.code == 0, 'cannot create the topic', reply)
-        wait_until(self._routed, 15, 'the NameServer knows the topic')
+        until(self._routed, 15, 'the NameServer knows the topic')
 
     def run_polling(self, report, title):
         self.context.begin_peers('java-5.5.0', 'sdk')
@@ -122,7 +121,7 @@ class Mixed:
                 sorted(every) == ['broker-a:%d' % at for at in range(QUEUES)] and max(sizes) - min(sizes) <= 1
             )
 
-        wait_until(is_balanced, 45, lambda: 'the queues are shared: %s' % self._assigned())
+        until(is_balanced, 45, lambda: 'the queues are shared: %s' % self._assigned())
 
     def _send(self, sender, prefix):
         job = self.context.peer(sender).begin(
@@ -144,7 +143,7 @@ class Mixed:
         def received():
             return {name: job.of('received')[before[name] :] for name, job in self.jobs.items()}
 
-        wait_until(
+        until(
             lambda: sum(map(len, received().values())) >= COUNT,
             30,
             lambda: 'all messages arrive: %s' % {name: len(events) for name, events in received().items()},
@@ -187,4 +186,4 @@ class Mixed:
             check(reply.code == 0, "the broker does not report the group's progress", reply)
             return json.dumps([end - offset for end, offset in zip(ends, offsets)])
 
-        wait_until(lambda: lag() == json.dumps([0] * QUEUES), 20, lambda: 'the lag is zero: ' + lag())
+        until(lambda: lag() == json.dumps([0] * QUEUES), 20, lambda: 'the lag is zero: ' + lag())

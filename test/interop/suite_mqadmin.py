@@ -12,19 +12,11 @@ import subprocess
 import threading
 import time
 
-import peers
-from mqadmin_compare import (
-    SERVERS_HEAD,
-    TOOLS_HEAD,
-    Comparison,
-    Output,
-    read_forms,
-    read_listed,
-    server_lines,
-    tool_lines,
-)
-from mqadmin_stage import Stage
-from report import check
+from harness import check
+from interop import peers
+from interop.mqadmin_compare import (SERVERS_HEAD, TOOLS_HEAD, Comparison, Output, read_forms, read_listed,
+                                     server_lines, tool_lines)
+from interop.mqadmin_stage import Stage
 
 FORM_SECONDS = 300
 ATTEMPTS = 5

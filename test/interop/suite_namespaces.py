@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Namespaces: the Java client and the SDK map a name to the same topic and group."""
 
-import wire
-from report import check, wait_until
-from suite_clients import SERVERS
-from suite_ordered import BOTH, JAVA, Topic
+from harness import check, until, wire
+from interop.suite_clients import SERVERS
+from interop.suite_ordered import BOTH, JAVA, Topic
 
 
 def namespaces(context, report):
@@ -29,4 +28,4 @@ def exchange(context, kind, sender, receiver):
         with wire.Connection(topic.pair.broker) as broker:
             return int(broker.call(14, query).ext.get('offset', 0)) > 0
 
-    wait_until(committed, 30, 'the qualified group has committed an offset')
+    until(committed, 30, 'the qualified group has committed an offset')

@@ -6,9 +6,8 @@ import os
 import random
 import subprocess
 
-import wire
-from report import check, wait_until
-from suite_clients import COUNT, SERVERS, dead_letters
+from harness import check, until, wire
+from interop.suite_clients import COUNT, SERVERS, dead_letters
 
 JAVA = 'java-5.5.0'
 BOTH = ('sdk', JAVA)
@@ -60,7 +59,7 @@ class Topic:
         with wire.Connection(self.pair.broker) as connection:
             check(wire.create_topic(connection, name, queues).code == 0, 'cannot create the topic')
         with wire.Connection(self.pair.namesrv) as connection:
-            wait_until(lambda: connection.call(105, {'topic': name}).code == 0, 30, 'the topic has a route')
+            until(lambda: connection.call(105, {'topic': name}).code == 0, 30, 'the topic has a route')
 
     def send_to_each_queue(self):
         with wire.Connection(self.pair.broker) as connection:
@@ -100,7 +99,7 @@ def hand_over(context, kind):
             topic.send_to_each_queue()
             return len({event['queue'] for event in job.of('received')}) >= count
 
-        wait_until(serves, 90, '%s serves %d queues' % (job.peer.name, count))
+        until(serves, 90, '%s serves %d queues' % (job.peer.name, count))
 
     try:
         for name in ('sdk', JAVA, 'sdk'):
@@ -135,7 +134,7 @@ def retries(context, kind, name):
     sender.run('send', namesrv=topic.pair.namesrv, group='P-ordered', topic=topic.name, count=2, prefix='m')
     job = topic.member(name, ordered='on', fail='on', max_reconsume=2)
     try:
-        dead = wait_until(
+        dead = until(
             lambda: dead_letters(topic.pair.broker, topic.name), 60, 'both messages are dead-lettered'
         )
     finally:
@@ -155,7 +154,7 @@ def global_order(context, kind, name):
     check(result.returncode == 0, 'cannot create the topic', result)
     with wire.Connection(pair.broker) as broker, wire.Connection(pair.namesrv) as namesrv:
         check(wire.create_topic(broker, topic, 4, order='true').code == 0, 'cannot add queues to the topic')
-        wait_until(
+        until(
             lambda: b'"writeQueueNums":4' in namesrv.call(105, {'topic': topic}).body,
             60,
             'the topic has a route',

@@ -3,10 +3,10 @@
 
 import concurrent.futures
 
-import popping
-from pop_fixture import QUEUES, Fixture, await_events
-from popping import TIMEOUT_SECONDS
-from report import check
+from harness import check
+from interop import popping
+from interop.pop_fixture import QUEUES, Fixture, await_events
+from interop.popping import TIMEOUT_SECONDS
 
 JAVA = 'java-5.5.0'
 

@@ -4,10 +4,9 @@
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import popping
-import wire
-from popping import NOTIFICATION, PEEK, POLLING_INFO, POP, TIMEOUT_SECONDS
-from report import check, wait_until
+from harness import check, until, wire
+from interop import popping
+from interop.popping import NOTIFICATION, PEEK, POLLING_INFO, POP, TIMEOUT_SECONDS
 
 
 def pop_queries(context, report):
@@ -38,7 +37,7 @@ class Queue:
             for key in keys:
                 reply = wire.send(connection, self.name, b'job', {'KEYS': key, 'TAGS': key})
                 check(reply.code == 0, 'a send failed', reply)
-        wait_until(
+        until(
             lambda: popping.end_of(self.broker, self.name) == end,
             TIMEOUT_SECONDS,
             'all messages are readable',
@@ -61,7 +60,7 @@ class Queue:
         if self.kind == 'apache':
             # Apache's broker moves the pop offset from a buffer to the offset table in the background. A peek
             # or notification that races with the move can miss both and report the popped message again.
-            wait_until(
+            until(
                 lambda: popping.committed_offset(self.broker, self.name, self.name) > 0,
                 TIMEOUT_SECONDS,
                 'the pop offset is committed',
@@ -95,7 +94,7 @@ def polling_info(queue):
     yield 'no pop waits', queue.call(POLLING_INFO)
     with ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(queue.pop, 'a')
-        wait_until(lambda: queue.call(POLLING_INFO)[1].get('pollingNum') == '1', 50, 'the pop is counted')
+        until(lambda: queue.call(POLLING_INFO)[1].get('pollingNum') == '1', 50, 'the pop is counted')
         yield 'a pop waits', queue.call(POLLING_INFO)
         yield 'the pop waits on a different queue', queue.call(POLLING_INFO, queueId=-1)
         queue.send('a')

@@ -7,10 +7,9 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import popping
-import wire
-from popping import NOTHING, POP, TIMEOUT_SECONDS
-from report import check, wait_until
+from harness import check, until, wire
+from interop import popping
+from interop.popping import NOTHING, POP, TIMEOUT_SECONDS
 
 PRIORITY = '_SYS_MSG_PRIORITY_'
 UPDATE_CONFIG, END_TRANSACTION, GET_ROUTE, UPDATE_GROUP = 25, 37, 105, 200
@@ -80,7 +79,7 @@ class Topic:
 
     def await_route(self):
         with wire.Connection(self.pair.namesrv) as namesrv:
-            wait_until(
+            until(
                 lambda: namesrv.call(GET_ROUTE, {'topic': self.name}).code == 0, TIMEOUT_SECONDS, 'a route'
             )
 
@@ -88,7 +87,7 @@ class Topic:
         return [popping.end_of(self.broker, topic or self.name, queue) for queue in range(self.queues)]
 
     def await_total(self, count, topic=None):
-        wait_until(
+        until(
             lambda: sum(self.ends(topic)) >= count, TIMEOUT_SECONDS, '%d messages are readable' % count
         )
 

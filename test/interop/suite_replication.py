@@ -9,11 +9,9 @@ import os
 import shutil
 import threading
 
-import servers
-import wire
-from logs import first_difference, log_end
-from report import check, wait_until
-from sync_replication import SyncReplication
+from harness import check, servers, until, wire
+from harness.logs import first_difference, log_end
+from interop.sync_replication import SyncReplication
 
 PAIRS = (('apache', 'ours'), ('ours', 'apache'), ('ours', 'ours'))
 NAMES = {'ours': "OrbitMQ's", 'apache': "Apache's"}
@@ -43,7 +41,7 @@ def replication(context, report):
 
 def end_of(address):
     found = []
-    wait_until(lambda: found.append(log_end(address)) or found[-1] is not None, 60, 'the broker responds')
+    until(lambda: found.append(log_end(address)) or found[-1] is not None, 60, 'the broker responds')
     return found[-1]
 
 
@@ -63,7 +61,7 @@ class Load:
 
     def await_more(self, by):
         wanted = self.count() + by
-        wait_until(lambda: self.count() >= wanted, 90, '%d messages are acknowledged' % wanted)
+        until(lambda: self.count() >= wanted, 90, '%d messages are acknowledged' % wanted)
 
     def stop(self):
         self._stopped.set()
@@ -140,7 +138,7 @@ class Replication:
 
     def _start_slave(self):
         self.slave.start_broker()
-        self.slave.broker_process.wait_for('boot success')
+        self.slave.broker_process.await_boot()
 
     def _catches_up(self, load):
         load.await_more(ROUND)
@@ -152,7 +150,7 @@ class Replication:
             end = log_end(self.slave.broker)
             return end is not None and end >= goal
 
-        wait_until(reached, CATCH_UP_SECONDS, 'the slave has the log up to %d' % goal)
+        until(reached, CATCH_UP_SECONDS, 'the slave has the log up to %d' % goal)
 
     def _slave_killed(self, load):
         self.slave.broker_process.kill()
@@ -163,7 +161,7 @@ class Replication:
     def _master_killed(self, load):
         self.master.broker_process.kill()
         self.master.start_broker()
-        self.master.broker_process.wait_for('boot success')
+        self.master.broker_process.await_boot()
         load.await_more(ROUND // 2)
         self._reaches(end_of(self.master.broker))
 
@@ -188,7 +186,7 @@ class Replication:
         # is being sent, so another start repeats the check.
         for _ in range(3):
             self.master.start_broker()
-            wait_until(
+            until(
                 lambda: end_of(self.master.broker) == end or self._slave_was_ignored(),
                 CATCH_UP_SECONDS,
                 lambda: 'the log end is back at %d from %d\n%s' % (end, lost_from, self.master.outputs()),
@@ -199,7 +197,7 @@ class Replication:
         check(False, 'the master ignored its slave three times', self.master.outputs())
 
     def _slave_was_ignored(self):
-        output = servers.tail(self.master.broker_process.log)
+        output = self.master.broker_process.tail()
         return 'cannot query the log range of a slave' in output or "cannot compare this master's" in output
 
     def _fully_replicated(self):
@@ -217,7 +215,7 @@ class Replication:
 
         wanted = ends(self.master.broker)
         check(all(int(end) > 0 for end in wanted), 'queues of the master are empty', wanted)
-        wait_until(
+        until(
             lambda: ends(self.slave.broker) == wanted,
             CATCH_UP_SECONDS,
             lambda: 'the queues end at %s; they end at %s' % (wanted, ends(self.slave.broker)),

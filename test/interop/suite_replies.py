@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Request-reply between Java, Go and the SDK, on OrbitMQ's broker and on Apache's."""
 
-import wire
-from report import check, wait_until
-from suite_later import NAMES, Part
+from harness import check, until, wire
+from interop.suite_later import NAMES, Part
 
 CLIENTS = ('go', 'java-5.5.0', 'sdk')
 # (mode, reply size). Replies of the second size are compressed. The Go peer has only one mode.
@@ -27,9 +26,8 @@ class Replies(Part):
             early = self._request('go', topic) if 'go' in names else []
             known = '%s: go is known before %s replies' % (NAMES[self.pair.kind], responder)
             if early:
-                report.case(
-                    known, wait_until, lambda: self._known('go', topic), 38, "the broker has Go's heartbeats"
-                )
+                report.case(known, until, lambda: self._known('go', topic), 38,
+                            "the broker has Go's heartbeats")
             job = self.context.peer(responder).begin('respond', **self.where(topic))
             self.request_count = 0
             for name in names:

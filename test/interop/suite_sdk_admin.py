@@ -3,8 +3,7 @@
 
 import time
 
-import wire
-from report import check, wait_until
+from harness import check, until, wire
 
 TOPIC, GROUP = 'Administered', 'AdministeredGroup'
 GET_ROUTE, TOPIC_NOT_EXIST = 105, 17
@@ -42,7 +41,7 @@ class Scenario:
     def send(self, count, total):
         self.sdk.run('send', **self.where, count=count, prefix='m%d' % total)
         # Apache's broker builds its queues in the background.
-        wait_until(lambda: self.call('Progress')[0].startswith('end %d,' % total), 30, 'the queue has grown')
+        until(lambda: self.call('Progress')[0].startswith('end %d,' % total), 30, 'the queue has grown')
 
     def create(self):
         self.call('Progress', 'kNotFound')
@@ -61,7 +60,7 @@ class Scenario:
     def reset_stopped(self):
         self.send(2, 2)
         between = int(time.time() * 1000) + 1
-        wait_until(lambda: time.time() * 1000 > between, 5, 'the clock advances')
+        until(lambda: time.time() * 1000 > between, 5, 'the clock advances')
         self.send(1, 3)
         self.expect(['end 3, committed none, lag 3'], 'Progress')
         for offset, method, time_ms in (

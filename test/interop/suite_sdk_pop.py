@@ -3,9 +3,8 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-import popping
-import wire
-from report import check, wait_until
+from harness import check, until, wire
+from interop import popping
 
 TIMEOUT_SECONDS = 180
 # Long enough for an ack on a busy machine.
@@ -37,7 +36,7 @@ def fill(pair, topic, *keys):
             reply = wire.send(broker, topic, b'job', {'KEYS': key, 'TAGS': 'BB' if key == 'other' else 'Aa'})
             check(reply.code == 0, 'a send failed', reply.remark)
     with wire.Connection(pair.namesrv) as namesrv:
-        wait_until(
+        until(
             lambda: namesrv.call(105, {'topic': topic}).code == 0,
             TIMEOUT_SECONDS,
             'there is a route for ' + topic,

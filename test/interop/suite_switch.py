@@ -4,8 +4,8 @@
 The Java and Go clients refresh their routes only every 30 s, and their send timeout is 3 s.
 """
 
-from report import check, wait_until
-from suite_cluster import Cluster, ends, create_topic, route
+from harness import check, until
+from interop.suite_cluster import Cluster, create_topic, ends, route
 
 TOPIC = 'Switched'
 SWITCHES = 2
@@ -24,7 +24,7 @@ class Switch(Cluster):
     def run(self, report):
         try:
             self.namesrv.start_namesrv()
-            self.namesrv.name_server.wait_for('boot success')
+            self.namesrv.name_server.await_boot()
             self.context.begin_peers(*SENDERS)
             report.case(
                 'the master switches under load and back: no send fails, no message is lost',
@@ -39,7 +39,7 @@ class Switch(Cluster):
             for number, role in enumerate(('SYNC_MASTER', 'SLAVE'))
         ]
         create_topic(pair[0].broker, TOPIC)
-        wait_until(lambda: route(self.address, TOPIC), 20, 'the topic has a route')
+        until(lambda: route(self.address, TOPIC), 20, 'the topic has a route')
         consumer = self.context.peer('java-5.5.0').begin(
             'consume', namesrv=self.address, group='SwitchedGroup', topic=TOPIC, timeout_ms=300000
         )
@@ -79,7 +79,7 @@ class Switch(Cluster):
             )
         finally:
             consumer.stop()
-        wait_until(lambda: ends(pair[0], TOPIC) == ends(pair[1], TOPIC), 30, 'both have the same queues')
+        until(lambda: ends(pair[0], TOPIC) == ends(pair[1], TOPIC), 30, 'both have the same queues')
         stored = sum(ends(pair[0], TOPIC))
         # A client retries a send that was waiting for the slave at the moment of the switch.
         check(stored - len(sent) <= 64 * SWITCHES, 'too many duplicates were stored', stored - len(sent))

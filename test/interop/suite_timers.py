@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Timer messages from the official clients: all three timer properties, recalls and rejections."""
 
-import peers
-import wire
-from report import check, wait_until
-from suite_cluster import route
-from timer_messages import SLOT_MS, now_ms, read
+from harness import check, until, wire
+from interop import peers
+from interop.suite_cluster import route
+from interop.timer_messages import SLOT_MS, now_ms, read
 
 JAVA = 'java-5.5.0'
 CLIENTS = (JAVA, 'go')
@@ -43,7 +42,7 @@ class Timers:
     def _create_topic(self):
         with wire.Connection(self.pair.broker) as connection:
             check(wire.create_topic(connection, TOPIC, 1).code == 0, 'cannot create the topic')
-        wait_until(lambda: route(self.pair.namesrv, TOPIC), 20, 'the topic has a route')
+        until(lambda: route(self.pair.namesrv, TOPIC), 20, 'the topic has a route')
 
     def _run(self, name, command, **values):
         where = {'namesrv': self.pair.namesrv, 'group': 'Timers-' + name.replace('.', '-'), 'topic': TOPIC}
@@ -96,7 +95,7 @@ class Timers:
         def keys():
             return sorted(record['properties']['KEYS'] for record in read(self.pair.broker, TOPIC))
 
-        wait_until(lambda: keys() == sorted(self.ids), 60, lambda: '%s are %s' % (keys(), sorted(self.ids)))
+        until(lambda: keys() == sorted(self.ids), 60, lambda: '%s are %s' % (keys(), sorted(self.ids)))
         for record in read(self.pair.broker, TOPIC):
             early = self.due[record['properties']['KEYS']] - record['storeTimestamp']
             check(early <= 0, '%d ms early' % early, record)

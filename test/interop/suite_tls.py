@@ -6,11 +6,9 @@ import os
 import socket
 import ssl
 
-import peers
-import servers
-import wire
-from certificates import make_certificates
-from report import check, wait_until
+from harness import check, servers, until, wire
+from harness.certificates import make_certificates
+from interop import peers
 
 COUNT = 6
 
@@ -159,7 +157,7 @@ class Tls:
         pair = self._servers('tls-namesrv', 'enforcing', 'enforcing')
         try:
             pair.start_namesrv()
-            pair.name_server.wait_for('boot success')
+            pair.name_server.await_boot()
             self._raw(pair.namesrv, 'enforcing')
         finally:
             pair.kill()
@@ -169,7 +167,7 @@ class Tls:
         pair = self._servers('tls-other', 'enforcing', 'enforcing', 'other')
         try:
             pair.start_namesrv()
-            pair.name_server.wait_for('boot success')
+            pair.name_server.await_boot()
             try:
                 self._connect_tls(pair.namesrv).close()
             except ssl.SSLCertVerificationError:
@@ -223,6 +221,6 @@ def accepts_plaintext(address):
             return connection.call(9999, timeout=10).code == 3
 
     try:
-        return wait_until(probe, 5, 'the server responds')
+        return until(probe, 5, 'the server responds')
     except (EOFError, ConnectionError):
         return False

@@ -5,8 +5,8 @@ import os
 import re
 import subprocess
 
-from report import check, wait_until
-from suite_later import NAMES, Part
+from harness import check, until
+from interop.suite_later import NAMES, Part
 
 JAVA = 'java-5.5.0'
 DEFAULT_TOPIC = 'RMQ_SYS_TRACE_TOPIC'
@@ -52,7 +52,7 @@ class Traces(Part):
         consumer.until(lambda job: job.of('assigned'), 40, 'startup')
         sent = self._event(peer.run('send', **where, prefix='key'), 'sent')
         stored = trace or DEFAULT_TOPIC
-        wait_until(
+        until(
             lambda: len(self._written(stored)) == 3,
             40,
             lambda: 'there are 3 trace records: %s' % self._written(stored),
@@ -91,7 +91,7 @@ class Traces(Part):
         def rows(text):
             return [line.split()[:2] for line in text.splitlines() if line.strip().endswith('success')]
 
-        wait_until(
+        until(
             lambda: rows(our_output()) == expected,
             30,
             lambda: "OrbitMQ's mqadmin shows the trace: " + our_output(),
@@ -107,7 +107,7 @@ class Traces(Part):
         timed = self._event(self.peer.run('send', **where, prefix='r', after_ms=600000), 'sent')
         self.peer.run('recall', **where, handle=timed['recall'])
         kinds = {'Pub', 'EndTransaction', 'Recall'}
-        wait_until(
+        until(
             lambda: {fields[0] for fields in self._written(trace)} == kinds, 30, 'all trace types are written'
         )
         # Both tools decode all trace records of the message, although they show only the send.

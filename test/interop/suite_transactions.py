@@ -4,9 +4,8 @@
 import collections
 import json
 
-import peers
-import wire
-from report import check, wait_until
+from harness import check, until, wire
+from interop import peers
 
 COUNT = 3
 # The local transaction's outcome, the response to a check, and whether the broker must send a check.
@@ -153,7 +152,7 @@ class Transactions:
             with wire.Connection(self.pair.broker) as connection:
                 return json.loads(connection.call(28).body)['table'].get('transactionsOpen', '0')
 
-        wait_until(lambda: open_count() == '0', 20, 'no transaction is open')
+        until(lambda: open_count() == '0', 20, 'no transaction is open')
 
     def _check_counts(self):
         return [len(job.of('checked')) for job in self.jobs]

@@ -1,40 +1,40 @@
 # SPDX-License-Identifier: Apache-2.0
 """The suites that run.py runs, in order."""
 
-from suite_access_control import access_control
-from suite_admin import admin
-from suite_batches import batches
-from suite_c_api import c_api
-from suite_clients import clients, sdk
-from suite_cluster import cluster
-from suite_compression import compression
-from suite_console import console
-from suite_controller import controller
-from suite_crossed import crossed
-from suite_dedup import dedup
-from suite_filters import filters
-from suite_go_consumers import go_consumers
-from suite_grpc import grpc, grpc_proxy, proxy
-from suite_later import later
-from suite_light_queues import light_queues
-from suite_metrics import metrics
-from suite_migration import migration
-from suite_mixed import mixed, polling
-from suite_mqadmin import mqadmin
-from suite_namespaces import namespaces
-from suite_ordered import ordered
-from suite_pop_mode import pop_mode
-from suite_pop_queries import pop_queries
-from suite_priority import priority
-from suite_replication import replication
-from suite_replies import replies
-from suite_sdk_admin import sdk_admin
-from suite_sdk_pop import sdk_pop
-from suite_switch import switch
-from suite_timers import timers
-from suite_tls import tls
-from suite_traces import traces
-from suite_transactions import transactions
+from interop.suite_access_control import access_control
+from interop.suite_admin import admin
+from interop.suite_batches import batches
+from interop.suite_c_api import c_api
+from interop.suite_clients import clients, sdk
+from interop.suite_cluster import cluster
+from interop.suite_compression import compression
+from interop.suite_console import console
+from interop.suite_controller import controller
+from interop.suite_crossed import crossed
+from interop.suite_dedup import dedup
+from interop.suite_filters import filters
+from interop.suite_go_consumers import go_consumers
+from interop.suite_grpc import grpc, grpc_proxy, proxy
+from interop.suite_later import later
+from interop.suite_light_queues import light_queues
+from interop.suite_metrics import metrics
+from interop.suite_migration import migration
+from interop.suite_mixed import mixed, polling
+from interop.suite_mqadmin import mqadmin
+from interop.suite_namespaces import namespaces
+from interop.suite_ordered import ordered
+from interop.suite_pop_mode import pop_mode
+from interop.suite_pop_queries import pop_queries
+from interop.suite_priority import priority
+from interop.suite_replication import replication
+from interop.suite_replies import replies
+from interop.suite_sdk_admin import sdk_admin
+from interop.suite_sdk_pop import sdk_pop
+from interop.suite_switch import switch
+from interop.suite_timers import timers
+from interop.suite_tls import tls
+from interop.suite_traces import traces
+from interop.suite_transactions import transactions
 
 SUITES = {
     'clients': clients,

@@ -6,10 +6,8 @@ import os
 import signal
 import threading
 
-import servers
-import wire
-from logs import first_difference, log_end
-from report import check, wait_until
+from harness import check, servers, until, wire
+from harness.logs import first_difference, log_end
 
 NAMES = {'ours': "OrbitMQ's", 'apache': "Apache's"}
 TOPIC, QUEUES = 'Promised', 4
@@ -73,7 +71,7 @@ class SyncReplication:
 
     def _start_slave(self):
         self.slave.start_broker()
-        self.slave.broker_process.wait_for('boot success')
+        self.slave.broker_process.await_boot()
 
     def _send(self, count):
         """Sends with a default Java producer and returns the statuses. Every send must yield a SendResult."""
@@ -95,16 +93,16 @@ class SyncReplication:
     def _becomes_ok(self):
         """Sends until the slave has caught up, which no event signals. All later sends must return SEND_OK.
         """
-        wait_until(lambda: self._send(1) == [OK], 60, 'a send returns SEND_OK')
+        until(lambda: self._send(1) == [OK], 60, 'a send returns SEND_OK')
         statuses = self._send(20)
         check(set(statuses) == {OK}, 'wrong status with a healthy slave', statuses)
 
     def _acks_are_replicated(self):
         load = Load(self.master.broker)
         try:
-            wait_until(lambda: load.count(0) >= UNDER_LOAD, 90, 'messages are acknowledged under load')
+            until(lambda: load.count(0) >= UNDER_LOAD, 90, 'messages are acknowledged under load')
             self.slave.broker_process.kill()
-            wait_until(lambda: load.count(10, 11, 12) > 0, 90, "a send reports the slave's failure")
+            until(lambda: load.count(10, 11, 12) > 0, 90, "a send reports the slave's failure")
         finally:
             load.stop()
         log = os.path.join(self.slave.work, 'store', 'commitlog')
@@ -119,7 +117,7 @@ class SyncReplication:
 
     def _without_slave(self):
         # The master may still wait for the slave that was just killed.
-        wait_until(
+        until(
             lambda: self._send(1)[0] in self.no_slave_statuses, 60, 'a send reports that there is no slave'
         )
         statuses = self._send(STATUS_SAMPLES)
@@ -156,7 +154,7 @@ class SyncReplication:
 
     def _equal(self):
         end = log_end(self.master.broker)
-        wait_until(lambda: log_end(self.slave.broker) == end, 60, 'the slave has the log up to %d' % end)
+        until(lambda: log_end(self.slave.broker) == end, 60, 'the slave has the log up to %d' % end)
         self.slave.broker_process.kill()
         self.master.broker_process.kill()
         logs = [os.path.join(side.work, 'store', 'commitlog') for side in (self.master, self.slave)]

@@ -13,9 +13,8 @@ import os
 import struct
 import time
 
-import peers
-import wire
-from report import check, wait_until
+from harness import check, until, wire
+from interop import peers
 
 TOPIC, TIMERS = 'Reminders', 'rmq_sys_wheel_timer'
 SEND, RECALL = 310, 370
@@ -80,7 +79,7 @@ class TimerMessages:
             found = checkpoint(store)
             return found.slot_ms >= due and found.offset >= end
 
-        wait_until(reached, TIMEOUT_SECONDS, lambda: '%s is at %d, %d' % (checkpoint(store), due, end))
+        until(reached, TIMEOUT_SECONDS, lambda: '%s is at %d, %d' % (checkpoint(store), due, end))
         return Checkpoint(due, 0, end, end)
 
     def ended(self, known):
@@ -111,7 +110,7 @@ class TimerMessages:
         def missing():
             return sorted(wanted - set(map(key_of, read(broker, TOPIC))))
 
-        wait_until(lambda: not missing(), TIMEOUT_SECONDS, lambda: 'these messages arrive: %s' % missing())
+        until(lambda: not missing(), TIMEOUT_SECONDS, lambda: 'these messages arrive: %s' % missing())
         return due
 
     def check_delivered(self, broker):
@@ -166,7 +165,7 @@ def call_with_retry(connection, code, ext, body=b''):
         reply = connection.call(code, ext, body, timeout=TIMEOUT_SECONDS)
         return reply.code not in BUSY and reply
 
-    return wait_until(attempt, TIMEOUT_SECONDS, 'the broker accepts request %d' % code)
+    return until(attempt, TIMEOUT_SECONDS, 'the broker accepts request %d' % code)
 
 
 def key_of(record):

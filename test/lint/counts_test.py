@@ -8,17 +8,18 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+sys.path.insert(1, f"{sys.path[0]}/../../cmake")
+
+import bare_path
+import clang_syntax
+import stages
+from build_times import BuildTimes
+from failure_reasons import reasons
+from harness import Report, free_ports
+from test_counts import count_ctest_log, read_expected_counts, too_few_tests
+
 TEST_FOLDER = pathlib.Path(__file__).resolve().parent.parent
-sys.path[:0] = [str(TEST_FOLDER), str(TEST_FOLDER.parent / "cmake")]
-
-import bare_path  # noqa: E402
-import clang_syntax  # noqa: E402
-import stages  # noqa: E402
-from build_times import BuildTimes  # noqa: E402
-from failure_reasons import reasons  # noqa: E402
-from interop.ports import free_ports  # noqa: E402
-from test_counts import count_ctest_log, read_expected_counts, too_few_tests  # noqa: E402
-
 GTEST = "3: [==========] 5 tests from 1 test suite ran.\n3: [  PASSED  ] 5 tests.\n"
 OK = "1/1 Test  #3: store_test ...................   Passed    0.12 sec\n"
 BAD = "1/1 Test  #3: store_test ...................***Failed    0.12 sec\n"
@@ -204,23 +205,17 @@ def main():
     """Runs all cases except the one that needs Clang, which the `clang` stage runs with --clang."""
     if "--clang" in sys.argv:
         return 0 if check_clang() else "FAILED: the Clang check of combined sources"
-    problems = [check_case(*case) for case in CASES]
-    problems += [None if check_expected(text, good) else f"minimums {text!r}" for text, good in (
-        ("unit 3 # three\n\n# comment\n", True), ("unti 3\n", False), ("unit\n", False), ("unit x\n", False),
-        ("unit -1\n", False))]
-    problems.append(None if check_minimum_count() else "minimum count")
-    problems.append(None if check_reasons() else "failure excerpts")
-    problems.append(None if check_ports() else "a port was returned twice")
-    problems.append(None if check_build_times() else "compile seconds per target")
-    problems.append(None if check_united_sources() else "unity build groups")
-    problems.append(None if check_unknown_stage() else "unknown stage is not rejected")
-    problems.append(None if check_bare_path() else "the PATH of a fresh machine")
-    problems.append(None if check_suites() else "suites")
-    failed = [problem for problem in problems if problem]
-    for problem in failed:
-        print(f"FAILED: {problem}")
-    print(f"{len(problems) - len(failed)} passed, {len(failed)} failed")
-    return 1 if failed else 0
+    report = Report(quiet=True)
+    for case in CASES:
+        mismatch = check_case(*case)
+        report.expect("counting", not mismatch, mismatch)
+    for text, good in (("unit 3 # three\n\n# comment\n", True), ("unti 3\n", False), ("unit\n", False),
+                       ("unit x\n", False), ("unit -1\n", False)):
+        report.expect(f"minimums {text!r}", check_expected(text, good))
+    for function in (check_minimum_count, check_reasons, check_ports, check_build_times, check_united_sources,
+                     check_unknown_stage, check_bare_path, check_suites):
+        report.expect(function.__name__, function(), f"expected: {function.__doc__}")
+    return report.finish()
 
 
 if __name__ == "__main__":

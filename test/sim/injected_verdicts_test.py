@@ -11,17 +11,16 @@ import pathlib
 import signal
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from elected_group import eventually  # noqa: E402
-from processes import Sandbox, run_cases  # noqa: E402
+from harness import eventually, run_cases
 
 
 def interrupted_run_catches_nothing(number, verdict, sandbox):
     check = sandbox.start(sys.argv[1], "--check-injected-bugs", "--seeds", "1..1", "--shard", "0/1000")
 
     def child():
-        pids = pathlib.Path(f"/proc/{check.child.pid}/task/{check.child.pid}/children").read_text().split()
+        pids = pathlib.Path(f"/proc/{check.pid}/task/{check.pid}/children").read_text().split()
         assert pids, "the simulator did not start a run"
         return int(pids[0])
 
@@ -33,6 +32,5 @@ def interrupted_run_catches_nothing(number, verdict, sandbox):
 
 if __name__ == "__main__":
     VERDICTS = {signal.SIGPROF: "TIMED OUT", signal.SIGABRT: "CRASHED"}
-    sys.exit(run_cases([(number.name, functools.partial(interrupted_run_catches_nothing, number, verdict))
-                        for number, verdict in VERDICTS.items()],
-                       lambda workdir: Sandbox((None, None, None), workdir)))
+    sys.exit(run_cases(cases={number.name: functools.partial(interrupted_run_catches_nothing, number, verdict)
+                              for number, verdict in VERDICTS.items()}))

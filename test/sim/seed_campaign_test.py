@@ -11,12 +11,12 @@ import re
 import subprocess
 import sys
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import run_cases
+from seed_campaign import Campaign
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
-
-from processes import Sandbox, run_cases, select_cases  # noqa: E402
-from seed_campaign import Campaign  # noqa: E402
-
 SIMULATOR = os.path.abspath(sys.argv[1])
 
 
@@ -65,4 +65,4 @@ def bad_duration_is_rejected(sandbox):
 if __name__ == "__main__":
     CASES = (failure_prints_its_command, first_seed_is_random_and_no_result_is_a_failure,
              every_scenario_runs_but_two_get_most_time, bad_duration_is_rejected)
-    sys.exit(run_cases(select_cases(CASES, ()), lambda workdir: Sandbox((None, None, None), workdir)))
+    sys.exit(run_cases(cases=CASES))

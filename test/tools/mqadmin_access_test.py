@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests mqadmin's security commands and checks, and mqperf, against secured servers.
 
-usage: mqadmin_access_test.py BIN_DIR
+usage: mqadmin_access_test.py BIN_DIR [CASE...]
 """
 
 import json
@@ -10,21 +10,15 @@ import signal
 import stat
 import subprocess
 import sys
-import tempfile
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from mqadmin_program_test import CLUSTER, TIMEOUT, Fixture, Server, run_cases  # noqa: E402
+from fixture import CLUSTER, TIMEOUT, Fixture, main
+from harness import case
 
-CASES = []
 SECRET = "s3cr3t-value"
 FILES = ["admin.credentials", "admin.key", "admin.pem", "ca.key", "ca.pem", "cluster.key", "server.conf",
          "server.key", "server.pem"]
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 class SecuredFixture(Fixture):
@@ -34,23 +28,15 @@ class SecuredFixture(Fixture):
         self.run("initSecurity", "--dir", "security", "--no-context")
         self.security = self.workdir / "security"
         self.options = ("-c", self.security / "server.conf", "--strict")
-        server = self.launch("mqnamesrv", f"kvConfigPath={self.workdir}/kvConfig.json")
-        self.namesrv = "127.0.0.1:" + server.wait_for(r"Name Server boot success.*:(\d+)$")
+        self.start_namesrv(flags=self.options)
         lines = (self.security / "admin.credentials").read_text().split()
         user, password = (line.split("=")[1] for line in lines)
-        self.environment.update(NAMESRV_ADDR=self.namesrv, MQADMIN_TLS_CA=str(self.security / "ca.pem"),
+        self.environment.update(MQADMIN_TLS_CA=str(self.security / "ca.pem"),
                                 ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password)
         self.broker, self.other = self.add_broker("broker-a"), self.add_broker("broker-b")
 
-    def launch(self, program, settings, *args):
-        self.servers.append(Server([self.binaries / program, *self.options, *args,
-                                    "--set=listenPort=0,bindAddress=127.0.0.1," + settings]))
-        return self.servers[-1]
-
     def add_broker(self, name, settings=""):
-        server = self.launch("mqbroker", f"brokerIP1=127.0.0.1,brokerName={name}{settings}",
-                             f"--data-dir={self.workdir}/{name}", "-n=" + self.namesrv)
-        address = "127.0.0.1:" + server.wait_for(r"127\.0\.0\.1:(\d+)\] boot success")
+        address = self.launch_broker(name, name, settings, self.options).await_broker()
         self.until(lambda: address in self.run("queryServer", "-a", self.namesrv).stdout)
         return address
 
@@ -400,15 +386,5 @@ def context_reports_what_it_overrides_and_removes(fixture):
     assert "app.credentials" in removed and "ca.pem" in removed, removed
 
 
-def main():
-    with tempfile.TemporaryDirectory() as workdir:
-        fixture = SecuredFixture(sys.argv[1], workdir)
-        try:
-            fixture.start()
-            return run_cases(CASES, fixture)
-        finally:
-            fixture.stop()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(SecuredFixture))

@@ -2,32 +2,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests client certificates as identities, certificate reloading, and secrets on the command line.
 
-usage: mqadmin_certificate_test.py BIN_DIR
+usage: mqadmin_certificate_test.py BIN_DIR [CASE...]
 """
 
 import http.client
-import pathlib
 import re
 import shutil
 import socket
 import ssl
 import subprocess
 import sys
-import tempfile
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from certificates import make_certificates  # noqa: E402
-from mqadmin_program_test import Fixture, run_cases  # noqa: E402
+from fixture import Fixture, main
+from harness import case
+from harness.certificates import make_certificates
 
-CASES = []
 DENIED = 4
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 def holder_of(name):
@@ -124,7 +116,7 @@ def certificates_reload_once_they_are_consistent(fixture):
     tls = fixture.workdir / "tls"
     shutil.copy(tls / "other.pem", tls / "live.pem")
     fixture.until(lambda: "cannot reload the TLS" in (fixture.workdir / "namesrv.log").read_text())
-    fixture.servers[1].wait_for("(cannot reload) the TLS")
+    fixture.broker_process.wait_for("cannot reload the TLS")
     assert served_names(fixture) == {"server"}
     shutil.copy(tls / "other.key", tls / "live.key")
     fixture.until(lambda: served_names(fixture) == {"other"})
@@ -152,21 +144,15 @@ def write_configuration(workdir):
     return f"-c={workdir}/server.conf"
 
 
-def main():
-    with tempfile.TemporaryDirectory() as workdir:
-        configuration = write_configuration(pathlib.Path(workdir))
-        fixture = Fixture(sys.argv[1], workdir)
-        try:
-            log = fixture.workdir / "namesrv.log"
-            fixture.start_namesrv(",metricsExporterType=PROM,metricsPromExporterPort=0",
-                                  [configuration, f"--log={log}"])
-            fixture.until(lambda: "/metrics" in log.read_text())
-            fixture.metrics_port = int(re.search(r":(\d+)/metrics", log.read_text()).group(1))
-            fixture.start_broker("", [configuration])
-            return run_cases(CASES, fixture)
-        finally:
-            fixture.stop()
+class CertificateFixture(Fixture):
+    def start(self):
+        configuration, log = write_configuration(self.workdir), self.workdir / "namesrv.log"
+        self.start_namesrv(",metricsExporterType=PROM,metricsPromExporterPort=0",
+                           [configuration, f"--log={log}"])
+        self.until(lambda: "/metrics" in log.read_text())
+        self.metrics_port = int(re.search(r":(\d+)/metrics", log.read_text()).group(1))
+        self.start_broker("", [configuration])
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(CertificateFixture))

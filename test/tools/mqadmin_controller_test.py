@@ -2,32 +2,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests mqadmin with a controller and a replica group of two brokers. Each case builds on the previous ones.
 
-usage: mqadmin_controller_test.py BIN_DIR
+usage: mqadmin_controller_test.py BIN_DIR [CASE...]
 """
 
 import json
-import pathlib
 import socket
 import sys
-import tempfile
 import time
 import urllib.request
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from mqadmin_program_test import CLUSTER, Server, Fixture, run_cases  # noqa: E402
-from mqadmin_terminal_test import Terminal  # noqa: E402
-from ports import free_ports  # noqa: E402
+from fixture import CLUSTER, Fixture, main
+from harness import case, free_ports
+from mqadmin_terminal_test import Terminal
 
-CASES = []
 NAME = "broker-a"
 DOWN = "127.0.0.1:1"
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 class ControllerFixture(Fixture):
@@ -53,7 +44,7 @@ class ControllerFixture(Fixture):
         config.write_text(f"controllerDLegerGroup=g\ncontrollerDLegerPeers=n0-{self.controller}\n"
                           f"controllerDLegerSelfId=n0\ncontrollerStorePath={self.workdir}/controller\n"
                           "bindAddress=127.0.0.1\n")
-        self.launch("controller", "mqcontroller", "-c", config).wait_for("(Controller Server boot success)")
+        self.launch("controller", "mqcontroller", "-c", config).await_boot()
         self.until(lambda: self.call("getControllerMetaData", "-a", self.controller).returncode == 0)
 
     def start_replica(self, number):
@@ -61,14 +52,13 @@ class ControllerFixture(Fixture):
                     f"enableControllerMode=true,controllerAddr={self.controller}")
         server = self.launch(number, "mqbroker", f"--data-dir={self.workdir}/data{number}",
                              "-n=" + self.namesrv, "--set=" + settings)
-        self.addresses[number] = "127.0.0.1:" + server.wait_for(r"127\.0\.0\.1:(\d+)\] boot success")
+        self.addresses[number] = server.await_broker()
         self.await_group(master=1, in_sync=list(self.addresses))
 
     def launch(self, key, program, *args):
         self.metrics[key] = f"127.0.0.1:{free_ports(1)}"
         exporter = "--set=metricsExporterType=PROM,metricsPromExporterPort=" + self.metrics[key].split(":")[1]
-        self.processes[key] = Server([self.binaries / program, *args, exporter])
-        self.servers.append(self.processes[key])
+        self.processes[key] = self.sandbox.start(self.binaries / program, *args, exporter)
         return self.processes[key]
 
     def await_ready(self, key):
@@ -78,7 +68,6 @@ class ControllerFixture(Fixture):
         self.until(lambda: reason in self.call("health", "--ready", self.metrics[key]).stderr)
 
     def stop_server(self, key):
-        self.servers.remove(self.processes[key])
         self.processes.pop(key).stop()
 
     def group(self):
@@ -264,7 +253,7 @@ def static_slave_becomes_ready_with_its_master_and_stays_ready(fixture):
     def start(key, more):
         fixture.launch(key, "mqbroker", f"--data-dir={fixture.workdir}/{key}", "-n=" + fixture.namesrv,
                        "--set=listenPort=0,brokerIP1=127.0.0.1,brokerIP2=127.0.0.1,bindAddress=127.0.0.1,"
-                       f"brokerName=static,{more}").wait_for("(boot success)")
+                       f"brokerName=static,{more}").await_boot()
 
     start("slave", "brokerId=1,brokerRole=SLAVE")
     fixture.await_unready("slave", "not replicating from a master")
@@ -276,15 +265,5 @@ def static_slave_becomes_ready_with_its_master_and_stays_ready(fixture):
     fixture.stop_server("slave")
 
 
-def main():
-    with tempfile.TemporaryDirectory() as workdir:
-        fixture = ControllerFixture(sys.argv[1], workdir)
-        try:
-            fixture.start()
-            return run_cases(CASES, fixture)
-        finally:
-            fixture.stop()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(ControllerFixture))

@@ -4,30 +4,21 @@
 
 The cases build on each other.
 
-usage: mqadmin_drain_test.py BIN_DIR
+usage: mqadmin_drain_test.py BIN_DIR [CASE...]
 """
 
-import pathlib
 import signal
 import sys
-import tempfile
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-import wire  # noqa: E402
-from mqadmin_program_test import Fixture, Server, run_cases  # noqa: E402
+from fixture import Fixture, main
+from harness import case, wire
 
-CASES = []
 DRAIN = ("drainBroker", "-b", "broker-a", "--quiet-period", "1s")
 NOT_SAFE = 5
 TOMORROW = int(time.time() + 86400) * 1000
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 class TwoGroups(Fixture):
@@ -42,11 +33,10 @@ class TwoGroups(Fixture):
         if not config.exists():
             config.write_text(f"listenPort=0\nbrokerIP1=127.0.0.1\nbindAddress=127.0.0.1\nbrokerName={name}\n"
                               f"flushDiskType=SYNC_FLUSH\nautoCreateTopicEnable=false\n{more}")
-        server = Server([self.binaries / "mqbroker", f"--data-dir={self.workdir}/{name}",
-                         "-n=" + self.namesrv, f"-c={config}"])
-        self.servers.append(server)
-        self.brokers[name] = server
-        address = "127.0.0.1:" + server.wait_for(r"127\.0\.0\.1:(\d+)\] boot success")
+        self.brokers[name] = self.sandbox.start(
+            self.binaries / "mqbroker", f"--data-dir={self.workdir}/{name}", "-n=" + self.namesrv,
+            f"-c={config}")
+        address = self.brokers[name].await_broker()
         self.until(lambda: address in self.call("clusterList").stdout)
         return address
 
@@ -116,11 +106,11 @@ def dry_run_warns_and_changes_nothing(fixture):
 
 @case
 def timers_stay_while_the_destination_is_unresponsive(fixture):
-    fixture.brokers["broker-b"].child.send_signal(signal.SIGSTOP)
+    fixture.brokers["broker-b"].signal(signal.SIGSTOP)
     try:
         report = fixture.json(*DRAIN, "--rpc-timeout", 2000, code=NOT_SAFE)
     finally:
-        fixture.brokers["broker-b"].child.send_signal(signal.SIGCONT)
+        fixture.brokers["broker-b"].signal(signal.SIGCONT)
     assert report["timersNotMoved"][0]["count"] == 3 and fixture.pending() == fixture.before, report
 
 
@@ -199,15 +189,5 @@ def delayed_message_blocks(fixture):
     fixture.run(*DRAIN, code=NOT_SAFE)
 
 
-def main():
-    with tempfile.TemporaryDirectory() as workdir:
-        fixture = TwoGroups(sys.argv[1], workdir)
-        try:
-            fixture.start()
-            return run_cases(CASES, fixture)
-        finally:
-            fixture.stop()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(TwoGroups))

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests mqadmin against servers that are down, unresponsive or misbehaving.
 
-usage: mqadmin_faults_test.py BIN_DIR
+usage: mqadmin_faults_test.py BIN_DIR [CASE...]
 """
 
 import contextlib
@@ -14,11 +14,11 @@ import subprocess
 import sys
 import threading
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from mqadmin_program_test import CLUSTER, TIMEOUT, main  # noqa: E402
+from fixture import CLUSTER, TIMEOUT, main
+from harness import case
 
-CASES = []
 REGISTER_BROKER = 103
 BROKER_CONFIG = 26
 RUNTIME_STATS = 28
@@ -30,11 +30,6 @@ PULL_MESSAGE = 11
 PULL_NOT_FOUND = 19
 HEARTBEAT = 34
 RUNNING_INFO = 307
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 def frame(header, body=b""):
@@ -481,4 +476,4 @@ def why_reports_failed_queries_as_unknown(fixture):
 
 
 if __name__ == "__main__":
-    sys.exit(main(CASES))
+    sys.exit(main())

@@ -5,34 +5,24 @@
 The brokers listen on 127.0.0.2, and are reached only through mappings: on 127.0.0.1 by servers and internal
 clients, and on 127.0.0.3 by external clients. Each case builds on the previous ones.
 
-usage: mqadmin_networks_test.py BIN_DIR
+usage: mqadmin_networks_test.py BIN_DIR [CASE...]
 """
 
 import contextlib
 import json
-import pathlib
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-import wire  # noqa: E402
-from mqadmin_controller_test import NAME, ControllerFixture  # noqa: E402
-from mqadmin_program_test import CLUSTER, TIMEOUT, run_cases  # noqa: E402
-from ports import free_ports  # noqa: E402
+from fixture import CLUSTER, TIMEOUT, main
+from harness import case, free_ports, wire
+from mqadmin_controller_test import NAME, ControllerFixture
 
-CASES = []
 INTERNAL, LISTENING, EXTERNAL = "127.0.0.1", "127.0.0.2", "127.0.0.3"
 TOPIC = "Mapped"
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 class Mapping:
@@ -92,7 +82,7 @@ class NetworksFixture(ControllerFixture):
                     f"advertisedPort={self.internal[number].port},"
                     f"haAdvertisedPort={self.replication[number].port},externalAddress={external}")
         self.launch(number, "mqbroker", f"--data-dir={self.workdir}/data{number}", "-n=" + self.namesrv,
-                    "--set=" + settings).wait_for("(boot success)")
+                    "--set=" + settings).await_boot()
 
     def routed(self, namesrv, topic=TOPIC):
         """Returns the addresses in the topic's route, the master's first."""
@@ -159,7 +149,7 @@ def write_permission_is_wiped_on_both_ports(fixture):
 
 @case
 def both_networks_follow_a_failover(fixture):
-    fixture.processes[1].child.kill()
+    fixture.processes[1].kill()
     fixture.stop_server(1)
     fixture.await_group(master=2, in_sync=[2])
     fixture.until(lambda: fixture.routed(fixture.outside) == [fixture.external[2].address])
@@ -189,7 +179,7 @@ def standalone_broker_serves_both_networks(fixture):
     fixture.launch("alone", "mqbroker", "--standalone", "--console=off", "--set=grpcServerPort=0",
                    f"--data-dir={fixture.workdir}/alone",
                    "--set=" + settings, f"--namesrv-port={namesrv}",
-                   f"--namesrv-external-port={namesrv + 1}").wait_for("(The broker)")
+                   f"--namesrv-external-port={namesrv + 1}").await_broker()
     fixture.send(outside.address, "to-standalone", topic="alone")
     assert b"to-standalone" in broker.sent
     assert fixture.routed(f"{LISTENING}:{namesrv}", topic="alone") == [f"{LISTENING}:{port}"]
@@ -210,15 +200,5 @@ def invalid_settings_are_rejected(fixture):
         assert done.returncode != 0 and text in done.stderr, (argument, done.stderr)
 
 
-def main():
-    with tempfile.TemporaryDirectory() as workdir:
-        fixture = NetworksFixture(sys.argv[1], workdir)
-        try:
-            fixture.start()
-            return run_cases(CASES, fixture)
-        finally:
-            fixture.stop()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(NetworksFixture))

@@ -2,25 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests mqadmin's offset resets, `message` on retries and tags, and the manual resolution of transactions.
 
-usage: mqadmin_offsets_test.py BIN_DIR
+usage: mqadmin_offsets_test.py BIN_DIR [CASE...]
 """
 
-import pathlib
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-import wire  # noqa: E402
-from mqadmin_program_test import CLUSTER, TIMEOUT, Server, main  # noqa: E402
-
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
+from fixture import CLUSTER, TIMEOUT, main
+from harness import case, wire
 
 
 def offset_of(fixture, group, topic):
@@ -63,12 +54,7 @@ def slave_rejects_offset_reset(fixture):
     topic = fixture.topic("Led", queues=1)
     fixture.run("produce", "-t", topic, input="a\nb\n")
     fixture.run("consume", "-t", topic, "-g", "led", "-e")
-    settings = ("listenPort=0,brokerIP1=127.0.0.1,bindAddress=127.0.0.1,brokerName=broker-a,brokerRole=SLAVE,"
-                "brokerId=1")
-    server = Server([fixture.binaries / "mqbroker", f"--data-dir={fixture.workdir}/slave",
-                     "-n=" + fixture.namesrv, "--set=" + settings])
-    fixture.servers.append(server)
-    slave = "127.0.0.1:" + server.wait_for(r"127\.0\.0\.1:(\d+)\] boot success")
+    slave = fixture.launch_broker("broker-a", "slave", ",brokerRole=SLAVE,brokerId=1").await_broker()
     output = fixture.run("resetOffsetByTime", "-g", "led", "-t", topic, "-s", "0", "-b", slave, "-q", "0",
                          "-o", "1", code=1)
     assert "Can not reset offset in slave broker" in output.stderr, output
@@ -192,4 +178,4 @@ def progress_explains_broadcasting_group(fixture):
 
 
 if __name__ == "__main__":
-    sys.exit(main(CASES))
+    sys.exit(main())

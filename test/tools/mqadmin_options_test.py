@@ -2,23 +2,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests how mqadmin's options combine, and the effect of their values.
 
-usage: mqadmin_options_test.py BIN_DIR
+usage: mqadmin_options_test.py BIN_DIR [CASE...]
 """
 
 import re
 import sys
 import time
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from mqadmin_program_test import CLUSTER, main  # noqa: E402
-
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
+from fixture import CLUSTER, main
+from harness import case
 
 
 @case
@@ -113,4 +107,4 @@ def unspecified_settings_are_preserved(fixture):
 
 
 if __name__ == "__main__":
-    sys.exit(main(CASES))
+    sys.exit(main())

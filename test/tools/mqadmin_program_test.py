@@ -2,123 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs every mqadmin command at least once against OrbitMQ's servers, and checks its output and exit code.
 
-usage: mqadmin_program_test.py BIN_DIR
+usage: mqadmin_program_test.py BIN_DIR [CASE...]
 """
 
 import json
-import os
-import pathlib
-import queue
 import re
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
-import time
 
-TIMEOUT = 120
-CLUSTER = "DefaultCluster"
-CASES = []
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-
-def case(function):
-    CASES.append(function)
-    return function
-
-
-class Server:
-    """A server process that prints its port when it is ready."""
-
-    def __init__(self, args):
-        self.child = subprocess.Popen([str(arg) for arg in args], stdin=subprocess.DEVNULL,
-                                      stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                      errors="replace")
-        self.lines = queue.Queue()
-        self.reader = threading.Thread(target=self._read, daemon=True)
-        self.reader.start()
-
-    def _read(self):
-        for line in self.child.stdout:
-            self.lines.put(line)
-        self.lines.put(None)
-
-    def wait_for(self, pattern):
-        deadline = time.monotonic() + TIMEOUT
-        seen = []
-        while (line := self.lines.get(timeout=max(0.1, deadline - time.monotonic()))) is not None:
-            seen.append(line)
-            if match := re.search(pattern, line):
-                return match.group(1)
-        raise AssertionError(f"no line matched /{pattern}/: {seen[-8:]}")
-
-    def stop(self):
-        self.child.send_signal(signal.SIGTERM)
-        try:
-            self.child.wait(TIMEOUT)
-        except subprocess.TimeoutExpired:
-            self.child.kill()
-            self.child.wait()
-
-
-class Fixture:
-    """One NameServer, one broker, and mqadmin."""
-
-    def __init__(self, binaries, workdir):
-        self.binaries = pathlib.Path(binaries).resolve()
-        self.workdir = pathlib.Path(workdir)
-        self.servers = []
-        self.environment = {name: value for name, value in os.environ.items()
-                            if name not in ("NAMESRV_ADDR", "NO_COLOR") and not name.startswith("MQADMIN_")}
-        self.environment["XDG_CONFIG_HOME"] = str(self.workdir / "config")
-        self.namesrv = self.broker = ""
-
-    def start(self):
-        self.start_namesrv()
-        self.start_broker()
-
-    def start_namesrv(self, more="", flags=()):
-        settings = f"listenPort=0,bindAddress=127.0.0.1,kvConfigPath={self.workdir}/kvConfig.json{more}"
-        server = Server([self.binaries / "mqnamesrv", "--set=" + settings, *flags])
-        self.servers.append(server)
-        self.namesrv = "127.0.0.1:" + server.wait_for(r"Name Server boot success.*:(\d+)$")
-        self.environment["NAMESRV_ADDR"] = self.namesrv
-
-    def start_broker(self, more="", flags=()):
-        settings = f"listenPort=0,brokerIP1=127.0.0.1,bindAddress=127.0.0.1,brokerName=broker-a{more}"
-        server = Server([self.binaries / "mqbroker", f"--data-dir={self.workdir}/data", "-n=" + self.namesrv,
-                         "--set=" + settings, *flags])
-        self.servers.append(server)
-        self.broker = "127.0.0.1:" + server.wait_for(r"127\.0\.0\.1:(\d+)\] boot success")
-        self.until(lambda: "broker-a" in self.call("clusterList").stdout)
-
-    def until(self, condition):
-        deadline = time.monotonic() + TIMEOUT
-        while not condition():
-            assert time.monotonic() < deadline, "timed out waiting for a condition"
-            threading.Event().wait(0.05)
-
-    def stop(self):
-        for server in reversed(self.servers):
-            server.stop()
-
-    def call(self, *args, input=""):
-        return subprocess.run([str(self.binaries / "mqadmin"), *map(str, args)], input=input,
-                              capture_output=True, text=True, errors="replace", timeout=TIMEOUT, check=False,
-                              env=self.environment, cwd=self.workdir)
-
-    def run(self, *args, code=0, input=""):
-        proc = self.call(*args, input=input)
-        assert proc.returncode == code, f"{args}: {proc.returncode}, not {code}: {proc.stdout}{proc.stderr}"
-        return proc
-
-    def json(self, *args, code=0, input=""):
-        return json.loads(self.run(*args, "--json", code=code, input=input).stdout)
-
-    def topic(self, name, queues=2):
-        self.run("updateTopic", "-b", self.broker, "-t", name, "-r", queues, "-w", queues)
-        self.until(lambda: self.call("topicRoute", "-t", name).returncode == 0)
-        return name
+from fixture import CLUSTER, TIMEOUT, main
+from harness import case
 
 
 @case
@@ -571,30 +468,5 @@ def topic_status_has_a_rate_without_a_cluster(fixture):
     fixture.until(lambda: fixture.json("topicStatus", "-t", "Lines")["topicPutTps"] > 0)
 
 
-def run_cases(cases, fixture):
-    """Prints one line per case and the totals; returns the exit status."""
-    failed = 0
-    for function in cases:
-        try:
-            function(fixture)
-            print("ok      ", function.__name__)
-        except Exception as error:  # One failing case must not hide the others.
-            failed += 1
-            print("FAILED  ", function.__name__, repr(error))
-    print(f"{len(cases) - failed} passed, {failed} failed")
-    return 1 if failed else 0
-
-
-def main(cases):
-    """Runs all cases against the same servers; returns the exit status."""
-    with tempfile.TemporaryDirectory() as workdir:
-        fixture = Fixture(sys.argv[1], workdir)
-        try:
-            fixture.start()
-            return run_cases(cases, fixture)
-        finally:
-            fixture.stop()
-
-
 if __name__ == "__main__":
-    sys.exit(main(CASES))
+    sys.exit(main())

@@ -2,24 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows docs/operating/quotas.md with real processes.
 
-usage: mqadmin_quotas_test.py BIN_DIR
+usage: mqadmin_quotas_test.py BIN_DIR [CASE...]
 """
 
-import pathlib
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-import wire  # noqa: E402
-from mqadmin_program_test import CLUSTER, main  # noqa: E402
-
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
+from fixture import CLUSTER, main
+from harness import case, wire
 
 
 def quotas(fixture, *args):
@@ -92,4 +83,4 @@ def consume_names_the_connection_quota(fixture):
 
 
 if __name__ == "__main__":
-    sys.exit(main(CASES))
+    sys.exit(main())

@@ -2,29 +2,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows docs/operating/dead-letters.md: lists, exports and resends dead letters, and releases messages.
 
-usage: mqadmin_redelivery_test.py BIN_DIR
+usage: mqadmin_redelivery_test.py BIN_DIR [CASE...]
 """
 
 import base64
 import json
-import pathlib
 import subprocess
 import sys
 import zlib
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-import wire  # noqa: E402
-from mqadmin_program_test import TIMEOUT, main  # noqa: E402
+from fixture import TIMEOUT, main
+from harness import case, wire
 
-CASES = []
 BINARY = bytes(range(256))
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 def lines(fixture, *args, code=0):
@@ -142,4 +134,4 @@ def dead_letter_resent_to_a_pop_group_counts_as_lag(fixture):
 
 
 if __name__ == "__main__":
-    sys.exit(main(CASES))
+    sys.exit(main())

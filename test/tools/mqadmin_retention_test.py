@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows docs/operating/retention.md against a real broker.
 
-usage: mqadmin_retention_test.py BIN_DIR
+usage: mqadmin_retention_test.py BIN_DIR [CASE...]
 """
 
 import random
@@ -10,9 +10,10 @@ import shutil
 import struct
 import sys
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from mqadmin_program_test import CLUSTER, main  # noqa: E402
+from fixture import CLUSTER, main
+from harness import case
 
 # Without record CRCs, the test can change the store times in the log.
 SETTINGS = (",enabledAppendPropCRC=false,mappedFileSizeCommitLog=131072,maxMessageSize=32768,"
@@ -36,8 +37,9 @@ def set_time(fixture, topic, hours, *more):
     return fixture.json("updateTopic", "-c", CLUSTER, "-t", topic, "-a", f"+reserve.time={hours}", *more)
 
 
+@case
 def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
-    fixture.servers.pop().stop()
+    fixture.broker_process.stop()
     shutil.rmtree(fixture.workdir / "data")
     fixture.start_broker(SETTINGS)
     audit, bulk = fixture.topic("audit"), fixture.topic("bulk")
@@ -49,7 +51,7 @@ def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
     fixture.run("produce", "-t", audit, input="a\nb\n")
     # The producer compresses large bodies, so they must be random to fill segments.
     fixture.run("produce", "-t", bulk, input=(random.Random(1).randbytes(12_000).hex() + "\n") * 30)
-    fixture.servers.pop().stop()
+    fixture.broker_process.stop()
     backdate_log(fixture, 3)
     fixture.start_broker(SETTINGS)
     fixture.until(lambda: fixture.broker in fixture.call("topicRoute", "-t", audit).stdout)
@@ -70,6 +72,7 @@ def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
     assert "topic audit" not in fixture.call("doctor").stdout
 
 
+@case
 def shrinking_a_topic_without_a_group_keeps_its_messages(fixture):
     topic = fixture.topic("unread")
     fixture.run("sendMessage", "-t", topic, "-p", "kept", "-b", "broker-a", "-i", 1)
@@ -79,5 +82,4 @@ def shrinking_a_topic_without_a_group_keeps_its_messages(fixture):
 
 
 if __name__ == "__main__":
-    sys.exit(main([longer_time_holds_the_log_and_shorter_time_hides_messages,
-                   shrinking_a_topic_without_a_group_keeps_its_messages]))
+    sys.exit(main())

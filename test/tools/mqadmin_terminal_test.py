@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests mqadmin's interactive features (colours, prompts, watch mode, completion) and offline commands.
 
-usage: mqadmin_terminal_test.py BIN_DIR
+usage: mqadmin_terminal_test.py BIN_DIR [CASE...]
 """
 
 import errno
@@ -23,18 +23,13 @@ import termios
 import threading
 import time
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from mqadmin_offsets_test import open_transactions  # noqa: E402
-from mqadmin_program_test import CLUSTER, TIMEOUT, main  # noqa: E402
+from fixture import CLUSTER, TIMEOUT, main
+from harness import CASES, case
+from mqadmin_offsets_test import open_transactions
 
-CASES = []
 RUNS = 15
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 class Terminal:
@@ -535,4 +530,6 @@ NEED_ZSH_AND_FISH = (completion_escapes_names_from_servers, zsh_and_fish_complet
 if __name__ == "__main__":
     # Only the extended suite installs zsh and fish.
     shells = "--shells" in sys.argv
-    sys.exit(main([test for test in CASES if (test in NEED_ZSH_AND_FISH) == shells]))
+    if shells:
+        sys.argv.remove("--shells")
+    sys.exit(main(cases=[test for test in CASES if (test in NEED_ZSH_AND_FISH) == shells]))

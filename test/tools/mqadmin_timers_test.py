@@ -2,23 +2,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests mqadmin's timer message commands, and mqstore on a store that contains timer messages.
 
-usage: mqadmin_timers_test.py BIN_DIR
+usage: mqadmin_timers_test.py BIN_DIR [CASE...]
 """
 
 import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from mqadmin_program_test import CLUSTER, TIMEOUT, main  # noqa: E402
-
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
+from fixture import CLUSTER, TIMEOUT, main
+from harness import case
 
 
 def await_pending(fixture, topic, count):
@@ -121,7 +115,7 @@ def timers_survive_store_repair(fixture):
     topic = fixture.topic("Kept", queues=1)
     fixture.run("produce", "-t", topic, "--deliver-after", "1d", input="a\nb\n")
     deliver_one(fixture, topic, "before")
-    fixture.servers.pop().stop()
+    fixture.broker_process.stop()
     assert mqstore(fixture, "dump", "--topic=rmq_sys_wheel_timer", "--queue=1"), "no progress is recorded"
     assert "0 corrupt, 0 notes" in (output := mqstore(fixture, "verify")), output
     assert "nothing that repair can fix" in mqstore(fixture, "repair")
@@ -133,4 +127,4 @@ def timers_survive_store_repair(fixture):
 
 
 if __name__ == "__main__":
-    sys.exit(main(CASES))
+    sys.exit(main())

@@ -2,26 +2,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests mqadmin against servers that enforce TLS: options, environment, contexts and error messages.
 
-usage: mqadmin_tls_test.py BIN_DIR
+usage: mqadmin_tls_test.py BIN_DIR [CASE...]
 """
 
 import contextlib
-import pathlib
 import sys
-import tempfile
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from certificates import make_certificates  # noqa: E402
-from mqadmin_program_test import Fixture, run_cases  # noqa: E402
-
-CASES = []
-
-
-def case(function):
-    CASES.append(function)
-    return function
+from fixture import Fixture, main
+from harness import case
+from harness.certificates import make_certificates
 
 
 def enforcing(fixture, certificate="server"):
@@ -41,7 +32,7 @@ def another_namesrv(fixture, name, settings):
         other.start_namesrv(settings)
         yield other.namesrv
     finally:
-        other.stop()
+        other.close()
 
 
 def certificate(fixture, name):
@@ -122,21 +113,16 @@ def client_certificate_is_presented(fixture):
                     certificate(fixture, "client.key"))
 
 
-def main():
-    with tempfile.TemporaryDirectory() as workdir:
-        make_certificates(pathlib.Path(workdir) / "certificates")
-        fixture = Fixture(sys.argv[1], workdir)
-        ca = certificate(fixture, "ca.pem")
-        try:
-            fixture.start_namesrv(enforcing(fixture))
-            fixture.environment["MQADMIN_TLS_CA"] = ca
-            fixture.start_broker(f"{enforcing(fixture)},tls.enable=true,tls.client.authServer=true,"
-                                 f"tls.client.trustCertPath={ca}")
-            del fixture.environment["MQADMIN_TLS_CA"]
-            return run_cases(CASES, fixture)
-        finally:
-            fixture.stop()
+class TlsFixture(Fixture):
+    def start(self):
+        make_certificates(self.workdir / "certificates")
+        ca = certificate(self, "ca.pem")
+        self.start_namesrv(enforcing(self))
+        self.environment["MQADMIN_TLS_CA"] = ca
+        self.start_broker(f"{enforcing(self)},tls.enable=true,tls.client.authServer=true,"
+                          f"tls.client.trustCertPath={ca}")
+        del self.environment["MQADMIN_TLS_CA"]
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(TlsFixture))

@@ -5,26 +5,20 @@
 The NameServer has no configuration file, and the broker and the controller have one. Each case builds on the
 previous ones.
 
-usage: mqadmin_unsaved_test.py BIN_DIR
+usage: mqadmin_unsaved_test.py BIN_DIR [CASE...]
 """
 
 import json
 import os
 import sys
-import tempfile
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-from mqadmin_controller_test import ControllerFixture  # noqa: E402
-from mqadmin_program_test import run_cases  # noqa: E402
+from fixture import main
+from harness import case
+from mqadmin_controller_test import ControllerFixture
 
-CASES = []
 VARIABLE = "ORBITMQ_SET_DELETE_WHEN"
-
-
-def case(function):
-    CASES.append(function)
-    return function
 
 
 class UnsavedFixture(ControllerFixture):
@@ -114,15 +108,5 @@ def defaults_of_controller_mode_are_considered(fixture):
     fixture.expect_warning("allAckInSyncStateSet=false", "sets it to 'true'")
 
 
-def main():
-    with tempfile.TemporaryDirectory() as workdir:
-        fixture = UnsavedFixture(sys.argv[1], workdir)
-        try:
-            fixture.start()
-            return run_cases(CASES, fixture)
-        finally:
-            fixture.stop()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(UnsavedFixture))

@@ -8,23 +8,19 @@ usage: mqstore_backup_test.py BIN_DIR [CASE...]
 import contextlib
 import itertools
 import json
-import pathlib
 import shutil
 import subprocess
 import sys
-import tempfile
 import threading
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
+sys.path.insert(1, f"{sys.path[0]}/..")
 
-import popping  # noqa: E402
-import wire  # noqa: E402
-from mqadmin_controller_test import NAME, ControllerFixture  # noqa: E402
-from mqadmin_offsets_test import open_transactions  # noqa: E402
-from mqadmin_program_test import TIMEOUT, Server, run_cases  # noqa: E402
-from mqadmin_timers_test import await_pending  # noqa: E402
-from ports import free_ports  # noqa: E402
+from fixture import TIMEOUT
+from harness import case, free_ports, run_cases, wire
+from interop import popping
+from mqadmin_controller_test import NAME, ControllerFixture
+from mqadmin_offsets_test import open_transactions
+from mqadmin_timers_test import await_pending
 
 TOPIC = "Orders"
 SMALL_FILES = ("mappedFileSizeCommitLog=262144,maxMessageSize=65536,mappedFileSizeConsumeQueue=6000,"
@@ -35,25 +31,21 @@ UPDATE_CONSUMER_OFFSET = 15
 class Group(ControllerFixture):
     """The brokers of one replica group. Each keeps its address across restarts."""
 
-    def launch_broker(self, number, settings):
+    def launch_member(self, number, settings):
         if number not in self.addresses:
             self.addresses[number] = f"127.0.0.1:{free_ports(2)}"
-        common = (f"listenPort={self.addresses[number].split(':')[1]},brokerIP1=127.0.0.1,"
-                  f"bindAddress=127.0.0.1,brokerName={NAME},flushConsumerOffsetInterval=100,{SMALL_FILES}")
-        server = Server([self.binaries / "mqbroker", f"--data-dir={self.data(number)}", "-n=" + self.namesrv,
-                         f"--set={common},slaveReadEnable=true,{settings}"])
-        self.processes[number] = server
-        self.servers.append(server)
-        return server
+        self.processes[number] = self.launch_broker(
+            NAME, f"data{number}", f",flushConsumerOffsetInterval=100,{SMALL_FILES},slaveReadEnable=true,"
+            f"{settings}", port=self.addresses[number].split(":")[1])
+        return self.processes[number]
 
     def boot(self, number, settings):
-        self.launch_broker(number, settings).wait_for("(boot success)")
+        self.launch_member(number, settings).await_boot()
         return self.addresses[number]
 
     def kill(self, *numbers):
         for number in numbers:
-            self.processes[number].child.kill()
-            self.processes[number].child.wait()
+            self.processes[number].kill()
 
     def data(self, number):
         return self.workdir / f"data{number}"
@@ -111,7 +103,9 @@ def pop_one(broker):
     return record["body"]
 
 
+@case
 def restore_after_kill_under_load_has_all_acknowledged_messages(group):
+    group.start_namesrv()
     log = group.workdir / "log"
     settings, log_flag = f"storePathCommitLog={log}", f"--commit-log={log}"
     broker = group.broker = group.boot(1, settings)
@@ -180,7 +174,9 @@ def restore_after_kill_under_load_has_all_acknowledged_messages(group):
     group.mqstore("verify-backups", "backups", code=1)
 
 
+@case
 def master_and_slave_are_restored_from_the_slaves_backup(group):
+    group.start_namesrv()
     as_master, as_slave = "brokerRole=SYNC_MASTER", "brokerId=1,brokerRole=SLAVE"
     master = group.broker = group.boot(1, as_master)
     group.topic(TOPIC, queues=1)
@@ -197,7 +193,7 @@ def master_and_slave_are_restored_from_the_slaves_backup(group):
     group.mqstore("restore", "backups", "data1", "--yes")
 
     # The operator has forgotten the slave, whose newer log must not undo the restore.
-    group.launch_broker(1, as_master).wait_for("(restored from a backup, but its slave was not)")
+    group.launch_member(1, as_master).wait_for("restored from a backup, but its slave was not")
     group.stop_server(1)
     group.stop_server(2)
     for number in (1, 2):
@@ -210,7 +206,9 @@ def master_and_slave_are_restored_from_the_slaves_backup(group):
     group.until(lambda: not (group.data(1) / "orbitmq/restored").exists())
 
 
+@case
 def three_elected_replicas_are_restored(group):
+    group.start_namesrv()
     group.start_controller()
     settings = f"enableControllerMode=true,controllerAddr={group.controller},minInSyncReplicas=2"
     master, second, third = (group.boot(number, settings) for number in (1, 2, 3))
@@ -229,14 +227,14 @@ def three_elected_replicas_are_restored(group):
     group.until(lambda: group.call("cleanBrokerMetadata", *target).returncode == 0)
     for number in (1, 2):
         group.mqstore("restore", "backups", f"data{number}", "--yes")
-    group.launch_broker(2, settings)
+    group.launch_member(2, settings)
     group.until(lambda: group.call("electMaster", *target, "-b", second).returncode == 0)
     group.boot(1, settings)
     group.await_in_sync(1, 2)
     group.send(second, "new")
 
     # A replica that was not restored keeps its newer log, and neither leads nor joins.
-    group.launch_broker(3, settings).wait_for("(log has diverged from the master's)")
+    group.launch_member(3, settings).wait_for("log has diverged from the master's")
     group.await_in_sync(1, 2)
     assert group.group()["masterAddress"] == second
     group.stop_server(3)
@@ -253,23 +251,5 @@ def confirmed_offset(data):
     return -1
 
 
-def in_new_group(function):
-    def run(binaries):
-        with tempfile.TemporaryDirectory() as workdir:
-            group = Group(binaries, workdir)
-            try:
-                group.start_namesrv()
-                function(group)
-            finally:
-                group.stop()
-
-    run.__name__ = function.__name__
-    return run
-
-
-CASES = [restore_after_kill_under_load_has_all_acknowledged_messages,
-         master_and_slave_are_restored_from_the_slaves_backup, three_elected_replicas_are_restored]
-
 if __name__ == "__main__":
-    selected = [in_new_group(case) for case in CASES if len(sys.argv) == 2 or case.__name__ in sys.argv]
-    sys.exit(run_cases(selected, sys.argv[1]))
+    sys.exit(run_cases(lambda workdir: Group(sys.argv[1], workdir), sys.argv[2:]))

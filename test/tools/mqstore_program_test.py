@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the mqstore binary on intact and corrupt stores, and checks its exit codes and error messages.
 
-usage: mqstore_program_test.py BIN_DIR GOLDEN_STORE
+usage: mqstore_program_test.py BIN_DIR GOLDEN_STORE [CASE...]
 """
 
 import errno
@@ -11,28 +11,24 @@ import os
 import pathlib
 import pty
 import shutil
-import signal
 import subprocess
 import sys
-import tempfile
+
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import Sandbox, case, run_cases
 
 TIMEOUT = 120
 MESSAGES = 400
-CASES = []
 
 
-def case(function):
-    CASES.append(function)
-    return function
-
-
-class Fixture:
+class Fixture(Sandbox):
     """The binaries, and a fresh directory for one case."""
 
     def __init__(self, binaries, golden, workdir):
+        super().__init__(pathlib.Path(workdir), timeout=TIMEOUT)
         self.binaries = binaries
         self.golden = golden
-        self.workdir = pathlib.Path(workdir)
 
     def run(self, *args, code=0, stdin=subprocess.DEVNULL):
         result = subprocess.run([str(self.binaries / "mqstore"), *map(str, args)], stdin=stdin,
@@ -171,21 +167,14 @@ def corruption_is_located_and_repaired(fixture):
 @case
 def store_in_use_is_rejected(fixture):
     data = fixture.workdir / "data"
-    broker = subprocess.Popen([str(fixture.binaries / "mqbroker"), f"--data-dir={data}",
-                               "--set=listenPort=0,brokerIP1=127.0.0.1"], stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True)
-    try:
-        for line in broker.stdout:
-            if "boot success" in line:
-                break
-        for command in ("dump", "verify", "repair"):
-            output = fixture.run(command, data, code=3).stderr
-            assert f"a broker is running on {data}" in output, output
-        fixture.run("dump", data, "--no-lock")
-    finally:
-        broker.send_signal(signal.SIGTERM)
-        broker.wait(TIMEOUT)
-        broker.stdout.close()
+    broker = fixture.start(fixture.binaries / "mqbroker", f"--data-dir={data}",
+                           "--set=listenPort=0,brokerIP1=127.0.0.1")
+    broker.await_broker()
+    for command in ("dump", "verify", "repair"):
+        output = fixture.run(command, data, code=3).stderr
+        assert f"a broker is running on {data}" in output, output
+    fixture.run("dump", data, "--no-lock")
+    assert broker.stop() == 0
     assert " 0 corrupt" in fixture.run("verify", data).stdout
 
 
@@ -208,20 +197,5 @@ def full_output_is_an_error(fixture):
     assert result.returncode == 3 and "cannot write the output" in result.stderr, result
 
 
-def main():
-    binaries, golden = map(pathlib.Path, sys.argv[1:3])
-    failed = 0
-    for function in CASES:
-        with tempfile.TemporaryDirectory() as workdir:
-            try:
-                function(Fixture(binaries, golden, workdir))
-                print(f"ok   {function.__name__}", flush=True)
-            except (AssertionError, subprocess.SubprocessError, OSError, ValueError, LookupError) as error:
-                failed += 1
-                print(f"FAIL {function.__name__}: {type(error).__name__}: {str(error)[:2000]}", flush=True)
-    print(f"{len(CASES) - failed} passed, {failed} failed")
-    return 1 if failed else 0
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_cases(lambda workdir: Fixture(*map(pathlib.Path, sys.argv[1:3]), workdir), sys.argv[3:]))

@@ -12,16 +12,14 @@ import subprocess
 import sys
 import tempfile
 
-sys.dont_write_bytecode = True
+sys.path.insert(1, f'{sys.path[0]}/../..')
+
+from harness import Report, check, servers
+from harness.certificates import make_certificates
+from interop.context import SHORT_DELAYS
+from interop.suite_c_api import Cases, run_concurrently
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / 'test/interop'))
-
-import servers  # noqa: E402
-from certificates import make_certificates  # noqa: E402
-from context import SHORT_DELAYS  # noqa: E402
-from report import Report, check  # noqa: E402
-from suite_c_api import Cases, run_concurrently  # noqa: E402
-
 HEADERS = sorted((ROOT / 'client/c/include/rocketmq').glob('*.h'))
 
 

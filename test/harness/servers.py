@@ -4,14 +4,14 @@
 import contextlib
 import json
 import os
-import signal
 import subprocess
-import time
 
-import wire
-from ports import free_ports
+from . import wire
+from .ports import free_ports
+from .process import Process
+from .waiting import until
 
-BOOT_SECONDS = 180
+BOOT_SECONDS, STOP_SECONDS = 180, 20
 EXPORTS = [
     '--add-exports=java.base/jdk.internal.ref=ALL-UNNAMED',
     '--add-exports=java.base/sun.nio.ch=ALL-UNNAMED',
@@ -26,75 +26,11 @@ JVM = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfD
 UNBATCHED_OP_MESSAGES = {'transactionOpMsgMaxSize': 1, 'transactionOpBatchInterval': 86_400_000}
 
 
-class BootError(Exception):
-    """A server failed to start. The message includes its last output."""
-
-
-def tail(path, lines=40):
-    try:
-        with open(path, errors='replace') as log:
-            return ''.join(log.readlines()[-lines:])
-    except OSError as error:
-        return '(no output: %s)\n' % error
-
-
-class Program:
-    """A child process whose output goes to a file."""
-
-    def __init__(self, name, command, work, stdin=subprocess.DEVNULL, stdout=None):
-        os.makedirs(work, exist_ok=True)
-        self.name, self.log = name, os.path.join(work, name + '.out')
-        with open(self.log, 'wb') as output:
-            self._child = subprocess.Popen(
-                command, cwd=work, stdin=stdin, stdout=stdout or output, stderr=output
-            )
-        self.stdin, self.stdout, self.pid = self._child.stdin, self._child.stdout, self._child.pid
-
-    def running(self):
-        return self._child.poll() is None
-
-    def wait_for(self, text, seconds=BOOT_SECONDS):
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            with open(self.log, errors='replace') as log:
-                if text in log.read():
-                    return
-            if not self.running():
-                break
-            time.sleep(0.05)
-        state = 'is still running' if self.running() else 'exited with %s' % self._child.returncode
-        raise BootError(
-            '%s did not print "%s" within %d s (it %s); last output:\n%s'
-            % (self.name, text, seconds, state, tail(self.log))
-        )
-
-    def stop(self, seconds=20):
-        """Sends SIGTERM, then SIGKILL after `seconds`, to this process only. Returns the exit status."""
-        self.terminate()
-        try:
-            return self._child.wait(seconds)
-        except subprocess.TimeoutExpired:
-            self._child.kill()
-            return self._child.wait()
-
-    def terminate(self):
-        self.signal(signal.SIGTERM)
-
-    def signal(self, number):
-        if self.running():
-            self._child.send_signal(number)
-
-    def wait(self, seconds):
-        """Returns the exit status, or None on timeout."""
-        try:
-            return self._child.wait(seconds)
-        except subprocess.TimeoutExpired:
-            return None
-
-    def kill(self):
-        if self.running():
-            self._child.kill()
-        return self._child.wait()
+def launch(name, command, work, **options):
+    """Starts a process in the directory `work`, and keeps a copy of its output there."""
+    os.makedirs(work, exist_ok=True)
+    return Process(*command, timeout=BOOT_SECONDS, log=os.path.join(work, name + '.out'), cwd=work,
+                   **{'stdin': subprocess.DEVNULL, **options})
 
 
 def write_properties(path, pairs):
@@ -125,7 +61,7 @@ def start_proxy(peer_directory, work, namesrv, port, jvm=(), **more_settings):
     command = ['env', 'LD_PRELOAD=%s/loopback.so' % peer_directory, 'java', *JVM, *EXPORTS, *jvm]
     command += ['-Djava.net.preferIPv4Stack=true', '-Drocketmq.home.dir=.', '-Duser.home=.']
     command += ['-cp', peer_directory + '/proxy/*', 'org.apache.rocketmq.proxy.ProxyStartup']
-    return Program('proxy', command + ['-pm', 'cluster', '-pc', 'proxy.json'], work)
+    return launch('proxy', command + ['-pm', 'cluster', '-pc', 'proxy.json'], work)
 
 
 class Servers:
@@ -206,36 +142,30 @@ class Servers:
 
     def _launch(self, name, main, arguments, exports=()):
         if (name == 'namesrv' and self.namesrv_kind or self.kind) == 'ours':
-            return Program(name, [os.path.join(self.build, 'bin', 'mq' + name)] + arguments, self.work)
+            return launch(name, [os.path.join(self.build, 'bin', 'mq' + name)] + arguments, self.work)
         home = ['-Drocketmq.home.dir=.', '-Duser.home=.', '-Drocketmq.log.root.level=WARN']
         flags = self.broker_jvm if name == 'broker' else self.namesrv_jvm
         command = ['java', *JVM, *home, *exports, *flags, '-cp', self.peers + '/java-5.5.0/*', main]
-        return Program(name, command + arguments, self.work)
+        return launch(name, command + arguments, self.work)
 
     def _await_registration(self):
-        self.name_server.wait_for('boot success')
-        self.broker_process.wait_for('boot success')
-        end = time.monotonic() + BOOT_SECONDS
-        while time.monotonic() < end:
-            try:
-                with wire.Connection(self.namesrv, trust=self.trust) as connection:
-                    if self.conf['brokerName'].encode() in connection.call(106).body:
-                        return
-            except (OSError, EOFError):
-                pass
-            time.sleep(0.1)
-        raise BootError(
-            '%s is not registered after %d s; broker output:\n%s'
-            % (self.conf['brokerName'], BOOT_SECONDS, tail(self.broker_process.log))
-        )
+        self.name_server.await_boot()
+        self.broker_process.await_boot()
+        until(self._is_registered, BOOT_SECONDS,
+              lambda: '%s is registered:\n%s' % (self.conf['brokerName'], self.broker_process.tail()))
+
+    def _is_registered(self):
+        try:
+            with wire.Connection(self.namesrv, trust=self.trust) as connection:
+                return self.conf['brokerName'].encode() in connection.call(106).body
+        except (OSError, EOFError):
+            return False
 
     def stop(self):
-        """Stops both, the broker first, and returns their exit statuses."""
-        statuses = []
+        """Stops both servers, the broker first."""
         for program in (self.broker_process, self.name_server):
             if program:
-                statuses.append(program.stop())
-        return statuses
+                program.stop(STOP_SECONDS)
 
     def kill(self):
         """Kills both servers. A graceful shutdown of Apache's broker would take 18 s."""
@@ -244,11 +174,8 @@ class Servers:
                 program.kill()
 
     def outputs(self):
-        return ''.join(
-            '--- %s\n%s' % (program.name, tail(program.log, 15))
-            for program in (self.name_server, self.broker_process)
-            if program
-        )
+        programs = {'namesrv or controller': self.name_server, 'broker': self.broker_process}
+        return ''.join('--- %s\n%s' % (name, item.tail(15)) for name, item in programs.items() if item)
 
 
 @contextlib.contextmanager

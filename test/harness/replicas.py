@@ -3,15 +3,10 @@
 
 import json
 import os
-import pathlib
-import sys
-import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
-
-import wire  # noqa: E402
-from logs import first_difference  # noqa: E402
-from processes import TIMEOUT  # noqa: E402
+from . import wire
+from .logs import first_difference
+from .waiting import TIMEOUT, until
 
 GET_BROKER_HA_STATUS = 907
 LOG_FILE_BYTES = 1 << 30  # The default mappedFileSizeCommitLog, which the samples do not change.
@@ -31,12 +26,12 @@ def await_replicated(master):
         end, slaves = state["masterCommitLogMaxOffset"], state["haConnectionInfo"]
         return slaves and all(slave["inSync"] and slave["slaveAckOffset"] == end for slave in slaves)
 
-    return _await(master, fully_replicated, "has a slave that is still behind")["masterCommitLogMaxOffset"]
+    return _await(master, fully_replicated, "has no slave that is behind")["masterCommitLogMaxOffset"]
 
 
 def await_no_slave(master):
     """Waits until a master has dropped its slave."""
-    _await(master, lambda state: not state["haConnectionInfo"], "still has a slave")
+    _await(master, lambda state: not state["haConnectionInfo"], "has no slave")
 
 
 def await_slave(master):
@@ -44,15 +39,14 @@ def await_slave(master):
     def caught_up(state):
         return state["haConnectionInfo"] and all(slave["caughtUp"] for slave in state["haConnectionInfo"])
 
-    _await(master, caught_up, "has no slave that is caught up")
+    _await(master, caught_up, "has a slave that is caught up")
 
 
-def _await(master, condition, problem):
-    deadline = time.monotonic() + 2 * TIMEOUT
-    while not condition(state := status(master)):
-        assert time.monotonic() < deadline, f"{master} {problem}: {state}"
-        time.sleep(0.1)
-    return state
+def _await(master, condition, what):
+    def satisfying_state():
+        return condition(state := status(master)) and state
+
+    return until(satisfying_state, 2 * TIMEOUT, lambda: f"{master} {what}: {status(master)}")
 
 
 def assert_equal_logs(stores, end):

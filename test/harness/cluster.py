@@ -14,32 +14,14 @@ import os
 import pathlib
 import re
 import socket
-import sys
-import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "interop"))
-
-import replicas  # noqa: E402
-import wire  # noqa: E402
-from cluster_partitions import BROKER_PORT, NAMESRV_PORT, NETWORK, Host, execute, make_hub  # noqa: E402
-from processes import TIMEOUT  # noqa: E402
+from . import replicas, wire
+from .network import BROKER_PORT, NAMESRV_PORT, NETWORK, Host, execute, make_hub
+from .waiting import eventually
 
 NAME = "broker-a"
 CONTROLLER_PORT = 9878
 GET_BROKER_CLUSTER_INFO, GET_METADATA_INFO, GET_SYNC_STATE_DATA = 106, 1005, 1006
-POLL_INTERVAL = 0.025
-
-
-def eventually(check):
-    """Retries `check` until it succeeds, and returns its result. Tolerates unreachable servers."""
-    deadline = time.monotonic() + TIMEOUT
-    while True:
-        try:
-            return check()
-        except (AssertionError, OSError, EOFError):
-            if time.monotonic() > deadline:
-                raise
-        time.sleep(POLL_INTERVAL)
 
 
 def query(address, code, body=b""):
@@ -147,7 +129,7 @@ class Group:
             *machine.namesrv_host.inside(self.sandbox.namesrv_program),
             f"--log={machine.controller_store}.log", *self._access_arguments,
             self.namesrv_settings(machine.name, self.peers, machine.controller_store))
-        machine.namesrv_process.wait_for("Name Server boot success")
+        machine.namesrv_process.await_namesrv()
 
     def start_broker(self, machine):
         settings = [*self.broker_settings, *([f"brokerIP1={machine.broker_name}"] if self.named else [])]
@@ -156,7 +138,7 @@ class Group:
             f"--data-dir={machine.broker_store}", "-n", self.namesrv, *self._access_arguments,
             f"--set=listenPort={BROKER_PORT},brokerName={NAME},enableControllerMode=true,"
             f"controllerAddr={self.controllers},{','.join(['minInSyncReplicas=2', *settings])}")
-        machine.broker_process.wait_for(rf"{machine.broker}\] boot success")
+        assert machine.broker_process.await_broker() == machine.broker, machine.broker_process.lines
 
     def leader(self):
         """Returns the machine of the leading controller. All three must be voters and agree on it."""

@@ -4,7 +4,7 @@
 import json
 import os
 
-import wire
+from . import wire
 
 CHUNK_BYTES = 1 << 20
 
