@@ -12,6 +12,10 @@ import re
 import sys
 import textwrap
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import Report
+
 PROJECT = pathlib.Path(__file__).resolve().parent.parent.parent
 SECTIONS = ("concepts", "features", "operating", "sdk")
 LINES_MAX = 80
@@ -56,22 +60,17 @@ def find_grpc_errors(pages):
 
 
 def main():
-    failed = 0
+    report = Report(quiet=True)
     for text, examples, expected in FIXTURES:
         errors = list(find_errors({"page": text}, examples))
-        if len(errors) != 1 or expected not in errors[0]:
-            failed += 1
-            print(f"FAILED: expected one error with '{expected}', got {errors}")
+        report.expect(f"one error with '{expected}'", len(errors) == 1 and expected in errors[0], errors)
     pages = {path.relative_to(PROJECT): path.read_text("utf-8")
              for section in SECTIONS for path in (PROJECT / "docs" / section).glob("*.md")}
     examples = {path.name: path.read_text("utf-8") for path in (PROJECT / "example").glob("*.c*")}
     errors = list(find_errors(pages, examples))
     errors += find_grpc_errors([PROJECT / "README.md", *(PROJECT / "docs/getting-started").glob("*.md")])
-    for error in errors:
-        print(f"FAILED: {error}")
-    failed += bool(errors)
-    print(f"{len(FIXTURES) + 1 - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    report.expect("the excerpts match the examples", not errors, "\n".join(errors))
+    return report.finish()
 
 
 if __name__ == "__main__":

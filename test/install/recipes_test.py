@@ -11,6 +11,10 @@ import pathlib
 import re
 import sys
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import Report
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
 # Maps a pkg-config or find_package name to its vcpkg and Conan name (currently the same for both).
@@ -82,16 +86,10 @@ def options():
 
 
 def main():
-    failed = 0
-    cases = (vcpkg_version, conan_version, vcpkg_dependencies, conan_dependencies, options)
-    for case in cases:
-        try:
-            case()
-        except AssertionError as error:
-            failed += 1
-            print(f"FAILED: {case.__name__}: {error}")
-    print(f"{len(cases) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    report = Report()
+    for case in (vcpkg_version, conan_version, vcpkg_dependencies, conan_dependencies, options):
+        report.case(case.__name__, case)
+    return report.finish()
 
 
 if __name__ == "__main__":

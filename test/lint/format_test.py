@@ -8,6 +8,10 @@ import shutil
 import subprocess
 import sys
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import Report
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 # The version is pinned because versions format the same settings differently.
 PROGRAM = "clang-format-14"
@@ -35,16 +39,13 @@ def main():
         sys.exit(f"error: {PROGRAM} not found; ./test.sh installs it, or run: apt-get install {PROGRAM}")
     names = sources()
     misformatted = unformatted(program, names)
-    for name in sorted(misformatted):
-        print(f"FAILED  {name}: not formatted; run {PROGRAM} -i {name}")
+    report = Report(quiet=True)
+    for name in names:
+        report.expect(name, name not in misformatted, f"not formatted; run {PROGRAM} -i {name}")
     sample = subprocess.run([program, "--assume-filename=sample.cc"], cwd=ROOT, input="int  a ;\n",
                              capture_output=True, text=True, check=True).stdout
-    found = sample == "int a;\n"
-    if not found:
-        print(f"FAILED  a deliberately misformatted line was not fixed: {sample!r}")
-    failed = len(misformatted) + (not found)
-    print(f"{len(names) + 1 - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    report.expect("a deliberately misformatted line is fixed", sample == "int a;\n", repr(sample))
+    return report.finish()
 
 
 if __name__ == "__main__":

@@ -8,6 +8,10 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import Report
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SHEBANGS = ("#!/bin/sh", "#!/usr/bin/env bash")
 
@@ -37,24 +41,15 @@ def main():
     shellcheck = shutil.which("shellcheck")
     if not shellcheck:
         sys.exit("error: shellcheck not found; ./test.sh installs it, or run: apt-get install shellcheck")
-    passed = failed = 0
+    report = Report(quiet=True)
     with tempfile.TemporaryDirectory() as folder:
         sample = pathlib.Path(folder) / "sample.sh"
         sample.write_text("#!/bin/sh\nrm -r $1/data\n")
-        if check(shellcheck, sample.name, folder):
-            passed += 1
-        else:
-            failed += 1
-            print("FAILED  ShellCheck missed a deliberately unquoted variable")
+        report.expect("a deliberately unquoted variable is found", check(shellcheck, sample.name, folder))
     for name in scripts():
         findings = check(shellcheck, name, ROOT)
-        if findings:
-            failed += 1
-            print(f"FAILED  {name}\n{findings}")
-        else:
-            passed += 1
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed else 0
+        report.expect(name, not findings, findings)
+    return report.finish()
 
 
 if __name__ == "__main__":
