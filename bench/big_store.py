@@ -15,12 +15,15 @@ import json
 import os
 import pathlib
 import re
-import select
 import signal
 import subprocess
 import sys
 import tempfile
 import time
+
+sys.path.insert(1, f"{sys.path[0]}/../test")
+
+from harness import Process, Report
 
 GIB = 1 << 30
 START_LIMIT_S = 300
@@ -35,29 +38,21 @@ class Broker:
     """A standalone broker on free ports. ready_s is the time from launch to its "boot success" line."""
 
     def __init__(self, binaries, directory):
-        started = time.monotonic()
-        self.process = subprocess.Popen(
-            [str(binaries / "mqbroker"), "--standalone", "--data-dir", str(directory), "--namesrv-port", "0",
-             "--console", "off",
-             "--set", "listenPort=0,diskMaxUsedSpaceRatio=95", "--log", str(directory) + ".log"],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        output = b""
-        while output.count(b"boot success") < 2:
-            left = started + START_LIMIT_S - time.monotonic()
-            readable, _, _ = select.select([self.process.stdout], [], [], max(0.0, left))
-            chunk = os.read(self.process.stdout.fileno(), 65536) if readable else b""
-            if not chunk:
-                self.process.kill()
-                self.process.wait()
-                raise RuntimeError(f"mqbroker was not ready within {START_LIMIT_S} s: {output!r}")
-            output += chunk
-        self.ready_s = time.monotonic() - started
-        self.namesrv = re.search(r"Name Server boot success.* address (\S+)", output.decode()).group(1)
+        self.process = Process(
+            binaries / "mqbroker", "--standalone", "--data-dir", directory, "--namesrv-port", "0",
+            "--console", "off", "--set", "listenPort=0,diskMaxUsedSpaceRatio=95", "--log", f"{directory}.log",
+            timeout=START_LIMIT_S, stdin=subprocess.DEVNULL)
+        try:
+            self.process.await_broker()
+        except AssertionError:
+            self.process.kill()
+            raise
+        self.ready_s = time.monotonic() - self.process.began
+        self.namesrv = self.process.await_namesrv()
 
     def stop(self, signal_number):
-        self.process.send_signal(signal_number)
+        self.process.signal(signal_number)
         self.process.wait(120)
-        self.process.stdout.close()
 
     def metrics(self):
         proc = pathlib.Path(f"/proc/{self.process.pid}")
@@ -144,11 +139,10 @@ def check_result(result, options):
         f"at most {DESCRIPTORS_MAX} descriptors were open":
             max(result[key]["descriptors"] for key in ("first_start", "after_kill")) <= DESCRIPTORS_MAX,
     }
+    report = Report()
     for name, passed in checks.items():
-        print(f"{'ok' if passed else 'FAILED'}: {name}")
-    failed = sum(not passed for passed in checks.values())
-    print(f"{len(checks) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+        report.expect(name, passed)
+    return report.finish()
 
 
 def main():
