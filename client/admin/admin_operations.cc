@@ -82,24 +82,14 @@ Status AwaitTopicRoute(ClusterOperation& operation, const std::string& topic, in
   return confirmed ? Status() : unreachable.Annotate("the topic exists, but its route cannot be checked");
 }
 
-// Whether a topic that the user may not look up on the brokers can be assumed not to exist.
-bool IsUnrouted(ClusterOperation& operation, const std::string& topic) {
-  return std::ranges::all_of(operation.core().namesrvs(), [&](const Endpoint& namesrv) {
-    const auto routed = RoutedQueuesAt(operation.core(), namesrv, {topic, operation.cluster()});
-    return routed.ok() && routed->empty();
-  });
-}
-
 // Deletes `topic` from the masters and then from the NameServers. Returns whether it existed.
 Result<bool> RemoveTopic(ClusterOperation& operation, const std::string& topic) {
   const BrokerNames holders = BrokersWith(operation, &AdminStub::FindTopic, topic);
-  // A group's dead-letter topic has rights of its own, which are needed only if it exists.
-  const bool denied = operation.status().code() == StatusCode::kPermissionDenied;
-  if (denied && holders.empty() && IsDlqTopic(topic) && IsUnrouted(operation, topic)) return false;
-  operation.Call(holders, &AdminStub::DeleteTopic, topic);
-  if (Status deleted = operation.status(); !deleted.ok()) return deleted;
   AdminCore& core = operation.core();
   const TopicInCluster target{topic, operation.cluster()};
+  if (holders.empty() && IsHarmlessDenial(core, core.namesrvs(), target, operation.status())) return false;
+  operation.Call(holders, &AdminStub::DeleteTopic, topic);
+  if (Status deleted = operation.status(); !deleted.ok()) return deleted;
   bool existed = !holders.empty();
   Status first_error;
   for (const Endpoint& namesrv : core.namesrvs()) {

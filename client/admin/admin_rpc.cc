@@ -7,7 +7,8 @@ namespace orbitmq::client {
 
 Status AtServer(const Endpoint& server, const Status& error) {
   const std::string address = server.ToString();
-  return error.text().starts_with(address + " ") ? error : error.Annotate(address);
+  const bool named = error.text().starts_with(address + " ") || error.text().starts_with(address + ":");
+  return named ? error : error.Annotate(address);
 }
 
 bool AdminRpc::Unreachable(const Status& status) {

@@ -53,6 +53,15 @@ std::array<std::string, 2> TopicsOfGroup(const std::string& group) {
   return {RetryTopic(group), DlqTopic(group)};
 }
 
+bool IsHarmlessDenial(AdminRpc& rpc, const std::vector<Endpoint>& namesrvs, const TopicInCluster& target,
+                      const Status& failure) {
+  if (failure.code() != StatusCode::kPermissionDenied || !IsDlqTopic(target.topic)) return false;
+  return std::ranges::all_of(namesrvs, [&](const Endpoint& namesrv) {
+    const auto routed = RoutedQueuesAt(rpc, namesrv, target);
+    return routed.ok() && routed->empty();
+  });
+}
+
 Result<int64_t> OffsetAtTime(AdminRpc& rpc, const Endpoint& broker, const MessageQueue& queue,
                              int64_t timestamp) {
   if (timestamp == kResetToEnd)

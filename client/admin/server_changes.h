@@ -34,6 +34,10 @@ Status DeleteRouteAt(AdminRpc& rpc, const Endpoint& namesrv, const TopicInCluste
 
 // The retry and dead-letter topics, which are deleted with their group.
 std::array<std::string, 2> TopicsOfGroup(const std::string& group);
+// Whether `failure` only denies access to a dead-letter topic that no NameServer routes. That topic has
+// rights of its own, which deleting the group needs only if it exists.
+bool IsHarmlessDenial(AdminRpc& rpc, const std::vector<Endpoint>& namesrvs, const TopicInCluster& target,
+                      const Status& failure);
 
 inline constexpr int64_t kResetToEnd = -1;  // The timestamp that brokers interpret as the end of a queue.
 

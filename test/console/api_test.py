@@ -224,9 +224,9 @@ def commands_survive_a_shell_and_send_the_same_message(plain, _):
         plain.api.call("POST", f"/topics/{topic}/messages", **draft)
         plain.api.call("POST", message_path(plain.await_messages(topic, 2)[0]) + "/resend")
         for message in (plain.api.get(message_path(one)) for one in plain.await_messages(topic, 3)):
-            assert [message[key] for key in ("bodyBase64", "tag", "keys", "userProperties")] == list(
-                draft[key] for key in ("body", "tag", "keys", "properties")
-            ), message
+            properties = message["properties"]
+            shown = [message["bodyBase64"], properties["TAGS"], properties["KEYS"], message["userProperties"]]
+            assert shown == [draft[key] for key in ("body", "tag", "keys", "properties")], message
     assert not pathlib.Path(plain.sandbox.workdir, "injected").exists()
 
 

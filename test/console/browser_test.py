@@ -167,6 +167,7 @@ def messages_are_sent_tailed_filtered_and_resent(site):
     browser.change("Resend")
     browser.change("Edit and send", {"Body": "edited"})
     site.expect(r"(?s)(weight=31.*){3}", "printMsg", "-t", "scratch")
+    site.expect(r"(?s)(KEYS=key-1.*TAGS=gold.*){3}", "printMsg", "-t", "scratch")
     site.expect("edited", "printMsg", "-t", "scratch")
 
 

@@ -148,6 +148,25 @@ def limits_of_a_user_are_shown_and_released(fixture):
 
 
 @case
+def rights_on_its_own_names_suffice_on_two_replica_groups(fixture):
+    for broker in (fixture.broker, fixture.other):
+        owner = fixture.user("owner", "Topic:own-* All Allow", "Group:own-* All Allow", broker=broker)
+    topic, group = ("-t", "own-t", *owner), ("-g", "own-g", "-c", CLUSTER, *owner)
+    fixture.run("updateTopic", "-c", CLUSTER, *topic)
+    fixture.until(lambda: fixture.call("topicRoute", *topic).stdout.count('"brokerName"') == 4)
+    fixture.run("updateSubGroup", *group)
+    fixture.run("resetOffsetByTime", "-g", "own-g", "-s", "0", *topic)
+    assert fixture.json("statsAll", *topic)["topics"][0]["name"] == "own-t"
+    assert fixture.run("deleteSubGroup", *group).stderr == ""
+    fixture.topic("%DLQ%own-g")
+    deleted = fixture.run("deleteSubGroup", *group, "--json")
+    assert "but not its topic %DLQ%own-g" in deleted.stderr and "notChanged" not in deleted.stdout, deleted
+    fixture.run("deleteTopic", "-c", CLUSTER, *topic)
+    fixture.run("deleteTopic", "-c", CLUSTER, "-t", "%DLQ%own-g")
+    fixture.run("deleteUser", "-c", CLUSTER, "-u", "owner")
+
+
+@case
 def consume_without_a_group_suggests_one(fixture):
     consume = ("consume", "-t", fixture.topic("invoices"), "-e", *fixture.user("billing"))
     fixture.run("grant", "-b", fixture.broker, "-u", "billing", "--consumer", "-g", "billing",

@@ -45,7 +45,7 @@ class TwoGroups(Fixture):
         return sorted(queue["brokerName"] for queue in queues if queue["perm"] & 2)
 
     def pending(self, topic="orders"):
-        return self.json("timers", "-t", topic, "--list")["messages"]
+        return self.json("timers", "-t", topic, "--list")["items"]
 
     def send(self, key, *args):
         return self.json("sendMessage", "-t", "orders", "-p", "body of " + key, "-k", key, "-c", "tag", *args)
@@ -86,7 +86,7 @@ def timers_are_listed_by_due_time(fixture):
     assert [(row["keys"], row["tags"], row["recallHandle"]) for row in fixture.before] == [
         (key, "tag", fixture.handles[key]) for key in ("near", "first", "second", "far")], fixture.before
     page = fixture.json("timers", "-t", "orders", "--list", "--from", TOMORROW, "--max", 1)
-    assert [row["keys"] for row in page["messages"]] == ["second"] and page["incomplete"], page
+    assert [row["keys"] for row in page["items"]] == ["second"] and page["incomplete"], page
 
 
 @case
@@ -134,7 +134,7 @@ def interrupted_move_is_resumed_without_duplicates(fixture):
 
 @case
 def moved_timer_is_recalled_by_key(fixture):
-    (row,) = fixture.json("timers", "-t", "orders", "-k", "first")["messages"]
+    (row,) = fixture.json("timers", "-t", "orders", "-k", "first")["items"]
     stale = fixture.run("recallMessage", "-t", "orders", "-r", fixture.handles["first"], code=1).stderr
     assert "moved to broker-b" in stale and row["recallHandle"] in stale, stale
     fixture.run("recallMessage", "-t", "orders", "-r", row["recallHandle"])

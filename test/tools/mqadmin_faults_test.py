@@ -253,7 +253,7 @@ def offsets_are_reset_on_reachable_brokers(fixture):
 
     def lag(group="mover"):
         shown = fixture.call("consumerProgress", "-g", group, "-t", topic, "--rpc-timeout", "1000", "--json")
-        return json.loads(shown.stdout)["diffTotal"]
+        return json.loads(shown.stdout)["lag"]
 
     with FakeBroker(fixture, "broker-0", topics=(topic, "Half0")) as master:
         for args, expected_lag in ((back, 2), (skip, 0)):
@@ -293,7 +293,7 @@ def incomplete_results_name_missing_brokers(fixture):
     down = f"broker broker-hung (last seen at {hung.address}) is down"
     fixture.until(lambda: down in fixture.call(*progress).stderr)
     result = fixture.json(*progress)
-    assert result["diffTotal"] == 2 and any(text.startswith(down) for text in result["incomplete"]), result
+    assert result["lag"] == 2 and any(text.startswith(down) for text in result["incomplete"]), result
     output = fixture.run("why", "gapper").stdout
     assert re.search(rf"lag on .*broker-hung \(last seen at {hung.address}\).* is unknown", output), output
     assert "ERROR    broker-hung: all brokers of this replica group" in fixture.run("doctor", code=1).stdout
@@ -312,7 +312,7 @@ def queries_return_results_of_responsive_brokers(fixture):
     fixture.run("produce", "-t", topic, "-k", "ID-1 untraced", input=record.replace(" ", "\x01") + "\x02\n")
     by_key = ("queryMsgByKey", "-t", topic, "-k", "ID-1")
     fixture.until(lambda: fixture.call(*by_key).returncode == 0)
-    found = fixture.json(*by_key)["messages"][0]["messageID"]
+    found = fixture.json(*by_key)["items"][0]["msgId"]
     with FakeBroker(fixture, "broker-hung", topics=(topic, "Sought0")) as hung:
         short_timeout = ("--rpc-timeout", "1000")
         for args, shown in ((by_key, found), (("queryMsgByUniqueKey", "-t", topic, "-i", found), found),
@@ -371,8 +371,8 @@ def groups_without_a_retry_topic_are_listed(fixture):
     topic = fixture.topic("Listed", queues=1)
     fixture.run("produce", "-t", topic, input="a\nb\nc\n")
     fixture.run("consume", "-t", topic, "-g", "lister", "-c", "1")
-    listed = {row["group"]: row for row in fixture.json("consumerProgress")["groups"]}
-    assert listed["lister"]["diffTotal"] == 2 and "TOOLS_CONSUMER" not in listed, listed
+    listed = {row["name"]: row for row in fixture.json("consumerProgress")["groups"]}
+    assert listed["lister"]["lag"] == 2 and "TOOLS_CONSUMER" not in listed, listed
     watched = fixture.json("startMonitoring", "--count", "1")
     assert [row["lag"] for row in watched["groups"] if row["group"] == "lister"] == [2], watched
 
@@ -389,7 +389,7 @@ def clone_fails_if_source_has_no_offsets(fixture):
             assert result.stdout == "", result.stdout
             message = f"no broker has offsets for group {source} in topic {topic}"
             assert message in result.stderr, result.stderr
-    assert fixture.json("consumerProgress", "-g", "keeper", "-t", topic)["diffTotal"] == 0
+    assert fixture.json("consumerProgress", "-g", "keeper", "-t", topic)["lag"] == 0
 
 
 @case

@@ -89,7 +89,7 @@ def messages_are_sent_and_found(fixture):
     topic = fixture.topic("Mail")
     sent = fixture.json("sendMessage", "-t", topic, "-p", "hello world", "-k", "key-1", "-c", "red", "-b",
                         "broker-a", "-i", "1")["sent"][0]
-    assert sent["sendResult"] == "SEND_OK" and sent["qid"] == 1, sent
+    assert sent["sendResult"] == "SEND_OK" and sent["queueId"] == 1, sent
     key = sent["msgId"]
     fixture.until(lambda: fixture.call("queryMsgByKey", "-t", topic, "-k", "key-1").returncode == 0)
     found = fixture.run("queryMsgByKey", "-t", topic, "-k", "key-1").stdout.splitlines()
@@ -160,15 +160,15 @@ def offsets_are_moved_and_copied(fixture):
     fixture.run("resetOffsetByTime", "-g", "mover", "-t", topic, "-s", "now", "-b", fixture.broker, "-q", "0",
                 "-o", "2")
     progress = fixture.json("consumerProgress", "-g", "mover", "-t", topic)
-    assert (progress["diffTotal"], progress["queues"][0]["consumerOffset"]) == (1, 2), progress
+    assert (progress["lag"], progress["queues"][0]["consumerOffset"]) == (1, 2), progress
     report = fixture.run("resetOffsetByTime", "-g", "mover", "-t", topic, "-s", "0", "--dry-run").stdout
     assert "would reset the offsets of group mover" in report, report
-    assert fixture.json("consumerProgress", "-g", "mover", "-t", topic)["diffTotal"] == 1
+    assert fixture.json("consumerProgress", "-g", "mover", "-t", topic)["lag"] == 1
     fixture.run("updateSubGroup", "-b", fixture.broker, "-g", "copy")
     fixture.run("cloneGroupOffset", "-s", "mover", "-d", "copy", "-t", topic)
-    assert fixture.json("consumerProgress", "-g", "copy", "-t", topic)["diffTotal"] == 1
+    assert fixture.json("consumerProgress", "-g", "copy", "-t", topic)["lag"] == 1
     fixture.run("skipAccumulatedMessage", "-g", "mover", "-t", topic)
-    assert fixture.json("consumerProgress", "-g", "mover", "-t", topic)["diffTotal"] == 0
+    assert fixture.json("consumerProgress", "-g", "mover", "-t", topic)["lag"] == 0
     fixture.run("brokerConsumeStats", "-b", fixture.broker)
     fixture.run("resetOffsetByTime", "-g", "mover", "-t", topic, "-s", "soon", code=2)
 
@@ -312,7 +312,7 @@ def group_resumes_at_committed_offset(fixture):
     assert len(first) == 30 and sorted(dry) == sorted(second), (first, dry)
     assert sorted(map(int, first + second)) == list(range(100)), (first, second)
     assert fixture.run(*args, "-e").stdout == ""
-    assert fixture.json("consumerProgress", "-g", "reader", "-t", topic)["diffTotal"] == 0
+    assert fixture.json("consumerProgress", "-g", "reader", "-t", topic)["lag"] == 0
 
 
 @case
@@ -465,7 +465,7 @@ def dry_run_changes_nothing(fixture):
 @case
 def topic_status_has_a_rate_without_a_cluster(fixture):
     # The broker samples rates every ten seconds; the earlier cases have run for longer than that.
-    fixture.until(lambda: fixture.json("topicStatus", "-t", "Lines")["topicPutTps"] > 0)
+    fixture.until(lambda: fixture.json("topicStatus", "-t", "Lines")["inPerSecond"] > 0)
 
 
 if __name__ == "__main__":

@@ -70,7 +70,7 @@ def dead_letters_are_exported_and_resent_once(fixture):
 
     def consumed_retries():
         queues = fixture.json("consumerProgress", "-g", "billing", "-t", "%RETRY%billing")["queues"]
-        return [(queue["consumerOffset"], queue["brokerOffset"]) for queue in queues]
+        return [(queue["consumerOffset"], queue["maxOffset"]) for queue in queues]
 
     member = [str(fixture.binaries.parent / "test-bin/group_member"), fixture.namesrv, topic, "billing"]
     with subprocess.Popen(member, stdin=subprocess.PIPE) as consumer:
@@ -120,7 +120,7 @@ def dead_letter_resent_to_a_pop_group_counts_as_lag(fixture):
         fixture.until(lambda: connection.call(200050, pop).code == 0)
 
     def lag():
-        return fixture.json("consumerProgress", "-g", "doers")["diffTotal"]
+        return fixture.json("consumerProgress", "-g", "doers")["lag"]
 
     fixture.until(lambda: lines(fixture, "deadLetters", "-g", "doers") and lag() == 0)
     assert lines(fixture, "resendDeadLetters", "-g", "doers")[-1]["resent"] == 1

@@ -65,11 +65,11 @@ def handle_is_found_by_key_and_truncated_handle_is_rejected(fixture):
     handle = sent["recallHandle"]
     await_pending(fixture, topic, 1)
     assert "no such" in fixture.run("recallMessage", "-t", topic, "-r", handle[:-8], code=1).stderr
-    (row,) = fixture.json("timers", "-t", topic, "-k", "cart")["messages"]
+    (row,) = fixture.json("timers", "-t", topic, "-k", "cart")["items"]
     assert row["recallHandle"] == handle and not row["recalled"], row
     fixture.run("recallMessage", "-t", topic, "-r", handle)
     await_pending(fixture, topic, 0)
-    assert fixture.json("timers", "-t", topic, "-k", "cart")["messages"][0]["recalled"]
+    assert fixture.json("timers", "-t", topic, "-k", "cart")["items"][0]["recalled"]
     assert fixture.broker in fixture.run("timers").stdout
 
 

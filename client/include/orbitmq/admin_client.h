@@ -97,7 +97,7 @@ struct GroupProgress {
 // - kFailedPrecondition: the client was moved from, or inherited through fork().
 //
 // Threads: all methods are thread-safe. They block for up to ClientOptions::request_timeout for each of a few
-// rounds of requests. The client starts no thread of its own.
+// rounds of requests; a reset takes one round for each replica group. The client starts no thread of its own.
 class ORBITMQ_EXPORT AdminClient final {
  public:
   // Validates `options` and creates a client, without contacting a server. Returns kInvalidArgument naming

@@ -55,10 +55,18 @@ void DeleteTopicsOfGroup(Cluster& cluster, const std::string& group, const std::
   if (!brokers.ok()) return cluster.observer().Warn(brokers.status());
   for (const std::string& topic : client::TopicsOfGroup(group)) {
     const std::string what = StrCat("delete topic ", topic);
-    const auto quiet = [](const Endpoint&) {};
-    Status deleted = cluster.ChangeAll(what, *brokers, quiet, &net::AdminStub::DeleteTopic, topic).status();
-    if (deleted.ok()) deleted = DeleteRoutes(cluster, {topic, cluster_name});
-    if (!deleted.ok()) cluster.observer().Warn(deleted);
+    const TopicInCluster target{topic, cluster_name};
+    // Not ChangeAll, whose outcomes would say that the deletion of the group has failed.
+    Status deleted;
+    for (const Endpoint& broker : *brokers) {
+      const Status status = cluster.Change(what, &net::AdminStub::DeleteTopic, broker, topic).status();
+      if (deleted.ok()) deleted = status;
+    }
+    if (deleted.ok()) deleted = DeleteRoutes(cluster, target);
+    if (deleted.ok() ||
+        client::IsHarmlessDenial(cluster.admin(), cluster.admin().name_servers(), target, deleted))
+      continue;
+    cluster.observer().Warn(deleted.Annotate(StrCat("the group is deleted, but not its topic ", topic)));
   }
 }
 

@@ -14,7 +14,7 @@ namespace {
 constexpr TableFormat kConsumeStats = {
     "queues", "%-64s  %-64s  %-32s  %-4s  %-20s  %-20s  %-20s  %s%n",
     "%-64s  %-64s  %-32s  %-4s  %-20s  %-20s  %-20s  %s%n",
-    "#Topic|#Group|#Broker Name|#QID|#Broker Offset|#Consumer Offset|#Diff|#LastTime"};
+    "#Topic|#Group|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer Offset|#Diff=lag|#LastTime"};
 
 // Keeps the first failure for the caller, and prints the others as warnings.
 void RecordFailure(Session& session, const Status& failure, Status& first) {
@@ -71,7 +71,7 @@ Status RunBrokerConsumeStats(Session& session) {
       }
     }
   }
-  session.out().Field("diffTotal", all->total_diff, StrCat("\nDiff Total: ", all->total_diff));
+  session.out().Field("lag", all->total_diff, StrCat("\nDiff Total: ", all->total_diff));
   return {};
 }
 

@@ -12,10 +12,10 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr char kClientFormat[] = "%-36s %-22s %-10s %s%n";
-constexpr TableFormat kClients = {"clients", kClientFormat, kClientFormat,
+constexpr TableFormat kClients = {"connections", kClientFormat, kClientFormat,
                                   "#ClientId|#ClientAddr|#Language|#Version"};
 constexpr TableFormat kSubscriptions = {"subscriptions", "%-20s %s%n", "%-20s %s%n", "#Topic|#SubExpression"};
-constexpr TableFormat kProducers = {"clients", "", "%04d  %-32s %-22s %-8s %s%n",
+constexpr TableFormat kProducers = {"connections", "", "%04d  %-32s %-22s %-8s %s%n",
                                     "#Index|#ClientId|#ClientAddr|#Language|#Version"};
 
 template <class Enum>

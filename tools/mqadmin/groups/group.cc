@@ -17,17 +17,18 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr TableFormat kQueues = {"queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s%s%n",
-                                 "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %s%n",
-                                 "#Topic|#Broker Name|#QID|#Broker Offset|#Consumer Offset|#Diff|#Inflight|"
-                                 "#LastTime"};
-constexpr TableFormat kOwnedQueues = {
-    "queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s%s%n",
-    "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s %s%n",
-    "#Topic|#Broker Name|#QID|#Broker Offset|#Consumer Offset|#Client IP|#Diff|#Inflight|#LastTime"};
-constexpr TableFormat kGroups = {"groups", "%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s%n",
-                                 "%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s%n",
-                                 "#Group|#Count|#Version|#Type|#Model|#TPS|#Diff Total"};
+constexpr TableFormat kQueues = {
+    "queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s%s%n",
+    "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %s%n",
+    "#Topic|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer Offset|#Diff=lag|#Inflight=inFlight|"
+    "#LastTime"};
+constexpr TableFormat kOwnedQueues = {"queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s%s%n",
+                                      "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s %s%n",
+                                      "#Topic|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer "
+                                      "Offset|#Client IP|#Diff=lag|#Inflight=inFlight|#LastTime"};
+constexpr TableFormat kGroups = {
+    "groups", "%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s%n", "%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s%n",
+    "#Group=name|#Count=members|#Version|#Type|#Model|#TPS=outPerSecond|#Diff Total=lag"};
 constexpr TableFormat kClients = {"clients", "%-10s %-40s %-20s %s%n", "%-10s %-40s %-20s %s%n",
                                   "#Index|#ClientId|#Version|#ConsumerRunningInfoFile"};
 
@@ -69,16 +70,17 @@ Status ShowProgress(Session& session, const std::string& group) {
   Output& out = session.out();
   out.Line("");
   const Cell tps = Cell::Fixed(stats.consume_tps, 2);
-  out.Field("consumeTps", tps, StrCat("Consume TPS: ", tps.text));
-  out.Field("diffTotal", diff_total, StrCat("Consume Diff Total: ", diff_total));
-  out.Field("inflightTotal", in_flight_total, StrCat("Consume Inflight Total: ", in_flight_total));
+  out.Field("outPerSecond", tps, StrCat("Consume TPS: ", tps.text));
+  out.Field("lag", diff_total, StrCat("Consume Diff Total: ", diff_total));
+  out.Field("inFlight", in_flight_total, StrCat("Consume Inflight Total: ", in_flight_total));
   return {};
 }
 
 void PrintGroup(Session& session, const std::string& group) {
   const GroupSummary summary = SummarizeGroup(session.cluster(), group);
-  session.out().Row(kGroups, {Cell::Truncated(group, 64), summary.members, summary.version, summary.type,
-                              summary.model, static_cast<int64_t>(summary.consume_tps), summary.lag});
+  session.out().Row(
+      kGroups, {Cell::Truncated(group, 64), summary.members, summary.version, summary.type, summary.model,
+                Cell(StrCat(static_cast<int64_t>(summary.consume_tps)), summary.consume_tps), summary.lag});
 }
 
 Status RunConsumerProgress(Session& session) {

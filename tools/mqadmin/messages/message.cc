@@ -15,7 +15,8 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr char kFoundFormat[] = "%-50s %4s %40s %-200s%n";
-constexpr TableFormat kFound = {"messages", kFoundFormat, kFoundFormat, "#Message ID|#QID|#Offset|#IndexKey"};
+constexpr TableFormat kFound = {"items", kFoundFormat, kFoundFormat,
+                                "#Message ID=msgId|#QID=queueId|#Offset=queueOffset|#IndexKey"};
 
 // Has the broker deliver the message immediately to one member of the group.
 Status ConsumeDirectly(Session& session, const ShownMessage& message) {

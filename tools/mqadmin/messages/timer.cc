@@ -19,11 +19,11 @@ constexpr char kTopicFormat[] = "%-22s %-40s %-12s %s%n";
 constexpr TableFormat kTopics = {"timers", kTopicFormat, kTopicFormat,
                                  "#Broker|#Topic|#Pending|#Last Lateness (ms)=lastLatenessMs"};
 constexpr char kTimerMessageFormat[] = "%-26s %-10s %s%n";
-constexpr TableFormat kTimerMessages = {"messages", kTimerMessageFormat, kTimerMessageFormat,
+constexpr TableFormat kTimerMessages = {"items", kTimerMessageFormat, kTimerMessageFormat,
                                         "#Due=dueMs|#Recalled|#Recall Handle"};
 
 constexpr char kPendingTimerFormat[] = "%-24s %-16s %-32s %-12s %-20s %s%n";
-constexpr TableFormat kPendingTimers = {"messages", kPendingTimerFormat, kPendingTimerFormat,
+constexpr TableFormat kPendingTimers = {"items", kPendingTimerFormat, kPendingTimerFormat,
                                         "#Due|#Broker Name|#Message Id|#Tags|#Keys|#Recall Handle"};
 
 Status PrintPendingTimers(Session& session) {

@@ -42,13 +42,15 @@ Status PrintTopic(Session& session, const std::string& topic) {
 }
 
 Status RunStatsAll(Session& session) {
-  const auto topics = session.admin().FetchTopics();
-  if (!topics.ok()) return topics.status();
   const std::string wanted = session.args().Text("topic");
+  // Only super users may list the topics.
+  const auto topics =
+      wanted.empty() ? session.admin().FetchTopics() : proto::TopicList{.topic_list = {wanted}};
+  if (!topics.ok()) return topics.status();
   session.admin().CacheUnreachableServers();
   session.out().TableHeader(kTraffic);
   for (const std::string& topic : topics->topic_list) {
-    if (IsRetryTopic(topic) || IsDlqTopic(topic) || (!wanted.empty() && topic != wanted)) continue;
+    if (IsRetryTopic(topic) || IsDlqTopic(topic)) continue;
     const Status printed = PrintTopic(session, topic);
     if (AdminConnection::Unreachable(printed)) return printed;
     // Only a warning: the topic may have been deleted since it was listed.

@@ -113,7 +113,7 @@ Status RunTopicStatus(Session& session) {
   }
   const std::string tps = proto::FormatJavaDouble(all.topic_put_tps);
   session.out().Line("");
-  session.out().Field("topicPutTps", Cell(tps, all.topic_put_tps), StrCat("Topic Put TPS: ", tps));
+  session.out().Field("inPerSecond", Cell(tps, all.topic_put_tps), StrCat("Topic Put TPS: ", tps));
   return {};
 }
 
