@@ -53,6 +53,8 @@ Status RunStatsAll(Session& session) {
     if (IsRetryTopic(topic) || IsDlqTopic(topic)) continue;
     const Status printed = PrintTopic(session, topic);
     if (AdminConnection::Unreachable(printed)) return printed;
+    // Apache's mqadmin prints an empty table for an unknown topic.
+    if (!wanted.empty() && printed.wire_code() == proto::ResponseCode::kTopicNotExist) continue;
     // Only a warning: the topic may have been deleted since it was listed.
     if (!printed.ok()) session.Warn(printed);
   }
