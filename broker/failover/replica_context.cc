@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/failover/replica_context.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -10,13 +11,19 @@ namespace {
 // The longest delay between two attempts to connect to a NameServer.
 constexpr Duration kNameserverBackOffMax = std::chrono::seconds(1);
 
+// An attempt that began during a partition must not delay the next registration by more than one period.
+Duration ConnectTimeoutOf(const BrokerOptions& options) {
+  return std::min<Duration>(net::RpcClientOptions().connect_timeout, options.register_name_server_period);
+}
+
 }  // namespace
 
 ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
     : deps(std::move(dependencies)),
       role(deps),
       rpc(net::RpcClient::New(deps.env,
-                              {.backoff_max = kNameserverBackOffMax,
+                              {.connect_timeout = ConnectTimeoutOf(*deps.options.Get()),
+                               .backoff_max = kNameserverBackOffMax,
                                .tls = deps.tls,
                                .sign = net::ServerSignerOf(deps.options.Get()->access)},
                               deps.loop)),

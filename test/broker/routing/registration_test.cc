@@ -167,6 +167,23 @@ TEST_F(RegistrationTest, PartitionEnds_BrokerRegistersWellBeforeThePeriod) {
   }
 }
 
+// A split brain is promised to end within two periods. Found by --standby seed 1701646.
+TEST_F(RegistrationTest, PartitionEnds_ShortPeriod_BrokerRegistersWithinTwoPeriods) {
+  NamesrvProcess nameserver(scheduler_, network_, log_, kFirst);
+  BrokerOptions options = WithNameServers("10.0.1.1:9876");
+  options.register_name_server_period = milliseconds(1500);
+  Start(options);
+  for (Millis length{11'000}; length < seconds(15); length += milliseconds(130)) {
+    network_.Block("10.0.0.1", kFirst);
+    network_.Block(kFirst, "10.0.0.1");
+    nameserver.Kill();
+    nameserver.Start();
+    Run(length);
+    network_.RemoveAllFaults();
+    EXPECT_LT(TimeUntilRouted(kFirst, "TBW102"), seconds(3)) << length.count();
+  }
+}
+
 TEST_F(RegistrationTest, NameServerLostTheRegistration_BrokerRegistersWithinThePeriod) {
   const NamesrvProcess nameserver(scheduler_, network_, log_, kFirst);
   Start(WithNameServers("10.0.1.1:9876"));
