@@ -28,6 +28,7 @@ orbitmq_module(NAME broker
     admin/consumer_lag.cc
     admin/dead_letter_admin.cc
     admin/group_admin.cc
+    admin/grpc_warnings.cc
     admin/ha_admin.cc
     admin/offset_admin.cc
     admin/resend_history.cc

@@ -45,6 +45,7 @@ struct AccessRule {
 };
 constexpr AccessRule kGetOrSub{kGet, net::Scope::kDefault, net::SetOf(kSub)};
 constexpr AccessRule kSubOrGet{kSub, net::Scope::kDefault, net::SetOf(kGet)};
+constexpr AccessRule kSubOrPub{kSub, net::Scope::kDefault, net::SetOf(kPub)};
 constexpr AccessRule kSubOrUpdate{kSub, net::Scope::kDefault, net::SetOf(kUpdate)};
 constexpr AccessRule kFromServer{kUpdate, net::Scope::kServer};
 constexpr AccessRule NamedOnly(AccessRule rule) {
@@ -241,6 +242,10 @@ constexpr std::array kRows = {
     ROW(kReleaseUserLimits, SuperUser(kUpdate), kNoSubjects, kAdmin, kAnyRole, kExempt, broker_admin,
         ReleaseUserLimits),
     ROW(kConsoleLogin, kLogin, kNoSubjects, kInline, kAnyRole, kReadOnly, user_admin, ConfirmLogin),
+    // It affects only messages that the same user has popped.
+    ROW(kUpdateLease, Routine(kSub), kConsumerGroup, kInline, kAnyRole, kOwnRecord, services, Serve),
+    ROW(kReportGrpcUse, NamedOnly(kSubOrPub), kTopicAndConsumerGroup, kAdmin, kAnyRole, kReadOnly,
+        broker_admin, ReportGrpcUse),
 };
 #undef ROW
 

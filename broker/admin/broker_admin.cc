@@ -8,6 +8,7 @@
 #include "broker/admin/ha_admin.h"
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
+#include "common/message/names.h"
 #include "remoting/access/security_warnings.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
@@ -294,6 +295,7 @@ void BrokerAdmin::AddStoreHealth(Table& table) const {
   table["recoveryRecordsScanned"] = StrCat(recovery.records_scanned);
   table["recoveryMillis"] = StrCat(std::chrono::duration_cast<Millis>(recovery.took).count());
   table["recoveryOffsetsLowered"] = StrCat(deps_.offsets_lowered);
+  grpc_warnings_.AddRuntimeInfo(table);
   // Report the first few duplicate client IDs, if there are any.
   constexpr size_t kDuplicatesShownMax = 10;
   std::vector<ClientTable::DuplicateId> duplicates = deps_.clients.FindDuplicateIds();
@@ -306,6 +308,16 @@ void BrokerAdmin::AddStoreHealth(Table& table) const {
               pair.address.ToString(), " and ", pair.other_address.ToString());
   }
   if (count > duplicates.size()) StrAppend(text, "; and ", count - duplicates.size(), " more");
+}
+
+void BrokerAdmin::ReportGrpcUse(net::ServerRequest request) {
+  const auto report = HeaderOrReply<proto::ReportGrpcUseRequestHeader>(request);
+  if (!report) return;
+  Status valid = CheckTopicName(report->topic);
+  if (valid.ok() && !report->consumer_group.empty()) valid = CheckGroupName(report->consumer_group);
+  if (!valid.ok()) return net::ReplyBadRequest(request, valid);
+  grpc_warnings_.Record(*report);
+  ReplyOk(request);
 }
 
 // OrbitMQ extensions: replication state.

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/admin/grpc_warnings.h"
 #include "broker/clients/client_table.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
@@ -23,9 +24,9 @@
 
 namespace orbitmq::broker {
 
-// Handles admin requests about the broker itself: configuration (25, 26, 900233, 900234), runtime info (28),
-// statistics (315), consume queue entries (321), shared limits (900221, 900236), and cleanup (306, 329).
-// Threads: the admin executor.
+// Handles admin requests about the broker itself: configuration (25, 26, 900233, 900234), runtime info (28,
+// 900239), statistics (315), consume queue entries (321), shared limits (900221, 900236), and cleanup (306,
+// 329). Threads: the admin executor.
 class BrokerAdmin final {
  public:
   struct Dependencies {
@@ -56,6 +57,7 @@ class BrokerAdmin final {
   void RuntimeInfo(net::ServerRequest request);
   void GetLimits(net::ServerRequest request);
   void ReleaseUserLimits(net::ServerRequest request);
+  void ReportGrpcUse(net::ServerRequest request);
   void ViewStats(net::ServerRequest request);
   void QueryConsumeQueue(net::ServerRequest request);
   // Both respond immediately. CleanExpiredQueues is a no-op, because consume queues are trimmed automatically
@@ -88,6 +90,7 @@ class BrokerAdmin final {
   void AddReplication(Table& table) const;
 
   Dependencies deps_;
+  GrpcWarnings grpc_warnings_{deps_.env};
   proto::DataVersion version_;
 };
 

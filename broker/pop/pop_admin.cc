@@ -20,9 +20,18 @@ bool IsHeld(const InFlightMessage& message) {
 }
 
 void EndInvisibleTime(PopTracker& tracker, PopQueue& queue, PopQueue::Message message, MonoTime now) {
-  message.state.due = now;
+  message.state.ExpireAt(now);
   message.state.skip_retry_count = true;
   tracker.Put(queue, message.offset, message.state);
+}
+
+void ReleaseLeasesOf(const LeaseHolder& holder, PopTracker& tracker, MonoTime now) {
+  for (const auto& [id, queue] : tracker.queues()) {
+    if (queue.group != holder.name.group) continue;
+    for (auto item = queue.FirstAtOrAfter(0); item; item = queue.FirstAtOrAfter(item->offset + 1)) {
+      if (item->state.lease.holder.get() == &holder) EndInvisibleTime(tracker, *tracker.Find(id), *item, now);
+    }
+  }
 }
 
 class DeliveryLister final {
@@ -73,8 +82,10 @@ class DeliveryLister final {
     OffsetRun offsets{};
   };
 
-  std::string ClientIdOf(const PopConsumer& consumer) const {
-    const auto found = client_ids_.find(consumer.peer_id());
+  std::string ClientIdOf(const InFlightMessage& message) const {
+    if (message.lease.holder != nullptr) return message.lease.holder->name.client_id;
+    if (message.consumer == nullptr) return {};
+    const auto found = client_ids_.find(message.consumer->peer_id());
     return found == client_ids_.end() ? std::string() : found->second;
   }
 
@@ -82,24 +93,22 @@ class DeliveryLister final {
     if (!IsHeld(message) || std::max<int64_t>(now_ms_ - message.pop_ms, 0) < query_.min_age_millis)
       return false;
     if (query_.holder.empty()) return true;
-    return message.consumer != nullptr &&
-           (message.consumer->address() == query_.holder || ClientIdOf(*message.consumer) == query_.holder);
+    return ClientIdOf(message) == query_.holder ||
+           (message.consumer != nullptr && message.consumer->address() == query_.holder);
   }
 
   proto::InFlightDelivery Describe(const Match& match, int64_t offset) const {
     const InFlightMessage& message = *match.message;
     const QueueKey& key = match.queue->queue;
-    const Duration left = message.due - context_.service.env.clock().Monotonic();
+    const Duration left = message.invisible_until() - context_.service.env.clock().Monotonic();
     proto::InFlightDelivery delivery{.deadline = now_ms_ + std::chrono::ceil<Millis>(left).count(),
                                      .offset = offset,
                                      .ordered = match.queue->ordered,
                                      .pop_time = message.pop_ms,
                                      .queue_id = key.queue_id,
                                      .topic = key.topic};
-    if (message.consumer != nullptr) {
-      delivery.address = message.consumer->address();
-      delivery.client_id = ClientIdOf(*message.consumer);
-    }
+    if (message.consumer != nullptr) delivery.address = message.consumer->address();
+    delivery.client_id = ClientIdOf(message);
     // The unique id would cost a read of each record, during which all pops would wait.
     if (const auto units = context_.store.ReadUnits(key, QueueOffset{offset}, 1); !units.empty()) {
       delivery.offset_msg_id =
@@ -159,6 +168,27 @@ void ReleaseDeliveriesOf(std::string_view user, PopTracker& tracker, MonoTime no
     for (auto item = queue.FirstAtOrAfter(0); item; item = queue.FirstAtOrAfter(item->offset + 1)) {
       if (IsHeld(item->state) && item->state.holder().user == user)
         EndInvisibleTime(tracker, queue, *item, now);
+    }
+  }
+}
+
+void UpdateLease(PopTracker& tracker, const PopLeaseUpdate& update, MonoTime now) {
+  using enum proto::LeaseAction;
+  const std::shared_ptr<LeaseHolder> holder = tracker.lease_holders().Find(update.holder);
+  if (holder == nullptr) return;
+  if (update.action == kRelease) return ReleaseLeasesOf(*holder, tracker, now);
+  if (update.action == kExtend) holder->alive_until = now + proto::kLeaseTimeout;
+  for (const proto::InFlightDelivery& named : update.messages) {
+    PopQueue* queue = tracker.Find(OffsetKey{update.holder.group, named.topic, named.queue_id});
+    const InFlightRun* run = queue == nullptr ? nullptr : queue->FindRun(named.offset);
+    if (run == nullptr || run->message.pop_ms != named.pop_time || run->message.lease.holder != holder)
+      continue;
+    InFlightMessage message = run->message;
+    if (update.action == kEnd) {
+      EndInvisibleTime(tracker, *queue, {named.offset, message}, now);
+    } else if (!message.lease.begun()) {
+      message.lease.ends_by = now + proto::kLeaseTimeMax;
+      tracker.Put(*queue, named.offset, message);
     }
   }
 }

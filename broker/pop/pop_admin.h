@@ -19,4 +19,7 @@ proto::ReleasedDeliveries ReleaseDeliveries(PopTracker& tracker, const PopReleas
 // The same for all deliveries to `user`.
 void ReleaseDeliveriesOf(std::string_view user, PopTracker& tracker, MonoTime now);
 
+// Ignores messages that are no longer offered or leased to this holder, so a request can be repeated or late.
+void UpdateLease(PopTracker& tracker, const PopLeaseUpdate& update, MonoTime now);
+
 }  // namespace orbitmq::broker

@@ -15,6 +15,8 @@ using proto::ResponseCode;
 constexpr int kTimeoutsPerStep = 256;
 // Searches can be numerous and expensive. After this long, yield to other subscriptions, acks and expiries.
 constexpr Millis kPollTimeSlice{5};
+// The time that a notified consumer has to pop, before the others of its group are notified too.
+constexpr Millis kNotificationHeadStart{50};
 
 void ReplyEmptyPoll(net::ServerRequest& request, const PopPoll& poll, PopSearchResult found) {
   const bool full = !found.limit_reason.empty();
@@ -164,6 +166,7 @@ void PopPolls::Unpark(uint64_t id) {
   const PopPoll& poll = node.mapped().poll;
   deadlines_.erase({poll.deadline, id});
   throttled_.erase(id);
+  passed_over_.erase({node.mapped().passed_over_at, id});
   const auto ids = by_subscription_.find({poll.group, poll.topic});
   ids->second.erase(id);
   if (!ids->second.empty()) return;
@@ -183,6 +186,10 @@ bool PopPolls::RetryPolls(const PopSubscription& subscription, Round& round, Mon
     const std::pair scope(parked.poll.queue_id, parked.poll.ordered);
     if (round.empty_queues.contains(scope) && !round.served_attempt_ids.contains(parked.poll.attempt_id))
       continue;
+    if (round.notified && parked.poll.wake_one) {
+      PassOver(id, parked);
+      continue;
+    }
     round.next_id = id;
     if (deps_.journal.congested()) return false;
     if (std::exchange(tried, true) && deps_.service.env.clock().Monotonic() >= until) return false;
@@ -195,9 +202,28 @@ bool PopPolls::RetryPolls(const PopSubscription& subscription, Round& round, Mon
       continue;
     }
     if (!parked.poll.attempt_id.empty()) round.served_attempt_ids.insert(parked.poll.attempt_id);
+    round.notified |= parked.poll.wake_one;
     Unpark(id);
   }
   return true;
+}
+
+void PopPolls::PassOver(uint64_t id, ParkedPoll& parked) {
+  if (parked.passed_over_at != kNever) return;
+  parked.passed_over_at = deps_.service.env.clock().Monotonic();
+  passed_over_.emplace(parked.passed_over_at, id);
+}
+
+void PopPolls::RetryPassedOver() {
+  const Clock& clock = deps_.service.env.clock();
+  const MonoTime now = clock.Monotonic();
+  while (!passed_over_.empty() && passed_over_.begin()->first + kNotificationHeadStart <= now &&
+         clock.Monotonic() - now < kPollTimeSlice) {
+    const uint64_t id = passed_over_.extract(passed_over_.begin()).value().second;
+    ParkedPoll& parked = parked_polls_.find(id)->second;
+    parked.passed_over_at = kNever;
+    if (TryServe(parked) == Outcome::kReplied) Unpark(id);
+  }
 }
 
 void PopPolls::RunRounds() {
@@ -232,6 +258,7 @@ void PopPolls::RetryThrottled() {
 
 void PopPolls::Step() {
   RetryThrottled();
+  RetryPassedOver();
   woken_subscriptions_.merge(deps_.arrivals.TakeSubscriptions());
   for (const PopSubscription& subscription : std::exchange(woken_subscriptions_, {})) {
     const auto [round, added] = rounds_.try_emplace(subscription, Round{.last_id = last_id_});
@@ -251,7 +278,9 @@ void PopPolls::Step() {
 
 MonoTime PopPolls::next_due() const {
   if (deadlines_.empty() || deps_.journal.congested()) return kNever;
-  return woken_subscriptions_.empty() && round_order_.empty() ? deadlines_.begin()->first : MonoTime{};
+  if (!woken_subscriptions_.empty() || !round_order_.empty()) return MonoTime{};
+  const MonoTime retry = passed_over_.empty() ? kNever : passed_over_.begin()->first + kNotificationHeadStart;
+  return std::min(retry, deadlines_.begin()->first);
 }
 
 void PopPolls::CompleteAll() {

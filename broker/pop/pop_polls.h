@@ -77,6 +77,7 @@ class PopPolls final {
     PopPoll poll;
     SharedLimit::Reservation reservation{};
     std::shared_ptr<PopConsumer> throttled{};  // The consumer, if its window was full at the last search.
+    MonoTime passed_over_at = kNever;  // Set while another poll with `wake_one` has been notified instead.
   };
   // One pass over the parked polls of a subscription. It may span several steps.
   struct Round {
@@ -87,6 +88,7 @@ class PopPolls final {
     std::set<std::pair<QueueId, bool>> empty_queues{};
     std::set<std::string> served_attempt_ids{};
     bool woken_again = false;
+    bool notified = false;  // A poll with `wake_one` has been answered.
   };
   using Rounds = std::map<PopSubscription, Round>;
   enum class Outcome : uint8_t { kReplied, kEmpty };
@@ -96,6 +98,8 @@ class PopPolls final {
   void Park(ParkedPoll parked);
   void Unpark(uint64_t id);
   bool RetryPolls(const PopSubscription& subscription, Round& round, MonoTime until);
+  void PassOver(uint64_t id, ParkedPoll& parked);
+  void RetryPassedOver();
   void RunRounds();
   int32_t CountWaiting(const PopPoll& poll) const;
 
@@ -106,6 +110,7 @@ class PopPolls final {
   std::map<PopSubscription, std::set<uint64_t>> by_subscription_;
   std::set<std::pair<MonoTime, uint64_t>> deadlines_;
   std::set<uint64_t> throttled_;  // The parked polls that may be waiting for their consumer's window.
+  std::set<std::pair<MonoTime, uint64_t>> passed_over_;
   std::set<PopSubscription> woken_subscriptions_;
   Rounds rounds_;
   std::deque<Rounds::iterator> round_order_;  // Round-robin order; holds each round once.

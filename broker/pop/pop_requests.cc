@@ -49,13 +49,20 @@ class PopRequestDecoder final {
     poll.messages_max = header->max_msg_nums;
     poll.invisible = Millis(header->invisible_time);
     poll.from_first = header->init_mode == proto::kPopFromFirst;
+    poll.lease_holder = request_.command().Ext(proto::kLeaseHolderKey).value_or("");
+    if (poll.lease_holder.size() > limits::kClientIdBytesMax) {
+      return Reject(ResponseCode::kInvalidParameter,
+                    StrCat(proto::kLeaseHolderKey, " is longer than ", limits::kClientIdBytesMax, " bytes"));
+    }
     return WithPollOptions(std::move(poll), *header);
   }
 
   std::optional<PopOperation> Notification() {
     const auto header = HeaderOrReply<proto::NotificationRequestHeader>(request_);
     if (!header) return std::nullopt;
-    return WithPollOptions(PollOf(PopPoll::Kind::kNotification, *header), *header);
+    PopPoll poll = PollOf(PopPoll::Kind::kNotification, *header);
+    poll.wake_one = request_.command().Ext(proto::kWakeOneKey).has_value();
+    return WithPollOptions(std::move(poll), *header);
   }
 
   std::optional<PopOperation> Peek() {
@@ -136,6 +143,25 @@ class PopRequestDecoder final {
                            " messages, all of topic ", Printable(header->topic)));
     }
     return PopRelease{header->consumer_group, std::move(body->messages)};
+  }
+
+  std::optional<PopOperation> LeaseUpdate() {
+    using enum proto::LeaseAction;
+    const auto header = HeaderOrReply<proto::UpdateLeaseRequestHeader>(request_);
+    if (!header) return std::nullopt;
+    PopLeaseUpdate update{{header->consumer_group, std::string(request_.holder().user), header->client_id},
+                          static_cast<proto::LeaseAction>(header->action)};
+    if (update.action == kExtend || update.action == kRelease) return update;
+    if (update.action != kBegin && update.action != kEnd)
+      return Reject(ResponseCode::kInvalidParameter, StrCat("unknown lease action ", header->action));
+    auto body = net::BodyOrReply<proto::InFlightDeliveryList>(request_);
+    if (!body) return std::nullopt;
+    if (std::ssize(body->messages) > proto::kInFlightPerRequestMax) {
+      return Reject(ResponseCode::kInvalidParameter,
+                    StrCat("a request must name at most ", proto::kInFlightPerRequestMax, " messages"));
+    }
+    update.messages = std::move(body->messages);
+    return update;
   }
 
  private:
@@ -236,6 +262,8 @@ std::optional<PopOperation> DecodePopOrReply(net::ServerRequest& request, const 
       return decoder.InFlightQuery();
     case RequestCode::kReleaseInFlightMessages:
       return decoder.Release();
+    case RequestCode::kUpdateLease:
+      return decoder.LeaseUpdate();
     default:
       return decoder.CountWaiting();
   }

@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "broker/clients/request_filters.h"
+#include "broker/pop/pop_leases.h"
 #include "broker/service/master_services.h"
 #include "common/filter/message_filter.h"
 #include "remoting/protocol/bodies/groups/redelivery.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/rpc/rpc_server.h"
 
 // Decoding and stateless validation of pop requests. Threads: any.
@@ -31,6 +33,8 @@ struct PopPoll {
   size_t filter_bytes = 0;  // The estimated memory of the filter.
   bool ordered = false;
   std::string attempt_id{};
+  std::string lease_holder{};  // A client id, or empty.
+  bool wake_one = false;       // See proto::kWakeOneKey.
 };
 
 // Messages of one queue whose receipt handles have the same popTime.
@@ -57,7 +61,14 @@ struct PopRelease {
   std::vector<proto::InFlightDelivery> messages{};
 };
 
-using PopOperation = std::variant<PopPoll, PopAcks, PopRenewal, PopRelease, proto::GetInFlightRequestHeader>;
+struct PopLeaseUpdate {
+  LeaseHolder::Name holder{};
+  proto::LeaseAction action{};
+  std::vector<proto::InFlightDelivery> messages{};
+};
+
+using PopOperation =
+    std::variant<PopPoll, PopAcks, PopRenewal, PopRelease, PopLeaseUpdate, proto::GetInFlightRequestHeader>;
 
 // If the request is invalid, replies with an error and returns nullopt.
 std::optional<PopOperation> DecodePopOrReply(net::ServerRequest& request, const MasterService::Broker& broker,

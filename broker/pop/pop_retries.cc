@@ -211,9 +211,14 @@ int32_t PopRetries::DoubtfulRetriesMax(const PopQueue& queue) const {
 std::optional<PopRetries::Copy> PopRetries::ExpireOne(PopQueue& queue, int64_t offset) {
   const PopMessageRef ref{queue.id, offset};
   InFlightMessage message = *deps_.tracker.Find(ref);
+  if (message.invisible_until() > deps_.service.env.clock().Monotonic()) {
+    message.due = message.invisible_until();
+    deps_.tracker.PutUnlogged(queue, offset, message);
+    return std::nullopt;
+  }
   if (message.in_window())
     deps_.tracker.consumers().RecordExpired(message.consumer, queue.key(), message.completed_before);
-  message.due = kNever;
+  message.ExpireAt(kNever);
   if (queue.ordered) {
     const bool first = offset == queue.oldest();
     if (first) ExemptLaterMessages(queue);
@@ -395,8 +400,8 @@ bool PopRetries::NeedsLogBelow(LogOffset end) {
   });
   for (const PopMessageRef& ref : in_expiring_segment_) {
     InFlightMessage message = *deps_.tracker.Find(ref);
-    if (message.due == kNever || message.due <= now) continue;
-    message.due = now;
+    if (message.due == kNever || message.invisible_until() <= now) continue;
+    message.ExpireAt(now);
     message.skip_retry_count = true;
     deps_.tracker.PutUnlogged(*deps_.tracker.Find(ref.queue), ref.offset, message);
   }

@@ -271,6 +271,11 @@ class Searcher final {
       new_delivery_.consumer = search_.tracker.consumers().FindOrCreate(search_.request, poll_.group);
       new_delivery_.consumer->window().set_invisible(poll_.invisible);
       new_delivery_.completed_before = new_delivery_.consumer->window().completed();
+      if (!poll_.lease_holder.empty()) {
+        new_delivery_.lease.holder = search_.tracker.lease_holders().FindOrCreate(
+            {poll_.group, new_delivery_.consumer->user(), poll_.lease_holder});
+        result_.header.orbitmq_leasable = true;
+      }
     }
     if (poll_.ordered) {
       search_.tracker.SetOrder(queue, poll_.attempt_id);

@@ -6,6 +6,7 @@
 
 #include "broker/pop/apache_revive_log.h"
 #include "broker/pop/pop_admin.h"
+#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/env/lifetime.h"
 #include "common/message/names.h"
@@ -27,7 +28,8 @@ constexpr int32_t kPopCodes[] = {RequestCode::kPopMessage,
                                  RequestCode::kPollingInfo,
                                  RequestCode::kBatchAckMessage,
                                  RequestCode::kGetInFlightMessages,
-                                 RequestCode::kReleaseInFlightMessages};
+                                 RequestCode::kReleaseInFlightMessages,
+                                 RequestCode::kUpdateLease};
 constexpr int kPopJobsPerStep = 1024;
 // Reads may block on the disk. After this long, yield to expiries and the journal.
 constexpr Millis kPopJobTimeSlice{5};
@@ -185,6 +187,8 @@ void PopService::Serve(net::ServerRequest request) {
   if (!operation) return;
   if (never_used() && !HasJournal() && std::holds_alternative<proto::GetInFlightRequestHeader>(*operation))
     return ReplyBody(request, proto::EncodeBody(proto::InFlightDeliveryList{}));
+  if (never_used() && !HasJournal() && std::holds_alternative<PopLeaseUpdate>(*operation))
+    return ReplyOk(request);
   // Frame size does not bound the number of acks, because a batch can encode an ack in one bit.
   SharedLimit::Reservation acks;
   if (const size_t count = AckCount(*operation); count > 0) {
@@ -359,6 +363,12 @@ void PopService::RejectJobs(const Status& error) {
 }
 
 void PopService::RunJob(Job job) {
+  const auto* lease = std::get_if<PopLeaseUpdate>(&job.operation);
+  // A heartbeat writes nothing, so it also works while the disk is full.
+  if (lease != nullptr && lease->action == proto::LeaseAction::kExtend) {
+    UpdateLease(term_->tracker, *lease, deps_.env.clock().Monotonic());
+    return ReplyOk(job.request);
+  }
   if (const Status& writable = term_->journal.status(); !writable.ok()) {
     return ReplyPopUnavailable(job.request, writable);
   }
@@ -382,8 +392,12 @@ void PopService::RunJob(Job job) {
           }
         });
   }
-  if (!Ack(std::get<PopAcks>(job.operation))) return deferred_acks_.push_back(std::move(job));
-  // An ack that changed nothing must also wait: it may duplicate one that has not been written yet.
+  if (lease != nullptr) {
+    UpdateLease(term_->tracker, *lease, deps_.env.clock().Monotonic());
+  } else if (!Ack(std::get<PopAcks>(job.operation))) {
+    return deferred_acks_.push_back(std::move(job));
+  }
+  // A request that changed nothing must also wait: it may duplicate one that has not been written yet.
   term_->journal.WhenReplicated([request = std::move(job.request)](const Status& written) mutable {
     if (written.ok()) {
       ReplyOk(request);
@@ -421,7 +435,8 @@ void PopService::Renew(net::ServerRequest request, const PopRenewal& renewal) {
   message.RecordConsumerProgress({offset, offset + 1}, deps_.env.clock().Monotonic());
   message.inherited = false;
   const int64_t now_ms = deps_.env.clock().WallMillis();
-  message.due = deps_.env.clock().Monotonic() + renewal.invisible;
+  message.ExpireAt(deps_.env.clock().Monotonic() + renewal.invisible);
+  if (BugInjected(Bug::kLeaseSurvivesChange)) message.lease = found->lease;
   message.skip_retry_count = renewal.skip_retry_count;
   // As in Apache's broker, the handle of an ordered pop keeps its popTime.
   if (renewal.revive_queue != proto::kOrderedReviveQueue)

@@ -8,6 +8,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
 
 namespace orbitmq::broker {
 
@@ -15,6 +16,7 @@ enum class PopTracker::Entry : uint8_t {
   kQueue = 'Q',
   kPosition = 'P',
   kUser = 'U',
+  kLeaseHolder = 'H',
   kInFlight = 'F',
   kSameAsPrevious = 'L',
   kDone = 'D',
@@ -34,6 +36,8 @@ constexpr size_t kBytesBetweenSnapshotsMin = 4 << 20;
 constexpr size_t kBytesBetweenSnapshotsPerEntry = 128;
 constexpr int kSnapshotEntriesPerStep = 512;
 constexpr int64_t kQueueNotStarted = -1;
+// An endpoint needs this long to find a new master and to repeat the request that begins a lease.
+constexpr Duration kLeaseOfferGracePeriod = std::chrono::seconds(15);
 
 void WriteShortText(ByteWriter& out, std::string_view text) {
   out.Write(static_cast<uint16_t>(text.size()));
@@ -68,6 +72,12 @@ void AdvanceNextOffset(PopQueue& queue, int64_t next) {
 void InFlightMessage::RecordConsumerProgress(OffsetRun offsets, MonoTime now) const {
   if (consumer != nullptr) consumer->RecordProgress({batch, offsets.end - 1});
   if (in_window()) consumer->window().RecordCompleted(offsets.end - offsets.begin, due - now);
+}
+
+MonoTime InFlightMessage::invisible_until() const {
+  if (!lease.begun()) return due;
+  if (BugInjected(Bug::kLeaseNeedsNoHeartbeat)) return lease.ends_by;
+  return std::max(due, std::min(lease.holder->alive_until, lease.ends_by));
 }
 
 size_t RunLength(std::span<const int64_t> offsets) {
@@ -303,6 +313,7 @@ bool PopTracker::AdvanceToCommitted(PopQueue& queue, int64_t committed) {
 
 void PopTracker::ReconcileAll() {
   consumers_.Prune();
+  lease_holders_.Prune();
   const MonoTime now = context_.service.env.clock().Monotonic();
   for (auto it = queues_.begin(); it != queues_.end();) {
     PopQueue& queue = (it++)->second;
@@ -360,6 +371,12 @@ void PopTracker::LogMessage(const PopQueue& queue, int64_t offset, const InFligh
     LogOffsetEntry(queue, Entry::kUser, offset);
     WriteShortText(out, user);
   }
+  if (const PopLease& lease = message.lease;
+      !same_as_previous && lease.holder != nullptr && !BugInjected(Bug::kLeaseNotLogged)) {
+    const int64_t left_ms = (lease.ends_by - pending_record.opened_at) / Millis(1);
+    LogOffsetEntry(queue, Entry::kLeaseHolder, lease.begun() ? std::max<int64_t>(left_ms, 1) : 0);
+    WriteShortText(out, lease.holder->name.client_id);
+  }
   out.Write(static_cast<uint8_t>(same_as_previous ? Entry::kSameAsPrevious : Entry::kInFlight));
   out.Write(offset);
   if (same_as_previous) return;
@@ -375,6 +392,19 @@ void PopTracker::LogMessage(const PopQueue& queue, int64_t offset, const InFligh
   out.Write(message.copy_offset_min);
 }
 
+// No heartbeat could arrive while there was no master. `left` is 0 for an offer; `age` is that of the record.
+void PopTracker::RestoreLease(InFlightMessage& message, const LeaseHolder::Name& holder, Millis left,
+                              Millis age) {
+  const MonoTime now = context_.service.env.clock().Monotonic();
+  message.lease.holder = lease_holders_.FindOrCreate(holder);
+  message.lease.holder->alive_until = now + proto::kLeaseTimeout;
+  if (left == Millis(0)) {
+    message.due = std::max(message.due, now + kLeaseOfferGracePeriod);
+  } else {
+    message.lease.ends_by = now + std::clamp<Millis>(left - age, Millis(1), proto::kLeaseTimeMax);
+  }
+}
+
 bool PopTracker::ApplyRecord(const MessageView& record, std::string_view entries) {
   const Millis age = std::max(Millis(0), context_.service.env.clock().Wall() - record.born_time);
   const MonoTime now = context_.service.env.clock().Monotonic();
@@ -382,6 +412,8 @@ bool PopTracker::ApplyRecord(const MessageView& record, std::string_view entries
   PopQueue* queue = nullptr;
   InFlightMessage message;
   std::shared_ptr<PopConsumer> next_consumer;
+  std::string next_lease_holder;
+  Millis next_lease_time{};
   const auto drop_queue_if_deleted = [&] {
     if (queue != nullptr && context_.store.DeletedSince(queue->queue.topic, record)) DropUnlogged(*queue);
   };
@@ -405,10 +437,16 @@ bool PopTracker::ApplyRecord(const MessageView& record, std::string_view entries
       queue->attempt_id = ReadShortText(in);
     } else if (entry == Entry::kUser) {
       next_consumer = std::make_shared<PopConsumer>(0, Holder{.user = ReadShortText(in)});
+    } else if (entry == Entry::kLeaseHolder) {
+      next_lease_time = Millis(offset);
+      next_lease_holder = ReadShortText(in);
     } else if (entry == Entry::kInFlight || entry == Entry::kSameAsPrevious) {
       if (entry == Entry::kInFlight) {
         message = ReadInFlight(in, now, age);
         message.consumer = std::move(next_consumer);
+        const LeaseHolder::Name holder{queue->group, std::string(message.holder().user),
+                                       std::exchange(next_lease_holder, {})};
+        if (!holder.client_id.empty()) RestoreLease(message, holder, next_lease_time, age);
       }
       if (message.copy_target > PopCopyTarget::kLast) return false;
       PutUnlogged(*queue, offset, message);

@@ -16,6 +16,7 @@
 
 #include "broker/pop/pop_consumers.h"
 #include "broker/pop/pop_journal.h"
+#include "broker/pop/pop_leases.h"
 
 namespace orbitmq::broker {
 
@@ -59,7 +60,16 @@ struct InFlightMessage {
   // For an unordered delivery by this master: `due` and PopWindow::completed() at the time of the pop.
   MonoTime first_due = kNever;
   uint64_t completed_before = 0;
+  PopLease lease{};
 
+  // `due`, or later if a lease extends it. A heartbeat does not touch the messages; `due` catches up on
+  // expiry.
+  MonoTime invisible_until() const;
+  // Replaces the invisible time, which also ends a lease or its offer.
+  void ExpireAt(MonoTime time) {
+    due = time;
+    lease = {};
+  }
   // Who holds this delivery, and the retry topics and offsets that it causes.
   Holder holder() const { return consumer == nullptr ? kPrivileged : Holder{.user = consumer->user()}; }
   // Whether it occupies its consumer's PopWindow: it has not been renewed or released, and has not expired.
@@ -147,6 +157,7 @@ class PopTracker final {
   Result<PopQueue*> FindOrCreate(const OffsetKey& key, PopStart start, Holder creator);
   const std::map<uint64_t, PopQueue>& queues() const { return queues_; }
   PopConsumers& consumers() { return consumers_; }
+  LeaseHolders& lease_holders() { return lease_holders_; }
 
   // Adds or replaces an in-flight message.
   void Put(PopQueue& queue, int64_t offset, const InFlightMessage& message);
@@ -205,6 +216,7 @@ class PopTracker final {
   void LogPosition(const PopQueue& queue);
   void LogMessage(const PopQueue& queue, int64_t offset, const InFlightMessage& message);
   bool ApplyRecord(const MessageView& record, std::string_view entries);
+  void RestoreLease(InFlightMessage& message, const LeaseHolder::Name& holder, Millis left, Millis age);
   void BeginSnapshot();
 
   const PopContext context_;
@@ -212,6 +224,7 @@ class PopTracker final {
   std::map<uint64_t, PopQueue> queues_;
   std::map<QueueName, PopQueue*> by_name_;
   PopConsumers consumers_;
+  LeaseHolders lease_holders_;
   uint64_t last_id_ = 0;
   std::set<std::pair<MonoTime, PopMessageRef>> due_;  // Identifies each run by its end offset.
   size_t size_ = 0;

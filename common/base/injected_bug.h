@@ -96,6 +96,11 @@ enum class Bug : uint8_t {
   kRingNeedsMaster,        // A replica group without a master leaves the hash ring.
   kTrustOneNamesrv,        // A lookup takes the response of the preferred NameServer alone.
   kServeWhileIsolated,     // An isolated broker keeps serving clients.
+  // leases of gRPC push consumers
+  kLeaseNotLogged,         // A new master does not know the leases.
+  kLeaseSurvivesChange,    // A change of the invisible time does not end a lease.
+  kLeaseUnreceived,        // A message is leased although its response has not reached the client.
+  kLeaseNeedsNoHeartbeat,  // A lease outlives its holder.
   // Add new bugs below.
 };
 

@@ -17,6 +17,7 @@
 #include "remoting/protocol/bodies/messages/timer_bodies.h"
 #include "remoting/protocol/bodies/security/auth_bodies.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/protocol/headers/headers.h"
 #include "test/remoting/sample_request.h"
 
@@ -186,6 +187,8 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetDeadLetterStates, Sample<proto::DeadLettersRequestHeader>},
     {Code::kGetInFlightMessages, Sample<proto::GetInFlightRequestHeader>},
     {Code::kReleaseInFlightMessages, Sample<proto::ReleaseInFlightRequestHeader>},
+    {Code::kUpdateLease, Sample<proto::UpdateLeaseRequestHeader>},
+    {Code::kReportGrpcUse, Sample<proto::ReportGrpcUseRequestHeader>},
     {Code::kPurgeTopic, Sample<proto::DeleteTopicRequestHeader>},
     {Code::kGetEndedTransactions, SampleWithoutHeader},
     {Code::kGetOpenTransactions, SampleWithoutHeader},

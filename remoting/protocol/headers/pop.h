@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -52,10 +53,11 @@ struct PopMessageResponseHeader {
   std::string start_offset_info{};
   std::string msg_offset_info{};
   std::string order_count_info{};
+  std::optional<bool> orbitmq_leasable{};  // OrbitMQ extension: the broker has applied kLeaseHolderKey.
   ORBITMQ_FIELDS(PopMessageResponseHeader, ORBITMQ_REQUIRED(pop_time), ORBITMQ_REQUIRED(invisible_time),
                  ORBITMQ_REQUIRED(revive_qid), ORBITMQ_REQUIRED(rest_num),
                  ORBITMQ_OPTIONAL(start_offset_info), ORBITMQ_OPTIONAL(msg_offset_info),
-                 ORBITMQ_OPTIONAL(order_count_info))
+                 ORBITMQ_OPTIONAL(order_count_info), ORBITMQ_OPTIONAL(orbitmq_leasable))
 };
 
 // ACK_MESSAGE (200051).

@@ -16,6 +16,7 @@
 #include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/protocol/bodies/messages/timer_bodies.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/access/access_requests.h"
 #include "test/broker/failover/elected_group_fixture.h"
@@ -136,6 +137,13 @@ class AckGateTest : public ControllerModeTest {
         proto::Command request = MakeRequest(code, proto::ReleaseInFlightRequestHeader{"G", "T"});
         request.body.emplace_back(proto::EncodeBody(proto::InFlightDeliveryList{{delivery}}));
         return request;
+      }
+      case Code::kUpdateLease: {
+        proto::Command pop = PopRequest();
+        pop.ext.Set(proto::kLeaseHolderKey, "client");
+        CallOk(std::move(pop));
+        return MakeRequest(code, proto::UpdateLeaseRequestHeader{
+                                     "G", "client", static_cast<int32_t>(proto::LeaseAction::kRelease)});
       }
       case Code::kMoveTimers:
         return MakeRequest(code,

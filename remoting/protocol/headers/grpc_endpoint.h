@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "remoting/protocol/field_table.h"
+
+// OrbitMQ extensions that a gRPC endpoint sends to masters. Apache's broker ignores the fields and rejects
+// the requests. Format: docs/internals/wire-format/grpc.md "Extensions".
+namespace orbitmq::proto {
+
+// In HEART_BEAT, as "true" or "false". Their presence marks a gRPC client.
+inline constexpr std::string_view kHasTelemetryKey = "orbitmqTelemetry";
+inline constexpr std::string_view kUsesTransactionsKey = "orbitmqTransactions";
+// In NOTIFICATION: the sender will pop, so one message need not wake all of the group's waiters.
+inline constexpr std::string_view kWakeOneKey = "orbitmqWakeOne";
+// In POP_MESSAGE: the client id for which UPDATE_LEASE may lease the messages.
+inline constexpr std::string_view kLeaseHolderKey = "orbitmqLeaseHolder";
+
+// A lease ends this long after its holder's last heartbeat.
+inline constexpr std::chrono::seconds kLeaseTimeout{60};
+// As in Apache's proxy, a listener that hangs for this long loses its message.
+inline constexpr std::chrono::hours kLeaseTimeMax{3};
+
+enum class LeaseAction : int32_t {
+  kExtend = 0,   // The client has sent a heartbeat.
+  kRelease = 1,  // The client has shut down, so its messages return without using up an attempt.
+  kBegin = 2,    // The listed messages have reached the client.
+  kEnd = 3,      // The client has given up on acknowledging the listed messages.
+};
+
+// UPDATE_LEASE (900238). For kBegin and kEnd, the body is an InFlightDeliveryList.
+struct UpdateLeaseRequestHeader {
+  std::string consumer_group{};
+  std::string client_id{};
+  int32_t action = 0;  // A LeaseAction.
+  ORBITMQ_FIELDS(UpdateLeaseRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_REQUIRED(client_id),
+                 ORBITMQ_REQUIRED(action))
+};
+
+// REPORT_GRPC_USE (900239): what an endpoint has seen of a client, for the diagnoses of mqadmin.
+struct ReportGrpcUseRequestHeader {
+  std::string topic{};
+  std::string consumer_group{};  // Empty for a producer.
+  std::string client_namespace{};
+  std::optional<std::string> oversized_id{};  // A large message that the consumer has failed to receive.
+  int64_t oversized_bytes = 0;
+  ORBITMQ_FIELDS(ReportGrpcUseRequestHeader, ORBITMQ_REQUIRED(topic), ORBITMQ_OPTIONAL(consumer_group),
+                 ORBITMQ_OPTIONAL(client_namespace), ORBITMQ_OPTIONAL(oversized_id),
+                 ORBITMQ_OPTIONAL(oversized_bytes))
+};
+
+}  // namespace orbitmq::proto
