@@ -169,7 +169,8 @@ void GroupAdmin::ConsumerConnections(net::ServerRequest request) {
   body.consume_type = details->consume_type;
   body.message_model = details->message_model;
   body.subscription_table = std::move(details->subscriptions);
-  for (const ClientEntry& client : details->members) body.connection_set.push_back(ConnectionOf(client));
+  for (const ClientEntry& client : OnePerClient(details->members))
+    body.connection_set.push_back(ConnectionOf(client));
   ReplyBody(request, proto::EncodeBody(body));
 }
 
@@ -182,7 +183,8 @@ void GroupAdmin::ProducerConnections(net::ServerRequest request) {
                       StrCat("the producer group[", header->producer_group, "] not exist"));
   }
   proto::ProducerConnection body;
-  for (const ClientEntry& client : producers) body.connection_set.push_back(ConnectionOf(client));
+  for (const ClientEntry& client : OnePerClient(producers))
+    body.connection_set.push_back(ConnectionOf(client));
   ReplyBody(request, proto::EncodeBody(body));
 }
 

@@ -34,6 +34,23 @@ size_t SubscriptionBytes(const SubscriptionData& requested) {
 
 }  // namespace
 
+std::vector<ClientEntry> OnePerClient(std::vector<ClientEntry> entries) {
+  std::vector<ClientEntry> clients;
+  std::map<std::string, size_t> index_by_id;
+  for (ClientEntry& entry : entries) {
+    const size_t index =
+        entry.grpc ? index_by_id.emplace(entry.client_id, clients.size()).first->second : clients.size();
+    if (index == clients.size()) {
+      clients.push_back(std::move(entry));
+      continue;
+    }
+    ClientEntry& known = clients[index];
+    known.uses_transactions = entry.uses_transactions = known.uses_transactions || entry.uses_transactions;
+    if (entry.reachable) known = std::move(entry);
+  }
+  return clients;
+}
+
 void ClientTable::IndexMembership(uint64_t peer_id, const std::string& group) {
   PeerShard& shard = ShardOf(peer_id);
   MutexLock lock(shard.mutex);
@@ -182,7 +199,7 @@ void ClientTable::EraseMember(ConsumerGroup& group, uint64_t peer_id) {
 // Called for each heartbeat. Returns true once, when a heartbeat on the older connection proves that two
 // members with the same client id are separate clients rather than one client that reconnected.
 bool ClientTable::DetectDuplicateId(ConsumerGroup& group, Member& member) {
-  if (member.same_id_peer == 0 || member.duplicate_id) return false;
+  if (member.same_id_peer == 0 || member.duplicate_id || member.client.grpc) return false;
   const auto other = group.members.find(member.same_id_peer);
   if (other == group.members.end()) {
     member.same_id_peer = 0;
@@ -516,10 +533,13 @@ std::optional<ClientEntry> ClientTable::FindMember(std::string_view group, std::
   MutexLock lock(shard.mutex);
   const auto found = shard.consumers.find(group);
   if (found == shard.consumers.end()) return std::nullopt;
+  std::optional<ClientEntry> unreachable;
   for (const auto& [id, member] : found->second.members) {
-    if (member.client.client_id == client_id) return member.client;
+    if (member.client.client_id != client_id) continue;
+    if (member.client.reachable) return member.client;
+    unreachable = member.client;
   }
-  return std::nullopt;
+  return unreachable;
 }
 
 ConsumerGroupDetails ClientTable::DetailsOf(ConsumerGroup& group) {
@@ -546,7 +566,10 @@ std::map<std::string, ConsumerGroupDetails> ClientTable::AllConsumers() const {
   std::map<std::string, ConsumerGroupDetails> all;
   for (Shard& shard : shards_) {
     MutexLock lock(shard.mutex);
-    for (auto& [name, group] : shard.consumers) all.emplace(name, DetailsOf(group));
+    for (auto& [name, group] : shard.consumers) {
+      ConsumerGroupDetails& details = all[name] = DetailsOf(group);
+      details.members = OnePerClient(std::move(details.members));
+    }
   }
   return all;
 }
@@ -567,6 +590,7 @@ std::map<std::string, std::vector<ClientEntry>> ClientTable::AllProducers() cons
     MutexLock lock(shard.mutex);
     for (const auto& [group, members] : shard.producers) {
       for (const auto& [id, producer] : members) all[group].push_back(producer.client);
+      all[group] = OnePerClient(std::move(all[group]));
     }
   }
   return all;

@@ -31,6 +31,11 @@ struct ClientEntry {
   MonoTime last_heartbeat;
   WallTime last_heartbeat_wall;
   net::PrincipalRef principal{};  // Null without authentication.
+  // A gRPC client has an entry for each endpoint that its calls reach. Only one with its Telemetry stream can
+  // pass requests on to it.
+  bool grpc = false;
+  bool reachable = true;
+  bool uses_transactions = true;  // False for a gRPC client that may have no transaction checker.
 };
 
 // A subscription with its filter; immutable.
@@ -49,6 +54,9 @@ struct GroupView {
   int64_t sub_version = 0;       // The version that the subscribing member announced.
   bool from_requester = false;   // Whether the subscribing member is the requesting client.
 };
+
+// Combines the entries of each gRPC client into one, which is reachable if any is.
+std::vector<ClientEntry> OnePerClient(std::vector<ClientEntry> entries);
 
 struct ConsumerGroupDetails {
   proto::ConsumeFromWhere from_where = proto::ConsumeFromWhere::kConsumeFromLastOffset;

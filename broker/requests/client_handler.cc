@@ -11,6 +11,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/lock_epochs.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
@@ -27,7 +28,10 @@ ClientEntry EntryOf(const net::ServerRequest& request, std::string client_id, co
                      .version = command.version,
                      .last_heartbeat = clock.Monotonic(),
                      .last_heartbeat_wall = clock.Wall(),
-                     .principal = request.principal()};
+                     .principal = request.principal(),
+                     .grpc = command.Ext(proto::kHasTelemetryKey).has_value(),
+                     .reachable = command.Ext(proto::kHasTelemetryKey) != "false",
+                     .uses_transactions = command.Ext(proto::kUsesTransactionsKey) != "false"};
 }
 
 // Replies and returns true if the client id belongs to another user.

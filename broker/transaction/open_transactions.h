@@ -76,6 +76,8 @@ struct OpenTransaction {
   HostAddress producer{};                  // The connection that sent the half message.
   SharedLimit::Reservation reservation{};  // Against Limit::kOpenTransactions, in the producer's name.
   int32_t check_count = 0;                 // The checks that were counted, plus a pending one.
+  // How often this master has asked producers that may have no checker. These checks do not count.
+  int32_t probe_count = 0;
   // A check counts only if the replicas have the log up to this offset at the end of its interval.
   LogOffset check_counts_from{};
   CheckOutcome last_check = CheckOutcome::kNone;

@@ -15,6 +15,7 @@ constexpr Duration kCheckRetryDelay = std::chrono::seconds(1);
 constexpr Duration kCheckSpacing = std::chrono::milliseconds(1);
 constexpr Duration kProducerPollInterval = std::chrono::seconds(2);
 constexpr int kChecksPerStep = 256;
+constexpr size_t kProbesPerCheck = 16;
 
 // The first check goes to the sender, which is the most likely to know the outcome, or to a producer on its
 // host if it has reconnected. Each further check of this transaction goes to the next producer.
@@ -106,7 +107,7 @@ void TransactionChecker::Process(OpenTransaction& half, MonoTime now) {
   if (discard) return Discard(message->view, half);
   half.maybe_committed = false;
   if (producers.empty()) return Process(half, now);  // Reschedules it until a producer connects.
-  SendCheck(message->view, half, ProducerToCheck(producers, message->view.born_host, half));
+  SendChecks(message->view, half, producers);
   open_.Schedule(half, now + options->transaction_check_interval);
 }
 
@@ -144,15 +145,35 @@ void TransactionChecker::PollProducers(MonoTime now) {
 std::vector<ClientEntry> TransactionChecker::ProducersOf(const std::string& group) const {
   std::vector<ClientEntry> producers = deps_.clients.Producers(group);
   std::erase_if(producers, [](const ClientEntry& producer) { return producer.peer->closed(); });
+  producers = OnePerClient(std::move(producers));
+  std::erase_if(producers, [](const ClientEntry& producer) { return !producer.reachable; });
   std::ranges::stable_sort(producers, {}, &ClientEntry::client_id);
   return producers;
 }
 
-void TransactionChecker::SendCheck(const MessageView& message, OpenTransaction& half, net::Peer& producer) {
+// The group of a gRPC producer is its topic, so it includes applications without a checker, which stay
+// silent. A restarted producer looks like one of those until it responds, so they are probed a few at a time.
+void TransactionChecker::SendChecks(const MessageView& message, OpenTransaction& half,
+                                    const std::vector<ClientEntry>& producers) {
   tracker_.SetCheckOutcome(half, CheckOutcome::kNone);
   auto check = BuildCheckRequest(message, deps_.identity.name);
   if (!check.ok()) return;
-  producer.Oneway(*std::move(check));
+  std::vector<ClientEntry> proven;
+  std::vector<net::Peer*> unproven;
+  for (const ClientEntry& producer : producers) {
+    if (producer.uses_transactions) {
+      proven.push_back(producer);
+    } else {
+      unproven.push_back(producer.peer.get());
+    }
+  }
+  if (!unproven.empty() && (proven.empty() || half.check_count > 0)) {
+    const size_t first = static_cast<size_t>(half.offset + half.probe_count++) * kProbesPerCheck;
+    for (size_t i = 0; i < std::min(kProbesPerCheck, unproven.size()); ++i)
+      unproven[(first + i) % unproven.size()]->Oneway(*check);
+  }
+  if (proven.empty()) return;
+  ProducerToCheck(proven, message.born_host, half).Oneway(*std::move(check));
   half.check_pending = true;
   ++half.check_count;
   half.check_counts_from = std::max(half.check_counts_from, tracker_.store().watermarks().appended);

@@ -33,7 +33,8 @@ class TransactionChecker final {
   void PollProducers(MonoTime now);
   // The connected producers of the group, ordered by client id.
   std::vector<ClientEntry> ProducersOf(const std::string& group) const;
-  void SendCheck(const MessageView& message, OpenTransaction& half, net::Peer& producer);
+  void SendChecks(const MessageView& message, OpenTransaction& half,
+                  const std::vector<ClientEntry>& producers);
   void Discard(const MessageView& message, OpenTransaction& half);
 
   const MasterService::Dependencies& deps_;

@@ -290,8 +290,12 @@ void TransactionTracker::Remove(OpenTransaction& half, TransactionMetrics::End h
 }
 
 bool TransactionTracker::ShouldDiscard(const OpenTransaction& half) const {
-  return half.check_count >= deps_.options.Get()->transaction_check_max || half.segment_expiring ||
-         half.released;
+  // Long enough to restart a producer that has crashed overnight.
+  constexpr Duration kUnansweredAgeMax = std::chrono::hours(12);
+  const int32_t checks_max = deps_.options.Get()->transaction_check_max;
+  const bool unanswered =
+      half.probe_count >= checks_max && deps_.env.clock().Wall() - half.stored >= kUnansweredAgeMax;
+  return half.check_count >= checks_max || unanswered || half.segment_expiring || half.released;
 }
 
 void TransactionTracker::DiscardAllOf(const std::string& user) {
