@@ -160,6 +160,12 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
                    Printable(duplicate_ids, 1024)),
             "give each member a unique instance name (Java: setInstanceName or -Drocketmq.client.name)");
     }
+    if (const std::string shared = ValueOf(broker.runtime, "grpcSharedNames"); !shared.empty()) {
+      Warning(
+          findings, LocationOf(broker),
+          StrCat("gRPC clients in different namespaces share messages or offsets: ", Printable(shared, 1024)),
+          "namespaces are ignored, so give each environment its own topic and group names");
+    }
     if (const std::string open = ValueOf(broker.runtime, "transactionsWithoutProducer");
         !open.empty() && open != "0") {
       Warning(findings, LocationOf(broker),

@@ -237,6 +237,13 @@ GroupDiagnosis DiagnoseGroup(const GroupSnapshot& snapshot) {
     if (diagnosis.remedy.empty())
       diagnosis.remedy = "use a tag expression such as \"paid || shipped\" or \"*\"";
   }
+  if (!snapshot.oversized_message.empty()) {
+    StrAppend(diagnosis.text, "; ", snapshot.oversized_message,
+              ", which is probably too large for a gRPC member");
+    StrAppend(diagnosis.remedy, diagnosis.remedy.empty() ? "" : "; ",
+              "keep messages below 4 MiB before compression, and read this one from the dead letters with "
+              "another client");
+  }
   if (snapshot.unknown.empty()) return diagnosis;
   StrAppend(diagnosis.text, "; the lag on ", Join(snapshot.unknown, ", "), " is unknown");
   if (diagnosis.state != GroupState::kHealthy) return diagnosis;

@@ -67,6 +67,8 @@ struct GroupSnapshot {
   int64_t deleted_unread = 0;
   // Popped messages whose invisible time recently expired while their consumer was busy with earlier ones.
   int64_t expired_in_backlog = 0;
+  // Describes a large message that a gRPC member has recently failed to receive; empty if there is none.
+  std::string oversized_message{};
   // Brokers that deliver nothing to the group, because of consumeEnable=false.
   std::vector<std::string> disabled_brokers{};
   std::vector<std::string> unknown{};  // Brokers whose lag could not be determined.

@@ -17,6 +17,20 @@ bool IsPush(const proto::ConsumerRunningInfo& info) {
   return Property(info, "PROP_CONSUME_TYPE") == "CONSUME_PASSIVELY";
 }
 
+// A pop skips non-matching messages for the whole group. Members may pop different topics, though.
+bool PopFiltersAgree(const std::map<std::string, proto::ConsumerRunningInfo>& members) {
+  std::map<std::string, const SubscriptionData*> by_topic;
+  for (const auto& [client, info] : members) {
+    if (info.mq_pop_table.empty() && Property(info, "PROP_CONSUME_TYPE") != "CONSUME_POP") continue;
+    for (const SubscriptionData& entry : info.subscription_set) {
+      const SubscriptionData& first = *by_topic.emplace(entry.topic, &entry).first->second;
+      const bool tags = IsTagExpression(first.expression_type) && IsTagExpression(entry.expression_type);
+      if (tags ? first.tags_set != entry.tags_set : first.sub_string != entry.sub_string) return false;
+    }
+  }
+  return true;
+}
+
 // Returns "yyyyMMddHHmmssSSS" (UtilAll.timeMillisToHumanString).
 std::string DigitsOfTime(int64_t epoch_ms) {
   std::string text = HumanMillis(epoch_ms);
@@ -111,6 +125,7 @@ int64_t EstimateMemberClock(const proto::ConsumerRunningInfo& info, int64_t fall
 
 bool SameSubscriptions(const std::map<std::string, proto::ConsumerRunningInfo>& members, int64_t now_ms) {
   if (members.empty()) return true;
+  if (!PopFiltersAgree(members)) return false;
   const proto::ConsumerRunningInfo& first = members.begin()->second;
   const auto since = ParseInt<int64_t>(Property(first, "PROP_CONSUMER_START_TIMESTAMP"));
   if (!IsPush(first) || !since || EstimateMemberClock(first, now_ms) - *since <= kSettledMs) return true;

@@ -23,7 +23,8 @@ int64_t EstimateMemberClock(const proto::ConsumerRunningInfo& info, int64_t fall
 
 // Returns true if all members of a group have the same subscriptions. As in Apache's mqadmin, the check
 // applies only if the first member is a push consumer that has run for more than two minutes, because a
-// change takes time to reach all members.
+// change takes time to reach all members. The filters of members that pop, such as gRPC clients, are always
+// compared.
 bool SameSubscriptions(const std::map<std::string, proto::ConsumerRunningInfo>& members, int64_t now_ms);
 
 // Returns a warning, in Apache's wording, for each queue on which the member appears to be stuck.
