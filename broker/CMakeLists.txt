@@ -11,6 +11,8 @@ orbitmq_module(NAME broker
     grpc/deliveries.cc
     grpc/grpc_endpoint.cc
     grpc/grpc_errors.cc
+    grpc/leases.cc
+    grpc/master_watches.cc
     grpc/message_conversion.cc
     grpc/producer_calls.cc
     grpc/route_calls.cc

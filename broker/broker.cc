@@ -337,6 +337,7 @@ Status BrokerProcess::Listen() {
   server.idle_timeout = std::chrono::seconds(options->server_channel_max_idle_seconds);
   server.limits = limits_;
   server.unauthenticated_peers = options->access.unauthenticated_peers;
+  server.proxy_protocol_senders = options->access.proxy_protocol_senders;
   if (access_ != nullptr) server.check = std::bind_front(&AccessControl::Check, access_.get());
   server_ = net::RpcServer::New(env_, std::move(server), PointersTo(executors_.io));
   SetLimitProbes({tables_, *clients_, *store_, *locks_, *parked_requests_}, *limits_);
@@ -532,6 +533,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
   while (replica_->role.changing() && time_left() > kUnregisterTimeout) {
     (void)co_await SleepUntil(loop(), clock.Monotonic() + kRoleChangePollInterval);
   }
+  if (grpc_ != nullptr) (void)co_await grpc_->AwaitLeases(loop(), clock.Monotonic() + time_left() / 4);
   replica_->Stop();
   (void)co_await Await<Done>([&](auto done) {
     replica_->publisher.Unregister(std::min<Duration>(kUnregisterTimeout, time_left() / 4), std::move(done));

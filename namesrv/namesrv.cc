@@ -60,6 +60,7 @@ class NamesrvProcess final : public Namesrv {
     server.name = "namesrv";
     server.limits = limits_;
     server.unauthenticated_peers = options->access.unauthenticated_peers;
+    server.proxy_protocol_senders = options->access.proxy_protocol_senders;
     server.listen = {{options->bind_address, static_cast<uint16_t>(options->listen_port)}};
     server.tls_mode = options->tls.mode;
     server.tls = *std::move(tls);

@@ -24,6 +24,7 @@ orbitmq_module(NAME remoting
     rpc/partial_frames.cc
     rpc/peer_backlog.cc
     rpc/protocol_session.cc
+    rpc/proxy_protocol.cc
     rpc/request_kind.cc
     rpc/request_signature.cc
     rpc/rpc_client.cc

@@ -47,7 +47,7 @@ class AccessControl final {
   // brokers. Both audit a denial and return kPermissionDenied with a text for the client.
   //
   // Returns the caller, or null if authentication is off or has failed in dry-run mode. `code` names the call
-  // in the audit log, and `previous` is the result for the connection's previous call.
+  // in the audit log, and `previous` is the result for the client's previous call.
   Result<net::PrincipalRef> AuthenticateCall(const net::Authenticator::Claim& claim, int32_t code,
                                              const net::PrincipalRef& previous);
   // `caller` must be a result of AuthenticateCall.

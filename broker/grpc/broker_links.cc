@@ -30,6 +30,7 @@ BrokerLinks::BrokerLinks(const GrpcContext& context, Executor& io, Options optio
   };
   local_ = context.server.NewLocalClient({.remote = options_.client,
                                           .user = options_.principal ? options_.principal->user() : "",
+                                          .name = options_.client_id,
                                           .io = &io,
                                           .on_request = lifetime_.Guard(on_request),
                                           .on_closed = lifetime_.Guard(options_.on_closed)});

@@ -22,6 +22,7 @@ class BrokerLinks final {
   using Respond = UniqueFunction<void(proto::Command response)>;
   struct Options {
     Endpoint client;
+    std::string client_id;        // Printable.
     net::PrincipalRef principal;  // Null for an anonymous client.
     std::function<void(proto::Command request, Respond respond)> on_request;
     // This broker has closed the client's connection, for example because its user has lost a right.

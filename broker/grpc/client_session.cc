@@ -4,7 +4,10 @@
 #include <algorithm>
 
 #include "broker/grpc/grpc_errors.h"
+#include "broker/grpc/limits.h"
+#include "remoting/grpc/limits.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/protocol/header_codec.h"
 
 namespace orbitmq::broker::grpc {
 namespace {
@@ -12,52 +15,59 @@ namespace {
 constexpr Duration kSessionTickInterval = std::chrono::seconds(2);
 // Clients send a heartbeat every 10 s. Apache's proxy has the same timeout.
 constexpr Duration kSilenceTimeout = std::chrono::seconds(120);
-// How long messages are renewed for a push consumer that has lost its connection.
-constexpr Duration kReconnectTimeout = std::chrono::seconds(30);
+// Behind a load balancer, an endpoint without the client's Telemetry stream sees only occasional calls.
+constexpr Duration kLingerTime = std::chrono::seconds(30);
 constexpr Duration kCallTimeoutMax = std::chrono::seconds(30);
 // A broker request ends this long before the call's deadline, so that the client learns why it failed, and
 // its retry avoids that broker.
 constexpr Duration kDeadlineMargin = std::chrono::milliseconds(100);
 // A request that fails within a shorter timeout says little about the broker.
 constexpr Duration kConclusiveTimeout = std::chrono::milliseconds(500);
-
-bool IsOpen(const std::weak_ptr<net::Peer>& connection) {
-  const auto peer = connection.lock();
-  return peer != nullptr && !peer->closed();
-}
+constexpr Duration kNamespaceReportInterval = std::chrono::minutes(5);
 
 }  // namespace
 
 ClientSession::ClientSession(const GrpcContext& context, SessionShard& shard, Options options)
     : context_(context),
-      io_(shard.io, shard.queue, options.connection_id),
-      cluster_(shard.cluster),
+      io_(shard.io, shard.queue, options.id),
+      shard_(shard),
+      holder_name_(StrCat(options.address.ToString(), '/', Printable(options.client.id))),
+      user_(options.principal ? options.principal->user() : ""),
+      backlog_(std::make_shared<net::ResponseBacklog>(limits::kGrpcHeldResponseBytesMax)),
       on_end_(std::move(options.on_end)),
       links_(context, shard.io,
              {.client = std::move(options.address),
+              .client_id = Printable(options.client.id),
               .principal = std::move(options.principal),
               .on_request =
                   [this](proto::Command request, BrokerLinks::Respond respond) {
                     telemetry_.OnBrokerRequest(request, std::move(respond));
                   },
               .on_closed = [this] { on_end_(*this); }}),
+      leases_(*this, options.client.id),
       telemetry_(*this, std::move(options.client)) {}
 
-void ClientSession::OnRequest(const net::GrpcCall& call, net::PrincipalRef principal) {
+void ClientSession::OnRequest(const net::GrpcRequest& request, net::PrincipalRef principal) {
   CHECK_ON(io_);
   links_.set_principal(std::move(principal));
-  const std::shared_ptr<net::Peer> peer = call.peer();
-  last_request_ = last_connected_ = now();
-  connections_[peer->id()] = {peer, last_request_};
+  last_request_ = now();
+  active_ = true;
+  if (calls_.size() == calls_.capacity()) {
+    ForgetEndedCalls();
+    calls_.reserve(2 * calls_.size());
+  }
+  if (request.begins_call) calls_.push_back(request.call);
   if (std::exchange(started_, true)) return;
   // The first heartbeat tells access control whose connection this is, so that a revocation closes it.
   telemetry_.Register();
   ScheduleTick();
 }
 
-bool ClientSession::UsedConnectionAfter(const net::GrpcCall& call, MonoTime time) const {
-  const auto found = connections_.find(call.peer()->id());
-  return found != connections_.end() && found->second.last_request > time;
+void ClientSession::ForgetEndedCalls() {
+  std::erase_if(calls_, [](const auto& weak) {
+    const auto call = weak.lock();
+    return call == nullptr || call->closed();
+  });
 }
 
 void ClientSession::ScheduleTick() {
@@ -67,12 +77,13 @@ void ClientSession::ScheduleTick() {
 }
 
 void ClientSession::Tick() {
-  renewals_.RenewDue();  // Needs the last requests of connections that have closed.
-  // The calls of a connection that has just closed get until the next tick to return their messages.
-  const bool gone =
-      connections_.empty() && (renewals_.size() == 0 || now() - last_connected_ > kReconnectTimeout);
-  std::erase_if(connections_, [](const auto& connection) { return !IsOpen(connection.second.peer); });
-  if (!connections_.empty()) last_connected_ = now();
+  renewals_.RenewDue();
+  watches_.Prune();
+  ForgetEndedCalls();
+  // Calls that have just ended get until the next tick to return their messages.
+  const bool idle = !std::exchange(active_, !calls_.empty()) && !leases_.busy();
+  const bool has_left = telemetry_.has_had_stream() && renewals_.size() == 0;
+  const bool gone = idle && (has_left || now() - last_request_ > kLingerTime);
   // A terminating client still waits for the response to that call.
   const Duration silence_max = terminated_ ? kSessionTickInterval : kSilenceTimeout;
   if (gone || now() - last_request_ > silence_max) return on_end_(*this);
@@ -80,8 +91,9 @@ void ClientSession::Tick() {
   ScheduleTick();
 }
 
-Async<Done> ClientSession::Terminate() {
+Async<Done> ClientSession::Terminate(std::string group) {
   std::vector<Async<Done>> returns;
+  if (!group.empty()) returns.push_back(leases_.Release(std::move(group)));
   for (Delivery& delivery : renewals_.TakeAll())
     returns.push_back(ReturnUnprocessed(*this, std::move(delivery)));
   telemetry_.Unregister();
@@ -141,23 +153,45 @@ Async<proto::Command> ClientSession::Call(std::string topic, TopicMaster master,
   const StatusCode code = reply.status().code();
   const bool unreachable = code == StatusCode::kUnavailable || code == StatusCode::kTimeout ||
                            (code == StatusCode::kUnknown && reply.status().wire_code() < 0);
-  if (unreachable && timeout >= kConclusiveTimeout) cluster_.Avoid(master);
+  if (unreachable && timeout >= kConclusiveTimeout) cluster().Avoid(master);
   // A former master responds with any of these.
   if (unreachable || code == StatusCode::kBusy || code == StatusCode::kInternal ||
       code == StatusCode::kUnknown)
-    cluster_.ReportFailure(topic, master);
-  if (reply.status().wire_code() == proto::ResponseCode::kTopicNotExist) cluster_.ReportMissing(topic);
+    cluster().ReportFailure(topic, master);
+  if (reply.status().wire_code() == proto::ResponseCode::kTopicNotExist) cluster().ReportMissing(topic);
   co_return reply;
 }
 
 Async<proto::Command> ClientSession::CallByName(std::string topic, std::string broker_name,
                                                 proto::Command request, Duration timeout) {
-  auto lookup = cluster_.FindMaster(topic, std::move(broker_name));
+  auto lookup = cluster().FindMaster(topic, std::move(broker_name));
   Result<TopicMaster> master = co_await lookup;
   if (!master.ok()) co_return master.status();
   auto call = Call(std::move(topic), *std::move(master), std::move(request), timeout);
   Result<proto::Command> reply = co_await call;
   co_return reply;
+}
+
+Async<Done> ClientSession::Tell(TopicMaster master, proto::Command request) {
+  const Result<proto::Command> reply = co_await Await<proto::Command>(
+      [&](auto done) { links_.Call(master, std::move(request), kBackgroundTimeout, std::move(done)); });
+  co_return ToResult(reply.status());
+}
+
+void ClientSession::ReportNamespace(const pb::Resource& topic, const std::string& group) {
+  if (namespace_reported_at_.size() > limits::kGrpcTopicsPerClientMax) return;
+  const auto [entry, added] = namespace_reported_at_.try_emplace(topic.name);
+  if (!added && last_request_ - entry->second < kNamespaceReportInterval) return;
+  entry->second = last_request_;
+  Run(Report({.topic = topic.name, .consumer_group = group, .client_namespace = topic.resource_namespace}));
+}
+
+Async<Done> ClientSession::Report(proto::ReportGrpcUseRequestHeader report) {
+  auto lookup = cluster().FindTopic(report.topic);
+  const Result<TopicLayoutRef> layout = co_await lookup;
+  if (layout.ok() && !(*layout)->masters.empty())
+    Run(Tell((*layout)->masters.front(), proto::MakeRequest(proto::RequestCode::kReportGrpcUse, report)));
+  co_return Done{};
 }
 
 void ClientSession::WarnOfUndeliverable(const Delivery& delivery, const Status& why) {

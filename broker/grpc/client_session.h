@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -13,7 +14,8 @@
 
 #include "broker/grpc/broker_links.h"
 #include "broker/grpc/cluster_view.h"
-#include "broker/grpc/deliveries.h"
+#include "broker/grpc/leases.h"
+#include "broker/grpc/master_watches.h"
 #include "broker/grpc/session_executor.h"
 #include "broker/grpc/telemetry.h"
 #include "common/env/log_throttle.h"
@@ -28,11 +30,15 @@ struct SessionShard final {
   Executor& io;
   FairQueue queue;
   ClusterView cluster;
+  // A stopping endpoint delivers nothing more to push consumers, and waits until the earlier leases have
+  // begun. Threads of both: any.
+  std::atomic<bool> stopping{false};
+  MemoryBudget leases_to_begin{SIZE_MAX};  // Only counts responses.
 };
 
-// The state of one gRPC client: its connections to the brokers, its settings and the messages that are
-// renewed for it. It is not tied to a gRPC connection, so it survives a reconnect. No call depends on earlier
-// ones, except that only the session that delivered a message renews it.
+// The state of one gRPC client at this endpoint: its connections to the brokers and its settings. It knows no
+// gRPC connections, because a load balancer opens and shares them at will. No call depends on earlier ones,
+// so a client can have sessions at several endpoints.
 //
 // Threads: the shard's executor, or any thread after that has stopped.
 class ClientSession final : public std::enable_shared_from_this<ClientSession> {
@@ -43,7 +49,7 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   struct Options {
     ClientDescription client;
     Endpoint address;
-    uint64_t connection_id = 0;  // Of the first call.
+    uint64_t id = 0;  // Unique at this endpoint.
     net::PrincipalRef principal;
     // Asks the owner to release the session, which ends its calls with UNAVAILABLE. May be called repeatedly.
     std::function<void(const ClientSession&)> on_end;
@@ -51,17 +57,22 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   ClientSession(const GrpcContext& context, SessionShard& shard, Options options);
 
   // Call for each request message, before its handler.
-  void OnRequest(const net::GrpcCall& call, net::PrincipalRef principal);
-  // Whether the client has sent a request on this call's connection after `time`.
-  bool UsedConnectionAfter(const net::GrpcCall& call, MonoTime time) const;
-  // Returns the messages that are being renewed to their queues. The session then ends within seconds.
-  Async<Done> Terminate();
+  void OnRequest(const net::GrpcRequest& request, net::PrincipalRef principal);
+  // Returns the client's unprocessed messages to their queues. `group` is empty for a producer. The session
+  // then ends within seconds.
+  Async<Done> Terminate(std::string group);
 
   const GrpcContext& context() const { return context_; }
   Executor& io() { return io_; }
   MonoTime now() const { return context_.env.clock().Monotonic(); }
-  ClusterView& cluster() { return cluster_; }
-  BrokerLinks& links() { return links_; }
+  SessionShard& shard() { return shard_; }
+  ClusterView& cluster() { return shard_.cluster; }
+  // Who holds what the session takes of a shared limit.
+  Holder holder() const { return {holder_name_, user_}; }
+  // Threads: any.
+  const std::shared_ptr<net::ResponseBacklog>& backlog() const { return backlog_; }
+  Leases& leases() { return leases_; }
+  MasterWatches& watches() { return watches_; }
   Renewals& renewals() { return renewals_; }
   Telemetry& telemetry() { return telemetry_; }
 
@@ -92,30 +103,38 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   // The same for the current master of a replica group. Also fails like ClusterView::FindMaster.
   Async<proto::Command> CallByName(std::string topic, std::string broker_name, proto::Command request,
                                    Duration timeout);
+  // For a request whose response has no content, and for which no call is waiting.
+  Async<Done> Tell(TopicMaster master, proto::Command request);
   // The time until the call's deadline, within sensible bounds.
   Duration TimeLeft(const net::GrpcCall& call) const;
 
   // Logs, at a limited rate, that a message cannot be converted for the client.
   void WarnOfUndeliverable(const Delivery& delivery, const Status& why);
+  // These two feed the GrpcWarnings of the topic's first master. Call the first for each send and receive.
+  void ReportNamespace(const pb::Resource& topic, const std::string& group);
+  Async<Done> Report(proto::ReportGrpcUseRequestHeader report);
 
  private:
   void ScheduleTick();
   void Tick();
+  void ForgetEndedCalls();
 
   const GrpcContext& context_;
   SessionExecutor io_;
-  ClusterView& cluster_;
+  SessionShard& shard_;
+  const std::string holder_name_;
+  const std::string user_;
+  const std::shared_ptr<net::ResponseBacklog> backlog_;
   const std::function<void(const ClientSession&)> on_end_;
   BrokerLinks links_;
+  Leases leases_;
   Renewals renewals_{*this};
+  MasterWatches watches_{*this};
   Telemetry telemetry_;
-  struct UsedConnection {
-    std::weak_ptr<net::Peer> peer;
-    MonoTime last_request{};
-  };
-  std::map<uint64_t, UsedConnection> connections_;  // The client's open gRPC connections, by id.
+  std::vector<std::weak_ptr<net::GrpcCall>> calls_;        // May include some that have ended.
+  std::map<std::string, MonoTime> namespace_reported_at_;  // By topic.
   MonoTime last_request_{};
-  MonoTime last_connected_{};
+  bool active_ = false;  // Whether a call has been open since the last tick.
   bool started_ = false;
   bool terminated_ = false;
   LogThrottle log_throttle_;

@@ -21,6 +21,8 @@ constexpr Duration kTemplateRouteAge = std::chrono::milliseconds(100);
 constexpr Duration kAvoidanceTime = std::chrono::seconds(10);
 // Brokers register with a restarted NameServer within a few seconds, but not at the same moment.
 constexpr Duration kUnlistedMasterTime = std::chrono::seconds(10);
+// As long as a replica group without a running broker stays in the hash ring.
+constexpr Duration kUnlistedGroupTime = std::chrono::minutes(5);
 // The number of queues that remoting clients request for a new topic.
 constexpr int32_t kNewTopicQueues = 4;
 
@@ -140,6 +142,20 @@ Async<TopicMaster> ClusterView::FindMaster(std::string topic, std::string broker
                       " has no master that serves topic ", topic);
 }
 
+Async<std::vector<TopicMaster>> ClusterView::MastersOf(std::set<std::string> topics) {
+  std::vector<TopicMaster> masters;
+  for (const std::string& topic : topics) {
+    auto lookup = FindTopic(topic);
+    const Result<TopicLayoutRef> layout = co_await lookup;
+    if (!layout.ok()) continue;
+    for (const TopicMaster& master : (*layout)->masters) {
+      if (std::ranges::count(masters, master.address, &TopicMaster::address) == 0)
+        masters.insert(master.local ? masters.begin() : masters.end(), master);
+    }
+  }
+  co_return masters;
+}
+
 Async<GroupRef> ClusterView::FindGroup(TopicMaster master, std::string group) {
   if (master.local) {
     const GroupRef config = context_.groups.Find(group);
@@ -171,7 +187,10 @@ TopicLayout ClusterView::LayoutOf(const proto::TopicRouteData& route,
   std::ranges::stable_sort(layout.ring, {}, &net::RingSegment::broker_name);
   for (net::RingSegment& segment : layout.ring)
     segment.queue_count = std::min(segment.queue_count, limits::kQueuesPerTopicMax);
+  for (const auto& [name, queue_count] : awaited)
+    layout.gone_at[name] = context_.env.clock().Monotonic() + kUnlistedGroupTime;
   for (const proto::QueueData& queues : route.queue_datas) {
+    layout.gone_at[queues.broker_name] = kNever;
     const auto broker =
         std::ranges::find(route.broker_datas, queues.broker_name, &proto::BrokerData::broker_name);
     if (broker == route.broker_datas.end() || !broker->broker_addrs.contains(kMasterId)) continue;
@@ -221,7 +240,11 @@ Async<TopicLayoutRef> ClusterView::FetchTopic(std::string topic) {
   // should fail rather than create the topic on another broker.
   if (const TopicLayoutRef previous = topics_.Peek(topic);
       IsKnown(topic) && !MayHaveBeenDeleted(topic, *previous)) {
-    if (!layout->exists) co_return previous;
+    KeepUnlistedGroups(*previous, *layout);
+    if (!layout->exists) {
+      previous->gone_at = layout->gone_at;
+      co_return previous;
+    }
     KeepUnlistedMasters(*previous, *layout);
   }
   // Clients can connect before this broker has registered its topics.
@@ -273,6 +296,19 @@ void ClusterView::ReportMissing(const std::string& topic) {
 bool ClusterView::IsKnown(const std::string& topic) const {
   const TopicLayoutRef layout = topics_.Peek(topic);
   return layout != nullptr && layout->exists;
+}
+
+bool ClusterView::IsGone(const std::string& topic, const std::string& broker_name) const {
+  return IsKnown(topic) && !topics_.Peek(topic)->gone_at.contains(broker_name);
+}
+
+void ClusterView::KeepUnlistedGroups(const TopicLayout& previous, TopicLayout& layout) const {
+  const MonoTime now = context_.env.clock().Monotonic();
+  for (const auto& [name, gone_at] : previous.gone_at) {
+    const auto current = layout.gone_at.find(name);
+    const bool listed = current != layout.gone_at.end() && current->second == kNever;
+    if (!listed && gone_at > now) layout.gone_at[name] = std::min(gone_at, now + kUnlistedGroupTime);
+  }
 }
 
 bool ClusterView::MayHaveBeenDeleted(const std::string& topic, const TopicLayout& previous) const {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,9 @@ struct TopicLayout {
   // Whether the topic does not exist yet, and the first send to `masters` will create it.
   bool provisional = false;
   bool exists = false;
+  // For ClusterView::IsGone: when each replica group counts as removed. kNever while a broker of it is
+  // listed.
+  mutable std::map<std::string, MonoTime> gone_at{};
   mutable bool reported_missing = false;  // For ClusterView::ReportMissing.
   mutable uint64_t next_turn = 0;         // For ClusterView::NextQueue.
 };
@@ -62,6 +66,8 @@ class ClusterView final {
   Async<TopicLayoutRef> FindTopic(std::string topic);
   // The same, and HA_NOT_AVAILABLE if that replica group has no master for the topic.
   Async<TopicMaster> FindMaster(std::string topic, std::string broker_name);
+  // Skips topics without a route. This broker comes first if it is among the masters. Never fails.
+  Async<std::vector<TopicMaster>> MastersOf(std::set<std::string> topics);
   // A group that does not exist has the default settings. Another broker may create it for this query.
   Async<GroupRef> FindGroup(TopicMaster master, std::string group);
 
@@ -74,6 +80,8 @@ class ClusterView final {
   void ReportMissing(const std::string& topic);
   // Whether the topic existed when it was last looked up.
   bool IsKnown(const std::string& topic) const;
+  // Whether the topic is known, and its route has not mentioned this replica group for five minutes.
+  bool IsGone(const std::string& topic, const std::string& broker_name) const;
   // Makes NextQueue prefer other masters for a few seconds.
   void Avoid(const TopicMaster& master);
   // Chooses among the writable queues in turn. `master` is null if there is none.
@@ -85,6 +93,7 @@ class ClusterView final {
   Async<GroupRef> FetchGroup(std::string key);
   Async<TopicLayout> FetchLayout(std::string topic, Duration age_max);
   bool MayHaveBeenDeleted(const std::string& topic, const TopicLayout& previous) const;
+  void KeepUnlistedGroups(const TopicLayout& previous, TopicLayout& layout) const;
   void KeepUnlistedMasters(const TopicLayout& previous, TopicLayout& layout) const;
   bool IsAvoided(const TopicMaster& master) const;
   TopicLayout LayoutOf(const proto::TopicRouteData& route, const net::AwaitedQueues& awaited = {}) const;

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -14,6 +14,7 @@
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
 #include "broker/grpc/message_conversion.h"
+#include "common/base/injected_bug.h"
 #include "common/filter/tag_filter.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
@@ -34,6 +35,9 @@ constexpr Millis kInvisibleMax = std::chrono::hours(limits::kGrpcInvisibleHoursM
 // A long poll ends this long before the call's deadline, so that the response arrives in time.
 constexpr Duration kResponseMargin = std::chrono::milliseconds(500);
 constexpr Duration kTopicCreationPollInterval = std::chrono::milliseconds(250);
+// How often a waiting receive looks into the cached route for a new master.
+constexpr Duration kRouteCheckInterval = std::chrono::seconds(1);
+constexpr size_t kFilterTextBytesPerParkedRequest = 128;  // As for a parked pop.
 constexpr size_t kAckRoundsMax = 32;
 constexpr Duration kDrainPollIntervalMin = std::chrono::milliseconds(2);
 constexpr Duration kDrainPollIntervalMax = std::chrono::milliseconds(200);
@@ -42,16 +46,18 @@ constexpr Duration kDrainPollIntervalMax = std::chrono::milliseconds(200);
 struct Receive {
   std::string group;
   std::string topic;
-  std::string broker_name;
+  std::string broker_name;  // The one that the client named, and then the one that was popped.
   SubscriptionData subscription;
   int32_t messages_max = 0;
   Millis invisible{};
   bool auto_renew = false;
   std::string attempt_id;
   MonoTime poll_until{};
-  // Accounts for the pop response. Empty if the connection had too much unwritten data when that arrived.
-  std::optional<MemoryBudget::Units> held{};
+  // Accounts for the pop response. Empty if the client had too much unwritten data when that arrived.
+  std::optional<net::GrpcCall::Hold> held{};
 };
+
+Status NoNewMessage() { return GrpcError(Code::kMessageNotFound, "no new message"); }
 
 Status CheckInvisible(Millis duration, Millis shortest) {
   if (duration >= shortest && duration <= kInvisibleMax) return {};
@@ -71,19 +77,22 @@ Result<Receive> ValidateReceive(ClientSession& session, const net::GrpcCall& cal
   if (!subscription.ok()) return subscription.status();
   if (request.batch_size < 1) return GrpcError(Code::kBadRequest, "the batch size must be at least 1");
   const Millis invisible =
-      request.auto_renew ? Renewals::kInvisibleTime
+      request.auto_renew ? Millis(proto::kLeaseTimeout)
                          : Millis(pb::MillisOf(request.invisible_duration.value_or(pb::ProtoDuration())));
   if (Status valid = CheckInvisible(invisible, kInvisibleMin); !valid.ok()) return valid;
   if (request.auto_renew && session.renewals().size() >= limits::kGrpcRenewalsPerClientMax) {
     return GrpcError(Code::kTooManyRequests, "the consumer holds ", session.renewals().size(),
                      " unacknowledged messages, which is the limit");
   }
+  if (request.auto_renew && session.shard().stopping.load())
+    return GrpcError(Code::kHaNotAvailable, "this broker is stopping; connect to another endpoint");
   const int64_t requested_ms =
       request.long_polling_timeout ? pb::MillisOf(*request.long_polling_timeout) : limits::kGrpcLongPollMsMax;
   if (requested_ms < 0) return GrpcError(Code::kIllegalPollingTime, "the long polling timeout is negative");
   const Duration wait =
       std::min<Duration>(Millis(std::min<int64_t>(requested_ms, limits::kGrpcLongPollMsMax)),
                          session.TimeLeft(call) - kResponseMargin);
+  session.ReportNamespace(topic, request.group.name);
   return Receive{.group = std::move(request.group.name),
                  .topic = topic.name,
                  .broker_name = std::move(request.message_queue.broker.name),
@@ -104,16 +113,16 @@ Async<Done> AwaitDrain(ClientSession& session, const net::GrpcCall& call, MonoTi
   co_return Done{};
 }
 
-// Fails with the broker's response code if there are no messages.
-Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Receive& receive) {
+// Fails with MESSAGE_NOT_FOUND if there are no messages by `until`.
+Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Receive& receive,
+                              MonoTime until) {
   auto find_master = session.cluster().FindMaster(receive.topic, receive.broker_name);
   const Result<TopicMaster> master = co_await find_master;
   if (!master.ok()) co_return master.status();
   auto find_group = session.cluster().FindGroup(*master, receive.group);
   const Result<GroupRef> group = co_await find_group;
   if (!group.ok()) co_return group.status();
-  const auto wait =
-      std::max(Millis(0), std::chrono::duration_cast<Millis>(receive.poll_until - session.now()));
+  const auto wait = std::max(Millis(0), std::chrono::duration_cast<Millis>(until - session.now()));
   const proto::PopMessageRequestHeaderView header{.consumer_group = receive.group,
                                                   .topic = receive.topic,
                                                   .max_msg_nums = receive.messages_max,
@@ -125,16 +134,85 @@ Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Rec
                                                   .exp = receive.subscription.sub_string,
                                                   .order = (*group)->consume_message_orderly,
                                                   .attempt_id = receive.attempt_id};
-  session.telemetry().RecordReceive(receive.group, receive.subscription, receive.broker_name);
+  session.telemetry().RecordReceive(receive.group, receive.subscription, receive.broker_name, header.order);
+  proto::Command request = proto::MakeRequest(RequestCode::kPopMessage, header);
+  if (receive.auto_renew) request.ext.Set(proto::kLeaseHolderKey, session.leases().client_id());
   // The broker limits parked pops by their number and filter size. A long poll must not hold request memory.
   rpc.charge.ReleaseServerShare();
   auto call =
-      session.Call(receive.topic, *master, proto::MakeRequest(RequestCode::kPopMessage, header),
-                   wait + ClientSession::kBackgroundTimeout, [&rpc, &receive](const proto::Command& reply) {
+      session.Call(receive.topic, *master, std::move(request), wait + ClientSession::kBackgroundTimeout,
+                   [&rpc, &receive](const proto::Command& reply) {
                      receive.held = rpc.call->TryHold(ChainBytes(reply.body));
                    });
   Result<proto::Command> reply = co_await call;
+  const int code = reply.status().wire_code();
+  if (code == proto::ResponseCode::kPollingTimeout || code == proto::ResponseCode::kPullNotFound)
+    co_return NoNewMessage();
   co_return reply;
+}
+
+// The next step of a receive that waits at all masters.
+struct MasterChoice {
+  std::shared_ptr<MasterWatches::Watch> watch{};  // Of the master to pop from, or null.
+  std::string name{};
+  Status if_none{};  // An error of the named master must not look like an empty topic.
+};
+
+// Clients name the masters in turn, so preferring the named one starves none.
+MasterChoice ChooseMaster(ClientSession& session, const TopicLayout& layout, const Receive& receive,
+                          const std::string& named) {
+  MasterChoice choice{.if_none = GrpcError(Code::kHaNotAvailable, "replica group ", Printable(named),
+                                           " has no master that serves topic ", receive.topic)};
+  for (const TopicMaster& master : layout.masters) {
+    if (master.read_queues == 0) continue;
+    auto watch = session.watches().Find(master, receive.group, receive.subscription);
+    if (master.name == named) choice.if_none = watch->error.ok() ? NoNewMessage() : watch->error;
+    if (!watch->worth_a_pop || (choice.watch != nullptr && master.name != named)) continue;
+    choice.watch = std::move(watch);
+    choice.name = master.name;
+  }
+  return choice;
+}
+
+// A simple consumer has one receive in flight, so it would not notice the messages of the other masters.
+Async<proto::Command> PopFromAnyMaster(ClientSession& session, net::GrpcRequest& rpc, Receive& receive) {
+  const size_t weight = 1 + receive.subscription.sub_string.size() / kFilterTextBytesPerParkedRequest;
+  const auto parked = session.context().limits[Limit::kParkedRequests].Reserve(session.holder(),
+                                                                               static_cast<int64_t>(weight));
+  if (!parked.ok()) co_return parked.status();
+  rpc.charge.ReleaseServerShare();
+  receive.attempt_id.clear();  // A repeated call might pop from another master.
+  const std::string named = receive.broker_name;
+  const MonoTime last_pop_by = std::max(receive.poll_until, session.now()) + kResponseMargin / 2;
+  for (;;) {
+    auto lookup = session.cluster().FindTopic(receive.topic);
+    const Result<TopicLayoutRef> layout = co_await lookup;
+    if (!layout.ok()) co_return layout.status();
+    const MasterChoice choice = ChooseMaster(session, **layout, receive, named);
+    if (rpc.call->closed() || session.now() >= (choice.watch ? last_pop_by : receive.poll_until))
+      co_return choice.if_none;
+    if (choice.watch != nullptr) {
+      receive.broker_name = choice.name;
+      auto pop = PopOnce(session, rpc, receive, session.now());
+      Result<proto::Command> reply = co_await pop;
+      choice.watch->RecordPop(reply.status());
+      if (reply.ok()) co_return reply;
+      continue;
+    }
+    // Waiting does not help against a bad filter or a missing right.
+    const Code code = ToClientStatus(choice.if_none).code;
+    if (code != Code::kMessageNotFound && code < Code::kTooManyRequests) co_return choice.if_none;
+    const MonoTime until = std::min(receive.poll_until, session.now() + kRouteCheckInterval);
+    (void)co_await Await<Done>([&](auto done) { session.watches().AwaitChange(until, std::move(done)); });
+  }
+}
+
+// Push consumers wait at each master anyway.
+bool WaitsAtAllMasters(ClientSession& session, const TopicLayout& layout, const Receive& receive) {
+  if (receive.auto_renew || session.watches().full() ||
+      receive.subscription.sub_string.size() > limits::kGrpcWatchedFilterBytesMax)
+    return false;
+  return layout.gone_at.size() > 1;
 }
 
 // A consumer may start before the first send has created its topic, and then waits for that.
@@ -143,20 +221,21 @@ Async<proto::Command> Pop(ClientSession& session, net::GrpcRequest& rpc, Receive
   if (rpc.call->congested() || rpc.call->closed())
     co_return GrpcError(Code::kTooManyRequests, "the client is not reading its responses fast enough");
   for (;;) {
-    auto pop = PopOnce(session, rpc, receive);
+    auto first_lookup = session.cluster().FindTopic(receive.topic);
+    const Result<TopicLayoutRef> known = co_await first_lookup;
+    if (!known.ok()) co_return known.status();
+    auto pop = WaitsAtAllMasters(session, **known, receive)
+                   ? PopFromAnyMaster(session, rpc, receive)
+                   : PopOnce(session, rpc, receive, receive.poll_until);
     Result<proto::Command> reply = co_await pop;
-    const int code = reply.status().wire_code();
-    if (code == proto::ResponseCode::kPollingTimeout || code == proto::ResponseCode::kPullNotFound)
-      co_return GrpcError(Code::kMessageNotFound, "no new message");
-    if (code != proto::ResponseCode::kTopicNotExist) co_return reply;
+    if (reply.status().wire_code() != proto::ResponseCode::kTopicNotExist) co_return reply;
     auto lookup = session.cluster().FindTopic(receive.topic);
     const Result<TopicLayoutRef> layout = co_await lookup;
     if (!layout.ok() || !(*layout)->provisional) co_return reply;
     if (session.now() >= receive.poll_until || rpc.call->closed())
       co_return GrpcError(Code::kMessageNotFound, "no new message: topic ", receive.topic,
                           " does not exist yet");
-    const auto parked = session.context().limits[Limit::kParkedRequests].Reserve(
-        {rpc.call->peer()->address(), rpc.call->peer()->user()});
+    const auto parked = session.context().limits[Limit::kParkedRequests].Reserve(session.holder());
     if (!parked.ok()) co_return parked.status();
     (void)co_await SleepUntil(session.io(),
                               std::min(receive.poll_until, session.now() + kTopicCreationPollInterval));
@@ -170,6 +249,7 @@ struct PoppedMessage {
 
 struct PopReply {
   Bytes records;
+  bool leasable = false;
   std::vector<PoppedMessage> messages{};  // They point into `records`.
 };
 
@@ -179,7 +259,7 @@ Result<PopReply> ParsePopReply(const proto::Command& reply, const Receive& recei
   if (!header.ok()) return Status(StatusCode::kCorrupt, header.status().text());
   const auto queues = proto::ParsePoppedQueues(*header);
   if (!queues.ok()) return queues.status();
-  PopReply parsed{reply.JoinedBody()};
+  PopReply parsed{reply.JoinedBody(), header->orbitmq_leasable.value_or(false)};
   std::string_view records = parsed.records.view();
   for (const proto::PoppedQueue& queue : *queues) {
     for (size_t i = 0; i < queue.offsets.size(); ++i) {
@@ -207,31 +287,55 @@ Result<PopReply> ParsePopReply(const proto::Command& reply, const Receive& recei
   return parsed;
 }
 
-// Returns false if the message cannot be converted. It then stays in flight, and becomes a dead letter after
-// its last attempt.
-bool WriteMessage(ClientSession& session, const std::shared_ptr<net::GrpcCall>& call,
-                  const PoppedMessage& popped) {
+// What a response contains, as far as it matters whether it arrives.
+struct WrittenResponse {
+  bool leasable = false;
+  bool empty = true;
+  std::vector<Delivery> pushed{};  // The messages, if they are for a push consumer.
+  std::optional<proto::ReportGrpcUseRequestHeader> oversized{};
+  MemoryBudget::Units delays_stop{};
+};
+
+enum class WriteOutcome : uint8_t {
+  kWritten,
+  kPostponed,
+  kUndeliverable  // The message stays in flight, and becomes a dead letter after its last attempt.
+};
+
+// A client rejects the whole response if one message exceeds its limit, so a message that might travels
+// alone.
+WriteOutcome WriteMessage(ClientSession& session, net::GrpcCall& call, const PoppedMessage& popped,
+                          WrittenResponse& written) {
+  const Delivery& delivery = popped.delivery;
   pb::ReceiveMessageResponse response;
   Result<pb::Message> message = ToClientMessage(popped.record);
   if (!message.ok()) {
-    session.WarnOfUndeliverable(popped.delivery, message.status());
-    return false;
+    session.WarnOfUndeliverable(delivery, message.status());
+    return WriteOutcome::kUndeliverable;
   }
   pb::SystemProperties& system = response.message.emplace(*std::move(message)).system_properties;
-  system.receipt_handle = ReceiptHandleOf(popped.delivery);
-  system.invisible_duration = pb::DurationOf(popped.delivery.handle.invisible_ms);
-  if (popped.delivery.auto_renew) session.renewals().Add(popped.delivery, call);
-  call->Write(pb::Encode(response));
-  return true;
+  system.receipt_handle = ReceiptHandleOf(delivery);
+  system.invisible_duration = pb::DurationOf(delivery.handle.invisible_ms);
+  std::string encoded = pb::Encode(response);
+  if (encoded.size() > limits::kGrpcClientReceiveBytesMax) {
+    if (!written.empty) return WriteOutcome::kPostponed;
+    written.oversized = {delivery.topic, delivery.group, {}, system.message_id, std::ssize(encoded)};
+  }
+  written.empty = false;
+  if (delivery.auto_renew) written.pushed.push_back(delivery);
+  if (delivery.auto_renew && !written.leasable) session.renewals().Add(delivery);
+  call.Write(std::move(encoded));
+  return WriteOutcome::kWritten;
 }
 
 // Decompression can make a response a thousand times larger, so it is produced as fast as the client reads
 // it.
-Async<Done> WriteMessages(ClientSession& session, const std::shared_ptr<net::GrpcCall>& call,
-                          const Receive& receive, const PopReply& reply) {
+Async<Done> WriteMessages(ClientSession& session, net::GrpcCall& call, const Receive& receive,
+                          const PopReply& reply, WrittenResponse& written) {
   const TagFilter tags(receive.subscription);
-  const bool overloaded = !receive.held;
-  std::set<std::pair<proto::PopSource, QueueId>> blocked_queues;
+  const bool refused = !receive.held || (receive.auto_renew && session.shard().stopping.load());
+  // In an ordered queue, later messages must not overtake one that was not written.
+  std::map<std::pair<proto::PopSource, QueueId>, WriteOutcome> blocked_queues;
   for (const PoppedMessage& popped : reply.messages) {
     // The broker compares only the hashes of tags.
     if (!tags.MatchesTag(FindProperty(popped.record.properties, property::kTags).value_or(""))) {
@@ -239,19 +343,36 @@ Async<Done> WriteMessages(ClientSession& session, const std::shared_ptr<net::Grp
       continue;
     }
     const std::pair queue(popped.delivery.handle.source, popped.delivery.handle.queue_id);
-    if (blocked_queues.contains(queue)) continue;
-    // Decompression can take milliseconds, so let other connections run in between.
-    if (!overloaded && (popped.record.sys_flag & sys_flag::kCompressed) != 0)
-      (void)co_await Await<Done>([](auto done) { done(Done{}); });
-    if (!overloaded && call->congested()) (void)co_await AwaitDrain(session, *call, kNever);
     const bool ordered = popped.delivery.handle.revive_queue == proto::kOrderedReviveQueue;
-    if (!call->closed() && !overloaded) {
-      // Later messages must not overtake one that cannot be delivered.
-      if (!WriteMessage(session, call, popped) && ordered) blocked_queues.insert(queue);
-    } else if (overloaded || !ordered || receive.attempt_id.empty() || call->peer()->closed()) {
-      // Otherwise the client repeats the call with the same attempt id, and gets these messages then.
-      session.Run(ReturnUnprocessed(session, popped.delivery));
+    WriteOutcome outcome = WriteOutcome::kPostponed;
+    if (blocked_queues.contains(queue)) {
+      outcome = blocked_queues.at(queue);
+    } else if (!refused && !written.oversized) {
+      // Decompression can take milliseconds, so let other clients run in between.
+      if ((popped.record.sys_flag & sys_flag::kCompressed) != 0)
+        (void)co_await Await<Done>([](auto done) { done(Done{}); });
+      if (call.congested()) (void)co_await AwaitDrain(session, call, kNever);
+      // The client repeats such a call with the same attempt id, and gets these messages then.
+      if (call.closed() && ordered && !receive.attempt_id.empty() && !call.peer()->closed()) continue;
+      if (!call.closed()) outcome = WriteMessage(session, call, popped, written);
     }
+    if (outcome != WriteOutcome::kWritten && ordered) blocked_queues.emplace(queue, outcome);
+    if (outcome == WriteOutcome::kPostponed) session.Run(ReturnUnprocessed(session, popped.delivery));
+  }
+  co_return Done{};
+}
+
+// A client never acknowledges a message that it has not received, so such a message must expire.
+Async<Done> FollowResponse(ClientSession& session, std::shared_ptr<net::GrpcCall> call,
+                           WrittenResponse response) {
+  const Result<Done> received =
+      co_await Await<Done>([&](auto done) { std::exchange(call, nullptr)->WhenReceived(std::move(done)); });
+  if (!received.ok() && !BugInjected(Bug::kLeaseUnreceived)) {
+    for (const Delivery& delivery : response.pushed) (void)session.renewals().Take(delivery);
+    if (response.oversized) session.Run(session.Report(*response.oversized));
+  } else if (response.leasable && !response.pushed.empty()) {
+    auto begin = session.leases().Begin(std::move(response.pushed));
+    (void)co_await begin;
   }
   co_return Done{};
 }
@@ -286,8 +407,12 @@ Async<Done> ReceiveMessage(ClientSession& session, net::GrpcRequest& rpc, pb::Re
   const Result<PopReply> popped = ParsePopReply(*reply, *receive);
   if (!popped.ok()) co_return popped.status();
   rpc.call->Write(pb::Encode(pb::ReceiveMessageResponse{.status = ToClientStatus({})}));
-  auto write = WriteMessages(session, rpc.call, *receive, *popped);
+  WrittenResponse response{.leasable = popped->leasable};
+  if (receive->auto_renew) response.delays_stop = session.shard().leases_to_begin.ForceTake(1);
+  auto write = WriteMessages(session, *rpc.call, *receive, *popped, response);
   (void)co_await write;
+  if (!response.pushed.empty() || response.oversized)
+    session.Run(FollowResponse(session, rpc.call, std::move(response)));
   co_return Done{};
 }
 
@@ -353,9 +478,9 @@ Async<pb::StatusResponse> ForwardMessageToDeadLetterQueue(
                                                        .origin_msg_id = request.message_id,
                                                        .origin_topic = request.topic.name,
                                                        .max_reconsume_times = 0};
-  auto send_back = session.CallByName(delivery->topic, delivery->broker_name,
-                                      proto::MakeRequest(RequestCode::kConsumerSendMsgBack, header),
-                                      session.TimeLeft(*rpc.call));
+  auto send_back =
+      CallMasterOf(session, *delivery, proto::MakeRequest(RequestCode::kConsumerSendMsgBack, header),
+                   session.TimeLeft(*rpc.call));
   const Result<proto::Command> stored = co_await send_back;
   if (!stored.ok()) co_return stored.status();
   auto acknowledge = Acknowledge(session, *delivery, session.TimeLeft(*rpc.call));

@@ -36,6 +36,8 @@ constexpr std::string_view kMetadataKeys[] = {"x-mq-client-id", "x-mq-language",
                                               "authorization", "x-mq-date-time"};
 constexpr size_t kDescriptionBytesMax = 64;
 constexpr Duration kIsolationPollInterval = std::chrono::milliseconds(500);
+constexpr Duration kLeaseDrainTimeout = std::chrono::seconds(2);
+constexpr Duration kLeaseDrainPollInterval = std::chrono::milliseconds(5);
 // Most clients label their local time as UTC, so the zone is ignored. All of them sign each call again.
 constexpr Duration kSignatureTimeTolerance = std::chrono::days(2);
 
@@ -83,11 +85,15 @@ Async<Done> ServeCall(ClientSession& session, net::GrpcRequest rpc, CallShape sh
   co_return Done{};
 }
 
-// Every call keeps its session alive, so a heartbeat has nothing else to do.
 Async<pb::StatusResponse> Heartbeat(ClientSession& session, net::GrpcRequest&, pb::HeartbeatRequest request) {
   const bool has_group = request.group && !request.group->name.empty();
-  co_return pb::StatusResponse{ToClientStatus(
-      session.Check({.code = RequestCode::kHeartBeat, .group = has_group ? &*request.group : nullptr}))};
+  const Status allowed =
+      session.Check({.code = RequestCode::kHeartBeat, .group = has_group ? &*request.group : nullptr});
+  if (!allowed.ok()) co_return allowed;
+  if (has_group && request.client_type != pb::ClientType::kSimpleConsumer)
+    session.leases().Extend(request.group->name);
+  if (request.client_type == pb::ClientType::kProducer) session.telemetry().RecordProducerHeartbeat();
+  co_return pb::StatusResponse{ToClientStatus({})};
 }
 
 Async<pb::StatusResponse> NotifyClientTermination(ClientSession& session, net::GrpcRequest&,
@@ -96,7 +102,7 @@ Async<pb::StatusResponse> NotifyClientTermination(ClientSession& session, net::G
   const Status allowed =
       session.Check({.code = RequestCode::kUnregisterClient, .group = has_group ? &*request.group : nullptr});
   if (!allowed.ok()) co_return allowed;
-  auto terminate = session.Terminate();
+  auto terminate = session.Terminate(has_group ? request.group->name : std::string());
   (void)co_await terminate;
   co_return pb::StatusResponse{ToClientStatus({})};
 }
@@ -141,6 +147,11 @@ constexpr std::array kMethodRows = {
     METHOD("SyncLiteSubscription", kHeartBeat, kUnary, RejectLiteSubscription),
 };
 #undef METHOD
+
+// HTTP/2 forbids a newline in the metadata.
+std::string ClientKeyOf(const net::GrpcCall& call, std::string_view user) {
+  return StrCat(call.peer()->remote().host, '\n', user, '\n', call.head().metadata[kClientIdKey]);
+}
 
 // Returns the value of `name` in "MQv2-HMAC-SHA1 Credential=user, SignedHeaders=..., Signature=hex".
 std::string_view AuthorizationField(std::string_view header, std::string_view name) {
@@ -234,7 +245,17 @@ void GrpcEndpoint::BeginStop() {
     const MutexLock lock(mutex_);
     stopping_ = true;
   }
+  for (const auto& [io, shard] : shards_) shard->stopping.store(true);
   CloseListener();
+}
+
+Async<Done> GrpcEndpoint::AwaitLeases(Executor& loop, MonoTime deadline) {
+  const Clock& clock = context_.env.clock();
+  deadline = std::min(deadline, clock.Monotonic() + kLeaseDrainTimeout);
+  const auto busy = [](const auto& shard) { return shard.second->leases_to_begin.bytes_in_use() > 0; };
+  while (std::ranges::any_of(shards_, busy) && clock.Monotonic() < deadline)
+    (void)co_await SleepUntil(loop, clock.Monotonic() + kLeaseDrainPollInterval);
+  co_return Done{};
 }
 
 void GrpcEndpoint::CloseListener() {
@@ -246,8 +267,8 @@ void GrpcEndpoint::CloseListener() {
   if (listener == nullptr) return;
   listener.reset();  // Sends GOAWAY, so that the clients reconnect on new connections.
   const MutexLock lock(mutex_);
-  for (const auto& [key, session] : sessions_)
-    session->io().Post([client = session] { client->telemetry().RequestReconnect(); });
+  for (const auto& [key, client] : clients_)
+    client.session->io().Post([session = client.session] { session->telemetry().RequestReconnect(); });
 }
 
 void GrpcEndpoint::OnRequest(net::GrpcRequest request) {
@@ -266,16 +287,17 @@ void GrpcEndpoint::OnRequest(net::GrpcRequest request) {
   if (!principal.ok()) return EndCall(call, row.shape, principal.status(), context_.env.clock());
   Result<std::shared_ptr<ClientSession>> session = SessionOf(call, *principal);
   if (!session.ok()) return EndCall(call, row.shape, session.status(), context_.env.clock());
+  if (request.begins_call) call.AssignToClient((*session)->backlog());
   Executor& io = (*session)->io();
   io.Post([&row, client = *std::move(session), caller = *std::move(principal),
            rpc = std::move(request)]() mutable {
     // Also for a cancelled call, because this starts the timer that ends the session.
-    client->OnRequest(*rpc.call, std::move(caller));
+    client->OnRequest(rpc, std::move(caller));
     if (!rpc.call->closed()) row.serve(*client, std::move(rpc), row.shape);
   });
 }
 
-Result<net::PrincipalRef> GrpcEndpoint::Authenticate(net::GrpcCall& call) const {
+Result<net::PrincipalRef> GrpcEndpoint::Authenticate(net::GrpcCall& call) {
   if (context_.access == nullptr) return net::PrincipalRef();
   const std::vector<std::string>& metadata = call.head().metadata;
   const std::string_view credential = AuthorizationField(metadata[kAuthorizationKey], "Credential=");
@@ -291,10 +313,23 @@ Result<net::PrincipalRef> GrpcEndpoint::Authenticate(net::GrpcCall& call) const 
       .signed_text = time,
       .hex_signature = signed_at ? AuthorizationField(metadata[kAuthorizationKey], "Signature=") : "",
       .outdated = signed_at && std::abs(began_ms - *signed_at) > kSignatureTimeTolerance / Millis(1)};
+  // A client that has authenticated is exempt from the limit on failed logins, until it fails once. Its
+  // connection proves nothing, because a load balancer may share it.
+  const std::string key =
+      ClientKeyOf(call, claim.access_key.empty() ? claim.peer.certificate_name() : claim.access_key);
   Result<net::PrincipalRef> principal = context_.access->AuthenticateCall(
-      claim, kMethodRows[call.head().method].audit_code, call.TakePrincipal());
+      claim, kMethodRows[call.head().method].audit_code, LastPrincipalOf(key));
   if (principal.ok()) call.SetAuthenticated(*principal);
+  if (principal.ok() && *principal != nullptr) return principal;
+  const MutexLock lock(mutex_);
+  if (const auto found = clients_.find(key); found != clients_.end()) found->second.principal = nullptr;
   return principal;
+}
+
+net::PrincipalRef GrpcEndpoint::LastPrincipalOf(const std::string& key) {
+  const MutexLock lock(mutex_);
+  const auto found = clients_.find(key);
+  return found == clients_.end() ? nullptr : found->second.principal;
 }
 
 // A new session runs on the executor of its first connection.
@@ -302,39 +337,37 @@ Result<std::shared_ptr<ClientSession>> GrpcEndpoint::SessionOf(const net::GrpcCa
                                                                const net::PrincipalRef& principal) {
   const std::vector<std::string>& metadata = call.head().metadata;
   const Endpoint& address = call.peer()->remote();
-  // HTTP/2 forbids a newline in the client id.
-  std::string key =
-      StrCat(address.host, '\n', principal ? principal->user() : "", '\n', metadata[kClientIdKey]);
+  const std::string_view user = principal ? principal->user() : std::string_view();
+  const std::string key = ClientKeyOf(call, user);
   const MutexLock lock(mutex_);
-  if (const auto found = sessions_.find(key); found != sessions_.end()) return found->second;
-  const uint64_t connection_id = call.peer()->id();
-  if (session_counts_[connection_id] == limits::kGrpcClientsPerConnectionMax) {
-    return GrpcError(pb::Code::kTooManyRequests, "at most ", limits::kGrpcClientsPerConnectionMax,
-                     " clients can share a connection; reuse clients, or shut down those that are done");
+  if (const auto found = clients_.find(key); found != clients_.end()) {
+    found->second.principal = principal;
+    return found->second.session;
   }
-  ++session_counts_[connection_id];
-  std::shared_ptr<ClientSession>& session = sessions_[key];
+  // The session's in-process connection takes the slot, and ends the session if another has taken it first.
+  if (Status room = context_.limits[Limit::kConnections].CheckReserve({address.host, user}); !room.ok())
+    return room;
   // The constructor takes no lock except that of a task queue.
   ClientSession::Options options{
       .client = {metadata[kClientIdKey], Printable(metadata[kLanguageKey], kDescriptionBytesMax),
                  Printable(metadata[kVersionKey], kDescriptionBytesMax)},
       .address = address,
-      .connection_id = connection_id,
+      .id = ++last_session_id_,
       .principal = principal,
-      .on_end = std::bind_front(&GrpcEndpoint::Release, this, std::move(key), connection_id)};
-  session = std::make_shared<ClientSession>(context_, *shards_.at(&call.io()), std::move(options));
+      .on_end = std::bind_front(&GrpcEndpoint::Release, this, key)};
+  auto session = std::make_shared<ClientSession>(context_, *shards_.at(&call.io()), std::move(options));
+  clients_[key] = {session, principal};
   return session;
 }
 
-void GrpcEndpoint::Release(const std::string& key, uint64_t connection_id, const ClientSession& session) {
+void GrpcEndpoint::Release(const std::string& key, const ClientSession& session) {
   std::shared_ptr<ClientSession> ended;
   {
     const MutexLock lock(mutex_);
-    const auto found = sessions_.find(key);
-    if (found == sessions_.end() || found->second.get() != &session) return;
-    if (--session_counts_[connection_id] == 0) session_counts_.erase(connection_id);
-    ended = std::move(found->second);
-    sessions_.erase(found);
+    const auto found = clients_.find(key);
+    if (found == clients_.end() || found->second.session.get() != &session) return;
+    ended = std::move(found->second.session);
+    clients_.erase(found);
   }
   // The session is the caller, so destroy it in a later task.
   ended->io().Post([ended] {});

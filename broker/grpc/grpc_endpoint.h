@@ -10,6 +10,7 @@
 
 #include "broker/grpc/grpc_context.h"
 #include "common/base/mutex.h"
+#include "common/env/async.h"
 #include "common/env/log_throttle.h"
 #include "remoting/grpc/grpc_call.h"
 
@@ -38,17 +39,25 @@ class GrpcEndpoint final {
   const Endpoint& address() const { return address_; }
   // Stops accepting connections and tells the clients to reconnect. Calls in flight continue. Threads: any.
   void BeginStop();
+  // After BeginStop: waits until the messages that push consumers have received are leased, or until
+  // `deadline`.
+  Async<Done> AwaitLeases(Executor& loop, MonoTime deadline);
 
  private:
+  struct Client {
+    std::shared_ptr<ClientSession> session;
+    net::PrincipalRef principal;  // Of its last call; null if that failed to authenticate.
+  };
   Status Listen();
   void CloseListener();
   // Keeps the port closed while the broker is isolated, so that clients and load balancers try another one.
   void FollowIsolation(Executor& loop);
   void OnRequest(net::GrpcRequest request);
-  Result<net::PrincipalRef> Authenticate(net::GrpcCall& call) const;
+  Result<net::PrincipalRef> Authenticate(net::GrpcCall& call);
+  net::PrincipalRef LastPrincipalOf(const std::string& key);
   Result<std::shared_ptr<ClientSession>> SessionOf(const net::GrpcCall& call,
                                                    const net::PrincipalRef& principal);
-  void Release(const std::string& key, uint64_t connection_id, const ClientSession& session);
+  void Release(const std::string& key, const ClientSession& session);
 
   const GrpcContext context_;
   std::map<const Executor*, std::unique_ptr<SessionShard>> shards_;
@@ -59,9 +68,8 @@ class GrpcEndpoint final {
   std::unique_ptr<Listener> listener_ ORBITMQ_GUARDED_BY(mutex_);
   bool stopping_ ORBITMQ_GUARDED_BY(mutex_) = false;
   // By host, user and client id, so that a client cannot take over another's session by using its id.
-  std::map<std::string, std::shared_ptr<ClientSession>> sessions_ ORBITMQ_GUARDED_BY(mutex_);
-  // By the id of the connection that introduced them.
-  std::map<uint64_t, size_t> session_counts_ ORBITMQ_GUARDED_BY(mutex_);
+  std::map<std::string, Client> clients_ ORBITMQ_GUARDED_BY(mutex_);
+  uint64_t last_session_id_ ORBITMQ_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace orbitmq::broker::grpc

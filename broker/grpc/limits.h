@@ -18,9 +18,13 @@ inline constexpr size_t kGrpcAcksPerCallMax = 1024;
 inline constexpr size_t kGrpcTopicsPerClientMax = 1024;
 // The total size of one consumer's filter expressions.
 inline constexpr size_t kGrpcFilterBytesPerClientMax = size_t{256} << 10;
-// The clients that one connection may introduce. Some gRPC libraries share a connection within a process.
-inline constexpr size_t kGrpcClientsPerConnectionMax = 256;
-// The messages that the endpoint keeps invisible for one push consumer.
+// The pairs of a subscription and a master that one simple consumer watches, and the size of their filters.
+// Beyond either, a receive waits only at the master that it names.
+inline constexpr size_t kGrpcWatchesPerClientMax = 4096;
+inline constexpr size_t kGrpcWatchedFilterBytesMax = size_t{16} << 10;
+// gRPC's default limit for a received message, which some clients keep. A larger message travels alone.
+inline constexpr size_t kGrpcClientReceiveBytesMax = size_t{4} << 20;
+// The messages of Apache's brokers that the endpoint keeps invisible for one push consumer.
 inline constexpr size_t kGrpcRenewalsPerClientMax = 32768;
 // The total size of a request's endpoints, which a route repeats for every queue.
 inline constexpr size_t kGrpcEndpointBytesMax = 512;

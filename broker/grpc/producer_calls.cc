@@ -107,7 +107,7 @@ Async<pb::SendResultEntry> Submit(ClientSession& session, net::GrpcRequest& rpc,
   // The client has seen this call fail and may have sent newer messages. Storing it would reorder them.
   if (rpc.call->closed()) co_return Status(StatusCode::kCancelled, "the client cancelled the call");
   const bool transaction = message.type == pb::MessageType::kTransaction;
-  if (transaction) session.telemetry().AddProducerTopic(submission.topic);
+  if (transaction) session.telemetry().RecordTransaction(submission.topic);
 
   auto call = session.Call(submission.topic, *queue.master, SendRequestOf(submission, queue),
                            session.TimeLeft(*rpc.call));
@@ -155,6 +155,7 @@ Async<pb::SendMessageResponse> SendMessage(ClientSession& session, net::GrpcRequ
   auto lookup = session.cluster().FindTopic(topic.name);
   const Result<TopicLayoutRef> layout = co_await lookup;
   if (!layout.ok()) co_return layout.status();
+  session.ReportNamespace(topic, {});
   for (const ProducedMessage& message : *messages) {
     const pb::MessageType declared = (*layout)->type;
     if (declared == pb::MessageType::kUnspecified || declared == message.type) continue;
@@ -195,6 +196,7 @@ Async<pb::StatusResponse> EndTransaction(ClientSession& session, net::GrpcReques
   const bool commit = request.resolution == pb::TransactionResolution::kCommit;
   if (!commit && request.resolution != pb::TransactionResolution::kRollback)
     co_return GrpcError(Code::kBadRequest, "the resolution must be COMMIT or ROLLBACK");
+  session.telemetry().RecordTransaction(request.topic.name);
   const proto::EndTransactionRequestHeader header{
       .topic = request.topic.name,
       .producer_group = ProducerGroupOf(request.topic.name),

@@ -73,6 +73,7 @@ Async<pb::QueryRouteResponse> QueryRoute(ClientSession& session, net::GrpcReques
   if (!layout.ok()) co_return layout.status();
   if ((*layout)->masters.empty()) co_return NoMasterError(request.topic.name);
   if (rpc.call->closed()) co_return Status(StatusCode::kCancelled, "the client cancelled the call");
+  session.telemetry().RecordRouteQuery(request.topic.name);
   pb::QueryRouteResponse response{.status = ToClientStatus({})};
   for (const TopicMaster& master : RoutedGroups(**layout)) {
     for (QueueId id = 0; id < std::max({master.read_queues, master.write_queues, 1}); ++id) {
@@ -97,6 +98,7 @@ Async<pb::QueryAssignmentResponse> QueryAssignment(ClientSession& session, net::
   const Result<TopicLayoutRef> layout = co_await lookup;
   if (!layout.ok()) co_return layout.status();
   if ((*layout)->masters.empty()) co_return NoMasterError(request.topic.name);
+  session.leases().AddTopic(request.topic.name);
   pb::QueryAssignmentResponse response{.status = ToClientStatus({})};
   for (const TopicMaster& master : (*layout)->masters) {
     if (master.read_queues == 0) continue;

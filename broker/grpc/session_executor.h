@@ -11,17 +11,17 @@
 namespace orbitmq::broker::grpc {
 
 // Runs one session's tasks on an I/O executor through its FairQueue. A small call can cause a lot of work,
-// such as decompression or a long route, so the steps of different connections take turns in time slices.
+// such as decompression or a long route, so the steps of different clients take turns in time slices.
 //
 // Threads: any. Destroy it on the I/O executor, or after that has stopped; queued tasks are then dropped.
 class SessionExecutor final : public Executor {
  public:
-  SessionExecutor(Executor& io, FairQueue& queue, uint64_t connection_id)
-      : io_(io), queue_(queue), connection_id_(connection_id) {}
+  SessionExecutor(Executor& io, FairQueue& queue, uint64_t session_id)
+      : io_(io), queue_(queue), session_id_(session_id) {}
 
   // Returns true even if the I/O executor has stopped.
   bool Post(Task task) override {
-    queue_.Post(connection_id_, lifetime_.Guard(std::move(task)));
+    queue_.Post(session_id_, lifetime_.Guard(std::move(task)));
     return true;
   }
   Timer PostAt(MonoTime when, Task task) override { return io_.PostAt(when, std::move(task)); }
@@ -32,7 +32,7 @@ class SessionExecutor final : public Executor {
  private:
   Executor& io_;
   FairQueue& queue_;
-  const uint64_t connection_id_;
+  const uint64_t session_id_;
   Lifetime lifetime_;
 };
 

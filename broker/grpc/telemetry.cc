@@ -12,6 +12,7 @@
 #include "broker/grpc/producer_calls.h"
 #include "broker/metadata/retry_limit.h"
 #include "remoting/grpc/protobuf.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/protocol/headers/message.h"
 #include "remoting/stubs/stub_call.h"
 
@@ -110,6 +111,7 @@ Async<Done> Telemetry::OnCommand(std::shared_ptr<net::GrpcCall> stream, pb::Tele
   std::erase_if(streams_, [&stream](const auto& known) { return known == stream || known->closed(); });
   if (streams_.size() == kTelemetryStreamsMax) streams_.erase(streams_.begin());
   streams_.push_back(stream);
+  has_had_stream_ = true;
   if (!std::exchange(suspended_topics_, {}).empty()) Register();
   if (!command.settings) {
     OnAnswer(command);
@@ -192,7 +194,7 @@ Async<pb::Settings> Telemetry::ApplyConsumerSettings(pb::Settings settings) {
   // The group's settings are those on a broker that has one of its topics, preferably this one.
   std::set<std::string> first_topic;
   if (!subscription.subscriptions.empty()) first_topic.insert(subscription.subscriptions.front().topic.name);
-  auto find_masters = MastersOf(std::move(first_topic));
+  auto find_masters = session_.cluster().MastersOf(std::move(first_topic));
   const Result<std::vector<TopicMaster>> masters = co_await find_masters;
   Result<GroupRef> group = Status(StatusCode::kUnavailable, "no broker has reported the group's settings");
   for (const TopicMaster& master : masters->empty() ? std::vector{ThisBroker()} : *masters) {
@@ -222,21 +224,6 @@ std::set<std::string> Telemetry::Topics() const {
   return topics;
 }
 
-// Skips topics without a route. This broker comes first if it is among the masters.
-Async<std::vector<TopicMaster>> Telemetry::MastersOf(std::set<std::string> topics) {
-  std::vector<TopicMaster> masters;
-  for (const std::string& topic : topics) {
-    auto lookup = session_.cluster().FindTopic(topic);
-    const Result<TopicLayoutRef> layout = co_await lookup;
-    if (!layout.ok()) continue;
-    for (const TopicMaster& master : (*layout)->masters) {
-      if (std::ranges::count(masters, master.address, &TopicMaster::address) == 0)
-        masters.insert(master.local ? masters.begin() : masters.end(), master);
-    }
-  }
-  co_return masters;
-}
-
 Async<Done> Telemetry::SendHeartbeat(TopicMaster to) {
   proto::HeartbeatData heartbeat{.client_id = client_.id};
   if (consumer_) heartbeat.consumer_data_set.push_back(*consumer_);
@@ -246,12 +233,12 @@ Async<Done> Telemetry::SendHeartbeat(TopicMaster to) {
   proto::Command request = net::BareRequest(RequestCode::kHeartBeat, proto::EncodeBody(heartbeat));
   request.language = LanguageOfClient(client_.language);
   request.version = VersionNumberOf(client_.version);
-  const Result<proto::Command> reply = co_await Await<proto::Command>([&](auto done) {
-    session_.links().Call(to, std::move(request), ClientSession::kBackgroundTimeout, std::move(done));
-  });
-  if (!reply.ok()) co_return reply.status();
-  co_return Done{};
+  request.ext.Set(proto::kHasTelemetryKey, StrCat(HasStream()));
+  request.ext.Set(proto::kUsesTransactionsKey, StrCat(uses_transactions_));
+  return session_.Tell(std::move(to), std::move(request));
 }
+
+bool Telemetry::HasStream() const { return !std::ranges::all_of(streams_, &net::GrpcCall::closed); }
 
 // A topic that did not exist is looked up again when the client queries its route, so an idle client with
 // many such topics causes no lookups.
@@ -266,9 +253,10 @@ std::set<std::string> Telemetry::TopicsToRegister() {
 
 Async<Done> Telemetry::SendHeartbeats() {
   sending_heartbeats_ = true;
+  registered_with_stream_ = HasStream();
   next_heartbeat_ = session_.now() + kRegistrationInterval;
   session_.Run(SendHeartbeat(ThisBroker()));
-  auto lookup = MastersOf(TopicsToRegister());
+  auto lookup = session_.cluster().MastersOf(TopicsToRegister());
   const Result<std::vector<TopicMaster>> masters = co_await lookup;
   for (const TopicMaster& master : *masters) {
     if (!master.local) session_.Run(SendHeartbeat(master));
@@ -294,21 +282,19 @@ void Telemetry::Unregister() {
 
 Async<Done> Telemetry::SendUnregistration(proto::UnregisterClientRequestHeader header,
                                           std::set<std::string> topics) {
-  auto lookup = MastersOf(std::move(topics));
+  auto lookup = session_.cluster().MastersOf(std::move(topics));
   Result<std::vector<TopicMaster>> masters = co_await lookup;
   if (masters->empty() || !masters->front().local) masters->push_back(ThisBroker());
   header.client_id = client_.id;
-  for (const TopicMaster& master : *masters) {
-    session_.links().Call(master, proto::MakeRequest(RequestCode::kUnregisterClient, header),
-                          ClientSession::kBackgroundTimeout, [](const Result<proto::Command>&) {});
-  }
+  for (const TopicMaster& master : *masters)
+    session_.Run(session_.Tell(master, proto::MakeRequest(RequestCode::kUnregisterClient, header)));
   co_return Done{};
 }
 
 void Telemetry::Tick() {
   registrations_since_tick_ = 0;
   if (session_.now() - rates_updated_at_ >= kRateInterval) UpdateRates();
-  if (session_.now() >= next_heartbeat_) Register();
+  if (session_.now() >= next_heartbeat_ || registered_with_stream_ != HasStream()) Register();
   std::erase_if(queries_,
                 [this](const auto& entry) { return session_.now() - entry.second.asked_at > kQueryTimeout; });
 }
@@ -320,18 +306,35 @@ void Telemetry::AddProducerTopic(const std::string& topic) {
   Register();
 }
 
+void Telemetry::RecordTransaction(const std::string& topic) {
+  const bool known = std::exchange(uses_transactions_, true);
+  if (!known && producer_topics_.contains(topic)) Register();
+  AddProducerTopic(topic);
+}
+
+void Telemetry::RecordRouteQuery(const std::string& topic) {
+  if (producer_ && HasStream()) AddProducerTopic(topic);
+}
+
 bool Telemetry::IsSubscribedTo(const std::string& topic) const {
   return consumer_ &&
          std::ranges::count(consumer_->subscription_data_set, topic, &SubscriptionData::topic) > 0;
 }
 
-// After a broker restart, the Python client keeps receiving but repeats its settings up to ten minutes later.
+// A load balancer may have sent the settings to another endpoint. And after a broker restart, the Python
+// client keeps receiving but repeats its settings up to ten minutes later.
 void Telemetry::InferSubscription(const std::string& group, const SubscriptionData& subscription) {
   if (!consumer_) consumer_ = {.consume_type = proto::ConsumeType::kConsumePop, .group_name = group};
   auto& subscriptions = consumer_->subscription_data_set;
+  if (consumer_->group_name != group) return;
+  const auto known = std::ranges::find(subscriptions, subscription.topic, &SubscriptionData::topic);
+  if (known != subscriptions.end()) {
+    if (known->sub_string == subscription.sub_string) return;
+    subscriptions.erase(known);
+  }
   size_t filter_bytes = subscription.sub_string.size();
   for (const SubscriptionData& other : subscriptions) filter_bytes += other.sub_string.size();
-  if (consumer_->group_name != group || subscriptions.size() == limits::kGrpcTopicsPerClientMax ||
+  if (subscriptions.size() == limits::kGrpcTopicsPerClientMax ||
       filter_bytes > limits::kGrpcFilterBytesPerClientMax) {
     return;
   }
@@ -340,8 +343,11 @@ void Telemetry::InferSubscription(const std::string& group, const SubscriptionDa
 }
 
 void Telemetry::RecordReceive(const std::string& group, const SubscriptionData& subscription,
-                              const std::string& broker_name) {
-  if (infers_subscriptions_ && !IsSubscribedTo(subscription.topic)) InferSubscription(group, subscription);
+                              const std::string& broker_name, bool ordered) {
+  if (infers_subscriptions_) {
+    fifo_ = ordered;
+    InferSubscription(group, subscription);
+  }
   if (!IsSubscribedTo(subscription.topic)) return;
   receives_[{subscription.topic, broker_name, proto::kPopAnyQueue}].last_pop_timestamp =
       session_.context().env.clock().WallMillis();
@@ -391,7 +397,7 @@ void Telemetry::OnBrokerRequest(const proto::Command& request, BrokerLinks::Resp
   Ask({.verify_message_command = {{StrCat(++last_nonce_), *std::move(message)}}}, std::move(respond));
 }
 
-// The broker counts each check, and finally discards the transaction. The Python client can be without a
+// Apache's broker counts each check, and finally discards the transaction. The Python client can be without a
 // stream for ten minutes, so a producer that misses a check leaves its group until it has a stream again.
 void Telemetry::SendTransactionCheck(const proto::Command& request) {
   const auto header = proto::DecodeHeader<proto::CheckTransactionStateRequestHeader>(request);
@@ -442,8 +448,7 @@ proto::ConsumerRunningInfo Telemetry::RunningInfo() const {
                      {"PROP_CONSUMEORDERLY", StrCat(fifo_)},
                      {"PROP_CLIENT_VERSION", client_.version},
                      {"protocol", "gRPC"},
-                     {"clientType", push_consumer_ ? "PUSH_CONSUMER" : "SIMPLE_CONSUMER"},
-                     {"renewedMessages", StrCat(session_.renewals().size())}};
+                     {"clientType", push_consumer_ ? "PUSH_CONSUMER" : "SIMPLE_CONSUMER"}};
   return info;
 }
 

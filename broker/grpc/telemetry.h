@@ -51,11 +51,16 @@ class Telemetry final {
   void Unregister();
   // Call every few seconds.
   void Tick();
-  // Makes sure that the checks for this topic's transactions can reach the client.
-  void AddProducerTopic(const std::string& topic);
+  bool has_had_stream() const { return has_had_stream_; }
+  // The client has sent or ended a transaction, so it has a checker, and should get this topic's checks.
+  void RecordTransaction(const std::string& topic);
+  // The Python client reopens its stream five minutes before it repeats its settings. Until then, a heartbeat
+  // shows that it is a producer, and its route queries, every 30 seconds, name its topics.
+  void RecordProducerHeartbeat() { producer_ = true; }
+  void RecordRouteQuery(const std::string& topic);
   // These two feed mqadmin's consumerConnection, consumerStatus and why.
   void RecordReceive(const std::string& group, const SubscriptionData& subscription,
-                     const std::string& broker_name);
+                     const std::string& broker_name, bool ordered);
   void RecordOutcome(const std::string& topic, bool succeeded);
 
  private:
@@ -75,7 +80,8 @@ class Telemetry final {
   Async<Done> SendHeartbeat(TopicMaster to);
   Async<Done> SendHeartbeats();
   Async<Done> SendUnregistration(proto::UnregisterClientRequestHeader header, std::set<std::string> topics);
-  Async<std::vector<TopicMaster>> MastersOf(std::set<std::string> topics);
+  void AddProducerTopic(const std::string& topic);
+  bool HasStream() const;
   std::set<std::string> Topics() const;
   std::set<std::string> TopicsToRegister();
   bool IsSubscribedTo(const std::string& topic) const;
@@ -95,6 +101,10 @@ class Telemetry final {
   std::optional<proto::ConsumerData> consumer_;
   bool infers_subscriptions_ = true;  // Until the client sends a consumer's settings, or terminates.
   std::set<std::string> new_topics_;  // Those of either kind for which no heartbeats have been sent yet.
+  bool has_had_stream_ = false;
+  bool registered_with_stream_ = false;
+  bool producer_ = false;
+  bool uses_transactions_ = false;
   bool push_consumer_ = false;
   bool fifo_ = false;
   std::map<MessageQueue, proto::PopProcessQueueInfo> receives_;

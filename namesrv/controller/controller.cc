@@ -82,6 +82,7 @@ class ControllerProcess final : public Controller {
                                    .tls = *std::move(tls),
                                    .limits = limits_,
                                    .unauthenticated_peers = host_.access.unauthenticated_peers,
+                                   .proxy_protocol_senders = host_.access.proxy_protocol_senders,
                                    .name = "controller",
                                    .check = access != nullptr ? access->AsRequestCheck() : nullptr},
                                   {io_.get()});

@@ -103,6 +103,9 @@ Status ParseAddressLists(AccessOptions& options) {
   auto servers = AddressList::Parse(options.trusted_server_addresses);
   if (!servers.ok()) return servers.status().Annotate("trustedServerAddresses");
   options.trusted_servers = *std::move(servers);
+  auto balancers = AddressList::Parse(options.proxy_protocol_addresses);
+  if (!balancers.ok()) return balancers.status().Annotate("proxyProtocolAddresses");
+  options.proxy_protocol_senders = *std::move(balancers);
   for (const std::string_view name : Split(options.trusted_server_names, ',')) {
     if (!IsBlank(name)) options.trusted_certificates.emplace(Trim(name));
   }
@@ -188,6 +191,10 @@ const OptionTable<AccessOptions>& AccessOptionTable() {
            "trustedServerNames", Reload::kNo,
            "Common names of client certificates, separated by commas, that are trusted like "
            "trustedServerAddresses. Needs tls.server.authClient."),
+       TextOption<&A::proxy_protocol_addresses>(
+           "proxyProtocolAddresses", Reload::kNo,
+           "IP addresses and CIDR ranges, separated by commas, of load balancers that send their client's "
+           "address with the PROXY protocol, version 1 or 2. They can claim any address."),
        TextOption<&A::metrics_allowed_addresses>(
            "metricsAllowedAddresses", Reload::kNo,
            "IP addresses and CIDR ranges that may read the metrics, separated by commas. If empty: loopback "

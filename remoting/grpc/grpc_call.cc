@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/grpc/grpc_call.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "remoting/grpc/http2_session.h"
@@ -13,7 +14,7 @@ GrpcCall::GrpcCall(std::shared_ptr<ServerConnection> connection, const std::shar
                    int32_t stream_id, Head head)
     : connection_(std::move(connection)),
       session_(session),
-      held_responses_(session->held_responses()),
+      connection_backlog_(session->backlog()),
       stream_id_(stream_id),
       head_(std::move(head)) {}
 
@@ -32,11 +33,36 @@ GrpcCall::~GrpcCall() {
 
 std::shared_ptr<Peer> GrpcCall::peer() const { return connection_; }
 Executor& GrpcCall::io() const { return connection_->io(); }
-bool GrpcCall::congested() const { return connection_->unsent_bytes() > limits::kGrpcCongestionBytes; }
+
+void GrpcCall::AssignToClient(std::shared_ptr<ResponseBacklog> backlog) {
+  client_backlog_ = std::move(backlog);
+  if (const auto session = session_.lock()) session->AssignToClient(stream_id_, client_backlog_);
+}
+
+bool GrpcCall::congested() const {
+  const size_t of_all = connection_backlog_->blocked.load(std::memory_order_relaxed);
+  const size_t of_others =
+      of_all - std::min(of_all, client_backlog_->blocked.load(std::memory_order_relaxed));
+  return connection_->unsent_bytes() >
+         std::min(limits::kGrpcCongestionBytes + of_others, limits::kGrpcConnectionCongestionBytes);
+}
+
+std::optional<GrpcCall::Hold> GrpcCall::TryHold(size_t bytes) {
+  auto of_client = client_backlog_->held.TryTake(bytes);
+  auto of_connection = connection_backlog_->held.TryTake(bytes);
+  if (!of_client || !of_connection) return std::nullopt;
+  return Hold{*std::move(of_client), *std::move(of_connection)};
+}
+
 void GrpcCall::SetAuthenticated(PrincipalRef principal) {
   (void)connection_->SetAuthenticated(std::move(principal));
 }
-PrincipalRef GrpcCall::TakePrincipal() { return connection_->TakePrincipal(); }
+
+void GrpcCall::WhenReceived(Completion<Done> done) {
+  RunOnSession([id = stream_id_, done = std::move(done)](Http2Session& session) mutable {
+    session.WhenReceived(id, std::move(done));
+  });
+}
 
 void GrpcCall::Write(std::string message) {
   if (closed()) return;

@@ -30,6 +30,13 @@ enum class GrpcStatus : uint8_t {
   kUnavailable = 14,
 };
 
+// The responses that wait for one client, or for all clients of one connection. Threads: any.
+struct ResponseBacklog final {
+  explicit ResponseBacklog(size_t held_bytes_max) : held(held_bytes_max) {}
+  MemoryBudget held;               // Not written yet.
+  std::atomic<size_t> blocked{0};  // Written, but held back by flow control. In bytes.
+};
+
 // One gRPC call, from the server's side. If the last reference is dropped before Finish, the call ends with
 // UNAVAILABLE.
 //
@@ -54,19 +61,27 @@ class GrpcCall final {
   Executor& io() const;
   // Whether the stream has ended, for example because the client reset it or the connection closed.
   bool closed() const { return closed_.load(std::memory_order_acquire); }
-  // When the end of the response was passed to the connection, or kNever.
-  MonoTime completed_at() const { return completed_at_.load(std::memory_order_acquire); }
-  // Whether the connection has so much unsent output that large responses should wait.
+
+  // A load balancer carries many clients on one connection, and one that stops reading must not stall the
+  // others. Call this once, on io(), before Write, congested and TryHold.
+  void AssignToClient(std::shared_ptr<ResponseBacklog> backlog);
+  // Whether the client or its connection has so much unsent output that large responses should wait.
   bool congested() const;
   // Accounts for the data of a response that is not written yet. From the connection's next output on, that
-  // data counts against Limit::kPeerBacklog. Returns nullopt if the connection already has too much.
-  std::optional<MemoryBudget::Units> TryHold(size_t bytes) { return held_responses_->TryTake(bytes); }
+  // data counts against Limit::kPeerBacklog. Returns nullopt if the client or the connection has too much.
+  struct Hold {
+    MemoryBudget::Units of_client;
+    MemoryBudget::Units of_connection;
+  };
+  std::optional<Hold> TryHold(size_t bytes);
 
-  // Lifts the small limits for unauthenticated peers from the connection, and remembers `principal`, which
-  // may be null, until the connection's next call takes it. Closes the connection if the user has too
-  // many. Threads of both: io().
+  // Lifts the small limits for unauthenticated peers from the connection. `principal` may be null. Closes the
+  // connection if the user has too many. Threads: io().
   void SetAuthenticated(PrincipalRef principal);
-  PrincipalRef TakePrincipal();
+  // `done` succeeds once the peer, which may be a load balancer, has the whole response. It gets kCancelled
+  // if the call is reset or the connection closes first. It runs on any thread, and must only post a task.
+  // Call this at most once, before Finish.
+  void WhenReceived(Completion<Done> done);
   // Sends an encoded message. Does nothing if the call has ended.
   void Write(std::string message);
   // Ends the call after the messages written so far. Later calls do nothing.
@@ -79,12 +94,12 @@ class GrpcCall final {
 
   const std::shared_ptr<ServerConnection> connection_;
   const std::weak_ptr<Http2Session> session_;
-  const std::shared_ptr<MemoryBudget> held_responses_;
+  const std::shared_ptr<ResponseBacklog> connection_backlog_;
+  std::shared_ptr<ResponseBacklog> client_backlog_;
   const int32_t stream_id_;
   const Head head_;
   std::atomic<bool> finished_{false};
   std::atomic<bool> closed_{false};
-  std::atomic<MonoTime> completed_at_{kNever};
 };
 
 // One request message of a call. Move-only.
@@ -92,11 +107,13 @@ struct GrpcRequest {
   std::shared_ptr<GrpcCall> call;
   Bytes message;
   RequestCharge charge;
+  bool begins_call = true;  // False for the later messages of a stream.
 };
 
 struct GrpcMethod {
   std::string_view path;  // "/package.Service/Method".
-  // Whether the client sends a stream of messages. Such a call ends with OK when the client ends its stream.
+  // Whether the client sends a stream of messages. Such a call begins with an empty message, so that the
+  // service can write first, and ends with OK when the client ends its stream.
   bool client_streams = false;
 };
 

@@ -131,6 +131,8 @@ struct Http2Session::Stream final : PartialFrames::Reader {
   bool responding = false;  // Whether the response headers have been submitted.
   std::optional<GrpcStatus> status;
   std::string status_text;
+  std::shared_ptr<ResponseBacklog> client_backlog;  // May be null.
+  Completion<Done> on_received;
 };
 
 struct Http2Session::Callbacks {
@@ -147,6 +149,7 @@ struct Http2Session::Callbacks {
     stream->head.metadata.resize(self.service_->metadata_keys.size());
     stream->head.began = self.connection_.clock().Monotonic();
     self.streams_.emplace(id, std::move(stream));
+    self.multiplexed_ |= self.streams_.size() > 1;
     self.received_on_.push_back(id);
     return 0;
   }
@@ -166,6 +169,14 @@ struct Http2Session::Callbacks {
   }
 
   static int OnFrame(nghttp2_session*, const nghttp2_frame* frame, void* session) {
+    if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
+      int32_t id = 0;
+      std::memcpy(&id, frame->ping.opaque_data, sizeof(id));
+      if (auto waiting = Of(session).awaiting_ping_.extract(id)) waiting.mapped()(Done{});
+    }
+    // The cancellation has crossed the response.
+    if (frame->hd.type == NGHTTP2_RST_STREAM && frame->rst_stream.error_code == NGHTTP2_CANCEL)
+      Of(session).awaiting_ping_.erase(frame->hd.stream_id);
     if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
     Stream* stream = Of(session).Find(frame->hd.stream_id);
     if (stream == nullptr) return 0;
@@ -184,9 +195,7 @@ struct Http2Session::Callbacks {
   static int OnFrameSent(nghttp2_session* http2, const nghttp2_frame* frame, void* session) {
     if (frame->hd.type != NGHTTP2_HEADERS || (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) return 0;
     const int32_t id = frame->hd.stream_id;
-    const Stream* stream = Of(session).Find(id);
-    if (const auto call = stream == nullptr ? nullptr : stream->call.lock())
-      call->completed_at_.store(Of(session).connection_.clock().Monotonic(), std::memory_order_release);
+    if (Stream* stream = Of(session).Find(id)) Of(session).AwaitReceipt(*stream);
     // Stop a client that is still sending its request.
     if (nghttp2_session_get_stream_remote_close(http2, id) == 0)
       (void)nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
@@ -223,7 +232,7 @@ struct Http2Session::Callbacks {
 Http2Session::Http2Session(ServerConnection& connection, std::shared_ptr<const GrpcService> service)
     : connection_(connection),
       service_(std::move(service)),
-      held_responses_(std::make_shared<MemoryBudget>(limits::kGrpcHeldResponseBytesMax)) {
+      backlog_(std::make_shared<ResponseBacklog>(limits::kGrpcConnectionHeldResponseBytesMax)) {
   nghttp2_session_callbacks* callbacks = nullptr;
   nghttp2_option* options = nullptr;
   ORBITMQ_CHECK(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0,
@@ -264,12 +273,14 @@ Http2Session::~Http2Session() {
 void Http2Session::OnClosed() {
   if (std::exchange(closed_, true)) return;
   for (const auto& [id, stream] : std::exchange(streams_, {})) Close(*stream);
+  awaiting_ping_.clear();
+  awaiting_drain_.clear();
 }
 
 // The counts of input and output omit a stream that has neither, and the spare capacity of its buffer.
 size_t Http2Session::memory_bytes() const {
   return library_bytes_ + streams_.size() * limits::kGrpcCallOverheadBytes + 2 * unfinished_bytes_ +
-         unsent_bytes_ + held_bytes();
+         unsent_bytes() + held_bytes();
 }
 
 Http2Session::Stream* Http2Session::Find(int32_t stream_id) {
@@ -290,7 +301,7 @@ void Http2Session::OnInput(std::string_view input) {
   }
   received_on_.clear();
   for (GrpcRequest& request : std::exchange(requests_, {})) {
-    if (!request.call->closed()) service_->handle(std::move(request));
+    if (!request.call->closed() && !request.call->finished_.load()) service_->handle(std::move(request));
   }
   // nghttp2 treats a long queue of acknowledgements as a flood, and its queue counts against no budget.
   constexpr size_t kQueuedFramesMax = 256;
@@ -328,6 +339,9 @@ void Http2Session::OnHeadersEnd(Stream& stream) {
     Finish(stream.id, GrpcStatus::kInternal, "this port serves only gRPC (content-type application/grpc)");
   } else if (stream.method == nullptr) {
     Finish(stream.id, GrpcStatus::kUnimplemented, "this server does not implement the method");
+  } else if (stream.method->client_streams) {
+    stream.input.assign(kPrefixBytes, '\0');
+    Dispatch(stream);
   }
 }
 
@@ -364,7 +378,8 @@ void Http2Session::Dispatch(Stream& stream) {
     return Finish(stream.id, GrpcStatus::kResourceExhausted,
                   "the stream has sent too many messages too fast");
   std::shared_ptr<GrpcCall> call = stream.call.lock();
-  if (!std::exchange(stream.dispatched, true)) {
+  const bool begins_call = !std::exchange(stream.dispatched, true);
+  if (begins_call) {
     stream.call = call = std::make_shared<GrpcCall>(connection_.shared_from_this(), shared_from_this(),
                                                     stream.id, std::move(stream.head));
   }
@@ -372,9 +387,9 @@ void Http2Session::Dispatch(Stream& stream) {
   if (stream.tracker != nullptr) stream.tracker->Remove(stream.frame, PartialFrames::Outcome::kCompleted);
   ReleaseInput(stream);
   if (call == nullptr) return;  // Its destructor is ending the stream.
-  requests_.push_back(
-      {std::move(call), framed.Slice(kPrefixBytes, framed.size()),
-       RequestCharge(connection_.shared_from_this(), framed.size() + stream.overhead_bytes())});
+  requests_.push_back({std::move(call), framed.Slice(kPrefixBytes, framed.size()),
+                       RequestCharge(connection_.shared_from_this(), framed.size() + stream.overhead_bytes()),
+                       begins_call});
 }
 
 // A stream is unfinished from its headers until its request is complete. As for remoting, a connection's
@@ -429,13 +444,46 @@ void Http2Session::ReleaseInput(Stream& stream) {
 
 void Http2Session::TrackOutput(Stream& stream) {
   const size_t unsent = stream.output.size() - stream.output_sent;
-  const size_t bytes = unsent > 0 || stream.status ? unsent + limits::kGrpcCallOverheadBytes : 0;
-  unsent_bytes_ += bytes - std::exchange(stream.unsent_bytes, bytes);
+  SetUnsentBytes(stream, unsent > 0 || stream.status ? unsent + limits::kGrpcCallOverheadBytes : 0);
+}
+
+void Http2Session::SetUnsentBytes(Stream& stream, size_t bytes) {
+  const size_t change = bytes - std::exchange(stream.unsent_bytes, bytes);
+  backlog_->blocked.fetch_add(change, std::memory_order_relaxed);
+  if (stream.client_backlog != nullptr)
+    stream.client_backlog->blocked.fetch_add(change, std::memory_order_relaxed);
+}
+
+void Http2Session::AssignToClient(int32_t stream_id, std::shared_ptr<ResponseBacklog> backlog) {
+  Stream* stream = Find(stream_id);
+  if (stream == nullptr) return;
+  backlog->blocked.fetch_add(stream->unsent_bytes, std::memory_order_relaxed);
+  stream->client_backlog = std::move(backlog);
+}
+
+void Http2Session::WhenReceived(int32_t stream_id, Completion<Done> done) {
+  if (Stream* stream = Find(stream_id)) stream->on_received = std::move(done);
+}
+
+// HTTP/2 does not confirm a response, but a peer that answers a later PING has read it. nginx, which sends
+// one call at a time, stops reading after the trailers, so for such a peer a complete write has to suffice.
+void Http2Session::AwaitReceipt(Stream& stream) {
+  auto& waiting = multiplexed_ ? awaiting_ping_ : awaiting_drain_;
+  if (!stream.on_received || waiting.size() >= limits::kGrpcStreamsMax) return;
+  waiting.emplace(stream.id, std::move(stream.on_received));
+  if (!multiplexed_) return;
+  uint8_t payload[8] = {};
+  std::memcpy(payload, &stream.id, sizeof(stream.id));
+  (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, payload);
+}
+
+void Http2Session::OnDrained() {
+  for (auto& [id, done] : std::exchange(awaiting_drain_, {})) done(Done{});
 }
 
 void Http2Session::Close(Stream& stream) {
   ReleaseInput(stream);
-  unsent_bytes_ -= std::exchange(stream.unsent_bytes, 0);
+  SetUnsentBytes(stream, 0);
   if (const auto call = stream.call.lock()) call->closed_.store(true, std::memory_order_release);
 }
 
@@ -447,7 +495,7 @@ void Http2Session::Write(int32_t stream_id, std::string_view message) {
   out.Write(static_cast<uint32_t>(message.size()));
   out.WriteBytes(message);
   StartOutput(*stream);
-  if (unsent_bytes_ > limits::kGrpcCongestionBytes) connection_.TrackUnsentOutput();
+  if (unsent_bytes() > limits::kGrpcCongestionBytes) connection_.TrackUnsentOutput();
 }
 
 void Http2Session::Finish(int32_t stream_id, GrpcStatus status, std::string_view text) {

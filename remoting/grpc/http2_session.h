@@ -35,18 +35,21 @@ class Http2Session final : public ProtocolSession, public std::enable_shared_fro
 
   void OnInput(std::string_view input) override;
   size_t unfinished_bytes() const override { return unfinished_bytes_; }
-  size_t unsent_bytes() const override { return unsent_bytes_; }
-  size_t held_bytes() const override { return held_responses_->bytes_in_use(); }
+  size_t unsent_bytes() const override { return backlog_->blocked.load(std::memory_order_relaxed); }
+  size_t held_bytes() const override { return backlog_->held.bytes_in_use(); }
   size_t memory_bytes() const override;
   void GoAway() override;
   void Flush() override;
+  void OnDrained() override;
   void OnClosed() override;
 
-  // For GrpcCall. Both ignore a stream that has ended.
+  // For GrpcCall. They ignore a stream that has ended.
+  void AssignToClient(int32_t stream_id, std::shared_ptr<ResponseBacklog> backlog);
+  void WhenReceived(int32_t stream_id, Completion<Done> done);
   void Write(int32_t stream_id, std::string_view message);
   void Finish(int32_t stream_id, GrpcStatus status, std::string_view text);
 
-  const std::shared_ptr<MemoryBudget>& held_responses() const { return held_responses_; }
+  const std::shared_ptr<ResponseBacklog>& backlog() const { return backlog_; }
 
  private:
   struct Stream;
@@ -60,6 +63,8 @@ class Http2Session final : public ProtocolSession, public std::enable_shared_fro
   void TrackInput(Stream& stream);
   void ReleaseInput(Stream& stream);
   void TrackOutput(Stream& stream);
+  void SetUnsentBytes(Stream& stream, size_t bytes);
+  void AwaitReceipt(Stream& stream);
   void OpenWindow(Stream& stream);
   void StartOutput(Stream& stream);
   void Close(Stream& stream);
@@ -72,10 +77,13 @@ class Http2Session final : public ProtocolSession, public std::enable_shared_fro
   std::map<int32_t, std::unique_ptr<Stream>> streams_;
   std::vector<int32_t> received_on_;   // The streams on which the current input has delivered something.
   std::vector<GrpcRequest> requests_;  // Completed by the current input.
-  const std::shared_ptr<MemoryBudget> held_responses_;
+  const std::shared_ptr<ResponseBacklog> backlog_;
+  // WhenReceived of the streams whose trailers have been sent, by stream id.
+  std::map<int32_t, Completion<Done>> awaiting_ping_;
+  std::map<int32_t, Completion<Done>> awaiting_drain_;
+  bool multiplexed_ = false;  // Whether the peer has ever had two streams open.
   size_t excess_metadata_bytes_ = 0;
   size_t unfinished_bytes_ = 0;
-  size_t unsent_bytes_ = 0;
   bool flush_scheduled_ = false;
   bool closed_ = false;
 };

@@ -19,10 +19,13 @@ inline constexpr size_t kGrpcMetadataBytesMax = size_t{8} << 10;
 inline constexpr size_t kGrpcExcessMetadataBytesMax = size_t{256} << 10;
 // Messages that one stream may send in one piece of input. More end the call with RESOURCE_EXHAUSTED.
 inline constexpr size_t kGrpcMessageBurstMax = 128;
-// While a connection has this much unsent output, responses with messages wait. The second limit bounds the
-// data of a connection's responses that are not written yet.
+// While a client has this much unsent output, responses with messages wait. The second limit bounds the
+// data of a client's responses that are not written yet.
 inline constexpr size_t kGrpcCongestionBytes = size_t{4} << 20;
 inline constexpr size_t kGrpcHeldResponseBytesMax = size_t{32} << 20;
+// The same for all clients of one connection together.
+inline constexpr size_t kGrpcConnectionCongestionBytes = size_t{32} << 20;
+inline constexpr size_t kGrpcConnectionHeldResponseBytesMax = size_t{64} << 20;
 // Concurrent calls on one connection. Clients queue further calls.
 inline constexpr uint32_t kGrpcStreamsMax = 4096;
 // What a call counts against the memory budgets in addition to its metadata and messages.

@@ -17,6 +17,8 @@ struct LocalClientOptions {
   // The user whom the front end has authenticated, or empty. The server accepts this connection's requests as
   // that user's, without a signature.
   std::string user{};
+  // Tells apart clients that share `remote`, so that each has its own share of the limits. May be empty.
+  std::string name{};
   // The server's I/O executor on which the connection runs. If null, the server chooses one.
   Executor* io = nullptr;
   // Receives the requests that the server sends to this peer, such as transaction checks and rebalance

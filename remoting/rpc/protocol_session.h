@@ -35,6 +35,8 @@ class ProtocolSession {
   virtual void GoAway() = 0;
   // Passes any batched output to the connection.
   virtual void Flush() = 0;
+  // The connection has written all output to its socket.
+  virtual void OnDrained() = 0;
   // The last call. It may be made from within the session's own call to the connection.
   virtual void OnClosed() = 0;
 };

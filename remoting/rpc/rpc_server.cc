@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "remoting/rpc/proxy_protocol.h"
 #include "remoting/rpc/server_connection.h"
 
 namespace orbitmq::net {
@@ -97,7 +98,7 @@ class RemotingServer final : public RpcServer {
                              ? next_local_shard_++ % io_.size()
                              : static_cast<size_t>(std::ranges::find(io_, options.io) - io_.begin());
     ServerShard& shard = *core_->shards.at(index);
-    ServerConnection::Origin origin{.in_process = true, .user = options.user};
+    ServerConnection::Origin origin{.in_process = true, .user = options.user, .name = options.name};
     return std::make_unique<LocalClient>(
         core_->env.clock(), shard.io, core_->options.connection_bytes_max, std::move(options),
         [core = core_, &shard, origin = std::move(origin)](std::unique_ptr<Connection> connection) {
@@ -117,6 +118,7 @@ class RemotingServer final : public RpcServer {
       // The executor has stopped, so this thread can safely clean up its connections.
       shard->closing = true;
       shard->tick.Cancel();
+      shard->awaiting_proxy_header.clear();
       core_->connection_count.fetch_sub(std::exchange(shard->connections, {}).size());
       core_->ShardClosed(*shard);
     }
@@ -159,11 +161,30 @@ class RemotingServer final : public RpcServer {
         [core = core_, origin](std::unique_ptr<Connection> connection) {
           for (const auto& shard : core->shards) {
             if (&shard->io != &connection->executor()) continue;
-            ServerConnection::Accept(core, *shard, std::move(connection), origin);
-            return;
+            if (core->options.proxy_protocol_senders.Contains(connection->remote()))
+              return AcceptFromBalancer(core, *shard, std::move(connection), origin);
+            return ServerConnection::Accept(core, *shard, std::move(connection), origin);
           }
         });
     return core_->env.network().Listen({endpoint, io_}, std::move(on_accept));
+  }
+
+  // Until the header has arrived, the connection counts as the balancer's own.
+  static void AcceptFromBalancer(const std::shared_ptr<ServerCore>& core, ServerShard& shard,
+                                 std::unique_ptr<Connection> raw, const ServerConnection::Origin& origin) {
+    auto slot = core->AdmitConnection(raw->remote());
+    if (!slot || shard.closing) return;
+    const uint64_t id = core->next_id.fetch_add(1, std::memory_order_relaxed);
+    auto accept = [core, &shard, id, origin, slot = *std::move(slot)](const Status& header) mutable {
+      slot.Release();
+      std::unique_ptr<Connection> connection = std::move(shard.awaiting_proxy_header.extract(id).mapped());
+      if (header.ok()) return ServerConnection::Accept(core, shard, std::move(connection), origin);
+      // A health check may connect and send nothing.
+      if (header.code() != StatusCode::kUnavailable) core->LogRejection(connection->remote(), header);
+    };
+    auto proxied = std::make_unique<ProxiedConnection>(std::move(raw));
+    proxied->ReadHeader(core->env.clock().Monotonic(), std::move(accept));
+    shard.awaiting_proxy_header[id] = std::move(proxied);
   }
 
   Status ListenOn(const Endpoint& endpoint) {
@@ -218,6 +239,7 @@ class RemotingServer final : public RpcServer {
     shard.closing = true;
     shard.tick.Cancel();
     shard.backlog_timer.Cancel();
+    shard.awaiting_proxy_header.clear();
     for (const auto& connection : Connections(shard)) connection->CloseAfterFlush();
     if (shard.connections.empty()) core->ShardClosed(shard);
   }

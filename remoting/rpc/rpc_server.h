@@ -19,6 +19,7 @@
 #include "remoting/rpc/principal.h"
 #include "remoting/rpc/protocol_session.h"
 #include "remoting/rpc/request_kind.h"
+#include "remoting/transport/address_list.h"
 #include "remoting/transport/tls.h"
 #include "remoting/transport/tls_mode.h"
 
@@ -33,7 +34,8 @@ class Peer {
   virtual ~Peer() = default;
   virtual uint64_t id() const = 0;  // Unique in this process, never reused.
   virtual const Endpoint& remote() const = 0;
-  // remote() as text. It identifies the connection as the holder of a shared limit.
+  // remote() as text, followed by any LocalClientOptions::name. It identifies the connection as the holder of
+  // a shared limit.
   virtual const std::string& address() const = 0;
   // The address of remote() in record format; all zeros if remote() has no IP address.
   virtual const HostAddress& remote_host() const = 0;
@@ -147,6 +149,8 @@ struct RpcServerOptions {
   std::shared_ptr<LimitRegistry> limits = {};
   // Shared by the servers of a process. Null means that this server has a budget of its own.
   std::shared_ptr<UnauthenticatedPeers> unauthenticated_peers = {};
+  // The load balancers whose connections may begin with a PROXY header, which then sets Peer::remote.
+  AddressList proxy_protocol_senders = {};
   // How long a peer may stall before it can be disconnected for its backlog.
   Duration peer_timeout = std::chrono::milliseconds(limits::kPeerTimeoutMs);
   std::string name = {};  // For logs: "broker", "namesrv".

@@ -11,6 +11,7 @@
 #include "remoting/protocol/frame_decoder.h"
 #include "remoting/protocol/limits.h"
 #include "remoting/rpc/limits.h"
+#include "remoting/rpc/proxy_protocol.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/transport/connection_router.h"
 
@@ -49,7 +50,7 @@ ServerConnection::ServerConnection(std::shared_ptr<ServerCore> core, ServerShard
       remote_(connection_->remote()),
       local_(connection_->local()),
       remote_host_(HostOf(remote_)),
-      address_(remote_.ToString()),
+      address_(StrCat(remote_.ToString(), origin_.name.empty() ? "" : "/", origin_.name)),
       first_byte_received_(origin_.in_process),
       backlog_(core_->env.clock(), shard.unsent_output_budget) {
   identity_.authenticated = !core_->options.check;
@@ -70,14 +71,8 @@ void ServerConnection::Accept(const std::shared_ptr<ServerCore>& core, ServerSha
                               std::unique_ptr<Connection> connection, Origin origin) {
   CHECK_ON(shard.io);
   if (shard.closing) return;
-  auto slot = (*core->limits)[Limit::kConnections].Reserve({connection->remote().host});
-  if (!slot.ok()) {
-    if (core->MayLog())
-      core->env.log().Warn("rejected a connection", {{"server", core->options.name},
-                                                     {"peer", connection->remote().ToString()},
-                                                     {"reason", slot.status().text()}});
-    return;
-  }
+  auto slot = core->AdmitConnection(connection->remote());
+  if (!slot) return;
   core->connection_count.fetch_add(1, std::memory_order_relaxed);
   GuardedConnection* guard = nullptr;
   if (!origin.in_process) {
@@ -100,7 +95,7 @@ size_t ServerConnection::OnInput(std::string_view input) {
   active_ = true;
   if (!first_byte_received_ && !input.empty()) {
     first_byte_received_ = true;
-    const SniffResult first = SniffFirstByte(input.front());
+    const SniffResult first = SniffFirstBytes(input);
     if (first == SniffResult::kRedirected) return 0;
     if (first == SniffResult::kRejected) return input.size();
   }
@@ -114,8 +109,13 @@ size_t ServerConnection::OnInput(std::string_view input) {
   return closed() ? input.size() : consumed;
 }
 
-ServerConnection::SniffResult ServerConnection::SniffFirstByte(char first) {
-  if (static_cast<unsigned char>(first) == kTlsHandshakeByte) {
+ServerConnection::SniffResult ServerConnection::SniffFirstBytes(std::string_view input) {
+  if (const auto header = ParseProxyHeader(input); header.ok() && *header && (*header)->bytes > 0) {
+    Drop({StatusCode::kPermissionDenied,
+          "unexpected PROXY header; if the peer is a load balancer, add it to proxyProtocolAddresses"});
+    return SniffResult::kRejected;
+  }
+  if (static_cast<unsigned char>(input.front()) == kTlsHandshakeByte) {
     if (core_->tls_mode() == TlsMode::kDisabled) {
       Drop(Status(StatusCode::kNotSupported, "the peer uses TLS, but TLS is disabled on this server"));
       return SniffResult::kRejected;
@@ -507,6 +507,7 @@ void ServerConnection::Send(BytesChain frame) {
 void ServerConnection::OnDrained() {
   if (closed()) return;
   active_ = true;
+  if (protocol_ != nullptr && connection_->PendingBytes() == 0) protocol_->OnDrained();
   TrackUnsentOutput();
   MaybeResume();
 }

@@ -31,6 +31,7 @@ class ServerConnection final : public Peer,
   struct Origin {
     bool in_process = false;  // Such a connection needs no TLS and is never closed for being idle.
     std::string user{};       // LocalClientOptions::user.
+    std::string name{};       // LocalClientOptions::name.
     std::shared_ptr<const ProtocolFactory> protocol{};  // Null for remoting.
   };
   static void Accept(const std::shared_ptr<ServerCore>& core, ServerShard& shard,
@@ -89,7 +90,6 @@ class ServerConnection final : public Peer,
 
   // For a ProtocolSession.
   const Clock& clock() const { return core_->env.clock(); }
-  PrincipalRef TakePrincipal() { return std::move(identity_.principal); }
   // Returns false if the connection was closed instead, because its user has too many.
   bool SetAuthenticated(PrincipalRef principal);
   PartialFrames& partial_frames() const {
@@ -110,7 +110,7 @@ class ServerConnection final : public Peer,
   std::optional<Connection::Footprint> ShrinkBuffers();
   void ReleaseGuard();
   void FlushOutbox();
-  SniffResult SniffFirstByte(char first);
+  SniffResult SniffFirstBytes(std::string_view input);
   size_t ReadFrames(std::string_view input);
   size_t ReadOtherProtocol(std::string_view input);
   PeerBacklog::Unsent UnsentOutput() const {

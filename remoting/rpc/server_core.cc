@@ -43,6 +43,19 @@ bool ServerCore::MayLog() {
   return ++log_lines <= kLogLinesPerSecond;
 }
 
+std::optional<SharedLimit::Reservation> ServerCore::AdmitConnection(const Endpoint& remote) {
+  auto slot = (*limits)[Limit::kConnections].Reserve({remote.host});
+  if (slot.ok()) return *std::move(slot);
+  LogRejection(remote, slot.status());
+  return std::nullopt;
+}
+
+void ServerCore::LogRejection(const Endpoint& remote, const Status& why) {
+  if (!MayLog()) return;
+  env.log().Warn("rejected a connection",
+                 {{"server", options.name}, {"peer", remote.ToString()}, {"reason", why.text()}});
+}
+
 std::unique_ptr<GuardedConnection> ServerCore::Guard(std::unique_ptr<Connection> accepted) const {
   // Beyond a few, unauthenticated peers leave at least as many connections free as they hold.
   constexpr int64_t kFew = 64;

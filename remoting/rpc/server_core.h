@@ -36,6 +36,8 @@ struct ServerShard final {
   Executor& io;
   DeadlineWheel deadlines;  // The deadlines of calls to peers.
   std::map<uint64_t, std::shared_ptr<ServerConnection>> connections;
+  // Connections from a load balancer whose PROXY header has not arrived yet.
+  std::map<uint64_t, std::unique_ptr<Connection>> awaiting_proxy_header;
   MemoryBudget unsent_output_budget;  // Replies that peers have not read.
   PartialFrames partial_frames;
   // Separate, so that unauthenticated peers cannot delay the others. It admits one frame of any size.
@@ -65,6 +67,9 @@ struct ServerCore final {
   bool MayLog();
   void ShardClosed(ServerShard& shard);
   TlsMode tls_mode() const { return options.tls == nullptr ? TlsMode::kDisabled : options.tls_mode; }
+  // Counts a connection against Limit::kConnections, or logs why it is rejected.
+  std::optional<SharedLimit::Reservation> AdmitConnection(const Endpoint& remote);
+  void LogRejection(const Endpoint& remote, const Status& why);
   // Wraps a connection that has just been accepted and counted against Limit::kConnections.
   std::unique_ptr<GuardedConnection> Guard(std::unique_ptr<Connection> accepted) const;
   size_t CapacityOf(Limit limit) const { return static_cast<size_t>((*limits)[limit].capacity()); }

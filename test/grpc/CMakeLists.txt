@@ -9,9 +9,11 @@ orbitmq_test(NAME grpc_test
   SRCS
     ../broker/broker_fixture.cc
     access_test.cc
+    balancer_test.cc
     cluster_test.cc
     consumer_test.cc
     hostile_peer_test.cc
+    lease_test.cc
     producer_test.cc
     protobuf_test.cc
   DEPS grpc_client broker namesrv sim remoting protocol store common

@@ -226,6 +226,8 @@ TEST_F(GrpcAccessTest, ClientId_OfAnotherUser_GivesNoControlOverThatClient) {
   mallory->Call("NotifyClientTermination", pb::NotifyClientTerminationRequest{Named("G")});
   EXPECT_TRUE(mallory->Receive().messages.empty());
   EXPECT_EQ(Members().size(), 1u);
+  mallory->Idle(seconds(62));  // These heartbeats must not extend the lease.
+  EXPECT_EQ(alice->Receive().messages.size(), 1u);
 }
 
 TEST_F(GrpcAccessTest, ForgedHandle_DoesNotCopyAForeignMessageIntoTheDeadLetterQueue) {

@@ -216,27 +216,35 @@ TEST_F(GrpcConsumerTest, PushConsumer_ThatDies_LosesItsMessages) {
   EXPECT_EQ(NewApp()->Receive().messages.size(), 1u);
 }
 
-TEST_F(GrpcConsumerTest, PushConsumer_WhoseConnectionBreaksDuringADelivery_GetsTheMessageAgain) {
-  SendAndReceive(PushReceiveRequest());
-  app_->Reconnect();
-  app_->Idle(seconds(62));
-  EXPECT_EQ(app_->Receive().messages.size(), 1u);
+TEST_F(GrpcConsumerTest, OversizedMessage_TravelsAlone_WithoutCostingTheOthersAnAttempt) {
+  for (const bool ordered : {false, true}) {
+    PutGroup({.consume_message_orderly = ordered});
+    Send({.body = "a"});
+    SendCompressed(std::string(4 << 20, 'x'), Compression::kZstd);
+    Send({.body = "b"});
+    std::string responses;
+    for (int i = 0; i < 3; ++i, responses += '|') {
+      for (const pb::Message& message : app_->Receive().messages) {
+        EXPECT_EQ(message.system_properties.delivery_attempt, 1);
+        responses += message.body.view().front();
+        app_->Ack(message);
+      }
+    }
+    EXPECT_EQ(responses, ordered ? "a|x|b|" : "ab|x||");
+  }
 }
 
-TEST_F(GrpcConsumerTest, PushConsumer_WhoseConnectionBreaksDuringADelayedDelivery_GetsTheMessageAgain) {
-  Send();
+TEST_F(GrpcConsumerTest, OversizedMessage_ThatTheClientRejects_IsReported) {
+  SendCompressed(std::string(4 << 20, 'x'), Compression::kZstd);
+  app_->Ack(app_->Receive().messages.at(0));
+  EXPECT_EQ(RuntimeValue("grpcOversized@G"), "");
+  SendCompressed(std::string(4 << 20, 'x'), Compression::kZstd);
   app_ = NewApp({.reads_responses = false});
-  const App::Stream receive = app_->Begin("ReceiveMessage", pb::Encode(PushReceiveRequest()));
-  Run(seconds(6));
-  // This request precedes the delivery, so it proves nothing about it.
-  app_->Begin("Heartbeat", "");
+  const App::Stream receive = app_->Begin("ReceiveMessage", pb::Encode(ReceiveRequest()));
   Run(seconds(1));
-  app_->With([](GrpcClient* client) { client->StartReading(); });
-  ASSERT_EQ(app_->FinishReceive(receive).messages.size(), 1u);
-  app_->Reconnect();
-  app_->With([](GrpcClient* client) { client->StartReading(); });
-  app_->Idle(seconds(62));
-  EXPECT_EQ(app_->Receive().messages.size(), 1u);
+  app_->With([&](GrpcClient* client) { client->Cancel(receive.id); });
+  Run(seconds(1));
+  EXPECT_NE(RuntimeValue("grpcOversized@G").find(" of topic T has 419"), std::string::npos);
 }
 
 TEST_F(GrpcConsumerTest, ConcurrentLargeReceives_AreSentAsFastAsTheClientReads) {

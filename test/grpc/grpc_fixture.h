@@ -10,6 +10,7 @@
 #include "common/message/message_properties.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/stubs/stub_call.h"
 #include "test/broker/access/access_fixture.h"
 #include "test/grpc/grpc_client.h"
 
@@ -180,10 +181,10 @@ class App final {
         pb::ChangeInvisibleDurationRequest{Named("G"), Named("T"), *message.system_properties.receipt_handle,
                                            pb::DurationOf(ms)});
   }
-  // Stays connected for this long.
-  void Idle(Duration time) {
+  // Sends heartbeats for this long.
+  void Idle(Duration time, const pb::HeartbeatRequest& heartbeat = {Named("G")}) {
     for (const MonoTime end = scheduler_.now() + time; scheduler_.now() < end;) {
-      Call("Heartbeat", pb::HeartbeatRequest{});
+      Call("Heartbeat", heartbeat);
       scheduler_.RunUntil(std::min(end, scheduler_.now() + seconds(10)));
     }
   }
@@ -243,6 +244,11 @@ class GrpcFixture : public access::AccessFixture {
     hosts_.push_back(
         std::make_unique<sim::SimHost>(StrCat("app", hosts_.size()), ip, hosts_.size() + 2, Duration{}));
     return std::make_unique<App>(scheduler_, network_, *hosts_.back(), log_, std::move(options));
+  }
+  std::string RuntimeValue(const std::string& key) {
+    return BodyOf<proto::KVTable>(
+               caller_->CallAt(kMaster, net::BareRequest(RequestCode::kGetBrokerRuntimeInfo)))
+        .table[key];
   }
   pb::Timestamp TimeIn(int64_t ms) { return pb::TimestampOf(broker_env_->clock().WallMillis() + ms); }
 };

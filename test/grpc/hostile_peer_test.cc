@@ -20,6 +20,8 @@ constexpr int kInvalidArgument = 3;
 constexpr int kResourceExhausted = 8;
 constexpr int kUnimplemented = 12;
 constexpr int kInternal = 13;
+constexpr uint32_t kConnectionsMax = 2000;
+constexpr uint32_t kManyClients = 1000;
 
 class GrpcHostilePeerTest : public GrpcFixture {
  protected:
@@ -28,6 +30,7 @@ class GrpcHostilePeerTest : public GrpcFixture {
     options.server_selector_threads = 1;
     options.limits[Limit::kPeerBacklog] = 1 << 20;
     options.limits[Limit::kRequestMemory] = 16 << 20;
+    options.limits[Limit::kConnections] = kConnectionsMax;
     StartWithTopic(options, 1);
     attacker_ = NewApp();
   }
@@ -124,30 +127,31 @@ TEST_F(GrpcHostilePeerTest, HeaderCompressionBomb_ClosesTheConnection) {
   EXPECT_TRUE(Logged("far too much metadata"));
 }
 
-TEST_F(GrpcHostilePeerTest, ClientIdsOfOneConnection_AreLimited) {
-  std::string calls = http2::Preface();
-  for (uint32_t i = 0; i < limits::kGrpcClientsPerConnectionMax; ++i)
-    calls += http2::Call(2 * i + 1, "Heartbeat", "", StrCat("client", i));
+TEST_F(GrpcHostilePeerTest, ClientsOfOneConnection_AreLimitedLikeTheConnectionsOfItsHost) {
   const auto raw = Connect();
-  raw->Send(calls);
-  EXPECT_EQ(raw->TakeReceived().find("can share a connection"), std::string::npos);
-  raw->Send(http2::Call(1001, "Heartbeat", "", "another"));
-  EXPECT_NE(raw->received().find("can share a connection"), std::string::npos);
+  raw->Send(http2::Preface());
+  for (uint32_t i = 0; i < kConnectionsMax; ++i) {
+    raw->Send(http2::Call(2 * i + 1, "Heartbeat", "", StrCat("client", i)), milliseconds(2));
+    if (i == kManyClients) {
+      EXPECT_EQ(raw->received().find("maxConnections"), std::string::npos);
+    }
+  }
+  EXPECT_NE(raw->received().find("maxConnections"), std::string::npos);
 }
 
 TEST_F(GrpcHostilePeerTest, ClientsWhoseOnlyCallIsCancelled_AreReleased) {
   std::string flood = http2::Preface();
-  for (uint32_t i = 0; i < limits::kGrpcClientsPerConnectionMax; ++i)
+  for (uint32_t i = 0; i < kManyClients; ++i)
     flood += http2::Call(2 * i + 1, "Heartbeat", "", StrCat("client", i));
   // The resets must be in a later piece of input, but arrive before the calls run.
   for (int i = 0; i < 3; ++i) flood += http2::Frame(http2::kUnknown, 0, 0, std::string(12'000, 'p'));
-  for (uint32_t i = 0; i < limits::kGrpcClientsPerConnectionMax; ++i) flood += http2::Cancel(2 * i + 1);
+  for (uint32_t i = 0; i < kManyClients; ++i) flood += http2::Cancel(2 * i + 1);
   const auto raw = Connect();
-  raw->Send(flood, seconds(125));
-  for (uint32_t i = 0; i < limits::kGrpcClientsPerConnectionMax; ++i)
-    raw->Send(http2::Call(2 * i + 1001, "Heartbeat", "", StrCat("new", i)), milliseconds(2));
+  raw->Send(flood, seconds(35));
+  for (uint32_t i = 0; i < kManyClients; ++i)
+    raw->Send(http2::Call(2 * i + 3001, "Heartbeat", "", StrCat("new", i)), milliseconds(2));
   EXPECT_FALSE(raw->closed());
-  EXPECT_EQ(raw->received().find("can share a connection"), std::string::npos);
+  EXPECT_EQ(raw->received().find("maxConnections"), std::string::npos);
 }
 
 TEST_F(GrpcHostilePeerTest, TelemetryFlood_EndsTheStream) {

@@ -17,6 +17,7 @@ enum FrameType : uint8_t {
   kReset = 3,
   kSettings = 4,
   kPing = 6,
+  kWindowUpdate = 8,
   kContinuation = 9,
   kUnknown = 200
 };
@@ -57,6 +58,11 @@ inline std::string Call(uint32_t stream, std::string_view method, std::string_vi
   return Frame(kHeaders, kEndHeaders, stream, RequestFields(method, client_id)) +
          Frame(kData, kEndStream, stream,
                MessagePrefix(static_cast<uint32_t>(message.size())).append(message));
+}
+
+// Stream 0 is the connection.
+inline std::string OpenWindow(uint32_t stream, uint32_t bytes) {
+  return Frame(kWindowUpdate, 0, stream, MessagePrefix(bytes).substr(1));
 }
 
 inline std::string Cancel(uint32_t stream) {

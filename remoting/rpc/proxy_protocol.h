@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "common/env/lifetime.h"
+#include "common/env/network.h"
+
+namespace orbitmq::net {
+
+// What a load balancer sends before a client's first byte, in version 1 or 2 of HAProxy's PROXY protocol.
+struct ProxyHeader {
+  size_t bytes = 0;                  // 0 if the connection has no header.
+  std::optional<Endpoint> client{};  // Absent for the balancer's own connections, such as health checks.
+};
+// Parses the start of a connection. Returns nullopt if it needs more input, and kCorrupt for a header that is
+// malformed or exceeds 4 KiB. Extensions (TLVs) are skipped.
+Result<std::optional<ProxyHeader>> ParseProxyHeader(std::string_view input);
+
+// Removes the PROXY header from an accepted connection, and reports the client's address as remote().
+//
+// Threads: the connection's executor.
+class ProxiedConnection final : public Connection, public ConnectionEvents {
+ public:
+  static constexpr Duration kHeaderTimeout = std::chrono::seconds(10);
+
+  explicit ProxiedConnection(std::unique_ptr<Connection> raw)
+      : raw_(std::move(raw)), remote_(raw_->remote()) {}
+  // `then` runs once, in a later task. After OK it must start or destroy this connection, and after an error
+  // destroy it. Errors: kCorrupt, kTimeout, or kUnavailable if the peer has closed the connection.
+  void ReadHeader(MonoTime now, UniqueFunction<void(const Status&)> then);
+
+  void Start(ConnectionEvents* events) override { events_ = events; }
+  void Write(BytesChain pieces) override { raw_->Write(std::move(pieces)); }
+  size_t PendingBytes() const override { return raw_->PendingBytes(); }
+  void PauseReading() override { raw_->PauseReading(); }
+  void ResumeReading() override { raw_->ResumeReading(); }
+  void CloseAfterFlush() override { raw_->CloseAfterFlush(); }
+  const Endpoint& local() const override { return raw_->local(); }
+  const Endpoint& remote() const override { return remote_; }
+  Executor& executor() const override { return raw_->executor(); }
+
+  size_t OnInput(std::string_view input) override;
+  void OnDrained() override;
+  void OnClosed(const Status& why) override;
+
+ private:
+  // May destroy this object.
+  void EndHeader(const Status& status);
+
+  const std::unique_ptr<Connection> raw_;
+  Endpoint remote_;
+  UniqueFunction<void(const Status&)> after_header_;
+  ConnectionEvents* events_ = nullptr;
+  Timer deadline_;
+  Lifetime lifetime_;
+};
+
+}  // namespace orbitmq::net

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "remoting/protocol/bodies/groups/redelivery.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
+#include "test/grpc/grpc_fixture.h"
+
+namespace orbitmq::broker::grpc {
+namespace {
+
+// b0 has one message. `here_` and `there_` are the same client at the endpoints of b0 and b1.
+class GrpcLeaseTest : public GrpcFixture {
+ protected:
+  static constexpr char kAppIp[] = "10.0.8.1";
+
+  void SetUp() override {
+    StartWithTopic(WithGrpc(), 1);
+    StartSlave(SecondBroker());
+    Send();
+    here_ = NewApp({}, kAppIp);
+    there_ = NewApp({kSecondEndpoint});
+  }
+  static pb::Message Push(App& app) { return app.Receive(PushReceiveRequest()).messages.at(0); }
+  // The attempt number with which another consumer gets the message, or 0.
+  int32_t AttemptOfRival() {
+    const Received received = NewApp({.metadata = {{"x-mq-client-id", "rival"}}})->Receive();
+    return received.messages.empty() ? 0 : *received.messages[0].system_properties.delivery_attempt;
+  }
+  proto::InFlightDeliveryList InFlight() {
+    return BodyOf<proto::InFlightDeliveryList>(caller_->CallAt(
+        kMaster,
+        proto::MakeRequest(RequestCode::kGetInFlightMessages,
+                           proto::GetInFlightRequestHeader{.consumer_group = "G", .max_count = 10})));
+  }
+  template <class Header>
+  void CallWithDeliveries(int32_t code, const Header& header) {
+    proto::Command request = proto::MakeRequest(code, header);
+    request.body.emplace_back(proto::EncodeBody(InFlight()));
+    ASSERT_EQ(caller_->CallAt(kMaster, std::move(request)).code, 0);
+  }
+
+  std::unique_ptr<App> here_;
+  std::unique_ptr<App> there_;
+};
+
+TEST_F(GrpcLeaseTest, HeartbeatsAtAnotherEndpoint_ExtendIt_UntilTheyStop) {
+  Push(*here_);
+  here_->Disconnect();
+  there_->Idle(seconds(200));
+  EXPECT_EQ(AttemptOfRival(), 0);
+  Run(seconds(52));
+  EXPECT_EQ(AttemptOfRival(), 2);
+}
+
+TEST_F(GrpcLeaseTest, GroupWithoutARetryTopic_IsFoundThroughItsAssignment) {
+  PutGroup({.retry_queue_nums = 0});
+  Push(*here_);
+  there_->Call("QueryAssignment", pb::QueryAssignmentRequest{Named("T"), Named("G")});
+  there_->Idle(seconds(100));
+  EXPECT_EQ(AttemptOfRival(), 0);
+}
+
+TEST_F(GrpcLeaseTest, FailureAtAnotherEndpoint_EndsIt_AndALateBeginDoesNotReviveIt) {
+  ASSERT_EQ(there_->Change(Push(*here_), 45'000).status.code, Code::kOk);
+  CallWithDeliveries(
+      RequestCode::kUpdateLease,
+      proto::UpdateLeaseRequestHeader{"G", "client", static_cast<int32_t>(proto::LeaseAction::kBegin)});
+  here_->Idle(seconds(43));
+  EXPECT_EQ(AttemptOfRival(), 0);
+  here_->Idle(seconds(3));
+  EXPECT_EQ(AttemptOfRival(), 2);
+}
+
+TEST_F(GrpcLeaseTest, TerminationAtAnotherEndpoint_ReturnsTheMessage) {
+  Push(*here_);
+  Run(seconds(2));
+  there_->Call("NotifyClientTermination", pb::NotifyClientTerminationRequest{Named("G")});
+  EXPECT_EQ(AttemptOfRival(), 1);
+}
+
+TEST_F(GrpcLeaseTest, Operator_SeesTheHolder_AndCanReleaseTheMessage) {
+  Push(*here_);
+  there_->Idle(seconds(100));
+  EXPECT_EQ(InFlight().messages.at(0).client_id, "client");
+  CallWithDeliveries(RequestCode::kReleaseInFlightMessages, proto::ReleaseInFlightRequestHeader{"G", "T"});
+  EXPECT_EQ(AttemptOfRival(), 1);
+}
+
+TEST_F(GrpcLeaseTest, LongRestartRightAfterTheDelivery_KeepsIt) {
+  here_->Announce(ConsumerSettings());
+  network_.SetLatency(kAppIp, milliseconds(200));
+  const pb::Message message = Push(*here_);
+  Stop();
+  there_->Idle(seconds(100));
+  Start(WithGrpc());
+  there_->Idle(seconds(100));
+  EXPECT_EQ(AttemptOfRival(), 0);
+  EXPECT_EQ(there_->Ack(message), Code::kOk);
+  EXPECT_EQ(InFlight().total, 0);
+}
+
+TEST_F(GrpcLeaseTest, ThreeHours_EndIt_AlsoAcrossARestart) {
+  Push(*here_);
+  Stop();
+  broker_host_.skew += proto::kLeaseTimeMax - seconds(150);
+  Start(WithGrpc());
+  there_->Idle(seconds(140));
+  EXPECT_EQ(AttemptOfRival(), 0);
+  there_->Idle(seconds(12));
+  EXPECT_EQ(AttemptOfRival(), 2);
+}
+
+TEST_F(GrpcLeaseTest, ResponseIsLostOnADirectConnection_TheMessageReturns) {
+  here_->Announce(ConsumerSettings());
+  network_.Block(kBrokerIp, kAppIp);
+  here_->Begin("ReceiveMessage", pb::Encode(PushReceiveRequest()));
+  there_->Idle(seconds(62));
+  EXPECT_EQ(AttemptOfRival(), 2);
+  network_.RemoveAllFaults();
+}
+
+TEST_F(GrpcLeaseTest, CancellationCrossesTheResponse_TheMessageReturns) {
+  here_->Announce(ConsumerSettings());
+  network_.SetLatency(kAppIp, seconds(1));
+  const App::Stream receive = here_->Begin("ReceiveMessage", pb::Encode(PushReceiveRequest()));
+  Run(milliseconds(1500));
+  here_->With([&](GrpcClient* client) { client->Cancel(receive.id); });
+  there_->Idle(seconds(62));
+  EXPECT_EQ(AttemptOfRival(), 2);
+}
+
+TEST_F(GrpcLeaseTest, ResponseIsNotFullyWritten_TheMessageReturns) {
+  here_ = NewApp({.reads_responses = false});
+  here_->Begin("ReceiveMessage", pb::Encode(PushReceiveRequest()));
+  there_->Idle(seconds(62));
+  EXPECT_EQ(AttemptOfRival(), 2);
+}
+
+TEST_F(GrpcLeaseTest, ReplicaGroupIsGone_AcksGet40013_AndTheLeaseEndsIfItReturns) {
+  const pb::Message message = Push(*there_);
+  Run(seconds(1));
+  Stop();
+  for (int i = 0; i < 3; ++i) {
+    there_->Idle(seconds(90));
+    EXPECT_GE(there_->Ack(message), Code::kInternalServerError);
+  }
+  there_->Idle(seconds(70));
+  EXPECT_EQ(there_->Ack(message), Code::kInvalidReceiptHandle);
+  Start(WithGrpc());
+  there_->Idle(seconds(40));
+  EXPECT_EQ(AttemptOfRival(), 1);
+}
+
+}  // namespace
+}  // namespace orbitmq::broker::grpc
