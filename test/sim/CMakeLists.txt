@@ -52,6 +52,7 @@ orbitmq_program(NAME orbitmq_sim_run
     groups/group_cluster.cc
     groups/group_simulation.cc
     groups/keyed_load.cc
+    groups/lease_simulation.cc
     groups/manual_commit_load.cc
     groups/retention_load.cc
   DEPS grpc_client sim_nodes sim broker client namesrv store stubs remoting protocol common)
@@ -137,6 +138,8 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_groups LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --groups --seeds ${group_seeds})
+orbitmq_script_test(NAME sim_leases LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --leases --seeds ${group_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run

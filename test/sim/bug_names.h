@@ -19,7 +19,8 @@ enum class Scenario : uint8_t {
   kFailover,
   kFeatures,
   kSecured,
-  kGroups
+  kGroups,
+  kLeases
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.
@@ -106,6 +107,10 @@ inline constexpr BugName kBugNames[] = {
     {"ring-needs-master", Bug::kRingNeedsMaster, Scenario::kGroups},
     {"trust-one-namesrv", Bug::kTrustOneNamesrv, Scenario::kGroups, 7},
     {"serve-while-isolated", Bug::kServeWhileIsolated, Scenario::kGroups},
+    {"lease-not-logged", Bug::kLeaseNotLogged, Scenario::kLeases},
+    {"lease-survives-change", Bug::kLeaseSurvivesChange, Scenario::kLeases},
+    {"lease-unreceived", Bug::kLeaseUnreceived, Scenario::kLeases},
+    {"lease-needs-no-heartbeat", Bug::kLeaseNeedsNoHeartbeat, Scenario::kLeases},
     // Repeats of bugs above, to validate the checkers of the features scenario.
     {"features-ignore-recall", Bug::kIgnoreRecall, Scenario::kFeatures},
     {"features-forget-timers", Bug::kForgetTimers, Scenario::kFeatures},

@@ -22,6 +22,7 @@
 #include "test/sim/failover_simulation.h"
 #include "test/sim/filter_simulation.h"
 #include "test/sim/groups/group_simulation.h"
+#include "test/sim/groups/lease_simulation.h"
 #include "test/sim/order_simulation.h"
 #include "test/sim/pop_simulation.h"
 #include "test/sim/quorum_simulation.h"
@@ -45,7 +46,7 @@ constexpr std::pair<std::string_view, Scenario> kScenarioFlags[] = {
     {"--ordered", Scenario::kOrdered},   {"--pop", Scenario::kPop},
     {"--quorum", Scenario::kQuorum},     {"--failover", Scenario::kFailover},
     {"--features", Scenario::kFeatures}, {"--secured", Scenario::kSecured},
-    {"--groups", Scenario::kGroups}};
+    {"--groups", Scenario::kGroups},     {"--leases", Scenario::kLeases}};
 
 constexpr char kUsage[] =
     "Usage: orbitmq_sim [--seeds 1..50] [--more-seeds 7,99] [--seed N [--trace]] [--repeat] [--bug NAME]\n"
@@ -61,6 +62,7 @@ constexpr char kUsage[] =
     "  --features      like --failover, with all messaging features and admin changes\n"
     "  --secured       like --features, with access control on every server\n"
     "  --groups        simulate two replica groups with retention, full disks, resets and stale routes\n"
+    "  --leases        simulate gRPC push consumers behind a load balancer\n"
     "  --seeds A..B    run each seed in a child process and print one line per seed (default 1..50)\n"
     "  --more-seeds L  also run the seeds in the comma-separated list L\n"
     "  --seed N        run one seed in this process; --trace prints every log line to stderr\n"
@@ -153,6 +155,8 @@ SimulationReport RunScenario(Scenario scenario, const SimulationOptions& options
       return RunFailoverSimulation(options, FailoverScope::kSecured);
     case Scenario::kGroups:
       return RunGroupSimulation(options);
+    case Scenario::kLeases:
+      return RunLeaseSimulation(options);
     case Scenario::kCluster:
       break;
   }

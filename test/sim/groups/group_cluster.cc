@@ -31,14 +31,14 @@ bool ElectedGroup::IsEligible(BrokerNode& replica) const {
   });
 }
 
-GroupCluster::GroupCluster(const SimulationOptions& options)
+GroupCluster::GroupCluster(const SimulationOptions& options, uint16_t grpc_port)
     : world_(options.seed),
       random_(options.seed * 32'452'843 + 17),
       time_(world_.scheduler, random_),
       probe_(world_) {
   world_.log.EchoToStderr(options.trace);
   world_.history.seed = options.seed;
-  AddServers();
+  AddServers(grpc_port);
   for (const auto& node : nodes_) node->Start();
   PollController(0);
 }
@@ -47,7 +47,7 @@ GroupCluster::~GroupCluster() {
   for (const auto& node : nodes_) node->Kill(SimEnv::Loss::kProcess);
 }
 
-void GroupCluster::AddServers() {
+void GroupCluster::AddServers(uint16_t grpc_port) {
   std::string peers;
   std::string controllers;
   for (int i = 1; i <= 3; ++i) {
@@ -68,6 +68,7 @@ void GroupCluster::AddServers() {
       broker::BrokerOptions options = SmallBrokerOptions(group.name, spec.ip, namesrv_addr_);
       options.enable_controller_mode = true;
       options.controller_addr = controllers;
+      options.grpc_server_port = grpc_port;
       options.min_in_sync_replicas = 2;
       options.min_in_sync_explicit = true;
       options.file_reserved_time = 1;

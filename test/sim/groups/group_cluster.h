@@ -38,8 +38,8 @@ struct ElectedGroup {
 // They return immediately once there is a finding.
 class GroupCluster final {
  public:
-  // Starts the servers.
-  explicit GroupCluster(const SimulationOptions& options);
+  // Starts the servers. `grpc_port` is 0 for brokers without a gRPC endpoint.
+  explicit GroupCluster(const SimulationOptions& options, uint16_t grpc_port = 0);
   ~GroupCluster();
 
   template <class Kind, class Options>
@@ -97,7 +97,7 @@ class GroupCluster final {
     nodes_.push_back(std::make_unique<Kind>(world_, spec, std::forward<Args>(args)...));
     return static_cast<Kind&>(*nodes_.back());
   }
-  void AddServers();
+  void AddServers(uint16_t grpc_port);
   void PollController(size_t index);
   // Reads `broker` again for each attempt.
   proto::Command CallUntilSuccess(BrokerNode* const& broker, const proto::Command& request);
