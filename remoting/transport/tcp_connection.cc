@@ -101,8 +101,10 @@ TcpConnection::TcpConnection(Socket socket, ThreadExecutor& executor)
   socklen_t size = sizeof(address);
   if (getsockname(socket_.fd(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
     local_ = EndpointOf(reinterpret_cast<const sockaddr*>(&address));
-  size = sizeof(address);
-  if (getpeername(socket_.fd(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
+  // getpeername fails after a reset, but the peer's requests can still be read and must not escape the rules
+  // for its address. SO_PEERNAME needs the exact size, which getsockname has returned.
+  if (getpeername(socket_.fd(), reinterpret_cast<sockaddr*>(&address), &size) == 0 ||
+      getsockopt(socket_.fd(), SOL_SOCKET, SO_PEERNAME, &address, &size) == 0)
     remote_ = EndpointOf(reinterpret_cast<const sockaddr*>(&address));
   const int on = 1;
   setsockopt(socket_.fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));

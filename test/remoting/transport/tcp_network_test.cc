@@ -115,6 +115,12 @@ TEST_F(TcpNetworkTest, BytesArriveInOrder_PiecesOfAllSizes) {
   });
 }
 
+TEST_F(TcpNetworkTest, PeerResetsBeforeTheAccept_ItsAddressIsKnown) {
+  RunOn(*server_loop_, [this] { RawPeer(listener_->local()).Reset(); });
+  ASSERT_TRUE(accepted_.WaitFor(1));
+  OnServer([](End& end) { EXPECT_EQ(end.connection_->remote().host, "127.0.0.1"); });
+}
+
 TEST_F(TcpNetworkTest, UnconsumedInput_IsRedeliveredWithNewData) {
   Pair();
   OnServer([](End& end) {
