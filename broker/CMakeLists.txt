@@ -38,6 +38,7 @@ orbitmq_module(NAME broker
     admin/topic_admin.cc
     admin/topic_retention_sync.cc
     admin/user_admin.cc
+    clients/client_entry.cc
     clients/client_table.cc
     clients/draining_queues.cc
     clients/member_notifier.cc

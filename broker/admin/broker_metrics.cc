@@ -279,7 +279,7 @@ void BrokerMetrics::AddReplication(Exposition& scrape) const {
 void BrokerMetrics::AddConnections(Exposition& scrape) const {
   std::map<std::tuple<std::string, int32_t>, int64_t> producers;
   for (const auto& [group, members] : deps_.clients.AllProducers()) {
-    for (const ClientEntry& client : members) {
+    for (const ClientEntry& client : OnePerClient(members)) {
       ++producers[{Lower(proto::EnumName(client.language)), client.version}];
     }
   }
@@ -294,7 +294,7 @@ void BrokerMetrics::AddConnections(Exposition& scrape) const {
   scrape.Family("rocketmq_consumer_connections", Type::kGauge, "Number of connected consumer group members.");
   for (const auto& [group, details] : deps_.clients.AllConsumers()) {
     std::map<std::tuple<std::string, int32_t>, int64_t> members;
-    for (const ClientEntry& client : details.members) {
+    for (const ClientEntry& client : OnePerClient(details.members)) {
       ++members[{Lower(proto::EnumName(client.language)), client.version}];
     }
     const bool pulls = details.consume_type == proto::ConsumeType::kConsumeActively;

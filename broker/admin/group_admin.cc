@@ -191,7 +191,7 @@ void GroupAdmin::ProducerConnections(net::ServerRequest request) {
 void GroupAdmin::AllProducers(net::ServerRequest request) {
   proto::ProducerTableInfo body;
   for (const auto& [group, members] : deps_.clients.AllProducers()) {
-    for (const ClientEntry& client : members) {
+    for (const ClientEntry& client : OnePerClient(members)) {
       body.data[group].push_back({.client_id = client.client_id,
                                   .language = client.language,
                                   .last_update_timestamp = ToEpochMillis(client.last_heartbeat_wall),

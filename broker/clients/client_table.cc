@@ -34,23 +34,6 @@ size_t SubscriptionBytes(const SubscriptionData& requested) {
 
 }  // namespace
 
-std::vector<ClientEntry> OnePerClient(std::vector<ClientEntry> entries) {
-  std::vector<ClientEntry> clients;
-  std::map<std::string, size_t> index_by_id;
-  for (ClientEntry& entry : entries) {
-    const size_t index =
-        entry.grpc ? index_by_id.emplace(entry.client_id, clients.size()).first->second : clients.size();
-    if (index == clients.size()) {
-      clients.push_back(std::move(entry));
-      continue;
-    }
-    ClientEntry& known = clients[index];
-    known.uses_transactions = entry.uses_transactions = known.uses_transactions || entry.uses_transactions;
-    if (entry.reachable) known = std::move(entry);
-  }
-  return clients;
-}
-
 void ClientTable::IndexMembership(uint64_t peer_id, const std::string& group) {
   PeerShard& shard = ShardOf(peer_id);
   MutexLock lock(shard.mutex);
@@ -566,10 +549,7 @@ std::map<std::string, ConsumerGroupDetails> ClientTable::AllConsumers() const {
   std::map<std::string, ConsumerGroupDetails> all;
   for (Shard& shard : shards_) {
     MutexLock lock(shard.mutex);
-    for (auto& [name, group] : shard.consumers) {
-      ConsumerGroupDetails& details = all[name] = DetailsOf(group);
-      details.members = OnePerClient(std::move(details.members));
-    }
+    for (auto& [name, group] : shard.consumers) all.emplace(name, DetailsOf(group));
   }
   return all;
 }
@@ -590,7 +570,6 @@ std::map<std::string, std::vector<ClientEntry>> ClientTable::AllProducers() cons
     MutexLock lock(shard.mutex);
     for (const auto& [group, members] : shard.producers) {
       for (const auto& [id, producer] : members) all[group].push_back(producer.client);
-      all[group] = OnePerClient(std::move(all[group]));
     }
   }
   return all;

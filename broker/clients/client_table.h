@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/clients/client_entry.h"
 #include "broker/clients/requesters.h"
 #include "broker/config/limits.h"
 #include "broker/metadata/topic_table.h"
@@ -21,22 +22,6 @@
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {
-
-// A client, as described by its last heartbeat.
-struct ClientEntry {
-  std::shared_ptr<net::Peer> peer;
-  std::string client_id;
-  proto::Language language = proto::Language::kUnknown;
-  int32_t version = 0;
-  MonoTime last_heartbeat;
-  WallTime last_heartbeat_wall;
-  net::PrincipalRef principal{};  // Null without authentication.
-  // A gRPC client has an entry for each endpoint that its calls reach. Only one with its Telemetry stream can
-  // pass requests on to it.
-  bool grpc = false;
-  bool reachable = true;
-  bool uses_transactions = true;  // False for a gRPC client that may have no transaction checker.
-};
 
 // A subscription with its filter; immutable.
 struct SubscriptionEntry {
@@ -54,9 +39,6 @@ struct GroupView {
   int64_t sub_version = 0;       // The version that the subscribing member announced.
   bool from_requester = false;   // Whether the subscribing member is the requesting client.
 };
-
-// Combines the entries of each gRPC client into one, which is reachable if any is.
-std::vector<ClientEntry> OnePerClient(std::vector<ClientEntry> entries);
 
 struct ConsumerGroupDetails {
   proto::ConsumeFromWhere from_where = proto::ConsumeFromWhere::kConsumeFromLastOffset;

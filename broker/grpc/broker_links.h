@@ -32,6 +32,7 @@ class BrokerLinks final {
 
   // The same user, with their current rights.
   void set_principal(net::PrincipalRef principal) { options_.principal = std::move(principal); }
+  const net::PrincipalRef& principal() const { return options_.principal; }
   // Checks the client's rights for `request` with this broker's ACLs. Fails with kPermissionDenied.
   Status Authorize(const net::RequestKind& kind, const proto::Command& request) const;
 

@@ -15,6 +15,9 @@ namespace {
 constexpr Duration kSessionTickInterval = std::chrono::seconds(2);
 // Clients send a heartbeat every 10 s. Apache's proxy has the same timeout.
 constexpr Duration kSilenceTimeout = std::chrono::seconds(120);
+// The endpoint with the Telemetry stream may see nothing but the settings, which clients repeat every 5
+// minutes.
+constexpr Duration kStreamSilenceTimeout = std::chrono::minutes(6);
 // Behind a load balancer, an endpoint without the client's Telemetry stream sees only occasional calls.
 constexpr Duration kLingerTime = std::chrono::seconds(30);
 constexpr Duration kCallTimeoutMax = std::chrono::seconds(30);
@@ -70,6 +73,8 @@ void ClientSession::ForgetEndedCalls() {
   });
 }
 
+bool ClientSession::silent() const { return now() - last_request_ > kSilenceTimeout; }
+
 void ClientSession::ScheduleTick() {
   tick_ = io_.PostAt(now() + kSessionTickInterval, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->Tick();
@@ -84,8 +89,10 @@ void ClientSession::Tick() {
   const bool idle = !std::exchange(active_, !calls_.empty()) && !leases_.busy();
   const bool has_left = telemetry_.has_had_stream() && renewals_.size() == 0;
   const bool gone = idle && (has_left || now() - last_request_ > kLingerTime);
+  Duration silence_max =
+      telemetry_.HasStream() && renewals_.size() == 0 ? kStreamSilenceTimeout : kSilenceTimeout;
   // A terminating client still waits for the response to that call.
-  const Duration silence_max = terminated_ ? kSessionTickInterval : kSilenceTimeout;
+  if (terminated_) silence_max = kSessionTickInterval;
   if (gone || now() - last_request_ > silence_max) return on_end_(*this);
   telemetry_.Tick();
   ScheduleTick();

@@ -67,6 +67,8 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   MonoTime now() const { return context_.env.clock().Monotonic(); }
   SessionShard& shard() { return shard_; }
   ClusterView& cluster() { return shard_.cluster; }
+  // Whether the client has made no call here for two minutes. It may be dead, or be using other endpoints.
+  bool silent() const;
   // Who holds what the session takes of a shared limit.
   Holder holder() const { return {holder_name_, user_}; }
   // Threads: any.
@@ -95,6 +97,10 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   // Validates the names and checks the client's rights. Every call does this first, so that a client without
   // rights learns nothing about the cluster and creates no group.
   Status Check(const Access& access) const;
+  // Unlike Check, does not audit a denial.
+  bool MayPublishTo(std::string_view topic) const {
+    return links_.principal() == nullptr || links_.principal()->MayPublishTo(topic);
+  }
 
   // Like BrokerLinks::Call. A failure that suggests an outdated route also refreshes that of `topic`.
   // `on_arrival` sees a successful response before it waits for the session's turn.

@@ -11,6 +11,7 @@
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/headers/admin.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::broker::grpc {
@@ -21,8 +22,6 @@ constexpr Duration kTemplateRouteAge = std::chrono::milliseconds(100);
 constexpr Duration kAvoidanceTime = std::chrono::seconds(10);
 // Brokers register with a restarted NameServer within a few seconds, but not at the same moment.
 constexpr Duration kUnlistedMasterTime = std::chrono::seconds(10);
-// As long as a replica group without a running broker stays in the hash ring.
-constexpr Duration kUnlistedGroupTime = std::chrono::minutes(5);
 // The number of queues that remoting clients request for a new topic.
 constexpr int32_t kNewTopicQueues = 4;
 
@@ -188,7 +187,7 @@ TopicLayout ClusterView::LayoutOf(const proto::TopicRouteData& route,
   for (net::RingSegment& segment : layout.ring)
     segment.queue_count = std::min(segment.queue_count, limits::kQueuesPerTopicMax);
   for (const auto& [name, queue_count] : awaited)
-    layout.gone_at[name] = context_.env.clock().Monotonic() + kUnlistedGroupTime;
+    layout.gone_at[name] = context_.env.clock().Monotonic() + proto::kLeaseOutageMax;
   for (const proto::QueueData& queues : route.queue_datas) {
     layout.gone_at[queues.broker_name] = kNever;
     const auto broker =
@@ -238,8 +237,8 @@ Async<TopicLayoutRef> ClusterView::FetchTopic(std::string topic) {
   if (!layout.ok()) co_return layout.status();
   // A NameServer that has just restarted knows no topics. If the topic's brokers are down instead, sends
   // should fail rather than create the topic on another broker.
-  if (const TopicLayoutRef previous = topics_.Peek(topic);
-      IsKnown(topic) && !MayHaveBeenDeleted(topic, *previous)) {
+  const TopicLayoutRef previous = topics_.Peek(topic);
+  if (IsKnown(topic) && !MayHaveBeenDeleted(topic, *previous)) {
     KeepUnlistedGroups(*previous, *layout);
     if (!layout->exists) {
       previous->gone_at = layout->gone_at;
@@ -259,6 +258,9 @@ Async<TopicLayoutRef> ClusterView::FetchTopic(std::string topic) {
     if (!template_topic.ok()) co_return template_topic.status();
     layout = ProvisionalLayout(*template_topic);
   }
+  const MonoTime now = context_.env.clock().Monotonic();
+  layout->others_gone_at = previous != nullptr ? previous->others_gone_at : now + proto::kLeaseOutageMax;
+  if (IsKnown(topic) && !layout->exists) layout->others_gone_at = now;  // The topic was deleted.
   // Start anywhere, or a topic with few messages would always use its first queue after a refresh.
   layout->next_turn = random_.Next();
   co_return std::make_shared<const TopicLayout>(*std::move(layout));
@@ -299,7 +301,9 @@ bool ClusterView::IsKnown(const std::string& topic) const {
 }
 
 bool ClusterView::IsGone(const std::string& topic, const std::string& broker_name) const {
-  return IsKnown(topic) && !topics_.Peek(topic)->gone_at.contains(broker_name);
+  const TopicLayoutRef layout = topics_.Peek(topic);
+  return layout != nullptr && !layout->gone_at.contains(broker_name) &&
+         context_.env.clock().Monotonic() >= layout->others_gone_at;
 }
 
 void ClusterView::KeepUnlistedGroups(const TopicLayout& previous, TopicLayout& layout) const {
@@ -307,7 +311,7 @@ void ClusterView::KeepUnlistedGroups(const TopicLayout& previous, TopicLayout& l
   for (const auto& [name, gone_at] : previous.gone_at) {
     const auto current = layout.gone_at.find(name);
     const bool listed = current != layout.gone_at.end() && current->second == kNever;
-    if (!listed && gone_at > now) layout.gone_at[name] = std::min(gone_at, now + kUnlistedGroupTime);
+    if (!listed && gone_at > now) layout.gone_at[name] = std::min(gone_at, now + proto::kLeaseOutageMax);
   }
 }
 

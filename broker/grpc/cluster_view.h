@@ -40,6 +40,8 @@ struct TopicLayout {
   // For ClusterView::IsGone: when each replica group counts as removed. kNever while a broker of it is
   // listed.
   mutable std::map<std::string, MonoTime> gone_at{};
+  MonoTime others_gone_at =
+      kNever;  // A group that was never listed may have stopped just before the first lookup.
   mutable bool reported_missing = false;  // For ClusterView::ReportMissing.
   mutable uint64_t next_turn = 0;         // For ClusterView::NextQueue.
 };
@@ -80,7 +82,7 @@ class ClusterView final {
   void ReportMissing(const std::string& topic);
   // Whether the topic existed when it was last looked up.
   bool IsKnown(const std::string& topic) const;
-  // Whether the topic is known, and its route has not mentioned this replica group for five minutes.
+  // Whether the topic's route has not mentioned this replica group for five minutes.
   bool IsGone(const std::string& topic, const std::string& broker_name) const;
   // Makes NextQueue prefer other masters for a few seconds.
   void Avoid(const TopicMaster& master);

@@ -352,11 +352,12 @@ Async<Done> WriteMessages(ClientSession& session, net::GrpcCall& call, const Rec
       if ((popped.record.sys_flag & sys_flag::kCompressed) != 0)
         (void)co_await Await<Done>([](auto done) { done(Done{}); });
       if (call.congested()) (void)co_await AwaitDrain(session, call, kNever);
-      // The client repeats such a call with the same attempt id, and gets these messages then.
-      if (call.closed() && ordered && !receive.attempt_id.empty() && !call.peer()->closed()) continue;
       if (!call.closed()) outcome = WriteMessage(session, call, popped, written);
     }
     if (outcome != WriteOutcome::kWritten && ordered) blocked_queues.emplace(queue, outcome);
+    // The client may repeat such a call with the same attempt id. Without a lease, it can get the same
+    // handles.
+    if (call.closed() && ordered && !receive.attempt_id.empty() && !reply.leasable) continue;
     if (outcome == WriteOutcome::kPostponed) session.Run(ReturnUnprocessed(session, popped.delivery));
   }
   co_return Done{};
@@ -368,7 +369,12 @@ Async<Done> FollowResponse(ClientSession& session, std::shared_ptr<net::GrpcCall
   const Result<Done> received =
       co_await Await<Done>([&](auto done) { std::exchange(call, nullptr)->WhenReceived(std::move(done)); });
   if (!received.ok() && !BugInjected(Bug::kLeaseUnreceived)) {
-    for (const Delivery& delivery : response.pushed) (void)session.renewals().Take(delivery);
+    for (const Delivery& delivery : response.pushed) {
+      (void)session.renewals().Take(delivery);
+      // The client's repeated attempts would otherwise keep it from expiring, and block its queue for good.
+      if (response.oversized && delivery.handle.revive_queue == proto::kOrderedReviveQueue)
+        session.Run(ChangeInvisibility(session, delivery, {}, ClientSession::kBackgroundTimeout));
+    }
     if (response.oversized) session.Run(session.Report(*response.oversized));
   } else if (response.leasable && !response.pushed.empty()) {
     auto begin = session.leases().Begin(std::move(response.pushed));

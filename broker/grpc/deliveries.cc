@@ -67,16 +67,19 @@ Async<proto::Command> CallMasterOf(ClientSession& session, const Delivery& deliv
   auto call = session.CallByName(delivery.topic, delivery.broker_name, std::move(request), timeout);
   Result<proto::Command> reply = co_await call;
   if (reply.ok()) co_return reply;
-  const pb::Code code = ToClientStatus(reply.status()).code;
-  const bool gone = code >= pb::Code::kInternalServerError &&
-                    session.cluster().IsGone(delivery.topic, delivery.broker_name);
-  if (!gone && code != pb::Code::kTopicNotFound &&
-      reply.status().wire_code() != proto::ResponseCode::kMessageIllegal)
-    co_return reply;
-  if (delivery.auto_renew) session.leases().End(delivery);
-  if (!gone) co_return GrpcError(pb::Code::kInvalidReceiptHandle, reply.status().text());
-  co_return GrpcError(pb::Code::kInvalidReceiptHandle, "replica group ", Printable(delivery.broker_name),
-                      " no longer serves topic ", delivery.topic);
+  const Status& error = reply.status();
+  const bool no_route = error.wire_code() == static_cast<int>(pb::Code::kTopicNotFound);
+  if (error.wire_code() == proto::ResponseCode::kTopicNotExist ||
+      error.wire_code() == proto::ResponseCode::kMessageIllegal)
+    co_return GrpcError(pb::Code::kInvalidReceiptHandle, error.text());
+  if (!no_route && ToClientStatus(error).code < pb::Code::kInternalServerError) co_return reply;
+  if (session.cluster().IsGone(delivery.topic, delivery.broker_name)) {
+    co_return GrpcError(pb::Code::kInvalidReceiptHandle, "replica group ", Printable(delivery.broker_name),
+                        " no longer serves topic ", delivery.topic);
+  }
+  // A topic also has no route while its only replica group restarts.
+  if (no_route) co_return GrpcError(pb::Code::kHaNotAvailable, error.text());
+  co_return reply;
 }
 
 Async<Done> Acknowledge(ClientSession& session, Delivery delivery, Duration timeout) {

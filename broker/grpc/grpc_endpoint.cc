@@ -332,6 +332,20 @@ net::PrincipalRef GrpcEndpoint::LastPrincipalOf(const std::string& key) {
   return found == clients_.end() ? nullptr : found->second.principal;
 }
 
+// A session's in-process connection takes a slot. Client ids cost nothing to invent, so a user with many at
+// one host must leave room for other users there, and for the sockets of a load balancer.
+Status GrpcEndpoint::AdmitClient(Holder holder) {
+  constexpr int kFewClients = 64;
+  SharedLimit& connections = context_.limits[Limit::kConnections];
+  const std::string prefix = StrCat(holder.name, '\n', holder.user, '\n');
+  auto client = clients_.lower_bound(prefix);
+  for (int count = 0; count < kFewClients; ++count, ++client) {
+    if (client == clients_.end() || !client->first.starts_with(prefix))
+      return connections.CheckReserve(holder);
+  }
+  return connections.CheckReserve(holder, 1 + connections.capacity() / 5);
+}
+
 // A new session runs on the executor of its first connection.
 Result<std::shared_ptr<ClientSession>> GrpcEndpoint::SessionOf(const net::GrpcCall& call,
                                                                const net::PrincipalRef& principal) {
@@ -344,9 +358,7 @@ Result<std::shared_ptr<ClientSession>> GrpcEndpoint::SessionOf(const net::GrpcCa
     found->second.principal = principal;
     return found->second.session;
   }
-  // The session's in-process connection takes the slot, and ends the session if another has taken it first.
-  if (Status room = context_.limits[Limit::kConnections].CheckReserve({address.host, user}); !room.ok())
-    return room;
+  if (Status admitted = AdmitClient({address.host, user}); !admitted.ok()) return admitted;
   // The constructor takes no lock except that of a task queue.
   ClientSession::Options options{
       .client = {metadata[kClientIdKey], Printable(metadata[kLanguageKey], kDescriptionBytesMax),

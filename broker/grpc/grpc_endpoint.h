@@ -57,6 +57,7 @@ class GrpcEndpoint final {
   net::PrincipalRef LastPrincipalOf(const std::string& key);
   Result<std::shared_ptr<ClientSession>> SessionOf(const net::GrpcCall& call,
                                                    const net::PrincipalRef& principal);
+  Status AdmitClient(Holder holder) ORBITMQ_REQUIRES(mutex_);
   void Release(const std::string& key, const ClientSession& session);
 
   const GrpcContext context_;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/grpc/leases.h"
 
-#include <algorithm>
 #include <chrono>
 
 #include "broker/grpc/client_session.h"
@@ -19,10 +18,8 @@ using proto::LeaseAction;
 
 // One heartbeat causes a request to each master, so a flood of them is thinned out.
 constexpr Duration kExtensionIntervalMin = std::chrono::seconds(1);
-// A new master waits only a few seconds for a lease to begin. Ending one is not urgent.
+// A new master waits only a few seconds for a lease to begin.
 constexpr Duration kLeaseBeginRetryDelay = std::chrono::seconds(1);
-constexpr Duration kLeaseEndRetryDelay = std::chrono::seconds(30);
-constexpr Duration kLeaseBeginTimeout = std::chrono::minutes(10);
 // Leaves half of the invisible time for further attempts, which is enough for a failover.
 constexpr Duration kRenewalInterval = proto::kLeaseTimeout / 2;
 
@@ -38,25 +35,8 @@ std::string RenewalKey(const Delivery& delivery) {
 }  // namespace
 
 Async<Done> Leases::Begin(std::vector<Delivery> deliveries) {
-  AddTopic(deliveries.front().topic);
-  ++beginning_;
-  auto update = UpdateWithRetries(std::move(deliveries), LeaseAction::kBegin);
-  Result<Done> begun = co_await update;
-  --beginning_;
-  co_return begun;
-}
-
-void Leases::End(const Delivery& delivery) {
-  // A client can invent any number of handles.
-  auto slot = session_.context().limits[Limit::kParkedRequests].Reserve(session_.holder());
-  if (!slot.ok()) return;
-  session_.Run(UpdateWithRetries({delivery}, LeaseAction::kEnd),
-               [slot = *std::move(slot)](const Result<Done>&) {});
-}
-
-Async<Done> Leases::UpdateWithRetries(std::vector<Delivery> deliveries, LeaseAction action) {
   const Delivery& first = deliveries.front();
-  proto::Command request = LeaseRequest(first.group, client_id_, action);
+  proto::Command request = LeaseRequest(first.group, client_id_, LeaseAction::kBegin);
   proto::InFlightDeliveryList list;
   for (const Delivery& delivery : deliveries) {
     list.messages.push_back(
@@ -66,19 +46,18 @@ Async<Done> Leases::UpdateWithRetries(std::vector<Delivery> deliveries, LeaseAct
          .topic = proto::StoredTopic(delivery.handle.source, delivery.topic, delivery.group)});
   }
   request.body.emplace_back(proto::EncodeBody(list));
-  const bool begins = action == LeaseAction::kBegin;
-  const MonoTime deadline = session_.now() + (begins ? kLeaseBeginTimeout : Duration(proto::kLeaseTimeMax));
-  for (;;) {
+  AddTopic(first.topic);
+  ++beginning_;
+  for (const MonoTime deadline = session_.now() + proto::kLeaseOutageMax; session_.now() < deadline;) {
     auto call =
         session_.CallByName(first.topic, first.broker_name, request, ClientSession::kBackgroundTimeout);
     const Result<proto::Command> reply = co_await call;
     const StatusCode code = reply.status().code();
-    if (reply.ok() || code == StatusCode::kPermissionDenied || code == StatusCode::kNotSupported ||
-        session_.now() >= deadline)
-      co_return ToResult(reply.status());
-    const MonoTime retry_at = session_.now() + (begins ? kLeaseBeginRetryDelay : kLeaseEndRetryDelay);
-    (void)co_await SleepUntil(session_.io(), retry_at);
+    if (reply.ok() || code == StatusCode::kPermissionDenied || code == StatusCode::kNotSupported) break;
+    (void)co_await SleepUntil(session_.io(), session_.now() + kLeaseBeginRetryDelay);
   }
+  --beginning_;
+  co_return Done{};
 }
 
 void Leases::AddTopic(const std::string& topic) {
@@ -98,13 +77,17 @@ Async<Done> Leases::Release(std::string group) {
 // A heartbeat names no topics, and may be the only call that reaches this endpoint. But every master at which
 // a member has registered has the group's retry topic, unless retryQueueNums is 0.
 Async<Done> Leases::UpdateAtAllMasters(std::string group, LeaseAction action) {
+  const proto::Command request = LeaseRequest(group, client_id_, action);
+  // This broker needs no route, which it may lack after a restart.
+  session_.Run(session_.Tell({.local = true}, request));
   std::set<std::string> topics = topics_;
   topics.insert(RetryTopic(group));
   auto lookup = session_.cluster().MastersOf(std::move(topics));
   const Result<std::vector<TopicMaster>> masters = co_await lookup;
   std::vector<Async<Done>> updates;
-  for (const TopicMaster& master : *masters)
-    updates.push_back(session_.Tell(master, LeaseRequest(group, client_id_, action)));
+  for (const TopicMaster& master : *masters) {
+    if (!master.local) updates.push_back(session_.Tell(master, request));
+  }
   auto all = session_.RunAll(std::move(updates));
   (void)co_await all;
   co_return Done{};

@@ -25,9 +25,6 @@ class Leases final {
 
   // Call when the client has received these messages of one pop. Retries through a failover.
   Async<Done> Begin(std::vector<Delivery> deliveries);
-  // Call when the client was told that a handle is invalid, although its master could not be asked. If that
-  // master returns, the client's heartbeats must not keep the message invisible.
-  void End(const Delivery& delivery);
   // Records a topic at whose masters the client may hold leases.
   void AddTopic(const std::string& topic);
   // Call for each heartbeat.
@@ -39,7 +36,6 @@ class Leases final {
 
  private:
   Async<Done> UpdateAtAllMasters(std::string group, proto::LeaseAction action);
-  Async<Done> UpdateWithRetries(std::vector<Delivery> deliveries, proto::LeaseAction action);
 
   ClientSession& session_;
   const std::string client_id_;

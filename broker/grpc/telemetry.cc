@@ -234,7 +234,7 @@ Async<Done> Telemetry::SendHeartbeat(TopicMaster to) {
   request.language = LanguageOfClient(client_.language);
   request.version = VersionNumberOf(client_.version);
   request.ext.Set(proto::kHasTelemetryKey, StrCat(HasStream()));
-  request.ext.Set(proto::kUsesTransactionsKey, StrCat(uses_transactions_));
+  request.ext.Set(proto::kUsesTransactionsKey, StrCat(uses_transactions_ && !session_.silent()));
   return session_.Tell(std::move(to), std::move(request));
 }
 
@@ -313,7 +313,7 @@ void Telemetry::RecordTransaction(const std::string& topic) {
 }
 
 void Telemetry::RecordRouteQuery(const std::string& topic) {
-  if (producer_ && HasStream()) AddProducerTopic(topic);
+  if (producer_ && HasStream() && session_.MayPublishTo(topic)) AddProducerTopic(topic);
 }
 
 bool Telemetry::IsSubscribedTo(const std::string& topic) const {

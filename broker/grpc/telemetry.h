@@ -51,6 +51,7 @@ class Telemetry final {
   void Unregister();
   // Call every few seconds.
   void Tick();
+  bool HasStream() const;
   bool has_had_stream() const { return has_had_stream_; }
   // The client has sent or ended a transaction, so it has a checker, and should get this topic's checks.
   void RecordTransaction(const std::string& topic);
@@ -81,7 +82,6 @@ class Telemetry final {
   Async<Done> SendHeartbeats();
   Async<Done> SendUnregistration(proto::UnregisterClientRequestHeader header, std::set<std::string> topics);
   void AddProducerTopic(const std::string& topic);
-  bool HasStream() const;
   std::set<std::string> Topics() const;
   std::set<std::string> TopicsToRegister();
   bool IsSubscribedTo(const std::string& topic) const;

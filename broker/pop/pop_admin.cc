@@ -184,12 +184,9 @@ void UpdateLease(PopTracker& tracker, const PopLeaseUpdate& update, MonoTime now
     if (run == nullptr || run->message.pop_ms != named.pop_time || run->message.lease.holder != holder)
       continue;
     InFlightMessage message = run->message;
-    if (update.action == kEnd) {
-      EndInvisibleTime(tracker, *queue, {named.offset, message}, now);
-    } else if (!message.lease.begun()) {
-      message.lease.ends_by = now + proto::kLeaseTimeMax;
-      tracker.Put(*queue, named.offset, message);
-    }
+    if (message.lease.begun()) continue;
+    message.lease.ends_by = now + proto::kLeaseTimeMax;
+    tracker.Put(*queue, named.offset, message);
   }
 }
 

@@ -70,8 +70,22 @@ PopPolls::PopPolls(const Dependencies& deps)
     : deps_(deps), random_(deps.service.env.NewRandom("broker-pop")) {}
 
 void PopPolls::Serve(net::ServerRequest request, PopPoll poll) {
+  if (!poll.lease_holder.empty() && !poll.attempt_id.empty()) CompleteEarlierAttempt(poll);
   ParkedPoll parked{std::move(request), std::move(poll)};
   if (TryServe(parked) == Outcome::kEmpty) Park(std::move(parked));
+}
+
+// The pop of a cancelled gRPC call stays parked. It would later take over the messages of its repetition.
+void PopPolls::CompleteEarlierAttempt(const PopPoll& repeated) {
+  const auto ids = by_subscription_.find({repeated.group, repeated.topic});
+  if (ids == by_subscription_.end()) return;
+  for (const uint64_t id : ids->second) {
+    ParkedPoll& parked = parked_polls_.find(id)->second;
+    if (parked.poll.attempt_id != repeated.attempt_id || parked.poll.lease_holder != repeated.lease_holder)
+      continue;
+    ReplyEmptyPoll(parked.request, parked.poll, {});
+    return Unpark(id);
+  }
 }
 
 PopPolls::Outcome PopPolls::TryServe(ParkedPoll& parked) {
@@ -166,7 +180,7 @@ void PopPolls::Unpark(uint64_t id) {
   const PopPoll& poll = node.mapped().poll;
   deadlines_.erase({poll.deadline, id});
   throttled_.erase(id);
-  passed_over_.erase({node.mapped().passed_over_at, id});
+  skipped_.erase({node.mapped().skipped_at, id});
   const auto ids = by_subscription_.find({poll.group, poll.topic});
   ids->second.erase(id);
   if (!ids->second.empty()) return;
@@ -187,7 +201,7 @@ bool PopPolls::RetryPolls(const PopSubscription& subscription, Round& round, Mon
     if (round.empty_queues.contains(scope) && !round.served_attempt_ids.contains(parked.poll.attempt_id))
       continue;
     if (round.notified && parked.poll.wake_one) {
-      PassOver(id, parked);
+      Skip(id, parked);
       continue;
     }
     round.next_id = id;
@@ -208,20 +222,20 @@ bool PopPolls::RetryPolls(const PopSubscription& subscription, Round& round, Mon
   return true;
 }
 
-void PopPolls::PassOver(uint64_t id, ParkedPoll& parked) {
-  if (parked.passed_over_at != kNever) return;
-  parked.passed_over_at = deps_.service.env.clock().Monotonic();
-  passed_over_.emplace(parked.passed_over_at, id);
+void PopPolls::Skip(uint64_t id, ParkedPoll& parked) {
+  if (parked.skipped_at != kNever) return;
+  parked.skipped_at = deps_.service.env.clock().Monotonic();
+  skipped_.emplace(parked.skipped_at, id);
 }
 
-void PopPolls::RetryPassedOver() {
+void PopPolls::RetrySkipped() {
   const Clock& clock = deps_.service.env.clock();
   const MonoTime now = clock.Monotonic();
-  while (!passed_over_.empty() && passed_over_.begin()->first + kNotificationHeadStart <= now &&
+  while (!skipped_.empty() && skipped_.begin()->first + kNotificationHeadStart <= now &&
          clock.Monotonic() - now < kPollTimeSlice) {
-    const uint64_t id = passed_over_.extract(passed_over_.begin()).value().second;
+    const uint64_t id = skipped_.extract(skipped_.begin()).value().second;
     ParkedPoll& parked = parked_polls_.find(id)->second;
-    parked.passed_over_at = kNever;
+    parked.skipped_at = kNever;
     if (TryServe(parked) == Outcome::kReplied) Unpark(id);
   }
 }
@@ -258,7 +272,7 @@ void PopPolls::RetryThrottled() {
 
 void PopPolls::Step() {
   RetryThrottled();
-  RetryPassedOver();
+  RetrySkipped();
   woken_subscriptions_.merge(deps_.arrivals.TakeSubscriptions());
   for (const PopSubscription& subscription : std::exchange(woken_subscriptions_, {})) {
     const auto [round, added] = rounds_.try_emplace(subscription, Round{.last_id = last_id_});
@@ -279,7 +293,7 @@ void PopPolls::Step() {
 MonoTime PopPolls::next_due() const {
   if (deadlines_.empty() || deps_.journal.congested()) return kNever;
   if (!woken_subscriptions_.empty() || !round_order_.empty()) return MonoTime{};
-  const MonoTime retry = passed_over_.empty() ? kNever : passed_over_.begin()->first + kNotificationHeadStart;
+  const MonoTime retry = skipped_.empty() ? kNever : skipped_.begin()->first + kNotificationHeadStart;
   return std::min(retry, deadlines_.begin()->first);
 }
 

@@ -77,7 +77,7 @@ class PopPolls final {
     PopPoll poll;
     SharedLimit::Reservation reservation{};
     std::shared_ptr<PopConsumer> throttled{};  // The consumer, if its window was full at the last search.
-    MonoTime passed_over_at = kNever;  // Set while another poll with `wake_one` has been notified instead.
+    MonoTime skipped_at = kNever;  // Set while another poll with `wake_one` has been notified instead.
   };
   // One pass over the parked polls of a subscription. It may span several steps.
   struct Round {
@@ -96,10 +96,11 @@ class PopPolls final {
   void ExemptUndelivered(const std::vector<std::pair<uint64_t, OffsetRun>>& delivered, int64_t pop_ms);
   void RetryThrottled();
   void Park(ParkedPoll parked);
+  void CompleteEarlierAttempt(const PopPoll& repeated);
   void Unpark(uint64_t id);
   bool RetryPolls(const PopSubscription& subscription, Round& round, MonoTime until);
-  void PassOver(uint64_t id, ParkedPoll& parked);
-  void RetryPassedOver();
+  void Skip(uint64_t id, ParkedPoll& parked);
+  void RetrySkipped();
   void RunRounds();
   int32_t CountWaiting(const PopPoll& poll) const;
 
@@ -110,7 +111,7 @@ class PopPolls final {
   std::map<PopSubscription, std::set<uint64_t>> by_subscription_;
   std::set<std::pair<MonoTime, uint64_t>> deadlines_;
   std::set<uint64_t> throttled_;  // The parked polls that may be waiting for their consumer's window.
-  std::set<std::pair<MonoTime, uint64_t>> passed_over_;
+  std::set<std::pair<MonoTime, uint64_t>> skipped_;
   std::set<PopSubscription> woken_subscriptions_;
   Rounds rounds_;
   std::deque<Rounds::iterator> round_order_;  // Round-robin order; holds each round once.

@@ -152,7 +152,7 @@ class PopRequestDecoder final {
     PopLeaseUpdate update{{header->consumer_group, std::string(request_.holder().user), header->client_id},
                           static_cast<proto::LeaseAction>(header->action)};
     if (update.action == kExtend || update.action == kRelease) return update;
-    if (update.action != kBegin && update.action != kEnd)
+    if (update.action != kBegin)
       return Reject(ResponseCode::kInvalidParameter, StrCat("unknown lease action ", header->action));
     auto body = net::BodyOrReply<proto::InFlightDeliveryList>(request_);
     if (!body) return std::nullopt;

@@ -213,7 +213,7 @@ std::optional<PopRetries::Copy> PopRetries::ExpireOne(PopQueue& queue, int64_t o
   InFlightMessage message = *deps_.tracker.Find(ref);
   if (message.invisible_until() > deps_.service.env.clock().Monotonic()) {
     message.due = message.invisible_until();
-    deps_.tracker.PutUnlogged(queue, offset, message);
+    deps_.tracker.Put(queue, offset, message);  // From the age of this entry, a new master infers the outage.
     return std::nullopt;
   }
   if (message.in_window())

@@ -254,7 +254,13 @@ class Searcher final {
         search_.tracker.Remove(queue, offset);
         continue;
       }
-      const bool counts_as_retry = !repeated && !before.skip_retry_count && before.redeliveries < INT32_MAX;
+      const bool leased = !poll_.lease_holder.empty();
+      // The endpoint of a cancelled call may still return the message, so its handle must not match again.
+      if (leased && result_.records.empty() && before.pop_ms >= new_delivery_.pop_ms)
+        new_delivery_.pop_ms = new_delivery_.renewed_ms = result_.header.pop_time = before.pop_ms + 1;
+      // A gRPC client repeats its attempt id for as long as its receives fail.
+      const bool new_attempt = !repeated || (leased && before.due == kNever);
+      const bool counts_as_retry = new_attempt && !before.skip_retry_count && before.redeliveries < INT32_MAX;
       const int32_t redeliveries = before.redeliveries + (counts_as_retry ? 1 : 0);
       AddToReply(queue, offset, redeliveries, std::move(message->record), popped);
       InFlightMessage redelivery = new_delivery_;

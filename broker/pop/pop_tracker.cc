@@ -446,7 +446,8 @@ bool PopTracker::ApplyRecord(const MessageView& record, std::string_view entries
         message.consumer = std::move(next_consumer);
         const LeaseHolder::Name holder{queue->group, std::string(message.holder().user),
                                        std::exchange(next_lease_holder, {})};
-        if (!holder.client_id.empty()) RestoreLease(message, holder, next_lease_time, age);
+        if (!holder.client_id.empty() && age < proto::kLeaseOutageMax)
+          RestoreLease(message, holder, next_lease_time, age);
       }
       if (message.copy_target > PopCopyTarget::kLast) return false;
       PutUnlogged(*queue, offset, message);

@@ -290,6 +290,7 @@ Http2Session::Stream* Http2Session::Find(int32_t stream_id) {
 
 void Http2Session::OnInput(std::string_view input) {
   if (closed_) return;
+  probed_ = false;
   const ssize_t result =
       nghttp2_session_mem_recv(session_, reinterpret_cast<const uint8_t*>(input.data()), input.size());
   if (result < 0) {
@@ -475,6 +476,15 @@ void Http2Session::AwaitReceipt(Stream& stream) {
   uint8_t payload[8] = {};
   std::memcpy(payload, &stream.id, sizeof(stream.id));
   (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, payload);
+}
+
+// A load balancer may give a Telemetry stream, which is silent for minutes, a connection of its own.
+void Http2Session::OnIdle() {
+  const auto is_served = [](const auto& entry) { return !entry.second->call.expired(); };
+  if (probed_ || std::ranges::none_of(streams_, is_served)) return;
+  probed_ = true;
+  (void)nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
+  ScheduleFlush();
 }
 
 void Http2Session::OnDrained() {

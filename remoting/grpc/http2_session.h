@@ -41,6 +41,7 @@ class Http2Session final : public ProtocolSession, public std::enable_shared_fro
   void GoAway() override;
   void Flush() override;
   void OnDrained() override;
+  void OnIdle() override;
   void OnClosed() override;
 
   // For GrpcCall. They ignore a stream that has ended.
@@ -84,6 +85,7 @@ class Http2Session final : public ProtocolSession, public std::enable_shared_fro
   bool multiplexed_ = false;  // Whether the peer has ever had two streams open.
   size_t excess_metadata_bytes_ = 0;
   size_t unfinished_bytes_ = 0;
+  bool probed_ = false;  // Whether OnIdle has sent a PING since the last input.
   bool flush_scheduled_ = false;
   bool closed_ = false;
 };

@@ -37,6 +37,8 @@ class ProtocolSession {
   virtual void Flush() = 0;
   // The connection has written all output to its socket.
   virtual void OnDrained() = 0;
+  // The connection has had no traffic for a quarter of its idle timeout.
+  virtual void OnIdle() = 0;
   // The last call. It may be made from within the session's own call to the connection.
   virtual void OnClosed() = 0;
 };

@@ -523,6 +523,7 @@ void ServerConnection::CloseAfterFlush() {
 
 void ServerConnection::Tick() {
   idle_ticks_ = std::exchange(active_, false) ? 0 : std::min(idle_ticks_ + 1, kIdleTicksMax);
+  if (idle_ticks_ > 0 && protocol_ != nullptr) protocol_->OnIdle();
   if (idle_ticks_ < kIdleTicksMax || origin_.in_process) return;
   core_->env.log().Debug("closing an idle connection", {{"peer", remote_.ToString()}});
   Drop(Status::Ok());

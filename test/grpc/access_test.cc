@@ -230,6 +230,23 @@ TEST_F(GrpcAccessTest, ClientId_OfAnotherUser_GivesNoControlOverThatClient) {
   EXPECT_EQ(alice->Receive().messages.size(), 1u);
 }
 
+// Apache's broker sends the messages of open transactions to any member of the producer group.
+TEST_F(GrpcAccessTest, RouteQuery_RegistersAProducerOnlyWithTheRightToPublish) {
+  StartWithTopic(WithGrpc(Secured()));
+  for (const std::string right : {"Sub", "Pub"}) {
+    NewUser(right, {Allow("Topic:T", right)});
+    const auto app = AppOf(right);
+    app->Open("Telemetry", Duration::zero());
+    app->Idle(seconds(1), {.client_type = pb::ClientType::kProducer});
+    app->Route();
+    Run(seconds(1));
+    const proto::Command producers =
+        caller_->CallAt(kMaster, proto::MakeRequest(RequestCode::kGetProducerConnectionList,
+                                                    proto::GetProducerConnectionListRequestHeader{"T"}));
+    EXPECT_EQ(producers.code == 0, right == "Pub");
+  }
+}
+
 TEST_F(GrpcAccessTest, ForgedHandle_DoesNotCopyAForeignMessageIntoTheDeadLetterQueue) {
   StartWithTopic(WithGrpc(Secured()));
   const auto stored = proto::DecodeHeader<proto::SendMessageResponseHeader>(Send({.topic = "secret"}));

@@ -149,6 +149,16 @@ TEST_F(GrpcBalancerTest, WrongPasswordsOfOneClient_DoNotLockOutARunningOne) {
   EXPECT_NE(other->Route().status.message.find("too often"), std::string::npos);
 }
 
+TEST_F(GrpcBalancerTest, TelemetryStreamOnAConnectionOfItsOwn_LastsUntilTheSettingsAreOverdue) {
+  StartWithTopic();
+  const auto app = NewApp();
+  const App::Stream telemetry = app->Announce(ProducerSettings());
+  Run(seconds(310));
+  EXPECT_FALSE(telemetry.end->has_value());
+  Run(seconds(60));
+  EXPECT_TRUE(telemetry.end->has_value());
+}
+
 TEST_F(GrpcBalancerTest, ClientAtTwoEndpoints_IsOneMember) {
   StartTwoMasters();
   const auto here = NewApp();
@@ -218,8 +228,9 @@ TEST_F(GrpcBalancerTest, Ack_Gets40013OnlyIfTheReplicaGroupHasNoBrokerLeft) {
   StartTwoMasters();
   StopSlave();
   StartSlave(SecondBroker(WithGrpc(Slave())));
-  Run(seconds(400));
   const auto app = NewApp();
+  EXPECT_EQ(app->AckHandle("0 9999999999999 1 0 0 removed 0 0 0"), Code::kHaNotAvailable);
+  app->Idle(seconds(400));
   EXPECT_EQ(app->AckHandle("0 9999999999999 1 0 0 b1 0 0 0"), Code::kHaNotAvailable);
   EXPECT_EQ(app->AckHandle("0 9999999999999 1 0 0 removed 0 0 0"), Code::kInvalidReceiptHandle);
 }

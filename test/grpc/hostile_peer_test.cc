@@ -127,7 +127,7 @@ TEST_F(GrpcHostilePeerTest, HeaderCompressionBomb_ClosesTheConnection) {
   EXPECT_TRUE(Logged("far too much metadata"));
 }
 
-TEST_F(GrpcHostilePeerTest, ClientsOfOneConnection_AreLimitedLikeTheConnectionsOfItsHost) {
+TEST_F(GrpcHostilePeerTest, ClientsOfOneConnection_AreLimited_AndLeaveRoomForSockets) {
   const auto raw = Connect();
   raw->Send(http2::Preface());
   for (uint32_t i = 0; i < kConnectionsMax; ++i) {
@@ -137,6 +137,9 @@ TEST_F(GrpcHostilePeerTest, ClientsOfOneConnection_AreLimitedLikeTheConnectionsO
     }
   }
   EXPECT_NE(raw->received().find("maxConnections"), std::string::npos);
+  const auto next = Connect();
+  next->Send(http2::Preface() + http2::Call(1, "Heartbeat", "", "client0"));
+  EXPECT_FALSE(next->closed());
 }
 
 TEST_F(GrpcHostilePeerTest, ClientsWhoseOnlyCallIsCancelled_AreReleased) {

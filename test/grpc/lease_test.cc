@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/message/compression.h"
+#include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/protocol/headers/grpc_endpoint.h"
 #include "test/grpc/grpc_fixture.h"
@@ -105,12 +107,14 @@ TEST_F(GrpcLeaseTest, LongRestartRightAfterTheDelivery_KeepsIt) {
 
 TEST_F(GrpcLeaseTest, ThreeHours_EndIt_AlsoAcrossARestart) {
   Push(*here_);
+  StopSlave();
+  here_->Idle(proto::kLeaseTimeMax - seconds(150));
   Stop();
-  broker_host_.skew += proto::kLeaseTimeMax - seconds(150);
   Start(WithGrpc());
-  there_->Idle(seconds(140));
+  here_->Reconnect();
+  here_->Idle(seconds(130));
   EXPECT_EQ(AttemptOfRival(), 0);
-  there_->Idle(seconds(12));
+  here_->Idle(seconds(22));
   EXPECT_EQ(AttemptOfRival(), 2);
 }
 
@@ -151,8 +155,63 @@ TEST_F(GrpcLeaseTest, ReplicaGroupIsGone_AcksGet40013_AndTheLeaseEndsIfItReturns
   there_->Idle(seconds(70));
   EXPECT_EQ(there_->Ack(message), Code::kInvalidReceiptHandle);
   Start(WithGrpc());
-  there_->Idle(seconds(40));
-  EXPECT_EQ(AttemptOfRival(), 1);
+  there_->Idle(seconds(10));
+  EXPECT_EQ(AttemptOfRival(), 2);
+}
+
+TEST_F(GrpcLeaseTest, OnlyReplicaGroupRestarts_AnEndpointThatHasNoRouteDoesNotAnswer40013) {
+  const pb::Message message = Push(*here_);
+  Stop();
+  EXPECT_EQ(there_->Ack(message), Code::kHaNotAvailable);
+}
+
+TEST_F(GrpcLeaseTest, MasterRestartsWithoutANameServer_ItsOwnEndpointExtendsIt) {
+  Push(*here_);
+  Stop();
+  network_.Block(kNamesrvIp, kBrokerIp);
+  Start(WithGrpc());
+  here_->Reconnect();
+  here_->Idle(seconds(100));
+  EXPECT_EQ(InFlight().total, 1);
+  network_.RemoveAllFaults();
+}
+
+TEST_F(GrpcLeaseTest, OrderedReceiveIsRepeatedAfterAReconnect_TheFirstDoesNotReturnItsMessage) {
+  PutGroup({.consume_message_orderly = true});
+  here_->Ack(Push(*here_));
+  pb::ReceiveMessageRequest request = PushReceiveRequest();
+  request.attempt_id = "attempt";
+  request.long_polling_timeout = pb::DurationOf(20'000);
+  here_->Begin("ReceiveMessage", pb::Encode(request));
+  Run(seconds(1));
+  here_->Reconnect();
+  const App::Stream repeated = here_->Begin("ReceiveMessage", pb::Encode(request));
+  Run(seconds(1));
+  Send();
+  ASSERT_EQ(here_->FinishReceive(repeated).messages.size(), 1u);
+  here_->Idle(seconds(100));
+  EXPECT_EQ(AttemptOfRival(), 0);
+}
+
+TEST_F(GrpcLeaseTest, OrderedConsumerKeepsRejectingAnOversizedMessage_ItBecomesADeadLetter) {
+  PutGroup({.consume_message_orderly = true, .retry_max_times = 1});
+  here_->Ack(Push(*here_));
+  Send({.body = Compress(std::string(4 << 20, 'x'), Compression::kZstd, 1).value(),
+        .sys_flag = WithCompression(0, Compression::kZstd)});
+  Send({.body = "next"});
+  pb::ReceiveMessageRequest request = PushReceiveRequest();
+  request.attempt_id = "attempt";
+  const auto rejecting = NewApp({.reads_responses = false});
+  for (int i = 0; i < 2; ++i) {
+    const App::Stream receive = rejecting->Begin("ReceiveMessage", pb::Encode(request));
+    Run(seconds(1));
+    rejecting->With([&](GrpcClient* client) { client->Cancel(receive.id); });
+    Run(seconds(1));
+  }
+  const pb::Message next = here_->Receive(request).messages.at(0);
+  EXPECT_TRUE(next.body.view() == "next");
+  EXPECT_EQ(next.system_properties.delivery_attempt, 1);
+  EXPECT_EQ(PullAll("%DLQ%G").size(), 1u);
 }
 
 }  // namespace

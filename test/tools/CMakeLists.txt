@@ -7,6 +7,7 @@ orbitmq_test(NAME mqadmin_test
     admin/client/cluster_test.cc
     admin/diagnose/controller_findings_test.cc
     admin/diagnose/doctor_test.cc
+    admin/diagnose/group_diagnosis_test.cc
     admin/diagnose/group_report_test.cc
     admin/diagnose/master_switch_test.cc
     admin/diagnose/retention_findings_test.cc

@@ -25,15 +25,17 @@ inline constexpr std::string_view kLeaseHolderKey = "orbitmqLeaseHolder";
 inline constexpr std::chrono::seconds kLeaseTimeout{60};
 // As in Apache's proxy, a listener that hangs for this long loses its message.
 inline constexpr std::chrono::hours kLeaseTimeMax{3};
+// When a replica group has been absent for this long, endpoints tell clients to stop repeating their
+// acknowledgements. No lease may survive such an outage, or heartbeats would hide those messages for hours.
+inline constexpr std::chrono::minutes kLeaseOutageMax{5};
 
 enum class LeaseAction : int32_t {
   kExtend = 0,   // The client has sent a heartbeat.
   kRelease = 1,  // The client has shut down, so its messages return without using up an attempt.
   kBegin = 2,    // The listed messages have reached the client.
-  kEnd = 3,      // The client has given up on acknowledging the listed messages.
 };
 
-// UPDATE_LEASE (900238). For kBegin and kEnd, the body is an InFlightDeliveryList.
+// UPDATE_LEASE (900238). For kBegin, the body is an InFlightDeliveryList.
 struct UpdateLeaseRequestHeader {
   std::string consumer_group{};
   std::string client_id{};

@@ -91,6 +91,14 @@ TEST(Doctor, LimitWithAWarning_NamesItsLargestConsumers) {
             "G (700), H (90)\n");
 }
 
+TEST(Doctor, NameThatTwoGrpcNamespacesUse_IsAWarning) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  snapshot.brokers[0].runtime["grpcSharedNames"] = "topic T in 'test' and 'prod'";
+  EXPECT_EQ(FindingsText(snapshot),
+            "W a 10.0.0.1:10911: gRPC clients in different namespaces share messages or offsets: topic T in "
+            "'test' and 'prod'\n");
+}
+
 TEST(Doctor, UnresponsiveServers_AreErrors) {
   ClusterSnapshot snapshot = HealthyCluster();
   snapshot.name_servers[1].probe_status = {StatusCode::kUnavailable, "refused"};
