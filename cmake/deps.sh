@@ -18,7 +18,7 @@ ORBITMQ_BUILD_TOOLS=(
 ORBITMQ_TEST_TOOLS=(
   "git git" "openssl openssl" "shellcheck shellcheck" "clang-format-14 clang-format-14" "ip iproute2"
 )
-# Debian 12's Go is too old for the Go peer, but it can fetch a newer one as a Go module.
+# Debian 12's Go is too old for the Go peers, but it can fetch a newer one as a Go module.
 ORBITMQ_EXTENDED_TOOLS=(
   "clang++ clang" "llvm-cov llvm" "javac openjdk-17-jdk-headless" "mvn maven" "go golang-go"
   "dpkg-shlibdeps dpkg-dev" "systemd-analyze systemd" "zsh zsh" "fish fish" "debootstrap debootstrap"
@@ -38,6 +38,8 @@ ORBITMQ_EXTENDED_LIBRARIES=(
   libclang-rt-dev libsqlite3-dev libasio-dev ca-certificates python3-yaml python3-jsonschema
   python3-selenium
 )
+# Each of these packages has a system service of the same name, which the tests do not use.
+ORBITMQ_EXTENDED_SERVERS=(nginx haproxy)
 ORBITMQ_DOCS_PACKAGES=(mkdocs mkdocs-material doxygen)
 
 # Go may be installed in its default location without being in PATH.
@@ -60,7 +62,7 @@ orbitmq_package_set() {
   fi
   if [ "$1" = all ]; then
     tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_RELEASE_TOOLS[@]}")
-    libraries+=("${ORBITMQ_EXTENDED_LIBRARIES[@]}")
+    libraries+=("${ORBITMQ_EXTENDED_LIBRARIES[@]}" "${ORBITMQ_EXTENDED_SERVERS[@]}")
   fi
   printf '%s\n' "${tools[@]}" "${libraries[@]}"
 }
@@ -91,13 +93,30 @@ orbitmq_retry() {
   return 1
 }
 
+# orbitmq_apt_install_server PACKAGE: installs a server without starting its service, now or at the next boot.
+orbitmq_apt_install_server() (
+  # Debian's packages consult this script before they start a service. An administrator's own policy is kept.
+  policy=/usr/sbin/policy-rc.d
+  if [ ! -e "$policy" ]; then
+    trap 'rm -f "$policy"' EXIT
+    printf '#!/bin/sh\nexit 101\n' >"$policy"
+    chmod +x "$policy"
+  fi
+  orbitmq_retry 3 apt-get -q install -y --no-install-recommends "$1" || exit
+  update-rc.d "$1" disable || echo "warning: could not disable the service $1" >&2
+)
+
 # orbitmq_apt_install PACKAGE...
 orbitmq_apt_install() {
+  local server
   export DEBIAN_FRONTEND=noninteractive
   if ! orbitmq_retry 4 apt-get -q update; then
     echo "error: 'apt-get update' failed; is the network or the Debian mirror reachable?" >&2
     return 1
   fi
+  for server in "${ORBITMQ_EXTENDED_SERVERS[@]}"; do
+    [[ " $* " != *" $server "* ]] || orbitmq_apt_install_server "$server" || return 1
+  done
   orbitmq_retry 3 apt-get -q install -y --no-install-recommends "$@"
 }
 
@@ -130,12 +149,12 @@ orbitmq_install_packages() {
   fi
 }
 
-# orbitmq_go_is_new_enough: whether `go` can build the Go peer, which needs 1.22.
+# orbitmq_go_is_new_enough: whether `go` can build the Go peers. The gRPC client needs 1.24.
 orbitmq_go_is_new_enough() {
   local version
   version=$(GOTOOLCHAIN=local go env GOVERSION 2>/dev/null) || return 1
   [[ "$version" =~ ^go([0-9]+)\.([0-9]+) ]] || return 1
-  ((BASH_REMATCH[1] > 1 || BASH_REMATCH[2] >= 22))
+  ((BASH_REMATCH[1] > 1 || BASH_REMATCH[2] >= 24))
 }
 
 # orbitmq_provide_go: puts a recent enough Go first in PATH. Debian 12 ships Go 1.19, which cannot switch
@@ -143,7 +162,7 @@ orbitmq_go_is_new_enough() {
 orbitmq_provide_go() {
   local version folder
   orbitmq_go_is_new_enough && return 0
-  version=v0.0.1-go1.22.12.linux-$(dpkg --print-architecture)
+  version=v0.0.1-go1.24.13.linux-$(dpkg --print-architecture)
   echo "Fetching the Go toolchain $version as a Go module"
   folder=$(go env GOMODCACHE)/golang.org/toolchain@$version
   if ! (cd / && orbitmq_retry 3 env GOFLAGS=-modcacherw GO111MODULE=on \

@@ -15,6 +15,7 @@ from harness import servers
 COMPRESSED_BODY_SIZE = 8192
 HERE = os.path.dirname(os.path.abspath(__file__))
 GRPC_PEERS = {'java': 'Peer', 'python': HERE + '/grpc/peer.py', 'nodejs': HERE + '/grpc/peer.js'}
+GRPC_LANGUAGES = (*GRPC_PEERS, 'go')
 
 
 class PeerError(AssertionError):
@@ -176,8 +177,23 @@ def grpc_launcher(language, peers, work, flags=()):
 
 def grpc(language, peers, work, flags=()):
     """Starts a gRPC peer, which supports only the commands of java/src/Grpc.java."""
-    command = grpc_launcher(language, peers, work, flags) + [GRPC_PEERS[language]]
+    if language == 'go':
+        command = ['env', 'HOME=' + work, os.path.join(peers, 'grpc-go')]
+    else:
+        command = grpc_launcher(language, peers, work, flags) + [GRPC_PEERS[language]]
     return Peer('grpc-' + language, command, work)
+
+
+def grpc_example(language, source, peers, work):
+    """Returns the command line that runs a source file with a gRPC client. Compiles a Go program first."""
+    if language != 'go':
+        return grpc_launcher(language, peers, work) + [source]
+    program = os.path.splitext(source)[0]
+    environment = dict(os.environ, GOTOOLCHAIN='local', PATH=os.environ['PATH'] + ':/usr/local/go/bin')
+    # The peer's module pins the client, and peers.sh has left its packages in the build cache.
+    subprocess.run(['go', 'build', '-mod=readonly', '-o', program, source], cwd=HERE + '/grpc/go',
+                   env=environment, capture_output=True, text=True, timeout=600, check=True)
+    return ['env', 'HOME=' + work, program]
 
 
 def go(peers, work):

@@ -3,10 +3,10 @@
 # Downloads and builds the Apache servers and clients that the interop and golden tests run. Skips everything
 # that is up to date.
 #   peers.sh [DIRECTORY]   default: $ORBITMQ_PEERS, or build/peers in the repository
-# Requires JDK 17, Maven, Go >= 1.19, pip and Node.js >= 18 with npm, and access to Maven Central, the Go
+# Requires JDK 17, Maven, Go >= 1.24, pip and Node.js >= 18 with npm, and access to Maven Central, the Go
 # module proxy, PyPI and the npm registry. Creates java-5.5.0/, java-4.9.7/, server-4.9.7/, proxy/ and grpc/
 # (official jars), java-peer/ (classes built from java/src), loopback.so, go-peer, python/
-# (rocketmq-client-python), and grpc-python/ and grpc-nodejs/ (the gRPC clients for these languages).
+# (rocketmq-client-python), and grpc-python/, grpc-nodejs/ and grpc-go (the gRPC clients for these languages).
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -91,12 +91,20 @@ if ! stamp java-peer "$here"/java/pom.xml "$here"/java/src/*.java; then
   stamped java-peer
 fi
 
-if ! stamp go-peer "$here"/go/go.mod "$here"/go/go.sum "$here"/go/*.go; then
-  cd "$here/go"
+# go_program NAME MODULE_DIRECTORY
+go_program() {
+  cd "$here/$2"
+  if stamp "$1" go.mod go.sum ./*.go; then
+    return
+  fi
   attempt env GOFLAGS=-mod=readonly GOTOOLCHAIN=local go mod download
-  GOFLAGS=-mod=readonly GOTOOLCHAIN=local go build -o "$target/go-peer" .
-  stamped go-peer
-fi
+  GOFLAGS=-mod=readonly GOTOOLCHAIN=local go build -o "$target/$1" .
+  stamped "$1"
+}
+
+go_program go-peer go
+go_program grpc-go grpc/go
+
 # The package is pure Python, so its source archive is unpacked instead of installed.
 if ! stamp python "$here/python_requirements.txt"; then
   rm -rf "$target/python"

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The official gRPC clients against the broker's endpoint and against Apache's proxy.
 
-grpc        Java, Python and Node.js on OrbitMQ's endpoint, with and without access control
-grpc-proxy  the same clients on Apache's proxy and Apache's broker, which validates the scenarios
-proxy       Java on Apache's proxy in front of OrbitMQ's broker, and all clients with access control there
+grpc        Go, Java, Python and Node.js on OrbitMQ's endpoint, with and without access control
+grpc-proxy  the last three on Apache's proxy and Apache's broker, which validates the scenarios
+proxy       Java on Apache's proxy in front of OrbitMQ's broker, and those three with access control there
 """
 
 import collections
@@ -21,9 +21,9 @@ from interop.popping import TIMEOUT_SECONDS
 from interop.suite_access_control import INNER, SECRET, Secured
 from interop.suite_filters import set_property_filter
 
-LANGUAGES = tuple(peers.GRPC_PEERS)
+LANGUAGES, PROXY_LANGUAGES = peers.GRPC_LANGUAGES, ('java', 'python', 'nodejs')
 EXAMPLES = pathlib.Path(peers.HERE).parent.parent / 'example' / 'grpc'
-EXAMPLE_OF = {'java': 'Hello.java', 'python': 'hello.py', 'nodejs': 'hello.js'}
+EXAMPLE_OF = {'java': 'Hello.java', 'python': 'hello.py', 'nodejs': 'hello.js', 'go': 'hello.go'}
 PROXY_PROVIDER = 'org.apache.rocketmq.proxy.auth.Proxy{0}MetadataProvider'
 # Per language and server. More would risk the clients' default timeout of 3 s on a small machine.
 CONCURRENT_CASES = 2
@@ -54,16 +54,13 @@ def grpc(context, report):
     report.case("grpc: the field tables match the client's schema", grpc_schema.compare,
                 context.peer_directory)
     with contextlib.ExitStack() as running:
-        clients = start_clients(context, running, 'grpc')
+        clients = start_clients(context, running, 'grpc', LANGUAGES)
         plain = servers.Servers('ours', context.build, context.peer_directory,
                                 os.path.join(context.work, 'grpc-open'), conf=SHORT_DELAYS)
         secured = Secured(context, 'ours', 'grpc', namesrv_kind='ours')
         # The other broker generates its certificate.
-        certificates = os.path.join(context.work, 'grpc-clients', 'certificates')
-        make_certificates(certificates)
-        secured.pair.conf.update({'tls.test.mode.enable': 'false',
-                                  'tls.server.certPath': certificates + '/server.pem',
-                                  'tls.server.keyPath': certificates + '/server.key'})
+        _, tls_options = create_certificates(context, 'grpc')
+        secured.pair.conf.update(tls_options)
         for pair in (plain, secured.pair):
             pair.conf['grpcServerPort'] = free_ports(1)
             running.callback(pair.kill)
@@ -86,12 +83,12 @@ def grpc_proxy(context, report):
         set_property_filter(pair, b'true')
         running.enter_context(servers.without_load_shedding(pair))
         target = start_proxy(context, running, 'grpc-proxy', pair, NO_USERS)
-        run_plans(report, start_clients(context, running, 'grpc-proxy'), [(target, CASES)])
+        run_plans(report, start_clients(context, running, 'grpc-proxy', PROXY_LANGUAGES), [(target, CASES)])
 
 
 def proxy(context, report):
     with contextlib.ExitStack() as running:
-        clients = start_clients(context, running, 'proxy')
+        clients = start_clients(context, running, 'proxy', PROXY_LANGUAGES)
         with contextlib.ExitStack() as first:
             target = start_proxy(context, first, 'proxy', context.servers('ours'), NO_USERS)
             run_plans(report, {'java': clients['java']}, [(target, CASES)])
@@ -107,13 +104,21 @@ def proxy(context, report):
         run_plans(report, clients, [(target, tuple(row for row in CASES if row[0] == 'Push') + DENIALS)])
 
 
-def start_clients(context, running, suite):
+def start_clients(context, running, suite, languages):
     clients = {}
-    for language in LANGUAGES:
+    for language in languages:
         work = os.path.join(context.work, suite + '-clients')
         clients[language] = peers.grpc(language, context.peer_directory, work)
         running.callback(clients[language].kill)
     return clients
+
+
+def create_certificates(context, suite):
+    """Returns a directory of certificates that the suite's clients trust, and a broker's options for them."""
+    directory = os.path.join(context.work, suite + '-clients', 'certificates')
+    make_certificates(directory)
+    return directory, {'tls.test.mode.enable': 'false', 'tls.server.certPath': directory + '/server.pem',
+                       'tls.server.keyPath': directory + '/server.key'}
 
 
 def start_proxy(context, running, title, pair, users, **settings):
@@ -153,6 +158,8 @@ def run_plans(report, clients, plans):
 
 def run_cases(report, language, client, target, cases):
     heading, fixtures = '%s, %s: ' % (target.title, language), []
+    if language == 'go':  # Its clients cannot differ in their transport within one process.
+        cases = [row for row in cases if row not in TRANSPORT]
 
     def case(name, title, function, *arguments):
         fixture = GrpcFixture(target, language, 'Grpc' + language.title() + name, client)
@@ -182,7 +189,7 @@ def run_examples(context, report):
         source = (EXAMPLES / EXAMPLE_OF[language]).read_text('utf-8')
         copy = pathlib.Path(work, EXAMPLE_OF[language])
         copy.write_text(source.replace('127.0.0.1:8081', '127.0.0.1:%d' % port), 'utf-8')
-        command = peers.grpc_launcher(language, context.peer_directory, work) + [str(copy)]
+        command = peers.grpc_example(language, str(copy), context.peer_directory, work)
         program = servers.launch(language, command, work)
         with contextlib.suppress(AssertionError):  # The check below reports the kill.
             program.wait(TIMEOUT_SECONDS)

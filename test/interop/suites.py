@@ -3,6 +3,7 @@
 
 from interop.suite_access_control import access_control
 from interop.suite_admin import admin
+from interop.suite_balancers import haproxy, nginx, nginx_long
 from interop.suite_batches import batches
 from interop.suite_c_api import c_api
 from interop.suite_clients import clients, sdk
@@ -69,6 +70,9 @@ SUITES = {
     'grpc': grpc,
     'grpc-proxy': grpc_proxy,
     'proxy': proxy,
+    'haproxy': haproxy,
+    'nginx': nginx,
+    'nginx-long': nginx_long,
     'crossed': crossed,
     'replication': replication,
     'cluster': cluster,
@@ -77,6 +81,7 @@ SUITES = {
     'controller': controller,
 }
 
-# These suites run Apache's proxy or restart Apache's servers many times, which is too slow for every commit.
-MIXED_GROUPS = ('grpc-proxy', 'proxy', 'cluster', 'switch', 'migration')
+# These suites are too slow for every commit: they run Apache's proxy, restart Apache's servers many times, or
+# wait for minutes.
+MIXED_GROUPS = ('grpc-proxy', 'proxy', 'nginx-long', 'cluster', 'switch', 'migration')
 STAGES = {'interop': [name for name in SUITES if name not in MIXED_GROUPS], 'mixed-groups': MIXED_GROUPS}

@@ -41,11 +41,16 @@ class Command {
     this.values = Object.fromEntries(words.map((word) => word.match(/^([^=]*)=(.*)$/).slice(1)));
     this.isStopped = false;
     this.stopped = new Promise((resolve) => { this.resolveStopped = resolve; });
+    this.released = new Promise((resolve) => { this.resolveReleased = resolve; });
     const actions = {'grpc-send': this.produce, 'grpc-push': this.listen, 'grpc-simple': this.receive,
-      'stop': this.stop};
+      'release': this.release, 'stop': this.stop};
     this.ended = actions[name].call(this)
       .then(() => emit(id, 'done'), (error) => emit(id, 'error', {text: describe(error)}));
     running.set(id, this);
+  }
+
+  async release() {
+    running.get(this.values.of).resolveReleased();
   }
 
   async stop() {
@@ -126,7 +131,7 @@ class Command {
     await withClient(new rocketmq.SimpleConsumer(options), async (consumer) => {
       while (!this.isStopped) {
         for (const message of await consumer.receive(3, Number(invisible))) {
-          if (this.consume(message) === rocketmq.ConsumeResult.SUCCESS) {
+          if (await this.consume(message) === rocketmq.ConsumeResult.SUCCESS) {
             if (extend) await consumer.changeInvisibleDuration(message, Number(invisible));
             await consumer.ack(message);
           } else if (changed) {
@@ -137,8 +142,9 @@ class Command {
     });
   }
 
-  consume(message) {
+  async consume(message) {
     this.report('received', message);
+    if (message.tag === 'Hold') await this.released;
     const fails = message.keys.includes(this.values.fail);
     return fails ? rocketmq.ConsumeResult.FAILURE : rocketmq.ConsumeResult.SUCCESS;
   }

@@ -43,18 +43,21 @@ class Command(rocketmq.MessageListener, rocketmq.TransactionChecker):
     def __init__(self, line):
         self.number, self.name, *words = line.split()
         self.values = dict(word.split('=', 1) for word in words)
-        self.stopped = threading.Event()
+        self.stopped, self.released = threading.Event(), threading.Event()
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.running[self.number] = self
 
     def run(self):
         actions = {'grpc-send': self.produce, 'grpc-push': self.listen, 'grpc-simple': self.receive,
-                   'stop': self.stop}
+                   'release': self.release, 'stop': self.stop}
         try:
             actions[self.name]()
             emit(self.number, 'done')
         except Exception as error:  # The client also raises plain Exceptions.
             emit(self.number, 'error', text='%s: %s' % (type(error).__name__, error))
+
+    def release(self):
+        self.running[self.values['of']].released.set()
 
     def stop(self):
         other = self.running[self.values['of']]
@@ -151,6 +154,8 @@ class Command(rocketmq.MessageListener, rocketmq.TransactionChecker):
 
     def consume(self, message):
         self.report('received', message)
+        if message.tag == 'Hold':
+            self.released.wait()
         return ConsumeResult.FAILURE if self.values.get('fail') in message.keys else ConsumeResult.SUCCESS
 
     def report(self, event, message):

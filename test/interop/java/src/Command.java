@@ -3,6 +3,7 @@
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
@@ -14,6 +15,7 @@ final class Command {
     final String name;
     final String[] words;
     final CountDownLatch stopped = new CountDownLatch(1);
+    final CompletableFuture<Void> released = new CompletableFuture<>();
     final CountDownLatch ended = new CountDownLatch(1);
     private final Map<String, String> values = new HashMap<>();
 

@@ -25,7 +25,7 @@ import org.apache.rocketmq.client.apis.producer.Transaction;
 import org.apache.rocketmq.client.apis.producer.TransactionResolution;
 
 /**
- * The official gRPC client for Java. grpc/peer.py and grpc/peer.js implement the same commands.
+ * The official gRPC client for Java. The peers in grpc/ implement the same commands.
  *
  * <p>Each command takes endpoint= topic= [user= password=] [timeout_s=] [tls=on|off]. All other settings
  * keep the client's defaults.
@@ -37,6 +37,7 @@ import org.apache.rocketmq.client.apis.producer.TransactionResolution;
  * <p>grpc-push group= [tags=|sql=] [fail=KEY] and grpc-simple, which also has [invisible_ms=] [change_ms=]
  * [extend=on], run until "stop". The message KEY always fails; change_ms is then its new invisible time.
  * extend=on changes the invisible time before each ack, which therefore needs the new receipt handle.
+ * A message with the tag Hold blocks its listener until the command "release of=ID".
  */
 final class Grpc {
     static final ClientServiceProvider CLIENTS = ClientServiceProvider.loadService();
@@ -177,6 +178,9 @@ final class Grpc {
     /** Reports a delivery and returns whether it succeeds. */
     private boolean handle(MessageView message) {
         report("received", message);
+        if (message.getTag().orElse("").equals("Hold")) {
+            command.released.join();
+        }
         return !message.getKeys().contains(command.text("fail", ""));
     }
 

@@ -51,6 +51,10 @@ public final class Peer {
                 case "grpc-send", "grpc-push", "grpc-simple" -> new Grpc(command).run();
                 case "grpc-load" -> new GrpcLoad(command).run();
                 case "admin" -> Admin.run(command);
+                case "release" -> {
+                    RUNNING.get(command.text("of")).released.complete(null);
+                    Output.event(command.id, "done");
+                }
                 case "stop" -> {
                     Command other = RUNNING.get(command.text("of"));
                     other.stopped.countDown();
