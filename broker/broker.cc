@@ -533,7 +533,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
   while (replica_->role.changing() && time_left() > kUnregisterTimeout) {
     (void)co_await SleepUntil(loop(), clock.Monotonic() + kRoleChangePollInterval);
   }
-  if (grpc_ != nullptr) (void)co_await grpc_->AwaitLeases(loop(), clock.Monotonic() + time_left() / 4);
+  if (grpc_ != nullptr) (void)co_await grpc_->AwaitReceives(loop(), clock.Monotonic() + time_left() / 4);
   replica_->Stop();
   (void)co_await Await<Done>([&](auto done) {
     replica_->publisher.Unregister(std::min<Duration>(kUnregisterTimeout, time_left() / 4), std::move(done));

@@ -2,6 +2,7 @@
 #include "broker/grpc/client_session.h"
 
 #include <algorithm>
+#include <set>
 
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
@@ -96,6 +97,16 @@ void ClientSession::Tick() {
   if (gone || now() - last_request_ > silence_max) return on_end_(*this);
   telemetry_.Tick();
   ScheduleTick();
+}
+
+void ClientSession::SendAway() {
+  std::set<std::pair<Endpoint, std::string>> told;
+  for (const auto& [master, group] : pops_) {
+    if (told.emplace(master.address, group).second)
+      Run(Tell(master, leases_.RequestOf(group, proto::LeaseAction::kStopPolls)));
+  }
+  watches_.WakeReceives();
+  telemetry_.RequestReconnect();
 }
 
 Async<Done> ClientSession::Terminate(std::string group) {

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -30,10 +31,10 @@ struct SessionShard final {
   Executor& io;
   FairQueue queue;
   ClusterView cluster;
-  // A stopping endpoint delivers nothing more to push consumers, and waits until the earlier leases have
-  // begun. Threads of both: any.
+  // A stopping endpoint pops nothing more, and waits until the messages that it has popped are delivered and
+  // leased, or returned. Threads of both: any.
   std::atomic<bool> stopping{false};
-  MemoryBudget leases_to_begin{SIZE_MAX};  // Only counts responses.
+  MemoryBudget unfinished_receives{SIZE_MAX};  // Only counts.
 };
 
 // The state of one gRPC client at this endpoint: its connections to the brokers and its settings. It knows no
@@ -61,6 +62,11 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   // Returns the client's unprocessed messages to their queues. `group` is empty for a producer. The session
   // then ends within seconds.
   Async<Done> Terminate(std::string group);
+  // Ends the client's long polls and asks it to connect to another endpoint.
+  void SendAway();
+  // The master and the group of each pop in flight.
+  using Pops = std::list<std::pair<TopicMaster, std::string>>;
+  Pops& pops() { return pops_; }
 
   const GrpcContext& context() const { return context_; }
   Executor& io() { return io_; }
@@ -133,6 +139,7 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   const std::shared_ptr<net::ResponseBacklog> backlog_;
   const std::function<void(const ClientSession&)> on_end_;
   BrokerLinks links_;
+  Pops pops_;
   Leases leases_;
   Renewals renewals_{*this};
   MasterWatches watches_{*this};

@@ -84,8 +84,6 @@ Result<Receive> ValidateReceive(ClientSession& session, const net::GrpcCall& cal
     return GrpcError(Code::kTooManyRequests, "the consumer holds ", session.renewals().size(),
                      " unacknowledged messages, which is the limit");
   }
-  if (request.auto_renew && session.shard().stopping.load())
-    return GrpcError(Code::kHaNotAvailable, "this broker is stopping; connect to another endpoint");
   const int64_t requested_ms =
       request.long_polling_timeout ? pb::MillisOf(*request.long_polling_timeout) : limits::kGrpcLongPollMsMax;
   if (requested_ms < 0) return GrpcError(Code::kIllegalPollingTime, "the long polling timeout is negative");
@@ -122,6 +120,7 @@ Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Rec
   auto find_group = session.cluster().FindGroup(*master, receive.group);
   const Result<GroupRef> group = co_await find_group;
   if (!group.ok()) co_return group.status();
+  if (session.shard().stopping.load()) co_return NoNewMessage();
   const auto wait = std::max(Millis(0), std::chrono::duration_cast<Millis>(until - session.now()));
   const proto::PopMessageRequestHeaderView header{.consumer_group = receive.group,
                                                   .topic = receive.topic,
@@ -144,7 +143,9 @@ Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Rec
                    [&rpc, &receive](const proto::Command& reply) {
                      receive.held = rpc.call->TryHold(ChainBytes(reply.body));
                    });
+  const auto in_flight = session.pops().emplace(session.pops().end(), *master, receive.group);
   Result<proto::Command> reply = co_await call;
+  session.pops().erase(in_flight);
   const int code = reply.status().wire_code();
   if (code == proto::ResponseCode::kPollingTimeout || code == proto::ResponseCode::kPullNotFound)
     co_return NoNewMessage();
@@ -188,6 +189,7 @@ Async<proto::Command> PopFromAnyMaster(ClientSession& session, net::GrpcRequest&
     auto lookup = session.cluster().FindTopic(receive.topic);
     const Result<TopicLayoutRef> layout = co_await lookup;
     if (!layout.ok()) co_return layout.status();
+    if (session.shard().stopping.load()) co_return NoNewMessage();
     const MasterChoice choice = ChooseMaster(session, **layout, receive, named);
     if (rpc.call->closed() || session.now() >= (choice.watch ? last_pop_by : receive.poll_until))
       co_return choice.if_none;
@@ -333,6 +335,7 @@ WriteOutcome WriteMessage(ClientSession& session, net::GrpcCall& call, const Pop
 Async<Done> WriteMessages(ClientSession& session, net::GrpcCall& call, const Receive& receive,
                           const PopReply& reply, WrittenResponse& written) {
   const TagFilter tags(receive.subscription);
+  // After a GOAWAY, a client may close its connection before it has confirmed the response.
   const bool refused = !receive.held || (receive.auto_renew && session.shard().stopping.load());
   // In an ordered queue, later messages must not overtake one that was not written.
   std::map<std::pair<proto::PopSource, QueueId>, WriteOutcome> blocked_queues;
@@ -358,7 +361,9 @@ Async<Done> WriteMessages(ClientSession& session, net::GrpcCall& call, const Rec
     // The client may repeat such a call with the same attempt id. Without a lease, it can get the same
     // handles.
     if (call.closed() && ordered && !receive.attempt_id.empty() && !reply.leasable) continue;
-    if (outcome == WriteOutcome::kPostponed) session.Run(ReturnUnprocessed(session, popped.delivery));
+    if (outcome != WriteOutcome::kPostponed) continue;
+    session.Run(ReturnUnprocessed(session, popped.delivery),
+                [delays_stop = session.shard().unfinished_receives.ForceTake(1)](const Result<Done>&) {});
   }
   co_return Done{};
 }
@@ -407,14 +412,14 @@ Async<Done> AcknowledgeEntry(ClientSession& session, Result<Delivery> delivery, 
 Async<Done> ReceiveMessage(ClientSession& session, net::GrpcRequest& rpc, pb::ReceiveMessageRequest request) {
   Result<Receive> receive = ValidateReceive(session, *rpc.call, std::move(request));
   if (!receive.ok()) co_return receive.status();
+  MemoryBudget::Units delays_stop = session.shard().unfinished_receives.ForceTake(1);
   auto pop = Pop(session, rpc, *receive);
   const Result<proto::Command> reply = co_await pop;
   if (!reply.ok()) co_return reply.status();
   const Result<PopReply> popped = ParsePopReply(*reply, *receive);
   if (!popped.ok()) co_return popped.status();
   rpc.call->Write(pb::Encode(pb::ReceiveMessageResponse{.status = ToClientStatus({})}));
-  WrittenResponse response{.leasable = popped->leasable};
-  if (receive->auto_renew) response.delays_stop = session.shard().leases_to_begin.ForceTake(1);
+  WrittenResponse response{.leasable = popped->leasable, .delays_stop = std::move(delays_stop)};
   auto write = WriteMessages(session, *rpc.call, *receive, *popped, response);
   (void)co_await write;
   if (!response.pushed.empty() || response.oversized)

@@ -36,8 +36,8 @@ constexpr std::string_view kMetadataKeys[] = {"x-mq-client-id", "x-mq-language",
                                               "authorization", "x-mq-date-time"};
 constexpr size_t kDescriptionBytesMax = 64;
 constexpr Duration kIsolationPollInterval = std::chrono::milliseconds(500);
-constexpr Duration kLeaseDrainTimeout = std::chrono::seconds(2);
-constexpr Duration kLeaseDrainPollInterval = std::chrono::milliseconds(5);
+constexpr Duration kReceiveDrainTimeout = std::chrono::seconds(2);
+constexpr Duration kReceiveDrainPollInterval = std::chrono::milliseconds(5);
 // Most clients label their local time as UTC, so the zone is ignored. All of them sign each call again.
 constexpr Duration kSignatureTimeTolerance = std::chrono::days(2);
 
@@ -249,12 +249,12 @@ void GrpcEndpoint::BeginStop() {
   CloseListener();
 }
 
-Async<Done> GrpcEndpoint::AwaitLeases(Executor& loop, MonoTime deadline) {
+Async<Done> GrpcEndpoint::AwaitReceives(Executor& loop, MonoTime deadline) {
   const Clock& clock = context_.env.clock();
-  deadline = std::min(deadline, clock.Monotonic() + kLeaseDrainTimeout);
-  const auto busy = [](const auto& shard) { return shard.second->leases_to_begin.bytes_in_use() > 0; };
+  deadline = std::min(deadline, clock.Monotonic() + kReceiveDrainTimeout);
+  const auto busy = [](const auto& shard) { return shard.second->unfinished_receives.bytes_in_use() > 0; };
   while (std::ranges::any_of(shards_, busy) && clock.Monotonic() < deadline)
-    (void)co_await SleepUntil(loop, clock.Monotonic() + kLeaseDrainPollInterval);
+    (void)co_await SleepUntil(loop, clock.Monotonic() + kReceiveDrainPollInterval);
   co_return Done{};
 }
 
@@ -268,7 +268,7 @@ void GrpcEndpoint::CloseListener() {
   listener.reset();  // Sends GOAWAY, so that the clients reconnect on new connections.
   const MutexLock lock(mutex_);
   for (const auto& [key, client] : clients_)
-    client.session->io().Post([session = client.session] { session->telemetry().RequestReconnect(); });
+    client.session->io().Post([session = client.session] { session->SendAway(); });
 }
 
 void GrpcEndpoint::OnRequest(net::GrpcRequest request) {

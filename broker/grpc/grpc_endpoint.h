@@ -39,9 +39,8 @@ class GrpcEndpoint final {
   const Endpoint& address() const { return address_; }
   // Stops accepting connections and tells the clients to reconnect. Calls in flight continue. Threads: any.
   void BeginStop();
-  // After BeginStop: waits until the messages that push consumers have received are leased, or until
-  // `deadline`.
-  Async<Done> AwaitLeases(Executor& loop, MonoTime deadline);
+  // After BeginStop: waits until no popped message depends on this endpoint, or until `deadline`.
+  Async<Done> AwaitReceives(Executor& loop, MonoTime deadline);
 
  private:
   struct Client {

@@ -23,20 +23,20 @@ constexpr Duration kLeaseBeginRetryDelay = std::chrono::seconds(1);
 // Leaves half of the invisible time for further attempts, which is enough for a failover.
 constexpr Duration kRenewalInterval = proto::kLeaseTimeout / 2;
 
-proto::Command LeaseRequest(const std::string& group, const std::string& client_id, LeaseAction action) {
-  return proto::MakeRequest(proto::RequestCode::kUpdateLease,
-                            proto::UpdateLeaseRequestHeader{group, client_id, static_cast<int32_t>(action)});
-}
-
 std::string RenewalKey(const Delivery& delivery) {
   return StrCat(delivery.group, ' ', delivery.topic, ' ', ReceiptHandleOf(delivery));
 }
 
 }  // namespace
 
+proto::Command Leases::RequestOf(const std::string& group, LeaseAction action) const {
+  return proto::MakeRequest(proto::RequestCode::kUpdateLease,
+                            proto::UpdateLeaseRequestHeader{group, client_id_, static_cast<int32_t>(action)});
+}
+
 Async<Done> Leases::Begin(std::vector<Delivery> deliveries) {
   const Delivery& first = deliveries.front();
-  proto::Command request = LeaseRequest(first.group, client_id_, LeaseAction::kBegin);
+  proto::Command request = RequestOf(first.group, LeaseAction::kBegin);
   proto::InFlightDeliveryList list;
   for (const Delivery& delivery : deliveries) {
     list.messages.push_back(
@@ -77,7 +77,7 @@ Async<Done> Leases::Release(std::string group) {
 // A heartbeat names no topics, and may be the only call that reaches this endpoint. But every master at which
 // a member has registered has the group's retry topic, unless retryQueueNums is 0.
 Async<Done> Leases::UpdateAtAllMasters(std::string group, LeaseAction action) {
-  const proto::Command request = LeaseRequest(group, client_id_, action);
+  const proto::Command request = RequestOf(group, action);
   // This broker needs no route, which it may lack after a restart.
   session_.Run(session_.Tell({.local = true}, request));
   std::set<std::string> topics = topics_;

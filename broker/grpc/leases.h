@@ -22,6 +22,7 @@ class Leases final {
   Leases(ClientSession& session, std::string client_id)
       : session_(session), client_id_(std::move(client_id)) {}
   const std::string& client_id() const { return client_id_; }
+  proto::Command RequestOf(const std::string& group, proto::LeaseAction action) const;
 
   // Call when the client has received these messages of one pop. Retries through a failover.
   Async<Done> Begin(std::vector<Delivery> deliveries);

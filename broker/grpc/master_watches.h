@@ -40,13 +40,13 @@ class MasterWatches final {
                               const SubscriptionData& subscription);
   // Completes when any watch has changed, or at `until`.
   void AwaitChange(MonoTime until, Completion<Done> done);
+  void WakeReceives();
   // Call every few seconds.
   void Prune();
 
  private:
   Async<Done> Park(std::shared_ptr<Watch> watch, TopicMaster master, std::string group,
                    SubscriptionData subscription);
-  void WakeReceives();
 
   ClientSession& session_;
   std::map<std::string, std::shared_ptr<Watch>> watches_;

@@ -314,6 +314,19 @@ void PopPolls::CompleteAllOf(std::string_view user) {
   }
 }
 
+void PopPolls::CompleteAllOn(const net::Peer& connection, const std::string& group) {
+  std::vector<uint64_t> ids;
+  for (auto at = by_subscription_.lower_bound({group, ""});
+       at != by_subscription_.end() && at->first.first == group; ++at)
+    ids.insert(ids.end(), at->second.begin(), at->second.end());
+  for (const uint64_t id : ids) {
+    ParkedPoll& parked = parked_polls_.find(id)->second;
+    if (parked.request.peer()->id() != connection.id()) continue;
+    ReplyEmptyPoll(parked.request, parked.poll, {});
+    Unpark(id);
+  }
+}
+
 int32_t PopPolls::CountWaiting(const PopPoll& poll) const {
   const auto ids = by_subscription_.find({poll.group, poll.topic});
   if (ids == by_subscription_.end()) return 0;

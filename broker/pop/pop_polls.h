@@ -69,6 +69,7 @@ class PopPolls final {
   // Completes all parked polls with an empty response.
   void CompleteAll();
   void CompleteAllOf(std::string_view user);
+  void CompleteAllOn(const net::Peer& connection, const std::string& group);
   size_t size() const { return parked_polls_.size(); }
 
  private:

@@ -151,7 +151,7 @@ class PopRequestDecoder final {
     if (!header) return std::nullopt;
     PopLeaseUpdate update{{header->consumer_group, std::string(request_.holder().user), header->client_id},
                           static_cast<proto::LeaseAction>(header->action)};
-    if (update.action == kExtend || update.action == kRelease) return update;
+    if (update.action == kExtend || update.action == kRelease || update.action == kStopPolls) return update;
     if (update.action != kBegin)
       return Reject(ResponseCode::kInvalidParameter, StrCat("unknown lease action ", header->action));
     auto body = net::BodyOrReply<proto::InFlightDeliveryList>(request_);

@@ -320,10 +320,11 @@ MonoTime PopService::RunTermStep() {
   for (Job& job : std::exchange(deferred_acks_, {})) RunJob(std::move(job));
   for (int i = 0; i < kPopJobsPerStep && !jobs_.empty() && !term.journal.congested(); ++i) {
     Job job = TakeNextJob();
-    const bool reads = std::holds_alternative<PopPoll>(job.operation) ||
-                       std::holds_alternative<proto::GetInFlightRequestHeader>(job.operation);
+    const bool may_be_slow = std::holds_alternative<PopPoll>(job.operation) ||
+                             std::holds_alternative<PopLeaseUpdate>(job.operation) ||
+                             std::holds_alternative<proto::GetInFlightRequestHeader>(job.operation);
     RunJob(std::move(job));
-    if (reads && clock.Monotonic() - now > kPopJobTimeSlice) break;
+    if (may_be_slow && clock.Monotonic() - now > kPopJobTimeSlice) break;
   }
   term.retries.Expire();
   term.polls.Step();
@@ -364,6 +365,10 @@ void PopService::RejectJobs(const Status& error) {
 
 void PopService::RunJob(Job job) {
   const auto* lease = std::get_if<PopLeaseUpdate>(&job.operation);
+  if (lease != nullptr && lease->action == proto::LeaseAction::kStopPolls) {
+    term_->polls.CompleteAllOn(*job.request.peer(), lease->holder.group);
+    return ReplyOk(job.request);
+  }
   // A heartbeat writes nothing, so it also works while the disk is full.
   if (lease != nullptr && lease->action == proto::LeaseAction::kExtend) {
     UpdateLease(term_->tracker, *lease, deps_.env.clock().Monotonic());

@@ -105,6 +105,16 @@ TEST_F(GrpcLeaseTest, LongRestartRightAfterTheDelivery_KeepsIt) {
   EXPECT_EQ(InFlight().total, 0);
 }
 
+TEST_F(GrpcLeaseTest, EndpointStops_ItsPollsAtOtherMastersEndFirst) {
+  there_->Ack(Push(*there_));
+  pb::ReceiveMessageRequest request = PushReceiveRequest();
+  request.long_polling_timeout = pb::DurationOf(20'000);
+  const App::Stream poll = there_->Begin("ReceiveMessage", pb::Encode(request));
+  Run(seconds(1));
+  StopSlave();
+  EXPECT_EQ(there_->FinishReceive(poll).status.code, Code::kMessageNotFound);
+}
+
 TEST_F(GrpcLeaseTest, ThreeHours_EndIt_AlsoAcrossARestart) {
   Push(*here_);
   StopSlave();
