@@ -3,6 +3,7 @@
 
 grpc        Go, Java, Python and Node.js on OrbitMQ's endpoint, with and without access control
 grpc-proxy  the last three on Apache's proxy and Apache's broker, which validates the scenarios
+grpc-apache Java on OrbitMQ's endpoint in front of Apache's broker, which has no leases
 proxy       Java on Apache's proxy in front of OrbitMQ's broker, and those three with access control there
 """
 
@@ -11,12 +12,14 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import time
 
 from harness import check, free_ports, servers, wire
 from harness.certificates import make_certificates
 from interop import grpc_schema, peers
 from interop.context import SHORT_DELAYS
 from interop.grpc_scenarios import CASES, COMPRESSIONS, DENIALS, TRANSPORT, GrpcFixture, warm_up
+from interop.pop_fixture import await_events
 from interop.popping import TIMEOUT_SECONDS
 from interop.suite_access_control import INNER, SECRET, Secured
 from interop.suite_filters import set_property_filter
@@ -27,6 +30,7 @@ EXAMPLE_OF = {'java': 'Hello.java', 'python': 'hello.py', 'nodejs': 'hello.js', 
 PROXY_PROVIDER = 'org.apache.rocketmq.proxy.auth.Proxy{0}MetadataProvider'
 # Per language and server. More would risk the clients' default timeout of 3 s on a small machine.
 CONCURRENT_CASES = 2
+HOLD_SECONDS = 90  # Exceeds the invisible time of a push consumer's pop.
 
 # All differences between the two servers that the scenarios allow. In addition, servers.start_proxy lowers
 # the proxy's minimum invisible time (10 s) and long polling time (5 s), which OrbitMQ does not impose.
@@ -84,6 +88,33 @@ def grpc_proxy(context, report):
         running.enter_context(servers.without_load_shedding(pair))
         target = start_proxy(context, running, 'grpc-proxy', pair, NO_USERS)
         run_plans(report, start_clients(context, running, 'grpc-proxy', PROXY_LANGUAGES), [(target, CASES)])
+
+
+def grpc_apache(context, report):
+    with contextlib.ExitStack() as running:
+        apache, port = context.servers('apache'), free_ports(1)
+        running.enter_context(servers.without_load_shedding(apache))
+        conf = {'brokerClusterName': 'Endpoints', 'brokerName': 'endpoint', 'grpcServerPort': port,
+                'autoCreateTopicEnable': 'false'}
+        endpoint = servers.Servers('ours', context.build, context.peer_directory,
+                                   os.path.join(context.work, 'grpc-apache'), conf, registrar=apache.namesrv)
+        running.callback(endpoint.stop)
+        endpoint.start_broker()
+        endpoint.broker_process.await_boot()
+        target = Target('grpc-apache', apache, '127.0.0.1:%d' % port, PROXY, NO_USERS, None)
+        client = start_clients(context, running, 'grpc-apache', ('java',))['java'].ready()
+        report.case("grpc-apache: a slow listener keeps a message of Apache's broker", slow_listener,
+                    GrpcFixture(target, 'java', 'GrpcRenewed', client))
+
+
+def slow_listener(fixture):
+    fixture.create()
+    keys = fixture.send('m', 1, tag='Hold')
+    consumer = fixture.begin('push')
+    await_events(consumer, 'received', 1)
+    time.sleep(HOLD_SECONDS)
+    fixture.client.run('release', of=consumer.number)
+    fixture.finish(consumer, keys)
 
 
 def proxy(context, report):

@@ -15,7 +15,7 @@ from interop.suite_crossed import crossed
 from interop.suite_dedup import dedup
 from interop.suite_filters import filters
 from interop.suite_go_consumers import go_consumers
-from interop.suite_grpc import grpc, grpc_proxy, proxy
+from interop.suite_grpc import grpc, grpc_apache, grpc_proxy, proxy
 from interop.suite_later import later
 from interop.suite_light_queues import light_queues
 from interop.suite_metrics import metrics
@@ -69,6 +69,7 @@ SUITES = {
     'pop-mode': pop_mode,
     'grpc': grpc,
     'grpc-proxy': grpc_proxy,
+    'grpc-apache': grpc_apache,
     'proxy': proxy,
     'haproxy': haproxy,
     'nginx': nginx,
@@ -83,5 +84,5 @@ SUITES = {
 
 # These suites are too slow for every commit: they run Apache's proxy, restart Apache's servers many times, or
 # wait for minutes.
-MIXED_GROUPS = ('grpc-proxy', 'proxy', 'nginx-long', 'cluster', 'switch', 'migration')
+MIXED_GROUPS = ('grpc-proxy', 'grpc-apache', 'proxy', 'nginx-long', 'cluster', 'switch', 'migration')
 STAGES = {'interop': [name for name in SUITES if name not in MIXED_GROUPS], 'mixed-groups': MIXED_GROUPS}
