@@ -157,6 +157,7 @@ def rights_on_its_own_names_suffice_on_two_replica_groups(fixture):
     fixture.run("updateSubGroup", *group)
     fixture.run("resetOffsetByTime", "-g", "own-g", "-s", "0", *topic)
     assert fixture.json("statsAll", *topic)["topics"][0]["name"] == "own-t"
+    assert fixture.run("statsAll", *topic).stderr.count("the rates and totals are unknown") == 1
     assert fixture.run("deleteSubGroup", *group).stderr == ""
     fixture.topic("%DLQ%own-g")
     deleted = fixture.run("deleteSubGroup", *group, "--json")

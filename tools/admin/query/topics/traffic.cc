@@ -23,6 +23,9 @@ Traffic TrafficOf(Cluster& cluster, const std::vector<Endpoint>& masters, const 
   for (const auto& stats : cluster.admin().CallAll(&net::AdminStub::ViewStats, masters, header)) {
     if (!stats.ok()) {
       ReportIfUnreachable(cluster, stats.status());
+      if (stats.status().code() == StatusCode::kPermissionDenied)
+        cluster.observer().ReportIncomplete(
+            "the rates and totals are unknown: access to the cluster is denied");
       continue;
     }
     total.tps += stats->stats_minute.tps;
