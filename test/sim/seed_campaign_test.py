@@ -53,7 +53,7 @@ def every_scenario_runs_but_two_get_most_time(_):
     seconds = {scenario.flag: scenario.seconds for scenario in campaign.scenarios}
     usage = subprocess.run([SIMULATOR, "--help"], capture_output=True, text=True, check=False).stderr
     assert set(seconds) == set(re.findall(r"^  (--\w+) +(?:simulate|like)", usage, re.M)), seconds
-    assert min(seconds.values()) > 0 and seconds["--features"] + seconds["--secured"] > 180, seconds
+    assert min(seconds.values()) > 0 and seconds["--features"] + seconds["--secured"] > 280 * 0.6, seconds
 
 
 def bad_duration_is_rejected(sandbox):

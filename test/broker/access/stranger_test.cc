@@ -77,7 +77,8 @@ TEST_F(StrangerTest, EveryRequest_ThatChangesSomething_IsAuditedOrIsClientTraffi
       C::kSendMessage,      C::kSendMessageV2,   C::kSendBatchMessage,    C::kSendReplyMessage,
       C::kPullMessage,      C::kLitePullMessage, C::kSendReplyMessageV2,  C::kHeartBeat,
       C::kUnregisterClient, C::kLockBatchMq,     C::kConsumerSendMsgBack, C::kUnlockBatchMq,
-      C::kPopMessage,       C::kAckMessage,      C::kBatchAckMessage,     C::kChangeMessageInvisibletime};
+      C::kPopMessage,       C::kAckMessage,      C::kBatchAckMessage,     C::kChangeMessageInvisibletime,
+      C::kUpdateLease};
   const std::set<int32_t> shared = {C::kUpdateConsumerOffset, C::kEndTransaction, C::kRecallMessage};
   for (const HandlerRow& row : HandlerTable()) {
     const net::RequestKind& kind = row.request;
