@@ -87,7 +87,7 @@ void ClientSession::Tick() {
   watches_.Prune();
   ForgetEndedCalls();
   // Calls that have just ended get until the next tick to return their messages.
-  const bool idle = !std::exchange(active_, !calls_.empty()) && !leases_.busy();
+  const bool idle = !std::exchange(active_, !calls_.empty()) && keep_alives_.bytes_in_use() == 0;
   const bool has_left = telemetry_.has_had_stream() && renewals_.size() == 0;
   const bool gone = idle && (has_left || now() - last_request_ > kLingerTime);
   Duration silence_max =

@@ -64,6 +64,8 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   Async<Done> Terminate(std::string group);
   // Ends the client's long polls and asks it to connect to another endpoint.
   void SendAway();
+  // Until the result is destroyed, the session does not end for having no calls.
+  MemoryBudget::Units KeepAlive() { return keep_alives_.ForceTake(1); }
   // The master and the group of each pop in flight.
   using Pops = std::list<std::pair<TopicMaster, std::string>>;
   Pops& pops() { return pops_; }
@@ -140,6 +142,7 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   const std::function<void(const ClientSession&)> on_end_;
   BrokerLinks links_;
   Pops pops_;
+  MemoryBudget keep_alives_{SIZE_MAX};  // Only counts.
   Leases leases_;
   Renewals renewals_{*this};
   MasterWatches watches_{*this};

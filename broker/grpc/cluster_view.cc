@@ -105,6 +105,7 @@ Result<TopicQueue> QueueOfMessageGroup(const TopicLayout& layout, std::string_vi
 
 ClusterView::ClusterView(const GrpcContext& context, Executor& io)
     : context_(context),
+      io_(io),
       topics_(
           context.env.clock(), io, [](const TopicLayout& layout) { return layout.exists; },
           [this, &io](const std::string& topic, Completion<TopicLayoutRef> done) {
@@ -233,6 +234,7 @@ Async<TopicLayout> ClusterView::FetchLayout(std::string topic, Duration age_max)
 }
 
 Async<TopicLayoutRef> ClusterView::FetchTopic(std::string topic) {
+  const MonoTime asked_at = context_.env.clock().Monotonic();
   Result<TopicLayout> layout = co_await FetchLayout(topic, Duration::zero());
   if (!layout.ok()) co_return layout.status();
   // A NameServer that has just restarted knows no topics. If the topic's brokers are down instead, sends
@@ -242,6 +244,7 @@ Async<TopicLayoutRef> ClusterView::FetchTopic(std::string topic) {
     KeepUnlistedGroups(*previous, *layout);
     if (!layout->exists) {
       previous->gone_at = layout->gone_at;
+      previous->asked_at = asked_at;
       co_return previous;
     }
     KeepUnlistedMasters(*previous, *layout);
@@ -261,6 +264,7 @@ Async<TopicLayoutRef> ClusterView::FetchTopic(std::string topic) {
   const MonoTime now = context_.env.clock().Monotonic();
   layout->others_gone_at = previous != nullptr ? previous->others_gone_at : now + proto::kLeaseOutageMax;
   if (IsKnown(topic) && !layout->exists) layout->others_gone_at = now;  // The topic was deleted.
+  layout->asked_at = asked_at;
   // Start anywhere, or a topic with few messages would always use its first queue after a refresh.
   layout->next_turn = random_.Next();
   co_return std::make_shared<const TopicLayout>(*std::move(layout));
@@ -300,10 +304,23 @@ bool ClusterView::IsKnown(const std::string& topic) const {
   return layout != nullptr && layout->exists;
 }
 
-bool ClusterView::IsGone(const std::string& topic, const std::string& broker_name) const {
-  const TopicLayoutRef layout = topics_.Peek(topic);
-  return layout != nullptr && !layout->gone_at.contains(broker_name) &&
-         context_.env.clock().Monotonic() >= layout->others_gone_at;
+Async<bool> ClusterView::IsGone(std::string topic, std::string broker_name) {
+  const MonoTime began = context_.env.clock().Monotonic();
+  const auto is_absent = [&](const TopicLayoutRef& layout) {
+    return layout != nullptr && !layout->gone_at.contains(broker_name) &&
+           context_.env.clock().Monotonic() >= layout->others_gone_at;
+  };
+  // The group may be newer than the cached route. The first lookup may join one that began too early.
+  for (int lookups = 0; lookups < 2 && is_absent(topics_.Peek(topic)); ++lookups) {
+    const Duration until_refreshable = RefreshingCache<TopicLayout>::kSuspectAge + Millis(1);
+    (void)co_await SleepUntil(io_, context_.env.clock().Monotonic() + until_refreshable);
+    Refresh(topic);
+    auto lookup = FindTopic(topic);
+    (void)co_await lookup;
+    const TopicLayoutRef layout = topics_.Peek(topic);
+    if (is_absent(layout) && layout->asked_at >= began) co_return true;
+  }
+  co_return false;
 }
 
 void ClusterView::KeepUnlistedGroups(const TopicLayout& previous, TopicLayout& layout) const {

@@ -42,6 +42,7 @@ struct TopicLayout {
   mutable std::map<std::string, MonoTime> gone_at{};
   MonoTime others_gone_at =
       kNever;  // A group that was never listed may have stopped just before the first lookup.
+  mutable MonoTime asked_at{};            // When the last successful lookup began.
   mutable bool reported_missing = false;  // For ClusterView::ReportMissing.
   mutable uint64_t next_turn = 0;         // For ClusterView::NextQueue.
 };
@@ -82,8 +83,9 @@ class ClusterView final {
   void ReportMissing(const std::string& topic);
   // Whether the topic existed when it was last looked up.
   bool IsKnown(const std::string& topic) const;
-  // Whether the topic's route has not mentioned this replica group for five minutes.
-  bool IsGone(const std::string& topic, const std::string& broker_name) const;
+  // Whether the topic's route has not mentioned this replica group for five minutes, and a new lookup
+  // confirms that. Never fails.
+  Async<bool> IsGone(std::string topic, std::string broker_name);
   // Makes NextQueue prefer other masters for a few seconds.
   void Avoid(const TopicMaster& master);
   // Chooses among the writable queues in turn. `master` is null if there is none.
@@ -102,6 +104,7 @@ class ClusterView final {
   proto::TopicRouteData LocalRoute(std::string_view topic) const;
 
   const GrpcContext& context_;
+  Executor& io_;
   RefreshingCache<TopicLayout> topics_;
   RefreshingCache<proto::SubscriptionGroupConfig> groups_;  // By "ADDRESS GROUP".
   std::map<Endpoint, MonoTime> avoided_until_;

@@ -120,7 +120,8 @@ Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Rec
   auto find_group = session.cluster().FindGroup(*master, receive.group);
   const Result<GroupRef> group = co_await find_group;
   if (!group.ok()) co_return group.status();
-  if (session.shard().stopping.load()) co_return NoNewMessage();
+  // The pop of a cancelled call could take the messages of its repetition.
+  if (session.shard().stopping.load() || rpc.call->closed()) co_return NoNewMessage();
   const auto wait = std::max(Millis(0), std::chrono::duration_cast<Millis>(until - session.now()));
   const proto::PopMessageRequestHeaderView header{.consumer_group = receive.group,
                                                   .topic = receive.topic,
@@ -371,8 +372,11 @@ Async<Done> WriteMessages(ClientSession& session, net::GrpcCall& call, const Rec
 // A client never acknowledges a message that it has not received, so such a message must expire.
 Async<Done> FollowResponse(ClientSession& session, std::shared_ptr<net::GrpcCall> call,
                            WrittenResponse response) {
-  const Result<Done> received =
-      co_await Await<Done>([&](auto done) { std::exchange(call, nullptr)->WhenReceived(std::move(done)); });
+  const MemoryBudget::Units alive = session.KeepAlive();
+  const Result<Done> received = co_await Await<Done>([&](auto done) {
+    // Only on its own thread can the session not end while the completion resumes it.
+    std::exchange(call, nullptr)->WhenReceived(session.shard().io, std::move(done));
+  });
   if (!received.ok() && !BugInjected(Bug::kLeaseUnreceived)) {
     for (const Delivery& delivery : response.pushed) {
       (void)session.renewals().Take(delivery);

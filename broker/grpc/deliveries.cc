@@ -73,7 +73,9 @@ Async<proto::Command> CallMasterOf(ClientSession& session, const Delivery& deliv
       error.wire_code() == proto::ResponseCode::kMessageIllegal)
     co_return GrpcError(pb::Code::kInvalidReceiptHandle, error.text());
   if (!no_route && ToClientStatus(error).code < pb::Code::kInternalServerError) co_return reply;
-  if (session.cluster().IsGone(delivery.topic, delivery.broker_name)) {
+  auto lookup = session.cluster().IsGone(delivery.topic, delivery.broker_name);
+  const Result<bool> gone = co_await lookup;
+  if (*gone) {
     co_return GrpcError(pb::Code::kInvalidReceiptHandle, "replica group ", Printable(delivery.broker_name),
                         " no longer serves topic ", delivery.topic);
   }

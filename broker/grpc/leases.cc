@@ -47,7 +47,6 @@ Async<Done> Leases::Begin(std::vector<Delivery> deliveries) {
   }
   request.body.emplace_back(proto::EncodeBody(list));
   AddTopic(first.topic);
-  ++beginning_;
   for (const MonoTime deadline = session_.now() + proto::kLeaseOutageMax; session_.now() < deadline;) {
     auto call =
         session_.CallByName(first.topic, first.broker_name, request, ClientSession::kBackgroundTimeout);
@@ -56,7 +55,6 @@ Async<Done> Leases::Begin(std::vector<Delivery> deliveries) {
     if (reply.ok() || code == StatusCode::kPermissionDenied || code == StatusCode::kNotSupported) break;
     (void)co_await SleepUntil(session_.io(), session_.now() + kLeaseBeginRetryDelay);
   }
-  --beginning_;
   co_return Done{};
 }
 

@@ -32,8 +32,6 @@ class Leases final {
   void Extend(const std::string& group);
   // Returns the client's messages to their queues.
   Async<Done> Release(std::string group);
-  // Whether the session must live on, because the client's messages depend on it.
-  bool busy() const { return beginning_ > 0; }
 
  private:
   Async<Done> UpdateAtAllMasters(std::string group, proto::LeaseAction action);
@@ -42,7 +40,6 @@ class Leases final {
   const std::string client_id_;
   std::set<std::string> topics_;
   MonoTime next_extension_{};
-  size_t beginning_ = 0;
 };
 
 // Emulates leases at Apache's brokers, which have none, by changing each message's invisible time. Like

@@ -61,13 +61,13 @@ class RefreshingCache final {
     return found == entries_.end() ? nullptr : found->second.value;
   }
 
-  // Makes the next Find wait for a refresh, unless the value is very recent.
+  // Makes the next Find wait for a refresh, unless the value is more recent than this.
+  static constexpr Duration kSuspectAge = std::chrono::milliseconds(100);
   void Suspect(const std::string& key) {
     if (const auto found = entries_.find(key); found != entries_.end()) found->second.suspect = true;
   }
 
  private:
-  static constexpr Duration kSuspectAge = std::chrono::milliseconds(100);
   static constexpr Duration kRefreshAge = std::chrono::seconds(3);
   static constexpr Duration kWaitAge = std::chrono::seconds(10);
   // How long callers wait for a refresh before they get the previous value.

@@ -28,8 +28,11 @@ std::shared_ptr<PopConsumer> PopConsumers::FindOrCreate(const net::ServerRequest
   std::weak_ptr<PopConsumer>& known = consumers_[{pop.peer()->id(), group}];
   std::shared_ptr<PopConsumer> consumer = known.lock();
   // A proxy pops for several users on one connection.
-  if (consumer == nullptr || consumer->user() != pop.holder().user)
-    known = consumer = std::make_shared<PopConsumer>(pop.peer()->id(), pop.holder(), pop.command().language);
+  if (consumer == nullptr || consumer->user() != pop.holder().user) {
+    const std::string address = pop.peer()->remote().ToString();
+    const Holder holder{.name = address, .user = pop.holder().user};
+    known = consumer = std::make_shared<PopConsumer>(pop.peer()->id(), holder, pop.command().language);
+  }
   return consumer;
 }
 

@@ -314,14 +314,18 @@ void PopPolls::CompleteAllOf(std::string_view user) {
   }
 }
 
-void PopPolls::CompleteAllOn(const net::Peer& connection, const std::string& group) {
+void PopPolls::CompleteAllFor(const PopLeaseUpdate& update, const net::Peer& sender) {
+  const auto& [group, user, client_id] = update.holder;
   std::vector<uint64_t> ids;
   for (auto at = by_subscription_.lower_bound({group, ""});
        at != by_subscription_.end() && at->first.first == group; ++at)
     ids.insert(ids.end(), at->second.begin(), at->second.end());
   for (const uint64_t id : ids) {
     ParkedPoll& parked = parked_polls_.find(id)->second;
-    if (parked.request.peer()->id() != connection.id()) continue;
+    const bool of_holder =
+        !client_id.empty() && parked.poll.lease_holder == client_id && parked.reservation.user() == user;
+    const bool released = update.action == proto::LeaseAction::kRelease && of_holder;
+    if (!released && parked.request.peer()->id() != sender.id()) continue;
     ReplyEmptyPoll(parked.request, parked.poll, {});
     Unpark(id);
   }

@@ -69,7 +69,8 @@ class PopPolls final {
   // Completes all parked polls with an empty response.
   void CompleteAll();
   void CompleteAllOf(std::string_view user);
-  void CompleteAllOn(const net::Peer& connection, const std::string& group);
+  // Completes the polls that a kStopPolls or kRelease from `sender` ends.
+  void CompleteAllFor(const PopLeaseUpdate& update, const net::Peer& sender);
   size_t size() const { return parked_polls_.size(); }
 
  private:

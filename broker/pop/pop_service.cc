@@ -366,7 +366,7 @@ void PopService::RejectJobs(const Status& error) {
 void PopService::RunJob(Job job) {
   const auto* lease = std::get_if<PopLeaseUpdate>(&job.operation);
   if (lease != nullptr && lease->action == proto::LeaseAction::kStopPolls) {
-    term_->polls.CompleteAllOn(*job.request.peer(), lease->holder.group);
+    term_->polls.CompleteAllFor(*lease, *job.request.peer());
     return ReplyOk(job.request);
   }
   // A heartbeat writes nothing, so it also works while the disk is full.
@@ -398,6 +398,9 @@ void PopService::RunJob(Job job) {
         });
   }
   if (lease != nullptr) {
+    // A parked pop would take the released messages again.
+    if (lease->action == proto::LeaseAction::kRelease)
+      term_->polls.CompleteAllFor(*lease, *job.request.peer());
     UpdateLease(term_->tracker, *lease, deps_.env.clock().Monotonic());
   } else if (!Ack(std::get<PopAcks>(job.operation))) {
     return deferred_acks_.push_back(std::move(job));

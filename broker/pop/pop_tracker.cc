@@ -36,6 +36,8 @@ constexpr size_t kBytesBetweenSnapshotsMin = 4 << 20;
 constexpr size_t kBytesBetweenSnapshotsPerEntry = 128;
 constexpr int kSnapshotEntriesPerStep = 512;
 constexpr int64_t kQueueNotStarted = -1;
+// Heartbeats would hide a message whose acknowledgement was lost for hours, and block an ordered queue.
+constexpr Millis kDoubtfulLeaseTime = std::chrono::minutes(5);
 // An endpoint needs this long to find a new master and to repeat the request that begins a lease.
 constexpr Duration kLeaseOfferGracePeriod = std::chrono::seconds(15);
 
@@ -59,6 +61,18 @@ InFlightMessage ReadInFlight(ByteReader& in, MonoTime now, Millis age) {
   message.copy_target = static_cast<PopCopyTarget>(in.Read<uint8_t>());
   message.copy_offset_min = in.Read<int64_t>();
   return message;
+}
+
+// Whether acknowledgements that followed this journal record may have been lost, although they had succeeded.
+bool MayLackLaterAcks(const PopContext& context, const MessageView& record) {
+  const auto options = context.service.options.Get();
+  const store::RecoveryReport& recovery = context.store.recovery();
+  if (record.log_offset < recovery.log_end && !recovery.clean_shutdown &&
+      options->flush_disk_type != store::FlushMode::kSync)
+    return true;
+  const bool replicated_in_sync =
+      options->enable_controller_mode || options->broker_role == BrokerRole::kSyncMaster;
+  return record.store_host != context.service.identity.store_host && !replicated_in_sync;
 }
 
 void AdvanceNextOffset(PopQueue& queue, int64_t next) {
@@ -439,6 +453,8 @@ bool PopTracker::ApplyRecord(const MessageView& record, std::string_view entries
       next_consumer = std::make_shared<PopConsumer>(0, Holder{.user = ReadShortText(in)});
     } else if (entry == Entry::kLeaseHolder) {
       next_lease_time = Millis(offset);
+      if (MayLackLaterAcks(context_, record))
+        next_lease_time = std::min(next_lease_time, age + kDoubtfulLeaseTime);
       next_lease_holder = ReadShortText(in);
     } else if (entry == Entry::kInFlight || entry == Entry::kSameAsPrevious) {
       if (entry == Entry::kInFlight) {

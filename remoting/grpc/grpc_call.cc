@@ -58,9 +58,13 @@ void GrpcCall::SetAuthenticated(PrincipalRef principal) {
   (void)connection_->SetAuthenticated(std::move(principal));
 }
 
-void GrpcCall::WhenReceived(Completion<Done> done) {
-  RunOnSession([id = stream_id_, done = std::move(done)](Http2Session& session) mutable {
-    session.WhenReceived(id, std::move(done));
+void GrpcCall::WhenReceived(Executor& executor, Completion<Done> done) {
+  Completion<Done> forward = [&executor, done = std::move(done)](Result<Done> received) mutable {
+    (void)executor.Post(
+        [done = std::move(done), received = std::move(received)]() mutable { done(received); });
+  };
+  RunOnSession([id = stream_id_, forward = std::move(forward)](Http2Session& session) mutable {
+    session.WhenReceived(id, std::move(forward));
   });
 }
 

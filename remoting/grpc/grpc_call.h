@@ -79,9 +79,9 @@ class GrpcCall final {
   // connection if the user has too many. Threads: io().
   void SetAuthenticated(PrincipalRef principal);
   // `done` succeeds once the peer, which may be a load balancer, has the whole response. It gets kCancelled
-  // if the call is reset or the connection closes first. It runs on any thread, and must only post a task.
-  // Call this at most once, before Finish.
-  void WhenReceived(Completion<Done> done);
+  // if the call is reset or the connection closes first. It runs on `executor`, one of the server's, unless
+  // that has stopped. Call this at most once, before Finish.
+  void WhenReceived(Executor& executor, Completion<Done> done);
   // Sends an encoded message. Does nothing if the call has ended.
   void Write(std::string message);
   // Ends the call after the messages written so far. Later calls do nothing.

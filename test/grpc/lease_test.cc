@@ -79,6 +79,9 @@ TEST_F(GrpcLeaseTest, FailureAtAnotherEndpoint_EndsIt_AndALateBeginDoesNotRevive
 
 TEST_F(GrpcLeaseTest, TerminationAtAnotherEndpoint_ReturnsTheMessage) {
   Push(*here_);
+  pb::ReceiveMessageRequest next = PushReceiveRequest();
+  next.long_polling_timeout = pb::DurationOf(20'000);
+  here_->Begin("ReceiveMessage", pb::Encode(next));
   Run(seconds(2));
   there_->Call("NotifyClientTermination", pb::NotifyClientTerminationRequest{Named("G")});
   EXPECT_EQ(AttemptOfRival(), 1);
@@ -113,6 +116,27 @@ TEST_F(GrpcLeaseTest, EndpointStops_ItsPollsAtOtherMastersEndFirst) {
   Run(seconds(1));
   StopSlave();
   EXPECT_EQ(there_->FinishReceive(poll).status.code, Code::kMessageNotFound);
+}
+
+TEST_F(GrpcLeaseTest, CrashThatMayHaveLostAcks_ShortensItToFiveMinutes) {
+  BrokerOptions options = WithGrpc();
+  options.flush_disk_type = store::FlushMode::kAsync;
+  Push(*here_);
+  there_->Idle(seconds(20));
+  Crash();
+  Start(options);
+  there_->Idle(seconds(290));
+  EXPECT_EQ(AttemptOfRival(), 0);
+  there_->Idle(seconds(15));
+  EXPECT_EQ(AttemptOfRival(), 2);
+}
+
+TEST_F(GrpcLeaseTest, ReplicaGroupIsNewerThanTheCachedRoute_AcksDoNotGet40013) {
+  here_->Route();
+  here_->Idle(seconds(310));
+  here_->Route();
+  CreateTopicAtSecond(1);
+  EXPECT_EQ(here_->AckHandle("0 1 60000 0 0 b1 0 0 0 R"), Code::kHaNotAvailable);
 }
 
 TEST_F(GrpcLeaseTest, ThreeHours_EndIt_AlsoAcrossARestart) {
