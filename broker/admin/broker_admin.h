@@ -26,7 +26,9 @@ namespace orbitmq::broker {
 
 // Handles admin requests about the broker itself: configuration (25, 26, 900233, 900234), runtime info (28,
 // 900239), statistics (315), consume queue entries (321), shared limits (900221, 900236), and cleanup (306,
-// 329). Threads: the admin executor.
+// 329).
+//
+// Threads: the admin executor.
 class BrokerAdmin final {
  public:
   struct Dependencies {

@@ -30,11 +30,10 @@ inline constexpr std::chrono::hours kLeaseTimeMax{3};
 inline constexpr std::chrono::minutes kLeaseOutageMax{5};
 
 enum class LeaseAction : int32_t {
-  kExtend = 0,   // The client has sent a heartbeat.
-  kRelease = 1,  // The client has shut down, so its messages return without using up an attempt.
-  kBegin = 2,    // The listed messages have reached the client.
-  kStopPolls =
-      3,  // The endpoint is stopping, so the group's parked pops on this connection end without messages.
+  kExtend = 0,     // The client has sent a heartbeat.
+  kRelease = 1,    // The client has shut down, so its messages return without using up an attempt.
+  kBegin = 2,      // The listed messages have reached the client.
+  kStopPolls = 3,  // The endpoint is stopping, so the group's parked pops on this connection end.
 };
 
 // UPDATE_LEASE (900238). For kBegin, the body is an InFlightDeliveryList.
