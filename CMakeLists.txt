@@ -44,6 +44,10 @@ elseif(NOT ORBITMQ_SDK_ONLY OR ORBITMQ_BUILD_TESTS)
     "ORBITMQ_BUILD_TESTS off, and build the servers and tests separately.")
 endif()
 
+if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT ORBITMQ_SDK_ONLY)
+  message(FATAL_ERROR "The servers and tools need Linux. To build the SDK, pass -DORBITMQ_SDK_ONLY=ON.")
+endif()
+
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)

@@ -32,7 +32,7 @@ class OrbitmqRecipe(ConanFile):
     def validate(self):
         """Rejects unsupported platforms."""
         if self.settings.os != "Linux":
-            raise ConanInvalidConfiguration("OrbitMQ runs on Linux only")
+            raise ConanInvalidConfiguration("this recipe supports only Linux; on macOS, build with CMake")
 
     def requirements(self):
         """Declares the link dependencies. Their headers are not exposed to applications."""
@@ -74,6 +74,8 @@ class OrbitmqRecipe(ConanFile):
         """Uses the same package and target names as a plain installation."""
         self.cpp_info.libs = ["orbitmq"]
         self.cpp_info.system_libs = ["pthread"]
+        if self.settings.get_safe("compiler.libcxx") == "libc++":
+            self.cpp_info.defines = ["ORBITMQ_USES_LIBCXX"]
         self.cpp_info.set_property("cmake_file_name", "OrbitMQ")
         self.cpp_info.set_property("cmake_target_name", "OrbitMQ::client")
         self.cpp_info.set_property("pkg_config_name", "orbitmq-client")

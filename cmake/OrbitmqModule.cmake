@@ -42,7 +42,7 @@ target_include_directories(orbitmq_flags INTERFACE
 target_compile_options(orbitmq_flags INTERFACE
   -Wall -Wextra -Wconversion -Wno-sign-conversion -Wshadow=local -fno-omit-frame-pointer
   -ffunction-sections -fdata-sections)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   # Clang does not support -Wshadow=local.
   get_target_property(_flags orbitmq_flags INTERFACE_COMPILE_OPTIONS)
   list(REMOVE_ITEM _flags -Wshadow=local)
@@ -86,8 +86,11 @@ if(ORBITMQ_SANITIZE)
 endif()
 # A parent project chooses its own hardening, and sanitizers check the same more thoroughly.
 if(PROJECT_IS_TOP_LEVEL AND NOT ORBITMQ_SANITIZE AND NOT ORBITMQ_COVERAGE)
-  target_compile_options(orbitmq_flags INTERFACE -fstack-protector-strong -fstack-clash-protection)
-  target_link_options(orbitmq_flags INTERFACE LINKER:-z,relro,-z,now,-z,noexecstack)
+  target_compile_options(orbitmq_flags INTERFACE -fstack-protector-strong)
+  if(NOT APPLE)
+    target_compile_options(orbitmq_flags INTERFACE -fstack-clash-protection)
+    target_link_options(orbitmq_flags INTERFACE LINKER:-z,relro,-z,now,-z,noexecstack)
+  endif()
   # It needs optimization, and a distribution's flags may already choose a level.
   string(TOUPPER "${CMAKE_BUILD_TYPE}" _type)
   set(_flags "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${_type}}")
@@ -101,9 +104,22 @@ if(ORBITMQ_COVERAGE)
 endif()
 target_link_libraries(orbitmq_flags INTERFACE Threads::Threads)
 
+# ORBITMQ_ABI_DEFINITIONS tells orbitmq/requirements.h which standard library the SDK is built with.
+block(PROPAGATE ORBITMQ_ABI_DEFINITIONS)
+  include(CheckCXXSymbolExists)
+  # A parent project may select it with add_compile_options, which the check would not see.
+  get_directory_property(options COMPILE_OPTIONS)
+  string(REGEX MATCH "-stdlib=[a-z+]+" CMAKE_REQUIRED_FLAGS "${options}")
+  check_cxx_symbol_exists(_LIBCPP_VERSION cstddef ORBITMQ_HAVE_LIBCXX)
+  if(ORBITMQ_HAVE_LIBCXX)
+    set(ORBITMQ_ABI_DEFINITIONS ORBITMQ_USES_LIBCXX)
+  endif()
+endblock()
+target_compile_definitions(orbitmq_flags INTERFACE ${ORBITMQ_ABI_DEFINITIONS})
+
 # Linking dominates an incremental build, so use the fastest available linker. A parent project chooses its
 # own.
-if(PROJECT_IS_TOP_LEVEL)
+if(PROJECT_IS_TOP_LEVEL AND NOT APPLE)
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=lld ORBITMQ_HAVE_LLD)
   if(ORBITMQ_HAVE_LLD)
@@ -156,7 +172,7 @@ endif()
 # The labels used by ctest and test.sh. Each has a target tests_<label> that builds its executables.
 set(ORBITMQ_TEST_LABELS
   lint unit sim injected e2e console shells install bare fuzz golden interop mixed-groups dropin bench-smoke
-  asan races tsan)
+  asan races tsan platforms)
 if(ORBITMQ_BUILD_TESTS)
   foreach(label IN LISTS ORBITMQ_TEST_LABELS)
     add_custom_target(tests_${label})

@@ -27,6 +27,31 @@ function(orbitmq_check_version_header)
 endfunction()
 orbitmq_check_version_header()
 
+# A plugin that uses the SDK may be unloaded at any time, even while an SDK thread is still exiting after the
+# last handle was destroyed. macOS needs no flag: it never unloads code that has thread-local variables.
+if(NOT APPLE)
+  set(ORBITMQ_NO_UNLOAD -Wl,-z,nodelete)
+endif()
+list(TRANSFORM ORBITMQ_ABI_DEFINITIONS PREPEND -D OUTPUT_VARIABLE ORBITMQ_PC_DEFINITIONS)
+# Precedes the file name of a static library in a pkg-config file. Apple's linker has no -l: option.
+if(APPLE)
+  set(ORBITMQ_PC_ARCHIVE "\${libdir}/")
+else()
+  set(ORBITMQ_PC_ARCHIVE "-l:")
+endif()
+
+# Sets the link options of a shared library that contains the SDK. `symbols` is its version script. macOS has
+# none, and instead binds each import to the library that it was linked against.
+function(orbitmq_link_shared target symbols)
+  if(APPLE)
+    target_link_options(${target} PRIVATE -Wl,-dead_strip)
+  else()
+    target_link_options(${target} PRIVATE -Wl,--gc-sections ${ORBITMQ_NO_UNLOAD}
+      "-Wl,--version-script=${symbols}")
+    set_target_properties(${target} PROPERTIES LINK_DEPENDS "${symbols}")
+  endif()
+endfunction()
+
 # orbitmq_sdk(MODULES common remoting client)
 # Builds the shared library liborbitmq (target orbitmq, alias OrbitMQ::client) from the objects of these
 # modules, which must already be declared. Third-party libraries are linked privately, so SDK users never need
@@ -47,18 +72,15 @@ function(orbitmq_sdk)
   add_library(orbitmq SHARED ${objects})
   add_library(OrbitMQ::client ALIAS orbitmq)
   target_compile_features(orbitmq PUBLIC cxx_std_20)
+  target_compile_definitions(orbitmq INTERFACE ${ORBITMQ_ABI_DEFINITIONS})
   target_include_directories(orbitmq PUBLIC
     "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/common/include>"
     "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include>"
     "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
   target_link_libraries(orbitmq PRIVATE $<BUILD_INTERFACE:orbitmq_flags> ${libraries})
-  set(symbols "${PROJECT_SOURCE_DIR}/cmake/orbitmq.symbols")
-  # nodelete: a plugin that uses the SDK may be unloaded at any time, even while an SDK thread is still
-  # exiting after the last handle was destroyed.
-  target_link_options(orbitmq PRIVATE -Wl,--gc-sections -Wl,-z,nodelete "-Wl,--version-script=${symbols}")
+  orbitmq_link_shared(orbitmq "${PROJECT_SOURCE_DIR}/cmake/orbitmq.symbols")
   set_target_properties(orbitmq PROPERTIES
     LINKER_LANGUAGE CXX
-    LINK_DEPENDS "${symbols}"
     VERSION "${PROJECT_VERSION}"
     SOVERSION "${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}"
     EXPORT_NAME client
@@ -130,7 +152,7 @@ function(orbitmq_static_library)
   add_custom_command(OUTPUT "${library}"
     COMMAND "${CMAKE_COMMAND}" "-DOUTPUT=${library}" "-DOBJECTS=${ARGN}" "-DSYMBOLS=${symbols}"
       "-DSTRIP=$<CONFIG:Release,MinSizeRel>" "-DLINK=${CMAKE_CXX_COMPILER};${flags}" "-DNM=${CMAKE_NM}"
-      "-DOBJCOPY=${CMAKE_OBJCOPY}" "-DAR=${CMAKE_AR}" -P "${script}"
+      "-DOBJCOPY=${CMAKE_OBJCOPY}" "-DAR=${CMAKE_AR}" "-DMACH_O=${APPLE}" -P "${script}"
     DEPENDS orbitmq "${script}" "${symbols}" COMMENT "Building the static library liborbitmq.a" VERBATIM)
   add_custom_target(orbitmq_static ALL DEPENDS "${library}")
   if(PROJECT_IS_TOP_LEVEL)

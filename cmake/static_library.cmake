@@ -2,7 +2,7 @@
 # Run with `cmake -P` to build liborbitmq.a as a single object whose only global symbols are those that the
 # shared library exports (decision 0078). Inputs: OUTPUT, the library; OBJECTS, its contents; SYMBOLS, the
 # shared library's version script; STRIP, whether to strip debug information; LINK, the compiler command for
-# linking; and the tools NM, OBJCOPY and AR.
+# linking; MACH_O, whether the target is macOS; and the tools NM, OBJCOPY and AR.
 get_filename_component(folder "${OUTPUT}" DIRECTORY)
 set(object "${folder}/orbitmq.o")
 set(list "${folder}/orbitmq.names")
@@ -10,6 +10,13 @@ set(list "${folder}/orbitmq.names")
 function(run)
   execute_process(COMMAND ${ARGN} COMMAND_ERROR_IS_FATAL ANY)
 endfunction()
+
+# The steps below need ELF and GNU ld, so on macOS the internal symbols are only hidden, not local.
+if(MACH_O)
+  file(REMOVE "${OUTPUT}")
+  run("${AR}" qcs "${OUTPUT}" ${OBJECTS})
+  return()
+endif()
 
 # Resolve section groups now. Otherwise the final link could discard a group in favour of the application's
 # copy with the same name, leaving local symbols pointing into the discarded section.

@@ -21,6 +21,7 @@ orbitmq_module(
     config/config_render.cc
     env/file_system.cc
     env/log.cc
+    env/platform.cc
     env/posix_file_system.cc
     env/posix_paths.cc
     env/coalesced_task.cc

@@ -21,12 +21,10 @@ get_target_property(sdk_libraries orbitmq LINK_LIBRARIES)
 add_library(rocketmq SHARED $<TARGET_OBJECTS:orbitmq_c_api> ${sdk_objects})
 target_include_directories(rocketmq INTERFACE include)
 target_link_libraries(rocketmq PRIVATE ${sdk_libraries} ${CMAKE_DL_LIBS})
-set(symbols "${CMAKE_CURRENT_SOURCE_DIR}/rocketmq.symbols")
-target_link_options(rocketmq PRIVATE -Wl,--gc-sections -Wl,-z,nodelete "-Wl,--version-script=${symbols}")
+orbitmq_link_shared(rocketmq "${CMAKE_CURRENT_SOURCE_DIR}/rocketmq.symbols")
 # Without VERSION, the SONAME is librocketmq.so, which existing programs ask for.
 set_target_properties(rocketmq PROPERTIES
   LINKER_LANGUAGE CXX
-  LINK_DEPENDS "${symbols}"
   LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib")
 if(ORBITMQ_SDK_ONLY)
   set_target_properties(orbitmq_c_api rocketmq PROPERTIES EXCLUDE_FROM_ALL ON)

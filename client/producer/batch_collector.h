@@ -55,7 +55,8 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
     std::string sharding_key;
     bool wait_store_ok = true;
     Duration timeout{0};
-    friend auto operator<=>(const BatchKey&, const BatchKey&) = default;
+    // `auto` would need <=> for std::optional, which libc++ 16 lacks.
+    friend std::strong_ordering operator<=>(const BatchKey&, const BatchKey&) = default;
   };
   // `message` must not be compressed or delayed.
   // `original_body`, if not null, is the string to which `message.body` refers, and lives until `done` is

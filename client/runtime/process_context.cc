@@ -2,12 +2,12 @@
 #include "client/runtime/process_context.h"
 
 #include <pthread.h>
-#include <unistd.h>
 
 #include <cstdlib>
 #include <vector>
 
 #include "common/env/log.h"
+#include "common/env/platform.h"
 
 namespace orbitmq::client {
 namespace {
@@ -79,8 +79,7 @@ thread_local ThreadLocals thread_locals;
     (Registry(), pthread_atfork(&BeforeFork, &AfterForkInParent, &AfterForkInChild) == 0);
 
 bool ProcessIsExiting() {
-  return exit_handlers_run.load(std::memory_order_acquire) ||
-         (thread_locals_destroyed && gettid() == getpid());
+  return exit_handlers_run.load(std::memory_order_acquire) || (thread_locals_destroyed && IsMainThread());
 }
 
 void LeakObject(std::shared_ptr<void> object) {

@@ -3,8 +3,7 @@
 
 #include <exception>
 
-#include <cxxabi.h>
-
+#include "common/env/thread_exit.h"
 #include "orbitmq/status.h"
 
 namespace orbitmq::client {
@@ -18,23 +17,14 @@ Status RunUserCode(Fn&& fn) {
   try {
     fn();
     return {};
+#if ORBITMQ_HAS_FORCED_UNWIND
   } catch (const abi::__forced_unwind&) {
     throw;
+#endif
   } catch (const std::exception& error) {
     return {StatusCode::kInternal, error.what()};
   } catch (...) {
     return {StatusCode::kInternal, "unknown exception, not derived from std::exception"};
-  }
-}
-
-// Calls `fn`. If `fn` exits the thread, calls `cleanup` while the stack unwinds.
-template <class Fn, class Cleanup>
-void OnThreadExit(Fn&& fn, Cleanup&& cleanup) {
-  try {
-    fn();
-  } catch (const abi::__forced_unwind&) {
-    cleanup();
-    throw;
   }
 }
 

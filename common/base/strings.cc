@@ -2,10 +2,17 @@
 #include "common/base/strings.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <clocale>
 #include <cmath>
+#include <cstdlib>
 
 #include "common/base/terminal_text.h"
 #include "common/base/utf8.h"
+
+#if defined(__APPLE__)
+#include <xlocale.h>
+#endif
 
 namespace orbitmq {
 namespace strings_internal {
@@ -120,9 +127,35 @@ std::string AsciiLower(std::string_view text) {
   return out;
 }
 
+std::from_chars_result DoubleFromChars(std::string_view text, double& value, std::chars_format format) {
+#if defined(__cpp_lib_to_chars)
+  return std::from_chars(text.data(), text.data() + text.size(), value, format);
+#else
+  // The application's locale may have a decimal comma.
+  static const locale_t kCLocale = newlocale(LC_ALL_MASK, "C", nullptr);
+  const std::from_chars_result invalid{text.data(), std::errc::invalid_argument};
+  // Unlike from_chars, strtod accepts a plus sign and leading whitespace, and takes the format from a prefix.
+  if (text.starts_with('+')) return invalid;
+  std::string copy(text.substr(0, text.find_first_of("xX \t\n\v\f\r")));
+  const size_t sign_bytes = text.starts_with('-') ? 1 : 0;
+  const std::string_view prefix = format == std::chars_format::hex ? "0x" : "";
+  copy.insert(sign_bytes, prefix);
+  char* end = nullptr;
+  errno = 0;
+  const double parsed = strtod_l(copy.c_str(), &end, kCLocale);
+  const auto used_bytes = static_cast<size_t>(end - copy.data());
+  if (used_bytes <= sign_bytes + prefix.size()) return invalid;
+  const char* const rest = text.data() + (used_bytes - prefix.size());
+  // strtod also reports a subnormal number as out of range.
+  if (errno == ERANGE && (parsed == 0 || std::isinf(parsed))) return {rest, std::errc::result_out_of_range};
+  value = parsed;
+  return {rest, std::errc()};
+#endif
+}
+
 std::optional<double> ParseDouble(std::string_view text) {
   double value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  const auto [end, error] = DoubleFromChars(text, value, std::chars_format::general);
   if (error != std::errc() || end != text.data() + text.size() || !std::isfinite(value)) return std::nullopt;
   return value;
 }

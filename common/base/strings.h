@@ -74,6 +74,9 @@ std::optional<T> ParseInt(std::string_view text) {
 std::optional<double> ParseDouble(std::string_view text);  // Finite numbers only.
 std::optional<bool> ParseBool(std::string_view text);      // "true" or "false", case-insensitive.
 
+// std::from_chars for a double, which libc++ lacks. `format` is general or hex.
+std::from_chars_result DoubleFromChars(std::string_view text, double& value, std::chars_format format);
+
 // Upper-case hex digits, two per byte.
 std::string ToHex(std::string_view bytes);
 void AppendHex(std::string& out, std::string_view bytes);

@@ -15,9 +15,12 @@ struct LogField {
   LogField(std::string_view k, std::string_view v) : key(k), value(v) {}
   LogField(std::string_view k, const char* v) : key(k), value(v) {}
   LogField(std::string_view k, const std::string& v) : key(k), value(v) {}
-  LogField(std::string_view k, int64_t v) : key(k), value(std::to_string(v)) {}
+  // Fundamental types, because platforms differ in which of them are int64_t, size_t and a duration's count.
   LogField(std::string_view k, int v) : key(k), value(std::to_string(v)) {}
-  LogField(std::string_view k, uint64_t v) : key(k), value(std::to_string(v)) {}
+  LogField(std::string_view k, long v) : key(k), value(std::to_string(v)) {}
+  LogField(std::string_view k, long long v) : key(k), value(std::to_string(v)) {}
+  LogField(std::string_view k, unsigned long v) : key(k), value(std::to_string(v)) {}
+  LogField(std::string_view k, unsigned long long v) : key(k), value(std::to_string(v)) {}
   std::string_view key;
   std::string value;
 };

@@ -19,6 +19,7 @@
 
 #include "common/base/reason.h"
 #include "common/base/strings.h"
+#include "common/env/platform.h"
 #include "common/env/posix_paths.h"
 
 namespace orbitmq {
@@ -67,7 +68,11 @@ class PosixMapping final : public Mapping {
     static const auto kPage = static_cast<size_t>(::sysconf(_SC_PAGESIZE));
     if (offset >= size_) return true;
     const size_t end = offset + std::min(count, size_ - offset);
+#if defined(__APPLE__)
+    std::array<char, 64> pages{};
+#else
     std::array<unsigned char, 64> pages{};
+#endif
     for (size_t at = offset / kPage * kPage; at < end; at += pages.size() * kPage) {
       const size_t bytes = std::min(pages.size() * kPage, end - at);
       if (::mincore(data_ + at, bytes, pages.data()) != 0) return true;
@@ -139,7 +144,7 @@ class PosixFile final : public File {
   }
 
   Status Sync() override {
-    if (RetryOnEintr([&] { return ::fdatasync(fd_.get()); }) == 0) return Status::Ok();
+    if (RetryOnEintr([&] { return SyncDataToMedia(fd_.get()); }) == 0) return Status::Ok();
     return ErrnoStatus("fdatasync", path_, errno).WithFatal();
   }
 
@@ -157,14 +162,13 @@ class PosixFile final : public File {
 
   Status Allocate(uint64_t size) override {
     if (size == 0) return Status::Ok();
+#if defined(__linux__)
     if (RetryOnEintr([&] { return ::fallocate(fd_.get(), 0, 0, static_cast<off_t>(size)); }) == 0)
       return Status::Ok();
-    const int error = errno;
-    if (error == EOPNOTSUPP || error == ENOSYS) {
-      return {StatusCode::kNotSupported,
-              StrCat("fallocate ", path_, ": the file system does not support preallocation")};
-    }
-    return ErrnoStatus("fallocate", path_, error);
+    if (errno != EOPNOTSUPP && errno != ENOSYS) return ErrnoStatus("fallocate", path_, errno);
+#endif
+    return {StatusCode::kNotSupported,
+            StrCat("fallocate ", path_, ": the file system does not support preallocation")};
   }
 
   Result<std::optional<uint64_t>> SeekData(uint64_t offset) override {
@@ -195,6 +199,7 @@ class PosixFile final : public File {
     return std::unique_ptr<Mapping>(std::make_unique<PosixMapping>(static_cast<char*>(data), size, path_));
   }
 
+#if defined(__linux__)
   void Advise(uint64_t offset, uint64_t count, Access access) override {
     if (access == Access::kWillSync) {
       // This call does not wait, so it does not consume a writeback error; fdatasync still reports it.
@@ -208,6 +213,7 @@ class PosixFile final : public File {
     // Fails only if the file system does not support the hint, which is harmless.
     (void)::posix_fadvise(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(count), advice);
   }
+#endif
 
  private:
   Descriptor fd_;
@@ -287,6 +293,7 @@ class PosixFileSystem final : public FileSystem {
         std::make_unique<PosixFile>(std::move(fd), path, mode != OpenMode::kReadOnly));
   }
 
+#if defined(__linux__)
   Result<std::unique_ptr<File>> CreateWithSize(const std::string& path, uint64_t bytes) override {
     const auto at = LocatePath(rules_, path);
     if (!at.ok()) return at.status();
@@ -310,10 +317,11 @@ class PosixFileSystem final : public FileSystem {
     }
     return std::unique_ptr<File>(std::make_unique<PosixFile>(std::move(fd), path, true));
   }
+#endif
 
   Status WritePrivateFile(const std::string& base, const std::string& path,
                           std::string_view content) override {
-    Descriptor dir_fd(RetryOnEintr([&] { return ::open(base.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC); }));
+    Descriptor dir_fd(RetryOnEintr([&] { return ::open(base.c_str(), kSearchDirectoryFlags); }));
     if (dir_fd.get() < 0) return ErrnoStatus("open", base, errno);
     const std::vector<std::string_view> names = Split(path, '/');
     for (size_t i = 0; i + 1 < names.size(); ++i) {
@@ -370,7 +378,8 @@ class PosixFileSystem final : public FileSystem {
       }
       entry.is_directory = S_ISDIR(info.st_mode);
       entry.size = static_cast<uint64_t>(info.st_size);
-      entry.modified_ms = static_cast<int64_t>(info.st_mtim.tv_sec) * 1000 + info.st_mtim.tv_nsec / 1000000;
+      const timespec modified = ModificationTime(info);
+      entry.modified_ms = static_cast<int64_t>(modified.tv_sec) * 1000 + modified.tv_nsec / 1000000;
       entries.push_back(std::move(entry));
     }
     std::sort(entries.begin(), entries.end(),
@@ -430,16 +439,18 @@ class PosixFileSystem final : public FileSystem {
   Status SyncDirectory(const std::string& directory) override {
     const auto fd = OpenDescriptor("open", directory, O_RDONLY | O_DIRECTORY);
     if (!fd.ok()) return fd.status();
-    if (RetryOnEintr([&] { return ::fsync(fd->get()); }) == 0) return Status::Ok();
+    if (RetryOnEintr([&] { return SyncToMedia(fd->get()); }) == 0) return Status::Ok();
     return ErrnoStatus("fsync", directory, errno).WithFatal();
   }
 
+#if defined(__linux__)
   Status SyncAll(const std::string& path) override {
     const Descriptor fd(RetryOnEintr([&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC); }));
     if (fd.get() < 0) return ErrnoStatus("open", path, errno);
     if (RetryOnEintr([&] { return ::syncfs(fd.get()); }) == 0) return Status::Ok();
     return ErrnoStatus("syncfs", path, errno).WithFatal();
   }
+#endif
 
   Result<DiskSpace> Space(const std::string& path) override {
     struct statvfs info = {};

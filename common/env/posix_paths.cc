@@ -55,14 +55,13 @@ bool IsAllowedTarget(const LinkRules& rules, const Descriptor& target) {
 // `path` is that of `name`, for errors.
 Result<Descriptor> EnterDirectory(const LinkRules& rules, const Descriptor& parent, const std::string& name,
                                   const std::string& path) {
-  constexpr int kFlags = O_PATH | O_DIRECTORY | O_CLOEXEC;
-  Descriptor child(::openat(parent.get(), name.c_str(), kFlags | O_NOFOLLOW));
+  Descriptor child(::openat(parent.get(), name.c_str(), kSearchDirectoryFlags | O_NOFOLLOW));
   if (child.get() >= 0) return child;
   const int error = errno;
   struct stat info = {};
   if (::fstatat(parent.get(), name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISLNK(info.st_mode))
     return ErrnoStatus("open", path, error);
-  Descriptor target(::openat(parent.get(), name.c_str(), kFlags));
+  Descriptor target(::openat(parent.get(), name.c_str(), kSearchDirectoryFlags));
   if (target.get() < 0 || !IsAllowedTarget(rules, target)) return LinkRejection(rules, path);
   return target;
 }
@@ -87,7 +86,7 @@ Result<PathLocation> LocatePath(const LinkRules& rules, const std::string& path)
       reached = root;
   }
   if (reached.empty()) return PathLocation{.name = path};
-  Descriptor directory(::open(reached.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  Descriptor directory(::open(reached.c_str(), kSearchDirectoryFlags));
   if (directory.get() < 0) return ErrnoStatus("open", reached, errno);
   std::vector<std::string_view> names = Split(std::string_view(path).substr(reached.size()), '/');
   if (path.ends_with('/')) names.back() = ".";

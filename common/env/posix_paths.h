@@ -13,6 +13,13 @@
 
 namespace orbitmq {
 
+// Opens a directory only to reach its entries, which needs no permission to read it.
+#if defined(O_PATH)
+inline constexpr int kSearchDirectoryFlags = O_PATH | O_DIRECTORY | O_CLOEXEC;
+#else
+inline constexpr int kSearchDirectoryFlags = O_SEARCH | O_CLOEXEC;
+#endif
+
 // Returns "<operation> <path>: <message>", with the code and reason that File documents.
 Status ErrnoStatus(std::string_view operation, std::string_view path, int error);
 

@@ -49,7 +49,7 @@ std::optional<double> ParseJavaDouble(std::string_view text) {
   // from_chars would accept a second sign, "inf" and "nan".
   if (text.substr(0, 1).find_first_of("-iInN") == 0) return std::nullopt;
   double value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, format);
+  const auto [end, error] = DoubleFromChars(text, value, format);
   if (error == std::errc::invalid_argument || end != text.data() + text.size()) return std::nullopt;
   if (error != std::errc()) value = OverflowsDouble(text, format) ? kInfinity : 0;
   return sign * value;

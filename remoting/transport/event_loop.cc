@@ -4,11 +4,8 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
-#include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
-#include <sys/syscall.h>
-#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,12 +16,19 @@
 #include <mutex>
 #include <utility>
 
-#include <cxxabi.h>
 #include <event2/event.h>
 #include <sched.h>
 #include <semaphore.h>
 
 #include "common/base/strings.h"
+#include "common/env/platform.h"
+#include "common/env/thread_exit.h"
+
+#if defined(__linux__)
+#include <sys/eventfd.h>
+#include <sys/syscall.h>
+#include <sys/timerfd.h>
+#endif
 
 namespace orbitmq::net {
 namespace {
@@ -32,25 +36,27 @@ namespace {
 // The most that one connection may read per loop iteration, so that a busy peer cannot starve the others.
 constexpr size_t kScratchBytes = size_t{256} << 10;
 constexpr int64_t kNanosPerSecond = 1'000'000'000;
-constexpr int kSignalMax = 64;
+constexpr int kSignalMax = std::min(64, NSIG - 1);
 
 // The executor that owns the current thread.
 thread_local const ThreadExecutor* current_executor = nullptr;
 
-timespec TimespecOf(MonoTime when) {
-  const auto nanos = when.time_since_epoch().count();
+timespec TimespecOf(std::chrono::nanoseconds span) {
+  const auto nanos = span.count();
   return {static_cast<time_t>(nanos / kNanosPerSecond), static_cast<long>(nanos % kNanosPerSecond)};
 }
 
+#if ORBITMQ_LINUX_IO && defined(__GLIBC__) && __GLIBC__ * 100 + __GLIBC_MINOR__ >= 230
+
 // The waiter for executors without sockets. Uses a semaphore, because a thread woken by a condition variable
 // contends for the waker's mutex, which costs both threads an extra system call.
-class SemaphoreWaiter final : public Waiter {
+class TaskWaiter final : public Waiter {
  public:
-  SemaphoreWaiter() { sem_init(&wakes_, 0, 0); }
-  ~SemaphoreWaiter() override { sem_destroy(&wakes_); }
+  TaskWaiter() { sem_init(&wakes_, 0, 0); }
+  ~TaskWaiter() override { sem_destroy(&wakes_); }
   void OnIterationEnd() override {}
   void Wait(MonoTime until) override {
-    const timespec at = TimespecOf(until);
+    const timespec at = TimespecOf(until.time_since_epoch());
     // The result does not matter: the executor checks its queue and timers next.
     (void)(until == kNever ? sem_wait(&wakes_) : sem_clockwait(&wakes_, CLOCK_MONOTONIC, &at));
   }
@@ -59,6 +65,61 @@ class SemaphoreWaiter final : public Waiter {
  private:
   sem_t wakes_;
 };
+
+#else
+
+// At most an hour, because macOS rejects very long timeouts.
+Duration DelayUntil(MonoTime until) {
+  const MonoTime now = SteadyNow();
+  return until <= now ? Duration(0) : std::min<Duration>(until - now, std::chrono::hours(1));
+}
+
+// The waiter for executors without sockets, if the C library lacks sem_clockwait. sem_timedwait and
+// std::condition_variable then wait on the wall clock, so setting that clock back would delay the executor's
+// timers.
+class TaskWaiter final : public Waiter {
+ public:
+  TaskWaiter() {
+    pthread_condattr_t attributes;
+    pthread_condattr_init(&attributes);
+#if !defined(__APPLE__)
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+#endif
+    pthread_cond_init(&changed_, &attributes);
+    pthread_condattr_destroy(&attributes);
+  }
+  ~TaskWaiter() override { pthread_cond_destroy(&changed_); }
+  void OnIterationEnd() override {}
+  void Wait(MonoTime until) override {
+    const MutexLock lock(mutex_);
+    if (!woken_) Sleep(until);
+    woken_ = false;
+  }
+  void Wake() override {
+    const MutexLock lock(mutex_);
+    woken_ = true;
+    pthread_cond_signal(&changed_);
+  }
+
+ private:
+  // May return early: the executor checks its queue and timers next.
+  void Sleep(MonoTime until) ORBITMQ_REQUIRES(mutex_) {
+    pthread_mutex_t* const held = mutex_.native().native_handle();
+#if defined(__APPLE__)
+    const timespec delay = TimespecOf(DelayUntil(until));
+    pthread_cond_timedwait_relative_np(&changed_, held, &delay);
+#else
+    const timespec at = TimespecOf(SteadyNow().time_since_epoch() + DelayUntil(until));
+    pthread_cond_timedwait(&changed_, held, &at);
+#endif
+  }
+
+  Mutex mutex_;
+  pthread_cond_t changed_;
+  bool woken_ ORBITMQ_GUARDED_BY(mutex_) = false;
+};
+
+#endif
 
 // Formats the current soft limit: "now 1024" or "now unlimited".
 std::string CurrentLimit(decltype(RLIMIT_NOFILE) which, rlim_t unit = 1) {
@@ -78,10 +139,10 @@ Status OutOfDescriptors(int error) {
 
 // libevent terminates the process if it cannot open its file descriptors, so check that they are available
 // first. Another thread may still take them before libevent does.
-Status CheckDescriptorsForLibevent() {
-  constexpr size_t kDescriptors = 3;  // libevent opens an epoll instance and two sockets for signals.
+Status CheckDescriptorsForLibevent(int open_fd) {
+  constexpr size_t kDescriptors = 3;  // libevent opens one for epoll or kqueue and two for signals.
   std::array<int, kDescriptors> taken{};
-  for (int& fd : taken) fd = eventfd(0, EFD_CLOEXEC);
+  for (int& fd : taken) fd = fcntl(open_fd, F_DUPFD_CLOEXEC, 0);
   const int error = errno;
   const bool enough = std::ranges::all_of(taken, [](int fd) { return fd >= 0; });
   for (const int fd : taken) {
@@ -127,6 +188,11 @@ Status ThreadStartError() {
                  CurrentLimit(RLIMIT_NPROC), "; TasksMax in systemd, --pids-limit in Docker)")};
 }
 
+// The two steps cannot race with an exec, because the child of a fork has one thread.
+void RedirectInChild(int fd, int replacement) {
+  if (fd >= 0 && dup2(replacement, fd) >= 0) fcntl(fd, F_SETFD, FD_CLOEXEC);
+}
+
 void SetSignalMask(SignalMask mask) {
   sigset_t blocked;
   sigemptyset(&blocked);
@@ -140,6 +206,7 @@ void SetSignalMask(SignalMask mask) {
 // one with longer slices; older kernels ignore the request. Unlike a low priority, this cannot starve a
 // thread that holds a lock that others need (decision 0110).
 void RequestLongTimeSlices() {
+#if defined(__linux__)
   // The first version of the kernel's sched_attr. C libraries before glibc 2.41 do not declare it.
   struct {
     uint32_t size, policy;
@@ -152,6 +219,7 @@ void RequestLongTimeSlices() {
   if (scheduling.policy != SCHED_OTHER) return;  // Respect a policy that the operator chose.
   scheduling.slice_ns = 8'000'000;
   (void)syscall(SYS_sched_setattr, 0, &scheduling, 0);  // A failure only costs latency.
+#endif
 }
 
 }  // namespace
@@ -168,25 +236,42 @@ Result<std::unique_ptr<EventLoop>> EventLoop::New() {
   return loop;
 }
 
-Status EventLoop::Open() {
-  wake_fd_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  if (wake_fd_ < 0) return OutOfDescriptors(errno);
+bool EventLoop::OpenDescriptors() {
+#if ORBITMQ_LINUX_IO
+  wake_read_fd_ = wake_write_fd_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+  if (wake_read_fd_ < 0) return false;
   timer_fd_ = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
-  if (timer_fd_ < 0) return OutOfDescriptors(errno);
-  const Status available = CheckDescriptorsForLibevent();
+  return timer_fd_ >= 0;
+#else
+  std::array<int, 2> ends{};
+  if (pipe(ends.data()) != 0) return false;
+  wake_read_fd_ = ends[0];
+  wake_write_fd_ = ends[1];
+  return std::ranges::all_of(ends, SetNonBlockingAndCloseOnExec);
+#endif
+}
+
+Status EventLoop::Open() {
+  if (!OpenDescriptors()) return OutOfDescriptors(errno);
+  const Status available = CheckDescriptorsForLibevent(wake_read_fd_);
   if (!available.ok()) return available;
   const Status memory(StatusCode::kResourceExhausted, "cannot create an event loop: out of memory");
   event_config* config = event_config_new();
   if (config == nullptr) return memory;
-  // Only one thread uses the event_base; Wake writes to the eventfd instead.
+  // Only one thread uses the event_base; Wake writes to a descriptor instead.
   event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK);
+#if !ORBITMQ_LINUX_IO
+  event_config_set_flag(config, EVENT_BASE_FLAG_PRECISE_TIMER);
+  event_config_avoid_method(config, "epoll");  // It would implement precise timers with a timerfd.
+#endif
   base_ = event_base_new_with_config(config);
   event_config_free(config);
   if (base_ == nullptr) return OutOfDescriptors(errno);
-  wake_event_ = event_new(base_, wake_fd_, EV_READ | EV_PERSIST, &EventLoop::OnWakeUp, this);
-  timer_event_ = event_new(base_, timer_fd_, EV_READ | EV_PERSIST, &EventLoop::OnTimer, this);
+  wake_event_ = event_new(base_, wake_read_fd_, EV_READ | EV_PERSIST, &EventLoop::OnWakeUp, this);
+  timer_event_ =
+      event_new(base_, timer_fd_, ORBITMQ_LINUX_IO ? EV_READ | EV_PERSIST : 0, &EventLoop::OnTimer, this);
   if (wake_event_ == nullptr || timer_event_ == nullptr) return memory;
-  if (event_add(wake_event_, nullptr) != 0 || event_add(timer_event_, nullptr) != 0) {
+  if (event_add(wake_event_, nullptr) != 0 || (timer_fd_ >= 0 && event_add(timer_event_, nullptr) != 0)) {
     return {StatusCode::kResourceExhausted,
             "cannot create an event loop: this user has reached the epoll watch limit; raise "
             "fs.epoll.max_user_watches (sysctl)"};
@@ -198,7 +283,8 @@ EventLoop::~EventLoop() {
   if (timer_event_ != nullptr) event_free(timer_event_);
   if (wake_event_ != nullptr) event_free(wake_event_);
   if (timer_fd_ >= 0) close(timer_fd_);
-  if (wake_fd_ >= 0) close(wake_fd_);
+  if (wake_write_fd_ != wake_read_fd_) close(wake_write_fd_);
+  if (wake_read_fd_ >= 0) close(wake_read_fd_);
   if (base_ != nullptr) event_base_free(base_);
 }
 
@@ -260,37 +346,43 @@ bool EventLoop::Spin(Duration span) {
 }
 
 void EventLoop::ArmTimer(MonoTime until) {
+#if ORBITMQ_LINUX_IO
   itimerspec at{};  // All zero stops the timer.
-  if (until != kNever) at.it_value = TimespecOf(until);
+  if (until != kNever) at.it_value = TimespecOf(until.time_since_epoch());
   const int armed = timerfd_settime(timer_fd_, TFD_TIMER_ABSTIME, &at, nullptr);
-  ORBITMQ_CHECK(armed == 0, "timerfd_settime failed");
+#else
+  const auto micros = std::chrono::ceil<std::chrono::microseconds>(DelayUntil(until)).count();
+  const timeval delay = {static_cast<time_t>(micros / 1000000), static_cast<suseconds_t>(micros % 1000000)};
+  const int armed = event_add(timer_event_, &delay);
+#endif
+  ORBITMQ_CHECK(armed == 0, "cannot set the event loop's timer");
   timer_at_ = until;
 }
 
 void EventLoop::OnTimer(int fd, short, void* self) {
   uint64_t count = 0;
-  [[maybe_unused]] const ssize_t got = read(fd, &count, sizeof(count));
+  [[maybe_unused]] const ssize_t got = fd < 0 ? 0 : read(fd, &count, sizeof(count));
   static_cast<EventLoop*>(self)->timer_at_ = kNever;
   static_cast<EventLoop*>(self)->RecordInput();
 }
 
 void EventLoop::Wake() {
   const uint64_t one = 1;
-  // write can only fail with EAGAIN, when billions of wake-ups are pending already.
-  [[maybe_unused]] const ssize_t written = write(wake_fd_, &one, sizeof(one));
+  // write can only fail with EAGAIN, when many wake-ups are pending already.
+  [[maybe_unused]] const ssize_t written = write(wake_write_fd_, &one, sizeof(one));
 }
 
 void EventLoop::ReleaseDescriptors() {
   // Redirect each descriptor to /dev/null, so that a late write cannot reach a file that the child opens.
   const int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+  if (null_fd < 0) return;
   const auto release = [](const event_base*, const event* watched, void* replacement) {
-    const int fd = event_get_fd(watched);
-    if (fd >= 0 && *static_cast<const int*>(replacement) >= 0)
-      dup3(*static_cast<const int*>(replacement), fd, O_CLOEXEC);
+    RedirectInChild(event_get_fd(watched), *static_cast<const int*>(replacement));
     return 0;
   };
   event_base_foreach_event(base_, release, const_cast<int*>(&null_fd));
-  if (null_fd >= 0) close(null_fd);
+  RedirectInChild(wake_write_fd_, null_fd);  // A pipe without a reader would raise SIGPIPE.
+  close(null_fd);
 }
 
 void EventLoop::OnWakeUp(int fd, short, void* self) {
@@ -350,7 +442,7 @@ Result<std::unique_ptr<ThreadExecutor>> ThreadExecutor::New(ExecutorOptions opti
     own_loop = loop->get();
     waiter = *std::move(loop);
   } else {
-    waiter = std::make_shared<SemaphoreWaiter>();
+    waiter = std::make_shared<TaskWaiter>();
   }
   std::unique_ptr<ThreadExecutor> executor(
       new ThreadExecutor(std::move(options), std::move(waiter), own_loop));
@@ -364,15 +456,8 @@ Result<std::unique_ptr<ThreadExecutor>> ThreadExecutor::New(ExecutorOptions opti
 }
 
 Result<std::thread> ThreadExecutor::StartThread() {
-  return NewThread([this] {
-    try {
-      Run();
-    } catch (const abi::__forced_unwind&) {
-      // An application's callback has called pthread_exit, as CPython does to foreign threads when it exits.
-      ReplaceThread();
-      throw;
-    }
-  });
+  // An application's callback may call pthread_exit, as CPython does to foreign threads when it exits.
+  return NewThread([this] { OnThreadExit([this] { Run(); }, [this] { ReplaceThread(); }); });
 }
 
 void ThreadExecutor::ReplaceThread() {
@@ -423,8 +508,7 @@ void ThreadExecutor::Stop() {
 
 void ThreadExecutor::Run() {
   current_executor = this;
-  // The kernel accepts at most 15 characters.
-  pthread_setname_np(pthread_self(), options_.name.substr(0, 15).c_str());
+  SetThreadName(options_.name);
   if (options_.urgency == Urgency::kBackground) RequestLongTimeSlices();
   if (options_.signal_mask) SetSignalMask(*options_.signal_mask);
   for (;;) {

@@ -86,6 +86,8 @@ class EventLoop final : public Waiter {
  private:
   EventLoop() = default;
   Status Open();
+  // Returns false and sets errno on failure.
+  bool OpenDescriptors();
   // Spins for at most `span`. Returns whether an event arrived.
   bool Spin(Duration span);
   static void OnWakeUp(int fd, short what, void* self);
@@ -93,12 +95,15 @@ class EventLoop final : public Waiter {
   void ArmTimer(MonoTime until);
 
   event_base* base_ = nullptr;
-  int wake_fd_ = -1;
+  // One eventfd, or the two ends of a pipe without ORBITMQ_LINUX_IO.
+  int wake_read_fd_ = -1;
+  int wake_write_fd_ = -1;
   event* wake_event_ = nullptr;
   // A timerfd, because libevent's own timers use a clock with a resolution of only 1 to 10 ms.
+  // Without ORBITMQ_LINUX_IO there is none, and timer_event_ is a timer of libevent.
   int timer_fd_ = -1;
   event* timer_event_ = nullptr;
-  MonoTime timer_at_ = kNever;  // The time for which timer_fd_ is set.
+  MonoTime timer_at_ = kNever;  // The time for which the timer is set.
   std::unique_ptr<char[]> scratch_;
   std::vector<IterationHook*> hooks_;
   std::vector<IterationHook*> running_hooks_;

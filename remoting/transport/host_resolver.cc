@@ -3,7 +3,6 @@
 
 #include <netdb.h>
 #include <netinet/in.h>
-#include <pthread.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -15,6 +14,7 @@
 
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
+#include "common/env/platform.h"
 #include "remoting/transport/event_loop.h"
 
 namespace orbitmq::net {
@@ -100,7 +100,7 @@ class HostResolver::Lookups final : public std::enable_shared_from_this<Lookups>
   static bool Abandoned(const Request& request) { return request.owner.expired(); }
 
   void Work(const std::string& first) {
-    pthread_setname_np(pthread_self(), "orbitmq-dns");
+    SetThreadName("orbitmq-dns");
     for (std::optional<std::string> host = first; host; host = NextOrRetire())
       Finish(*host, options_.look_up(*host));
   }

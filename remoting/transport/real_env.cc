@@ -5,18 +5,16 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/in.h>
-#include <pthread.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include <atomic>
-#include <cerrno>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
 #include <utility>
 
+#include "common/env/platform.h"
 #include "common/env/posix_file_system.h"
 #include "remoting/transport/event_loop.h"
 #include "remoting/transport/tcp_network.h"
@@ -70,12 +68,10 @@ class RealEnv final : public Env {
 
   Clock& clock() override { return clock_; }
   Random NewRandom(std::string_view) override {
-    uint64_t seed = 0;
-    // getrandom fails only early in boot, before the kernel has enough entropy. Fall back to the clock so
-    // that the seeds still differ.
-    if (getrandom(&seed, sizeof(seed), GRND_NONBLOCK) != static_cast<ssize_t>(sizeof(seed)))
-      seed = static_cast<uint64_t>(SteadyNow().time_since_epoch().count()) + next_seed_.fetch_add(0x9E3779B9);
-    return Random(seed);
+    if (const auto seed = KernelRandom()) return Random(*seed);
+    // Fall back to the clock so that the seeds still differ.
+    return Random(static_cast<uint64_t>(SteadyNow().time_since_epoch().count()) +
+                  next_seed_.fetch_add(0x9E3779B9));
   }
   FileSystem& files() override { return *files_; }
   Network& network() override { return *network_; }
@@ -83,7 +79,7 @@ class RealEnv final : public Env {
     auto executor = TryNewExecutor(std::move(options));
     if (executor.ok()) return *std::move(executor);
     const std::string why(executor.status().text());
-    std::fprintf(stderr, "%s: %s\n", program_invocation_short_name, why.c_str());
+    std::fprintf(stderr, "%s: %s\n", ExecutableName(), why.c_str());
     std::_Exit(1);
   }
   Result<std::unique_ptr<Executor>> TryNewExecutor(ExecutorOptions options) override {
@@ -112,7 +108,7 @@ std::unique_ptr<Env> NewRealEnv(Logger& log, LinkRules links) {
 
 Status RunDetached(Task task) {
   auto thread = NewThread([task = std::move(task)]() mutable {
-    pthread_setname_np(pthread_self(), "orbitmq-end");
+    SetThreadName("orbitmq-end");
     task();
   });
   if (thread.ok()) thread->detach();

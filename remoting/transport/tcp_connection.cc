@@ -2,7 +2,6 @@
 #include "remoting/transport/tcp_connection.h"
 
 #include <arpa/inet.h>
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
@@ -19,6 +18,7 @@
 
 #include <event2/event.h>
 
+#include "common/env/platform.h"
 #include "remoting/transport/limits.h"
 
 namespace orbitmq::net {
@@ -49,12 +49,29 @@ struct Keepalive {
 constexpr Keepalive kDefaultKeepalive{10, 5, 4};
 constexpr Keepalive kClientKeepalive{1, 1, 3};
 
+#if defined(__APPLE__)
+constexpr int kKeepaliveIdleOption = TCP_KEEPALIVE;
+#else
+constexpr int kKeepaliveIdleOption = TCP_KEEPIDLE;
+#endif
+
 void SetKeepalive(const Socket& socket, const Keepalive& keepalive) {
   const int on = 1;
   setsockopt(socket.fd(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-  setsockopt(socket.fd(), IPPROTO_TCP, TCP_KEEPIDLE, &keepalive.idle_seconds, sizeof(int));
+  setsockopt(socket.fd(), IPPROTO_TCP, kKeepaliveIdleOption, &keepalive.idle_seconds, sizeof(int));
   setsockopt(socket.fd(), IPPROTO_TCP, TCP_KEEPINTVL, &keepalive.interval_seconds, sizeof(int));
   setsockopt(socket.fd(), IPPROTO_TCP, TCP_KEEPCNT, &keepalive.probe_count, sizeof(int));
+}
+
+// Whether the peer's host is known to have acknowledged everything that the kernel accepted.
+bool SendBufferIsEmpty(const Socket& socket) {
+  int bytes = 0;
+#if defined(__APPLE__)
+  socklen_t size = sizeof(bytes);
+  return getsockopt(socket.fd(), SOL_SOCKET, SO_NWRITE, &bytes, &size) == 0 && bytes == 0;
+#else
+  return ioctl(socket.fd(), TIOCOUTQ, &bytes) == 0 && bytes == 0;
+#endif
 }
 
 }  // namespace
@@ -101,11 +118,13 @@ TcpConnection::TcpConnection(Socket socket, ThreadExecutor& executor)
   socklen_t size = sizeof(address);
   if (getsockname(socket_.fd(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
     local_ = EndpointOf(reinterpret_cast<const sockaddr*>(&address));
+  bool has_peer = getpeername(socket_.fd(), reinterpret_cast<sockaddr*>(&address), &size) == 0;
+#if defined(__linux__)
   // getpeername fails after a reset, but the peer's requests can still be read and must not escape the rules
   // for its address. SO_PEERNAME needs the exact size, which getsockname has returned.
-  if (getpeername(socket_.fd(), reinterpret_cast<sockaddr*>(&address), &size) == 0 ||
-      getsockopt(socket_.fd(), SOL_SOCKET, SO_PEERNAME, &address, &size) == 0)
-    remote_ = EndpointOf(reinterpret_cast<const sockaddr*>(&address));
+  has_peer = has_peer || getsockopt(socket_.fd(), SOL_SOCKET, SO_PEERNAME, &address, &size) == 0;
+#endif
+  if (has_peer) remote_ = EndpointOf(reinterpret_cast<const sockaddr*>(&address));
   const int on = 1;
   setsockopt(socket_.fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
   SetKeepalive(socket_, kDefaultKeepalive);
@@ -294,7 +313,7 @@ bool TcpConnection::SendOnce() {
   }
   msghdr message{};
   message.msg_iov = pieces.data();
-  message.msg_iovlen = count;
+  message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(count);
   const ssize_t sent = sendmsg(socket_.fd(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
   if (sent < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR) {
     SendFailed(
@@ -331,6 +350,7 @@ void TcpConnection::CloseAfterFlush() {
 }
 
 Duration TcpConnection::StalledFor() const {
+#if ORBITMQ_LINUX_IO
   tcp_info info{};
   socklen_t size = sizeof(info);
   if (getsockopt(socket_.fd(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return Duration::zero();
@@ -338,16 +358,26 @@ Duration TcpConnection::StalledFor() const {
   // probe is normal for one round trip.
   if (info.tcpi_retransmits == 0 && info.tcpi_probes < 2) return Duration::zero();
   return std::chrono::milliseconds(info.tcpi_last_ack_recv);
+#else
+  return Duration::zero();  // See EnableFastKeepalive.
+#endif
 }
 
-void TcpConnection::EnableFastKeepalive() { SetKeepalive(socket_, kClientKeepalive); }
+void TcpConnection::EnableFastKeepalive() {
+  SetKeepalive(socket_, kClientKeepalive);
+#if defined(__APPLE__)
+  // macOS does not report the time of the last acknowledgement, so its kernel has to close a stalled
+  // connection.
+  const int seconds = 3;
+  setsockopt(socket_.fd(), IPPROTO_TCP, TCP_RXT_CONNDROPTIME, &seconds, sizeof(seconds));
+#endif
+}
 
 void TcpConnection::Abort() {
   CHECK_ON(executor_);
   if (socket_.fd() < 0) return;
   // Peers log a reset as an error, so it is used only if there is something to discard.
-  int unacknowledged_bytes = 0;
-  if (ioctl(socket_.fd(), SIOCOUTQ, &unacknowledged_bytes) != 0 || unacknowledged_bytes > 0) {
+  if (!SendBufferIsEmpty(socket_)) {
     const linger reset{.l_onoff = 1, .l_linger = 0};
     setsockopt(socket_.fd(), SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
   }

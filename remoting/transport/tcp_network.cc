@@ -16,6 +16,7 @@
 
 #include <event2/event.h>
 
+#include "common/env/platform.h"
 #include "remoting/transport/event_loop.h"
 #include "remoting/transport/tcp_connection.h"
 
@@ -48,9 +49,38 @@ ThreadExecutor& LoopOf(Executor& executor) {
   return *real;
 }
 
+#if ORBITMQ_LINUX_IO
+
 Socket NewSocket(int family) {
   return Socket(socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP));
 }
+
+Socket AcceptSocket(const Socket& listener) {
+  return Socket(accept4(listener.fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+}
+
+#else
+
+// Takes the result of socket() or accept(). On failure, the socket is closed and errno is set.
+Socket PrepareSocket(int fd) {
+  Socket socket(fd);
+  bool prepared = fd >= 0 && SetNonBlockingAndCloseOnExec(fd);
+#if defined(SO_NOSIGPIPE)
+  // macOS sends SIGPIPE to the process, so blocking it on the I/O thread does not protect the application.
+  const int on = 1;
+  prepared = prepared && setsockopt(fd, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof(on)) == 0;
+#endif
+  const int error = errno;
+  if (!prepared) socket.Close();
+  errno = error;
+  return socket;
+}
+
+Socket NewSocket(int family) { return PrepareSocket(socket(family, SOCK_STREAM, IPPROTO_TCP)); }
+
+Socket AcceptSocket(const Socket& listener) { return PrepareSocket(accept(listener.fd(), nullptr, nullptr)); }
+
+#endif
 
 // A Connect call in progress. It is owned by its deadline timer, so it cannot outlive the loop. Threads: the
 // executor's own.
@@ -205,7 +235,7 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
  private:
   void AcceptSome() {
     for (int i = 0; i < kAcceptsPerIteration && !stopped_.load(std::memory_order_acquire); ++i) {
-      Socket accepted(accept4(socket_.fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+      Socket accepted = AcceptSocket(socket_);
       if (accepted.fd() < 0) {
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) Pause();
         if (errno == ECONNABORTED || errno == EINTR) continue;

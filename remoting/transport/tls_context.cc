@@ -15,6 +15,7 @@
 
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
+#include "common/env/platform.h"
 #include "remoting/transport/tls.h"
 #include "remoting/transport/tls_internal.h"
 
@@ -212,8 +213,8 @@ std::string FileVersions(const TlsOptions& options) {
     if (path->empty()) continue;
     struct stat file {};
     (void)stat(path->c_str(), &file);  // A missing file has version zero.
-    StrAppend(versions, file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, ".", file.st_ctim.tv_nsec,
-              ";");
+    const timespec changed = StatusChangeTime(file);
+    StrAppend(versions, file.st_ino, " ", file.st_size, " ", changed.tv_sec, ".", changed.tv_nsec, ";");
   }
   return versions;
 }

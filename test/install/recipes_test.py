@@ -82,6 +82,7 @@ def options():
     known = set(re.findall(r"^option\((\w+)", read("CMakeLists.txt"), re.MULTILINE))
     for path in ("conanfile.py", "distribution/vcpkg/orbitmq/portfile.cmake"):
         used = set(re.findall(r'(?:-D|")(ORBITMQ_\w+)', read(path)))
+        used.discard("ORBITMQ_USES_LIBCXX")  # A macro for applications.
         assert used and used <= known, f"{path} sets {used or 'nothing'}, options are {known}"
 
 

@@ -13,6 +13,7 @@
 
 // Strings, vectors and maps cross the library boundary, so the library and the application must agree on
 // their layout. Define ORBITMQ_SKIP_ABI_CHECK if you built OrbitMQ with the same flags as the application.
+// The CMake targets and pkg-config files of a build with libc++ define ORBITMQ_USES_LIBCXX.
 #if !defined(ORBITMQ_SKIP_ABI_CHECK)
 #if defined(_GLIBCXX_DEBUG)
 #error \
@@ -24,10 +25,13 @@ use _GLIBCXX_ASSERTIONS instead, or build OrbitMQ with it too and define ORBITMQ
     "OrbitMQ was built with the C++11 ABI of libstdc++: remove _GLIBCXX_USE_CXX11_ABI=0, or build OrbitMQ \
 with it too and define ORBITMQ_SKIP_ABI_CHECK"
 #include <OrbitMQ was built with the C++11 ABI>
-#elif defined(_LIBCPP_VERSION)
+#elif defined(_LIBCPP_VERSION) && !defined(ORBITMQ_USES_LIBCXX) && !defined(__APPLE__)
 #error \
     "OrbitMQ was built with libstdc++: compile with -stdlib=libstdc++, or build OrbitMQ with libc++ too and \
-define ORBITMQ_SKIP_ABI_CHECK"
+use its CMake target or pkg-config flags, which define ORBITMQ_USES_LIBCXX"
 #include <OrbitMQ was built with libstdc++>
+#elif !defined(_LIBCPP_VERSION) && defined(ORBITMQ_USES_LIBCXX)
+#error "OrbitMQ was built with libc++: compile with -stdlib=libc++, or build OrbitMQ with libstdc++ too"
+#include <OrbitMQ was built with libc++>
 #endif
 #endif

@@ -64,7 +64,8 @@ TEST(ParseJavaInt, MatchesJavaParseInt) {
 TEST(ParseDoubleAndBool, AcceptsOnlyExactForms) {
   EXPECT_EQ(ParseDouble("0.75"), 0.75);
   EXPECT_EQ(ParseDouble("-1e3"), -1000.0);
-  for (const char* bad : {"", "x", "nan", "inf", "1.0x", " 1"})
+  EXPECT_EQ(ParseDouble("1e-310"), 1e-310);
+  for (const char* bad : {"", "x", "nan", "inf", "1.0x", " 1", "+1", "-", "0x1p3", "1,5", "1e999", "1e-999"})
     EXPECT_EQ(ParseDouble(bad), std::nullopt) << bad;
   EXPECT_EQ(ParseBool("TRUE"), true);
   EXPECT_EQ(ParseBool("false"), false);

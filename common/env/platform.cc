@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/env/platform.h"
+
+#include <fcntl.h>
+#include <pthread.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+
+#if defined(__linux__)
+#include <sys/syscall.h>
+#endif
+
+namespace orbitmq {
+
+#if defined(__APPLE__)
+
+void SetThreadName(const std::string& name) { pthread_setname_np(name.substr(0, 15).c_str()); }
+
+bool IsMainThread() { return pthread_main_np() == 1; }
+
+const char* ExecutableName() { return getprogname(); }
+
+std::optional<uint64_t> KernelRandom() {
+  uint64_t value = 0;
+  arc4random_buf(&value, sizeof(value));
+  return value;
+}
+
+timespec ModificationTime(const struct stat& file) { return file.st_mtimespec; }
+
+timespec StatusChangeTime(const struct stat& file) { return file.st_ctimespec; }
+
+int SyncToMedia(int fd) {
+  if (fcntl(fd, F_FULLFSYNC) != -1) return 0;
+  // Some network file systems have only fsync. After an I/O error, its success would prove nothing.
+  return errno == ENOTSUP || errno == ENOTTY || errno == EINVAL ? fsync(fd) : -1;
+}
+
+int SyncDataToMedia(int fd) { return SyncToMedia(fd); }
+
+#else
+
+void SetThreadName(const std::string& name) {
+  pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
+}
+
+// gettid() needs glibc 2.30.
+bool IsMainThread() { return syscall(SYS_gettid) == getpid(); }
+
+const char* ExecutableName() { return program_invocation_short_name; }
+
+std::optional<uint64_t> KernelRandom() {
+  uint64_t value = 0;
+  if (getrandom(&value, sizeof(value), GRND_NONBLOCK) != static_cast<ssize_t>(sizeof(value)))
+    return std::nullopt;
+  return value;
+}
+
+timespec ModificationTime(const struct stat& file) { return file.st_mtim; }
+
+timespec StatusChangeTime(const struct stat& file) { return file.st_ctim; }
+
+int SyncToMedia(int fd) { return fsync(fd); }
+
+int SyncDataToMedia(int fd) { return fdatasync(fd); }
+
+#endif
+
+bool SetNonBlockingAndCloseOnExec(int fd) {
+  return fcntl(fd, F_SETFD, FD_CLOEXEC) != -1 && fcntl(fd, F_SETFL, O_NONBLOCK) != -1;
+}
+
+}  // namespace orbitmq
