@@ -17,7 +17,7 @@ Usage: ./test.sh [--list] [--junit DIR] [--bare-path] [SUITE | STAGE]...
   ./test.sh                  the core suite: build, lint, unit, simulation and end-to-end tests
   ./test.sh extended         Apache's clients and servers, sanitizers, fuzzers, installation
   ./test.sh races            a replica group under ThreadSanitizer; part of the extended suite
-  ./test.sh nightly          what CI runs once a day: mixed replica groups, more sanitizer runs
+  ./test.sh nightly          what CI runs once a day: mixed replica groups, platforms, more sanitizer runs
   ./test.sh release          long campaigns and line coverage; takes hours
   ./test.sh lint unit        only these stages; --list shows all stages
   --junit DIR                also write the results to DIR as JUnit XML
@@ -33,7 +33,7 @@ done
 command -v python3 >/dev/null || orbitmq_install_packages build
 packages=$(python3 test/stages.py --packages "$@")
 [ -z "$packages" ] || orbitmq_install_packages "$packages"
-if [ "$packages" = all ]; then
+if [ "$packages" = all ] || [ "$packages" = platforms ]; then
   orbitmq_provide_go || echo "warning: without a newer Go the interop stage will fail" >&2
 fi
 export PATH

@@ -8,7 +8,7 @@
 
 # Package sets: "build" for the servers, tools and SDK; "test" adds the core test suite; "all" adds the
 # other suites; "docs" adds the documentation site to "build"; "release" adds the tarball's tools to "build";
-# "arm64" adds the cross compiler and the emulator to "release".
+# "arm64" adds the cross compiler and the emulator to "release"; "platforms" adds other compilers to "all".
 # Tools are listed as "command package". A tool is present if the command is in PATH, however it was
 # installed.
 ORBITMQ_BUILD_TOOLS=(
@@ -40,6 +40,7 @@ ORBITMQ_EXTENDED_LIBRARIES=(
 )
 # Each of these packages has a system service of the same name, which the tests do not use.
 ORBITMQ_EXTENDED_SERVERS=(nginx haproxy)
+ORBITMQ_PLATFORM_PACKAGES=(g++-11 clang-16 libc++-16-dev libc++abi-16-dev make perl bzip2 xz-utils)
 ORBITMQ_DOCS_PACKAGES=(mkdocs mkdocs-material doxygen)
 
 # Go may be installed in its default location without being in PATH.
@@ -60,7 +61,8 @@ orbitmq_package_set() {
     tools+=("${ORBITMQ_TEST_TOOLS[@]}")
     libraries+=("${ORBITMQ_TEST_LIBRARIES[@]}")
   fi
-  if [ "$1" = all ]; then
+  [ "$1" != platforms ] || libraries+=("${ORBITMQ_PLATFORM_PACKAGES[@]}")
+  if [ "$1" = all ] || [ "$1" = platforms ]; then
     tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_RELEASE_TOOLS[@]}")
     libraries+=("${ORBITMQ_EXTENDED_LIBRARIES[@]}" "${ORBITMQ_EXTENDED_SERVERS[@]}")
   fi

@@ -57,7 +57,7 @@ SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
     "extended": ("console", "shells", "install", "bare", "interop", "dropin", "bench-smoke", "asan", "fuzz",
                  "races"),
-    "nightly": ("golden", "mixed-groups", "clang", "asan-unit", "asan-sim", "injected", "tsan"),
+    "nightly": ("golden", "mixed-groups", "platforms", "clang", "asan-unit", "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "election", "services", "pop", "long-fuzz", "clang-tests", "bare-core"),
 }
@@ -102,7 +102,7 @@ def stages():
                          ("shells", 1, 5), ("install", 1, 15), ("bare", 1, 35), ("interop", 1, 30),
                          ("dropin", 1, 10), ("bench-smoke", 1, 5))
     result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"), ("races", "races", "tsan"))
-    result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30))
+    result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30), ("platforms", 1, 55))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
     configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
     check_syntax = [sys.executable, "cmake/clang_syntax.py", "build/dev"]
@@ -452,7 +452,8 @@ def main():
     arguments = parser.parse_intermixed_args()
     names = stage_names(arguments.stage)
     if arguments.packages:
-        print("" if arguments.list else "test" if set(names) <= set(SUITES["core"]) else "all")
+        beyond_core = "platforms" if "platforms" in names else "all"
+        print("" if arguments.list else "test" if set(names) <= set(SUITES["core"]) else beyond_core)
         return 0
     if arguments.list:
         print(list_of_stages())
