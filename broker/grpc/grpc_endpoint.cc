@@ -205,7 +205,8 @@ Status GrpcEndpoint::Listen() {
   net::GrpcService service{.methods = Methods(),
                            .metadata_keys = {std::begin(kMetadataKeys), std::end(kMetadataKeys)},
                            .handle = std::bind_front(&GrpcEndpoint::OnRequest, this)};
-  auto listener = context_.server.Listen(address_, net::GrpcProtocol(std::move(service)));
+  auto listener = context_.server.Listen(address_, net::GrpcProtocol(std::move(service)),
+                                         context_.options.Get()->access.grpc_proxy_protocol_senders);
   if (!listener.ok()) return listener.status();
   context_.env.log().Info("serving gRPC", {{"address", (*listener)->local().ToString()}});
   const MutexLock lock(mutex_);

@@ -99,13 +99,22 @@ Status ParseCodes(std::string_view key, std::string_view list, std::set<int32_t>
   return {};
 }
 
+Status ParseAddressList(std::string_view key, std::string_view text, AddressList& list) {
+  auto parsed = AddressList::Parse(text);
+  if (!parsed.ok()) return parsed.status().Annotate(key);
+  list = *std::move(parsed);
+  return {};
+}
+
 Status ParseAddressLists(AccessOptions& options) {
-  auto servers = AddressList::Parse(options.trusted_server_addresses);
-  if (!servers.ok()) return servers.status().Annotate("trustedServerAddresses");
-  options.trusted_servers = *std::move(servers);
-  auto balancers = AddressList::Parse(options.proxy_protocol_addresses);
-  if (!balancers.ok()) return balancers.status().Annotate("proxyProtocolAddresses");
-  options.proxy_protocol_senders = *std::move(balancers);
+  for (const Status& status :
+       {ParseAddressList("trustedServerAddresses", options.trusted_server_addresses, options.trusted_servers),
+        ParseAddressList("proxyProtocolAddresses", options.proxy_protocol_addresses,
+                         options.proxy_protocol_senders),
+        ParseAddressList("grpcProxyProtocolAddresses", options.grpc_proxy_protocol_addresses,
+                         options.grpc_proxy_protocol_senders)}) {
+    if (!status.ok()) return status;
+  }
   for (const std::string_view name : Split(options.trusted_server_names, ',')) {
     if (!IsBlank(name)) options.trusted_certificates.emplace(Trim(name));
   }
@@ -193,8 +202,11 @@ const OptionTable<AccessOptions>& AccessOptionTable() {
            "trustedServerAddresses. Needs tls.server.authClient."),
        TextOption<&A::proxy_protocol_addresses>(
            "proxyProtocolAddresses", Reload::kNo,
-           "IP addresses and CIDR ranges, separated by commas, of load balancers that send their client's "
-           "address with the PROXY protocol, version 1 or 2. They can claim any address."),
+           "IP addresses and CIDR ranges, separated by commas, of load balancers that must begin each "
+           "remoting connection with a PROXY header, version 1 or 2. They can claim any client address."),
+       TextOption<&A::grpc_proxy_protocol_addresses>(
+           "grpcProxyProtocolAddresses", Reload::kNo,
+           "Like proxyProtocolAddresses, for a broker's gRPC port."),
        TextOption<&A::metrics_allowed_addresses>(
            "metricsAllowedAddresses", Reload::kNo,
            "IP addresses and CIDR ranges that may read the metrics, separated by commas. If empty: loopback "

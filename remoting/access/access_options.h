@@ -48,6 +48,7 @@ struct AccessOptions {
   std::string trusted_server_addresses{};
   std::string trusted_server_names{};
   std::string proxy_protocol_addresses{};
+  std::string grpc_proxy_protocol_addresses{};
   std::string metrics_allowed_addresses{};
   std::string audit_log_file{};
 
@@ -59,6 +60,7 @@ struct AccessOptions {
   std::set<int32_t> unauthorized_codes{};
   AddressList trusted_servers{};
   AddressList proxy_protocol_senders{};
+  AddressList grpc_proxy_protocol_senders{};
   std::set<std::string, std::less<>> trusted_certificates{};
   std::optional<AddressList> metrics_clients{};  // nullopt admits every address.
 

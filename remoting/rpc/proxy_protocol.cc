@@ -89,13 +89,15 @@ Result<std::optional<ProxyHeader>> ParseProxyHeader(std::string_view input) {
   if (input.starts_with(kTextSignature)) return ParseTextHeader(input);
   if (input.starts_with(kBinarySignature)) return ParseBinaryHeader(input);
   if (kTextSignature.starts_with(input) || kBinarySignature.starts_with(input)) return ParsedProxyHeader();
-  return ParsedProxyHeader(ProxyHeader());
+  return Status(StatusCode::kCorrupt,
+                "missing PROXY header; make the load balancer send it, or remove its address from "
+                "proxyProtocolAddresses (grpcProxyProtocolAddresses for the gRPC port)");
 }
 
 void ProxiedConnection::ReadHeader(MonoTime now, UniqueFunction<void(const Status&)> then) {
   after_header_ = std::move(then);
   deadline_ = executor().PostAt(now + kHeaderTimeout, [this] {
-    EndHeader({StatusCode::kTimeout, "neither a PROXY header nor a request has arrived within 10 s"});
+    EndHeader({StatusCode::kTimeout, "no PROXY header has arrived within 10 s"});
   });
   raw_->Start(this);
 }

@@ -15,14 +15,15 @@ namespace orbitmq::net {
 
 // What a load balancer sends before a client's first byte, in version 1 or 2 of HAProxy's PROXY protocol.
 struct ProxyHeader {
-  size_t bytes = 0;                  // 0 if the connection has no header.
+  size_t bytes = 0;
   std::optional<Endpoint> client{};  // Absent for the balancer's own connections, such as health checks.
 };
 // Parses the start of a connection. Returns nullopt if it needs more input, and kCorrupt for a header that is
-// malformed or exceeds 4 KiB. Extensions (TLVs) are skipped.
+// missing, malformed or larger than 4 KiB. Extensions (TLVs) are skipped.
 Result<std::optional<ProxyHeader>> ParseProxyHeader(std::string_view input);
 
-// Removes the PROXY header from an accepted connection, and reports the client's address as remote().
+// Removes the PROXY header from an accepted connection, and reports the client's address as remote(). The
+// header is mandatory: if a balancer could omit it, its clients could send their own.
 //
 // Threads: the connection's executor.
 class ProxiedConnection final : public Connection, public ConnectionEvents {

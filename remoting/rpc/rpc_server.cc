@@ -83,9 +83,10 @@ class RemotingServer final : public RpcServer {
     }
     return Status::Ok();
   }
-  Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, ProtocolFactory protocol) override {
+  Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, ProtocolFactory protocol,
+                                           AddressList proxy_protocol_senders) override {
     ORBITMQ_CHECK(started_, "other protocols must listen after Start");
-    auto listener = NewListener(at, std::move(protocol));
+    auto listener = NewListener(at, std::move(protocol), std::move(proxy_protocol_senders));
     if (!listener.ok()) return listener;
     return std::unique_ptr<Listener>(std::make_unique<ProtocolListener>(*std::move(listener), core_));
   }
@@ -154,14 +155,15 @@ class RemotingServer final : public RpcServer {
          with_core([](ServerCore& core) { return core.UsageByUser(&ServerConnection::backlog_bytes); })});
   }
 
-  Result<std::unique_ptr<Listener>> NewListener(const Endpoint& endpoint, ProtocolFactory protocol) {
+  Result<std::unique_ptr<Listener>> NewListener(const Endpoint& endpoint, ProtocolFactory protocol,
+                                                AddressList balancers) {
     ServerConnection::Origin origin;
     if (protocol) origin.protocol = std::make_shared<const ProtocolFactory>(std::move(protocol));
     auto on_accept = std::make_shared<UniqueFunction<void(std::unique_ptr<Connection>)>>(
-        [core = core_, origin](std::unique_ptr<Connection> connection) {
+        [core = core_, origin, balancers = std::move(balancers)](std::unique_ptr<Connection> connection) {
           for (const auto& shard : core->shards) {
             if (&shard->io != &connection->executor()) continue;
-            if (core->options.proxy_protocol_senders.Contains(connection->remote()))
+            if (balancers.Contains(connection->remote()))
               return AcceptFromBalancer(core, *shard, std::move(connection), origin);
             return ServerConnection::Accept(core, *shard, std::move(connection), origin);
           }
@@ -188,7 +190,7 @@ class RemotingServer final : public RpcServer {
   }
 
   Status ListenOn(const Endpoint& endpoint) {
-    auto listener = NewListener(endpoint, nullptr);
+    auto listener = NewListener(endpoint, nullptr, core_->options.proxy_protocol_senders);
     if (!listener.ok()) return listener.status();
     SharedLimit& connections = (*core_->limits)[Limit::kConnections];
     connections.set_capacity(std::min(connections.capacity(), (*listener)->connections_max()));

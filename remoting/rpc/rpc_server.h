@@ -149,7 +149,7 @@ struct RpcServerOptions {
   std::shared_ptr<LimitRegistry> limits = {};
   // Shared by the servers of a process. Null means that this server has a budget of its own.
   std::shared_ptr<UnauthenticatedPeers> unauthenticated_peers = {};
-  // The load balancers whose connections may begin with a PROXY header, which then sets Peer::remote.
+  // The load balancers whose remoting connections must begin with a PROXY header, which sets Peer::remote.
   AddressList proxy_protocol_senders = {};
   // How long a peer may stall before it can be disconnected for its backlog.
   Duration peer_timeout = std::chrono::milliseconds(limits::kPeerTimeoutMs);
@@ -197,8 +197,10 @@ class RpcServer {
   virtual Status Start() = 0;
   // Serves another protocol on one more port, with this server's TLS settings, limits and executors. Call it
   // after Start. Destroying the result stops accepting and calls GoAway on the sessions; do that before the
-  // executors stop. Errors: those of Network::Listen.
-  virtual Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, ProtocolFactory protocol) = 0;
+  // executors stop. `proxy_protocol_senders` replaces the option of that name for this port.
+  // Errors: those of Network::Listen.
+  virtual Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, ProtocolFactory protocol,
+                                                   AddressList proxy_protocol_senders = {}) = 0;
   virtual const std::vector<Endpoint>& local_endpoints() const = 0;
   virtual size_t connection_count() const = 0;
   // Opens an in-process connection. Call it after Start, from any thread.

@@ -110,9 +110,10 @@ size_t ServerConnection::OnInput(std::string_view input) {
 }
 
 ServerConnection::SniffResult ServerConnection::SniffFirstBytes(std::string_view input) {
-  if (const auto header = ParseProxyHeader(input); header.ok() && *header && (*header)->bytes > 0) {
+  if (const auto header = ParseProxyHeader(input); header.ok() && *header) {
     Drop({StatusCode::kPermissionDenied,
-          "unexpected PROXY header; if the peer is a load balancer, add it to proxyProtocolAddresses"});
+          "unexpected PROXY header; if the peer is a load balancer, add it to proxyProtocolAddresses "
+          "(grpcProxyProtocolAddresses for the gRPC port)"});
     return SniffResult::kRejected;
   }
   if (static_cast<unsigned char>(input.front()) == kTlsHandshakeByte) {

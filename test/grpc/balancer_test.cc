@@ -41,12 +41,11 @@ TEST(ProxyHeaderTest, ValidHeader_NamesTheClient_OnceItIsComplete) {
     EXPECT_EQ(parsed.bytes, header.size());
     EXPECT_EQ(parsed.client.value_or(Endpoint{"", 5555}), (Endpoint{client, 5555}));
   }
-  EXPECT_EQ(net::ParseProxyHeader("PRI").value()->bytes, 0u);
 }
 
 TEST(ProxyHeaderTest, MalformedHeader_IsRejected) {
   for (const std::string& header : std::vector<std::string>{
-           "PROXY \r\n", "PROXY TCP4 host 10.0.0.1 1 2\r\n", "PROXY TCP4 1.2.3.4 1.2.3.4 65536 2\r\n",
+           "PRI", "PROXY \r\n", "PROXY TCP4 host 10.0.0.1 1 2\r\n", "PROXY TCP4 1.2.3.4 1.2.3.4 65536 2\r\n",
            "PROXY UDP4 1.2.3.4 1.2.3.4 1 2\r\n", "PROXY " + std::string(101, 'x'),
            BinaryProxyHeader(0x31, 0x11, ""), BinaryProxyHeader(0x21, 0x21, std::string(35, 'x')),
            BinaryProxyHeader(0x21, 0x11, std::string(5000, 'x')).substr(0, 16)}) {
@@ -60,7 +59,8 @@ class GrpcBalancerTest : public GrpcFixture {
 
   void StartBehindBalancer() {
     BrokerOptions options = WithGrpc(Secured());
-    options.access.proxy_protocol_addresses = "10.0.8.0/24";
+    options.access.proxy_protocol_addresses = "10.0.8.1";
+    options.access.grpc_proxy_protocol_addresses = "10.0.8.0/24";
     StartWithTopic(options);
   }
   void StartTwoMasters() {
@@ -103,11 +103,10 @@ TEST_F(GrpcBalancerTest, ProxyHeader_SetsTheAuditedAddress_OnBothPorts) {
   EXPECT_EQ(AuditLines("1.2.3.4").size(), 1u);
 }
 
-TEST_F(GrpcBalancerTest, ProxyHeader_FromAnotherAddress_OrMalformed_OrLate_ClosesTheConnection) {
+TEST_F(GrpcBalancerTest, ProxyHeader_Unexpected_Missing_Malformed_OrLate_ClosesTheConnection) {
   StartBehindBalancer();
   network_.SetFaults({.chunks_max = 1});
   const auto balancer = NewApp({}, "10.0.8.1");
-  EXPECT_EQ(balancer->Route().status.code, Code::kUnauthorized);  // The header is optional.
   const auto closes = [this](App& from, const std::string& bytes, const char* reason) {
     sim::RawClient raw = Connect(from);
     raw.Send(bytes, seconds(11));
@@ -117,6 +116,17 @@ TEST_F(GrpcBalancerTest, ProxyHeader_FromAnotherAddress_OrMalformed_OrLate_Close
   EXPECT_TRUE(closes(*balancer, StrCat(kProxyLine, kProxyLine), "192.0.2.7:5555"));
   EXPECT_TRUE(closes(*balancer, "PROXY TCP4\r\n", "bad PROXY header"));
   EXPECT_TRUE(closes(*balancer, "PROXY TCP4", "within 10 s"));
+  EXPECT_TRUE(closes(*balancer, test::http2::Preface(), "missing PROXY header"));
+}
+
+TEST_F(GrpcBalancerTest, ProxyHeader_BalancerOfTheGrpcPort_CannotSendItToTheRemotingPort) {
+  StartBehindBalancer();
+  network_.SetFaults({.chunks_max = 1});
+  const auto balancer = NewApp({}, "10.0.8.2");
+  sim::RawClient raw = Connect(*balancer, kMaster);
+  raw.Send(kProxyLine, seconds(1));
+  EXPECT_TRUE(raw.closed());
+  EXPECT_TRUE(Logged("unexpected PROXY header"));
 }
 
 TEST_F(GrpcBalancerTest, ClientThatStopsReading_DoesNotStallTheOthersOnItsConnection) {

@@ -20,7 +20,7 @@ class GrpcLeaseTest : public GrpcFixture {
   static constexpr char kAppIp[] = "10.0.8.1";
 
   void SetUp() override {
-    StartWithTopic(WithGrpc(), 1);
+    StartWithTopic(first_options_, 1);
     StartSlave(SecondBroker());
     Send();
     here_ = NewApp({}, kAppIp);
@@ -45,6 +45,7 @@ class GrpcLeaseTest : public GrpcFixture {
     ASSERT_EQ(caller_->CallAt(kMaster, std::move(request)).code, 0);
   }
 
+  BrokerOptions first_options_ = WithGrpc();
   std::unique_ptr<App> here_;
   std::unique_ptr<App> there_;
 };
@@ -150,6 +151,37 @@ TEST_F(GrpcLeaseTest, ThreeHours_EndIt_AlsoAcrossARestart) {
   EXPECT_EQ(AttemptOfRival(), 0);
   here_->Idle(seconds(22));
   EXPECT_EQ(AttemptOfRival(), 2);
+}
+
+TEST_F(GrpcLeaseTest, DiskIsTooFullForSends_ItBeginsIsExtendedAndEnds) {
+  broker_host_.disk.OccupyPercent(95);
+  Run(seconds(20));
+  ASSERT_NE(Send().code, 0);
+  const pb::Message message = Push(*here_);
+  there_->Idle(seconds(200));
+  EXPECT_EQ(AttemptOfRival(), 0);
+  EXPECT_EQ(there_->Ack(message), Code::kOk);
+  EXPECT_EQ(InFlight().total, 0);
+}
+
+class GrpcLeaseRetentionTest : public GrpcLeaseTest {
+ protected:
+  GrpcLeaseRetentionTest() {
+    first_options_.max_message_size = 32 << 10;
+    first_options_.mapped_file_size_commit_log = 112 << 10;
+    first_options_.file_reserved_time = 1;
+  }
+};
+
+TEST_F(GrpcLeaseRetentionTest, RetentionDeletesTheMessage_ItIsCopiedAndDeliveredAgain) {
+  Push(*here_);
+  there_->Idle(seconds(100));
+  for (int i = 0; i < 8; ++i) Send({.topic = "Other", .body = std::string(16'000, 'x')});
+  broker_host_.skew += std::chrono::hours(2);
+  ASSERT_EQ(caller_->CallWithoutHeader(RequestCode::kDeleteExpiredCommitlog).code, 0);
+  there_->Idle(seconds(30));
+  ASSERT_EQ(Pull({.group = "other"}).code, ResponseCode::kPullOffsetMoved);
+  EXPECT_EQ(AttemptOfRival(), 1);
 }
 
 TEST_F(GrpcLeaseTest, ResponseIsLostOnADirectConnection_TheMessageReturns) {

@@ -28,7 +28,7 @@ class RecordingServer final : public net::RpcServer {
   }
   void OnPeerClosed(UniqueFunction<void(const std::shared_ptr<net::Peer>&)>) override {}
   Status Start() override { return {}; }
-  Result<std::unique_ptr<Listener>> Listen(const Endpoint&, net::ProtocolFactory) override {
+  Result<std::unique_ptr<Listener>> Listen(const Endpoint&, net::ProtocolFactory, net::AddressList) override {
     return Status(StatusCode::kNotSupported, "a NameServer speaks only remoting");
   }
   const std::vector<Endpoint>& local_endpoints() const override { return endpoints_; }
