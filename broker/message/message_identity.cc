@@ -3,17 +3,10 @@
 
 #include "common/base/crc32.h"
 #include "common/base/strings.h"
+#include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 
 namespace orbitmq::broker {
-
-// Remoting clients generate 32 hexadecimal digits, or 56 with an IPv6 address, and gRPC clients 34. Most
-// build them from an address, a process id, the time and a counter, all of which can be equal in two
-// containers.
-bool HasGeneratedFormat(std::string_view id) {
-  return (id.size() == 32 || id.size() == 34 || id.size() == 56) &&
-         id.find_first_not_of("0123456789ABCDEFabcdef") == std::string_view::npos;
-}
 
 uint32_t ContentFingerprint(const MessageView& message) {
   const auto text = [&](std::string_view name) {

@@ -8,9 +8,6 @@
 
 namespace orbitmq::broker {
 
-// Whether `id` has a format that clients generate, in which case different messages can have it.
-bool HasGeneratedFormat(std::string_view id);
-
 // A CRC-32 of the body, tag and keys. It is stored in records, so its definition must not change.
 uint32_t ContentFingerprint(const MessageView& message);
 

@@ -10,6 +10,7 @@
 #include "common/base/java_hash.h"
 #include "common/base/java_int.h"
 #include "common/base/strings.h"
+#include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/messages/timer_bodies.h"

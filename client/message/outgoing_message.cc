@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/message/outgoing_message.h"
 
+#include <algorithm>
+#include <functional>
+#include <set>
 #include <utility>
 
 #include "common/base/strings.h"
@@ -14,8 +17,16 @@
 #include "common/message/sys_flag.h"
 
 namespace orbitmq::client {
+
+struct EarlierSend {
+  std::string message_id;
+  std::shared_ptr<const MessageQueue> queue;
+  size_t content_hash = 0;
+};
+
 namespace {
 
+constexpr size_t kIdempotencyKeyBytesMax = 128;
 constexpr int32_t kDelayLevelMax = 18;
 // The end of the year 9999. Catches microsecond or nanosecond timestamps passed as milliseconds.
 constexpr int64_t kDeliverAtMax = 253'402'300'799'999;
@@ -92,6 +103,46 @@ Status CheckPriority(const Message& message) {
   return Invalid("priority", StrCat("cannot be combined with Message::", DelayingField(message)));
 }
 
+// Spaces separate the keys in the broker's index, and commas the ids in the result of a batch.
+Status CheckIdempotencyKey(std::string_view key) {
+  const auto allowed = [](char c) { return c > ' ' && c <= '~' && c != ','; };
+  if (key.size() <= kIdempotencyKeyBytesMax && std::ranges::all_of(key, allowed)) return {};
+  return Invalid("idempotency_key",
+                 StrCat("is '", Printable(key), "'; it must have at most ", kIdempotencyKeyBytesMax,
+                        " printable ASCII characters, without spaces and commas"));
+}
+
+// Omits the properties, because send hooks change them with every send.
+size_t ContentHashOf(const Message& message) {
+  const std::hash<std::string> hash;
+  return hash(message.body) * 31 + hash(StrCat(message.topic, "\2", message.tag, "\2",
+                                               Join(message.keys, " "), "\2", message.idempotency_key));
+}
+
+// Returns the id of a message of the send `out`, and records there what the id implies for its queue.
+Result<std::string> AssignId(const Message& message, UniqueIdGenerator& ids, OutgoingMessage& out) {
+  const std::string& key = message.idempotency_key;
+  out.has_idempotency_key |= !key.empty();
+  const EarlierSend* earlier = message.resend_token.rep.get();
+  if (earlier == nullptr || earlier->content_hash != ContentHashOf(message)) {
+    if (key.empty()) return ids.Next();
+    // Brokers would also compare the contents.
+    return HasGeneratedFormat(key) ? "key-" + key : key;
+  }
+  if (earlier->queue && out.earlier_queue && *earlier->queue != *out.earlier_queue)
+    return Invalid("resend_token", "names different queues within the batch; send these messages separately");
+  if (earlier->queue) out.earlier_queue = earlier->queue;
+  return earlier->message_id;
+}
+
+// For messages whose id also names a transaction or an exchange, and must therefore never repeat.
+Result<OutgoingMessage> EncodeWithNewId(Message message, const EncodingRules& rules, UniqueIdGenerator& ids) {
+  if (!message.idempotency_key.empty())
+    return Invalid("idempotency_key", "is not supported in a transaction, a request or a reply");
+  message.resend_token = {};
+  return EncodeMessage(std::move(message), rules, ids);
+}
+
 std::string BuildProperties(const Message& message, std::string_view unique_id) {
   std::string out;
   for (const auto& [name, value] : message.properties) AppendProperty(out, name, value);
@@ -159,6 +210,7 @@ Status CheckMessage(const Message& message, const EncodingRules& rules) {
     if (!valid.ok()) return valid.Annotate("Message::properties");
   }
   if (Status priority = CheckPriority(message); !priority.ok()) return priority;
+  if (Status key = CheckIdempotencyKey(message.idempotency_key); !key.ok()) return key;
   return CheckDelay(message);
 }
 
@@ -174,7 +226,7 @@ Result<OutgoingMessage> EncodeSharedMessage(const std::shared_ptr<const Message>
   const Status valid = CheckMessage(message, rules);
   if (!valid.ok()) return valid;
   OutgoingMessage out;
-  out.message_id = ids.Next();
+  out.message_id = *AssignId(message, ids, out);  // Fails only in a batch.
   out.properties = BuildProperties(message, out.message_id);
   const Status size = CheckPropertiesSize(out.properties);
   if (!size.ok()) return size;
@@ -190,7 +242,7 @@ Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& gr
   const std::string_view delayed = DelayingField(message);
   if (!delayed.empty()) return Invalid(delayed, "is not supported in a transaction");
   if (message.priority) return Invalid("priority", "is not supported in a transaction");
-  auto out = EncodeMessage(std::move(message), rules, ids);
+  auto out = EncodeWithNewId(std::move(message), rules, ids);
   if (!out.ok()) return out;
   AppendProperty(out->properties, property::kTransactionPrepared, "true");
   AppendProperty(out->properties, property::kProducerGroup, group);
@@ -200,9 +252,19 @@ Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& gr
   return out;
 }
 
+void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, std::span<Message> messages) {
+  const std::vector<std::string_view> ids = Split(failure->message_id, ',');
+  ORBITMQ_DCHECK(ids.size() == messages.size(), "each message has one id");
+  const std::shared_ptr<const MessageQueue> queue(failure, failure->queue ? &*failure->queue : nullptr);
+  for (size_t i = 0; i < messages.size(); ++i) {
+    messages[i].resend_token.rep = std::make_shared<const EarlierSend>(
+        EarlierSend{std::string(ids[i]), queue, ContentHashOf(messages[i])});
+  }
+}
+
 Result<OutgoingMessage> EncodeRequest(Message message, const ReplyAddress& reply_to,
                                       const EncodingRules& rules, UniqueIdGenerator& ids) {
-  auto out = EncodeMessage(std::move(message), rules, ids);
+  auto out = EncodeWithNewId(std::move(message), rules, ids);
   if (!out.ok()) return out;
   AppendProperty(out->properties, property::kCorrelationId, out->message_id);
   AppendProperty(out->properties, property::kReplyToClient, reply_to.client_id);
@@ -227,7 +289,7 @@ Result<OutgoingMessage> EncodeReply(Message reply, const ReceivedMessage& reques
   if (IsDelayed(reply)) return Invalid(DelayingField(reply), "is not supported in a reply");
   if (reply.priority) return Invalid("priority", "is not supported in a reply");
   reply.topic = ReplyTopic(request.Property(property::kCluster).value_or(""));
-  auto out = EncodeMessage(std::move(reply), rules, ids);
+  auto out = EncodeWithNewId(std::move(reply), rules, ids);
   if (!out.ok()) return out;
   AppendProperty(out->properties, property::kMessageType, "reply");
   for (const std::string_view name : {property::kCorrelationId, property::kReplyToClient, property::kTtl}) {
@@ -251,16 +313,21 @@ Result<OutgoingMessage> EncodeMessages(const std::vector<Message>& messages, con
   out.kind = net::SendKind::kBatch;
   out.topic = messages.front().topic;
   std::string body;
+  std::set<std::string_view> idempotency_keys;
   for (size_t i = 0; i < messages.size(); ++i) {
     const Message& message = messages[i];
     Status valid = CheckMessage(message, rules);
     if (valid.ok()) valid = CheckBatchMember(messages.front(), message);
-    const std::string id = ids.Next();
-    const std::string properties = BuildProperties(message, id);
+    if (valid.ok() && !message.idempotency_key.empty() &&
+        !idempotency_keys.insert(message.idempotency_key).second)
+      valid = Invalid("idempotency_key", "is repeated within the batch");
+    const Result<std::string> id = AssignId(message, ids, out);
+    if (!id.ok()) return id.status();
+    const std::string properties = BuildProperties(message, *id);
     if (valid.ok()) valid = CheckPropertiesSize(properties);
     if (!valid.ok()) return valid.Annotate(StrCat("message ", i, " of the batch"));
     if (i > 0) out.message_id += ',';
-    out.message_id += id;
+    out.message_id += *id;
     AppendBatchEntry({message.flag, message.body, properties}, body);
     if (body.size() > rules.message_bytes_max) {
       return Status(StatusCode::kInvalidArgument,

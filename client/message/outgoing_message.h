@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,12 @@
 #include "remoting/stubs/broker_stub.h"
 
 namespace orbitmq::client {
+
+// What a failed send leaves behind, so that sending its messages again stores no duplicate.
+struct FailedSend {
+  std::string message_id;             // As in OutgoingMessage.
+  std::optional<MessageQueue> queue;  // Set if the messages may be stored there, under a dedup.window.
+};
 
 // A message or batch ready to be sent: validated, compressed and assigned an id. Every attempt sends the same
 // content.
@@ -32,6 +39,11 @@ struct OutgoingMessage {
   std::string message_id;                      // For EncodeMessages, a comma-separated list of all ids.
   bool awaits_reply = false;
   bool oneway = false;  // The broker sends no response.
+  bool has_idempotency_key = false;
+  bool waits_for_quota = false;                       // A rejection by a quota restarts the timeout.
+  std::shared_ptr<const MessageQueue> earlier_queue;  // FailedSend::queue, if this is a resend.
+  // If not null, it is set before the send completes with an error, and must live until the completion.
+  std::shared_ptr<const FailedSend>* failure = nullptr;
 };
 
 // The producer options that affect encoding. Threads: any.
@@ -56,6 +68,8 @@ Result<OutgoingMessage> EncodeSharedMessage(const std::shared_ptr<const Message>
 // would lose its topic.
 Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& group,
                                           const EncodingRules& rules, UniqueIdGenerator& ids);
+// Sets the resend tokens of the messages that `failure` describes.
+void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, std::span<Message> messages);
 // The client that waits for the reply to a request, and its timeout.
 struct ReplyAddress {
   std::string_view client_id;

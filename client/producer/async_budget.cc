@@ -56,9 +56,9 @@ std::optional<AsyncBudget::Permit> AsyncBudget::Acquire(size_t bytes, Pacing pac
   Waiter waiter{bytes, pacing};
   if (!TryAdmit(waiter)) waiters_.push_back(&waiter);
   while (!waiter.admitted) {
-    const uint64_t releases_before = release_count_;
+    const uint64_t progress_before = progress_count_;
     admitted_.WaitFor(mutex_, stall_timeout, [&waiter] { return waiter.admitted; });
-    if (waiter.admitted || release_count_ != releases_before) continue;
+    if (waiter.admitted || progress_count_ != progress_before) continue;
     // The sends in flight are stuck, so stop waiting for a quarter of the capacity.
     AdmitWaiters();
     if (waiter.admitted) break;
@@ -104,10 +104,15 @@ void AsyncBudget::Release(const Permit& permit) {
   }
   --count_;
   bytes_ -= permit.bytes_;
-  ++release_count_;
+  ++progress_count_;
   if (!waiters_.empty() && QuarterOfLimitsFree() && paced_bytes_ <= window_bytes_ - window_bytes_ / 4) {
     AdmitWaiters();
   }
+}
+
+void AsyncBudget::RecordThrottling() {
+  const MutexLock lock(mutex_);
+  ++progress_count_;
 }
 
 ProducerStatistics AsyncBudget::Statistics() const {

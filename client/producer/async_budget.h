@@ -68,6 +68,9 @@ class AsyncBudget final : public std::enable_shared_from_this<AsyncBudget> {
   // message.
   std::optional<Permit> Acquire(size_t bytes, Pacing pacing, Duration stall_timeout);
 
+  // Counts like a released permit for `stall_timeout`: the sends in flight are throttled, not stuck.
+  void RecordThrottling();
+
   ProducerStatistics Statistics() const;
 
  private:
@@ -99,7 +102,7 @@ class AsyncBudget final : public std::enable_shared_from_this<AsyncBudget> {
   size_t window_bytes_ ORBITMQ_GUARDED_BY(mutex_);
   // The estimated latency of a send that does not queue behind others.
   std::optional<Duration> round_trip_ ORBITMQ_GUARDED_BY(mutex_);
-  uint64_t release_count_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  uint64_t progress_count_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   std::deque<Waiter*> waiters_ ORBITMQ_GUARDED_BY(mutex_);
 };
 

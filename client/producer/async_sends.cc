@@ -5,6 +5,7 @@
 
 #include "client/message/received_rep.h"
 #include "client/runtime/memory_limits.h"
+#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
@@ -21,19 +22,22 @@ constexpr Duration kRejectionStallTimeout = std::chrono::milliseconds(100);
 
 void AsyncSend::Deliver() {
   permit.reset();  // Released first, so that the callback can send another message.
+  ticket.reset();
   const SendCallback receiver = std::move(callback);
   if (!receiver) return;
   // Copy the messages, because a connection may still be writing the bodies.
   if (!outcome->ok()) outcome->messages.assign(messages().begin(), messages().end());
+  if (failure && !BugInjected(Bug::kResendWithNewId)) SetResendTokens(failure, outcome->messages);
   receiver(*std::move(outcome));
 }
 
 AsyncSends::AsyncSends(ClientRuntime& runtime, const ProducerOptions& options,
-                       std::shared_ptr<CallbackThread> callbacks, ClientObserver* observer)
+                       std::shared_ptr<CallbackThread> callbacks, ClientObserver* observer, Rejecter reject)
     : runtime_(runtime),
       options_(options),
       callbacks_(std::move(callbacks)),
       observer_(observer),
+      reject_(std::move(reject)),
       budget_(std::make_shared<AsyncBudget>(options.async_count_max, MessageBytesMax(options.client),
                                             options.batch_linger)),
       rejections_(std::make_shared<AsyncBudget>(SIZE_MAX,
@@ -47,7 +51,7 @@ size_t AsyncSends::MemoryOf(std::span<const Message> messages) const {
     // compressed.
     const bool compressed =
         options_.compression != BodyCompression::kNone && message.body.size() >= options_.compress_bytes_min;
-    size_t properties = message.tag.size();
+    size_t properties = message.tag.size() + 2 * message.idempotency_key.size();
     for (const std::string& key : message.keys) properties += key.size() + sizeof(key);
     for (const auto& entry : message.properties)
       properties += entry.first.size() + entry.second.size() + sizeof(entry);
@@ -91,6 +95,7 @@ Completion<SendResult> AsyncSends::Admit(const std::shared_ptr<AsyncSend>& send,
   if (const Status thread = callbacks_->Start(); !thread.ok()) {
     send->outcome.emplace(thread.WithPersisted(Persisted::kNo));
     if (observer_) Observe(observed, {}, {})(send->outcome->status());
+    reject_(send->ticket, thread, [](const Result<SendResult>&) {});
     callbacks_->RunInline([&send] { send->Deliver(); });
     return {};
   }
@@ -114,7 +119,7 @@ Completion<SendResult> AsyncSends::Admit(const std::shared_ptr<AsyncSend>& send,
   };
   if (admitted) return done;
   if (observer_) done = Observe(observed, {}, std::move(done));
-  done(ExhaustedError());
+  reject_(send->ticket, ExhaustedError(), std::move(done));
   return {};
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "client/producer/async_budget.h"
+#include "client/producer/ordered_keys.h"
 #include "client/producer/sender.h"
 #include "client/runtime/callback_thread.h"
 #include "client/runtime/client_observer.h"
@@ -32,6 +34,8 @@ struct AsyncSend {
   MonoTime began{};  // This and `timeout` are set only if the permit is paced.
   Duration timeout{0};
   std::optional<SendOutcome> outcome;
+  std::shared_ptr<const FailedSend> failure;
+  OrderedKeys::Ticket ticket;  // Null unless the send is ordered.
 };
 
 // Admits a producer's asynchronous sends, and routes their results to hooks and callbacks.
@@ -39,9 +43,12 @@ struct AsyncSend {
 // Threads: any. Acquire and Admit may block application threads.
 class AsyncSends final {
  public:
+  // Passes an error to the completion of a send that has not been admitted.
+  using Rejecter = std::function<void(OrderedKeys::Ticket, const Status&, Completion<SendResult>)>;
+
   // `observer` may be null. The referenced objects must outlive this one.
   AsyncSends(ClientRuntime& runtime, const ProducerOptions& options,
-             std::shared_ptr<CallbackThread> callbacks, ClientObserver* observer);
+             std::shared_ptr<CallbackThread> callbacks, ClientObserver* observer, Rejecter reject);
 
   // Returns the completion that passes a result to the send's callback. If the send cannot be admitted, fails
   // it and returns an empty completion.
@@ -63,6 +70,7 @@ class AsyncSends final {
   Completion<SendResult> Observe(const ClientObserver::OutgoingSend& sending,
                                  const SelectorThread& hook_thread, Completion<SendResult> done);
 
+  void RecordThrottling() { budget_->RecordThrottling(); }
   ProducerStatistics Statistics() const;
 
  private:
@@ -75,6 +83,7 @@ class AsyncSends final {
   const ProducerOptions& options_;
   const std::shared_ptr<CallbackThread> callbacks_;
   ClientObserver* const observer_;
+  const Rejecter reject_;
   const std::shared_ptr<AsyncBudget> budget_;
   const std::shared_ptr<AsyncBudget> rejections_;  // Limits the rejected sends that wait for their callbacks.
 };

@@ -1,28 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "client/message/outgoing_message.h"
-#include "client/producer/sender.h"
+#include "client/producer/message_batch.h"
 #include "client/runtime/route_cache.h"
 #include "common/base/completion.h"
 #include "common/base/mutex.h"
 #include "common/env/env.h"
 
 namespace orbitmq::client {
-
-struct BatchSettings {
-  Duration linger{0};    // Maximum time that a message waits for its batch to fill.
-  size_t bytes_max = 0;  // Size of a full batch, including properties.
-};
 
 // Accumulates small messages for the same destination and sends them as one batch, trading a little latency
 // for throughput.
@@ -32,36 +25,17 @@ struct BatchSettings {
 // completion is called exactly once, with the result for its own message.
 class BatchCollector final : public std::enable_shared_from_this<BatchCollector> {
  public:
-  struct ReadyBatch {
-    OutgoingMessage message;  // A batch, or a single message if no other arrived in time.
-    SendTarget target;
-    MonoTime deadline;
-    Completion<SendResult> done;
-  };
   // Called with the collector's mutex held, which preserves ordering. The function must only post a task.
-  using BatchSink = UniqueFunction<void(ReadyBatch)>;
+  using BatchSink = UniqueFunction<void(std::shared_ptr<MessageBatch>)>;
 
   // Asks the owner to call SetRoute for a topic. Called like a BatchSink.
   using RouteRequest = UniqueFunction<void(const std::string& topic)>;
 
   BatchCollector(ClientRuntime& runtime, BatchSettings settings, RouteRequest request_route, BatchSink sink);
 
-  // Where and how a message is sent. Messages with equal keys share a batch. Add replaces a sharding key
-  // with the queue that it selects, once the route is known. Messages with a selector are
-  // never batched, because the selector runs per message.
-  struct BatchKey {
-    std::string topic;
-    std::optional<MessageQueue> queue;
-    std::string sharding_key;
-    bool wait_store_ok = true;
-    Duration timeout{0};
-    // `auto` would need <=> for std::optional, which libc++ 16 lacks.
-    friend std::strong_ordering operator<=>(const BatchKey&, const BatchKey&) = default;
-  };
-  // `message` must not be compressed or delayed.
-  // `original_body`, if not null, is the string to which `message.body` refers, and lives until `done` is
-  // called. It is freed once the batch has a copy, and restored before `done` receives an error.
-  void Add(BatchKey key, OutgoingMessage message, std::string* original_body, Completion<SendResult> done);
+  // `message` must not be compressed or delayed. A sharding key is replaced with the queue that it selects,
+  // once the route is known.
+  void Add(BatchKey key, OutgoingMessage message, BatchedSend send);
   // Sets the route by which the topic's sharding keys select queues. `route` is null if the lookup failed.
   // Does nothing for a topic whose route was not requested.
   void SetRoute(const std::string& topic, RoutePtr route);
@@ -70,20 +44,9 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
   void FlushAll();
 
  private:
-  struct BatchedSend {
-    Completion<SendResult> done;
-    std::string* original_body = nullptr;
-    std::string message_id{};
-    size_t body_at = 0;  // The body's range in the batch's entries, if the original has been freed.
-    size_t body_bytes = 0;
-  };
   struct Batch {
     uint64_t serial = 0;
-    OutgoingMessage first;
-    std::string entries;  // Encoded messages. Empty while the batch contains only `first`.
-    size_t bytes = 0;
-    MonoTime deadline;
-    std::vector<BatchedSend> sends;
+    std::shared_ptr<MessageBatch> messages;
     Timer linger;
   };
   using Batches = std::map<BatchKey, Batch>;
@@ -109,7 +72,6 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
   void SendBatchesOf(const std::string& topic) ORBITMQ_REQUIRES(mutex_);
   void StartBatch(const BatchKey& key, Batch& batch, MonoTime began) ORBITMQ_REQUIRES(mutex_);
   void Send(Batches::iterator batch) ORBITMQ_REQUIRES(mutex_);
-  static Completion<SendResult> FanOut(std::vector<BatchedSend> sends, Bytes entries);
 
   ClientRuntime& runtime_;
   const BatchSettings settings_;

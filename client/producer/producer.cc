@@ -127,6 +127,11 @@ void Producer::FlushAsync(Millis timeout, StatusCallback callback) {
   }
 }
 
+Status Producer::ResumeKey(const std::string& topic, const std::string& sharding_key) {
+  if (const Status usable = client::ProcessContext::CheckUsable(context_); !usable.ok()) return usable;
+  return core_->ResumeKey(topic, sharding_key);
+}
+
 ProducerStatistics Producer::Statistics() const {
   return client::ProcessContext::CheckUsable(context_).ok() ? core_->Statistics() : ProducerStatistics();
 }

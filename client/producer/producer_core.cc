@@ -7,6 +7,7 @@
 #include "client/message/received_rep.h"
 #include "client/producer/producer_options.h"
 #include "client/producer/queue_query.h"
+#include "client/producer/send_errors.h"
 #include "client/producer/trace_writer.h"
 #include "client/runtime/blocking_wait.h"
 #include "client/runtime/master_call.h"
@@ -25,6 +26,12 @@ Status ProducerClosedError() {
   return Status(StatusCode::kFailedPrecondition, "the producer is shut down").WithPersisted(Persisted::kNo);
 }
 
+Status UnorderedSendError() {
+  return {StatusCode::kInvalidArgument,
+          "ProducerOptions::ordered cannot order one-way sends, requests, or sends with a queue or selector; "
+          "use SendAsync with a sharding key, or another producer"};
+}
+
 Status NotStored(const Status& status) { return status.WithPersisted(Persisted::kNo); }
 
 }  // namespace
@@ -40,9 +47,11 @@ ProducerCore::ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_p
       key_{MemberKind::kProducer, options_.group},
       on_transaction_check_(std::move(on_check)),
       log_(std::make_shared<ClientLog>(options_.client, runtime_->env().clock(), runtime_->env().log())),
+      ordered_keys_(options_.ordered ? std::make_shared<OrderedKeys>() : nullptr),
       callbacks_(std::make_shared<CallbackThread>(runtime_->env(), options_.client, log_)),
       observer_(ClientObserver::New(*instance_, options_.client, key_, *log_, TraceWriter::New)),
-      async_(*runtime_, options_, callbacks_, observer_.get()) {}
+      async_(*runtime_, options_, callbacks_, observer_.get(), std::bind_front(&ProducerCore::Reject, this)) {
+}
 
 ProducerCore::~ProducerCore() {
   // Only the simulator, when it kills a process, destroys this object without a shutdown.
@@ -74,26 +83,43 @@ Result<std::shared_ptr<ProducerCore>> ProducerCore::Start(const std::shared_ptr<
       });
     };
     core->collector_ = std::make_shared<BatchCollector>(
-        *runtime, batches, find_queues, [weak = core->weak_from_this()](BatchCollector::ReadyBatch batch) {
+        *runtime, batches, find_queues, [weak = core->weak_from_this()](std::shared_ptr<MessageBatch> batch) {
           const auto self = weak.lock();
-          if (!self) return;  // Dropping the batch completes its sends with kCancelled.
-          const Duration left = batch.deadline - self->instance_->Now();
-          self->Enqueue(std::move(batch.message), std::move(batch.target), left, std::move(batch.done));
+          if (!self) return batch->Fail(SendCancelledError());
+          self->runtime_->loop().Post([self, batch = std::move(batch)]() mutable {
+            if (self->phase_ != Phase::kRunning) return batch->Fail(ProducerClosedError());
+            std::exchange(batch, {})->Send(*self->sender_, self->pending_sends_.Add());
+          });
         });
   }
-  runtime->loop().Post([core] {
-    SenderSettings settings;
-    settings.group = core->options_.group;
-    settings.name_space = core->name_space_;
-    settings.attempt_timeout_max = core->options_.attempt_timeout_max;
-    settings.retries = core->options_.retries;
-    settings.retry_when_not_stored_ok = core->options_.retry_when_not_stored_ok;
-    settings.default_topic_queue_count = core->options_.default_topic_queue_count;
-    settings.latency_fault_avoidance = core->options_.latency_fault_avoidance;
-    core->sender_ = std::make_unique<Sender>(*core->instance_, std::move(settings));
-    core->instance_->Attach(core.get());
-  });
+  runtime->loop().Post([core] { core->StartOnLoop(); });
   return core;
+}
+
+void ProducerCore::StartOnLoop() {
+  SenderSettings settings;
+  settings.group = options_.group;
+  settings.name_space = name_space_;
+  settings.attempt_timeout_max = options_.attempt_timeout_max;
+  settings.retries = options_.retries;
+  settings.retry_when_not_stored_ok = options_.retry_when_not_stored_ok;
+  settings.default_topic_queue_count = options_.default_topic_queue_count;
+  settings.latency_fault_avoidance = options_.latency_fault_avoidance;
+  settings.ordered = options_.ordered;
+  settings.on_throttled = [this](const Status& rejection) {
+    async_.RecordThrottling();
+    log_->Warn("sends are waiting for a quota", {{"reason", rejection.text()}});
+  };
+  settings.on_missing_window = [this](const MessageQueue& queue) {
+    log_->Warn("idempotency keys do not prevent duplicates, because the topic has no dedup.window",
+               {{"topic", queue.topic}, {"broker", queue.broker_name}});
+  };
+  sender_ = std::make_unique<Sender>(*instance_, std::move(settings));
+  if (ordered_keys_) {
+    ordered_sends_ = std::make_unique<OrderedSends>(
+        *sender_, *ordered_keys_, BatchSettings{options_.batch_linger, options_.batch_bytes_max});
+  }
+  instance_->Attach(this);
 }
 
 Status ProducerCore::CheckOpen() const {
@@ -141,72 +167,128 @@ void ProducerCore::Enqueue(OutgoingMessage message, SendTarget target, Duration 
       [self = shared_from_this(),
        op = Sender::NewSend(std::move(message), std::move(target), timeout, std::move(done))]() mutable {
         if (self->phase_ != Phase::kRunning) return Sender::Reject(*op, ProducerClosedError());
-        self->sender_->Begin(std::move(op));
+        self->sender_->Begin(std::move(op), self->pending_sends_.Add());
       });
+}
+
+void ProducerCore::EnqueueOrdered(OrderedSends::Entry entry) {
+  runtime_->loop().Post([self = shared_from_this(), entry = std::move(entry)]() mutable {
+    if (self->phase_ != Phase::kRunning) {
+      entry.error = ProducerClosedError();
+      entry.batchable = false;
+    }
+    if (!self->ordered_sends_) return entry.send.done(entry.error);
+    entry.pending = self->pending_sends_.Add();
+    self->ordered_sends_->Add(std::move(entry));
+  });
+}
+
+void ProducerCore::Reject(OrderedKeys::Ticket ticket, const Status& error, Completion<SendResult> done) {
+  if (!ticket) return done(error);
+  EnqueueOrdered({std::move(ticket), {std::move(done), {}}, error});
+}
+
+OrderedKeys::Ticket ProducerCore::TicketOf(std::span<const Message> messages,
+                                           const SendOptions& options) const {
+  if (!ordered_keys_ || options.sharding_key.empty() || messages.empty()) return nullptr;
+  return ordered_keys_->Enter({messages.front().topic, options.sharding_key});
+}
+
+Status ProducerCore::ResumeKey(const std::string& topic, const std::string& sharding_key) {
+  if (Status open = CheckOpen(); !open.ok()) return open;
+  if (ordered_keys_) return ordered_keys_->Resume({topic, sharding_key});
+  return {StatusCode::kFailedPrecondition, "ResumeKey needs ProducerOptions::ordered"};
 }
 
 void ProducerCore::Send(Message message, SendOptions options, Completion<SendResult> done,
                         SelectorThread selector_thread) {
-  (void)Submit(std::make_shared<Message>(std::move(message)), SendMode::kImmediate, std::move(options),
-               std::move(done), std::move(selector_thread));
+  SendCall call{SendMode::kBlocking, std::move(options), std::move(done), std::move(selector_thread)};
+  call.ticket = TicketOf({&message, 1}, call.options);
+  (void)Submit(std::make_shared<Message>(std::move(message)), std::move(call));
 }
 
 void ProducerCore::SendHalf(Message message, SendOptions options, Completion<SendResult> done,
                             SelectorThread selector_thread) {
-  (void)Submit(std::make_shared<Message>(std::move(message)), SendMode::kHalf, std::move(options),
-               std::move(done), std::move(selector_thread));
+  SendCall call{SendMode::kBlocking, std::move(options), std::move(done), std::move(selector_thread)};
+  call.half = true;
+  (void)Submit(std::make_shared<Message>(std::move(message)), std::move(call));
 }
 
-Status ProducerCore::Submit(const std::shared_ptr<Message>& message, SendMode mode, SendOptions&& options,
-                            Completion<SendResult> done, SelectorThread selector_thread) {
+Status ProducerCore::Submit(const std::shared_ptr<Message>& message, SendCall&& call) {
   if (observer_) {
-    done = async_.Observe({.messages = {message.get(), 1}, .half = mode == SendMode::kHalf}, selector_thread,
-                          std::move(done));
+    call.done = async_.Observe({.messages = {message.get(), 1}, .half = call.half}, call.selector_thread,
+                               std::move(call.done));
   }
-  const auto reject = [&done](const Status& error) {
-    done(error);
+  const auto reject = [&](const Status& error) {
+    Reject(std::move(call.ticket), error, std::move(call.done));
     return error;
   };
   if (const Status open = CheckOpen(); !open.ok()) return reject(open);
-  const bool lingers = mode == SendMode::kMayLinger && CanBatch(*message, options);
-  auto target = TargetOf(options, message.get(), std::move(selector_thread));
+  const bool lingers = call.mode == SendMode::kAsync && !call.half && CanBatch(*message, call.options);
+  auto target = TargetOf(call.options, message.get(), std::move(call.selector_thread));
   if (!target.ok()) return reject(target.status());
-  auto outgoing = mode == SendMode::kHalf
-                      ? EncodeHalfMessage(std::move(*message), options_.group, rules_, runtime_->ids())
-                      : EncodeSharedMessage(message, rules_, runtime_->ids());
+  if (options_.ordered && target->has_fixed_queue() && !call.ticket) return reject(UnorderedSendError());
+  auto outgoing = call.half ? EncodeHalfMessage(std::move(*message), options_.group, rules_, runtime_->ids())
+                            : EncodeSharedMessage(message, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(NotStored(outgoing.status()));
-  outgoing->topic = name_space_.Qualify(std::move(outgoing->topic));
-  outgoing->oneway = mode == SendMode::kOneway;
-  if (lingers && outgoing->sys_flag == 0) {  // Compressed messages cannot be batched.
-    BatchCollector::BatchKey key{outgoing->topic, std::move(target->queue), std::move(target->sharding_key),
-                                 message->wait_store_ok, TimeoutOf(options)};
-    // An observer still needs the body after the send.
-    collector_->Add(std::move(key), *std::move(outgoing), observer_ ? nullptr : &message->body,
-                    std::move(done));
-    return {};
-  }
-  FlushBatches(outgoing->topic);
-  Enqueue(*std::move(outgoing), *std::move(target), TimeoutOf(options), std::move(done));
+  // Compressed messages cannot be batched. Nor can possible duplicates: the response to a batch has only one
+  // queue offset, and brokers store repeats within a batch.
+  const bool batchable =
+      lingers && outgoing->sys_flag == 0 && !outgoing->has_idempotency_key && !outgoing->earlier_queue;
+  Dispatch(*std::move(outgoing), *std::move(target), batchable ? message.get() : nullptr, std::move(call));
   return {};
+}
+
+void ProducerCore::Dispatch(OutgoingMessage&& outgoing, SendTarget&& target, Message* batchable,
+                            SendCall&& call) {
+  outgoing.topic = name_space_.Qualify(std::move(outgoing.topic));
+  outgoing.oneway = call.mode == SendMode::kOneway;
+  outgoing.waits_for_quota = call.mode == SendMode::kAsync && options_.when_full == WhenFull::kWait;
+  outgoing.failure = call.failure;
+  const Duration timeout = TimeoutOf(call.options);
+  if (batchable == nullptr && !call.ticket) {
+    FlushBatches(outgoing.topic);
+    return Enqueue(std::move(outgoing), std::move(target), timeout, std::move(call.done));
+  }
+  BatchKey key{outgoing.topic, std::move(target.queue), target.sharding_key,
+               batchable == nullptr || batchable->wait_store_ok, timeout};
+  // An observer still needs the body after the send.
+  BatchedSend send{std::move(call.done), std::move(target.sharding_key),
+                   batchable == nullptr || observer_ ? nullptr : &batchable->body};
+  if (!call.ticket) return collector_->Add(std::move(key), std::move(outgoing), std::move(send));
+  EnqueueOrdered({std::move(call.ticket),
+                  std::move(send),
+                  {},
+                  std::move(key),
+                  std::move(outgoing),
+                  batchable != nullptr});
 }
 
 void ProducerCore::SendBatch(std::vector<Message> messages, SendOptions options, Completion<SendResult> done,
                              SelectorThread selector_thread) {
-  SubmitBatch(messages, std::move(options), std::move(done), std::move(selector_thread));
+  SendCall call{SendMode::kBlocking, std::move(options), std::move(done), std::move(selector_thread)};
+  call.ticket = TicketOf(messages, call.options);
+  SubmitBatch(messages, std::move(call));
 }
 
-void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendOptions&& options,
-                               Completion<SendResult> done, SelectorThread selector_thread) {
-  if (observer_) done = async_.Observe({messages}, selector_thread, std::move(done));
-  const Status open = CheckOpen();
-  if (!open.ok()) return done(open);
-  auto target = TargetOf(options, messages.empty() ? nullptr : &messages.front(), std::move(selector_thread));
-  if (!target.ok()) return done(target.status());
+void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendCall&& call) {
+  if (observer_) call.done = async_.Observe({messages}, call.selector_thread, std::move(call.done));
+  const auto reject = [&](const Status& error) {
+    Reject(std::move(call.ticket), error, std::move(call.done));
+  };
+  if (const Status open = CheckOpen(); !open.ok()) return reject(open);
+  auto target =
+      TargetOf(call.options, messages.empty() ? nullptr : &messages.front(), std::move(call.selector_thread));
+  if (!target.ok()) return reject(target.status());
   auto outgoing = EncodeMessages(messages, rules_, runtime_->ids());
-  if (!outgoing.ok()) return done(NotStored(outgoing.status()));
-  outgoing->topic = name_space_.Qualify(std::move(outgoing->topic));
-  FlushBatches(outgoing->topic);
-  Enqueue(*std::move(outgoing), *std::move(target), TimeoutOf(options), std::move(done));
+  if (!outgoing.ok()) return reject(NotStored(outgoing.status()));
+  if (options_.ordered && target->has_fixed_queue() && !call.ticket) return reject(UnorderedSendError());
+  if (outgoing->has_idempotency_key && !target->has_fixed_queue()) {
+    return reject(
+        {StatusCode::kInvalidArgument,
+         "a batch with idempotency keys needs a sharding key, a queue or a selector in SendOptions"});
+  }
+  Dispatch(*std::move(outgoing), *std::move(target), nullptr, std::move(call));
 }
 
 bool ProducerCore::CanBatch(const Message& message, const SendOptions& options) const {
@@ -224,18 +306,23 @@ void ProducerCore::ShareRouteWithCollector(const std::string& topic) {
   if (collector_) collector_->SetRoute(topic, instance_->routes().Find(topic));
 }
 
+std::optional<ProducerCore::SendCall> ProducerCore::Admit(const std::shared_ptr<AsyncSend>& send,
+                                                          SendOptions&& options) {
+  send->ticket = TicketOf(send->messages(), options);
+  Completion<SendResult> done = async_.Admit(send, TimeoutOf(options));
+  if (!done) return std::nullopt;
+  return SendCall{SendMode::kAsync, std::move(options), std::move(done), {}, send->ticket, &send->failure};
+}
+
 void ProducerCore::SendAsync(Message message, SendOptions options, SendCallback callback) {
   const auto send = std::make_shared<AsyncSend>(std::move(message), std::move(callback));
-  Completion<SendResult> done = async_.Admit(send, TimeoutOf(options));
-  if (done)
-    (void)Submit({send, &send->message}, SendMode::kMayLinger, std::move(options), std::move(done), {});
+  if (auto call = Admit(send, std::move(options))) (void)Submit({send, &send->message}, *std::move(call));
 }
 
 void ProducerCore::SendBatchAsync(std::vector<Message> messages, SendOptions options, SendCallback callback) {
   const auto send = std::make_shared<AsyncSend>(Message(), std::move(callback));
   send->batch = std::move(messages);
-  Completion<SendResult> done = async_.Admit(send, TimeoutOf(options));
-  if (done) SubmitBatch(*send->batch, std::move(options), std::move(done), {});
+  if (auto call = Admit(send, std::move(options))) SubmitBatch(*send->batch, *std::move(call));
 }
 
 void ProducerCore::ReplyAsync(const ReceivedMessage& request, Message reply, SendCallback callback) {
@@ -264,7 +351,9 @@ void ProducerCore::SendHalfAsync(Message message, SendOptions options, Completio
   auto permit = async_.Acquire({&message, 1}, TimeoutOf(options));
   if (!permit) return done(async_.ExhaustedError());
   done = async_.HoldPermit(*std::move(permit), {.timeout = TimeoutOf(options)}, std::move(done));
-  SendHalf(std::move(message), std::move(options), std::move(done));
+  (void)Submit(
+      std::make_shared<Message>(std::move(message)),
+      {.mode = SendMode::kAsync, .options = std::move(options), .done = std::move(done), .half = true});
 }
 
 Status ProducerCore::SendOneway(Message message, SendOptions options) {
@@ -284,16 +373,16 @@ Status ProducerCore::SendOneway(Message message, SendOptions options) {
   };
   done = async_.HoldPermit(*std::move(permit), {.timeout = TimeoutOf(options), .round_trip = false},
                            std::move(done));
-  return Submit(std::make_shared<Message>(std::move(message)), SendMode::kOneway, std::move(options),
-                std::move(done), {});
+  return Submit(std::make_shared<Message>(std::move(message)),
+                {SendMode::kOneway, std::move(options), std::move(done)});
 }
 
 void ProducerCore::Flush(Duration timeout, Completion<Done> done) {
   if (collector_) collector_->FlushAll();
   // The tasks of all earlier sends are ahead of this one.
   runtime_->loop().Post([self = shared_from_this(), timeout, done = std::move(done)]() mutable {
-    if (!self->sender_) return done(Done{});
-    self->sender_->Flush(timeout, std::move(done));
+    if (self->ordered_sends_) self->ordered_sends_->ReleaseLingering();
+    self->pending_sends_.Await(self->instance_->Now() + timeout, std::move(done));
   });
 }
 
@@ -309,6 +398,7 @@ void ProducerCore::Request(Message message, SendOptions options, Completion<Rece
   if (!open.ok()) return reject(open);
   auto target = TargetOf(options, &message, std::move(selector_thread));
   if (!target.ok()) return reject(target.status());
+  if (options_.ordered && target->has_fixed_queue()) return reject(UnorderedSendError());
   const Duration timeout = TimeoutOf(options);
   auto outgoing = EncodeRequest(std::move(message), {client_id(), timeout}, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(outgoing.status().WithPersisted(Persisted::kNo));
@@ -324,7 +414,8 @@ void ProducerCore::Request(Message message, SendOptions options, Completion<Rece
       then(std::move(result));
     };
     if (self->phase_ != Phase::kRunning) return sent(self->CheckOpen());
-    self->sender_->Send(std::move(request), std::move(to), timeout, std::move(sent));
+    self->sender_->Begin(Sender::NewSend(std::move(request), std::move(to), timeout, std::move(sent)),
+                         self->pending_sends_.Add());
   });
 }
 
@@ -414,17 +505,19 @@ void ProducerCore::BeginDrain(Duration drain) {
   phase_ = Phase::kDraining;
   runtime_->Retain(shared_from_this());
   drain_timer_ = runtime_->loop().PostAt(instance_->Now() + drain, [this] {
-    const size_t pending = sender_->pending();
+    const size_t pending = pending_sends_.size();
     const size_t requests = pending_requests_.pending();
     if (pending + requests == 0) return;
     shutdown_status_ =
         Status(StatusCode::kTimeout,
                StrCat(pending, " sends", requests > 0 ? StrCat(" and ", requests, " requests") : "",
                       " were still pending and have been cancelled"));
+    if (ordered_sends_) ordered_sends_->CancelWaiting();
     sender_->CancelAll();
     pending_requests_.CancelAll();
   });
-  sender_->WhenIdle([weak = weak_from_this()](Result<Done>) {
+  if (ordered_sends_) ordered_sends_->ReleaseLingering();
+  pending_sends_.Await(kNever, [weak = weak_from_this()](Result<Done>) {
     const auto self = weak.lock();
     if (!self) return;
     self->pending_requests_.WhenIdle([weak](Result<Done>) {
@@ -442,11 +535,14 @@ void ProducerCore::Unregister() {
 
 void ProducerCore::FinishShutdown() {
   ORBITMQ_DCHECK(phase_ == Phase::kDraining, "the shutdown finishes once, after the drain");
-  ORBITMQ_DCHECK(sender_->pending() == 0 && pending_requests_.pending() == 0,
+  ORBITMQ_DCHECK(pending_sends_.size() == 0 && pending_requests_.pending() == 0,
                  "only callbacks outlast the shutdown");
   phase_ = Phase::kClosed;
   // Deferred because the caller may be inside one of the sender's completions.
-  runtime_->loop().Post([self = shared_from_this()] { self->sender_.reset(); });
+  runtime_->loop().Post([self = shared_from_this()] {
+    self->ordered_sends_.reset();
+    self->sender_.reset();
+  });
   auto waiters = std::exchange(shutdown_waiters_, {});
   for (auto& waiter : waiters) waiter(ShutdownResult());
   runtime_->Release(this);

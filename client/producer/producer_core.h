@@ -11,6 +11,7 @@
 #include "client/message/outgoing_message.h"
 #include "client/producer/async_sends.h"
 #include "client/producer/batch_collector.h"
+#include "client/producer/ordered_sends.h"
 #include "client/producer/pending_requests.h"
 #include "client/producer/sender.h"
 #include "client/runtime/blocking_wait.h"
@@ -59,6 +60,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   // Calls `done` on the loop when all earlier sends have completed and their callbacks have been dispatched,
   // or with kTimeout.
   void Flush(Duration timeout, Completion<Done> done);
+  Status ResumeKey(const std::string& topic, const std::string& sharding_key);
   ProducerStatistics Statistics() const { return async_.Statistics(); }
 
   // Like Send. The reply body may still be compressed; see DecompressReply.
@@ -110,15 +112,31 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_ptr<ClientInstance> instance,
                ProducerOptions options, OnTransactionCheck on_check);
 
-  enum class SendMode : uint8_t { kImmediate, kMayLinger, kHalf, kOneway };
+  enum class SendMode : uint8_t { kBlocking, kAsync, kOneway };
+  // One call of a method that sends.
+  struct SendCall {
+    SendMode mode = SendMode::kBlocking;
+    SendOptions options;
+    Completion<SendResult> done;
+    SelectorThread selector_thread{};
+    OrderedKeys::Ticket ticket{};                          // Null unless the send is ordered.
+    std::shared_ptr<const FailedSend>* failure = nullptr;  // See OutgoingMessage::failure.
+    bool half = false;
+  };
 
+  void StartOnLoop();
   Duration TimeoutOf(const SendOptions& options) const;
   Status CheckOpen() const;
-  // Observes, encodes and queues a message. Also returns the error if it calls `done` synchronously.
-  Status Submit(const std::shared_ptr<Message>& message, SendMode mode, SendOptions&& options,
-                Completion<SendResult> done, SelectorThread selector_thread);
-  void SubmitBatch(std::vector<Message>& messages, SendOptions&& options, Completion<SendResult> done,
-                   SelectorThread selector_thread);
+  OrderedKeys::Ticket TicketOf(std::span<const Message> messages, const SendOptions& options) const;
+  // Returns nullopt if the send has been rejected.
+  std::optional<SendCall> Admit(const std::shared_ptr<AsyncSend>& send, SendOptions&& options);
+  // Observes, encodes and queues a message. Also returns the error if it rejects the message.
+  Status Submit(const std::shared_ptr<Message>& message, SendCall&& call);
+  void SubmitBatch(std::vector<Message>& messages, SendCall&& call);
+  // Passes on an encoded send. `batchable` is its message if that may join an automatic batch.
+  void Dispatch(OutgoingMessage&& outgoing, SendTarget&& target, Message* batchable, SendCall&& call);
+  // Fails a send immediately or, if it is ordered, in its turn.
+  void Reject(OrderedKeys::Ticket ticket, const Status& error, Completion<SendResult> done);
   Result<SendTarget> TargetOf(SendOptions& options, const Message* message,
                               SelectorThread selector_thread) const;
   // Whether the message is eligible for automatic batching.
@@ -128,6 +146,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   // Flushes the topic's pending batches, so that an unbatched message cannot overtake them.
   void FlushBatches(const std::string& topic);
   void Enqueue(OutgoingMessage message, SendTarget target, Duration timeout, Completion<SendResult> done);
+  void EnqueueOrdered(OrderedSends::Entry entry);
   void BeginDrain(Duration drain);
   void Unregister();
   void FinishShutdown();
@@ -143,14 +162,17 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   const std::shared_ptr<ClientLog> log_;  // Shared with pending callbacks.
   std::atomic<bool> open_{true};
   std::atomic<bool> detached_{false};
-  std::shared_ptr<BatchCollector> collector_;  // Null without automatic batching. Set in Start.
+  std::shared_ptr<BatchCollector> collector_;        // Null without automatic batching. Set in Start.
+  const std::shared_ptr<OrderedKeys> ordered_keys_;  // Null unless the producer is ordered.
   // Shared with in-flight sends.
   const std::shared_ptr<CallbackThread> callbacks_;
   const std::shared_ptr<ClientObserver> observer_;  // Null without hooks, tracing or metrics.
   AsyncSends async_;
 
   // Owned by the loop.
+  PendingSends pending_sends_{runtime_->loop()};
   std::unique_ptr<Sender> sender_;
+  std::unique_ptr<OrderedSends> ordered_sends_;
   PendingRequests pending_requests_{runtime_->loop()};
   enum class Phase : uint8_t { kRunning, kDraining, kClosed };
   Phase phase_ = Phase::kRunning;

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/producer/queue_selector.h"
 
+#include <algorithm>
+
+#include "common/base/crc32.h"
 #include "common/base/java_hash.h"
 
 namespace orbitmq::client {
@@ -34,6 +37,21 @@ std::optional<size_t> QueueRotation::Next(const std::vector<MessageQueue>& queue
 size_t QueueIndexOfKey(std::string_view key, size_t queue_count) {
   const int64_t remainder = int64_t{JavaStringHash(key)} % static_cast<int64_t>(queue_count);
   return static_cast<size_t>(remainder < 0 ? -remainder : remainder);
+}
+
+const MessageQueue& QueueOfIdempotencyKey(std::string_view key, const std::vector<MessageQueue>& ring) {
+  const uint32_t key_hash = Crc32(key);
+  const MessageQueue* best = nullptr;
+  uint64_t best_weight = 0;
+  for (auto first = ring.begin(), end = first; first != ring.end(); first = end) {
+    end = std::find_if(first, ring.end(),
+                       [&](const MessageQueue& queue) { return queue.broker_name != first->broker_name; });
+    const uint64_t weight = Random(Crc32(first->broker_name, key_hash)).Next();
+    if (weight < best_weight) continue;
+    best_weight = weight;
+    best = &first[key_hash % (end - first)];
+  }
+  return *best;
 }
 
 }  // namespace orbitmq::client

@@ -38,4 +38,9 @@ class QueueRotation final {
 // Matches Java's SelectMessageQueueByHash: abs(key.hashCode() % queue_count).
 size_t QueueIndexOfKey(std::string_view key, size_t queue_count);
 
+// Selects the queue for an idempotency key from a hash ring, which must not be empty. The key keeps its
+// replica group when queue counts change or other groups leave (rendezvous hashing). Producers of different
+// releases must agree, so the mapping must never change.
+const MessageQueue& QueueOfIdempotencyKey(std::string_view key, const std::vector<MessageQueue>& ring);
+
 }  // namespace orbitmq::client

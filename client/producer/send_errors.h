@@ -20,6 +20,10 @@ inline constexpr Duration kAttemptTimeMin = std::chrono::milliseconds(50);
 // timeout would then turn a clear rejection into an unknown outcome.
 inline constexpr Duration kThrottledAttemptTimeMin = proto::kQuotaDelayMax + std::chrono::milliseconds(200);
 
+inline Status SendCancelledError() {
+  return {StatusCode::kCancelled, "the producer was shut down before the send completed"};
+}
+
 // Whether a healthy broker rejected the send because of a quota.
 inline bool IsThrottled(const Status& error) { return error.reason() == Reason::kQuotaExceeded; }
 
@@ -38,9 +42,18 @@ inline bool IsTransientRejection(const Status& error) {
          (code == StatusCode::kUnavailable || code == StatusCode::kBusy || code == StatusCode::kTimeout);
 }
 
+// Whether the topic has fewer queues than the route says. Apache's brokers have no code for this error.
+inline bool IsUnknownQueue(const Status& error) {
+  return error.wire_code() >= 0 && error.text().find("request queueId[") != std::string_view::npos;
+}
+inline bool IsUnknownTopic(const Status& error) {
+  return error.wire_code() == proto::ResponseCode::kTopicNotExist;
+}
+
 // While too few replicas are in sync, brokers reject a send with SYSTEM_ERROR before storing it. Only the
 // error text distinguishes this from a failure with an unknown outcome.
 inline Status ClassifySendError(const Status& error) {
+  if (IsUnknownQueue(error)) return error.WithPersisted(Persisted::kNo);
   const bool rejected = error.wire_code() == proto::ResponseCode::kSystemError &&
                         error.text().find("in-sync replicas not enough") != std::string_view::npos;
   if (!rejected) return error;

@@ -22,6 +22,7 @@ struct Sender::Operation {
   MonoTime deadline;
   MonoTime began;
   Completion<SendResult> done;
+  PendingSends::Token pending;
   int attempts = 0;
   int failures = 0;  // Failed attempts that count against `retries`.
   int backoffs = 0;
@@ -32,8 +33,8 @@ struct Sender::Operation {
   int32_t last_queue_id = 0;
   // For a topic with a dedup.window, the route that chose the queue. The cached route may have changed since.
   RoutePtr route;
-  bool pinned = false;                         // Retries must go to the queue of the last attempt.
-  std::set<std::string> failed_brokers;        // All brokers that have failed.
+  std::optional<MessageQueue> pinned;    // It may have the message and deduplicates, so retries go there.
+  std::set<std::string> failed_brokers;  // All brokers that have failed.
   std::set<std::string> failed_since_backoff;  // Brokers that have failed since the last backoff.
   std::string awaited_broker;                  // The broker that this send is waiting for or probing, if any.
   Status rejection;  // The broker error, possibly for another send, that made this send wait.
@@ -42,10 +43,21 @@ struct Sender::Operation {
   Timer timer;
 
   bool completed() const { return index == kNoIndex; }
+  // Whether the send must not fail over to another queue.
+  bool has_fixed_queue() const { return target.has_fixed_queue() || message.has_idempotency_key; }
+  bool IsDeduplicatedAt(const std::string& broker) const {
+    return pinned || (route && route->deduplicating_brokers.contains(broker));
+  }
   // Call when the last attempt may have stored the message.
   void PinIfDeduplicated() {
-    pinned = pinned || (route && route->deduplicating_brokers.contains(last_broker));
+    if (IsDeduplicatedAt(last_broker)) pinned = MessageQueue{message.topic, last_broker, last_queue_id};
   }
+  // Removes the pin if `current` shows that it has become useless. Returns an error if the send must end.
+  Status CheckPin(const TopicRoute& current);
+  void RecordPersisted(Persisted by_last_attempt);
+  SendResult ResultOf(net::SendReply reply, const Namespace& name_space) const;
+  // Adds the history of the send to its last error.
+  Status Describe(const Status& error, MonoTime now);
   void RecordFailure() {
     failed_brokers.insert(last_broker);
     failed_since_backoff.insert(last_broker);

@@ -12,6 +12,7 @@
 #include "client/runtime/user_code.h"
 #include "common/base/limits.h"
 #include "common/base/strings.h"
+#include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 
@@ -30,19 +31,6 @@ constexpr int kQuickPolls = 50;
 // A broker is not avoided after an attempt that fails faster than this (connection refused or closed),
 // because such an attempt does not delay the next send.
 constexpr Duration kSlowFailureMin = std::chrono::milliseconds(100);
-
-SendStatus SendStatusOf(int32_t code) {
-  switch (code) {
-    case proto::ResponseCode::kFlushDiskTimeout:
-      return SendStatus::kFlushDiskTimeout;
-    case proto::ResponseCode::kFlushSlaveTimeout:
-      return SendStatus::kFlushSlaveTimeout;
-    case proto::ResponseCode::kSlaveNotAvailable:
-      return SendStatus::kSlaveNotAvailable;
-    default:
-      return SendStatus::kOk;
-  }
-}
 
 Duration BackoffAfter(int backoffs) {
   return std::min(kBackoffMin * (1 << std::min(backoffs, 5)), kBackoffMax);
@@ -68,43 +56,25 @@ Sender::OperationPtr Sender::NewSend(OutgoingMessage message, SendTarget target,
   op->message = std::move(message);
   op->target = std::move(target);
   op->timeout = timeout;
+  if (op->message.earlier_queue && !op->target.queue) {
+    op->pinned = *op->message.earlier_queue;
+    op->pinned->topic = op->message.topic;  // The earlier producer may have had another namespace.
+  }
   op->done = std::move(done);
   return op;
 }
 
 void Sender::Reject(Operation& op, const Status& error) { op.done(error); }
 
-void Sender::Flush(Duration timeout, Completion<Done> done) {
-  if (operations_.empty()) return done(Done{});
-  const auto flush = flushes_.insert(flushes_.end(), {next_serial_, operations_.size(), std::move(done), {}});
-  flush->deadline = instance_.loop().PostAt(instance_.Now() + timeout, [this, flush] {
-    flush->done(Status(StatusCode::kTimeout, StrCat(flush->sends_left, " sends are still in flight")));
-    flushes_.erase(flush);
-  });
-}
-
-void Sender::AdvanceFlushes(const Operation& op) {
-  flushes_.remove_if([&](PendingFlush& flush) {
-    if (op.serial >= flush.end_serial || --flush.sends_left > 0) return false;
-    // Deferred so that the completion of `op` runs first.
-    instance_.loop().Post([done = std::move(flush.done)]() mutable { done(Done{}); });
-    return true;
-  });
-}
-
-void Sender::Begin(OperationPtr op) {
+void Sender::Begin(OperationPtr op, PendingSends::Token pending) {
   DCHECK_ON(instance_.loop());
   op->began = instance_.Now();
   op->deadline = op->began + op->timeout;
+  op->pending = std::move(pending);
   op->serial = next_serial_++;
   op->index = operations_.size();
   operations_.push_back(op);
   RouteAndSend(op);
-}
-
-void Sender::WhenIdle(Completion<Done> done) {
-  if (operations_.empty()) return done(Done{});
-  on_idle_ = std::move(done);
 }
 
 void Sender::CancelAll() {
@@ -113,11 +83,7 @@ void Sender::CancelAll() {
   // Cancel in call order; operations_ is unordered.
   std::sort(operations.begin(), operations.end(),
             [](const OperationPtr& a, const OperationPtr& b) { return a->serial < b->serial; });
-  Completion<Done> idle = std::move(on_idle_);
-  for (const OperationPtr& op : operations) {
-    Fail(op, Status(StatusCode::kCancelled, "the producer was shut down before the send completed"));
-  }
-  if (idle) idle(Done{});
+  for (const OperationPtr& op : operations) Fail(op, SendCancelledError());
 }
 
 Duration Sender::TimeLeft(const Operation& op) { return op.deadline - instance_.Now(); }
@@ -151,7 +117,10 @@ void Sender::OnRouteResolved(const OperationPtr& op, const Result<RoutePtr>& rou
     if (no_route.retriable()) return AwaitRoute(op, no_route);
     return Fail(op, no_route);
   }
-  if (op->pinned) return Attempt(op, {op->message.topic, op->last_broker, op->last_queue_id});
+  if (op->pinned) {
+    if (const Status pin = op->CheckPin(**route); !pin.ok()) return Fail(op, pin);
+  }
+  if (op->pinned) return Attempt(op, *op->pinned);
   if (!(*route)->deduplicating_brokers.empty()) op->route = *route;
   if ((*route)->masterless) return AwaitRoute(op, NoMasterError(*op));
   if ((*route)->publish_queues.empty()) {
@@ -207,6 +176,8 @@ void Sender::PickQueue(const OperationPtr& op, const RoutePtr& route, std::optio
   if (!op->target.sharding_key.empty()) {
     return Attempt(op, ring[QueueIndexOfKey(op->target.sharding_key, ring.size())]);
   }
+  if (op->message.has_idempotency_key)
+    return Attempt(op, QueueOfIdempotencyKey(op->message.message_id, ring));
   const auto& queues = route->publish_queues;
   const auto next = rotation_.Next(queues, {op->last_broker, &health_, instance_.Now(), &instance_.routes()});
   if (!next) return AwaitRoute(op, NoMasterError(*op));
@@ -242,7 +213,7 @@ void Sender::Attempt(const OperationPtr& op, const MessageQueue& queue) {
   const auto outage = outages_.find(queue.broker_name);
   if (outage != outages_.end() && op->awaited_broker.empty() && !op->message.oneway) {
     op->failed_since_backoff.insert(queue.broker_name);
-    if (op->target.has_fixed_queue() || !HasUntriedBroker(*op))
+    if (op->has_fixed_queue() || !HasUntriedBroker(*op))
       return AwaitBroker(op, queue.broker_name, outage->second.error);
   }
   if (op->message.awaits_reply && !EnsureRegistered(*master, op, queue)) return;
@@ -251,6 +222,11 @@ void Sender::Attempt(const OperationPtr& op, const MessageQueue& queue) {
   op->last_broker = queue.broker_name;
   op->last_queue_id = queue.queue_id;
   op->last_address = *master;
+  const bool deduplicated = op->IsDeduplicatedAt(queue.broker_name);
+  if (op->message.has_idempotency_key && !deduplicated) settings_.on_missing_window(queue);
+  // A BatchCQ topic would deduplicate a batch with an id as a whole, but its messages may be resent singly.
+  if (op->message.kind == net::SendKind::kBatch && deduplicated)
+    RemoveProperty(op->message.properties, property::kUniqueKey);
   const auto header = HeaderOf(*op, queue);
   op->in_flight = true;
   if (op->message.oneway) {
@@ -439,11 +415,13 @@ RouteLookup Sender::StaleLookupOf(const std::string& topic, std::optional<Endpoi
 
 Duration Sender::AttemptTimeout(const Operation& op, const std::string& broker) {
   const Duration left = TimeLeft(op);
-  const int retries_left = op.target.has_fixed_queue() ? 0 : settings_.retries - op.failures;
-  if (retries_left <= 0) return left;
+  const int retries_left = settings_.retries - op.failures;
+  const bool may_retry = op.IsDeduplicatedAt(broker) ? settings_.ordered || retries_left > 0
+                                                     : !op.has_fixed_queue() && retries_left > 0;
+  if (!may_retry) return left;
   if (settings_.attempt_timeout_max > Duration::zero()) return std::min(left, settings_.attempt_timeout_max);
   const RoutePtr route = instance_.routes().Find(op.message.topic);
-  if (!route || route->brokers.size() == 1 || op.pinned) return left;
+  if (!route || route->brokers.size() == 1 || op.pinned || op.has_fixed_queue()) return left;
   std::set<std::string_view> untried;
   for (const MessageQueue& queue : route->publish_queues) {
     if (!op.failed_brokers.contains(queue.broker_name) && queue.broker_name != broker &&
@@ -451,7 +429,7 @@ Duration Sender::AttemptTimeout(const Operation& op, const std::string& broker) 
       untried.insert(queue.broker_name);
     }
   }
-  return left / (1 + std::min(retries_left, static_cast<int>(untried.size())));
+  return left / (1 + std::clamp(retries_left, 0, static_cast<int>(untried.size())));
 }
 
 void Sender::RecordHealth(const std::string& broker, const Status& outcome, Duration took) {
@@ -476,21 +454,9 @@ void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoT
     EndOutage(std::exchange(op->awaited_broker, {}));
   }
   if (!reply.ok()) return RetryOrFail(op, reply.status());
-  auto& header = reply->header;
-  SendResult result;
-  result.status = SendStatusOf(reply->code);
-  // Copy the id, because another attempt would need it.
-  result.message_id = header.batch_uniq_id.empty() ? op->message.message_id : std::move(header.batch_uniq_id);
-  result.offset_message_id = std::move(header.msg_id);
-  result.queue = {settings_.name_space.Strip(op->message.topic), op->last_broker, header.queue_id};
-  result.queue_offset = header.queue_offset;
-  result.region_id =
-      header.msg_region.empty() ? std::string(names::kDefaultRegion) : std::move(header.msg_region);
-  result.transaction_id = std::move(header.transaction_id);
-  result.recall_handle = std::move(header.recall_handle);
-  result.trace_on = header.trace_on.value_or(true);
+  SendResult result = op->ResultOf(*std::move(reply), settings_.name_space);
   const bool retry_for_ok_status =
-      result.status != SendStatus::kOk && settings_.retry_when_not_stored_ok && !op->target.has_fixed_queue();
+      result.status != SendStatus::kOk && settings_.retry_when_not_stored_ok && !op->has_fixed_queue();
   if (retry_for_ok_status) {
     op->RecordFailure();
     op->PinIfDeduplicated();
@@ -505,17 +471,25 @@ void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoT
 
 void Sender::RetryOrFail(const OperationPtr& op, const Status& error) {
   if (op->completed()) return;
-  op->persisted = std::max(op->persisted, error.persisted());
-  if (error.persisted() != Persisted::kNo) op->PinIfDeduplicated();
+  op->RecordPersisted(error.persisted());
   op->RecordFailure();
   if (SuggestsStaleRoute(error)) instance_.RefreshRoute(StaleLookupOf(op->message.topic, op->last_address));
-  const bool transient = IsTransientRejection(error) && !op->stored_result;
+  if (IsUnknownQueue(error)) {
+    instance_.RefreshRoute(StaleLookupOf(op->message.topic));
+    op->pinned.reset();
+  }
+  const bool transient =
+      (IsTransientRejection(error) || (IsUnknownQueue(error) && !op->target.queue)) && !op->stored_result;
   if (transient && error.wire_code() >= 0) op->rejection = error;
-  const bool again =
-      transient || (!op->target.has_fixed_queue() && ++op->failures <= settings_.retries && CanRetry(error));
+  // A send that may be stored keeps its deadline, or its retries could outlast the dedup.window.
+  if (IsThrottled(error) && op->message.waits_for_quota && op->persisted == Persisted::kNo) {
+    op->deadline = instance_.Now() + kBackoffMax + std::max(op->timeout, kThrottledAttemptTimeMin);
+    settings_.on_throttled(error);
+  }
+  const bool again = transient || ConsumeRetry(*op, error);
   const Duration time_min = IsThrottled(error) ? kThrottledAttemptTimeMin : kAttemptTimeMin;
   if (!again || TimeLeft(*op) <= (IsThrottled(error) ? time_min : Duration::zero())) return Fail(op, error);
-  if (!op->target.has_fixed_queue() && HasUntriedBroker(*op)) return RouteAndSend(op);
+  if (!op->has_fixed_queue() && HasUntriedBroker(*op)) return RouteAndSend(op);
   // Do not wait for a better result if the message is already stored.
   if (op->stored_result) return Fail(op, error);
   if (transient && error.code() == StatusCode::kUnavailable) return AwaitBroker(op, op->last_broker, error);
@@ -527,6 +501,13 @@ void Sender::RetryOrFail(const OperationPtr& op, const Status& error) {
   });
 }
 
+bool Sender::ConsumeRetry(Operation& op, const Status& error) const {
+  if (!CanRetry(error)) return false;
+  if (op.pinned && settings_.ordered && error.persisted() != Persisted::kNo) return true;
+  const bool harmless = op.pinned || (IsUnknownTopic(error) && !op.target.queue);
+  return (harmless || !op.has_fixed_queue()) && ++op.failures <= settings_.retries;
+}
+
 void Sender::Succeed(const OperationPtr& op, SendResult result) {
   RemoveOperation(op);
   op->done(std::move(result));
@@ -535,37 +516,16 @@ void Sender::Succeed(const OperationPtr& op, SendResult result) {
 void Sender::Fail(const OperationPtr& op, const Status& error) {
   RemoveOperation(op);
   if (op->stored_result) return op->done(*std::move(op->stored_result));
-  if (op->in_flight) op->persisted = std::max(op->persisted, Persisted::kMaybe);
-  Status status = IsAccessDenial(error) ? error.WithRetriable(false) : error;
-  if (error.wire_code() < 0 && op->rejection.wire_code() >= 0) {
-    // The deadline interrupted a retry. Include the previous error, which explains why it was retried.
-    status = Status(error.code(), StrCat(error.text(), "; previous error: ", op->rejection.text()))
-                 .WithRetriable(error.retriable())
-                 .WithPersisted(error.persisted());
-  }
-  if (op->attempts > 0) {
-    op->failed_brokers.insert(op->last_broker);
-    std::string brokers;
-    for (const std::string& broker : op->failed_brokers)
-      StrAppend(brokers, brokers.empty() ? "" : ",", broker);
-    const auto elapsed = std::chrono::duration_cast<Millis>(instance_.Now() - op->began);
-    // The broker uses the same code for other invalid messages, so match on the text.
-    if (error.text().find("body length limit") != std::string::npos) {
-      status = status.Annotate(StrCat("the body has ", op->message.body.size(),
-                                      " bytes, which exceeds the broker's maxMessageSize"));
-    }
-    status = status.Annotate(StrCat("send to topic '", op->message.topic, "' failed after ", op->attempts,
-                                    op->attempts == 1 ? " attempt in " : " attempts in ", elapsed.count(),
-                                    " ms, brokers [", brokers, "]"));
-  }
-  status = status.WithPersisted(std::max(op->persisted, status.persisted()));
-  op->done(status);
+  if (op->in_flight) op->RecordPersisted(Persisted::kMaybe);
+  if (op->message.failure != nullptr)
+    *op->message.failure = std::make_shared<const FailedSend>(FailedSend{op->message.message_id, op->pinned});
+  op->done(op->Describe(error, instance_.Now()));
 }
 
 void Sender::RemoveOperation(const OperationPtr& op) {
   op->timer.Cancel();
   awaiting_route_.erase(op->serial);
-  AdvanceFlushes(*op);
+  op->pending.reset();
   if (const auto outage = outages_.find(op->awaited_broker); outage != outages_.end()) {
     outage->second.waiting.erase(op->serial);
   }
@@ -576,7 +536,6 @@ void Sender::RemoveOperation(const OperationPtr& op) {
     operations_.pop_back();
     op->index = Operation::kNoIndex;
   }
-  if (operations_.empty() && on_idle_) on_idle_(Done{});
 }
 
 }  // namespace orbitmq::client

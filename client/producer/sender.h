@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -14,6 +13,7 @@
 
 #include "client/message/outgoing_message.h"
 #include "client/producer/broker_health.h"
+#include "client/producer/pending_sends.h"
 #include "client/producer/queue_selector.h"
 #include "client/runtime/client_instance.h"
 #include "client/runtime/name_space.h"
@@ -31,6 +31,11 @@ struct SenderSettings {
   bool retry_when_not_stored_ok = false;
   int32_t default_topic_queue_count = 4;
   bool latency_fault_avoidance = false;
+  bool ordered = false;  // Retries under a dedup.window do not count against `retries`.
+  // Called when a send with OutgoingMessage::waits_for_quota restarts its timeout.
+  std::function<void(const Status& rejection)> on_throttled;
+  // Called when a message with an idempotency key goes to a broker that does not deduplicate its topic.
+  std::function<void(const MessageQueue& queue)> on_missing_window;
 };
 
 // Runs a task on a thread that may call the application's queue selector.
@@ -44,7 +49,7 @@ struct SendTarget {
   std::shared_ptr<const Message> message;  // Passed to the selector.
   SelectorThread selector_thread;          // Set if there is a selector.
 
-  // Whether the application chooses the queue. If so, the sender must not fail over to another queue.
+  // Whether the application chooses the queue.
   bool has_fixed_queue() const { return queue || !sharding_key.empty() || selector; }
 };
 
@@ -73,20 +78,16 @@ class Sender final {
                               Completion<SendResult> done);
   // Fails a send that has not been passed to Begin.
   static void Reject(Operation& op, const Status& error);
-  void Begin(OperationPtr op);
+  void Begin(OperationPtr op, PendingSends::Token pending = {});
   void Send(OutgoingMessage message, SendTarget target, Duration timeout, Completion<SendResult> done) {
     Begin(NewSend(std::move(message), std::move(target), timeout, std::move(done)));
   }
-  // Calls `done` in a later task once all sends that are pending now have completed, or with kTimeout.
-  void Flush(Duration timeout, Completion<Done> done);
 
-  size_t pending() const { return operations_.size(); }
-  // Calls `done` as soon as no send is pending. Replaces any earlier `done`.
-  void WhenIdle(Completion<Done> done);
   // Fails all sends with kCancelled.
   void CancelAll();
   // Retries the sends that are waiting for a route.
   void OnRouteChanged();
+  ClientInstance& instance() const { return instance_; }
   bool has_sent_requests() const { return !registrations_.empty(); }
   // The topics that this sender has sent to.
   const std::set<std::string>& topics() const { return topics_; }
@@ -118,11 +119,11 @@ class Sender final {
   void EndOutage(const std::string& broker);
   void OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoTime began);
   void RetryOrFail(const OperationPtr& op, const Status& error);
+  // Whether a send may be retried after an error that is not transient.
+  bool ConsumeRetry(Operation& op, const Status& error) const;
   void Succeed(const OperationPtr& op, SendResult result);
   void Fail(const OperationPtr& op, const Status& error);
   void RemoveOperation(const OperationPtr& op);
-  // Counts a completed send towards the flushes that wait for it.
-  void AdvanceFlushes(const Operation& op);
   // The header points into `op` and `queue`.
   proto::SendMessageRequestHeaderView HeaderOf(const Operation& op, const MessageQueue& queue);
   RouteLookup LookupOf(const std::string& topic) const;
@@ -167,15 +168,6 @@ class Sender final {
     std::vector<std::pair<OperationPtr, MessageQueue>> waiting;
   };
   std::map<Endpoint, Registration> registrations_;
-  struct PendingFlush {
-    uint64_t end_serial = 0;  // The flush waits for the sends below this serial.
-    size_t sends_left = 0;
-    Completion<Done> done;
-    Timer deadline;
-  };
-  std::list<PendingFlush> flushes_;
-
-  Completion<Done> on_idle_;
   // Set to null by the destructor, so that late responses do not touch this object.
   std::shared_ptr<Sender*> self_;
 };

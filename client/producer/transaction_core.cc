@@ -51,6 +51,11 @@ Result<std::shared_ptr<TransactionCore>> TransactionCore::Start(const std::share
                                                                 TransactionChecker checker,
                                                                 TransactionOptions transaction_options) {
   if (!checker) return Status(StatusCode::kInvalidArgument, "the transaction checker is empty");
+  if (options.ordered) {
+    return Status(
+        StatusCode::kInvalidArgument,
+        "ProducerOptions::ordered does not apply to transactions, which are stored in commit order");
+  }
   const Status range =
       CheckRanges("TransactionOptions", {{"check_threads", transaction_options.check_threads, 1, 100}});
   if (!range.ok()) return range;

@@ -101,6 +101,9 @@ enum class Bug : uint8_t {
   kLeaseSurvivesChange,    // A change of the invisible time does not end a lease.
   kLeaseUnreceived,        // A message is leased although its response has not reached the client.
   kLeaseNeedsNoHeartbeat,  // A lease outlives its holder.
+  // ordered producers
+  kOvertakeFailedSend,  // A failed send does not block its key.
+  kResendWithNewId,     // A message that was handed back loses its id.
   // Add new bugs below.
 };
 

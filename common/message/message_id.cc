@@ -88,6 +88,14 @@ Result<UniqueIdParts> DecodeUniqueId(std::string_view text) {
   return parts;
 }
 
+// Remoting clients generate 32 hexadecimal digits, or 56 with an IPv6 address, and gRPC clients 34. Most
+// build them from an address, a process id, the time and a counter, all of which can be equal in two
+// containers.
+bool HasGeneratedFormat(std::string_view id) {
+  return (id.size() == 32 || id.size() == 34 || id.size() == 56) &&
+         id.find_first_not_of("0123456789ABCDEFabcdef") == std::string_view::npos;
+}
+
 UniqueIdGenerator::UniqueIdGenerator(const UniqueIdOptions& options, Random random, const Clock& clock)
     : clock_(clock) {
   std::string raw;

@@ -38,6 +38,9 @@ struct UniqueIdParts {
 };
 Result<UniqueIdParts> DecodeUniqueId(std::string_view text);
 
+// Whether `id` has a format that clients generate, in which case different messages can have it.
+bool HasGeneratedFormat(std::string_view id);
+
 struct UniqueIdOptions {
   // An IP address. Anything else is replaced with random bytes, as Java does when it has no address.
   std::string ip;

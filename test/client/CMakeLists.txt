@@ -48,6 +48,7 @@ orbitmq_test(NAME served_client_test
     group/offset_reset_test.cc
     pop/pop_consumers_test.cc
     pop/pop_prefetch_test.cc
+    producer/exactly_once_test.cc
     producer/request_test.cc
     push/ordered_test.cc
     runtime/light_queue_test.cc

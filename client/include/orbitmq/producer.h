@@ -49,6 +49,9 @@ enum class WhenFull : uint8_t {
   // send's timeout starts when it is admitted. A send fails with kBusy if no other send completes for as long
   // as its timeout.
   //
+  // A quota only delays the sends: each rejection by a quota restarts these timeouts, unless an earlier
+  // attempt may have stored the message. This excludes requests, replies and one-way sends.
+  //
   // Behaves like kFail inside the producer's own callbacks, because capacity is released only when later
   // callbacks start. Do not use it on the thread of a ClientOptions::callback_executor.
   kWait,
@@ -75,8 +78,9 @@ struct ProducerOptions {
   Millis attempt_timeout_max{0};
 
   // Maximum number of retries after an attempt that may have stored the message or that the broker failed
-  // with an error. Each retry can store a duplicate. A send with a queue, sharding key or selector is not
-  // retried after such a failure. Range: 0 to 15.
+  // with an error. Each retry can store a duplicate. A send with a queue, sharding key, selector or
+  // idempotency key is retried after such a failure only if the topic has a `dedup.window`, which prevents
+  // the duplicate; an `ordered` producer then retries until the timeout. Range: 0 to 15.
   int retries = 2;
 
   // Whether to resend the message to another broker, if one has a master, when the result is not
@@ -120,8 +124,9 @@ struct ProducerOptions {
   // Message::wait_store_ok, and they are sent in one request. Sharding keys that select the same queue share
   // a batch. Range: 0 (disabled) to 10 s, and less than `send_timeout`.
   //
-  // A message bypasses batching if it is compressed or delayed, has a selector, or has at least
-  // `batch_bytes_max` bytes. The producer first sends any lingering messages of the same topic.
+  // A message bypasses batching if it is compressed or delayed, has a selector or an idempotency key, may
+  // already be stored (Message::resend_token), or has at least `batch_bytes_max` bytes. The producer first
+  // sends any lingering messages of the same topic.
   //
   // Each callback receives its own result. If a batch fails, all its messages fail.
   Millis batch_linger{0};
@@ -129,6 +134,19 @@ struct ProducerOptions {
   // An automatic batch is sent as soon as its bodies and properties reach this many bytes. Range: 1 KiB to
   // `message_bytes_max`.
   size_t batch_bytes_max = size_t{32} << 10;
+
+  // Whether sends with the same topic and SendOptions::sharding_key are stored, and their callbacks called,
+  // in call order, despite throttling, retries and failovers. Sends without a sharding key are not ordered.
+  //
+  // A key has one request in flight, so set `batch_linger` if a key needs more than one message per round
+  // trip. A send's timeout starts when the earlier sends of its key have completed.
+  //
+  // If a send fails for any reason, its key is blocked: all later sends of the key fail with
+  // kFailedPrecondition, and store nothing, until Producer::ResumeKey().
+  //
+  // An ordered producer rejects SendOptions::queue and SendOptions::selector, and a sharding key in a one-way
+  // send or a request. A TransactionProducer cannot be ordered.
+  bool ordered = false;
 };
 
 // Chooses the queue for a message. Returns an index into `queues`, which the producer reduces modulo the
@@ -160,8 +178,9 @@ struct SendOutcome : Result<SendResult> {
   // Wraps `result`, with no messages.
   SendOutcome(Result<SendResult> result) : Result(std::move(result)) {}  // NOLINT: implicit by design
 
-  // If the send failed, its message or all messages of its batch, including any changes by send hooks. Check
-  // Status::persisted() before sending them again. Empty if the send succeeded.
+  // If the send failed, its message or all messages of its batch, including any changes by send hooks. Empty
+  // if the send succeeded. They keep their ids (Message::resend_token), so sending them again within the
+  // topic's `dedup.window` stores no duplicate. Without a window, check Status::persisted() first.
   std::vector<Message> messages{};
 };
 
@@ -195,7 +214,8 @@ using ReplyCallback = Function<void(Result<ReceivedMessage> reply)>;
 // - kUnavailable: no connection or no master was available before the timeout.
 // - kPermissionDenied: access control rejected the send, which is not retried, or the broker is read-only.
 // - kNotSupported, kResourceExhausted, kInternal: the broker rejected the message.
-// - kFailedPrecondition: the producer is shut down, or the call would deadlock.
+// - kFailedPrecondition: the producer is shut down, the key is blocked (ProducerOptions::ordered), or the
+//   call would deadlock.
 // - kCancelled: Shutdown() cancelled the send.
 //
 // After a failure, Status::persisted() indicates whether the message may have been stored,
@@ -307,6 +327,16 @@ class ORBITMQ_EXPORT Producer final {
   // Asynchronous version of Flush(). `callback` is called after the callbacks of the flushed sends, and
   // otherwise as described for SendAsync().
   void FlushAsync(Millis timeout, StatusCallback callback);
+
+  // Unblocks a sharding key after a failed send; see ProducerOptions::ordered. Returns OK if the key is not
+  // blocked afterwards. Does not wait. The producer remembers a blocked key until this call.
+  //
+  // Errors:
+  //
+  // - kBusy: the callbacks of some of the key's sends have not started, so the application has not seen all
+  //   failed messages. The call succeeds in the last of these callbacks, and after it.
+  // - kFailedPrecondition: the producer is not ordered, or is shut down.
+  Status ResumeKey(const std::string& topic, const std::string& sharding_key);
 
   // Returns the current load of the producer, without blocking.
   ProducerStatistics Statistics() const;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,6 +19,19 @@ namespace orbitmq {
 // that the protocol reserves, such as `KEYS`, `TAGS` and `DELAY`. The properties of one message may total at
 // most 32,767 bytes.
 using Properties = std::map<std::string, std::string, std::less<>>;
+
+namespace client {
+struct EarlierSend;
+}  // namespace client
+
+// Links a message to its failed send; see Message::resend_token. Copies share immutable state.
+struct ResendToken {
+  // Opaque. Null unless the SDK has set it.
+  std::shared_ptr<const client::EarlierSend> rep{};
+
+  // Always true, so that a message that was handed back equals the original.
+  friend bool operator==(const ResendToken&, const ResendToken&) { return true; }
+};
 
 // A message to send. If a field is invalid, the send fails with kInvalidArgument, and the error text names
 // the field and its allowed range.
@@ -71,7 +85,24 @@ struct Message {
   // reply. The behaviour is that of Apache RocketMQ 5.5; brokers without priority support ignore the field.
   std::optional<int32_t> priority{};
 
-  // Compares all fields.
+  // Optional. Identifies this one message within its topic, such as `order-17-paid`, and becomes its message
+  // id. A topic with `dedup.window` stores only the first message with a key, whatever the others contain.
+  // At most 128 printable ASCII characters, without spaces and commas. A key that looks like a generated id
+  // (32, 34 or 56 hexadecimal digits) gets the prefix `key-`.
+  //
+  // Each replica group has its own window, so the key selects the replica group, and the send does not fail
+  // over. If SendOptions selects the queue, it must select the same one for every send of the message.
+  //
+  // It cannot be set in a transaction, a request or a reply. A batch must have distinct keys, and SendOptions
+  // that select its queue.
+  std::string idempotency_key{};
+
+  // Set by the SDK in SendOutcome::messages. If the message is sent again with the same topic, body, tag and
+  // keys, it keeps its id, and on a topic with `dedup.window` it goes to the queue that may already have it.
+  // Assign `{}` to make it a new message. Transactions, requests and replies ignore the token.
+  ResendToken resend_token{};
+
+  // Compares all fields except `resend_token`.
   friend bool operator==(const Message&, const Message&) = default;
 };
 

@@ -4,14 +4,18 @@
 #include <atomic>
 #include <chrono>
 #include <future>
+#include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "common/base/strings.h"
 #include "orbitmq/producer.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/rpc/replies.h"
 #include "remoting/transport/real_env.h"
 #include "test/client/fake_broker.h"
 
@@ -48,6 +52,7 @@ class BackPressureTest : public testing::Test {
                        [outcome](const Result<SendResult>& result) { outcome->set_value(result.status()); });
     return outcome->get_future();
   }
+  size_t SendCount() const { return fake_->RequestCount(proto::RequestCode::kSendMessageV2); }
   std::unique_ptr<Env> env_;
   std::unique_ptr<FakeBroker> fake_;
 };
@@ -100,6 +105,50 @@ TEST_F(BackPressureTest, SendAsync_CapacityFreedInTime_Succeeds) {
   EXPECT_GE(std::chrono::steady_clock::now() - began, Millis(190));
   const Status sent = second.get();
   EXPECT_TRUE(sent.ok()) << sent.ToString();
+}
+
+TEST_F(BackPressureTest, SendAsync_QuotaOutlastsTheTimeouts_KeepsWaiting) {
+  Producer producer = Start(1);
+  // The backoffs after seven rejections exceed both timeouts.
+  fake_->Override(proto::RequestCode::kSendMessageV2, [this](const proto::CommandView&) {
+    net::Response busy =
+        net::ErrorResponse(proto::ResponseCode::kSystemBusy, "quota", Reason::kQuotaExceeded);
+    return SendCount() <= 7 ? std::optional(std::move(busy)) : std::nullopt;
+  });
+  std::future<Status> first = SendAsync(producer, "first", Millis(2000));
+  EXPECT_TRUE(SendAsync(producer, "second", Millis(2000)).get().ok());
+  EXPECT_TRUE(first.get().ok());
+}
+
+TEST_F(BackPressureTest, Ordered_ThreadsResumeTheirKeys_AndKeepTheirOrder) {
+  Producer producer =
+      Producer::Start(
+          {.client = {.namesrv_addr = fake_->address().ToString()}, .group = "p", .ordered = true})
+          .value();
+  fake_->Override(proto::RequestCode::kSendMessageV2, [this](const proto::CommandView&) {
+    return SendCount() % 7 == 0
+               ? std::optional(net::ErrorResponse(proto::ResponseCode::kMessageIllegal, "no"))
+               : std::nullopt;
+  });
+  const auto send_all = [&](const std::string& letters) {
+    std::vector<Message> unsent;
+    for (const char letter : letters) unsent.push_back(NewMessage({letter}));
+    while (!unsent.empty()) {
+      for (const Message& message : std::exchange(unsent, {})) {
+        producer.SendAsync(message, {.sharding_key = letters}, [&unsent](const SendOutcome& outcome) {
+          if (!outcome.ok()) unsent.push_back(outcome.messages.at(0));
+        });
+      }
+      ASSERT_TRUE(producer.Flush(Millis(60'000)).ok());
+      ASSERT_TRUE(producer.ResumeKey("T", letters).ok());
+    }
+  };
+  std::thread other(send_all, "ABCDEFGHIJKLMNOP");
+  send_all("abcdefghijklmnop");
+  other.join();
+  std::vector<std::string> stored = fake_->StoredBodies("T");
+  std::stable_partition(stored.begin(), stored.end(), [](const std::string& body) { return body < "a"; });
+  EXPECT_EQ(Join(stored, ""), "ABCDEFGHIJKLMNOPabcdefghijklmnop");
 }
 
 // AsyncBudgetTest covers how the window adapts to a link.

@@ -438,6 +438,42 @@ TEST_F(DedupRetryTest, TopicWithoutWindow_FailsOver) {
   EXPECT_NE(attempts[0].front(), attempts[1].front());
 }
 
+TEST_F(DedupRetryTest, HandedBackMessage_ReturnsToItsQueue_UntilItsGroupIsRemoved) {
+  ns_->fake.SetRoute(kTopic, {&a_->fake, &b_->fake}, 1);
+  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  StartProducer(Options());
+  a_->fake.NeverRespondTo(RequestCode::kSendMessageV2);
+  std::vector<Message> failed;
+  for (int i = 0; i < 2; ++i)
+    producer_->SendAsync(NewMessage("x"), {}, [&](SendOutcome outcome) { failed = outcome.messages; });
+  Run(seconds(4));
+  a_->fake.RestoreDefaultHandler(RequestCode::kSendMessageV2);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Send(failed.at(0)).value().queue.broker_name, "a");
+  ns_->fake.SetRoute(kTopic, {&b_->fake}, 1);
+  Run(seconds(100));
+  EXPECT_EQ(Send(failed.at(0)).value().queue.broker_name, "b");
+}
+
+TEST_F(DedupRetryTest, IdempotencyKey_DoesNotFailOver) {
+  StartWith({&a_->fake, &b_->fake}, 1, Options());
+  const Message message{.topic = kTopic, .body = "x", .idempotency_key = "k"};
+  const MessageQueue queue = Send(message).value().queue;
+  int times = 3;
+  Reject(queue.broker_name == "a" ? *a_ : *b_, ResponseCode::kSystemBusy, &times);
+  EXPECT_EQ(Send(message).value().queue, queue);
+}
+
+TEST_F(DedupRetryTest, WindowDisappears_KeyedSendIsNotRetried) {
+  ns_->fake.SetRoute(kTopic, {&a_->fake}, 1);
+  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  StartProducer(Options());
+  ASSERT_TRUE(Send(NewMessage("x")).ok());
+  ns_->fake.SetSysFlag(kTopic, 0);
+  int times = 1;
+  Reject(*a_, ResponseCode::kSystemError, &times);
+  EXPECT_EQ(Send(NewMessage("y"), {.sharding_key = "k"}).status().code(), StatusCode::kUnknown);
+}
+
 TEST_F(DedupRetryTest, BrokerDiesWithTheSendInFlight_WaitsForItsReturn) {
   ns_->fake.SetRoute(kTopic, {&a_->fake}, 4);
   ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
