@@ -22,7 +22,9 @@ import collections
 import itertools
 
 DEAD_LETTERS = "%DLQ%push"
-DEDUPLICATED = "plain"  # The topic with a dedup.window.
+DEDUPLICATED = "plain"  # A topic with a dedup.window.
+LEDGER = "ledger"  # Another, with an ordered producer that repeats failed sends.
+LEDGER_KEY_COUNT = 3  # Message n has the key n % LEDGER_KEY_COUNT.
 LATE_SEND = "late send"  # The kind of violation in which a failed send is stored behind a newer message.
 # Consumer group to its topic.
 CONSUMERS = {"push": "plain", "pull": "plain", "pop": "plain", "push-pop": "plain", "switching": "plain",
@@ -30,7 +32,7 @@ CONSUMERS = {"push": "plain", "pull": "plain", "pop": "plain", "push-pop": "plai
              "grpc-tx-pop": "grpc-tx"}
 # Producer to the event that reports its success.
 PRODUCERS = {"plain": "sent", "keyed": "sent", "timers": "sent", "transactions": "begun",
-             "requests": "answered", "grpc": "sent", "grpc-tx": "begun"}
+             "requests": "answered", "grpc": "sent", "grpc-tx": "begun", LEDGER: "sent"}
 
 Event = collections.namedtuple("Event", "time number details")  # The time is in seconds.
 Stored = collections.namedtuple("Stored", "number queue offset")
@@ -107,6 +109,7 @@ def acknowledged(history):
         "grpc commit": times(("grpc-tx", "committed")),
         "grpc ack": times(("grpc-pop", "acked"), ("grpc-tx-pop", "acked")),
         "send": times(("plain", "sent"), ("keyed", "sent")),
+        "ordered send": times((LEDGER, "sent")),
         "retry": times_per_message("push", "rejected"),
         "dead letter": times_per_message("push", "poisoned"),
         "commit": times(("transactions", "committed")),
@@ -255,8 +258,22 @@ def check_order(history, store):
             due[queue] = max(due[queue], offset + 1)
 
 
+def check_ledger(history, store):
+    """The messages of each key are stored once, in order, without gaps and up to the last acknowledged."""
+    due = list(range(LEDGER_KEY_COUNT))
+    for stored in sorted(store.get(LEDGER, []), key=lambda stored: stored.offset):
+        key = stored.number % LEDGER_KEY_COUNT
+        if stored.number != due[key]:
+            yield Violation(history.send_times[LEDGER].get(stored.number, 0), "ordered send",
+                            f"message {stored.number} of {LEDGER} is stored in place of {due[key]}")
+        due[key] = max(due[key], stored.number + LEDGER_KEY_COUNT)
+    for event in history.events(LEDGER, "sent"):
+        if event.number >= due[event.number % LEDGER_KEY_COUNT]:
+            yield Violation(event.time, "ordered send", f"message {event.number} of {LEDGER} is not stored")
+
+
 CHECKS = (check_sends, check_duplicates, check_deliveries, check_retries, check_transactions, check_timers,
-          check_pop_acks, check_offsets, check_order, check_grpc_sends)
+          check_pop_acks, check_offsets, check_order, check_ledger, check_grpc_sends)
 
 
 def violations(history, store):

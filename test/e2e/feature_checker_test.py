@@ -27,12 +27,13 @@ transactions try 2, transactions failed 2 begun
 transactions try 3, transactions begun 3, transactions committing 3
 timers try 0, timers sent 0 0 0, timers try 1, timers sent 1 0 1, timers recalling 1, timers recalled 1
 timers try 2, timers failed 2 sent, timers try 3, timers sent 3 0 2, timers recalling 3
+ledger try 0, ledger try 3, ledger sent 0 0 0, ledger sent 3 0 1
 grpc try 0, grpc sent 0, grpc-pop got 0 0 0, grpc-pop acked 0 4000
 grpc-tx try 1, grpc-tx begun 1, grpc-tx committing 1, grpc-tx committed 1, grpc-tx-pop got 1 0 0
 """.strip().replace("\n", ", ").split(", ")
 # The numbers in queue 0 of each topic.
 STORE = {"plain": [0, 1], "keyed": [0, 1, 3], "transactions": [0, 3], "timers": [0], DEAD_LETTERS: [1],
-         "grpc": [0], "grpc-tx": [1]}
+         "grpc": [0], "grpc-tx": [1], "ledger": [0, 3]}
 
 
 def history_of(lines):
@@ -85,6 +86,8 @@ def journal_cases():
     yield "offset commit undone", kinds(more=["pull offset-read 1 0"]), {"offset commit"}
     yield "abandoned send stored late", kinds(store={"keyed": [0, 1, 3, 2]}), {"late send"}
     yield "acknowledged send stored again", kinds(store={"keyed": [0, 1, 3, 1]}), {"order"}
+    for fault, numbers in {"lost": [0], "skipped": [3], "repeated": [0, 3, 3], "overtaken": [3, 0]}.items():
+        yield f"ordered send {fault}", kinds(store={"ledger": numbers}), {"ordered send"}
     postponed = ["ordered got 1 0 1"]
     yield "ordered consumer skips", kinds(without=postponed, more=postponed), {"order"}
     counts = {len(times) > 0 for times in feature_checker.acknowledged(history_of(JOURNAL)).values()}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "test/e2e/feature_clients.h"
 
+#include <array>
 #include <atomic>
 #include <charconv>
 #include <chrono>
@@ -28,7 +29,8 @@
 namespace orbitmq::e2e {
 namespace {
 
-constexpr int kQueueCount = 2;  // Per topic; feature_load.py creates them.
+constexpr int kQueueCount = 2;      // Per topic; feature_load.py creates them.
+constexpr int kLedgerKeyCount = 3;  // As in feature_checker.py.
 constexpr Millis kSendInterval{50};
 // The time between receiving a message and acknowledging it, or between beginning a transaction and ending
 // it. A fault that begins during this time makes the client send the second request to the failed master.
@@ -198,13 +200,14 @@ class ForgetfulDatabase final {
   std::map<int64_t, TransactionState> rows_;
 };
 
-// One producer per topic. No failed send is repeated, so each number is sent by one call.
+// One producer per topic. Only `ledger` repeats failed sends.
 class Producers final {
  public:
   Producers(Recorder& recorder, int64_t slowdown)
       : recorder_(recorder),
         plain_(StartProducer("plain")),
         keyed_(StartProducer("keyed")),
+        ledger_(StartProducer("ledger")),
         timers_(StartProducer("timers")),
         requests_(StartProducer("requests")),
         transactions_(Started(TransactionProducer::Start(
@@ -212,6 +215,7 @@ class Producers final {
             [this](const ReceivedMessage& message) { return database_.Check(NumberOf(message)); }))) {
     const Millis interval = slowdown * kSendInterval;
     loops_.Add(interval, [this] { SendPlain(); });
+    loops_.Add(2 * interval, [this] { SendLedgerBurst(); });
     loops_.Add(2 * interval, [this] { SendRequest(); });
     for (int queue = 0; queue < kQueueCount; ++queue) {
       loops_.Add(2 * interval, [this, queue] { SendKeyed(queue); });
@@ -224,6 +228,7 @@ class Producers final {
   void Stop() {
     loops_.Stop();
     (void)plain_.Shutdown(2 * kLongTimeout);
+    (void)ledger_.Shutdown(2 * kLongTimeout);
     (void)requests_.Shutdown(2 * kLongTimeout);
   }
 
@@ -233,6 +238,8 @@ class Producers final {
     if (name == "plain") options.send_timeout = kLongTimeout;
     // A retry stores a second copy that is due at another time, which the recall handle does not cover.
     if (name == "timers") options.retries = 0;
+    options.ordered = name == "ledger";
+    if (options.ordered) options.batch_linger = Millis(5);
     return Started(Producer::Start(std::move(options)));
   }
 
@@ -250,6 +257,26 @@ class Producers final {
       return static_cast<size_t>(queue);
     };
     recorder_.Sent("keyed", number, keyed_.Send(recorder_.Begin("keyed", number), std::move(options)));
+  }
+
+  void SendLedgerBurst() {
+    const std::lock_guard<std::mutex> lock(ledger_mutex_);
+    for (int i = 0; i <= kLedgerKeyCount; ++i) SendToLedger(recorder_.Begin("ledger", next_ledger_++));
+  }
+
+  // Requires ledger_mutex_, so that no new message comes between ResumeKey and the repeated ones.
+  void SendToLedger(Message message) {
+    const int64_t number = std::stoll(message.body);
+    const std::string key = std::to_string(number % kLedgerKeyCount);
+    ledger_.SendAsync(std::move(message), {.sharding_key = key}, [this, number, key](SendOutcome outcome) {
+      recorder_.Sent("ledger", number, outcome);
+      if (outcome.ok()) return;
+      const std::lock_guard<std::mutex> lock(ledger_mutex_);
+      std::vector<Message>& failed = handed_back_[number % kLedgerKeyCount];
+      failed.push_back(std::move(outcome.messages.at(0)));
+      if (!ledger_.ResumeKey("ledger", key).ok()) return;
+      for (Message& again : std::exchange(failed, {})) SendToLedger(std::move(again));
+    });
   }
 
   void SendRequest() {
@@ -303,8 +330,12 @@ class Producers final {
   std::atomic<int64_t> next_request_{0};
   std::atomic<int64_t> next_timer_{0};
   std::atomic<int64_t> next_transaction_{0};
+  int64_t next_ledger_ = 0;
+  std::mutex ledger_mutex_;
+  std::array<std::vector<Message>, kLedgerKeyCount> handed_back_;  // Guarded by ledger_mutex_.
   Producer plain_;
   Producer keyed_;
+  Producer ledger_;
   Producer timers_;
   Producer requests_;
   TransactionProducer transactions_;

@@ -9,7 +9,7 @@ import time
 
 import feature_checker
 from admin_load import CLUSTER, LIFE_CYCLES, AdminLoad, Tables
-from feature_checker import CONSUMERS, DEAD_LETTERS, DEDUPLICATED, PRODUCERS, History, Stored
+from feature_checker import CONSUMERS, DEAD_LETTERS, DEDUPLICATED, LEDGER, PRODUCERS, History, Stored
 from harness import TIMEOUT, attempts, eventually, wire
 from harness.cluster import NAME
 
@@ -36,7 +36,8 @@ class FeatureLoad:
         self.tolerated = []
         self.admin = AdminLoad(mqadmin, group, slowdown)
         commands = [f"updateTopic -c {CLUSTER} -t {topic} -r {QUEUE_COUNT} -w {QUEUE_COUNT}"
-                    + (" -a +dedup.window=3600" if topic == DEDUPLICATED else "") for topic in PRODUCERS]
+                    + (" -a +dedup.window=3600" if topic in (DEDUPLICATED, LEDGER) else "")
+                    for topic in PRODUCERS]
         commands.append(f"setConsumeMode -c {CLUSTER} -g push-pop -t plain -m POP")
         environment, credentials = [], []
         if group.secured:

@@ -54,6 +54,7 @@ orbitmq_program(NAME orbitmq_sim_run
     groups/keyed_load.cc
     groups/lease_simulation.cc
     groups/manual_commit_load.cc
+    groups/ordered_load.cc
     groups/retention_load.cc
   DEPS grpc_client sim_nodes sim broker client namesrv store stubs remoting protocol common)
 # A separate source file, so that a new commit recompiles nothing else.

@@ -111,6 +111,8 @@ inline constexpr BugName kBugNames[] = {
     {"lease-survives-change", Bug::kLeaseSurvivesChange, Scenario::kLeases},
     {"lease-unreceived", Bug::kLeaseUnreceived, Scenario::kLeases},
     {"lease-needs-no-heartbeat", Bug::kLeaseNeedsNoHeartbeat, Scenario::kLeases},
+    {"overtake-failed-send", Bug::kOvertakeFailedSend, Scenario::kGroups},
+    {"resend-with-new-id", Bug::kResendWithNewId, Scenario::kGroups},
     // Repeats of bugs above, to validate the checkers of the features scenario.
     {"features-ignore-recall", Bug::kIgnoreRecall, Scenario::kFeatures},
     {"features-forget-timers", Bug::kForgetTimers, Scenario::kFeatures},

@@ -3,9 +3,7 @@
 
 #include <algorithm>
 #include <string>
-#include <string_view>
 
-#include "common/message/message_codec.h"
 #include "common/message/message_properties.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"
@@ -14,7 +12,6 @@ namespace orbitmq::sim {
 namespace {
 
 constexpr char kDedupTopic[] = "payments";
-constexpr char kDedupReaders[] = "auditors";
 constexpr size_t kGeneratedIdDigits = 32;
 constexpr size_t kResentMessagesMax = 10;  // How far back a resend reaches. Enough to span a failover.
 
@@ -22,7 +19,6 @@ constexpr size_t kResentMessagesMax = 10;  // How far back a resend reaches. Eno
 
 DedupLoad::DedupLoad(GroupCluster& cluster, ElectedGroup& group) : cluster_(cluster), group_(group) {
   cluster_.PutTopic(group_, kDedupTopic, 1, StrCat("+dedup.window=", kWindow.count()));
-  cluster_.PutConsumerGroup(kDedupReaders);
   Send();
 }
 
@@ -56,35 +52,10 @@ void DedupLoad::OnStored(uint32_t number, int64_t offset) {
                                   offset, " on ", group_.name));
 }
 
-// Finds the copies whose sends were not acknowledged.
-void DedupLoad::ReadNewMessages() {
-  proto::PullMessageRequestHeader header;
-  header.consumer_group = kDedupReaders;
-  header.topic = kDedupTopic;
-  header.max_msg_nums = 32;
-  header.sys_flag = pull_flag::kSubscription;
-  header.subscription = "*";
-  header.expression_type = "TAG";
-  read_to_ = std::max(read_to_, cluster_.QueueStart(*group_.master, {kDedupTopic, 0}));
-  const int64_t end = cluster_.QueueEnd(group_, {kDedupTopic, 0});
-  while (read_to_ < end && !cluster_.failed()) {
-    header.queue_offset = read_to_;
-    const Bytes body =
-        cluster_.CallMaster(group_, proto::MakeRequest(proto::RequestCode::kPullMessage, header))
-            .JoinedBody();
-    for (std::string_view rest = body.view(); !rest.empty();) {
-      const auto record = DecodeMessage(rest, BodyCheck::kVerifyCrc);
-      const auto number = record.ok() ? ReadBody(cluster_.world().history.seed, record->body) : std::nullopt;
-      if (!number) return cluster_.Report("dedup", "a pull returned a corrupt message");
-      OnStored(*number, record->queue_offset.value);
-      read_to_ = record->queue_offset.value + 1;
-      rest.remove_prefix(static_cast<size_t>(record->total_bytes));
-    }
-  }
-}
-
 void DedupLoad::Check() {
-  ReadNewMessages();
+  // Finds the copies whose sends were not acknowledged.
+  for (const auto& [offset, number] : cluster_.ReadNumbers(group_, {kDedupTopic, 0}, read_to_))
+    OnStored(number, offset);
   int64_t deleted_below = 0;
   for (BrokerNode* replica : group_.replicas)
     deleted_below = std::max(deleted_below, cluster_.QueueStart(*replica, {kDedupTopic, 0}));

@@ -34,7 +34,6 @@ class DedupLoad final {
 
  private:
   void Send();
-  void ReadNewMessages();
   void OnStored(uint32_t number, int64_t offset);
 
   GroupCluster& cluster_;

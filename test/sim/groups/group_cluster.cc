@@ -154,6 +154,38 @@ int64_t GroupCluster::QueueEnd(ElectedGroup& group, const QueueKey& queue) {
   return reply.ok() ? reply->offset : 0;
 }
 
+std::map<int64_t, uint32_t> GroupCluster::ReadNumbers(ElectedGroup& group, const QueueKey& queue,
+                                                      int64_t& offset) {
+  proto::PullMessageRequestHeader header;
+  header.consumer_group = kReaderGroup;
+  header.topic = queue.topic;
+  header.queue_id = queue.queue_id;
+  header.max_msg_nums = 32;
+  header.sys_flag = pull_flag::kSubscription;
+  header.subscription = "*";
+  header.expression_type = "TAG";
+  offset = std::max(offset, QueueStart(*group.master, queue));
+  const int64_t end = QueueEnd(group, queue);
+  std::map<int64_t, uint32_t> numbers;
+  while (offset < end && !failed()) {
+    header.queue_offset = offset;
+    const Bytes body =
+        CallMaster(group, proto::MakeRequest(proto::RequestCode::kPullMessage, header)).JoinedBody();
+    for (std::string_view rest = body.view(); !rest.empty();) {
+      const auto record = DecodeMessage(rest, BodyCheck::kVerifyCrc);
+      const auto number = record.ok() ? ReadBody(world().history.seed, record->body) : std::nullopt;
+      if (!number) {
+        Report("dedup", "a pull returned a corrupt message");
+        break;
+      }
+      numbers[record->queue_offset.value] = *number;
+      offset = record->queue_offset.value + 1;
+      rest.remove_prefix(static_cast<size_t>(record->total_bytes));
+    }
+  }
+  return numbers;
+}
+
 void GroupCluster::PutTopic(ElectedGroup& group, const std::string& topic, int32_t queues,
                             std::string attributes) {
   proto::CreateTopicRequestHeader header{topic, "TBW102", queues, queues, 6};

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -38,6 +39,8 @@ struct ElectedGroup {
 // They return immediately once there is a finding.
 class GroupCluster final {
  public:
+  static constexpr char kReaderGroup[] = "auditors";  // ReadNumbers needs this consumer group.
+
   // Starts the servers. `grpc_port` is 0 for brokers without a gRPC endpoint.
   explicit GroupCluster(const SimulationOptions& options, uint16_t grpc_port = 0);
   ~GroupCluster();
@@ -75,6 +78,9 @@ class GroupCluster final {
   proto::Command CallMaster(ElectedGroup& group, const proto::Command& request);
   int64_t QueueStart(BrokerNode& replica, const QueueKey& queue);
   int64_t QueueEnd(ElectedGroup& group, const QueueKey& queue);
+  // Reads the master's queue from `offset`, or from its start if that is later, and advances `offset` to its
+  // end. Returns the numbers of the messages (MakeBody) by queue offset.
+  std::map<int64_t, uint32_t> ReadNumbers(ElectedGroup& group, const QueueKey& queue, int64_t& offset);
   void PutTopic(ElectedGroup& group, const std::string& topic, int32_t queues, std::string attributes = {});
   void PutConsumerGroup(const std::string& name);
 

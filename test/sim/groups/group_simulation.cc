@@ -16,6 +16,7 @@
 #include "test/sim/groups/group_cluster.h"
 #include "test/sim/groups/keyed_load.h"
 #include "test/sim/groups/manual_commit_load.h"
+#include "test/sim/groups/ordered_load.h"
 #include "test/sim/groups/retention_load.h"
 #include "test/sim/pop_cluster.h"
 
@@ -50,8 +51,8 @@ class GroupRun final {
     report.summary = StrCat(
         summary, " retained ", targets_[0].retention.acked_count() + targets_[1].retention.acked_count(),
         " resent ", targets_[0].dedup.resend_count() + targets_[1].dedup.resend_count(), " keyed ",
-        keyed_->acked_count(), " commits ", commits_->commit_count(), " resets ", commits_->reset_count(),
-        " steps ", cluster_.world().scheduler.steps());
+        keyed_->acked_count(), " resumed ", ordered_->resume_count(), " commits ", commits_->commit_count(),
+        " resets ", commits_->reset_count(), " steps ", cluster_.world().scheduler.steps());
     return report;
   }
 
@@ -92,7 +93,9 @@ class GroupRun final {
       cluster_.PutTopic(group, kReminderTopic, 1);
     }
     cluster_.PutConsumerGroup(kReminderGroup);
+    cluster_.PutConsumerGroup(GroupCluster::kReaderGroup);
     keyed_.emplace(cluster_);
+    ordered_.emplace(cluster_);
     commits_.emplace(cluster_, KeyedLoad::kTopic);
     SimpleConsumerOptions options;
     options.group = kReminderGroup;
@@ -109,6 +112,7 @@ class GroupRun final {
       target.retention.Check();
       target.dedup.Check();
     }
+    ordered_->Check();
     commits_->Check();
     commits_->ResetRandomQueue();
     commits_->Check();
@@ -255,6 +259,7 @@ class GroupRun final {
   GroupCluster cluster_;
   std::deque<Target> targets_;
   std::optional<KeyedLoad> keyed_;
+  std::optional<OrderedLoad> ordered_;
   std::optional<ManualCommitLoad> commits_;
   SimpleConsumerNode* notifier_ = nullptr;
 };
