@@ -40,8 +40,8 @@ struct TopicLayout {
   // For ClusterView::IsGone: when each replica group counts as removed. kNever while a broker of it is
   // listed.
   mutable std::map<std::string, MonoTime> gone_at{};
-  MonoTime others_gone_at =
-      kNever;  // A group that was never listed may have stopped just before the first lookup.
+  // A group that was never listed may have stopped just before the first lookup.
+  MonoTime others_gone_at = kNever;
   mutable MonoTime asked_at{};            // When the last successful lookup began.
   mutable bool reported_missing = false;  // For ClusterView::ReportMissing.
   mutable uint64_t next_turn = 0;         // For ClusterView::NextQueue.

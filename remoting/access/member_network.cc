@@ -13,6 +13,7 @@
 #include "common/env/lifetime.h"
 #include "common/env/log_throttle.h"
 #include "remoting/access/limits.h"
+#include "remoting/transport/connection_layer.h"
 #include "remoting/transport/unauthenticated_peers.h"
 
 namespace orbitmq::net {
@@ -53,31 +54,21 @@ struct MemberContext {
 };
 
 // Forwards everything but the input.
-class FilteredConnection : public Connection, public ConnectionEvents {
+class FilteredConnection : public ConnectionLayer {
  public:
   FilteredConnection(std::shared_ptr<MemberContext> context, std::unique_ptr<Connection> raw)
-      : context_(std::move(context)), raw_(std::move(raw)) {}
+      : ConnectionLayer(std::move(raw)), context_(std::move(context)) {}
 
   void Start(ConnectionEvents* events) override {
     events_ = events;
     raw_->Start(this);
   }
-  void Write(BytesChain pieces) override { raw_->Write(std::move(pieces)); }
-  size_t PendingBytes() const override { return raw_->PendingBytes(); }
-  void PauseReading() override { raw_->PauseReading(); }
-  void ResumeReading() override { raw_->ResumeReading(); }
-  void CloseAfterFlush() override { raw_->CloseAfterFlush(); }
-  const Endpoint& local() const override { return raw_->local(); }
-  const Endpoint& remote() const override { return raw_->remote(); }
-  std::string certificate_name() const override { return raw_->certificate_name(); }
-  Executor& executor() const override { return raw_->executor(); }
 
   void OnDrained() override { events_->OnDrained(); }
   void OnClosed(const Status& why) override { events_->OnClosed(why); }
 
  protected:
   const std::shared_ptr<MemberContext> context_;
-  const std::unique_ptr<Connection> raw_;
   ConnectionEvents* events_ = nullptr;
 };
 

@@ -10,6 +10,7 @@
 
 #include "common/env/lifetime.h"
 #include "common/env/network.h"
+#include "remoting/transport/connection_layer.h"
 
 namespace orbitmq::net {
 
@@ -26,25 +27,18 @@ Result<std::optional<ProxyHeader>> ParseProxyHeader(std::string_view input);
 // header is mandatory: if a balancer could omit it, its clients could send their own.
 //
 // Threads: the connection's executor.
-class ProxiedConnection final : public Connection, public ConnectionEvents {
+class ProxiedConnection final : public ConnectionLayer {
  public:
   static constexpr Duration kHeaderTimeout = std::chrono::seconds(10);
 
   explicit ProxiedConnection(std::unique_ptr<Connection> raw)
-      : raw_(std::move(raw)), remote_(raw_->remote()) {}
+      : ConnectionLayer(std::move(raw)), remote_(raw_->remote()) {}
   // `then` runs once, in a later task. After OK it must start or destroy this connection, and after an error
   // destroy it. Errors: kCorrupt, kTimeout, or kUnavailable if the peer has closed the connection.
   void ReadHeader(MonoTime now, UniqueFunction<void(const Status&)> then);
 
   void Start(ConnectionEvents* events) override { events_ = events; }
-  void Write(BytesChain pieces) override { raw_->Write(std::move(pieces)); }
-  size_t PendingBytes() const override { return raw_->PendingBytes(); }
-  void PauseReading() override { raw_->PauseReading(); }
-  void ResumeReading() override { raw_->ResumeReading(); }
-  void CloseAfterFlush() override { raw_->CloseAfterFlush(); }
-  const Endpoint& local() const override { return raw_->local(); }
   const Endpoint& remote() const override { return remote_; }
-  Executor& executor() const override { return raw_->executor(); }
 
   size_t OnInput(std::string_view input) override;
   void OnDrained() override;
@@ -54,7 +48,6 @@ class ProxiedConnection final : public Connection, public ConnectionEvents {
   // May destroy this object.
   void EndHeader(const Status& status);
 
-  const std::unique_ptr<Connection> raw_;
   Endpoint remote_;
   UniqueFunction<void(const Status&)> after_header_;
   ConnectionEvents* events_ = nullptr;

@@ -3,12 +3,14 @@
 
 #include <utility>
 
+#include "remoting/transport/connection_layer.h"
+
 namespace orbitmq::net {
 namespace {
 
-class ConnectionRouter final : public Connection, public ConnectionEvents {
+class ConnectionRouter final : public ConnectionLayer {
  public:
-  explicit ConnectionRouter(std::unique_ptr<Connection> raw) : raw_(std::move(raw)) {}
+  explicit ConnectionRouter(std::unique_ptr<Connection> raw) : ConnectionLayer(std::move(raw)) {}
   ~ConnectionRouter() override {
     if (destroyed_ != nullptr) *destroyed_ = true;
   }
@@ -16,14 +18,6 @@ class ConnectionRouter final : public Connection, public ConnectionEvents {
   void Start(ConnectionEvents* events) override {
     if (std::exchange(events_, events) == nullptr) raw_->Start(this);
   }
-  void Write(BytesChain pieces) override { raw_->Write(std::move(pieces)); }
-  size_t PendingBytes() const override { return raw_->PendingBytes(); }
-  void PauseReading() override { raw_->PauseReading(); }
-  void ResumeReading() override { raw_->ResumeReading(); }
-  void CloseAfterFlush() override { raw_->CloseAfterFlush(); }
-  const Endpoint& local() const override { return raw_->local(); }
-  const Endpoint& remote() const override { return raw_->remote(); }
-  Executor& executor() const override { return raw_->executor(); }
 
   size_t OnInput(std::string_view input) override {
     bool destroyed = false;
@@ -43,7 +37,6 @@ class ConnectionRouter final : public Connection, public ConnectionEvents {
   void OnClosed(const Status& why) override { events_->OnClosed(why); }
 
  private:
-  std::unique_ptr<Connection> raw_;
   ConnectionEvents* events_ = nullptr;
   bool* destroyed_ = nullptr;
 };

@@ -24,7 +24,7 @@ constexpr std::string_view kEvicted =
 }  // namespace
 
 GuardedConnection::GuardedConnection(const Clock& clock, Options options, std::unique_ptr<Connection> raw)
-    : clock_(clock), options_(std::move(options)), raw_(std::move(raw)) {
+    : ConnectionLayer(std::move(raw)), clock_(clock), options_(std::move(options)) {
   id_ = options_.peers->Add(remote(), executor(), lifetime_.Guard([this] { Close(kEvicted); }),
                             options_.connections_max);
   (void)Charge(0);

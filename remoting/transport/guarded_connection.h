@@ -11,6 +11,7 @@
 #include "common/env/executor.h"
 #include "common/env/lifetime.h"
 #include "common/env/network.h"
+#include "remoting/transport/connection_layer.h"
 #include "remoting/transport/unauthenticated_peers.h"
 
 namespace orbitmq::net {
@@ -20,7 +21,7 @@ namespace orbitmq::net {
 // A connection that it closes gets OnClosed with kResourceExhausted.
 //
 // Threads: the connection's executor.
-class GuardedConnection final : public Connection, public ConnectionEvents {
+class GuardedConnection final : public ConnectionLayer {
  public:
   static constexpr Duration kHandshakeTimeout = std::chrono::seconds(10);
 
@@ -45,14 +46,6 @@ class GuardedConnection final : public Connection, public ConnectionEvents {
   void Release();
 
   void Start(ConnectionEvents* events) override;
-  void Write(BytesChain pieces) override { raw_->Write(std::move(pieces)); }
-  size_t PendingBytes() const override { return raw_->PendingBytes(); }
-  void PauseReading() override { raw_->PauseReading(); }
-  void ResumeReading() override { raw_->ResumeReading(); }
-  void CloseAfterFlush() override { raw_->CloseAfterFlush(); }
-  const Endpoint& local() const override { return raw_->local(); }
-  const Endpoint& remote() const override { return raw_->remote(); }
-  Executor& executor() const override { return raw_->executor(); }
 
   size_t OnInput(std::string_view input) override;
   void OnDrained() override;
@@ -70,7 +63,6 @@ class GuardedConnection final : public Connection, public ConnectionEvents {
 
   const Clock& clock_;
   Options options_;  // `peers` is null after Release.
-  const std::unique_ptr<Connection> raw_;
   UnauthenticatedPeers::Id id_ = 0;
   UnauthenticatedPeers::Usage charged_;
   Meter meter_;
