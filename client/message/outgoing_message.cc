@@ -206,6 +206,8 @@ Status CheckMessage(const Message& message, const EncodingRules& rules) {
   const Status tag_and_keys = CheckTagAndKeys(message);
   if (!tag_and_keys.ok()) return tag_and_keys;
   for (const auto& [name, value] : message.properties) {
+    if (name == property::kUniqueKey)
+      return Invalid("properties", "must not have the reserved name UNIQ_KEY; set Message::idempotency_key");
     const Status valid = CheckUserProperty(name, value);
     if (!valid.ok()) return valid.Annotate("Message::properties");
   }

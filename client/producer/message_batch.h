@@ -28,7 +28,8 @@ struct BatchKey {
   std::string sharding_key;
   bool wait_store_ok = true;
   Duration timeout{0};
-  friend auto operator<=>(const BatchKey&, const BatchKey&) = default;
+  // `auto` would need <=> for std::optional, which libc++ 16 lacks.
+  friend std::strong_ordering operator<=>(const BatchKey&, const BatchKey&) = default;
 
   // Replaces the sharding key with the queue that it selects. The hash ring must not be empty.
   void SelectQueue(const TopicRoute& route);
