@@ -2,10 +2,12 @@
 #include "common/base/strings.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <clocale>
 #include <cmath>
 #include <cstdlib>
+#include <vector>
 
 #include "common/base/terminal_text.h"
 #include "common/base/utf8.h"
@@ -136,14 +138,20 @@ std::from_chars_result DoubleFromChars(std::string_view text, double& value, std
   const std::from_chars_result invalid{text.data(), std::errc::invalid_argument};
   // Unlike from_chars, strtod accepts a plus sign and leading whitespace, and takes the format from a prefix.
   if (text.starts_with('+')) return invalid;
-  std::string copy(text.substr(0, text.find_first_of("xX \t\n\v\f\r")));
+  text = text.substr(0, text.find_first_of("xX \t\n\v\f\r"));
   const size_t sign_bytes = text.starts_with('-') ? 1 : 0;
   const std::string_view prefix = format == std::chars_format::hex ? "0x" : "";
-  copy.insert(sign_bytes, prefix);
-  char* end = nullptr;
+  // strtod needs a terminated copy. Only an unusually long number allocates memory for it.
+  std::array<char, 128> short_copy{};
+  const size_t copy_bytes = prefix.size() + text.size() + 1;
+  std::vector<char> long_copy(copy_bytes > short_copy.size() ? copy_bytes : 0);
+  char* const copy = long_copy.empty() ? short_copy.data() : long_copy.data();
+  char* end = copy;
+  for (const std::string_view part : {text.substr(0, sign_bytes), prefix, text.substr(sign_bytes)})
+    end = std::copy(part.begin(), part.end(), end);
   errno = 0;
-  const double parsed = strtod_l(copy.c_str(), &end, kCLocale);
-  const auto used_bytes = static_cast<size_t>(end - copy.data());
+  const double parsed = strtod_l(copy, &end, kCLocale);
+  const auto used_bytes = static_cast<size_t>(end - copy);
   if (used_bytes <= sign_bytes + prefix.size()) return invalid;
   const char* const rest = text.data() + (used_bytes - prefix.size());
   // strtod also reports a subnormal number as out of range.

@@ -67,10 +67,9 @@ def build(platform, directory, jobs):
 
 def imports(directory):
     """The undefined symbols of the installed shared libraries."""
-    libraries = [*directory.glob("prefix/lib/*.so"), *directory.glob("prefix/lib/*.dylib")]
-    assert len(libraries) == 2, libraries
-    return run("llvm-nm", "--undefined-only", *(["--dynamic"] if libraries[0].suffix == ".so" else []),
-               *libraries)
+    suffix, options = ("dylib", []) if directory.name == "macos" else ("so", ["--dynamic"])
+    return run("llvm-nm", "--undefined-only", *options, f"liborbitmq.{suffix}", f"librocketmq.{suffix}",
+               cwd=directory / "prefix/lib")
 
 
 def needs_no_newer_glibc(directory):

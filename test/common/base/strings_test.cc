@@ -65,6 +65,7 @@ TEST(ParseDoubleAndBool, AcceptsOnlyExactForms) {
   EXPECT_EQ(ParseDouble("0.75"), 0.75);
   EXPECT_EQ(ParseDouble("-1e3"), -1000.0);
   EXPECT_EQ(ParseDouble("1e-310"), 1e-310);
+  EXPECT_EQ(ParseDouble("-" + std::string(200, '0') + "1.5"), -1.5);
   for (const char* bad : {"", "x", "nan", "inf", "1.0x", " 1", "+1", "-", "0x1p3", "1,5", "1e999", "1e-999"})
     EXPECT_EQ(ParseDouble(bad), std::nullopt) << bad;
   EXPECT_EQ(ParseBool("TRUE"), true);
