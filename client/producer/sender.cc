@@ -266,7 +266,7 @@ bool Sender::EnsureRegistered(const Endpoint& master, const OperationPtr& op, co
   const Duration timeout =
       std::min<Duration>(AttemptTimeout(*op, queue.broker_name), instance_.options().request_timeout);
   instance_.broker().Heartbeat(
-      master, instance_.HeartbeatBody(), timeout,
+      master, instance_.HeartbeatBody({MemberKind::kProducer, settings_.group}), timeout,
       [self = self_, master, tracked_send = instance_.master_watch().TrackSend(master, queue),
        began = instance_.Now()](Result<Done> response) {
         tracked_send.End(response.status());

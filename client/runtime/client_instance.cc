@@ -358,7 +358,8 @@ void ClientInstance::HeartbeatSoon() { ArmHeartbeat(Duration::zero()); }
 
 void ClientInstance::ArmHeartbeat(Duration delay) {
   DCHECK_ON(loop());
-  heartbeat_timer_ = loop().PostAt(Now() + delay, [this] {
+  heartbeat_due_ = Now() + delay;
+  heartbeat_timer_ = loop().PostAt(heartbeat_due_, [this] {
     ArmHeartbeat(settings_.options.heartbeat_interval);
     SendHeartbeats();
   });
@@ -377,18 +378,23 @@ std::vector<Endpoint> ClientInstance::BrokerEndpoints() const {
   return {endpoints.begin(), endpoints.end()};
 }
 
-Bytes ClientInstance::HeartbeatBody() const {
+Bytes ClientInstance::HeartbeatBody(const MemberKey& key) const {
   proto::HeartbeatData heartbeat;
   heartbeat.client_id = client_id();
-  for (const auto& [key, member] : members_) {
-    if (!withdrawn_.contains(key)) member->FillHeartbeat(heartbeat);
-  }
+  const auto member = members_.find(key);
+  if (member != members_.end() && !withdrawn_.contains(key)) member->second->FillHeartbeat(heartbeat);
   return Bytes(proto::EncodeBody(heartbeat));
+}
+
+std::map<MemberKey, Bytes> ClientInstance::HeartbeatBodies() const {
+  std::map<MemberKey, Bytes> bodies;
+  for (const auto& [key, member] : members_) bodies.emplace(key, HeartbeatBody(key));
+  return bodies;
 }
 
 void ClientInstance::SendHeartbeats() {
   if (closed() || members_.empty()) return;
-  const Bytes body = HeartbeatBody();
+  const std::map<MemberKey, Bytes> bodies = HeartbeatBodies();
   const std::vector<Endpoint> brokers = BrokerEndpoints();
   std::erase_if(registered_brokers_, [&brokers](const Endpoint& endpoint) {
     return std::find(brokers.begin(), brokers.end(), endpoint) == brokers.end();
@@ -397,34 +403,46 @@ void ClientInstance::SendHeartbeats() {
     const auto matches = [&state](const Endpoint& broker) { return broker.ToString() == state.first; };
     return !state.first.empty() && std::ranges::none_of(brokers, matches);
   });
-  for (const Endpoint& broker : brokers) SendHeartbeat(broker, body);
+  for (const Endpoint& broker : brokers) SendHeartbeatsTo(broker, bodies);
 }
 
-void ClientInstance::SendHeartbeat(const Endpoint& broker, const Bytes& body) {
+void ClientInstance::SendHeartbeatsTo(const Endpoint& broker, const std::map<MemberKey, Bytes>& bodies) {
   if (!heartbeats_in_flight_.insert(broker).second) {
     heartbeats_outdated_.insert(broker);
     return;
   }
-  broker_stub_->Heartbeat(broker, body, settings_.options.request_timeout,
-                          [weak = weak_from_this(), broker](const Result<Done>& result) {
-                            const auto self = weak.lock();
-                            if (self && !self->closed()) self->OnHeartbeat(broker, result.status());
-                          });
+  const auto outcomes = std::make_shared<std::map<MemberKey, Status>>();
+  for (const auto& body : bodies) {
+    auto on_response = [weak = weak_from_this(), broker, outcomes, key = body.first,
+                        count = bodies.size()](const Result<Done>& result) {
+      outcomes->emplace(key, result.status());
+      const auto self = weak.lock();
+      if (outcomes->size() == count && self && !self->closed()) self->OnHeartbeats(broker, *outcomes);
+    };
+    broker_stub_->Heartbeat(broker, body.second, settings_.options.request_timeout, std::move(on_response));
+  }
 }
 
-void ClientInstance::OnHeartbeat(const Endpoint& broker, const Status& status) {
+void ClientInstance::OnHeartbeats(const Endpoint& broker, const std::map<MemberKey, Status>& outcomes) {
   heartbeats_in_flight_.erase(broker);
   const bool again = heartbeats_outdated_.erase(broker) > 0;
-  if (!status.ok()) {
-    log_.Warn("heartbeat failed", {{"broker", broker.ToString()}, {"reason", status.ToString()}});
+  for (const auto& [key, status] : outcomes) {
+    if (status.ok()) continue;
+    // An earlier timer may be a neighbour's HeartbeatSoon.
+    if (heartbeat_due_ > Now() + kHeartbeatRetry) ArmHeartbeat(kHeartbeatRetry);
+    const auto member = members_.find(key);
+    if (member == members_.end()) continue;
+    member->second->log().Warn("heartbeat failed",
+                               {{"broker", broker.ToString()}, {"reason", status.ToString()}});
+    member->second->OnHeartbeatFailed(status);
+  }
+  if (std::ranges::none_of(outcomes, [](const auto& outcome) { return outcome.second.ok(); })) {
     registered_brokers_.erase(broker);
-    ReportConnectionState(EventType::kBrokerDisconnected, broker.ToString(), status);
-    ForEachMember([&status](InstanceMember& member) { member.OnHeartbeatFailed(status); });
-    return ArmHeartbeat(kHeartbeatRetry);
+    return ReportConnectionState(EventType::kBrokerDisconnected, broker.ToString(), outcomes.begin()->second);
   }
   ReportConnectionState(EventType::kBrokerConnected, broker.ToString());
   // Resend to this broker only. A full round would find another heartbeat in flight and never terminate.
-  if (again && !members_.empty()) SendHeartbeat(broker, HeartbeatBody());
+  if (again && !members_.empty()) SendHeartbeatsTo(broker, HeartbeatBodies());
   if (registered_brokers_.insert(broker).second)
     ForEachMember([](InstanceMember& member) { member.OnRegisteredWithBroker(); });
 }

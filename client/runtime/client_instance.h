@@ -155,8 +155,8 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   const std::string& RouteTopicOf(const std::string& topic) const;
   // Sends a heartbeat to every known broker in the next loop iteration. Repeated calls are coalesced.
   void HeartbeatSoon();
-  // Returns a heartbeat body that covers all members.
-  Bytes HeartbeatBody() const;
+  // Each member has its own heartbeat, because a broker accepts or rejects a heartbeat as a whole.
+  Bytes HeartbeatBody(const MemberKey& key) const;
 
  private:
   struct PendingLookup {
@@ -196,8 +196,9 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   void ProbeUnreachableNameServers();
   void ArmHeartbeat(Duration delay);
   void SendHeartbeats();
-  void SendHeartbeat(const Endpoint& broker, const Bytes& body);
-  void OnHeartbeat(const Endpoint& broker, const Status& status);
+  std::map<MemberKey, Bytes> HeartbeatBodies() const;
+  void SendHeartbeatsTo(const Endpoint& broker, const std::map<MemberKey, Bytes>& bodies);
+  void OnHeartbeats(const Endpoint& broker, const std::map<MemberKey, Status>& outcomes);
   void ArmPersist();
   void OnClosed(const Endpoint& endpoint);
   void OnIncoming(net::RpcClient::Incoming incoming);
@@ -232,6 +233,7 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
       heartbeats_outdated_;  // Brokers whose in-flight heartbeat is outdated and must be resent.
   MonoTime last_full_poll_{};
   Timer route_timer_;
+  MonoTime heartbeat_due_{};
   Timer heartbeat_timer_;
   Timer persist_timer_;
 };

@@ -88,7 +88,7 @@ void Command::WaitEnded() {
 ClientOptions Command::Client(const std::string& role) const {
   ClientOptions options;
   options.namesrv_addr = Text("namesrv");
-  options.instance_name = role + "-" + id_ + "-" + std::to_string(getpid());
+  options.instance_name = Text("instance", role + "-" + id_ + "-" + std::to_string(getpid()));
   options.name_space = Text("namespace");
   options.route_poll_interval = Millis(1000);
   options.offset_persist_interval = Millis(1000);

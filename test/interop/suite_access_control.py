@@ -90,6 +90,7 @@ class Secured:
             ("Java's mqadmin manages users and ACLs", self.java_mqadmin),
             ('the SDK pops, commits transactions and administers', self.other_sdk_clients),
             ('the SDK reports denials', self.sdk_denials),
+            ('a denied SDK consumer does not stop its neighbour', self.sdk_neighbours),
             ('mqadmin finds its credentials', self.credential_sources),
             ('mqadmin manages users', self.users),
             ('mqadmin manages ACLs', self.acls),
@@ -183,6 +184,19 @@ class Secured:
                 text = self.denied(sdk, command, **where, **who, prefix='denied')
                 check('kPermissionDenied' in text, 'wrong error of ' + command, text)
                 check(command != 'send' or 'after 1 attempt ' in text, 'the send was retried', text)
+
+    def sdk_neighbours(self):
+        sdk, user = self.context.peer('sdk'), self.user('neighbour')
+        allowed, barred = self.topic('Allowed'), self.topic('Barred')
+        self.admin('grant', '-u', user['user'], '--consumer', '-g', 'Allowed', '-t', 'Allowed')
+        shared = dict(user, instance='neighbours', expect=1)
+        denied = sdk.begin('consume', **barred, **shared, timeout_ms=300000)
+        denied.until(lambda job: job.of('assigned'), 60, 'start')
+        sdk.run('send', **allowed, **self.root, prefix='neighbour', count=1)
+        job = sdk.begin('consume', **allowed, **shared, timeout_ms=60000)
+        job.wait(90)
+        check(job.of('received'), 'the consumer with rights received nothing', job.events)
+        denied.stop()
 
     def credential_sources(self):
         query = ('listUser', '-b', self.pair.broker)

@@ -86,9 +86,8 @@ class CredentialsProvider {
 
 // Options common to all producers and consumers.
 //
-// Clients in one process that have the same client id share connections, routes and heartbeats. They must
-// have the same NameServers, request timeout, intervals, TLS settings and credentials. Their other options
-// may differ.
+// Clients in one process that have the same client id share connections and routes. They must have the same
+// NameServers, request timeout, intervals, TLS settings and credentials. Their other options may differ.
 //
 // Threads: all clients in a process share one I/O thread. Each client adds a callback thread, which starts
 // with its first asynchronous call, and each push consumer adds the threads that run its listener. Callback

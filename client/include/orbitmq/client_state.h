@@ -19,8 +19,8 @@ namespace orbitmq {
 enum class EventType : uint8_t {
   kQueuesAssigned,       // The consumer has been given ClientEvent::queues.
   kQueuesRevoked,        // The consumer has stopped fetching ClientEvent::queues. Calls may still be running.
-  kBrokerConnected,      // The broker at ClientEvent::address has accepted the client's heartbeat.
-  kBrokerDisconnected,   // The connection to that broker closed, or a heartbeat failed. The client retries.
+  kBrokerConnected,      // The broker at ClientEvent::address has accepted a heartbeat.
+  kBrokerDisconnected,   // The connection to that broker closed, or all heartbeats on it failed.
   kNameServerReachable,  // A route query has succeeded, for the first time or after kNameServerUnreachable.
   kNameServerUnreachable,  // No NameServer responded to a route query. The client uses its cached routes.
   kAccessDenied,  // A broker rejected a consumer's credentials or rights. Repeats every minute while it

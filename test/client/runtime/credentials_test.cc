@@ -228,5 +228,40 @@ TEST_F(CredentialsTest, Poll_Denied_FailsUntilAccessIsGranted) {
   }
 }
 
+TEST_F(CredentialsTest, Heartbeat_RejectedForOneGroup_DoesNotAffectItsNeighbour) {
+  // A broker reports a full group as a system error.
+  for (const int32_t code : {proto::ResponseCode::kNoPermission, proto::ResponseCode::kSystemError}) {
+    SCOPED_TRACE(code);
+    a_->fake.Override(RequestCode::kHeartBeat,
+                      [code](const proto::CommandView& request) -> std::optional<net::Response> {
+                        if (request.body.find("barred") == std::string_view::npos) return {};
+                        return FakeReply(code, "this group is barred");
+                      });
+    const auto barred =
+        PullConsumerCore::Start(runtime_, {.client = client_, .group = "barred", .subscriptions = {{kTopic}}})
+            .value();
+    PushConsumerOptions options = ConsumerOptions();
+    options.client = client_;
+    options.group = "g" + std::to_string(code);
+    options.client.log = [](ClientLogLevel level, std::string_view line) {
+      EXPECT_LT(level, ClientLogLevel::kWarn) << line;
+    };
+    options.client.on_event = [](const ClientEvent& event) {
+      EXPECT_TRUE(event.error.ok()) << event.error.text();
+    };
+    seen_.clear();
+    lines_->clear();
+    StartConsumer(options, RecordingListener());
+    EXPECT_EQ(consumer_->client_id(), barred->client_id());
+    EXPECT_TRUE(RunUntilSeen(1));
+    Run(seconds(5));
+    EXPECT_NE(lines_->find("this group is barred"), std::string::npos);
+    a_->fake.RestoreDefaultHandler(RequestCode::kHeartBeat);
+    EXPECT_TRUE(RunUntil(seconds(5), [&] { return !barred->Assignment().empty(); }));
+    Shutdown(*barred, {});
+    Shutdown(*std::exchange(consumer_, nullptr), seconds(1));
+  }
+}
+
 }  // namespace
 }  // namespace orbitmq::client
