@@ -436,10 +436,17 @@ void ClientLink::OnDrained() {
 void ClientLink::OnClosed(const Status& why) {
   const auto alive = core_.shared_from_this();
   if (state_ != State::kUp) return;
-  Disconnect(why.ok() ? Status(StatusCode::kUnavailable, to_.ToString() + " closed the connection")
-                            .WithReason(Reason::kClosedByPeer)
-                      : why,
-             CloseCause::kBroken);
+  Status cause = why.ok() ? Status(StatusCode::kUnavailable, to_.ToString() + " closed the connection")
+                                .WithReason(Reason::kClosedByPeer)
+                          : why;
+  // A server that closes a connection with unread input resets it.
+  const bool rejected = why.ok() || core_.env.clock().Monotonic() - connected_at_ < kMinConnectionLifetime;
+  if (rejected && !received_frame_ && core_.options.tls == nullptr) {
+    cause = Status(cause.code(),
+                   StrCat(cause.text(), "; the server may require TLS, which this client has not enabled"))
+                .WithReason(cause.reason());
+  }
+  Disconnect(cause, CloseCause::kBroken);
 }
 
 bool ClientLink::AllSent() const {

@@ -138,7 +138,22 @@ TEST_F(TlsTest, Enforcing_ClosesPlainConnections) {
   ASSERT_TRUE(plain.Send(RequestFrame(kEcho, 1, "x")));
   EXPECT_TRUE(plain.WaitClosed());
   EXPECT_TRUE(Logged("this server requires TLS"));
-  EXPECT_FALSE(EchoAt("localhost").ok());
+  const Status error = EchoAt("localhost").status();
+  EXPECT_NE(error.text().find("the server may require TLS"), std::string_view::npos) << error.ToString();
+}
+
+TEST_F(TlsTest, PlainConnection_ClosedAfterAResponse_DoesNotBlameTls) {
+  StartTls(TlsMode::kPermissive);
+  ASSERT_TRUE(Call(kEcho, "x").ok());
+  auto pending = StartCall(kHold, "x");
+  ASSERT_TRUE(held_count_.WaitFor(1));
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    held_.front().peer()->Close();
+  }
+  const Status error = pending.Wait().status();
+  EXPECT_EQ(error.code(), StatusCode::kUnknown);
+  EXPECT_EQ(error.text().find("TLS"), std::string_view::npos) << error.ToString();
 }
 
 TEST_F(TlsTest, Disabled_ClosesTlsConnections) {

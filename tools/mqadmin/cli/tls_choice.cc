@@ -100,7 +100,7 @@ std::string TlsRemedy(const Status& failure, bool tls_enabled) {
   const bool closed = failure.reason() == Reason::kClosedByPeer;
   if (!tls_enabled) {
     if (!closed) return "";
-    return "; the server may require TLS (try --tls) or be out of file descriptors (see its log)";
+    return "; try --tls, or see the server's log, because it may be out of file descriptors";
   }
   if (failure.reason() == Reason::kClosedInHandshake || mentions("wrong version number")) {
     return "; the server does not appear to support TLS: remove --tls and the TLS settings from the context "
