@@ -22,6 +22,9 @@ constexpr Duration kEmptyPopBackoff = std::chrono::milliseconds(20);
 // A call with a shorter wait may expire before a new notification returns.
 constexpr Millis kShortReceiveWait{200};
 constexpr Duration kFailedPopBackoff = std::chrono::milliseconds(500);
+// A call returns when its last response has arrived, while the invisible time of the first is already
+// running.
+constexpr size_t kBytesPerReceiveMax = size_t{4} << 20;
 
 }  // namespace
 
@@ -193,6 +196,15 @@ int64_t PopReceiver::PrefetchCount(const Source& source, const Call& call) const
                    static_cast<int64_t>(MessagesWithinBudget())});
 }
 
+// Returns how many messages one call may request. One request returns few messages, so a backlog is fetched
+// with several concurrent requests. A broker cuts a response of large messages short, so their total size is
+// estimated per response.
+int64_t PopReceiver::FetchLimit(const Source& source) {
+  const size_t requests = kBytesPerReceiveMax / source.response_bytes;
+  const int64_t fitting = static_cast<int64_t>(requests) * proto::kPopMessagesMax;
+  return std::max<int64_t>(std::min(source.rest_count, fitting), proto::kPopMessagesMax);
+}
+
 void PopReceiver::PopFrom(const SourcePtr& source, const CallPtr& call) {
   ORBITMQ_DCHECK(call->done && call->pops_in_flight == 0, "messages are popped only for a waiting call");
   if (call->polls_left > 0) --call->polls_left;
@@ -201,8 +213,7 @@ void PopReceiver::PopFrom(const SourcePtr& source, const CallPtr& call) {
   source->last_master = *master;
   source->last_pop_ms = member_.instance().env().clock().WallMillis();
   PopClient::PopRequest request{.from = source->name, .invisible_time = call->options.invisible_time};
-  // One request returns few messages, so a backlog is fetched with several concurrent requests.
-  int64_t fetch_limit = std::max<int64_t>(source->rest_count, proto::kPopMessagesMax);
+  int64_t fetch_limit = FetchLimit(*source);
   if (order_ == Order::kFifo) {
     fetch_limit = proto::kPopMessagesMax;
     request.attempt_id = std::exchange(source->lost_attempt_id, {});
@@ -240,7 +251,10 @@ void PopReceiver::OnPopped(const SourcePtr& source, Call& call, Result<PopClient
     source->rest_count = popped->rest_count;
     size_t bytes = 0;
     for (const ReceivedMessage& message : popped->messages) bytes += MemoryOf(message);
-    if (bytes > 0) message_bytes_ = bytes / popped->messages.size();
+    if (bytes > 0) {
+      message_bytes_ = bytes / popped->messages.size();
+      source->response_bytes = bytes;
+    }
     source->ready = !popped->messages.empty() && popped->rest_count > 0;
     if (source->notified && popped->messages.empty()) BackOff(source, kEmptyPopBackoff);
     source->notified = false;

@@ -58,6 +58,7 @@ class PopReceiver final {
     bool long_poll_pending = false;  // A notification is in flight or scheduled.
     bool notified = false;           // No pop has completed since the last notification.
     int64_t rest_count = 0;
+    size_t response_bytes = kMessageOverheadBytes;  // The memory of the last response that had messages.
     int64_t last_pop_ms = 0;
     Status failure{};  // Result of the last request.
     // Attempt id of an ordered pop whose response was lost. Reusing it avoids waiting out the invisible time.
@@ -84,6 +85,7 @@ class PopReceiver final {
   Result<Endpoint> MasterOf(const Source& source) const;
   void PopFrom(const SourcePtr& source, const CallPtr& call);
   void OnPopped(const SourcePtr& source, Call& call, Result<PopClient::PopResult> popped);
+  static int64_t FetchLimit(const Source& source);
   int64_t PrefetchCount(const Source& source, const Call& call) const;
   void FinishPops(Call& call);
   void ReleaseStale(MonoTime now);

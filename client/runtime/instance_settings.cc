@@ -9,6 +9,7 @@
 #include "client/runtime/name_space.h"
 #include "client/runtime/option_ranges.h"
 #include "common/message/names.h"
+#include "remoting/protocol/codes.h"
 
 namespace orbitmq::client {
 namespace {
@@ -28,7 +29,38 @@ Status CheckPerClientOptions(const ClientOptions& options) {
        {"metrics_interval (ms)", options.metrics_interval.count(), 100, kTimeoutMax.count()}});
 }
 
+// The requests of a running consumer, whose responses queue behind its messages. Giving up on one wastes the
+// transfer, and for a pop also a delivery attempt. Sends and shutdown keep the application's deadline.
+bool IsConsumerRequest(int32_t code) {
+  using Code = proto::RequestCode;
+  constexpr int32_t kCodes[] = {Code::kPullMessage,
+                                Code::kPopMessage,
+                                Code::kNotification,
+                                Code::kAckMessage,
+                                Code::kBatchAckMessage,
+                                Code::kChangeMessageInvisibletime,
+                                Code::kConsumerSendMsgBack,
+                                Code::kQueryConsumerOffset,
+                                Code::kUpdateConsumerOffset,
+                                Code::kGetMinOffset,
+                                Code::kGetMaxOffset,
+                                Code::kSearchOffsetByTimestamp,
+                                Code::kHeartBeat,
+                                Code::kGetConsumerListByGroup,
+                                Code::kQueryAssignment,
+                                Code::kLockBatchMq,
+                                Code::kUnlockBatchMq};
+  return std::ranges::count(kCodes, code) > 0;
+}
+
 }  // namespace
+
+net::RpcClientOptions InstanceSettings::RpcOptions() const {
+  return {.tls = tls,
+          .sign = options.sign_route_queries ? sign : net::ExceptPublicQueries(sign),
+          .allow_plaintext_credentials = options.allow_plaintext_credentials,
+          .timeout_excludes_transfers = &IsConsumerRequest};
+}
 
 Status InstanceSettings::Prepare() {
   if (namesrv_addr.empty()) {

@@ -21,11 +21,7 @@ struct InstanceSettings {
   net::RequestSigner sign;
 
   Status Prepare();
-  net::RpcClientOptions RpcOptions() const {
-    return {.tls = tls,
-            .sign = options.sign_route_queries ? sign : net::ExceptPublicQueries(sign),
-            .allow_plaintext_credentials = options.allow_plaintext_credentials};
-  }
+  net::RpcClientOptions RpcOptions() const;
   // Clients with the same id must agree on certain options. Returns the name of the first such option that
   // differs from `first`, or an empty string.
   std::string FirstDifferingOption(const InstanceSettings& first) const;

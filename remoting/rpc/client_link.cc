@@ -27,6 +27,9 @@ constexpr size_t kWriteWindowBytes = size_t{4} << 20;
 constexpr Duration kMinConnectionLifetime = std::chrono::seconds(1);
 constexpr int kLinkIdleTicksMax = 4;
 constexpr Duration kStalledAfter = std::chrono::seconds(1);
+// Without a limit, a call that the peer never answers could wait for as long as other responses keep the link
+// busy. A pending heartbeat delays the next, and brokers drop a client after 120 s without one.
+constexpr Duration kDeadlineExtensionMax = std::chrono::seconds(90);
 // No call uses a negative opaque, so the response to a ping is ignored.
 constexpr Opaque kPingOpaque = -1;
 constexpr std::string_view kStalledSymptom = "does not acknowledge TCP segments";
@@ -159,7 +162,15 @@ std::unique_ptr<ClientCall> ClientLink::TakeCall(Opaque opaque) {
   return call;
 }
 
+MonoTime ClientLink::ExtendedDeadline(const ClientCall& call) const {
+  const auto selects = core_.options.timeout_excludes_transfers;
+  if (!call.written || selects == nullptr || !selects(call.code)) return call.deadline;
+  return call.deadline + std::min(transfer_time_ - call.transfer_time_before, kDeadlineExtensionMax);
+}
+
 void ClientLink::Expire(ClientCall& expired) {
+  if (const MonoTime deadline = ExtendedDeadline(expired); deadline > core_.env.clock().Monotonic())
+    return core_.deadlines.Add(expired, deadline);
   const auto call = TakeCall(expired.opaque);
   if (call->written) {
     // The caller may now retry elsewhere and send newer requests there. TCP must not deliver this one later.
@@ -205,6 +216,7 @@ void ClientLink::OnConnected(Result<std::unique_ptr<Connection>> result) {
   if (core_.options.tls != nullptr)
     connection_ = WrapClientTls(core_.options.tls, std::move(connection_), to_.host);
   written_bytes_ = 0;
+  partial_input_at_.reset();
   received_frame_ = false;
   active_ = true;
   idle_ticks_ = 0;
@@ -245,6 +257,7 @@ void ClientLink::WriteQueued() {
     }
     call.written = true;
     call.stream_begin = written_bytes_;
+    call.transfer_time_before = transfer_time_;
     Write(std::move(call.frame));
     unsent_frames_.push_back({written_bytes_, std::move(call.reservation), nullptr});
     if (!call.oneway) {
@@ -326,12 +339,17 @@ size_t ClientLink::OnInput(std::string_view input) {
   const uint64_t id = connection_id_;
   active_ = true;
   liveness_.OnInput();
+  if (partial_input_at_) transfer_time_ += core_.env.clock().Monotonic() - *partial_input_at_;
+  partial_input_at_.reset();
   size_t consumed = 0;
   // A completion may close this connection, which ends the loop.
   while (state_ == State::kUp && id == connection_id_) {
     const auto frame = proto::NextFrame(input.substr(consumed), limits::kFrameBytesMax);
     Status status = frame.status();
-    if (frame.ok() && !frame->has_value()) return consumed;
+    if (frame.ok() && !frame->has_value()) {
+      if (consumed < input.size()) partial_input_at_ = core_.env.clock().Monotonic();
+      return consumed;
+    }
     if (frame.ok()) {
       consumed += (*frame)->frame_bytes;
       status = OnFrame(**frame);

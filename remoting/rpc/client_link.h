@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -27,6 +28,7 @@ inline constexpr int32_t kPingRequestCode = 900000;
 // One call, from Call() until it completes. A one-way request completes when it is written to the connection.
 struct ClientCall final : DeadlineWheel::Entry {
   Endpoint to;
+  int32_t code = 0;
   Opaque opaque = 0;
   bool oneway = false;
   bool is_signed = false;
@@ -39,8 +41,9 @@ struct ClientCall final : DeadlineWheel::Entry {
   BytesChain parts;  // The body received so far, for a multi-frame response.
   MemoryBudget::Units reservation;
   ClientLink* link = nullptr;
-  bool written = false;       // The frame was written to the connection and may be sent at any moment.
-  uint64_t stream_begin = 0;  // The frame's position in the connection's byte stream, once written.
+  bool written = false;              // The frame was written to the connection and may be sent at any moment.
+  uint64_t stream_begin = 0;         // The frame's position in the connection's byte stream, once written.
+  Duration transfer_time_before{0};  // The link's transfer time when the frame was written.
 
   void Fail(const Status& why) {
     if (done_with_view) {
@@ -89,7 +92,7 @@ class ClientLink final : public ConnectionEvents {
   ~ClientLink() override;
 
   void Submit(std::unique_ptr<ClientCall> call);
-  // Fails a call whose deadline has passed.
+  // Fails a call whose deadline has passed, unless transfers have extended it.
   void Expire(ClientCall& call);
   void Close(const Status& why);
   // One step of the idle check. Returns false when the link is no longer needed.
@@ -107,6 +110,8 @@ class ClientLink final : public ConnectionEvents {
   // Why a link closed. Determines the status of its pending calls.
   enum class CloseCause : uint8_t { kBroken, kShutdown };
 
+  // See RpcClientOptions::timeout_excludes_transfers.
+  MonoTime ExtendedDeadline(const ClientCall& call) const;
   void Connect();
   void OnConnected(Result<std::unique_ptr<Connection>> result);
   void BackOff(const Status& why);
@@ -152,6 +157,10 @@ class ClientLink final : public ConnectionEvents {
     std::unique_ptr<ClientCall> oneway;  // Set if the caller waits for a one-way request to be sent.
   };
   std::deque<UnsentFrame> unsent_frames_;
+  // The total time spent waiting for the rest of a frame. A wait counts only once more input has ended it, so
+  // a stalled transfer extends no deadline.
+  Duration transfer_time_{0};
+  std::optional<MonoTime> partial_input_at_;  // When the last input arrived, if it ended within a frame.
   MonoTime connected_at_;
   bool received_frame_ = false;  // The peer sent a frame on this connection.
   bool active_ = true;

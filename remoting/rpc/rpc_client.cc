@@ -45,6 +45,7 @@ class RemotingClient final : public RpcClient {
     call->done_with_view = std::move(done);
     call->deadline = core_->env.clock().Monotonic() + timeout;
     call->to = to;
+    call->code = request.code;
     call->opaque = request.opaque;
     call->is_signed = core_->options.sign != nullptr;
     Status status = request.head.status();
@@ -98,6 +99,7 @@ class RemotingClient final : public RpcClient {
   // Encodes the request on the caller's thread. Fails with kBusy or if the request is invalid.
   Status Prepare(const Endpoint& to, proto::Command& request, ClientCall& call) {
     call.to = to;
+    call.code = request.code;
     call.opaque = request.opaque = NextOpaque();
     if (core_->options.sign) core_->options.sign(request);
     call.is_signed = core_->options.sign && request.ext.Find(kSignatureField) != nullptr;

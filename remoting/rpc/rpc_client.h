@@ -38,6 +38,10 @@ struct RpcClientOptions {
   // If false, a signed request to another machine needs `tls`. Otherwise it fails with kFailedPrecondition
   // and Reason::kPlaintextCredentials before it is sent.
   bool allow_plaintext_credentials = true;
+  // Selects, by request code, the calls whose timeout does not run while their connection is receiving a
+  // frame, for up to 90 seconds. On a slow link, a response can be late because of its own size or of the
+  // responses ahead of it. May be null.
+  bool (*timeout_excludes_transfers)(int32_t code) = nullptr;
 };
 
 // The client side of the remoting protocol. It opens one connection per endpoint on demand, sends requests
@@ -63,6 +67,7 @@ class RpcClient {
   // with an opaque from NextOpaque, in the serialize() format, after applying signer() if one is set. `done`
   // reads the response directly from the receive buffer, so the view is valid only until `done` returns.
   struct Encoded {
+    int32_t code = 0;
     Opaque opaque = 0;
     Result<std::string> head;
     BytesChain body;

@@ -123,7 +123,7 @@ RpcClient::Encoded Encode(RpcClient& rpc, int32_t code, const Header& header, pr
   if (sign) sign(command);
   auto head = sign ? proto::EncodeFrameHead(command, rpc.serialize())
                    : proto::EncodeFrameHead(command, header, rpc.serialize(), form);
-  return {command.opaque, std::move(head), std::move(command.body)};
+  return {code, command.opaque, std::move(head), std::move(command.body)};
 }
 
 }  // namespace orbitmq::net

@@ -226,6 +226,16 @@ void SimNetwork::Send(const std::shared_ptr<Link>& link, int from_side, std::str
   for (const auto& [host, extra] : latencies_) {
     if (host == from.address.host || host == to.address.host) latency += extra;
   }
+  if (const auto bandwidth = bandwidths_.find(to.address.host); bandwidth != bandwidths_.end()) {
+    constexpr size_t kSegmentBytes = 8192;
+    to.last_arrival = std::max(to.last_arrival, scheduler_.now() + DrawDelay() + latency);
+    for (size_t begin = 0; begin < bytes.size(); begin += kSegmentBytes) {
+      std::string segment = bytes.substr(begin, kSegmentBytes);
+      to.last_arrival += std::chrono::microseconds(segment.size() * 1'000'000 / bandwidth->second);
+      to.incoming.push_back({to.last_arrival, std::move(segment)});
+    }
+    return ScheduleDelivery(link, 1 - from_side);
+  }
   const uint64_t pieces = 1 + random_.Below(std::max<uint64_t>(1, faults_.chunks_max));
   size_t begin = 0;
   for (uint64_t i = 0; i < pieces && begin < bytes.size(); ++i) {
@@ -335,6 +345,7 @@ void SimNetwork::BlackholeSomeConnections(const std::string& host) {
 void SimNetwork::RemoveAllFaults() {
   rejected_.clear();
   latencies_.clear();
+  bandwidths_.clear();
   while (!blocked_.empty()) {
     const auto pair = *blocked_.begin();
     Unblock(pair.first, pair.second);

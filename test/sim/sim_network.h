@@ -55,6 +55,10 @@ class SimNetwork final {
   void BlackholeSomeConnections(const std::string& host);
   // Delays all data to and from the host until RemoveAllFaults.
   void SetLatency(const std::string& host, Duration latency) { latencies_[host] = latency; }
+  // Limits the rate at which each connection delivers data to the host, until RemoveAllFaults.
+  void SetBandwidth(const std::string& host, size_t bytes_per_second) {
+    bandwidths_[host] = bytes_per_second;
+  }
   // Applies to all subsequent traffic.
   void SetFaults(const NetworkFaults& faults) { faults_ = faults; }
   bool Blocked(const std::string& from, const std::string& to) const {
@@ -96,6 +100,7 @@ class SimNetwork final {
   std::set<std::pair<std::string, std::string>> blocked_;
   std::set<std::string> blackholed_addresses_;
   std::map<std::string, Duration> latencies_;
+  std::map<std::string, size_t> bandwidths_;
   std::set<Endpoint> rejected_;
   std::vector<std::weak_ptr<Link>> links_;
   uint16_t next_port_ = 40000;

@@ -119,6 +119,9 @@ struct ClientOptions {
   std::string unit_name{};
 
   // Timeout for each request other than a send or a pull. Range: 1 ms to 1 day.
+  //
+  // The timeouts of a consumer's requests exclude up to 90 seconds that the connection spends receiving
+  // responses, so large messages on a slow link need no higher value.
   Millis request_timeout{3000};
 
   // Interval between route refreshes from the NameServers. Range: 1 s to 1 day.
