@@ -149,16 +149,33 @@ void PollBuffer::CancelPoll() {
   polling_ = false;
 }
 
+void PollBuffer::BeginSeek(const MessageQueue& queue) {
+  UpdateQueue(queue, [](QueueState& state) { ++state.seek_count; });
+}
+
+void PollBuffer::EndSeek(const MessageQueue& queue) {
+  UpdateQueue(queue, [](QueueState& state) {
+    // The queue may have been assigned after the seek began.
+    if (state.seek_count > 0) --state.seek_count;
+  });
+}
+
 void PollBuffer::FinishReturned() {
-  for (const ReturnedRange& returned : returned_ranges_)
-    progress_.finished_below[returned.state->queue] = returned.end_offset;
-  returned_ranges_.clear();
+  const auto finishes = [](const ReturnedRange& returned) { return returned.state->seek_count == 0; };
+  for (const ReturnedRange& returned : returned_ranges_) {
+    if (finishes(returned)) progress_.finished_below[returned.state->queue] = returned.end_offset;
+  }
+  std::erase_if(returned_ranges_, finishes);
 }
 
 PollBuffer::ReturnedEnds PollBuffer::Finish() {
   const MutexLock lock(mutex_);
   FinishReturned();
-  return returned_ends_;
+  ReturnedEnds ends = returned_ends_;
+  for (const auto& [queue, state] : queues_) {
+    if (state.seek_count > 0) ends.erase(queue);
+  }
+  return ends;
 }
 
 Result<bool> PollBuffer::BeginPoll() {

@@ -64,7 +64,7 @@ class PollBuffer final {
 
   // Called by application threads.
 
-  // Marks all messages returned by Take as finished, and returns their ends.
+  // Marks all messages returned by Take as finished, and returns their ends. Omits queues that are seeking.
   ReturnedEnds Finish();
   // Like Finish, and also releases the queues last reported as revoked. Returns true if the caller must ask
   // the loop to call TakeProgress. On success, the caller must call Take or CancelPoll next.
@@ -72,6 +72,10 @@ class PollBuffer final {
   // Returns kCancelled after Close.
   Result<PollResult> Take(Duration timeout, size_t messages_max);
   void CancelPoll();
+  // Until the matching EndSeek, which the loop calls, the queue's messages are neither returned nor finished:
+  // the application may be seeking back because it could not process them.
+  void BeginSeek(const MessageQueue& queue);
+  void EndSeek(const MessageQueue& queue);
   bool paused(const MessageQueue& queue) const;
   // These return false if the queue is unknown.
   bool Pause(const MessageQueue& queue);
@@ -87,7 +91,8 @@ class PollBuffer final {
     std::deque<ReceivedMessage> buffered{};
     bool paused = false;
     bool revoked = false;
-    bool ready() const { return !buffered.empty() && !paused && !revoked; }
+    size_t seek_count = 0;  // Seeks in progress.
+    bool ready() const { return !buffered.empty() && !paused && !revoked && seek_count == 0; }
   };
   struct ReturnedRange {
     const QueueState* state = nullptr;

@@ -139,6 +139,31 @@ void PullConsumer::PollAsync(Millis timeout, size_t messages_max, PollCallback c
   if (callback) callback(usable);
 }
 
+void PullConsumer::SeekAsync(const MessageQueue& queue, int64_t offset, StatusCallback callback) {
+  if (auto done = client::BeginAsyncCall(context_, core_, std::move(callback)))
+    core_->Seek(core_->name_space().Qualify(queue), offset, std::move(done));
+}
+
+void PullConsumer::SeekToBeginAsync(const MessageQueue& queue, StatusCallback callback) {
+  if (auto done = client::BeginAsyncCall(context_, core_, std::move(callback)))
+    core_->Seek(core_->name_space().Qualify(queue), client::QueueEdge::kBegin, std::move(done));
+}
+
+void PullConsumer::SeekToEndAsync(const MessageQueue& queue, StatusCallback callback) {
+  if (auto done = client::BeginAsyncCall(context_, core_, std::move(callback)))
+    core_->Seek(core_->name_space().Qualify(queue), client::QueueEdge::kEnd, std::move(done));
+}
+
+void PullConsumer::SeekToTimeAsync(const MessageQueue& queue, Timestamp time, StatusCallback callback) {
+  if (auto done = client::BeginAsyncCall(context_, core_, std::move(callback)))
+    core_->Seek(core_->name_space().Qualify(queue), WallTime(time), std::move(done));
+}
+
+void PullConsumer::PositionAsync(const MessageQueue& queue, Function<void(Result<int64_t>)> callback) {
+  if (auto done = client::BeginAsyncCall<int64_t>(context_, core_, std::move(callback)))
+    core_->Position(core_->name_space().Qualify(queue), std::move(done));
+}
+
 void PullConsumer::CommitAsync(StatusCallback callback) {
   if (auto done = client::BeginAsyncCall(context_, core_, std::move(callback)))
     core_->CommitPositions(std::move(done));

@@ -52,13 +52,29 @@ Async<Done> CheckNotPastEnd(GroupMember& member, MessageQueue queue, int64_t off
 }  // namespace
 
 template <class T>
-void PullConsumerCore::Run(Async<T> task, Completion<T> done) {
-  instance().loop().Post([weak = weak_from_this(), task = std::move(task), done = std::move(done)]() mutable {
+Task PullConsumerCore::Starter(Async<T> task, Completion<T> done) {
+  return [weak = weak_from_this(), task = std::move(task), done = std::move(done)]() mutable {
     const auto self = weak.lock();
     if (!self) return;
     if (!self->member_.running()) return done(self->member_.CheckOpen());
     Spawn(self->instance().loop(), weak, std::move(task), std::move(done));
-  });
+  };
+}
+
+template <class T>
+void PullConsumerCore::Run(Async<T> task, Completion<T> done) {
+  instance().loop().Post(Starter(std::move(task), std::move(done)));
+}
+
+template <class T>
+void PullConsumerCore::RunAfterSeeks(std::optional<MessageQueue> queue, Async<T> task, Completion<T> done) {
+  instance().loop().Post(
+      [self = shared_from_this(), queue, start = Starter(std::move(task), std::move(done))]() mutable {
+        CompletionGroup earlier([then = std::move(start)](const Result<Done>&) mutable { then(); });
+        for (auto& [name, seeks] : self->seeks_) {
+          if (!queue || name == *queue) seeks.back().push_back(earlier.Add());
+        }
+      });
 }
 
 PullConsumerCore::PullConsumerCore(std::shared_ptr<ClientInstance> joined, const PullConsumerOptions& config,
@@ -368,7 +384,33 @@ void PullConsumerCore::Committed(const MessageQueue& queue, Completion<std::opti
 }
 
 void PullConsumerCore::Seek(const MessageQueue& queue, SeekTarget target, Completion<Done> done) {
-  Run(SeekTo(queue, target), std::move(done));
+  buffer_.BeginSeek(queue);
+  instance().loop().Post([self = shared_from_this(), queue, target, done = std::move(done)]() mutable {
+    self->QueueSeek(queue, target, std::move(done));
+  });
+}
+
+// The seeks of a queue run one at a time, because they need different numbers of requests.
+void PullConsumerCore::QueueSeek(const MessageQueue& queue, SeekTarget target, Completion<Done> done) {
+  auto finish = [weak = weak_from_this(), queue, done = std::move(done)](const Result<Done>& result) mutable {
+    const auto self = weak.lock();
+    if (!self) return done(result);
+    auto& unfinished = self->seeks_[queue];
+    std::vector<Completion<Done>> waiters = std::move(unfinished.front());
+    unfinished.pop_front();
+    if (unfinished.empty()) self->seeks_.erase(queue);
+    self->buffer_.EndSeek(queue);
+    done(result);
+    for (Completion<Done>& waiter : waiters) waiter(Done{});
+  };
+  auto start = [weak = weak_from_this(), queue, target,
+                then = std::move(finish)](const Result<Done>&) mutable {
+    if (const auto self = weak.lock()) self->Run<Done>(self->SeekTo(queue, target), std::move(then));
+  };
+  CompletionGroup previous(std::move(start));
+  auto& seeks = seeks_[queue];
+  if (!seeks.empty()) seeks.back().push_back(previous.Add());
+  seeks.emplace_back();
 }
 
 Async<Done> PullConsumerCore::SeekTo(MessageQueue queue, SeekTarget target) {
@@ -386,7 +428,7 @@ Async<Done> PullConsumerCore::SeekTo(MessageQueue queue, SeekTarget target) {
 }
 
 void PullConsumerCore::Position(const MessageQueue& queue, Completion<int64_t> done) {
-  Run(AwaitPosition(queue), std::move(done));
+  RunAfterSeeks(queue, AwaitPosition(queue), std::move(done));
 }
 
 Async<int64_t> PullConsumerCore::AwaitPosition(MessageQueue name) {
@@ -412,7 +454,7 @@ int64_t PullConsumerCore::PositionOf(const ConsumerQueue& queue) const {
 
 void PullConsumerCore::CommitPositions(Completion<Done> done) {
   // Do this on the calling thread, so that messages from a later Poll are not included.
-  Run(CommitReturned(buffer_.Finish()), std::move(done));
+  RunAfterSeeks(std::nullopt, CommitReturned(buffer_.Finish()), std::move(done));
 }
 
 Async<Done> PullConsumerCore::CommitReturned(PollBuffer::ReturnedEnds returned) {
@@ -442,12 +484,13 @@ Async<Done> PullConsumerCore::CommitReturned(PollBuffer::ReturnedEnds returned) 
 void PullConsumerCore::Commit(const std::map<MessageQueue, int64_t>& offsets, Completion<Done> done) {
   ManualCommits commits;
   for (const auto& [queue, offset] : offsets) commits[name_space().Qualify(queue)] = {offset};
-  Run(CommitManually(std::move(commits)), std::move(done));
+  RunAfterSeeks(std::nullopt, CommitManually(std::move(commits)), std::move(done));
 }
 
 void PullConsumerCore::CommitMessage(const ReceivedMessage& message, Completion<Done> done) {
   const ManualCommit commit{message.queue_offset() + 1, ReceivedRep::Of(message).generation};
-  Run(CommitManually({{name_space().Qualify(message.queue()), commit}}), std::move(done));
+  RunAfterSeeks(std::nullopt, CommitManually({{name_space().Qualify(message.queue()), commit}}),
+                std::move(done));
 }
 
 Async<Done> PullConsumerCore::CommitManually(ManualCommits commits) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -100,6 +101,12 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   // Starts a coroutine on the loop, or fails `done` if the consumer has stopped by then.
   template <class T>
   void Run(Async<T> task, Completion<T> done);
+  // Like Run, but first waits for the earlier seeks in `queue`, or in all queues if it is unset.
+  template <class T>
+  void RunAfterSeeks(std::optional<MessageQueue> queue, Async<T> task, Completion<T> done);
+  // The part of Run that executes on the loop.
+  template <class T>
+  Task Starter(Async<T> task, Completion<T> done);
 
   Status SetMode(Mode mode);
   Status ForEachQueue(const std::vector<MessageQueue>& queues,
@@ -115,6 +122,7 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   void Decompress(PollResult& polled);
   void CollectProgress();
   void Remove(const QueuePtr& queue);
+  void QueueSeek(const MessageQueue& queue, SeekTarget target, Completion<Done> done);
   Async<Done> SeekTo(MessageQueue queue, SeekTarget target);
   Async<int64_t> AwaitPosition(MessageQueue name);
   // The offset at which Poll continues, or 0 if the start offset is not resolved.
@@ -134,6 +142,8 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
 
   // Owned by the loop.
   Timer poll_timer_;
+  // For each unfinished seek, oldest first, the calls that wait for it.
+  std::map<MessageQueue, std::deque<std::vector<Completion<Done>>>> seeks_;
   AssignedTopics assigned_topics_;
   std::map<MessageQueue, Timer>
       revocation_timers_;  // Revoked queues, kept for the application's final commit.

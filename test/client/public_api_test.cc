@@ -228,6 +228,19 @@ Detached AwaitEveryCall(Clients& clients, bool& done) {
   }
   const Result<PollResult> nothing = co_await co::Poll(clients.pull, Millis(20));
   EXPECT_TRUE(nothing->messages.empty());
+  const MessageQueue queue = clients.pull.Assignment().front();
+  const Timestamp epoch(std::chrono::system_clock::time_point{});
+  std::vector<std::pair<co::Awaitable<Status>, int64_t>> seeks;
+  seeks.emplace_back(co::SeekToBegin(clients.pull, queue), 0);
+  seeks.emplace_back(co::Seek(clients.pull, queue, 1), 1);
+  seeks.emplace_back(co::SeekToTime(clients.pull, queue, epoch), 0);
+  seeks.emplace_back(co::SeekToEnd(clients.pull, queue), clients.pull.Offsets(queue)->end);
+  for (auto& seek : seeks) {
+    const Status sought = co_await std::move(seek.first);
+    EXPECT_TRUE(sought.ok()) << sought.ToString();
+    const Result<int64_t> position = co_await co::Position(clients.pull, queue);
+    EXPECT_EQ(position.value(), seek.second);
+  }
   const Status committed = co_await co::Commit(clients.pull);
   EXPECT_TRUE(committed.ok());
   const auto received = co_await co::Receive(clients.simple);

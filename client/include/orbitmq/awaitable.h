@@ -13,8 +13,8 @@
 // shut it down.
 //
 // GCC 12 destroys a braced temporary in a `co_await` expression incorrectly, which corrupts the heap. Declare
-// a Message or SendOptions as a variable first. For the same reason, SendOptions has no default argument
-// here.
+// a Message, MessageQueue or SendOptions as a variable first. For the same reason, SendOptions has no default
+// argument here.
 
 #include <atomic>
 #include <coroutine>
@@ -140,6 +140,31 @@ inline Awaitable<Status> Rollback(Transaction& transaction) {
 // Awaits PullConsumer::PollAsync().
 inline Awaitable<Result<PollResult>> Poll(PullConsumer& consumer, Millis timeout, size_t messages_max = 32) {
   return MakeAwaitable<Result<PollResult>>(consumer, &PullConsumer::PollAsync, timeout, messages_max);
+}
+
+// Awaits PullConsumer::SeekAsync().
+inline Awaitable<Status> Seek(PullConsumer& consumer, const MessageQueue& queue, int64_t offset) {
+  return MakeAwaitable<Status>(consumer, &PullConsumer::SeekAsync, queue, offset);
+}
+
+// Awaits PullConsumer::SeekToBeginAsync().
+inline Awaitable<Status> SeekToBegin(PullConsumer& consumer, const MessageQueue& queue) {
+  return MakeAwaitable<Status>(consumer, &PullConsumer::SeekToBeginAsync, queue);
+}
+
+// Awaits PullConsumer::SeekToEndAsync().
+inline Awaitable<Status> SeekToEnd(PullConsumer& consumer, const MessageQueue& queue) {
+  return MakeAwaitable<Status>(consumer, &PullConsumer::SeekToEndAsync, queue);
+}
+
+// Awaits PullConsumer::SeekToTimeAsync().
+inline Awaitable<Status> SeekToTime(PullConsumer& consumer, const MessageQueue& queue, Timestamp time) {
+  return MakeAwaitable<Status>(consumer, &PullConsumer::SeekToTimeAsync, queue, time);
+}
+
+// Awaits PullConsumer::PositionAsync().
+inline Awaitable<Result<int64_t>> Position(PullConsumer& consumer, const MessageQueue& queue) {
+  return MakeAwaitable<Result<int64_t>>(consumer, &PullConsumer::PositionAsync, queue);
 }
 
 // Awaits PullConsumer::CommitAsync() for all messages that have been polled.

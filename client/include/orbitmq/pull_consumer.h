@@ -218,6 +218,24 @@ class ORBITMQ_EXPORT PullConsumer final {
   // reported the group's starting offset.
   Result<int64_t> Position(const MessageQueue& queue);
 
+  // Asynchronous version of Seek(). Until it completes, polls return no messages of `queue`, and neither
+  // polls nor commits mark the last ones as processed. Later commits, and later seeks and position queries
+  // for `queue`, wait for it. If it fails, polls continue at the previous position, and a Commit() without
+  // arguments that has waited for it omits `queue`.
+  void SeekAsync(const MessageQueue& queue, int64_t offset, StatusCallback callback);
+
+  // Asynchronous version of SeekToBegin(). See SeekAsync().
+  void SeekToBeginAsync(const MessageQueue& queue, StatusCallback callback);
+
+  // Asynchronous version of SeekToEnd(). See SeekAsync().
+  void SeekToEndAsync(const MessageQueue& queue, StatusCallback callback);
+
+  // Asynchronous version of SeekToTime(). See SeekAsync().
+  void SeekToTimeAsync(const MessageQueue& queue, Timestamp time, StatusCallback callback);
+
+  // Asynchronous version of Position().
+  void PositionAsync(const MessageQueue& queue, Function<void(Result<int64_t> position)> callback);
+
   // Commits the Position() of every assigned queue, which covers all messages that Poll() has returned, and
   // blocks until the brokers confirm. If a broker fails, returns its error; the consumer then keeps retrying
   // for as long as it owns the queue.

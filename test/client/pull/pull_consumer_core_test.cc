@@ -449,5 +449,64 @@ TEST_F(PullCoreTest, RandomCalls_MatchModelPosition) {
   EXPECT_GT(received, 100);
 }
 
+TEST_F(PullCoreTest, Seek_InProgress_PollNeitherReturnsNorCommitsTheQueue) {
+  Join();
+  EXPECT_EQ(Bodies(2), "q0-0 q0-1 ");
+  a_->fake.NeverRespondTo(RequestCode::kGetMaxOffset);
+  const auto seek = [&](auto done) {
+    core_->Seek(Queue(0), int64_t{0}, std::move(done));
+    EXPECT_TRUE(Poll().messages.empty());
+    Run(seconds(2));
+    EXPECT_EQ(CommittedOffset().value_or(0), 0);
+  };
+  EXPECT_FALSE(Await(seek).ok());
+  EXPECT_EQ(Bodies(1), "q0-2 ");
+}
+
+TEST_F(PullCoreTest, Seek_InProgress_IsNotOvertakenByLaterCalls) {
+  options_.auto_commit = false;
+  Join();
+  EXPECT_EQ(Poll(5).messages.size(), 5u);
+  EXPECT_EQ(Poll(1).messages.size(), 1u);
+  core_->Seek(Queue(0), int64_t{2}, [](Result<Done>) {});
+  EXPECT_TRUE(Commit().ok());
+  for (const int64_t commit : a_->fake.CommitHistory(Queue(0))) EXPECT_LE(commit, 2);
+  EXPECT_EQ(CommittedOffset(), 2);
+  // A seek to a time needs one request fewer than a seek to an offset.
+  ASSERT_TRUE(Seek(WallTime()).ok());
+  const int64_t at_time = Position().value();
+  core_->Seek(Queue(0), int64_t{7}, [](Result<Done>) {});
+  EXPECT_EQ(Position().value(), 7);
+  core_->Seek(Queue(0), int64_t{8}, [](Result<Done>) {});
+  core_->Seek(Queue(0), WallTime(), [](Result<Done>) {});
+  Run(seconds(1));
+  EXPECT_EQ(Position().value(), at_time);
+}
+
+TEST_F(PullCoreTest, Commit_WaitedForASeekThatFailed_DoesNotCoverItsQueue) {
+  options_.auto_commit = false;
+  Join();
+  EXPECT_EQ(Poll(5).messages.size(), 5u);
+  EXPECT_EQ(Poll(1).messages.size(), 1u);
+  a_->fake.NeverRespondTo(RequestCode::kGetMaxOffset);
+  core_->Seek(Queue(0), int64_t{2}, [](Result<Done>) {});
+  EXPECT_TRUE(Commit().ok());
+  EXPECT_EQ(CommittedOffset().value_or(0), 0);
+}
+
+TEST_F(PullCoreTest, Shutdown_CallsWaitForASeek_FailsThemAll) {
+  Join();
+  a_->fake.NeverRespondTo(RequestCode::kGetMaxOffset);
+  const auto failures = std::make_shared<int>(0);
+  const auto count = [failures](const auto& result) { *failures += result.ok() ? 0 : 1; };
+  core_->Seek(Queue(0), QueueEdge::kEnd, count);
+  core_->Seek(Queue(0), QueueEdge::kBegin, count);
+  core_->Position(Queue(0), count);
+  core_->CommitPositions(count);
+  Run(milliseconds(200));
+  Shutdown(*core_, {});
+  EXPECT_TRUE(RunUntil(seconds(5), [&] { return *failures == 4; }));
+}
+
 }  // namespace
 }  // namespace orbitmq::client
