@@ -24,6 +24,9 @@ Result<std::shared_ptr<AdminCore>> AdminCore::Start(std::shared_ptr<ClientRuntim
   // The application decides when to retry, so a call must not fail because an earlier connect did.
   rpc_options.backoff_min = rpc_options.backoff_max = Millis(1);
   auto core = std::make_shared<AdminCore>(std::move(runtime), std::move(options), settings.namesrvs);
+  const Status watched =
+      core->runtime_->WatchCertificates(settings.tls, std::shared_ptr<Logger>(core, &core->log_));
+  if (!watched.ok()) return watched;
   core->rpc_ = net::RpcClient::New(core->env(), rpc_options, core->loop());
   core->resolver_ = std::make_unique<net::RouteResolver>(net::RouteResolver::Dependencies{
       .env = core->env(),

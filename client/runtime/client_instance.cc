@@ -59,8 +59,11 @@ ClientInstance::~ClientInstance() {
   resolver_.reset();
 }
 
-void ClientInstance::Open() {
+Status ClientInstance::Open() {
+  const std::shared_ptr<Logger> log(shared_from_this(), &log_);
+  if (Status watched = runtime_->WatchCertificates(settings_.tls, log); !watched.ok()) return watched;
   loop().Post([self = shared_from_this()] { self->Start(); });
+  return {};
 }
 
 void ClientInstance::Start() {

@@ -101,8 +101,8 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   ClientInstance(std::shared_ptr<ClientRuntime> runtime, InstanceSettings settings);
   ~ClientInstance();
 
-  // Starts the instance on the loop. Call once, from any thread.
-  void Open();
+  // Starts the instance on the loop. Call once, from any thread. Fails like ClientRuntime::WatchCertificates.
+  Status Open();
 
   // Immutable and thread-safe.
   const std::string& client_id() const { return settings_.client_id; }

@@ -25,6 +25,30 @@ ClientRuntime::ClientRuntime(Env& env, Executor& loop)
 
 ClientRuntime::~ClientRuntime() = default;
 
+Status ClientRuntime::WatchCertificates(const std::shared_ptr<net::TlsContext>& tls,
+                                        std::weak_ptr<Logger> log) {
+  if (tls == nullptr || !tls->has_files()) return {};
+  const MutexLock lock(tls_mutex_);
+  if (!certificates_) {
+    auto executor = env_.TryNewExecutor({"orbitmq-tls", ExecutorKind::kMayBlock});
+    if (!executor.ok()) return executor.status();
+    tls_executor_ = *std::move(executor);
+    certificates_ = std::make_unique<net::CertificateReloader>(env_, *tls_executor_);
+  }
+  certificates_->Watch(tls, [this, weak = std::move(log)](const Status& outcome) {
+    loop_.Post([weak, outcome] {
+      if (const auto alive = weak.lock()) net::CertificateReloader::LogReload(*alive, outcome);
+    });
+  });
+  return {};
+}
+
+std::vector<Executor*> ClientRuntime::SharedExecutors() {
+  const MutexLock lock(tls_mutex_);
+  if (!tls_executor_) return {&loop_};
+  return {&loop_, tls_executor_.get()};
+}
+
 void ClientRuntime::Retain(std::shared_ptr<void> member) {
   MutexLock lock(mutex_);
   const void* key = member.get();
@@ -83,8 +107,8 @@ Result<std::shared_ptr<ClientInstance>> ClientRuntime::Join(const ClientOptions&
     }
     if (!instance) {
       instance = std::make_shared<ClientInstance>(shared_from_this(), std::move(settings));
+      if (Status opened = instance->Open(); !opened.ok()) return opened;
       entry.instance = instance;
-      instance->Open();
     }
     entry.members.insert(member);
     return instance;

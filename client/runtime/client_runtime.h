@@ -7,12 +7,14 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/base/mutex.h"
 #include "common/env/env.h"
 #include "common/message/message_id.h"
 #include "orbitmq/client_options.h"
 #include "orbitmq/result.h"
+#include "remoting/transport/certificate_reloader.h"
 
 namespace orbitmq::client {
 
@@ -52,6 +54,13 @@ class ClientRuntime final : public std::enable_shared_from_this<ClientRuntime> {
   // then removed the instance, which must close.
   bool Leave(const std::string& client_id, const MemberKey& member);
 
+  // Reloads the files of `tls`, which may be null, when they change, until it is destroyed. Writes the
+  // outcome to `log` on the loop. Returns kResourceExhausted if the thread that reads the files cannot be
+  // created.
+  Status WatchCertificates(const std::shared_ptr<net::TlsContext>& tls, std::weak_ptr<Logger> log);
+  // Returns the executors that all clients share: the loop and, once it exists, that thread.
+  std::vector<Executor*> SharedExecutors();
+
   // Keeps a producer or consumer alive until Release, so that it can finish shutting down after its owner has
   // dropped it.
   void Retain(std::shared_ptr<void> member);
@@ -74,6 +83,9 @@ class ClientRuntime final : public std::enable_shared_from_this<ClientRuntime> {
   Mutex mutex_;
   std::map<std::string, Entry> instances_ ORBITMQ_GUARDED_BY(mutex_);
   std::map<const void*, std::shared_ptr<void>> retained_ ORBITMQ_GUARDED_BY(mutex_);
+  Mutex tls_mutex_;
+  std::unique_ptr<net::CertificateReloader> certificates_ ORBITMQ_GUARDED_BY(tls_mutex_);
+  std::unique_ptr<Executor> tls_executor_ ORBITMQ_GUARDED_BY(tls_mutex_);  // Stops first.
 };
 
 }  // namespace orbitmq::client

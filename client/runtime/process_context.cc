@@ -43,6 +43,7 @@ struct ForkBarrier {
 
 struct ForkState {
   ProcessContext* context = nullptr;
+  Executor* executor = nullptr;
   std::shared_ptr<ForkBarrier> barrier;
   bool paused = false;
 };
@@ -115,7 +116,7 @@ ProcessContext::ProcessContext(std::unique_ptr<Env> env, std::unique_ptr<Executo
       runtime_(std::make_shared<ClientRuntime>(*env_, *loop_)) {}
 
 ProcessContext::~ProcessContext() {
-  loop_->Stop();
+  for (Executor* executor : runtime_->SharedExecutors()) executor->Stop();
   ProcessRegistry& registry = Registry();
   const MutexLock lock(registry.mutex);
   std::erase(registry.contexts, this);
@@ -144,13 +145,14 @@ void ProcessContext::BeforeFork() ORBITMQ_THREAD_ANNOTATION(no_thread_safety_ana
   ProcessRegistry& registry = Registry();
   registry.mutex.Lock();
   for (ProcessContext* context : registry.contexts) {
-    ForkState fork_state{context, std::make_shared<ForkBarrier>()};
-    if (!context->loop_->Current())
-      context->loop_->Post([barrier = fork_state.barrier] { barrier->Block(); });
-    registry.fork_states.push_back(std::move(fork_state));
+    for (Executor* executor : context->runtime_->SharedExecutors()) {
+      ForkState fork_state{context, executor, std::make_shared<ForkBarrier>()};
+      if (!executor->Current()) executor->Post([barrier = fork_state.barrier] { barrier->Block(); });
+      registry.fork_states.push_back(std::move(fork_state));
+    }
   }
   for (ForkState& fork_state : registry.fork_states) {
-    fork_state.paused = !fork_state.context->loop_->Current() && fork_state.barrier->Await();
+    fork_state.paused = !fork_state.executor->Current() && fork_state.barrier->Await();
   }
 }
 
@@ -165,8 +167,9 @@ void ProcessContext::AfterForkInChild() ORBITMQ_THREAD_ANNOTATION(no_thread_safe
   ProcessRegistry& registry = Registry();
   for (const ForkState& fork_state : registry.fork_states) {
     fork_state.context->inherited_.store(true, std::memory_order_relaxed);
-    if (fork_state.paused) net::ReleaseInheritedSockets(*fork_state.context->loop_);
-    // Leak the barrier: in the child, the loop's thread appears to wait on it forever.
+    if (fork_state.paused && fork_state.executor->kind() == ExecutorKind::kIo)
+      net::ReleaseInheritedSockets(*fork_state.executor);
+    // Leak the barrier: in the child, the executor's thread appears to wait on it forever.
     registry.leaked.push_back(fork_state.barrier);
   }
   registry.fork_states.clear();

@@ -5,31 +5,34 @@
 
 namespace orbitmq::net {
 
-void CertificateReloader::Watch(std::shared_ptr<TlsContext> context) {
+void CertificateReloader::Watch(const std::shared_ptr<TlsContext>& context, OnReload on_reload) {
   if (context == nullptr || !context->has_files()) return;
-  (void)disk_.Post([this, context = std::move(context)]() mutable {
-    contexts_.push_back(std::move(context));
+  (void)disk_.Post([this, watched = Watched{context, std::move(on_reload)}]() mutable {
+    watched_.push_back(std::move(watched));
     ReloadChanged();
   });
 }
 
+void CertificateReloader::LogReload(Logger& log, const Status& outcome) {
+  if (outcome.ok()) return log.Info("reloaded the TLS certificates");
+  log.Warn("cannot reload the TLS certificates; the previous ones remain in use",
+           {{"error", outcome.text()}});
+}
+
 void CertificateReloader::ReloadChanged() {
-  bool reloaded = false;
+  std::erase_if(watched_, [](const Watched& watched) { return watched.context.expired(); });
+  bool changed = false;
   Status failure;
-  for (const auto& context : contexts_) {
+  for (Watched& watched : watched_) {
+    const std::shared_ptr<TlsContext> context = watched.context.lock();
+    if (!context) continue;
     const Result<bool> result = context->ReloadIfChanged();
-    if (result.ok()) {
-      reloaded |= *result;
-    } else {
-      failure = result.status();
-    }
+    if (result.ok() && !*result) continue;
+    changed = true;
+    if (!result.ok()) failure = result.status();
+    if (watched.on_reload) watched.on_reload(result.status());
   }
-  if (!failure.ok()) {
-    env_.log().Warn("cannot reload the TLS certificates; the previous ones remain in use",
-                    {{"error", failure.text()}});
-  } else if (reloaded) {
-    env_.log().Info("reloaded the TLS certificates");
-  }
+  if (changed) LogReload(env_.log(), failure);
   timer_ = disk_.PostAt(env_.clock().Monotonic() + kInterval, [this] { ReloadChanged(); });
 }
 

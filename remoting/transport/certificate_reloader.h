@@ -9,23 +9,31 @@
 
 namespace orbitmq::net {
 
-// Reloads a server's TLS contexts within a few seconds of a change to their files, and logs the result.
+// Reloads TLS contexts within a few seconds of a change to their files, and logs the result.
 //
 // Threads: any. Destroy it after `disk` has stopped.
 class CertificateReloader final {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(2);
+  using OnReload = UniqueFunction<void(const Status& outcome)>;
 
   CertificateReloader(Env& env, Executor& disk) : env_(env), disk_(disk) {}
-  // Does nothing if `context` is null or has no files.
-  void Watch(std::shared_ptr<TlsContext> context);
+  // Watches `context` until it is destroyed. Does nothing if it is null or has no files. `on_reload` may be
+  // empty, and otherwise receives the outcome of each reload on `disk`.
+  void Watch(const std::shared_ptr<TlsContext>& context, OnReload on_reload = {});
+  static void LogReload(Logger& log, const Status& outcome);
 
  private:
+  struct Watched {
+    std::weak_ptr<TlsContext> context;
+    OnReload on_reload;
+  };
+
   void ReloadChanged();
 
   Env& env_;
   Executor& disk_;
-  std::vector<std::shared_ptr<TlsContext>> contexts_;  // Owned by `disk_`, like the timer.
+  std::vector<Watched> watched_;  // Owned by `disk_`, like the timer.
   Timer timer_;
 };
 

@@ -37,8 +37,9 @@ class TlsContext {
   virtual ~TlsContext() = default;
 
   virtual bool has_files() const = 0;
-  // Reads the files again if one has changed since the previous attempt, and returns whether it did. New
-  // connections use the result; after an error they use the previous files. Blocks. Calls must not overlap.
+  // Reads the files again if one has changed since they were last loaded, and returns whether it did. New
+  // connections use the result; after an error, which is returned once per change, they use the previous
+  // files. Blocks. Calls must not overlap.
   virtual Result<bool> ReloadIfChanged() = 0;
 };
 

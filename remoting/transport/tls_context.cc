@@ -235,10 +235,14 @@ class OpenSslContext final : public TlsContext {
   }
   Result<bool> ReloadIfChanged() override {
     std::string versions = FileVersions(options_);
-    if (versions == versions_) return false;
+    const bool changed = versions != versions_;
+    // A failure may be temporary, such as a lack of file descriptors.
+    if (!changed && !reload_failed_) return false;
     versions_ = std::move(versions);
-    if (Status loaded = Load(); !loaded.ok()) return loaded;
-    return true;
+    const Status loaded = Load();
+    reload_failed_ = !loaded.ok();
+    if (reload_failed_ && changed) return loaded;
+    return loaded.ok();
   }
   // A session holds a reference to its SSL_CTX, so it outlives a reload.
   SslPtr NewSession() const {
@@ -258,6 +262,7 @@ class OpenSslContext final : public TlsContext {
   const Loader load_;
   const TlsOptions options_;
   std::string versions_;
+  bool reload_failed_ = false;
   mutable Mutex mutex_;
   SslContextPtr context_ ORBITMQ_GUARDED_BY(mutex_);
 };

@@ -35,6 +35,7 @@ orbitmq_test(NAME client_threads_test
     push/listener_stress_test.cc
     push/ordered_threads_test.cc
     push/recent_ids_test.cc
+    runtime/certificate_renewal_test.cc
     runtime/shutdown_wait_test.cc
   DEPS temp_directory client
   LABEL unit tsan)

@@ -37,12 +37,14 @@ net::Response Reject(int32_t code, std::string remark) {
 
 }  // namespace
 
-FakeBroker::FakeBroker(Env& env, const Endpoint& listen, std::string name)
+FakeBroker::FakeBroker(Env& env, const Endpoint& listen, std::string name,
+                       std::shared_ptr<net::TlsContext> tls)
     : env_(env), name_(std::move(name)) {
   io_ = env.NewExecutor({"fake-io", ExecutorKind::kIo});
   net::RpcServerOptions options;
   options.listen = {listen};
   options.name = "fake";
+  options.tls = std::move(tls);
   server_ = net::RpcServer::New(env, std::move(options), {io_.get()});
   Serve(RequestCode::kGetRouteinfoByTopic, &FakeBroker::OnRoute);
   Serve(RequestCode::kSendMessageV2, &FakeBroker::OnSend);

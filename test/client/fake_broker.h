@@ -25,7 +25,7 @@ namespace orbitmq::client {
 // Threads: public methods are thread-safe. Scripts run on the server's executor.
 class FakeBroker final {
  public:
-  FakeBroker(Env& env, const Endpoint& listen, std::string name);
+  FakeBroker(Env& env, const Endpoint& listen, std::string name, std::shared_ptr<net::TlsContext> tls = {});
   ~FakeBroker();
 
   const Endpoint& address() const { return server_->local_endpoints().front(); }

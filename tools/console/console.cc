@@ -126,7 +126,9 @@ void RunningConsole::Handle(WebRequest request, Responder respond) {
 void RunningConsole::ScheduleMaintenance(MonoTime when) {
   const auto maintain = [this] {
     const MonoTime next = env_.clock().Monotonic() + History::kInterval;
-    if (const auto reloaded = tls_ == nullptr ? false : tls_->ReloadIfChanged(); !reloaded.ok()) {
+    for (net::TlsContext* tls : {tls_.get(), options_.cluster.tls_context.get()}) {
+      const auto reloaded = tls == nullptr ? false : tls->ReloadIfChanged();
+      if (reloaded.ok()) continue;
       const std::string text =
           StrCat("the console keeps its previous certificate: ", reloaded.status().text());
       if (options_.cluster.on_notice) {

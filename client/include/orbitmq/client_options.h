@@ -39,6 +39,9 @@ using StatusCallback = Function<void(Status status)>;
 using CallbackExecutor = std::function<void(std::function<void()> job)>;
 
 // TLS settings for connections to NameServers and brokers. All files are in PEM format.
+//
+// The client reloads the named files within a few seconds of a change, and uses them for new connections. If
+// they are unusable, it logs a warning and keeps the previous ones.
 struct ClientTlsOptions {
   // Whether to connect over TLS. If false, the other fields are ignored.
   bool enabled = false;

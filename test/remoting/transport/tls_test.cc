@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <sys/resource.h>
+
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -328,6 +330,24 @@ TEST_F(TlsBetweenServersTest, OutgoingCall_PresentsServerCertificate) {
 TEST_F(TlsBetweenServersTest, NoClientCertificate_IsRejected) {
   Client(TlsClient("ca.pem"));
   EXPECT_FALSE(EchoAt("127.0.0.1").ok());
+}
+
+TEST_F(TlsTest, Reload_FailsTemporarily_IsReportedOnceAndRetried) {
+  std::filesystem::copy_file(Path("ca.pem"), Path("renewed.pem"),
+                             std::filesystem::copy_options::overwrite_existing);
+  const std::shared_ptr<TlsContext> context = TlsClient("renewed.pem").tls;
+  EXPECT_FALSE(context->ReloadIfChanged().value());
+  std::ofstream(Path("renewed.pem"), std::ios::app) << "\n";
+  rlimit usual{};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit none{0, usual.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
+  const Result<bool> first = context->ReloadIfChanged();
+  const Result<bool> second = context->ReloadIfChanged();
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &usual), 0);
+  EXPECT_FALSE(first.ok());
+  EXPECT_FALSE(second.value());
+  EXPECT_TRUE(context->ReloadIfChanged().value());
 }
 
 }  // namespace
