@@ -16,8 +16,7 @@ struct LogFileOptions {
 };
 
 // Creates a log file for one client, and returns a callback that appends to it. A full file gets the suffix
-// `.1`, and older ones are renumbered. The C API has no log callback, so the file is the only place where it
-// can report background failures.
+// `.1`, and older ones are renumbered.
 Result<ClientLogCallback> OpenLogFile(const LogFileOptions& options);
 
 }  // namespace orbitmq::client::c

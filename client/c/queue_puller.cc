@@ -47,9 +47,10 @@ Result<PulledMessages> KeepReadable(const PulledRecords& records, const MessageF
 
 }  // namespace
 
-Result<std::shared_ptr<QueuePuller>> QueuePuller::Start(const PullConsumerOptions& options) {
+Result<std::shared_ptr<QueuePuller>> QueuePuller::Start(PullConsumerOptions options) {
   const auto context = ProcessContext::GetOrCreate();
   if (!context.ok()) return context.status();
+  (*context)->SetDefaultLog(options.client);
   const auto core = PullConsumerCore::Start((*context)->runtime(), options);
   if (!core.ok()) return core.status();
   auto puller = std::make_shared<QueuePuller>(*context, *core);

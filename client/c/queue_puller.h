@@ -36,7 +36,7 @@ struct PulledMessages {
 // Threads: thread-safe. All methods block.
 class QueuePuller final {
  public:
-  static Result<std::shared_ptr<QueuePuller>> Start(const PullConsumerOptions& options);
+  static Result<std::shared_ptr<QueuePuller>> Start(PullConsumerOptions options);
   QueuePuller(std::shared_ptr<ProcessContext> context, std::shared_ptr<PullConsumerCore> core);
   ~QueuePuller();
   QueuePuller(const QueuePuller&) = delete;

@@ -63,8 +63,9 @@ void AddOptionKeys(OptionKeys& keys, const std::string& prefix, ClientOptions& o
                 ORBITMQ_CODE_ONLY(credentials_provider), ORBITMQ_KEY(sign_route_queries),
                 ORBITMQ_KEY(allow_plaintext_credentials), ORBITMQ_KEY(memory_bytes_max),
                 ORBITMQ_CODE_ONLY(callback_executor), ORBITMQ_CODE_ONLY(on_event), ORBITMQ_CODE_ONLY(log),
-                ORBITMQ_KEY(log_level), ORBITMQ_CODE_ONLY(send_hooks), ORBITMQ_CODE_ONLY(consume_hooks),
-                ORBITMQ_NESTED(trace), ORBITMQ_CODE_ONLY(metrics), ORBITMQ_KEY(metrics_interval));
+                ORBITMQ_KEY(log_level), ORBITMQ_KEY(log_to_stderr), ORBITMQ_CODE_ONLY(send_hooks),
+                ORBITMQ_CODE_ONLY(consume_hooks), ORBITMQ_NESTED(trace), ORBITMQ_CODE_ONLY(metrics),
+                ORBITMQ_KEY(metrics_interval));
 }
 
 void AddOptionKeys(OptionKeys& keys, const std::string& prefix, ProducerOptions& options) {

@@ -5,12 +5,16 @@
 
 #include "client/runtime/user_code.h"
 #include "common/base/strings.h"
+#include "remoting/transport/real_env.h"
 
 namespace orbitmq::client {
 namespace {
 
 constexpr Duration kWarningRepeatInterval = std::chrono::minutes(1);
 constexpr size_t kCausesMax = 100;
+// Further lines within a window, or while this many are pending, are dropped and counted.
+constexpr size_t kStderrLinesMax = 20;
+constexpr Duration kStderrWindow = std::chrono::seconds(30);
 
 // Returns the key by which warnings are deduplicated. Warnings with the same message and reason differ only
 // in the affected topic, queue or message.
@@ -105,6 +109,48 @@ void ClientLog::Close() {
   const MutexLock lock(mutex_);
   closed_ = true;
   idle_.Wait(mutex_, [this]() ORBITMQ_REQUIRES(mutex_) { return running_calls_ == 0; });
+}
+
+void StderrLog::Write(ClientLogLevel level, std::string_view line, MonoTime now) {
+  const MutexLock lock(mutex_);
+  if (now >= window_end_) {
+    window_end_ = now + kStderrWindow;
+    window_lines_.clear();
+  }
+  // Clients that share a connection log the same lines.
+  if (window_lines_.contains(line)) return;
+  if (window_lines_.size() >= kStderrLinesMax || pending_.size() >= kStderrLinesMax) {
+    ++dropped_count_;
+  } else {
+    window_lines_.emplace(line);
+    std::string& text = pending_.emplace_back();
+    if (const uint64_t dropped = std::exchange(dropped_count_, 0); dropped > 0)
+      StrAppend(text, "orbitmq: warning: dropped log lines count=", dropped, "\n");
+    StrAppend(text, "orbitmq: ", level == ClientLogLevel::kError ? "error: " : "warning: ", line, "\n");
+  }
+  if (writing_ || pending_.empty()) return;
+  const auto write_pending = [self = shared_from_this()] {
+    while (const std::optional<std::string> next = self->NextLine()) net::WriteToStderr(*next);
+  };
+  // If no thread can be created, the next line tries again.
+  writing_ = net::RunDetached("orbitmq-log", write_pending).ok();
+}
+
+std::optional<std::string> StderrLog::NextLine() {
+  const MutexLock lock(mutex_);
+  if (pending_.empty()) {
+    writing_ = false;
+    idle_.NotifyAll();
+    return std::nullopt;
+  }
+  std::string line = std::move(pending_.front());
+  pending_.pop_front();
+  return line;
+}
+
+bool StderrLog::Flush(Duration timeout) {
+  const MutexLock lock(mutex_);
+  return idle_.WaitFor(mutex_, timeout, [this]() ORBITMQ_REQUIRES(mutex_) { return !writing_; });
 }
 
 }  // namespace orbitmq::client

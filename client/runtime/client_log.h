@@ -2,10 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "client/runtime/blocking_wait.h"
@@ -67,6 +70,29 @@ class ClientLog final : public Logger {
   Condition idle_;
   int running_calls_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   bool closed_ ORBITMQ_GUARDED_BY(mutex_) = false;
+};
+
+// The log of all clients in a process that have no log callback (decision 0158). It limits the rate of lines,
+// and writes them on a thread that exists only while some are pending, because stderr may block forever.
+//
+// Threads: thread-safe. Only Flush blocks.
+class StderrLog final : public std::enable_shared_from_this<StderrLog> {
+ public:
+  void Write(ClientLogLevel level, std::string_view line, MonoTime now);
+  // Waits for the pending lines to be written. Returns false if that takes longer than `timeout`.
+  bool Flush(Duration timeout);
+
+ private:
+  // Returns nullopt if no line is pending, in which case the writing thread must exit.
+  std::optional<std::string> NextLine();
+
+  Mutex mutex_;
+  Condition idle_;
+  MonoTime window_end_ ORBITMQ_GUARDED_BY(mutex_){};
+  std::set<std::string, std::less<>> window_lines_ ORBITMQ_GUARDED_BY(mutex_);
+  uint64_t dropped_count_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  std::deque<std::string> pending_ ORBITMQ_GUARDED_BY(mutex_);
+  bool writing_ ORBITMQ_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace orbitmq::client

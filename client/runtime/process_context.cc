@@ -15,6 +15,8 @@ namespace {
 // Maximum time that fork() waits for a loop to pause. This usually takes microseconds, but takes longer if
 // the loop is in a log callback that waits for the forking thread.
 constexpr Millis kForkPauseTimeout{100};
+// Maximum time that the last client's destructor waits for its last lines to reach stderr.
+constexpr Millis kStderrFlushTimeout{100};
 
 // Pauses an executor while fork() copies the process. The child has no copy of the executor's thread, so a
 // library lock (for example in OpenSSL) held by that thread would stay locked in the child forever.
@@ -52,6 +54,8 @@ struct ProcessRegistry {
   Mutex mutex;  // Held across fork(), so that the child gets a consistent copy.
   std::weak_ptr<ProcessContext> current ORBITMQ_GUARDED_BY(mutex);
   std::vector<ProcessContext*> contexts ORBITMQ_GUARDED_BY(mutex);
+  // Outlives the contexts, so that a blocked stderr holds only one thread.
+  std::shared_ptr<StderrLog> stderr_log ORBITMQ_GUARDED_BY(mutex);
   std::vector<ForkState> fork_states ORBITMQ_GUARDED_BY(mutex);
   std::vector<std::shared_ptr<void>> leaked ORBITMQ_GUARDED_BY(mutex);
 };
@@ -103,23 +107,35 @@ Result<std::shared_ptr<ProcessContext>> ProcessContext::GetOrCreate() {
     auto env = net::NewRealEnv(NullLogger());
     auto loop = env->TryNewExecutor({"orbitmq-loop", ExecutorKind::kIo});
     if (!loop.ok()) return loop.status();
-    context = std::make_shared<ProcessContext>(std::move(env), *std::move(loop));
+    if (!registry.stderr_log) registry.stderr_log = std::make_shared<StderrLog>();
+    context = std::make_shared<ProcessContext>(std::move(env), *std::move(loop), registry.stderr_log);
     registry.current = context;
     registry.contexts.push_back(context.get());
   }
   return context;
 }
 
-ProcessContext::ProcessContext(std::unique_ptr<Env> env, std::unique_ptr<Executor> loop)
+ProcessContext::ProcessContext(std::unique_ptr<Env> env, std::unique_ptr<Executor> loop,
+                               std::shared_ptr<StderrLog> stderr_log)
     : env_(std::move(env)),
       loop_(std::move(loop)),
-      runtime_(std::make_shared<ClientRuntime>(*env_, *loop_)) {}
+      runtime_(std::make_shared<ClientRuntime>(*env_, *loop_)),
+      stderr_log_(std::move(stderr_log)) {}
 
 ProcessContext::~ProcessContext() {
   for (Executor* executor : runtime_->SharedExecutors()) executor->Stop();
+  stderr_log_->Flush(kStderrFlushTimeout);
   ProcessRegistry& registry = Registry();
   const MutexLock lock(registry.mutex);
   std::erase(registry.contexts, this);
+}
+
+void ProcessContext::SetDefaultLog(ClientOptions& options) const {
+  if (options.log || !options.log_to_stderr) return;
+  options.log_level = std::max(options.log_level, ClientLogLevel::kWarn);
+  options.log = [this](ClientLogLevel level, std::string_view line) {
+    stderr_log_->Write(level, line, env_->clock().Monotonic());
+  };
 }
 
 Status ProcessContext::CheckUsable(const std::shared_ptr<ProcessContext>& context) {
@@ -175,6 +191,8 @@ void ProcessContext::AfterForkInChild() ORBITMQ_THREAD_ANNOTATION(no_thread_safe
   registry.fork_states.clear();
   registry.contexts.clear();
   registry.current.reset();
+  // Its thread and its pending lines belong to the parent, and its mutex may be locked.
+  if (registry.stderr_log) registry.leaked.push_back(std::move(registry.stderr_log));
   registry.mutex.Unlock();
 }
 

@@ -9,6 +9,7 @@
 
 #include "client/runtime/blocking_wait.h"
 #include "client/runtime/callback_thread.h"
+#include "client/runtime/client_log.h"
 #include "client/runtime/client_runtime.h"
 #include "client/runtime/option_ranges.h"
 #include "common/env/env.h"
@@ -27,12 +28,15 @@ class ProcessContext final {
   // Returns this process's context, creating it if necessary. Returns kResourceExhausted if a thread or file
   // descriptor cannot be allocated.
   static Result<std::shared_ptr<ProcessContext>> GetOrCreate();
-  ProcessContext(std::unique_ptr<Env> env, std::unique_ptr<Executor> loop);
+  ProcessContext(std::unique_ptr<Env> env, std::unique_ptr<Executor> loop,
+                 std::shared_ptr<StderrLog> stderr_log);
   ~ProcessContext();
   ProcessContext(const ProcessContext&) = delete;
   ProcessContext& operator=(const ProcessContext&) = delete;
 
   const std::shared_ptr<ClientRuntime>& runtime() const { return runtime_; }
+  // Implements ClientOptions::log_to_stderr for a client of this context, by setting its log callback.
+  void SetDefaultLog(ClientOptions& options) const;
   // Whether the context was inherited through fork(). Its threads exist only in the parent, so the child must
   // not call, wait for or destroy any part of it.
   bool inherited() const { return inherited_.load(std::memory_order_relaxed); }
@@ -50,6 +54,7 @@ class ProcessContext final {
   const std::unique_ptr<Env> env_;
   const std::unique_ptr<Executor> loop_;
   const std::shared_ptr<ClientRuntime> runtime_;
+  const std::shared_ptr<StderrLog> stderr_log_;
   std::atomic<bool> inherited_{false};
 };
 
@@ -66,14 +71,15 @@ struct StartedCore {
   std::shared_ptr<Core> core;
 };
 
-// Calls Core::Start(runtime, arguments...). For a consumer that pulls, also waits for its start offsets,
-// unless that would block the loop.
-template <class Core, class... Arguments>
-Result<StartedCore<Core>> StartCore(Arguments... arguments) {
+// Calls Core::Start(runtime, options, arguments...). For a consumer that pulls, also waits for its start
+// offsets, unless that would block the loop.
+template <class Core, class Options, class... Arguments>
+Result<StartedCore<Core>> StartCore(Options options, Arguments... arguments) {
   auto context = ProcessContext::GetOrCreate();
   if (!context.ok()) return context.status();
   const std::shared_ptr<ClientRuntime>& runtime = (*context)->runtime();
-  auto core = Core::Start(runtime, std::move(arguments)...);
+  (*context)->SetDefaultLog(options.client);
+  auto core = Core::Start(runtime, std::move(options), std::move(arguments)...);
   if (!core.ok()) return core.status();
   if constexpr (requires { &Core::WhenStartOffsetsResolved; }) {
     if (!runtime->loop().Current()) {
@@ -188,8 +194,8 @@ void DestroyHandle(std::shared_ptr<ProcessContext>&& context, std::shared_ptr<Co
   // `core` must not be destroyed here.
   const auto left = std::make_shared<std::pair<std::shared_ptr<ProcessContext>, std::shared_ptr<Core>>>(
       std::move(context), std::move(core));
-  const Status started =
-      net::RunDetached([destroy, left] { destroy(std::move(left->first), std::move(left->second)); });
+  const Status started = net::RunDetached(
+      "orbitmq-end", [destroy, left] { destroy(std::move(left->first), std::move(left->second)); });
   if (started.ok()) return;
   LeakObject(std::move(left->second));
   LeakObject(std::move(left->first));

@@ -2,6 +2,7 @@
 #include "remoting/transport/real_env.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/in.h>
@@ -106,13 +107,34 @@ std::unique_ptr<Env> NewRealEnv(Logger& log, LinkRules links) {
   return std::make_unique<RealEnv>(log, std::move(links));
 }
 
-Status RunDetached(Task task) {
-  auto thread = NewThread([task = std::move(task)]() mutable {
-    SetThreadName("orbitmq-end");
+Status RunDetached(const char* thread_name, Task task) {
+  auto thread = NewThread([thread_name, task = std::move(task)]() mutable {
+    SetThreadName(thread_name);
     task();
   });
   if (thread.ok()) thread->detach();
   return thread.status();
+}
+
+void WriteToStderr(std::string_view text) {
+  // If stderr was closed, one of our sockets or files may have taken its number. Unlike an inherited or
+  // redirected stream, those are closed on exec.
+  const int flags = fcntl(STDERR_FILENO, F_GETFD);
+  if (flags < 0 || (flags & FD_CLOEXEC) != 0) return;
+#ifdef F_SETNOSIGPIPE
+  // macOS sends SIGPIPE to the process instead of the writing thread.
+  const int suppressed = fcntl(STDERR_FILENO, F_GETNOSIGPIPE);
+  if (fcntl(STDERR_FILENO, F_SETNOSIGPIPE, 1) < 0) return;
+#endif
+  while (!text.empty()) {
+    const ssize_t written = write(STDERR_FILENO, text.data(), text.size());
+    if (written < 0 && errno == EINTR) continue;
+    if (written <= 0) break;
+    text.remove_prefix(static_cast<size_t>(written));
+  }
+#ifdef F_SETNOSIGPIPE
+  if (suppressed == 0) fcntl(STDERR_FILENO, F_SETNOSIGPIPE, 0);
+#endif
 }
 
 void ReleaseInheritedSockets(Executor& loop) {

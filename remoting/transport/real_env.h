@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string_view>
 
 #include "common/env/env.h"
 #include "common/env/posix_file_system.h"
@@ -15,7 +16,11 @@ std::unique_ptr<Env> NewRealEnv(Logger& log, LinkRules links = {});
 
 // Runs the task on a new detached thread. Use it to destroy something that the caller is running on, such as
 // its own executor. Fails with kResourceExhausted, destroying the task, if the thread cannot be started.
-Status RunDetached(Task task);
+Status RunDetached(const char* thread_name, Task task);
+
+// Writes to the standard error stream without taking the locks of stdio, and ignores failures. It can block
+// forever. Call it only in a task of RunDetached, whose thread discards the SIGPIPE of a broken pipe.
+void WriteToStderr(std::string_view text);
 
 // Closes a child process's copies of the sockets of `loop`; call it right after fork(). Otherwise peers would
 // consider the parent alive for as long as the child runs. `loop` must be of kind kIo and must have been

@@ -73,6 +73,7 @@ orbitmq_test(NAME client_process_test
     runtime/dns_test.cc
     runtime/callback_threads_test.cc
     runtime/process_test.cc
+    runtime/stderr_log_test.cc
   DEPS client)
 
 # Loads and unloads the shared library, as a plugin host does.

@@ -76,6 +76,7 @@ class Cases:
                 stderr=subprocess.STDOUT, text=True, errors='replace', timeout=CASE_SECONDS, check=False)
         except subprocess.TimeoutExpired as error:
             raise AssertionError('no exit within %d s; output: %s' % (CASE_SECONDS, error.output)) from None
-        # Python only prints an exception that a callback raises.
-        clean = result.returncode == 0 and not result.stdout
+        # Python only prints an exception that a callback raises. Some cases provoke the SDK's warnings.
+        unexpected = [line for line in result.stdout.splitlines() if not line.startswith('orbitmq: ')]
+        clean = result.returncode == 0 and not unexpected
         check(clean, 'exit status %d' % result.returncode, result.stdout)

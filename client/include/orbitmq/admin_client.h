@@ -25,7 +25,7 @@ class ProcessContext;
 // Options for AdminClient::Start(), which validates them.
 struct AdminClientOptions {
   // Options common to all clients. An admin client uses `namesrv_addr`, `name_space`, `request_timeout`,
-  // `tls`, `credentials`, `credentials_provider`, `log` and `log_level`.
+  // `tls`, `credentials`, `credentials_provider`, `log`, `log_level` and `log_to_stderr`.
   ClientOptions client{};
 
   // The cluster to administer, which is the `brokerClusterName` of its brokers. May be empty if the

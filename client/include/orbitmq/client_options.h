@@ -157,13 +157,18 @@ struct ClientOptions {
   // kFailedPrecondition.
   bool allow_plaintext_credentials = true;
 
-  // Receives this client's log lines. If unset, nothing is logged: the SDK never writes its log to a stream
-  // or file. Lines about a shared connection go to every client that shares it. A recurring warning is logged
-  // once per minute, with a count. The callback is never called after the client's destructor has returned.
+  // Receives this client's log lines. If unset, see `log_to_stderr`. Lines about a shared connection go to
+  // every client that shares it. A recurring warning is logged once per minute, with a count. The callback is
+  // never called after the client's destructor has returned.
   ClientLogCallback log{};
 
-  // Minimum severity of the lines that are passed to `log`.
+  // Minimum severity of the lines that are logged.
   ClientLogLevel log_level = ClientLogLevel::kInfo;
+
+  // Whether warnings and errors go to the standard error stream if `log` is unset. A process writes at most
+  // 20 lines in 30 s, on a temporary thread. A blocked, broken or closed stream only loses the lines: it
+  // raises no SIGPIPE, and the destructor of the last client waits for that thread for at most 100 ms.
+  bool log_to_stderr = true;
 
   // Hooks that a producer calls for each message that it sends. No entry may be empty. Objects that a hook
   // uses must stay alive as long as those that the producer's callbacks use.

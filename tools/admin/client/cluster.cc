@@ -114,6 +114,7 @@ ClientOptions Cluster::SdkOptions() const {
   options.namesrv_addr = Join(names, ";");
   options.tls = admin_.options().tls;
   options.credentials = admin_.options().credentials;
+  options.log_to_stderr = false;  // Commands report their own failures.
   options.sign_route_queries = false;
   options.allow_plaintext_credentials = admin_.options().allow_plaintext;
   return options;

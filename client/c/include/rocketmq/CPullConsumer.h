@@ -68,8 +68,8 @@ ROCKETMQCLIENT_API int SetPullConsumerSsl(CPullConsumer* consumer, int enabled);
 ROCKETMQCLIENT_API int SetPullConsumerSslPropertyFile(CPullConsumer* consumer, const char* path);
 
 // Sets the directory for the log file, `client-<pid>-<number>.log`. The default is the environment variable
-// ROCKETMQ_CLIENT_LOG_DIR, or else `~/logs/rocketmq-client`. The client logs only if that variable or one of
-// the three log options is set.
+// ROCKETMQ_CLIENT_LOG_DIR, or else `~/logs/rocketmq-client`. Unless that variable or one of the three log
+// options is set, the client has no log file, and writes warnings and errors to stderr.
 ROCKETMQCLIENT_API int SetPullConsumerLogPath(CPullConsumer* consumer, const char* directory);
 
 // Sets how many log files to keep (1 to 1000, default 3), and the size of each (1 to 1048576 MiB, default
