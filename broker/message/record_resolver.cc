@@ -129,7 +129,11 @@ bool RecordResolver::IsUndispatchedRecord(LogOffset at, LogOffset dispatched) {
 bool MatchesId(const MessageView& record, std::string_view id) {
   const std::string_view key = FindProperty(record.properties, property::kUniqueKey).value_or("");
   const bool placeholder = id.empty() || (id.size() < kGeneratedIdBytesMin && id.size() != key.size());
-  if (placeholder || id == key) return true;
+  return placeholder || HasId(record, id);
+}
+
+bool HasId(const MessageView& record, std::string_view id) {
+  if (FindProperty(record.properties, property::kUniqueKey) == id) return true;
   const auto decoded = DecodeOffsetMessageId(id);
   // The host identifies the master that stored the record. Ids built from only an offset have no host.
   return decoded.ok() && decoded->log_offset == record.log_offset &&

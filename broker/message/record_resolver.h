@@ -51,10 +51,11 @@ class RecordResolver final {
   std::deque<LogOffset> record_starts_;  // Consecutive record boundaries.
 };
 
-// Whether `id` is the record's UNIQ_KEY or its offset message id. Apache's broker ignores these ids, so some
-// clients send none or a placeholder, which matches any record. An id is treated as a placeholder if it is
-// shorter than the ids that client libraries generate and its length differs from that of the record's
-// UNIQ_KEY.
+// Whether `id` is the record's UNIQ_KEY or its offset message id.
+bool HasId(const MessageView& record, std::string_view id);
+// Like HasId, but also accepts a placeholder, which some clients send because Apache's broker ignores the id.
+// An id is a placeholder if it is shorter than the ids that client libraries generate and its length differs
+// from that of the record's UNIQ_KEY.
 bool MatchesId(const MessageView& record, std::string_view id);
 
 // Whether a client could have seen the record as a message of `topic`: it is stored in that topic, is

@@ -32,7 +32,8 @@ constexpr std::string_view kInformationalProperties[] = {property::kCluster, pro
 // clients fall back to sending the message to their retry topic themselves.
 Result<MessageView> FindMessageInRecord(const MessageView& record, std::string_view id) {
   if (!store::IsInnerBatch(record.sys_flag)) {
-    if (MatchesId(record, id)) return record;
+    // A short id is not a placeholder here, but an idempotency key.
+    if (id.empty() || HasId(record, id)) return record;
     return Status(StatusCode::kNotFound, kPositionReusedText);
   }
   auto messages = store::InnerMessagesOf(record);

@@ -117,12 +117,12 @@ TEST_F(RecordResolverTest, ReusedOffset_RequestForTheLostMessageIsRejected) {
   EXPECT_EQ(ListOpenTransactions().count, 1);
   const OffsetMessageId id = IdOf(Send({.properties = "UNIQ_KEY\001new\002"}));
   const HostAddress old_master = ParseHostAddress("10.0.0.99", kBrokerPort).value();
-  EXPECT_TRUE(SendBackAs(id.log_offset.value, "old").remark.ends_with(kPositionReusedText));
+  for (const char* lost : {"old", "order-17"})
+    EXPECT_TRUE(SendBackAs(id.log_offset.value, lost).remark.ends_with(kPositionReusedText));
   EXPECT_TRUE(ConsumeDirectly({old_master, id.log_offset}).remark.ends_with(kPositionReusedText));
   EXPECT_EQ(Resume({old_master, LogOffset{half.log_offset}}).remark, kPositionReusedText);
   EXPECT_EQ(View(id.log_offset.value, "Other").code, ResponseCode::kSystemError);
-  for (const std::string& valid_id :
-       {std::string("new"), EncodeOffsetMessageId(id), std::string(), std::string("-")}) {
+  for (const std::string& valid_id : {std::string("new"), EncodeOffsetMessageId(id), std::string()}) {
     EXPECT_EQ(SendBackAs(id.log_offset.value, valid_id).code, ResponseCode::kSuccess);
   }
 }
