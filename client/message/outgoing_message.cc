@@ -17,13 +17,6 @@
 #include "common/message/sys_flag.h"
 
 namespace orbitmq::client {
-
-struct EarlierSend {
-  std::string message_id;
-  std::shared_ptr<const MessageQueue> queue;
-  size_t content_hash = 0;
-};
-
 namespace {
 
 constexpr size_t kIdempotencyKeyBytesMax = 128;
@@ -123,8 +116,8 @@ size_t ContentHashOf(const Message& message) {
 Result<std::string> AssignId(const Message& message, UniqueIdGenerator& ids, OutgoingMessage& out) {
   const std::string& key = message.idempotency_key;
   out.has_idempotency_key |= !key.empty();
-  const EarlierSend* earlier = message.resend_token.rep.get();
-  if (earlier == nullptr || earlier->content_hash != ContentHashOf(message)) {
+  const EarlierSend* earlier = EarlierSendOf(message);
+  if (earlier == nullptr || earlier->message_id.empty()) {
     if (key.empty()) return ids.Next();
     // Brokers would also compare the contents.
     return HasGeneratedFormat(key) ? "key-" + key : key;
@@ -254,13 +247,30 @@ Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& gr
   return out;
 }
 
-void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, std::span<Message> messages) {
-  const std::vector<std::string_view> ids = Split(failure->message_id, ',');
-  ORBITMQ_DCHECK(ids.size() == messages.size(), "each message has one id");
-  const std::shared_ptr<const MessageQueue> queue(failure, failure->queue ? &*failure->queue : nullptr);
-  for (size_t i = 0; i < messages.size(); ++i) {
-    messages[i].resend_token.rep = std::make_shared<const EarlierSend>(
-        EarlierSend{std::string(ids[i]), queue, ContentHashOf(messages[i])});
+const EarlierSend* EarlierSendOf(const Message& message) {
+  const EarlierSend* earlier = message.resend_token.rep.get();
+  return earlier != nullptr && earlier->content_hash == ContentHashOf(message) ? earlier : nullptr;
+}
+
+bool MayBeStored(std::span<const Message> messages) {
+  return std::ranges::any_of(messages, [](const Message& message) {
+    const EarlierSend* earlier = EarlierSendOf(message);
+    return earlier != nullptr && earlier->may_be_stored;
+  });
+}
+
+void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks,
+                     SendOutcome& outcome) {
+  const auto ids = failure ? Split(failure->message_id, ',') : std::vector<std::string_view>();
+  for (size_t i = 0; i < outcome.messages.size(); ++i) {
+    Message& message = outcome.messages[i];
+    const EarlierSend* earlier = EarlierSendOf(message);
+    EarlierSend next = earlier != nullptr ? *earlier : EarlierSend{ContentHashOf(message)};
+    if (i < ids.size()) next.message_id = ids[i];
+    if (failure && failure->queue) next.queue = {failure, &*failure->queue};
+    next.may_be_stored |= outcome.status().persisted() != Persisted::kNo;
+    next.hooks_have_run |= hooks == SendHooks::kHaveRun;
+    message.resend_token.rep = std::make_shared<const EarlierSend>(std::move(next));
   }
 }
 

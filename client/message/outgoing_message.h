@@ -25,6 +25,22 @@ struct FailedSend {
   std::optional<MessageQueue> queue;  // Set if the messages may be stored there, under a dedup.window.
 };
 
+// The contents of a ResendToken. They cover all earlier sends of the message.
+struct EarlierSend {
+  size_t content_hash = 0;
+  std::string message_id{};  // Empty if no send got as far as choosing a queue.
+  std::shared_ptr<const MessageQueue> queue{};
+  bool may_be_stored = false;
+  bool hooks_have_run = false;
+};
+// Returns null if the message has no token, or has changed since it was handed back.
+const EarlierSend* EarlierSendOf(const Message& message);
+// Whether an earlier send may have stored any of the messages.
+bool MayBeStored(std::span<const Message> messages);
+enum class SendHooks : uint8_t { kNone, kHaveRun };
+// Sets the tokens of `outcome.messages`. `failure` is null if the send was rejected before it was routed.
+void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks, SendOutcome& outcome);
+
 // A message or batch ready to be sent: validated, compressed and assigned an id. Every attempt sends the same
 // content.
 struct OutgoingMessage {
@@ -39,6 +55,8 @@ struct OutgoingMessage {
   std::string message_id;                      // For EncodeMessages, a comma-separated list of all ids.
   bool awaits_reply = false;
   bool oneway = false;  // The broker sends no response.
+  // The send succeeds only with SendStatus::kOk, and its retries under a dedup.window are not limited.
+  bool ordered = false;
   bool has_idempotency_key = false;
   bool waits_for_quota = false;                       // A rejection by a quota restarts the timeout.
   std::shared_ptr<const MessageQueue> earlier_queue;  // FailedSend::queue, if this is a resend.
@@ -68,8 +86,6 @@ Result<OutgoingMessage> EncodeSharedMessage(const std::shared_ptr<const Message>
 // would lose its topic.
 Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& group,
                                           const EncodingRules& rules, UniqueIdGenerator& ids);
-// Sets the resend tokens of the messages that `failure` describes.
-void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, std::span<Message> messages);
 // The client that waits for the reply to a request, and its timeout.
 struct ReplyAddress {
   std::string_view client_id;

@@ -25,9 +25,12 @@ void AsyncSend::Deliver() {
   ticket.reset();
   const SendCallback receiver = std::move(callback);
   if (!receiver) return;
-  // Copy the messages, because a connection may still be writing the bodies.
-  if (!outcome->ok()) outcome->messages.assign(messages().begin(), messages().end());
-  if (failure && !BugInjected(Bug::kResendWithNewId)) SetResendTokens(failure, outcome->messages);
+  if (!outcome->ok()) {
+    if (MayBeStored(messages())) *outcome = SendOutcome(outcome->status().WithPersisted(Persisted::kMaybe));
+    // Copy the messages, because a connection may still be writing the bodies.
+    outcome->messages.assign(messages().begin(), messages().end());
+    if (!BugInjected(Bug::kResendWithNewId)) SetResendTokens(failure, hooks, *outcome);
+  }
   receiver(*std::move(outcome));
 }
 
@@ -92,10 +95,11 @@ Status AsyncSends::ExhaustedError() const {
 Completion<SendResult> AsyncSends::Admit(const std::shared_ptr<AsyncSend>& send, Duration timeout,
                                          AsyncBudget::Pacing pacing) {
   const ClientObserver::OutgoingSend observed{send->messages()};
+  if (!options_.client.send_hooks.empty()) send->hooks = SendHooks::kHaveRun;
   if (const Status thread = callbacks_->Start(); !thread.ok()) {
     send->outcome.emplace(thread.WithPersisted(Persisted::kNo));
     if (observer_) Observe(observed, {}, {})(send->outcome->status());
-    reject_(send->ticket, thread, [](const Result<SendResult>&) {});
+    reject_(*send, thread, [](const Result<SendResult>&) {});
     callbacks_->RunInline([&send] { send->Deliver(); });
     return {};
   }
@@ -119,7 +123,7 @@ Completion<SendResult> AsyncSends::Admit(const std::shared_ptr<AsyncSend>& send,
   };
   if (admitted) return done;
   if (observer_) done = Observe(observed, {}, std::move(done));
-  reject_(send->ticket, ExhaustedError(), std::move(done));
+  reject_(*send, ExhaustedError(), std::move(done));
   return {};
 }
 

@@ -35,6 +35,7 @@ struct AsyncSend {
   Duration timeout{0};
   std::optional<SendOutcome> outcome;
   std::shared_ptr<const FailedSend> failure;
+  SendHooks hooks = SendHooks::kNone;
   OrderedKeys::Ticket ticket;  // Null unless the send is ordered.
 };
 
@@ -44,7 +45,7 @@ struct AsyncSend {
 class AsyncSends final {
  public:
   // Passes an error to the completion of a send that has not been admitted.
-  using Rejecter = std::function<void(OrderedKeys::Ticket, const Status&, Completion<SendResult>)>;
+  using Rejecter = std::function<void(const AsyncSend&, const Status&, Completion<SendResult>)>;
 
   // `observer` may be null. The referenced objects must outlive this one.
   AsyncSends(ClientRuntime& runtime, const ProducerOptions& options,

@@ -65,10 +65,16 @@ void MessageBatch::Send(Sender& sender, PendingSends::Token pending) {
   SendTarget target;
   target.queue = key_.queue;
   target.sharding_key = key_.sharding_key;
-  sender.Send(first_, std::move(target), deadline_ - sender.instance().Now(),
-              [self = shared_from_this(), &sender](Result<SendResult> result) {
-                self->OnResult(sender, std::move(result));
-              });
+  auto request = Sender::NewSend(first_, std::move(target), deadline_ - sender.instance().Now(),
+                                 [self = shared_from_this(), &sender](Result<SendResult> result) {
+                                   self->OnResult(sender, std::move(result));
+                                 });
+  request_ = request;
+  sender.Begin(std::move(request));
+}
+
+void MessageBatch::Abort(Sender& sender, const Status& error) {
+  if (const auto request = request_.lock()) sender.Abort(request, error);
 }
 
 void MessageBatch::OnResult(Sender& sender, Result<SendResult> result) {

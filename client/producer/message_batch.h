@@ -60,6 +60,8 @@ class MessageBatch final : public std::enable_shared_from_this<MessageBatch> {
   // Call one of these, once. A single message is sent as it is.
   void Send(Sender& sender, PendingSends::Token pending = {});
   void Fail(const Status& error);
+  // Ends the request that Send has started, unless the batch has been split.
+  void Abort(Sender& sender, const Status& error);
 
  private:
   struct Member {
@@ -81,6 +83,7 @@ class MessageBatch final : public std::enable_shared_from_this<MessageBatch> {
   std::string entries_;  // Empty while the batch contains only `first_`.
   size_t bytes_ = 0;
   std::shared_ptr<const FailedSend> failure_;
+  std::weak_ptr<Sender::Operation> request_;
   PendingSends::Token pending_;
   std::shared_ptr<const MessageBatch> whole_;  // Keeps the batch from which this one was split pending.
 };

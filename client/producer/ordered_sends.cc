@@ -15,6 +15,10 @@ OrderedSends::~OrderedSends() {
 
 void OrderedSends::Add(Entry entry) {
   const KeyId id = entry.ticket.get();
+  if (entry.over_budget && backlogs_.contains(id)) {
+    // This blocks the key, which hands back its whole backlog.
+    if (const auto batch = backlogs_[id].batch.lock()) batch->Abort(sender_, entry.error);
+  }
   const bool batchable = entry.batchable;
   const size_t bytes = MessageBatch::BytesOf(entry.message);
   const auto [backlog, first] = backlogs_.try_emplace(id);
@@ -94,6 +98,7 @@ void OrderedSends::ReleaseKey(KeyId id, Batches& batches) {
 void OrderedSends::MoveToBatch(KeyId id, MessageBatch& batch) {
   Backlog& backlog = backlogs_[id];
   backlog.released.splice(backlog.released.end(), backlog.waiting, backlog.waiting.begin());
+  backlog.batch = batch.weak_from_this();
   Entry& entry = backlog.released.back();
   const auto done = [this, id](Result<SendResult> result) { OnResult(id, std::move(result)); };
   batch.Add(std::move(entry.message), {done, std::move(entry.send.sharding_key), entry.send.original_body});

@@ -26,10 +26,11 @@ class OrderedSends final {
   struct Entry {
     OrderedKeys::Ticket ticket;
     BatchedSend send;
-    Status error{};  // If set, the send fails in its turn, and the following fields are not used.
+    Status error{};  // If set, the send has no message, and fails in its turn.
     BatchKey key{};
     OutgoingMessage message{};
     bool batchable = false;
+    bool over_budget = false;  // No memory is reserved for this rejected send, so it must not wait.
     PendingSends::Token pending{};
   };
 
@@ -50,6 +51,7 @@ class OrderedSends final {
   // The unfinished sends of one key. If none has been released, the key is in lingering_ or ready_.
   struct Backlog {
     std::list<Entry> released;
+    std::weak_ptr<MessageBatch> batch;  // Of `released`.
     std::list<Entry> waiting;
   };
   using Batches = std::map<BatchKey, std::shared_ptr<MessageBatch>>;

@@ -26,12 +26,6 @@ Status ProducerClosedError() {
   return Status(StatusCode::kFailedPrecondition, "the producer is shut down").WithPersisted(Persisted::kNo);
 }
 
-Status UnorderedSendError() {
-  return {StatusCode::kInvalidArgument,
-          "ProducerOptions::ordered cannot order one-way sends, requests, or sends with a queue or selector; "
-          "use SendAsync with a sharding key, or another producer"};
-}
-
 Status NotStored(const Status& status) { return status.WithPersisted(Persisted::kNo); }
 
 }  // namespace
@@ -50,8 +44,8 @@ ProducerCore::ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_p
       ordered_keys_(options_.ordered ? std::make_shared<OrderedKeys>() : nullptr),
       callbacks_(std::make_shared<CallbackThread>(runtime_->env(), options_.client, log_)),
       observer_(ClientObserver::New(*instance_, options_.client, key_, *log_, TraceWriter::New)),
-      async_(*runtime_, options_, callbacks_, observer_.get(), std::bind_front(&ProducerCore::Reject, this)) {
-}
+      async_(*runtime_, options_, callbacks_, observer_.get(),
+             std::bind_front(&ProducerCore::RejectUnadmitted, this)) {}
 
 ProducerCore::~ProducerCore() {
   // Only the simulator, when it kills a process, destroys this object without a shutdown.
@@ -105,7 +99,6 @@ void ProducerCore::StartOnLoop() {
   settings.retry_when_not_stored_ok = options_.retry_when_not_stored_ok;
   settings.default_topic_queue_count = options_.default_topic_queue_count;
   settings.latency_fault_avoidance = options_.latency_fault_avoidance;
-  settings.ordered = options_.ordered;
   settings.on_throttled = [this](const Status& rejection) {
     async_.RecordThrottling();
     log_->Warn("sends are waiting for a quota", {{"reason", rejection.text()}});
@@ -132,20 +125,7 @@ Duration ProducerCore::TimeoutOf(const SendOptions& options) const {
 
 Result<SendTarget> ProducerCore::TargetOf(SendOptions& options, const Message* message,
                                           SelectorThread selector_thread) const {
-  const int targets =
-      (options.queue ? 1 : 0) + (options.sharding_key.empty() ? 0 : 1) + (options.selector ? 1 : 0);
-  if (targets > 1) {
-    return NotStored({StatusCode::kInvalidArgument,
-                      "SendOptions: at most one of queue, sharding_key and selector may be set"});
-  }
-  if (!options.sharding_key.empty() && message != nullptr && message->priority) {
-    return NotStored(
-        {StatusCode::kInvalidArgument,
-         "Message::priority cannot be combined with SendOptions::sharding_key: both select the queue"});
-  }
-  if (options.timeout < Millis(0)) {
-    return NotStored({StatusCode::kInvalidArgument, "SendOptions::timeout is negative"});
-  }
+  if (const Status valid = CheckSendOptions(options, message); !valid.ok()) return NotStored(valid);
   SendTarget target{
       std::move(options.queue), std::move(options.sharding_key), std::move(options.selector), {}, {}};
   if (target.queue) target.queue = name_space_.Qualify(*std::move(target.queue));
@@ -188,6 +168,22 @@ void ProducerCore::Reject(OrderedKeys::Ticket ticket, const Status& error, Compl
   EnqueueOrdered({std::move(ticket), {std::move(done), {}}, error});
 }
 
+void ProducerCore::RejectUnadmitted(const AsyncSend& send, const Status& error, Completion<SendResult> done) {
+  if (!send.ticket) return done(error);
+  EnqueueOrdered(
+      {.ticket = send.ticket, .send = {std::move(done), {}}, .error = error, .over_budget = !send.permit});
+}
+
+Status ProducerCore::CheckOrderable(const OrderedKeys::Ticket& ticket, const SendTarget& target,
+                                    const std::string& topic) const {
+  if (!options_.ordered || !target.has_fixed_queue() || (ticket && ticket->topic == topic)) return {};
+  if (ticket)
+    return {StatusCode::kInvalidArgument, "a send hook must not change the topic of an ordered send"};
+  return {StatusCode::kInvalidArgument,
+          "ProducerOptions::ordered cannot order one-way sends, requests, or sends with a queue or selector; "
+          "use SendAsync with a sharding key, or another producer"};
+}
+
 OrderedKeys::Ticket ProducerCore::TicketOf(std::span<const Message> messages,
                                            const SendOptions& options) const {
   if (!ordered_keys_ || options.sharding_key.empty() || messages.empty()) return nullptr;
@@ -200,10 +196,18 @@ Status ProducerCore::ResumeKey(const std::string& topic, const std::string& shar
   return {StatusCode::kFailedPrecondition, "ResumeKey needs ProducerOptions::ordered"};
 }
 
+void ProducerCore::PrepareBlocking(std::span<const Message> messages, SendCall& call) const {
+  call.ticket = TicketOf(messages, call.options);
+  if (!MayBeStored(messages)) return;
+  call.done = [done = std::move(call.done)](Result<SendResult> result) mutable {
+    done(result.ok() ? std::move(result) : result.status().WithPersisted(Persisted::kMaybe));
+  };
+}
+
 void ProducerCore::Send(Message message, SendOptions options, Completion<SendResult> done,
                         SelectorThread selector_thread) {
   SendCall call{SendMode::kBlocking, std::move(options), std::move(done), std::move(selector_thread)};
-  call.ticket = TicketOf({&message, 1}, call.options);
+  PrepareBlocking({&message, 1}, call);
   (void)Submit(std::make_shared<Message>(std::move(message)), std::move(call));
 }
 
@@ -227,7 +231,8 @@ Status ProducerCore::Submit(const std::shared_ptr<Message>& message, SendCall&& 
   const bool lingers = call.mode == SendMode::kAsync && !call.half && CanBatch(*message, call.options);
   auto target = TargetOf(call.options, message.get(), std::move(call.selector_thread));
   if (!target.ok()) return reject(target.status());
-  if (options_.ordered && target->has_fixed_queue() && !call.ticket) return reject(UnorderedSendError());
+  if (const Status order = CheckOrderable(call.ticket, *target, message->topic); !order.ok())
+    return reject(order);
   auto outgoing = call.half ? EncodeHalfMessage(std::move(*message), options_.group, rules_, runtime_->ids())
                             : EncodeSharedMessage(message, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(NotStored(outgoing.status()));
@@ -243,7 +248,9 @@ void ProducerCore::Dispatch(OutgoingMessage&& outgoing, SendTarget&& target, Mes
                             SendCall&& call) {
   outgoing.topic = name_space_.Qualify(std::move(outgoing.topic));
   outgoing.oneway = call.mode == SendMode::kOneway;
-  outgoing.waits_for_quota = call.mode == SendMode::kAsync && options_.when_full == WhenFull::kWait;
+  outgoing.waits_for_quota =
+      call.mode == SendMode::kAsync && options_.when_full == WhenFull::kWait && !outgoing.earlier_queue;
+  outgoing.ordered = call.ticket != nullptr;
   outgoing.failure = call.failure;
   const Duration timeout = TimeoutOf(call.options);
   if (batchable == nullptr && !call.ticket) {
@@ -267,7 +274,7 @@ void ProducerCore::Dispatch(OutgoingMessage&& outgoing, SendTarget&& target, Mes
 void ProducerCore::SendBatch(std::vector<Message> messages, SendOptions options, Completion<SendResult> done,
                              SelectorThread selector_thread) {
   SendCall call{SendMode::kBlocking, std::move(options), std::move(done), std::move(selector_thread)};
-  call.ticket = TicketOf(messages, call.options);
+  PrepareBlocking(messages, call);
   SubmitBatch(messages, std::move(call));
 }
 
@@ -282,7 +289,8 @@ void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendCall&& call) 
   if (!target.ok()) return reject(target.status());
   auto outgoing = EncodeMessages(messages, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(NotStored(outgoing.status()));
-  if (options_.ordered && target->has_fixed_queue() && !call.ticket) return reject(UnorderedSendError());
+  if (const Status order = CheckOrderable(call.ticket, *target, outgoing->topic); !order.ok())
+    return reject(order);
   if (outgoing->has_idempotency_key && !target->has_fixed_queue()) {
     return reject(
         {StatusCode::kInvalidArgument,
@@ -398,7 +406,7 @@ void ProducerCore::Request(Message message, SendOptions options, Completion<Rece
   if (!open.ok()) return reject(open);
   auto target = TargetOf(options, &message, std::move(selector_thread));
   if (!target.ok()) return reject(target.status());
-  if (options_.ordered && target->has_fixed_queue()) return reject(UnorderedSendError());
+  if (const Status order = CheckOrderable({}, *target, message.topic); !order.ok()) return reject(order);
   const Duration timeout = TimeoutOf(options);
   auto outgoing = EncodeRequest(std::move(message), {client_id(), timeout}, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(outgoing.status().WithPersisted(Persisted::kNo));

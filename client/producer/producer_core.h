@@ -128,6 +128,10 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   Duration TimeoutOf(const SendOptions& options) const;
   Status CheckOpen() const;
   OrderedKeys::Ticket TicketOf(std::span<const Message> messages, const SendOptions& options) const;
+  Status CheckOrderable(const OrderedKeys::Ticket& ticket, const SendTarget& target,
+                        const std::string& topic) const;
+  // Does for a blocking send what Admit and AsyncSend do for the others.
+  void PrepareBlocking(std::span<const Message> messages, SendCall& call) const;
   // Returns nullopt if the send has been rejected.
   std::optional<SendCall> Admit(const std::shared_ptr<AsyncSend>& send, SendOptions&& options);
   // Observes, encodes and queues a message. Also returns the error if it rejects the message.
@@ -137,6 +141,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   void Dispatch(OutgoingMessage&& outgoing, SendTarget&& target, Message* batchable, SendCall&& call);
   // Fails a send immediately or, if it is ordered, in its turn.
   void Reject(OrderedKeys::Ticket ticket, const Status& error, Completion<SendResult> done);
+  void RejectUnadmitted(const AsyncSend& send, const Status& error, Completion<SendResult> done);
   Result<SendTarget> TargetOf(SendOptions& options, const Message* message,
                               SelectorThread selector_thread) const;
   // Whether the message is eligible for automatic batching.

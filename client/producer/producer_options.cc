@@ -47,4 +47,21 @@ Status CheckProducerOptions(const ProducerOptions& options) {
   return {};
 }
 
+Status CheckSendOptions(const SendOptions& options, const Message* message) {
+  const int targets =
+      (options.queue ? 1 : 0) + (options.sharding_key.empty() ? 0 : 1) + (options.selector ? 1 : 0);
+  if (targets > 1) {
+    return {StatusCode::kInvalidArgument,
+            "SendOptions: at most one of queue, sharding_key and selector may be set"};
+  }
+  if (!options.sharding_key.empty() && message != nullptr && message->priority) {
+    return {StatusCode::kInvalidArgument,
+            "Message::priority cannot be combined with SendOptions::sharding_key: both select the queue"};
+  }
+  if (options.timeout < Millis(0)) {
+    return {StatusCode::kInvalidArgument, "SendOptions::timeout is negative"};
+  }
+  return {};
+}
+
 }  // namespace orbitmq::client

@@ -31,15 +31,21 @@ Status Sender::Operation::CheckPin(const TopicRoute& current) {
   const std::string& broker = pinned->broker_name;
   const auto group = current.brokers.find(broker);
   const bool in_route = group != current.brokers.end();
+  const auto& ring = current.hash_ring;
+  const auto queue_count = static_cast<int32_t>(std::ranges::count(ring, broker, &MessageQueue::broker_name));
   if (in_route && group->second.contains(kMasterId) && !current.deduplicating_brokers.contains(broker)) {
     // The window was removed, or one of Apache's brokers has become the master.
     if (persisted != Persisted::kNo && has_fixed_queue())
       return {StatusCode::kUnknown, "cannot retry, because the topic no longer has a dedup.window"};
     pinned.reset();
     route = nullptr;
-  } else if (attempts == 0 && !in_route &&
-             std::ranges::count(current.hash_ring, broker, &MessageQueue::broker_name) == 0) {
+  } else if (attempts == 0 && !in_route && queue_count == 0) {
     pinned.reset();  // Otherwise a message could never be resent after its replica group has been removed.
+  } else if (queue_count > 0 && !target.queue) {
+    // The queue count may have changed. The window covers all queues of the replica group.
+    pinned->queue_id %= queue_count;
+    const MessageQueue& of_key = ring[QueueIndexOfKey(target.sharding_key, ring.size())];
+    if (!target.sharding_key.empty() && of_key.broker_name == broker) pinned->queue_id = of_key.queue_id;
   }
   return {};
 }

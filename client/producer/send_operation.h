@@ -52,7 +52,7 @@ struct Sender::Operation {
   void PinIfDeduplicated() {
     if (IsDeduplicatedAt(last_broker)) pinned = MessageQueue{message.topic, last_broker, last_queue_id};
   }
-  // Removes the pin if `current` shows that it has become useless. Returns an error if the send must end.
+  // Adapts the pin to a newer route, or removes it. Returns an error if the send must end.
   Status CheckPin(const TopicRoute& current);
   void RecordPersisted(Persisted by_last_attempt);
   SendResult ResultOf(net::SendReply reply, const Namespace& name_space) const;

@@ -77,6 +77,10 @@ void Sender::Begin(OperationPtr op, PendingSends::Token pending) {
   RouteAndSend(op);
 }
 
+void Sender::Abort(const OperationPtr& op, const Status& error) {
+  if (!op->completed()) Fail(op, error);
+}
+
 void Sender::CancelAll() {
   std::vector<OperationPtr> operations = std::exchange(operations_, {});
   for (const OperationPtr& op : operations) op->index = Operation::kNoIndex;
@@ -416,7 +420,7 @@ RouteLookup Sender::StaleLookupOf(const std::string& topic, std::optional<Endpoi
 Duration Sender::AttemptTimeout(const Operation& op, const std::string& broker) {
   const Duration left = TimeLeft(op);
   const int retries_left = settings_.retries - op.failures;
-  const bool may_retry = op.IsDeduplicatedAt(broker) ? settings_.ordered || retries_left > 0
+  const bool may_retry = op.IsDeduplicatedAt(broker) ? op.message.ordered || retries_left > 0
                                                      : !op.has_fixed_queue() && retries_left > 0;
   if (!may_retry) return left;
   if (settings_.attempt_timeout_max > Duration::zero()) return std::min(left, settings_.attempt_timeout_max);
@@ -455,6 +459,14 @@ void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoT
   }
   if (!reply.ok()) return RetryOrFail(op, reply.status());
   SendResult result = op->ResultOf(*std::move(reply), settings_.name_space);
+  if (op->message.ordered && result.status != SendStatus::kOk) {
+    // If a failover lost this message, the next one of its key would be stored in its place.
+    return RetryOrFail(op,
+                       Status(StatusCode::kUnknown,
+                              "the master stored the message, but could not flush or replicate it in time")
+                           .WithRetriable(true)
+                           .WithPersisted(Persisted::kMaybe));
+  }
   const bool retry_for_ok_status =
       result.status != SendStatus::kOk && settings_.retry_when_not_stored_ok && !op->has_fixed_queue();
   if (retry_for_ok_status) {
@@ -474,10 +486,7 @@ void Sender::RetryOrFail(const OperationPtr& op, const Status& error) {
   op->RecordPersisted(error.persisted());
   op->RecordFailure();
   if (SuggestsStaleRoute(error)) instance_.RefreshRoute(StaleLookupOf(op->message.topic, op->last_address));
-  if (IsUnknownQueue(error)) {
-    instance_.RefreshRoute(StaleLookupOf(op->message.topic));
-    op->pinned.reset();
-  }
+  if (IsUnknownQueue(error)) instance_.RefreshRoute(StaleLookupOf(op->message.topic));
   const bool transient =
       (IsTransientRejection(error) || (IsUnknownQueue(error) && !op->target.queue)) && !op->stored_result;
   if (transient && error.wire_code() >= 0) op->rejection = error;
@@ -503,7 +512,7 @@ void Sender::RetryOrFail(const OperationPtr& op, const Status& error) {
 
 bool Sender::ConsumeRetry(Operation& op, const Status& error) const {
   if (!CanRetry(error)) return false;
-  if (op.pinned && settings_.ordered && error.persisted() != Persisted::kNo) return true;
+  if (op.pinned && op.message.ordered && error.persisted() != Persisted::kNo) return true;
   const bool harmless = op.pinned || (IsUnknownTopic(error) && !op.target.queue);
   return (harmless || !op.has_fixed_queue()) && ++op.failures <= settings_.retries;
 }

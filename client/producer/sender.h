@@ -31,7 +31,6 @@ struct SenderSettings {
   bool retry_when_not_stored_ok = false;
   int32_t default_topic_queue_count = 4;
   bool latency_fault_avoidance = false;
-  bool ordered = false;  // Retries under a dedup.window do not count against `retries`.
   // Called when a send with OutgoingMessage::waits_for_quota restarts its timeout.
   std::function<void(const Status& rejection)> on_throttled;
   // Called when a message with an idempotency key goes to a broker that does not deduplicate its topic.
@@ -83,6 +82,8 @@ class Sender final {
     Begin(NewSend(std::move(message), std::move(target), timeout, std::move(done)));
   }
 
+  // Fails a send that has been passed to Begin, unless it has completed.
+  void Abort(const OperationPtr& op, const Status& error);
   // Fails all sends with kCancelled.
   void CancelAll();
   // Retries the sends that are waiting for a route.

@@ -2,6 +2,7 @@
 #include "client/runtime/client_observer.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "client/message/outgoing_message.h"
@@ -247,9 +248,15 @@ Completion<SendResult> ClientObserver::BeforeSend(const OutgoingSend& sending, H
   std::vector<SentMessage> sent;
   std::vector<std::pair<size_t, AfterSend>> after_hooks;  // Paired with the message index.
   for (Message& message : sending.messages) {
+    // A message that was handed back already has the hooks' changes, and must stay the same to be
+    // deduplicated.
+    std::optional<Message> copy;
+    if (const EarlierSend* earlier = EarlierSendOf(message); earlier != nullptr && earlier->hooks_have_run)
+      copy = message;
     for (const SendHook& hook : options_.send_hooks) {
       RunHook([&] {
-        if (AfterSend after = hook(message)) after_hooks.emplace_back(sent.size(), std::move(after));
+        if (AfterSend after = hook(copy ? *copy : message))
+          after_hooks.emplace_back(sent.size(), std::move(after));
       });
     }
     if (options_.trace.w3c_context) {

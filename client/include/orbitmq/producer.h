@@ -142,7 +142,8 @@ struct ProducerOptions {
   // trip. A send's timeout starts when the earlier sends of its key have completed.
   //
   // If a send fails for any reason, its key is blocked: all later sends of the key fail with
-  // kFailedPrecondition, and store nothing, until Producer::ResumeKey().
+  // kFailedPrecondition, and store nothing, until Producer::ResumeKey(). A result other than
+  // SendStatus::kOk counts as an unknown outcome.
   //
   // An ordered producer rejects SendOptions::queue and SendOptions::selector, and a sharding key in a one-way
   // send or a request. A TransactionProducer cannot be ordered.

@@ -99,7 +99,8 @@ struct Message {
 
   // Set by the SDK in SendOutcome::messages. If the message is sent again with the same topic, body, tag and
   // keys, it keeps its id, and on a topic with `dedup.window` it goes to the queue that may already have it.
-  // Assign `{}` to make it a new message. Transactions, requests and replies ignore the token.
+  // Send hooks cannot change it a second time, and Status::persisted() also covers its earlier sends.
+  // Assign `{}` to make it a new message. Transactions, requests and replies always get a new id.
   ResendToken resend_token{};
 
   // Compares all fields except `resend_token`.

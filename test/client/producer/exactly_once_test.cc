@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Idempotent and ordered sends against the real broker, each with and without automatic batching.
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -107,6 +108,37 @@ TEST_P(ExactlyOnceTest, HandedBackMessage_WithAnotherBody_GetsANewId) {
   EXPECT_EQ(Produce(*producer_, message).value().message_id, id);
   message.body = "a2";
   EXPECT_NE(Produce(*producer_, message).value().message_id, id);
+}
+
+TEST_P(OrderedProducerTest, HandedBackMessages_AreNotChangedByHooksAgain_AndRememberTheirOutcome) {
+  config_.client.send_hooks = {[](Message& message) {
+    message.body += '!';
+    return AfterSend();
+  }};
+  Open();
+  const std::vector<Message> failed = FailWithoutResponse("a1 a2");
+  const SendOptions key{.sharding_key = "a"};
+  for (const auto& blocked :
+       {Await<SendResult>([&](auto done) { producer_->Send(failed.at(0), key, done); }),
+        Await<SendResult>([&](auto done) { producer_->SendAsync(failed.at(0), key, done); })}) {
+    EXPECT_EQ(blocked.status().persisted(), Persisted::kMaybe);
+  }
+  ASSERT_TRUE(producer_->ResumeKey("D", "a").ok());
+  for (const Message& message : failed) Post(message);
+  EXPECT_TRUE(Failed().empty());
+  EXPECT_EQ(Stored("a"), "a1! a2!");
+}
+
+TEST_P(OrderedProducerTest, RejectedSendsExceedTheirBudget_TheyStopWaitingForAStalledOne) {
+  config_.async_count_max = 1;
+  config_.client.callback_executor = [](const std::function<void()>& job) { job(); };
+  Open();
+  network_.Block(broker::kBrokerIp, kClientIp);
+  PostAll("a1");
+  for (int i = 0; i < 2; ++i) Post({"D", std::string(3 << 20, 'a')});
+  Run(Millis(100));
+  ASSERT_EQ(outcomes_.size(), 3u);
+  EXPECT_EQ(outcomes_[0].status().persisted(), Persisted::kMaybe);
 }
 
 TEST_P(ExactlyOnceTest, IdempotencyKey_DecidesAlone_EvenIfItLooksGenerated) {

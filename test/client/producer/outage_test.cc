@@ -474,6 +474,19 @@ TEST_F(DedupRetryTest, WindowDisappears_KeyedSendIsNotRetried) {
   EXPECT_EQ(Send(NewMessage("y"), {.sharding_key = "k"}).status().code(), StatusCode::kUnknown);
 }
 
+TEST_F(DedupRetryTest, OrderedSend_NotReplicated_IsRetriedUntilItIs) {
+  ns_->fake.SetRoute(kTopic, {&a_->fake}, 1);
+  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  StartProducer({.client = Client(), .group = "p", .retries = 0, .ordered = true});
+  int times = 3;
+  a_->fake.Override(RequestCode::kSendMessageV2, [&](const proto::CommandView&) {
+    net::Response reply = FakeReply(ResponseCode::kFlushSlaveTimeout);
+    for (const char* field : {"msgId", "queueId", "queueOffset"}) reply.ext.Set(field, "0");
+    return times-- > 0 ? std::optional(std::move(reply)) : std::nullopt;
+  });
+  EXPECT_EQ(Send(NewMessage("x"), {.sharding_key = "k"}).value().status, SendStatus::kOk);
+}
+
 TEST_F(DedupRetryTest, BrokerDiesWithTheSendInFlight_WaitsForItsReturn) {
   ns_->fake.SetRoute(kTopic, {&a_->fake}, 4);
   ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
