@@ -12,6 +12,7 @@
 #include "common/message/names.h"
 #include "remoting/access/cluster_key.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/protocol/header_codec.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/reply_meter.h"
 #include "store/api/inner_batch.h"
@@ -44,7 +45,7 @@ QuotaLedger::Cost CostOfSend(const proto::CommandView& send, proto::NameForm for
   const bool short_names = form == proto::NameForm::kShort;
   const size_t bytes = send.body.size() + send.Ext(short_names ? "i" : "properties").value_or("").size();
   QuotaLedger::Cost cost{1, static_cast<int64_t>(bytes)};
-  if (!ParseBool(send.Ext(short_names ? "m" : "batch").value_or("")).value_or(false)) return cost;
+  if (!proto::ParseHeaderBool(send.Ext(short_names ? "m" : "batch").value_or(""))) return cost;
   // Each entry begins with its size. The handler rejects a malformed batch.
   cost.messages = 0;
   for (std::string_view rest = send.body; !rest.empty(); ++cost.messages) {

@@ -6,12 +6,14 @@
 #include "common/base/java_int.h"
 #include "common/base/strings.h"
 
-namespace orbitmq::proto::header_detail {
+namespace orbitmq::proto {
+
+bool ParseHeaderBool(std::string_view text) { return text == "1" || EqualsIgnoreCase(text, "true"); }
+
+namespace header_detail {
 
 std::optional<int32_t> ParseInt32(std::string_view text) { return ParseJavaInt<int32_t>(text); }
 std::optional<int64_t> ParseInt64(std::string_view text) { return ParseJavaInt<int64_t>(text); }
-
-bool ParseBool(std::string_view text) { return EqualsIgnoreCase(text, "true"); }
 
 Status MissingField(std::string_view name) {
   return {StatusCode::kInvalidArgument, StrCat("header field '", name, "' is missing")};
@@ -25,4 +27,5 @@ Status BadField(std::string_view name, std::string_view text, std::string_view e
 NumberText::NumberText(int64_t value)
     : size_(static_cast<size_t>(std::to_chars(text_, text_ + sizeof(text_), value).ptr - text_)) {}
 
-}  // namespace orbitmq::proto::header_detail
+}  // namespace header_detail
+}  // namespace orbitmq::proto

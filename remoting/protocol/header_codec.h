@@ -18,6 +18,10 @@ namespace orbitmq::proto {
 // The form of the wire names: short in the V2 send header, long everywhere else.
 enum class NameForm : uint8_t { kLong, kShort };
 
+// Like Java's parseBoolean, "true" in upper or lower case is true and other text is false, except for "1",
+// with which rocketmq-client-cpp marks a batch.
+bool ParseHeaderBool(std::string_view text);
+
 namespace header_detail {
 
 template <class T>
@@ -28,8 +32,6 @@ struct IsOptional<std::optional<T>> : std::true_type {};
 // Accepts decimal digits with an optional sign, like Java's parseInt and parseLong.
 std::optional<int32_t> ParseInt32(std::string_view text);
 std::optional<int64_t> ParseInt64(std::string_view text);
-// Like Java's parseBoolean: "true" in upper or lower case is true, everything else is false.
-bool ParseBool(std::string_view text);
 
 Status MissingField(std::string_view name);
 Status BadField(std::string_view name, std::string_view text, std::string_view expected);
@@ -74,7 +76,7 @@ std::optional<T> ParseValue(std::string_view name, std::string_view text, Status
   if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>) {
     return T(text);
   } else if constexpr (std::is_same_v<T, bool>) {
-    return ParseBool(text);
+    return ParseHeaderBool(text);
   } else if constexpr (std::is_same_v<T, int32_t>) {
     auto value = ParseInt32(text);
     if (!value) failure = BadField(name, text, "a 32-bit decimal integer");

@@ -216,9 +216,9 @@ TEST(HeaderTest, Numbers_AtTheEdges_AreExact) {
   EXPECT_FALSE(DecodeHeader<SearchOffsetRequestHeader>(ext).ok());
 }
 
-TEST(HeaderTest, Booleans_AreParsedAsJavaDoes) {
-  for (const auto& [text, value] : {std::pair("true", true), std::pair("TRUE", true), std::pair("1", false),
-                                    std::pair("yes", false), std::pair("", false)}) {
+TEST(HeaderTest, Booleans_AreTrueOnlyForTrueAndOne) {
+  for (const auto& [text, value] : {std::pair("true", true), std::pair("TRUE", true), std::pair("1", true),
+                                    std::pair("0", false), std::pair("yes", false), std::pair("", false)}) {
     ExtFields ext;
     ext.Set("changed", text);
     auto header = DecodeHeader<QueryDataVersionResponseHeader>(ext);
