@@ -83,6 +83,7 @@ set_target_properties(orbitmq_client PROPERTIES FREE_COROUTINES ON)
 
 orbitmq_sdk(MODULES common protocol remoting stubs client)
 if(PROJECT_IS_TOP_LEVEL)
+  add_subdirectory(cpp)
   add_subdirectory(c)
 endif()
 if(NOT ORBITMQ_SDK_ONLY)

@@ -23,7 +23,7 @@ orbitmq_package(server orbitmq-server
 orbitmq_package(tools orbitmq-tools "tools for operators of OrbitMQ and other RocketMQ brokers")
 orbitmq_package(client liborbitmq "client library for RocketMQ brokers")
 orbitmq_package(dev liborbitmq-dev "headers of liborbitmq, and a broker for unit tests")
-orbitmq_package(rocketmq liborbitmq-rocketmq "librocketmq.so and its headers, for C and Python clients")
+orbitmq_package(rocketmq liborbitmq-rocketmq "librocketmq and its headers, for C, C++ and Python clients")
 # liborbitmq_testing has no dependencies beyond those of liborbitmq.
 set(CPACK_DEBIAN_DEV_PACKAGE_SHLIBDEPS OFF)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "liborbitmq (= ${PROJECT_VERSION})")

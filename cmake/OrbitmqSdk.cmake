@@ -139,20 +139,29 @@ function(orbitmq_install_sdk)
   endforeach()
 endfunction()
 
+# Sets `result` to the command that builds the static `library` from the objects in the remaining arguments.
+# `symbols` is the version script of the shared library.
+function(orbitmq_archive_command result library symbols)
+  separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")  # The flags may select the architecture.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    list(APPEND flags -flinker-output=nolto-rel)  # Emit machine code even from LTO objects.
+  endif()
+  string(JOIN "$<SEMICOLON>" objects ${ARGN})
+  string(JOIN "$<SEMICOLON>" link "${CMAKE_CXX_COMPILER}" ${flags})
+  set(${result} "${CMAKE_COMMAND}" "-DOUTPUT=${library}" "-DOBJECTS=${objects}" "-DSYMBOLS=${symbols}"
+    "-DSTRIP=$<CONFIG:Release,MinSizeRel>" "-DLINK=${link}" "-DNM=${CMAKE_NM}" "-DOBJCOPY=${CMAKE_OBJCOPY}"
+    "-DAR=${CMAKE_AR}" "-DMACH_O=${APPLE}" -P "${PROJECT_SOURCE_DIR}/cmake/static_library.cmake"
+    PARENT_SCOPE)
+endfunction()
+
 # Builds liborbitmq.a from the shared library's objects, so nothing is compiled twice. It depends on the
 # shared library because Make has no rules for individual objects in other directories.
 function(orbitmq_static_library)
   set(library "${PROJECT_BINARY_DIR}/lib/liborbitmq.a")
   set(script "${PROJECT_SOURCE_DIR}/cmake/static_library.cmake")
   set(symbols "${PROJECT_SOURCE_DIR}/cmake/orbitmq.symbols")
-  separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")  # The flags may select the architecture.
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    list(APPEND flags -flinker-output=nolto-rel)  # Emit machine code even from LTO objects.
-  endif()
-  add_custom_command(OUTPUT "${library}"
-    COMMAND "${CMAKE_COMMAND}" "-DOUTPUT=${library}" "-DOBJECTS=${ARGN}" "-DSYMBOLS=${symbols}"
-      "-DSTRIP=$<CONFIG:Release,MinSizeRel>" "-DLINK=${CMAKE_CXX_COMPILER};${flags}" "-DNM=${CMAKE_NM}"
-      "-DOBJCOPY=${CMAKE_OBJCOPY}" "-DAR=${CMAKE_AR}" "-DMACH_O=${APPLE}" -P "${script}"
+  orbitmq_archive_command(command "${library}" "${symbols}" ${ARGN})
+  add_custom_command(OUTPUT "${library}" COMMAND ${command}
     DEPENDS orbitmq "${script}" "${symbols}" COMMENT "Building the static library liborbitmq.a" VERBATIM)
   add_custom_target(orbitmq_static ALL DEPENDS "${library}")
   if(PROJECT_IS_TOP_LEVEL)

@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# Run with `cmake -P` to build liborbitmq.a as a single object whose only global symbols are those that the
+# Run with `cmake -P` to build a library as a single object whose only global symbols are those that the
 # shared library exports (decision 0078). Inputs: OUTPUT, the library; OBJECTS, its contents; SYMBOLS, the
 # shared library's version script; STRIP, whether to strip debug information; LINK, the compiler command for
 # linking; MACH_O, whether the target is macOS; and the tools NM, OBJCOPY and AR.
-get_filename_component(folder "${OUTPUT}" DIRECTORY)
-set(object "${folder}/orbitmq.o")
-set(list "${folder}/orbitmq.names")
+string(REGEX REPLACE "a$" "o" object "${OUTPUT}")
+set(list "${OUTPUT}.names")
 
 function(run)
   execute_process(COMMAND ${ARGN} COMMAND_ERROR_IS_FATAL ANY)
@@ -35,7 +34,7 @@ list(JOIN names "\n" names)
 file(WRITE "${list}" "${names}\n")
 run("${OBJCOPY}" "--weaken-symbols=${list}" "${object}")
 
-file(STRINGS "${SYMBOLS}" names REGEX "^ +_Z.*;$")
+file(STRINGS "${SYMBOLS}" names REGEX "^ +[_A-Z][^ ]*;$")
 list(TRANSFORM names REPLACE "^ +(.*);$" "\\1")
 list(JOIN names "\n" names)
 file(WRITE "${list}" "${names}\n")

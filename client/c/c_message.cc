@@ -30,6 +30,34 @@ Status InvalidValue(std::string_view name, std::string_view value, std::string_v
           StrCat("property ", name, " is '", Printable(value), "'; it must be ", expected)};
 }
 
+Status PutProperty(CMessage& message, std::string_view name, std::string_view value) {
+  // The protocol cannot represent an empty value, and reading a missing property returns one.
+  if (value.empty()) {
+    message.properties.erase(std::string(name));
+    return {};
+  }
+  Status valid = CheckProperty(name, value);
+  if (valid.ok()) message.properties.insert_or_assign(std::string(name), value);
+  return valid;
+}
+
+const char* PropertyOf(const CMessageExt& message, std::string_view name) {
+  const auto found = message.properties.find(name);
+  return found == message.properties.end() ? "" : found->second.c_str();
+}
+
+int DelayLevelOf(const CMessageExt& message) {
+  return ParseInt<int>(PropertyOf(message, property::kDelayTimeLevel)).value_or(0);
+}
+
+const MessageView& RecordOf(const CMessageExt& message) { return ReceivedRep::Of(message.received).view; }
+
+bool HasMessage(const char* function, const CMessageExt* message) {
+  return AllPresent(function, {{"message", message}});
+}
+
+}  // namespace
+
 Status ApplyProperty(const std::string& name, const std::string& value, Message& out) {
   if (name == property::kTags) {
     out.tag = value;
@@ -58,34 +86,6 @@ Status ApplyProperty(const std::string& name, const std::string& value, Message&
   }
   return {};
 }
-
-Status PutProperty(CMessage& message, std::string_view name, std::string_view value) {
-  // The protocol cannot represent an empty value, and reading a missing property returns one.
-  if (value.empty()) {
-    message.properties.erase(std::string(name));
-    return {};
-  }
-  Status valid = CheckProperty(name, value);
-  if (valid.ok()) message.properties.insert_or_assign(std::string(name), value);
-  return valid;
-}
-
-const char* PropertyOf(const CMessageExt& message, std::string_view name) {
-  const auto found = message.properties.find(name);
-  return found == message.properties.end() ? "" : found->second.c_str();
-}
-
-int DelayLevelOf(const CMessageExt& message) {
-  return ParseInt<int>(PropertyOf(message, property::kDelayTimeLevel)).value_or(0);
-}
-
-const MessageView& RecordOf(const CMessageExt& message) { return ReceivedRep::Of(message.received).view; }
-
-bool HasMessage(const char* function, const CMessageExt* message) {
-  return AllPresent(function, {{"message", message}});
-}
-
-}  // namespace
 
 Result<Message> ToMessage(const CMessage& message) {
   Message out;

@@ -35,6 +35,9 @@ struct CBatchMessage {
 
 namespace orbitmq::client::c {
 
+// Adds a property to `out`, or sets the field that stands for it.
+Status ApplyProperty(const std::string& name, const std::string& value, Message& out);
+
 // Returns the SDK's form of a message, in which some system properties are fields.
 Result<Message> ToMessage(const CMessage& message);
 

@@ -12,25 +12,20 @@
 #include <variant>
 #include <vector>
 
+#include "client/c/any_producer.h"
 #include "client/c/c_message.h"
 #include "client/c/handle.h"
 #include "client/runtime/option_ranges.h"
-#include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/message_properties.h"
-#include "common/message/names.h"
 #include "orbitmq/producer.h"
 #include "orbitmq/transaction_producer.h"
 #include "rocketmq/CProducer.h"
 
-namespace orbitmq::client::c {
-using AnyProducer = std::variant<Producer, TransactionProducer>;
-}
-
 struct CProducer final
     : orbitmq::client::c::Handle<CProducer, orbitmq::client::c::AnyProducer, orbitmq::ProducerOptions> {
   static constexpr const char* kName = "producer";
-  orbitmq::Status Shutdown();
+  orbitmq::Status Shutdown() { return orbitmq::client::c::StopAnyProducer(TakeClient()); }
 
   std::atomic<int> send_timeout_ms{3000};
   // Immutable. Null unless this is a transaction producer.
@@ -44,21 +39,6 @@ ROCKETMQCLIENT_API int SetProducerCompressMsgBodyOverHowmuch(CProducer* producer
 
 namespace orbitmq::client::c {
 namespace {
-
-// The producer whose local transaction this thread is running.
-thread_local const CProducer* producer_in_transaction = nullptr;
-
-class LocalTransactionScope final {
- public:
-  explicit LocalTransactionScope(const CProducer* producer)
-      : outer_(std::exchange(producer_in_transaction, producer)) {}
-  ~LocalTransactionScope() { producer_in_transaction = outer_; }
-  LocalTransactionScope(const LocalTransactionScope&) = delete;
-  LocalTransactionScope& operator=(const LocalTransactionScope&) = delete;
-
- private:
-  const CProducer* const outer_;
-};
 
 CSendResult ToCResult(const SendResult& result) {
   CSendResult out{};
@@ -128,36 +108,18 @@ Status WithMessage(CProducer& handle, const CMessage& message, Fn send) {
   });
 }
 
-// Returns the queues that a send can choose from, including those that brokers would create for a new topic.
-Result<std::vector<MessageQueue>> QueuesForSend(Producer& producer, const std::string& topic) {
-  auto queues = producer.PublishQueues(topic);
-  if (queues.status().code() != StatusCode::kNotFound) return queues;
-  auto created = producer.PublishQueues(std::string(names::kAutoCreateTopic));
-  if (!created.ok()) return queues;
-  const int32_t queue_count = ProducerOptions().default_topic_queue_count;
-  std::erase_if(*created, [&](const MessageQueue& queue) { return queue.queue_id >= queue_count; });
-  for (MessageQueue& queue : *created) queue.topic = topic;
-  return created;
-}
-
 struct Selection {
   QueueSelectorCallback selector;
   CMessage* message;
   void* argument;
 };
 
-// Like WithMessage, with the selected queue in the options. The SDK's own selectors do not fit: for
-// asynchronous sends they run later, on another thread, when `message` and `argument` may be gone.
+// Like WithMessage, with the selected queue in the options.
 template <class Fn>
 Status WithSelectedQueue(CProducer& handle, Selection selection, Fn send) {
   return WithProducer(handle, [&](Producer& producer, SendOptions options) {
-    const std::string topic = selection.message->topic;
-    const auto queues = QueuesForSend(producer, topic);
-    if (!queues.ok()) return queues.status().WithPersisted(Persisted::kNo);
-    if (queues->empty()) {
-      return Status(StatusCode::kUnavailable, StrCat("topic '", topic, "' has no writable queue"))
-          .WithRetriable(true);
-    }
+    const auto queues = QueuesForSelector(producer, selection.message->topic);
+    if (!queues.ok()) return queues.status();
     const int count = static_cast<int>(queues->size());
     const int index = selection.selector(count, selection.message, selection.argument);
     if (Status valid = CheckArgument("the selector's result", index, 0, count - 1); !valid.ok()) return valid;
@@ -179,23 +141,20 @@ auto SendAsyncStep(SendCallback callback) {
   };
 }
 
+TransactionState ToSdkState(CTransactionStatus state) {
+  return state == E_COMMIT_TRANSACTION     ? TransactionState::kCommit
+         : state == E_ROLLBACK_TRANSACTION ? TransactionState::kRollback
+                                           : TransactionState::kUnknown;
+}
+
 Result<std::shared_ptr<AnyProducer>> StartSdkProducer(CProducer& handle, ProducerOptions options) {
   options.send_timeout = Millis(handle.send_timeout_ms);
-  options.when_full = WhenFull::kWait;  // Programs written for rocketmq-client-cpp expect no limit.
-  const auto share = [](auto started) -> Result<std::shared_ptr<AnyProducer>> {
-    if (!started.ok()) return started.status();
-    return std::make_shared<AnyProducer>(*std::move(started));
-  };
-  if (handle.checker == nullptr) return share(Producer::Start(std::move(options)));
-  return share(
-      TransactionProducer::Start(std::move(options), [self = handle.self](const ReceivedMessage& received) {
-        CMessageExt message(received);
-        const PythonCallScope scope(self->python_checker);
-        const CTransactionStatus state = self->checker(self.get(), &message, self->checker_argument);
-        return state == E_COMMIT_TRANSACTION     ? TransactionState::kCommit
-               : state == E_ROLLBACK_TRANSACTION ? TransactionState::kRollback
-                                                 : TransactionState::kUnknown;
-      }));
+  if (handle.checker == nullptr) return StartAnyProducer(std::move(options), {});
+  return StartAnyProducer(std::move(options), [self = handle.self](const ReceivedMessage& received) {
+    CMessageExt message(received);
+    const PythonCallScope scope(self->python_checker);
+    return ToSdkState(self->checker(self.get(), &message, self->checker_argument));
+  });
 }
 
 }  // namespace
@@ -256,8 +215,7 @@ int SetProducerSendMsgTimeout(CProducer* producer, int milliseconds) {
 // size to this function, for a producer that it then discards.
 int SetProducerCompressLevel(CProducer* producer, int level) {
   return SetOption(__func__, producer, {}, [&](ProducerOptions& options) {
-    options.compression = level == 0 ? BodyCompression::kNone : BodyCompression::kZlib;
-    options.compression_level = level == 0 || level == -1 ? ProducerOptions().compression_level : level;
+    SetCompressLevel(options, level);
     return Status();
   });
 }
@@ -324,14 +282,9 @@ int SendMessageOrderly(CProducer* producer, CMessage* message, QueueSelectorCall
   const auto send_with_retries = [&] {
     if (Status valid = CheckArgument("retries", retries, 0, std::numeric_limits<int>::max()); !valid.ok())
       return valid;
-    bool maybe_stored = false;
-    for (int attempt = 0;; ++attempt) {
-      const Status status = WithSelectedQueue(*producer, {selector, message, argument}, send);
-      if (status.ok()) return status;
-      maybe_stored = maybe_stored || status.persisted() != Persisted::kNo;
-      if (!status.retriable() || attempt == retries)
-        return maybe_stored ? status.WithPersisted(Persisted::kMaybe) : status;
-    }
+    return SendWithRetries(retries, [&] {
+      return WithSelectedQueue(*producer, {selector, message, argument}, send);
+    });
   };
   return Call({__func__, PRODUCER_SEND_ORDERLY_FAILED},
               {{"producer", producer},
@@ -397,16 +350,11 @@ int SendMessageOrderlyAsync(CProducer* producer, CMessage* message, QueueSelecto
 int SendMessageTransaction(CProducer* producer, CMessage* message, CLocalTransactionExecutorCallback executor,
                            void* argument, CSendResult* result) {
   const auto send = [&](TransactionProducer& sender, Message converted, SendOptions options) {
-    auto transaction = sender.Begin(std::move(converted), std::move(options));
-    if (!transaction.ok()) return transaction.status();
-    *result = ToCResult(transaction->half());
-    message->id = transaction->half().message_id;
-    const LocalTransactionScope scope(producer);
-    const CTransactionStatus state = executor(producer, message, argument);
-    // If the broker does not learn the outcome, it calls the checker.
-    if (state == E_COMMIT_TRANSACTION) (void)transaction->Commit();
-    if (state == E_ROLLBACK_TRANSACTION) (void)transaction->Rollback();
-    return Status();
+    return RunTransaction(sender, std::move(converted), std::move(options), [&](const SendResult& half) {
+      *result = ToCResult(half);
+      message->id = half.message_id;
+      return ToSdkState(executor(producer, message, argument));
+    });
   };
   return Call({__func__, PRODUCER_SEND_TRANSACTION_FAILED},
               {{"producer", producer}, {"message", message}, {"executor", executor}, {"result", result}},
@@ -416,12 +364,3 @@ int SendMessageTransaction(CProducer* producer, CMessage* message, CLocalTransac
 #pragma GCC visibility pop
 }  // extern "C"
 }  // namespace orbitmq::client::c
-
-orbitmq::Status CProducer::Shutdown() {
-  const auto running = TakeClient();
-  if (!running) return {};
-  // A shutdown inside a local transaction would wait for that transaction.
-  const bool wait = orbitmq::client::c::producer_in_transaction != this;
-  return std::visit([wait](auto& producer) { return orbitmq::client::c::StopClient(producer, wait); },
-                    *running);
-}

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The pull consumer of the C API.
 #include <cstring>
-#include <limits>
 #include <memory>
 #include <span>
 #include <string>
@@ -125,17 +124,14 @@ CPullResult Pull(CPullConsumer* consumer, const CMessageQueue* queue, const char
   result.pullStatus = E_BROKER_TIMEOUT;
   result.nextBeginOffset = offset;
   Call({__func__}, {{"consumer", consumer}, {"queue", queue}, {"tags", tags}}, [&] {
-    if (Status valid = CheckArgument("offset", offset, 0, std::numeric_limits<int64_t>::max()); !valid.ok())
-      return valid;
-    if (Status valid = CheckArgument("count", count, 1, std::numeric_limits<int>::max()); !valid.ok())
-      return valid;
+    const PullRequest request{.queue = {TextIn(queue->topic), TextIn(queue->brokerName), queue->queueId},
+                              .tags = tags,
+                              .offset = offset,
+                              .count = count};
+    if (Status valid = request.Check(); !valid.ok()) return valid;
     const auto puller = consumer->Running();
     if (!puller.ok()) return puller.status();
-    const auto pulled =
-        (*puller)->Pull({.queue = {TextIn(queue->topic), TextIn(queue->brokerName), queue->queueId},
-                         .tags = tags,
-                         .offset = offset,
-                         .count = count});
+    const auto pulled = (*puller)->Pull(request);
     if (pulled.ok()) result = ToCPullResult(*pulled);
     return pulled.status();
   });

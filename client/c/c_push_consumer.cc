@@ -1,21 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The push consumer of the C API.
-#include <unistd.h>
-
-#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <span>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "client/c/c_message.h"
 #include "client/c/handle.h"
-#include "client/group/consumer_options.h"
-#include "common/base/strings.h"
-#include "orbitmq/push_consumer.h"
-#include "remoting/transport/real_env.h"
+#include "client/c/push_setup.h"
 #include "rocketmq/CPushConsumer.h"
 
 struct CPushConsumer final
@@ -34,10 +27,6 @@ struct CPushConsumer final
 namespace orbitmq::client::c {
 namespace {
 
-constexpr int kConsumeThreadsMax = 1000;
-// The maximum number of broadcasting consumers on a machine that have the same group and instance name.
-constexpr int kOffsetFilesMax = 1024;
-
 enum class CallbackKind : uint8_t { kConcurrent, kOrderly };
 
 ConsumeResult DeliverToCallback(CPushConsumer& handle, std::span<const ReceivedMessage> messages) {
@@ -49,21 +38,6 @@ ConsumeResult DeliverToCallback(CPushConsumer& handle, std::span<const ReceivedM
       return ConsumeResult::kReconsumeLater;
   }
   return ConsumeResult::kSuccess;
-}
-
-// Uses the directory of rocketmq-client-cpp, but the Java client's file name and format. Processes that would
-// share that file each take the first one that is not locked.
-Result<PushConsumer> StartBroadcasting(PushConsumerOptions options, const MessageListener& listener) {
-  if (Status valid = CheckConsumerGroup("PushConsumerOptions", options.group); !valid.ok()) return valid;
-  const std::string instance = options.client.unit_name.empty() ? "DEFAULT" : options.client.unit_name;
-  const auto directory = PathInHome(StrCat(".rocketmq_offsets/", net::NewRealEnv(NullLogger())->identity().ip,
-                                           "@", instance, "/", options.group));
-  if (!directory.ok()) return directory.status();
-  for (int number = 1;; ++number) {
-    options.offset_file = StrCat(*directory, "/offsets", number == 1 ? "" : StrCat("-", number), ".json");
-    auto consumer = PushConsumer::Start(options, listener);
-    if (consumer.status().code() != StatusCode::kAlreadyExists || number == kOffsetFilesMax) return consumer;
-  }
 }
 
 Result<std::shared_ptr<PushConsumer>> StartSdkConsumer(CPushConsumer& handle, PushConsumerOptions options) {
@@ -79,11 +53,7 @@ Result<std::shared_ptr<PushConsumer>> StartSdkConsumer(CPushConsumer& handle, Pu
                                                         ConsumeContext&) {
     return DeliverToCallback(*self, messages);
   };
-  auto consumer = options.model == MessageModel::kBroadcasting
-                      ? StartBroadcasting(std::move(options), listener)
-                      : PushConsumer::Start(std::move(options), listener);
-  if (!consumer.ok()) return consumer.status();
-  return std::make_shared<PushConsumer>(*std::move(consumer));
+  return StartListening(std::move(options), listener);
 }
 
 int RegisterCallback(const char* function, CPushConsumer* consumer, MessageCallBack callback,
@@ -133,8 +103,7 @@ CPushConsumer* CreatePushConsumer(const char* group) {
   return CallForPointer(__func__, {{"group", group}}, [&] {
     CPushConsumer* consumer = CPushConsumer::Create(group);
     const MutexLock lock(consumer->mutex);
-    consumer->options.consume_threads =
-        static_cast<int>(std::clamp<long>(sysconf(_SC_NPROCESSORS_ONLN), 1, kConsumeThreadsMax));
+    consumer->options.consume_threads = DefaultConsumeThreads();
     return consumer;
   });
 }
@@ -148,16 +117,8 @@ int StartPushConsumer(CPushConsumer* consumer) {
 
 int Subscribe(CPushConsumer* consumer, const char* topic, const char* tags) {
   return Call({__func__}, {{"consumer", consumer}, {"topic", topic}, {"tags", tags}}, [&] {
-    const Subscription subscription{.topic = topic, .expression = tags};
-    if (const auto parsed = ParseSubscription(subscription); !parsed.ok()) return parsed.status();
     const MutexLock lock(consumer->mutex);
-    if (consumer->client) {
-      if (Status added = consumer->client->Subscribe(subscription); !added.ok()) return added;
-    }
-    std::erase_if(consumer->options.subscriptions,
-                  [&](const Subscription& old) { return old.topic == topic; });
-    consumer->options.subscriptions.push_back(subscription);
-    return Status();
+    return AddSubscription(consumer->options, consumer->client.get(), {.topic = topic, .expression = tags});
   });
 }
 
@@ -208,11 +169,11 @@ int SetPushConsumerThreadCount(CPushConsumer* consumer, int count) {
 }
 
 int SetPushConsumerMessageBatchMaxSize(CPushConsumer* consumer, int count) {
-  return SetCount(__func__, consumer, &PushConsumerOptions::consume_batch_size, count, 1024);
+  return SetCount(__func__, consumer, &PushConsumerOptions::consume_batch_size, count, kConsumeBatchSizeMax);
 }
 
 int SetPushConsumerMaxCacheMessageSize(CPushConsumer* consumer, int count) {
-  return SetCount(__func__, consumer, &PushConsumerOptions::queue_messages_max, count, 65535);
+  return SetCount(__func__, consumer, &PushConsumerOptions::queue_messages_max, count, kQueueMessagesMax);
 }
 
 int SetPushConsumerMaxCacheMessageSizeInMb(CPushConsumer* consumer, int mebibytes) {

@@ -117,8 +117,9 @@ Status ClientSettings::SetLogDirectory(std::string_view directory) {
 }
 
 Status ClientSettings::SetLogRotation(int count, long mebibytes) {
-  if (Status valid = CheckArgument("count", count, 1, 1000); !valid.ok()) return valid;
-  if (Status valid = CheckArgument("mebibytes", mebibytes, 1, 1 << 20); !valid.ok()) return valid;
+  if (Status valid = CheckArgument("count", count, 1, kLogFilesMax); !valid.ok()) return valid;
+  if (Status valid = CheckArgument("mebibytes", mebibytes, 1, kLogFileMebibytesMax); !valid.ok())
+    return valid;
   log.file_count = count;
   log.file_bytes_max = static_cast<uint64_t>(mebibytes) << 20;
   log_requested = true;
@@ -145,6 +146,7 @@ Result<ClientOptions> ClientSettings::Resolve() const {
     return Status(StatusCode::kInvalidArgument,
                   "no NameServer address: set it on the client, or in the environment variable NAMESRV_ADDR");
   }
+  if (!name_space.empty()) out.name_space = name_space;
   // Not instance_name: rocketmq-client-cpp adds the pid to the name, so applications use one name in many
   // processes.
   out.unit_name = instance_name;

@@ -12,12 +12,16 @@
 
 namespace orbitmq::client::c {
 
-// The options that producers and consumers of the C API have in common. The headers document them.
+inline constexpr int kLogFilesMax = 1000;
+inline constexpr long kLogFileMebibytesMax = 1 << 20;
+
+// The options that producers and consumers of librocketmq have in common. The headers document them.
 struct ClientSettings {
   std::string group;
   std::string addresses;
   std::string domain;
   std::string instance_name;
+  std::string name_space;  // If empty, the address may imply one.
   ClientCredentials credentials;
   size_t memory_bytes_max = ClientOptions().memory_bytes_max;
   bool trace = false;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The state and the operations that the producer and consumer handles of the C API have in common.
+// The state and the operations that the producer and consumer handles of librocketmq have in common.
 #pragma once
 
 #include <chrono>
@@ -29,7 +29,7 @@ struct Handle {
   ClientSettings settings ORBITMQ_GUARDED_BY(mutex);
   Options options ORBITMQ_GUARDED_BY(mutex);
   std::shared_ptr<Client> client ORBITMQ_GUARDED_BY(mutex);  // Null unless running.
-  // The application's reference. The client's callbacks hold copies, so they may destroy the handle.
+  // A C application's reference. The client's callbacks hold copies, so they may destroy the handle.
   std::shared_ptr<Self> self;
 
   static Self* Create(const char* group) {

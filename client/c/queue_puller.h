@@ -3,9 +3,12 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "client/runtime/name_space.h"
 #include "orbitmq/pull_consumer.h"
 #include "remoting/stubs/broker_stub.h"
 
@@ -21,6 +24,10 @@ struct PullRequest {
   std::string tags;
   int64_t offset = 0;
   int32_t count = 0;
+  Millis wait{0};  // How long the broker waits for a message at the end of the queue.
+
+  // Returns kInvalidArgument unless the request may be passed to a QueuePuller.
+  Status Check() const;
 };
 
 struct PulledMessages {
@@ -30,10 +37,10 @@ struct PulledMessages {
   std::vector<ReceivedMessage> messages;  // Decompressed. Empty unless the status is kFound.
 };
 
-// Sends single pull requests, which the SDK's public API does not offer. It borrows the connections and
-// routes of a pull consumer that has no queues.
+// Sends single pull and offset requests, which the SDK's public API does not offer. It borrows the
+// connections, routes and callback thread of a pull consumer that has no queues.
 //
-// Threads: thread-safe. All methods block.
+// Threads: thread-safe. Methods that return a result block.
 class QueuePuller final {
  public:
   static Result<std::shared_ptr<QueuePuller>> Start(PullConsumerOptions options);
@@ -45,12 +52,29 @@ class QueuePuller final {
   // Returns the readable queues of a topic.
   Result<std::vector<MessageQueue>> Queues(const std::string& topic);
   Result<PulledMessages> Pull(const PullRequest& request);
+  // Calls `callback` exactly once, on the callback thread.
+  void PullAsync(const PullRequest& request, Function<void(Result<PulledMessages>)> callback);
+
+  // Unlike PullConsumer::Committed, lets the broker report 0 for a new group, as Apache's clients do.
+  Result<std::optional<int64_t>> Committed(const MessageQueue& queue);
+  Status Commit(const MessageQueue& queue, int64_t offset);
+
+  // Fails current and later pulls with kCancelled, and waits for their callbacks unless it is called from
+  // one.
+  void Stop();
+
+  // For an error that the caller cannot return.
+  void LogFailure(std::string_view message, const Status& error);
+  const Namespace& name_space() const;
 
  private:
-  Result<net::PullReply> Send(const MessageQueue& queue, proto::PullMessageRequestHeader header);
+  class PendingPulls;
+
+  void SendPull(const PullRequest& request, Completion<net::PullReply> done);
 
   std::shared_ptr<ProcessContext> context_;
   std::shared_ptr<PullConsumerCore> core_;
+  const std::shared_ptr<PendingPulls> pending_;
 };
 
 }  // namespace orbitmq::client::c

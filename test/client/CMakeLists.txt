@@ -93,13 +93,17 @@ orbitmq_test(NAME test_broker_test
 target_compile_definitions(test_broker_test PRIVATE "ORBITMQ_MQADMIN=\"$<TARGET_FILE:mqadmin>\"")
 orbitmq_label_test(test_broker_test e2e "mqbroker;mqadmin")
 
-# librocketmq, from C99 and C++17. The interop suite c-api runs the same program against Apache's servers.
+# librocketmq, from C99, C++17 and C++11. The interop suite c-api runs these programs on Apache's servers.
 add_executable(c_api_cases c/argument_cases.c c/broker_cases.c c/cxx_cases.cc)
-target_link_libraries(c_api_cases PRIVATE orbitmq_flags rocketmq ${CMAKE_DL_LIBS})
-target_compile_options(c_api_cases PRIVATE ${ORBITMQ_TEST_OPTIONS})
-set_target_properties(c_api_cases PROPERTIES
-  C_STANDARD 99 C_EXTENSIONS OFF CXX_STANDARD 17 RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
-orbitmq_script_test(NAME c_api LABEL unit PARALLEL TARGETS c_api_cases mqbroker mqnamesrv
+set_target_properties(c_api_cases PROPERTIES C_STANDARD 99 C_EXTENSIONS OFF CXX_STANDARD 17)
+add_executable(cpp_api_cases cpp/cpp_api_cases.cc)
+set_target_properties(cpp_api_cases PROPERTIES CXX_STANDARD 11)
+foreach(program IN ITEMS c_api_cases cpp_api_cases)
+  target_link_libraries(${program} PRIVATE orbitmq_flags rocketmq ${CMAKE_DL_LIBS})
+  target_compile_options(${program} PRIVATE ${ORBITMQ_TEST_OPTIONS})
+  set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
+endforeach()
+orbitmq_script_test(NAME c_api LABEL unit PARALLEL TARGETS c_api_cases cpp_api_cases mqbroker mqnamesrv
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/c/c_api_test.py" "${PROJECT_BINARY_DIR}"
     "${CMAKE_C_COMPILER}")
-orbitmq_test(NAME c_api_log_test SRCS c/log_file_test.cc DEPS temp_directory c_api)
+orbitmq_test(NAME c_api_files_test SRCS c/apache_offsets_test.cc c/log_file_test.cc DEPS temp_directory c_api)

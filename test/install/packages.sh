@@ -172,7 +172,8 @@ check "tools" has_files usr/bin/mqadmin usr/bin/mqstore usr/bin/mqperf usr/share
   usr/share/bash-completion/completions/mqadmin usr/share/orbitmq/bin/mqadmin
 check "library and headers" has_files usr/lib/liborbitmq.so usr/include/orbitmq/producer.h \
   usr/lib/pkgconfig/orbitmq-client.pc
-check "C API" has_files usr/lib/librocketmq.so usr/include/rocketmq/CProducer.h usr/lib/pkgconfig/rocketmq.pc
+check "C API" has_files usr/lib/librocketmq.so usr/include/rocketmq/CProducer.h \
+  usr/lib/pkgconfig/rocketmq.pc usr/lib/librocketmq.a usr/include/rocketmq/DefaultMQProducer.h
 check "configuration of the package" "$root/usr/bin/mqbroker" -c "$root/etc/orbitmq/broker-a.conf" -m
 check "configuration of the controller" "$root/usr/bin/mqcontroller" -c "$root/etc/orbitmq/controller.conf" \
   --strict -p

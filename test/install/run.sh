@@ -109,15 +109,43 @@ example() {
   grep -qxE "$2" <<<"$output"
 }
 
-# The C API is a component of its own. It gets its own prefix, to show that it needs nothing from the SDK.
-c_api_example() {
-  local c_prefix=$scratch/c-prefix pc
-  cmake --install "$build" --prefix "$c_prefix" --component rocketmq || return 1
-  pc=$(find "$c_prefix" -name rocketmq.pc)
+# librocketmq is a component of its own. It gets its own prefix, to show that it needs nothing from the SDK.
+install_rocketmq() {
+  cmake --install "$build" --prefix "$scratch/rocketmq" --component rocketmq || return 1
+  rocketmq_libdir=$(dirname "$(find "$scratch/rocketmq" -name librocketmq.so)")
+}
+
+# rocketmq_example FILE PACKAGE PATTERN COMPILER...: builds an example with a pkg-config package, and runs it.
+rocketmq_example() {
+  local name=${1%.*} path=
   # shellcheck disable=SC2046 # The flags are several words.
-  cc -std=c99 -pedantic -Wall -Wextra -Werror "$source/example/c_api.c" -o "$scratch/example/c_api" \
-    $(pkg-config --cflags --libs "$pc") -pthread || return 1
-  LD_LIBRARY_PATH=${pc%/pkgconfig/*} example c_api 'received: hello from C'
+  "${@:4}" -pedantic -Wall -Wextra -Werror "$source/example/$1" -x none -o "$scratch/example/$name" \
+    $(pkg-config --cflags --libs "$rocketmq_libdir/pkgconfig/$2.pc") -pthread || return 1
+  [ "$2" = rocketmq-static ] || path=$rocketmq_libdir
+  LD_LIBRARY_PATH=$path example "$name" "$3"
+}
+
+rocketmq_headers_are_cpp11() {
+  local header
+  for header in "$scratch"/rocketmq/include/rocketmq/*.h; do
+    "$cxx" -std=c++11 -pedantic -Wall -Wextra -Werror -fsyntax-only -include "$header" -x c++ /dev/null ||
+      return 1
+  done
+}
+
+# old_binary_is_rejected BINDING: a program that was built for rocketmq-client-cpp cannot use our library.
+# A class with the same symbol stands in for Apache's.
+old_binary_is_rejected() {
+  local old=$scratch/old-$1 output
+  local header='namespace rocketmq { struct DefaultMQProducer { DefaultMQProducer(const std::string&); }; }'
+  mkdir "$old"
+  "$cxx" -include string -shared -fPIC -o "$old/librocketmq.so" -x c++ - \
+    <<<"$header rocketmq::DefaultMQProducer::DefaultMQProducer(const std::string&) {}" || return 1
+  "$cxx" -include string -o "$old/program" -x c++ - -L"$old" -lrocketmq "-Wl,-z,$1" \
+    <<<"$header int main() { rocketmq::DefaultMQProducer producer(\"group\"); }" || return 1
+  LD_LIBRARY_PATH=$old "$old/program" || return 1
+  ! output=$(LD_LIBRARY_PATH=$rocketmq_libdir "$old/program" 2>&1) || return 1
+  grep 'undefined symbol: _ZN8rocketmq17DefaultMQProducerC1' <<<"$output"
 }
 
 stops_on_sigterm() {
@@ -269,7 +297,18 @@ unknown_outcome payment-4711: stored
 worker attempt 3 succeeded
 END
 check "example: graceful_stop" stops_on_sigterm
-check "example: c_api" c_api_example
+rocketmq_libdir=
+check "librocketmq installs" install_rocketmq
+check "librocketmq: each header compiles as C++11" rocketmq_headers_are_cpp11
+check "example: c_api" rocketmq_example c_api.c rocketmq 'received: hello from C' cc -std=c99
+check "example: c_api, static" rocketmq_example c_api.c rocketmq-static 'received: hello from C' "$cxx" -x c
+for package in rocketmq rocketmq-static; do
+  check "example: cpp11_api, $package" rocketmq_example cpp11_api.cpp "$package" \
+    'received: hello from C\+\+11' "$cxx" -std=c++11
+done
+for binding in now lazy; do
+  check "librocketmq rejects a binary built for Apache's, -z $binding" old_binary_is_rejected "$binding"
+done
 [ -z "$broker" ] || kill "$broker" || true
 broker=
 for program in mqnamesrv mqcontroller mqbroker mqperf; do

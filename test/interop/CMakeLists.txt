@@ -13,7 +13,7 @@ orbitmq_program(NAME sdk_peer
   LIBS OrbitMQ::client ZLIB::ZLIB)
 
 orbitmq_test_program(NAME sql_verdicts SRCS sql_verdicts.cc DEPS common)
-add_dependencies(sdk_peer sql_verdicts c_api_cases)
+add_dependencies(sdk_peer sql_verdicts c_api_cases cpp_api_cases)
 
 set(_peers "${PROJECT_BINARY_DIR}/peers")
 if(DEFINED ENV{ORBITMQ_PEERS})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""librocketmq on both brokers: under the unmodified Python binding and the C cases of test/client/c."""
+"""librocketmq on both brokers: under the unmodified Python binding and the C and C++ cases of test/client."""
 
 import concurrent.futures
 import os
@@ -16,8 +16,9 @@ CASE_SECONDS = 90
 def c_api(context, report):
     package = os.path.join(context.peer_directory, 'python')
 
-    def on(kind):
-        return Cases(context.build, context.servers(kind), os.path.join(context.work, 'c-api-' + kind))
+    def on(kind, language='c'):
+        work = os.path.join(context.work, 'c-api-' + kind)
+        return Cases(context.build, context.servers(kind), work, language)
 
     def python_cases(title, cases):
         return [(title + name, cases.run_python, name, package) for name in python_peer.CASES]
@@ -28,6 +29,8 @@ def c_api(context, report):
     chosen = python_cases('OrbitMQ servers, Python: ', on('ours'))
     chosen += python_cases('Apache servers, Python: ', apache)
     chosen += [('Apache servers, C: ' + name, apache.run_c, name) for name in names]
+    classes = on('apache', 'cpp')
+    chosen += [('Apache servers, C++: ' + name, classes.run_c, name) for name in classes.c_names()]
     with without_load_shedding(apache.pair):
         run_concurrently(report, chosen)
 
@@ -41,9 +44,10 @@ def run_concurrently(report, cases):
 class Cases:
     """Runs each case in its own process, with its own topic. `work` is the home and working directory."""
 
-    def __init__(self, build, pair, work):
+    def __init__(self, build, pair, work, language='c'):
         self.build, self.pair, self.work = build, pair, work
-        self.program = os.path.join(build, 'test-bin', 'c_api_cases')
+        self.program = os.path.join(build, 'test-bin', language + '_api_cases')
+        self.prefix = language.upper() + '-'
         os.makedirs(work, exist_ok=True)
 
     def c_names(self):
@@ -51,13 +55,13 @@ class Cases:
 
     def run_c(self, name):
         if name == 'namespace':
-            self._create('MQ_INST_7%C-namespace')
-        self._run([self.program, name], 'C-' + name, APACHE_BROKER='1')
+            self._create('MQ_INST_7%' + self.prefix + name)
+        self.run([self.program, name], self.prefix + name, APACHE_BROKER='1')
 
     def run_python(self, name, package):
         """The binding finds the library as it finds an installed one, with ctypes.util.find_library."""
-        self._run([sys.executable, '-B', python_peer.__file__, name], 'Python-' + name, PYTHONPATH=package,
-                  LD_LIBRARY_PATH=os.path.join(self.build, 'lib'))
+        self.run([sys.executable, '-B', python_peer.__file__, name], 'Python-' + name, PYTHONPATH=package,
+                 LD_LIBRARY_PATH=os.path.join(self.build, 'lib'))
 
     def _create(self, topic):
         with wire.Connection(self.pair.broker) as broker:
@@ -65,7 +69,7 @@ class Cases:
         with wire.Connection(self.pair.namesrv) as namesrv:
             until(lambda: namesrv.call(105, {'topic': topic}).code == 0, 60, topic + ' has a route')
 
-    def _run(self, command, topic, **variables):
+    def run(self, command, topic, **variables):
         self._create(topic)
         environment = dict(os.environ, HOME=self.work, **variables)
         for name in ('NAMESRV_ADDR', 'ROCKETMQ_CLIENT_LOG_DIR'):

@@ -176,7 +176,8 @@ def named_documents(tree):
                 yield path, text.count("\n", 0, match.start()) + 1, problem
 
 
-INSTALLED = ("common/include/", "client/include/", "client/c/include/", "client/testing/*.in", "cmake/*.in",
+INSTALLED = ("common/include/", "client/include/", "client/c/include/", "client/cpp/include/",
+             "client/testing/*.in", "cmake/*.in",
              "distribution/conf/", "distribution/bin/", "distribution/systemd/")
 DOCUMENT_OR_HEADER = re.compile(r"[\w./-]+\.(?:md|h)\b")
 

@@ -247,9 +247,9 @@ def standard_includes(tree):
 
 @rule
 def light_headers(tree):
-    """Headers stay cheap to include."""
+    """Headers stay cheap to include, except those that must provide what rocketmq-client-cpp's do."""
     for path in tree.cxx():
-        if path.endswith(".h"):
+        if path.endswith(".h") and not path.startswith("client/cpp/include/"):
             for number, name, _ in includes(tree, path):
                 if name in ("iostream", "regex", "fstream", "sstream", "filesystem"):
                     yield path, number, f"<{name}> is too expensive to include in a header"
@@ -431,8 +431,9 @@ def sleeps_in_tests(tree):
 
 @rule
 def no_exceptions(tree):
-    """The code does not throw, except for Result::value() in the SDK's public headers."""
-    paths = [path for path in production(tree) if "/include/orbitmq/" not in path]
+    """The code does not throw, except for Result::value() and the classes of rocketmq-client-cpp."""
+    paths = [path for path in production(tree)
+             if "/include/orbitmq/" not in path and not path.startswith("client/cpp/")]
     # A rethrow is allowed, because the unwinding that pthread_exit starts must not be swallowed.
     for path, number, _ in grep(tree, paths, r"\bthrow\b(?!;)"):
         yield path, number, "return a Status instead of throwing"

@@ -77,9 +77,9 @@ class Tree:
                 prefix = f"{module}/include/"
                 if path.startswith(prefix):
                     self.public_headers[path[len(prefix):]] = path
-            # The headers of the C API are included with or without their directory.
-            if path.startswith("client/c/include/rocketmq/"):
-                self.public_headers[path.removeprefix("client/c/include/")] = path
+            # The headers of librocketmq are included with or without their directory.
+            if path.startswith(("client/c/include/rocketmq/", "client/cpp/include/rocketmq/")):
+                self.public_headers[path.partition("/include/")[2]] = path
                 self.public_headers[path.rpartition("/")[2]] = path
 
     def code(self, path):

@@ -144,6 +144,7 @@ static void Sends(void) {
 
   SetMessageBody(message, "any queue");
   CBatchMessage* batch = CreateBatchMessage();
+  CHECK(DestroyBatchMessage(CreateBatchMessage("an ignored topic")) == OK);
   for (int i = 0; i < 20; ++i) CHECK(AddMessage(batch, message) == OK);
   CSendResult result;
   CHECK(SendBatchMessage(producer, batch, &result) == OK && DestroyBatchMessage(batch) == OK);

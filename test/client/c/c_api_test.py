@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the symbols and headers of librocketmq, and runs c_api_cases against OrbitMQ's servers.
+"""Checks the symbols and headers of librocketmq, and runs its C and C++ cases against OrbitMQ's servers.
 
 usage: c_api_test.py BUILD_DIR C_COMPILER
 """
@@ -35,6 +35,8 @@ def exports(library):
     declared = set(re.findall(r'^ROCKETMQCLIENT_API [^(]*?(\w+)\(', text, re.M))
     check(len(declared) == 115, 'rocketmq-client-cpp declares 115 functions', len(declared))
     exported = {line.split()[-1] for line in output_of('nm', '-D', '--defined-only', library).splitlines()}
+    # A member without the tag could have the same symbol in rocketmq-client-cpp.
+    exported -= set(filter(re.compile('_ZNK?8rocketmq.*B8orbitmq1|_ZT[ISV]N8rocketmq').match, exported))
     difference = exported ^ (declared | {'SetProducerCompressMsgBodyOverHowmuch'})
     check(not difference, 'the exported and the declared functions differ', difference)
 
@@ -77,6 +79,14 @@ def tls_settings(work):
             'tls.server.keyPath': os.path.join(directory, 'server.key')}
 
 
+def without_slave(build, work):
+    pair = servers.Servers('ours', build, None, work, conf={'brokerRole': 'SYNC_MASTER'}).start()
+    try:
+        Cases(build, pair, work, 'cpp').run_c('without-slave')
+    finally:
+        pair.kill()
+
+
 def main():
     build, compiler = os.path.abspath(sys.argv[1]), sys.argv[2]
     library = os.path.join(build, 'lib/librocketmq.so')
@@ -90,7 +100,11 @@ def main():
         pair = servers.Servers('ours', build, None, work, conf=SHORT_DELAYS | tls, namesrv_conf=tls).start()
         try:
             cases = Cases(build, pair, work)
-            run_concurrently(report, [(name, cases.run_c, name) for name in cases.c_names()])
+            classes = Cases(build, pair, work, 'cpp')
+            run_concurrently(report, [
+                *((name, cases.run_c, name) for name in cases.c_names()),
+                *(('C++: ' + name, classes.run_c, name) for name in classes.c_names()),
+                ('C++: without-slave', without_slave, build, os.path.join(work, 'without-slave'))])
             report.case('log file', log_file, work)
         finally:
             pair.kill()

@@ -12,6 +12,12 @@ typedef struct CBatchMessage CBatchMessage;
 // Creates an empty batch.
 ROCKETMQCLIENT_API CBatchMessage* CreateBatchMessage(void);
 
+// rocketmq-client-cpp declares this function without a prototype, and C programs pass it a topic, which is
+// ignored. Unlike such a declaration, the macro also works in C23 and with -Wstrict-prototypes.
+#ifndef __cplusplus
+#define CreateBatchMessage(...) CreateBatchMessage()
+#endif
+
 // Appends a copy of `message`.
 ROCKETMQCLIENT_API int AddMessage(CBatchMessage* batch, CMessage* message);
 

@@ -28,11 +28,11 @@ typedef CTransactionStatus (*CLocalTransactionExecutorCallback)(CProducer* produ
                                                                 void* argument);
 
 // Reports the outcome of a transaction that the broker has found open. The message may come from another
-// process of the group, so decide from durable state. Runs on the library's threads, possibly concurrently.
+// process of the group, so decide from durable state. Runs on the library's thread, one call at a time.
 typedef CTransactionStatus (*CLocalTransactionCheckerCallback)(CProducer* producer, CMessageExt* message,
                                                                void* argument);
 
-// Creates a producer. `group` has 1 to 120 characters from `[A-Za-z0-9_%|-]`.
+// Creates a producer. `group` has at most 120 characters from `[A-Za-z0-9_%|-]`.
 ROCKETMQCLIENT_API CProducer* CreateProducer(const char* group);
 
 // The same as CreateProducer(). Every such producer can send in order.

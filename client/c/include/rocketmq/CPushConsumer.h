@@ -103,7 +103,8 @@ ROCKETMQCLIENT_API int SetPushConsumerGroupID(CPushConsumer* consumer, const cha
 ROCKETMQCLIENT_API const char* GetPushConsumerGroupID(CPushConsumer* consumer);
 
 // Sets the message model. The default is CLUSTERING. With BROADCASTING, the consumer keeps its offsets under
-// `~/.rocketmq_offsets/<ip>@<instance name>/<group>/`.
+// `~/.rocketmq_offsets/<ip>@<instance name>/<group>/`, and first continues from those that
+// rocketmq-client-cpp saved there.
 ROCKETMQCLIENT_API int SetPushConsumerMessageModel(CPushConsumer* consumer, CMessageModel model);
 
 // Sets the maximum number of concurrent callbacks: 1 to 1000. The default is the number of CPUs.

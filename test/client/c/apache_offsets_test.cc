@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "client/c/apache_offsets.h"
+#include "common/env/posix_file_system.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "test/common/temp_directory.h"
+
+namespace orbitmq::client::c {
+namespace {
+
+class ApacheOffsetsTest : public ::testing::Test {
+ protected:
+  static std::string Archive() {
+    return "22 serialization::archive 12 0 0 2 0 0 0 "
+           R"(42 {"brokerName":"b","queueId":0,"topic":"T"} 5000000000 )"
+           R"(42 {"brokerName":"b","queueId":1,"topic":"T"} 7)";
+  }
+
+  Status Import(const std::string& archive) {
+    EXPECT_TRUE(WriteFileAtomically(*files_, directory_.path() + "/offsets.Json", archive).ok());
+    return ImportApacheOffsets(*files_, target_);
+  }
+
+  std::map<MessageQueue, int64_t> Imported() {
+    return proto::DecodeBody<proto::ResetOffsetBody>(ReadWholeFile(*files_, target_, 1000).value())
+        .value()
+        .offset_table;
+  }
+
+  const TempDirectory directory_;
+  const std::unique_ptr<FileSystem> files_ = NewPosixFileSystem();
+  const std::string target_ = directory_.path() + "/offsets-1.json";
+};
+
+TEST_F(ApacheOffsetsTest, Import_TwoQueues_KeepsTheirOffsets) {
+  ASSERT_TRUE(Import(Archive() + "\n").ok());
+  EXPECT_EQ(Imported(),
+            (std::map<MessageQueue, int64_t>{{{"T", "b", 0}, 5'000'000'000}, {{"T", "b", 1}, 7}}));
+}
+
+TEST_F(ApacheOffsetsTest, Import_OffsetFileOrItsBackupExists_ChangesNothing) {
+  ASSERT_TRUE(Import("22 serialization::archive 12 0 0 0 0\n").ok());
+  ASSERT_TRUE(Import(Archive()).ok());
+  EXPECT_TRUE(Imported().empty());
+  ASSERT_TRUE(files_->Rename(target_, target_ + ".bak").ok());
+  ASSERT_TRUE(Import(Archive()).ok());
+  EXPECT_FALSE(files_->Exists(target_));
+}
+
+TEST_F(ApacheOffsetsTest, Import_Corrupt_FailsAndWritesNothing) {
+  for (size_t size = 0; size < Archive().size(); ++size)
+    EXPECT_EQ(Import(Archive().substr(0, size)).code(), StatusCode::kCorrupt) << size;
+  for (const std::string tail : {"9223372036854775807 0 0 0", "1 0 0 0 -1 {} 7", "1 0 0 0 1 x 7", "0 0 7"})
+    EXPECT_EQ(Import("22 serialization::archive 12 0 0 " + tail).code(), StatusCode::kCorrupt) << tail;
+  EXPECT_FALSE(files_->Exists(target_));
+}
+
+}  // namespace
+}  // namespace orbitmq::client::c
