@@ -6,7 +6,8 @@
 # Requires JDK 17, Maven, Go >= 1.24, pip and Node.js >= 18 with npm, and access to Maven Central, the Go
 # module proxy, PyPI and the npm registry. Creates java-5.5.0/, java-4.9.7/, server-4.9.7/, proxy/ and grpc/
 # (official jars), java-peer/ (classes built from java/src), loopback.so, go-peer, python/
-# (rocketmq-client-python), and grpc-python/, grpc-nodejs/ and grpc-go (the gRPC clients for these languages).
+# (rocketmq-client-python), cpp-client/ (rocketmq-client-cpp), and grpc-python/, grpc-nodejs/ and grpc-go
+# (the gRPC clients for these languages).
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -112,6 +113,13 @@ if ! stamp python "$here/python_requirements.txt"; then
     --dest "$target/python"
   tar -xzf "$target"/python/*.tar.gz -C "$target/python" --strip-components=1
   stamped python
+fi
+# This wheel bundles a build of rocketmq-client-cpp, for x86-64 only.
+if ! stamp cpp-client "$here/cpp_client_requirements.txt"; then
+  rm -rf "$target/cpp-client"
+  attempt python3 -m pip install --quiet --no-deps --require-hashes --platform manylinux1_x86_64 \
+    --root-user-action ignore -r "$here/cpp_client_requirements.txt" --target "$target/cpp-client"
+  stamped cpp-client
 fi
 # The wheels are specific to the version of Python.
 if ! stamp grpc-python "$here/grpc/requirements.txt" <(python3 --version); then

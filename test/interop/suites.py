@@ -11,6 +11,7 @@ from interop.suite_cluster import cluster
 from interop.suite_compression import compression
 from interop.suite_console import console
 from interop.suite_controller import controller
+from interop.suite_cpp_client import cpp_client
 from interop.suite_crossed import crossed
 from interop.suite_dedup import dedup
 from interop.suite_filters import filters
@@ -50,6 +51,7 @@ SUITES = {
     'access-control': access_control,
     'sdk': sdk,
     'c-api': c_api,
+    'cpp-client': cpp_client,
     'batches': batches,
     'light-queues': light_queues,
     'namespaces': namespaces,
