@@ -126,6 +126,7 @@ def run_applications(report, name, programs, servers):
                 if scenario != "thread_exit" or platform.thread_exit:
                     report.case(f"{name}: {scenario}, {linkage}", succeeds, f"application_{linkage}",
                                 scenario)
+            report.case(f"{name}: librocketmq from C++11, {linkage}", succeeds, f"cpp11_{linkage}")
         if "shared" in platform.linkages:
             report.case(f"{name}: librocketmq", succeeds, "rocketmq_shared")
 

@@ -11,10 +11,16 @@ target_link_libraries(application_shared PRIVATE OrbitMQ::client Threads::Thread
 add_executable(application_static application.cc)
 target_link_libraries(application_static PRIVATE OrbitMQ::client_static)
 
+include_directories("${SDK_PREFIX}/include")
+set(librocketmq "${SDK_PREFIX}/lib/librocketmq${CMAKE_SHARED_LIBRARY_SUFFIX}")
 add_executable(rocketmq_shared "${root}/example/c_api.c")
-target_include_directories(rocketmq_shared PRIVATE "${SDK_PREFIX}/include")
-target_link_libraries(rocketmq_shared PRIVATE "${SDK_PREFIX}/lib/librocketmq${CMAKE_SHARED_LIBRARY_SUFFIX}"
-  Threads::Threads)
+target_link_libraries(rocketmq_shared PRIVATE "${librocketmq}" Threads::Threads)
+add_executable(cpp11_shared "${root}/example/cpp11_api.cpp")
+target_link_libraries(cpp11_shared PRIVATE "${librocketmq}" Threads::Threads)
+add_executable(cpp11_static "${root}/example/cpp11_api.cpp")
+get_target_property(dependencies OrbitMQ::client_static INTERFACE_LINK_LIBRARIES)
+target_link_libraries(cpp11_static PRIVATE "${SDK_PREFIX}/lib/librocketmq.a" ${dependencies} ${CMAKE_DL_LIBS})
+set_target_properties(cpp11_shared cpp11_static PROPERTIES CXX_STANDARD 11)
 
 # The unit tests of the code that has a portable variant, linked with the modules in the build tree SDK_TREE.
 if(SDK_TREE)
