@@ -115,10 +115,11 @@ if ! stamp python "$here/python_requirements.txt"; then
   stamped python
 fi
 # This wheel bundles a build of rocketmq-client-cpp, for x86-64 only.
-if ! stamp cpp-client "$here/cpp_client_requirements.txt"; then
+if ! stamp cpp-client "$here/cpp_client_requirements.txt" "$here/cpp_client_locks.c"; then
   rm -rf "$target/cpp-client"
   attempt python3 -m pip install --quiet --no-deps --require-hashes --platform manylinux1_x86_64 \
     --root-user-action ignore -r "$here/cpp_client_requirements.txt" --target "$target/cpp-client"
+  gcc -shared -fPIC -o "$target/cpp-client/locks.so" "$here/cpp_client_locks.c"
   stamped cpp-client
 fi
 # The wheels are specific to the version of Python.

@@ -15,8 +15,9 @@ def cpp_client(context, report):
     cases = Cases(context.build, context.servers('ours'), work, 'cpp')
 
     def apache(name, topic, on=cases):
-        on.run([sys.executable, '-B', PEER, name], topic,
-               PYTHONPATH=os.path.join(context.peer_directory, 'cpp-client'))
+        package = os.path.join(context.peer_directory, 'cpp-client')
+        on.run([sys.executable, '-B', PEER, name], topic, PYTHONPATH=package,
+               LD_PRELOAD=os.path.join(package, 'locks.so'))
 
     def switch(name, on):
         apache(name, name, on)
