@@ -152,8 +152,8 @@ Result<std::shared_ptr<AnyProducer>> StartSdkProducer(CProducer& handle, Produce
   if (handle.checker == nullptr) return StartAnyProducer(std::move(options), {});
   return StartAnyProducer(std::move(options), [self = handle.self](const ReceivedMessage& received) {
     CMessageExt message(received);
-    const PythonCallScope scope(self->python_checker);
-    return ToSdkState(self->checker(self.get(), &message, self->checker_argument));
+    return ToSdkState(
+        InvokeCallback(self->python_checker, self->checker, self.get(), &message, self->checker_argument));
   });
 }
 

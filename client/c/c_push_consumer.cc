@@ -33,8 +33,8 @@ ConsumeResult DeliverToCallback(CPushConsumer& handle, std::span<const ReceivedM
   for (const ReceivedMessage& received : messages) {
     CMessageExt message(received);
     const MessageCallBack callback = handle.callback;
-    const PythonCallScope scope(handle.python_callback);
-    if (callback == nullptr || callback(&handle, &message) != E_CONSUME_SUCCESS)
+    if (callback == nullptr ||
+        InvokeCallback(handle.python_callback, callback, &handle, &message) != E_CONSUME_SUCCESS)
       return ConsumeResult::kReconsumeLater;
   }
   return ConsumeResult::kSuccess;

@@ -30,8 +30,8 @@ bool PythonIsExiting() {
   return probe != nullptr && probe() == 0;
 }
 
-void PythonCallScope::BlockIfExiting() const {
-  if (!python_ || !PythonIsExiting()) return;
+void BlockIfPythonIsExiting() {
+  if (!PythonIsExiting()) return;
   for (;;) pause();
 }
 

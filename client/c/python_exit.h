@@ -7,6 +7,8 @@
 // therefore blocks until the process ends, as threads do inside Python 3.14.
 #pragma once
 
+#include "common/env/thread_exit.h"
+
 namespace orbitmq::client::c {
 
 // Call when the application registers `callback`. Returns true if a Python interpreter is running and the
@@ -16,18 +18,19 @@ bool IsPythonCallback(void* callback);
 // Whether a Python callback was registered, and its interpreter has since begun to exit.
 bool PythonIsExiting();
 
-// Surrounds a call of a callback. For a Python callback, the constructor and the destructor never return once
-// PythonIsExiting(). The destructor also runs when the interpreter ends the thread with pthread_exit().
-class PythonCallScope final {
- public:
-  explicit PythonCallScope(bool python) : python_(python) { BlockIfExiting(); }
-  ~PythonCallScope() { BlockIfExiting(); }
-  PythonCallScope(const PythonCallScope&) = delete;
-  PythonCallScope& operator=(const PythonCallScope&) = delete;
+// Never returns once PythonIsExiting().
+void BlockIfPythonIsExiting();
 
- private:
-  void BlockIfExiting() const;
-  const bool python_;
-};
+// Calls `callback`. For a Python callback, it calls BlockIfPythonIsExiting() before and afterwards, even if
+// the interpreter ends the thread with pthread_exit().
+template <class Value, class... Arguments>
+Value InvokeCallback(bool python, Value (*callback)(Arguments...), Arguments... arguments) {
+  if (!python) return callback(arguments...);
+  BlockIfPythonIsExiting();
+  Value value{};
+  OnThreadExit([&] { value = callback(arguments...); }, BlockIfPythonIsExiting);
+  BlockIfPythonIsExiting();
+  return value;
+}
 
 }  // namespace orbitmq::client::c
