@@ -71,6 +71,7 @@ void PullConsumerCore::RunAfterSeeks(std::optional<MessageQueue> queue, Async<T>
   instance().loop().Post(
       [self = shared_from_this(), queue, start = Starter(std::move(task), std::move(done))]() mutable {
         CompletionGroup earlier([then = std::move(start)](const Result<Done>&) mutable { then(); });
+        if (!queue) self->commit_awaits_seeks_ = true;
         for (auto& [name, seeks] : self->seeks_) {
           if (!queue || name == *queue) seeks.back().push_back(earlier.Add());
         }
@@ -408,9 +409,12 @@ void PullConsumerCore::QueueSeek(const MessageQueue& queue, SeekTarget target, C
     if (const auto self = weak.lock()) self->Run<Done>(self->SeekTo(queue, target), std::move(then));
   };
   CompletionGroup previous(std::move(start));
-  auto& seeks = seeks_[queue];
-  if (!seeks.empty()) seeks.back().push_back(previous.Add());
-  seeks.emplace_back();
+  if (seeks_.empty()) commit_awaits_seeks_ = false;
+  // If this seek overtook a waiting commit, the commit would cover the messages that it skips.
+  for (auto& [name, seeks] : seeks_) {
+    if (name == queue || commit_awaits_seeks_) seeks.back().push_back(previous.Add());
+  }
+  seeks_[queue].emplace_back();
 }
 
 Async<Done> PullConsumerCore::SeekTo(MessageQueue queue, SeekTarget target) {

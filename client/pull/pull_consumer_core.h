@@ -144,6 +144,7 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   Timer poll_timer_;
   // For each unfinished seek, oldest first, the calls that wait for it.
   std::map<MessageQueue, std::deque<std::vector<Completion<Done>>>> seeks_;
+  bool commit_awaits_seeks_ = false;  // Stays set until seeks_ is empty.
   AssignedTopics assigned_topics_;
   std::map<MessageQueue, Timer>
       revocation_timers_;  // Revoked queues, kept for the application's final commit.

@@ -494,6 +494,17 @@ TEST_F(PullCoreTest, Commit_WaitedForASeekThatFailed_DoesNotCoverItsQueue) {
   EXPECT_EQ(CommittedOffset().value_or(0), 0);
 }
 
+TEST_F(PullCoreTest, Commit_WaitsForASeek_IsNotOvertakenByASeekInAnotherQueue) {
+  options_.auto_commit = false;
+  Join();
+  a_->fake.NeverRespondTo(RequestCode::kSearchOffsetByTimestamp);
+  core_->Seek(Queue(1), WallTime(), [](Result<Done>) {});
+  core_->CommitPositions([](Result<Done>) {});
+  EXPECT_TRUE(Seek(QueueEdge::kEnd).ok());
+  Run(seconds(10));
+  EXPECT_EQ(CommittedOffset().value_or(0), 0);
+}
+
 TEST_F(PullCoreTest, Shutdown_CallsWaitForASeek_FailsThemAll) {
   Join();
   a_->fake.NeverRespondTo(RequestCode::kGetMaxOffset);
