@@ -22,7 +22,7 @@ constexpr Duration kRejectionStallTimeout = std::chrono::milliseconds(100);
 
 void AsyncSend::Deliver() {
   permit.reset();  // Released first, so that the callback can send another message.
-  ticket.reset();
+  const OrderedKeys::CallbackScope scope(std::move(ticket));
   const SendCallback receiver = std::move(callback);
   if (!receiver) return;
   if (!outcome->ok()) {

@@ -4,6 +4,16 @@
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
+namespace {
+
+thread_local const OrderedKeys::Key* key_of_running_callback = nullptr;
+
+}  // namespace
+
+OrderedKeys::CallbackScope::CallbackScope(Ticket ticket)
+    : ticket_(std::move(ticket)), outer_(std::exchange(key_of_running_callback, ticket_.get())) {}
+
+OrderedKeys::CallbackScope::~CallbackScope() { key_of_running_callback = outer_; }
 
 OrderedKeys::Ticket OrderedKeys::Enter(Key key) {
   const MutexLock lock(mutex_);
@@ -37,11 +47,13 @@ Status OrderedKeys::Resume(const Key& key) {
   const MutexLock lock(mutex_);
   const auto entry = states_.find(key);
   if (entry == states_.end() || entry->second.cause.ok()) return {};
-  if (entry->second.tickets > 0) {
-    return {StatusCode::kBusy, StrCat("key '", Printable(key.sharding_key), "' has ", entry->second.tickets,
+  const size_t others = entry->second.tickets - (key_of_running_callback == &entry->first ? 1 : 0);
+  if (others > 0) {
+    return {StatusCode::kBusy, StrCat("key '", Printable(key.sharding_key), "' has ", others,
                                       " more failed sends; resume it in or after their last callback")};
   }
-  states_.erase(entry);
+  entry->second.cause = {};
+  if (entry->second.tickets == 0) states_.erase(entry);
   return {};
 }
 

@@ -25,10 +25,24 @@ class OrderedKeys final : public std::enable_shared_from_this<OrderedKeys> {
     std::string sharding_key;
     friend auto operator<=>(const Key&, const Key&) = default;
   };
-  // Held by a send from its call until the application receives its result. All tickets of a key that exist
-  // at the same time point to the same object.
+  // Held by a send from its call until the application has handled its result. All tickets of a key that
+  // exist at the same time point to the same object.
   using Ticket = std::shared_ptr<const Key>;
   Ticket Enter(Key key);
+
+  // Holds a ticket, which may be null, while the calling thread runs the send's callback. Only that thread
+  // can resume the key meanwhile.
+  class CallbackScope final {
+   public:
+    explicit CallbackScope(Ticket ticket);
+    ~CallbackScope();
+    CallbackScope(const CallbackScope&) = delete;
+    CallbackScope& operator=(const CallbackScope&) = delete;
+
+   private:
+    const Ticket ticket_;
+    const Key* const outer_;
+  };
 
   // Does nothing if the key is already blocked.
   void Block(const Ticket& ticket, const Status& cause);

@@ -334,8 +334,8 @@ class ORBITMQ_EXPORT Producer final {
   //
   // Errors:
   //
-  // - kBusy: the callbacks of some of the key's sends have not started, so the application has not seen all
-  //   failed messages. The call succeeds in the last of these callbacks, and after it.
+  // - kBusy: the callbacks of some of the key's sends have not returned, so the application has not seen all
+  //   failed messages. The call succeeds in the last of these callbacks, and after Flush().
   // - kFailedPrecondition: the producer is not ordered, or is shut down.
   Status ResumeKey(const std::string& topic, const std::string& sharding_key);
 

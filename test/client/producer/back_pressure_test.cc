@@ -151,6 +151,22 @@ TEST_F(BackPressureTest, Ordered_ThreadsResumeTheirKeys_AndKeepTheirOrder) {
   EXPECT_EQ(Join(stored, ""), "ABCDEFGHIJKLMNOPabcdefghijklmnop");
 }
 
+TEST_F(BackPressureTest, Ordered_LastCallbackIsRunning_OnlyItCanResumeTheKey) {
+  Producer producer =
+      Producer::Start(
+          {.client = {.namesrv_addr = fake_->address().ToString()}, .group = "p", .ordered = true})
+          .value();
+  std::vector<StatusCode> codes;
+  const auto resume = [&] { codes.push_back(producer.ResumeKey("T", "k").code()); };
+  producer.SendAsync(NewMessage(""), {.sharding_key = "k"}, [&](const SendOutcome&) {
+    std::thread(resume).join();
+    resume();
+  });
+  ASSERT_TRUE(producer.Flush(Millis(60'000)).ok());
+  EXPECT_EQ(codes, (std::vector{StatusCode::kBusy, StatusCode::kOk}));
+  EXPECT_TRUE(producer.Send(NewMessage("x"), {.sharding_key = "k"}).ok());
+}
+
 // AsyncBudgetTest covers how the window adapts to a link.
 TEST_F(BackPressureTest, SendAsync_LinkNotYetProven_AdmitsFarLessThanTheMemoryBudget) {
   Producer producer = Start(65536);
