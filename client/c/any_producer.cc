@@ -57,10 +57,9 @@ Result<std::shared_ptr<AnyProducer>> StartAnyProducer(ProducerOptions options, T
   return share(Producer::Start(std::move(options)));
 }
 
-Status StopAnyProducer(const std::shared_ptr<AnyProducer>& producer) {
-  if (!producer) return {};
-  auto* transactional = std::get_if<TransactionProducer>(producer.get());
-  if (transactional == nullptr) return StopClient(std::get<Producer>(*producer));
+Status StopAnyProducer(AnyProducer& producer) {
+  auto* transactional = std::get_if<TransactionProducer>(&producer);
+  if (transactional == nullptr) return StopClient(std::get<Producer>(producer));
   // A shutdown inside a local transaction would wait for that transaction.
   return StopClient(*transactional, transactional != producer_in_transaction);
 }

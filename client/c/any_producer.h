@@ -20,8 +20,8 @@ void SetCompressLevel(ProducerOptions& options, int level);
 
 // Starts a transaction producer if there is a checker, and otherwise an ordinary one.
 Result<std::shared_ptr<AnyProducer>> StartAnyProducer(ProducerOptions options, TransactionChecker checker);
-// See StopClient. `producer` may be null.
-Status StopAnyProducer(const std::shared_ptr<AnyProducer>& producer);
+// See StopClient.
+Status StopAnyProducer(AnyProducer& producer);
 
 // Returns the queues for a selector (at least one), including those that brokers would create for a new
 // topic. The SDK's own selectors do not fit: for asynchronous sends they run later, on another thread, when

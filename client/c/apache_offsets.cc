@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string_view>
 
 #include "common/base/strings.h"
@@ -71,6 +72,36 @@ std::optional<std::string> ToOffsetTable(std::string_view archive) {
   return proto::EncodeBody(*table);
 }
 
+Status CorruptOffsets(const std::string& path) {
+  return {StatusCode::kCorrupt,
+          StrCat(path, " is corrupt; restore it, or delete it to start without its offsets")};
+}
+
+// Returns the lowest offset of each queue in the numbered files, whose consumers may be running.
+Result<proto::ResetOffsetBody> LowestOffsets(FileSystem& files, const std::string& directory) {
+  const auto entries = files.List(directory);
+  if (!entries.ok()) return entries.status();
+  std::set<std::string> paths;
+  for (const DirEntry& entry : *entries) {
+    // Any suffix counts, because the file itself is briefly absent during a write.
+    if (entry.name.starts_with("offsets-"))
+      paths.insert(StrCat(directory, "/", entry.name.substr(0, entry.name.find('.')), ".json"));
+  }
+  proto::ResetOffsetBody lowest;
+  for (const std::string& path : paths) {
+    const auto text = ReadFileOrBackup(files, path, kArchiveBytesMax);
+    if (text.status().code() == StatusCode::kNotFound) continue;
+    if (!text.ok()) return text.status();
+    const auto body = proto::DecodeBody<proto::ResetOffsetBody>(*text);
+    if (!body.ok()) return CorruptOffsets(path);
+    for (const auto& [queue, offset] : body->offset_table) {
+      int64_t& kept = lowest.offset_table.try_emplace(queue, offset).first->second;
+      kept = std::min(kept, offset);
+    }
+  }
+  return lowest;
+}
+
 // Returns nullopt after a temporary failure.
 std::optional<std::string> ApacheLocalAddress() {
   char name[256] = {};
@@ -111,17 +142,22 @@ Result<std::string> FindOffsetDirectory(FileSystem& files, const std::string& ro
   return directory_for("");
 }
 
-Status ImportApacheOffsets(FileSystem& files, const std::string& offset_file) {
-  const std::string source = DirectoryOf(offset_file) + "/offsets.Json";
-  if (!files.Exists(source)) return {};
+Status SeedOffsetFile(FileSystem& files, const std::string& offset_file) {
+  const std::string directory = DirectoryOf(offset_file);
+  if (!files.Exists(directory)) return {};
   const auto lock = files.Lock(offset_file + ".lock");
   if (!lock.ok()) return lock.status();
   if (files.Exists(offset_file) || files.Exists(offset_file + ".bak")) return {};
+  const auto lowest = LowestOffsets(files, directory);
+  if (!lowest.ok()) return lowest.status();
+  if (!lowest->offset_table.empty())
+    return WriteFileAtomically(files, offset_file, proto::EncodeBody(*lowest));
+  const std::string source = directory + "/offsets.Json";
+  if (!files.Exists(source)) return {};
   const auto archive = ReadWholeFile(files, source, kArchiveBytesMax);
   if (!archive.ok()) return archive.status();
   if (const auto table = ToOffsetTable(*archive)) return WriteFileAtomically(files, offset_file, *table);
-  return {StatusCode::kCorrupt,
-          StrCat(source, " is corrupt; restore it, or delete it to start without its offsets")};
+  return CorruptOffsets(source);
 }
 
 }  // namespace orbitmq::client::c

@@ -18,10 +18,11 @@ namespace orbitmq::client::c {
 Result<std::string> FindOffsetDirectory(FileSystem& files, const std::string& root,
                                         std::string_view consumer);
 
-// Creates `offset_file` (see PushConsumerOptions) from Apache's file in the same directory, if only that one
-// exists. Apache's file stays, for other processes and for a rollback.
+// Creates `offset_file` (see PushConsumerOptions), unless it exists, from the other files in its directory:
+// with the lowest offset of each queue in the numbered files or, if they have none, from Apache's file. That
+// file stays, for a rollback.
 //
-// Returns kCorrupt if Apache's file is corrupt, and kAlreadyExists if another consumer holds `offset_file`.
-Status ImportApacheOffsets(FileSystem& files, const std::string& offset_file);
+// Returns kCorrupt if a source is corrupt, and kAlreadyExists if another consumer holds `offset_file`.
+Status SeedOffsetFile(FileSystem& files, const std::string& offset_file);
 
 }  // namespace orbitmq::client::c

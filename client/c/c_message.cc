@@ -74,7 +74,7 @@ Status ApplyProperty(const std::string& name, const std::string& value, Message&
     const auto number = ParseInt<int32_t>(value);
     if (!number) return InvalidValue(name, value, "a 32-bit integer");
     if (name == kPriorityProperty) out.priority = *number;
-    if (name == property::kDelayTimeLevel) out.delay_level = *number;
+    if (name == property::kDelayTimeLevel) out.delay_level = *number < 0 ? 0 : *number;
     if (name == property::kTimerDelaySec) out.deliver_after = Millis(int64_t{*number} * 1000);
   } else if (name == property::kTimerDelayMs || name == property::kTimerDeliverMs) {
     const auto number = ParseInt<int64_t>(value);

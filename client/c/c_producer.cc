@@ -25,7 +25,7 @@
 struct CProducer final
     : orbitmq::client::c::Handle<CProducer, orbitmq::client::c::AnyProducer, orbitmq::ProducerOptions> {
   static constexpr const char* kName = "producer";
-  orbitmq::Status Shutdown() { return orbitmq::client::c::StopAnyProducer(TakeClient()); }
+  orbitmq::Status Shutdown() { return Stop(orbitmq::client::c::StopAnyProducer); }
 
   std::atomic<int> send_timeout_ms{3000};
   // Immutable. Null unless this is a transaction producer.
@@ -35,7 +35,7 @@ struct CProducer final
 };
 
 // rocketmq-client-cpp exports this function, but its headers do not declare it.
-ROCKETMQCLIENT_API int SetProducerCompressMsgBodyOverHowmuch(CProducer* producer, int bytes);
+ROCKETMQ_C_LINKAGE int SetProducerCompressMsgBodyOverHowmuch(CProducer* producer, int bytes);
 
 namespace orbitmq::client::c {
 namespace {
@@ -70,8 +70,10 @@ Status StoreResult(const Result<SendResult>& result, CSendResult* out) {
 
 // Adapts a pair of C callbacks, which also receive `extra`.
 template <class OnSuccess, class OnFailure, class... Extra>
-SendCallback ToSendCallback(OnSuccess on_success, OnFailure on_failure, Extra... extra) {
+SendCallback ToSendCallback(const CProducer* handle, OnSuccess on_success, OnFailure on_failure,
+                            Extra... extra) {
   return [=](const Result<SendResult>& result) {
+    const HandleCallbackScope scope(handle);
     if (result.ok()) return on_success(ToCResult(*result), extra...);
     CMQException error{};
     error.error = result.status().wire_code();
@@ -102,6 +104,7 @@ Status WithProducer(CProducer& handle, Fn send) {
 // Calls `send(Sender&, Message, SendOptions)`.
 template <class Sender = Producer, class Fn>
 Status WithMessage(CProducer& handle, const CMessage& message, Fn send) {
+  if (Status valid = handle.CheckTopic(message.topic); !valid.ok()) return valid;
   return WithProducer<Sender>(handle, [&](Sender& sender, SendOptions options) {
     auto converted = ToMessage(message);
     return converted.ok() ? send(sender, *std::move(converted), std::move(options)) : converted.status();
@@ -117,6 +120,7 @@ struct Selection {
 // Like WithMessage, with the selected queue in the options.
 template <class Fn>
 Status WithSelectedQueue(CProducer& handle, Selection selection, Fn send) {
+  if (Status valid = handle.CheckTopic(selection.message->topic); !valid.ok()) return valid;
   return WithProducer(handle, [&](Producer& producer, SendOptions options) {
     const auto queues = QueuesForSelector(producer, selection.message->topic);
     if (!queues.ok()) return queues.status();
@@ -151,6 +155,7 @@ Result<std::shared_ptr<AnyProducer>> StartSdkProducer(CProducer& handle, Produce
   options.send_timeout = Millis(handle.send_timeout_ms);
   if (handle.checker == nullptr) return StartAnyProducer(std::move(options), {});
   return StartAnyProducer(std::move(options), [self = handle.self](const ReceivedMessage& received) {
+    const HandleCallbackScope scope(self.get());
     CMessageExt message(received);
     return ToSdkState(
         InvokeCallback(self->python_checker, self->checker, self.get(), &message, self->checker_argument));
@@ -250,6 +255,7 @@ int SendBatchMessage(CProducer* producer, CBatchMessage* batch, CSendResult* res
   const auto send = [&](Producer& sender, SendOptions options) {
     std::vector<Message> messages;
     for (const CMessage& message : batch->messages) {
+      if (Status valid = producer->CheckTopic(message.topic); !valid.ok()) return valid;
       auto converted = ToMessage(message);
       if (!converted.ok()) return converted.status();
       messages.push_back(*std::move(converted));
@@ -315,7 +321,8 @@ int SendMessageAsync(CProducer* producer, CMessage* message, CSendSuccessCallbac
       {__func__, PRODUCER_SEND_ASYNC_FAILED},
       {{"producer", producer}, {"message", message}, {"on_success", on_success}, {"on_failure", on_failure}},
       [&] {
-        return WithMessage(*producer, *message, SendAsyncStep(ToSendCallback(on_success, on_failure)));
+        return WithMessage(*producer, *message,
+                           SendAsyncStep(ToSendCallback(producer, on_success, on_failure)));
       });
 }
 
@@ -323,7 +330,7 @@ int SendAsync(CProducer* producer, CMessage* message, COnSendSuccessCallback on_
               COnSendExceptionCallback on_failure, void* argument) {
   const auto send = [&] {
     return WithMessage(*producer, *message,
-                       SendAsyncStep(ToSendCallback(on_success, on_failure, message, argument)));
+                       SendAsyncStep(ToSendCallback(producer, on_success, on_failure, message, argument)));
   };
   return Call(
       {__func__, PRODUCER_SEND_ASYNC_FAILED},
@@ -336,7 +343,7 @@ int SendMessageOrderlyAsync(CProducer* producer, CMessage* message, QueueSelecto
                             CSendExceptionCallback on_failure) {
   const auto send = [&] {
     return WithSelectedQueue(*producer, {selector, message, argument},
-                             SendAsyncStep(ToSendCallback(on_success, on_failure)));
+                             SendAsyncStep(ToSendCallback(producer, on_success, on_failure)));
   };
   return Call({__func__, PRODUCER_SEND_ORDERLYASYNC_FAILED},
               {{"producer", producer},
@@ -350,6 +357,7 @@ int SendMessageOrderlyAsync(CProducer* producer, CMessage* message, QueueSelecto
 int SendMessageTransaction(CProducer* producer, CMessage* message, CLocalTransactionExecutorCallback executor,
                            void* argument, CSendResult* result) {
   const auto send = [&](TransactionProducer& sender, Message converted, SendOptions options) {
+    const HandleCallbackScope scope(producer);
     return RunTransaction(sender, std::move(converted), std::move(options), [&](const SendResult& half) {
       *result = ToCResult(half);
       message->id = half.message_id;

@@ -16,7 +16,7 @@ struct CPullConsumer final : orbitmq::client::c::Handle<CPullConsumer, orbitmq::
                                                         orbitmq::PullConsumerOptions> {
   static constexpr const char* kName = "consumer";
   orbitmq::Status Shutdown() {
-    TakeClient();
+    DropClients();  // There are no callbacks to wait for.
     return {};
   }
 };
@@ -95,6 +95,7 @@ int FetchSubscriptionMessageQueues(CPullConsumer* consumer, const char* topic, C
   if (queues != nullptr) *queues = nullptr;
   if (count != nullptr) *count = 0;
   const auto fetch = [&] {
+    if (Status valid = consumer->CheckTopic(topic); !valid.ok()) return valid;
     const auto puller = consumer->Running();
     if (!puller.ok()) return puller.status();
     const auto found = (*puller)->Queues(topic);
@@ -128,6 +129,7 @@ CPullResult Pull(CPullConsumer* consumer, const CMessageQueue* queue, const char
                               .tags = tags,
                               .offset = offset,
                               .count = count};
+    if (Status valid = consumer->CheckTopic(request.queue.topic); !valid.ok()) return valid;
     if (Status valid = request.Check(); !valid.ok()) return valid;
     const auto puller = consumer->Running();
     if (!puller.ok()) return puller.status();

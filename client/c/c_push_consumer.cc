@@ -15,8 +15,7 @@ struct CPushConsumer final
     : orbitmq::client::c::Handle<CPushConsumer, orbitmq::PushConsumer, orbitmq::PushConsumerOptions> {
   static constexpr const char* kName = "consumer";
   orbitmq::Status Shutdown() {
-    const auto running = TakeClient();
-    return running ? orbitmq::client::c::StopClient(*running) : orbitmq::Status();
+    return Stop([](auto& running) { return orbitmq::client::c::StopClient(running); });
   }
 
   // Written under the mutex, and read by the listener without it.
@@ -30,6 +29,7 @@ namespace {
 enum class CallbackKind : uint8_t { kConcurrent, kOrderly };
 
 ConsumeResult DeliverToCallback(CPushConsumer& handle, std::span<const ReceivedMessage> messages) {
+  const HandleCallbackScope scope(&handle);
   for (const ReceivedMessage& received : messages) {
     CMessageExt message(received);
     const MessageCallBack callback = handle.callback;
@@ -117,6 +117,7 @@ int StartPushConsumer(CPushConsumer* consumer) {
 
 int Subscribe(CPushConsumer* consumer, const char* topic, const char* tags) {
   return Call({__func__}, {{"consumer", consumer}, {"topic", topic}, {"tags", tags}}, [&] {
+    if (Status valid = consumer->CheckTopic(topic); !valid.ok()) return valid;
     const MutexLock lock(consumer->mutex);
     return AddSubscription(consumer->options, consumer->client.get(), {.topic = topic, .expression = tags});
   });

@@ -11,6 +11,7 @@
 #include <pwd.h>
 
 #include "client/c/boundary.h"
+#include "client/runtime/name_space.h"
 #include "common/base/strings.h"
 #include "common/config/config.h"
 #include "common/env/posix_file_system.h"
@@ -72,6 +73,10 @@ Status ApplyTlsFile(const std::string& chosen_path, ClientTlsOptions& out) {
 }
 
 Status ApplyLog(const ClientSettings& settings, ClientOptions& out) {
+  if (settings.log_off) {
+    out.log_to_stderr = false;
+    return {};
+  }
   LogFileOptions file = settings.log;
   if (file.directory.empty()) file.directory = EnvironmentVariable("ROCKETMQ_CLIENT_LOG_DIR");
   if (file.directory.empty()) {
@@ -88,6 +93,17 @@ Status ApplyLog(const ClientSettings& settings, ClientOptions& out) {
 }
 
 }  // namespace
+
+Status CheckUnambiguous(std::string_view name_space, const std::string& name) {
+  if (name_space.empty() || name.find(name_space) == std::string::npos) return {};
+  const std::string qualified = Namespace(name_space).Qualify(name);
+  if (qualified == name) return {};
+  return {
+      StatusCode::kInvalidArgument,
+      StrCat("'", Printable(name), "' contains the namespace, so rocketmq-client-cpp would not prefix it; ",
+             "to keep that name, set no namespace and write all names in full; otherwise write '",
+             Printable(qualified), "'")};
+}
 
 Result<std::string> PathInHome(std::string_view relative) {
   if (const std::string home = EnvironmentVariable("HOME"); !home.empty()) return StrCat(home, "/", relative);
@@ -129,6 +145,7 @@ Status ClientSettings::SetLogRotation(int count, long mebibytes) {
 Status ClientSettings::SetLogLevel(CLogLevel level) {
   if (Status valid = CheckArgument("level", level, E_LOG_LEVEL_FATAL, E_LOG_LEVEL_LEVEL_NUM); !valid.ok())
     return valid;
+  log_off = level == E_LOG_LEVEL_FATAL;  // No line has that level.
   log_level = level <= E_LOG_LEVEL_ERROR  ? ClientLogLevel::kError
               : level == E_LOG_LEVEL_WARN ? ClientLogLevel::kWarn
               : level == E_LOG_LEVEL_INFO ? ClientLogLevel::kInfo

@@ -28,6 +28,7 @@ struct ClientSettings {
   bool tls = false;
   std::string tls_file;
   bool log_requested = false;
+  bool log_off = false;
   LogFileOptions log;
   ClientLogLevel log_level = ClientLogLevel::kInfo;
 
@@ -40,6 +41,10 @@ struct ClientSettings {
   // Returns the SDK's options. Reads the TLS file and creates the log file.
   Result<ClientOptions> Resolve() const;
 };
+
+// Rejects a topic or group that the SDK would prefix with the namespace, but rocketmq-client-cpp would not:
+// its NameSpaceUtil::hasNameSpace accepts the namespace anywhere in a name.
+Status CheckUnambiguous(std::string_view name_space, const std::string& name);
 
 // Returns `relative` under the user's home directory.
 Result<std::string> PathInHome(std::string_view relative);

@@ -8,6 +8,7 @@
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "client/c/boundary.h"
 #include "client/c/client_settings.h"
@@ -16,6 +17,28 @@
 #include "orbitmq/version.h"
 
 namespace orbitmq::client::c {
+
+// Marks this thread as running application code for which a shutdown of `handle` would wait.
+class HandleCallbackScope final {
+ public:
+  explicit HandleCallbackScope(const void* handle)
+      : handle_(handle), outer_(std::exchange(innermost_, this)) {}
+  ~HandleCallbackScope() { innermost_ = outer_; }
+  HandleCallbackScope(const HandleCallbackScope&) = delete;
+  HandleCallbackScope& operator=(const HandleCallbackScope&) = delete;
+
+  static bool Inside(const void* handle) {
+    for (const auto* scope = innermost_; scope != nullptr; scope = scope->outer_) {
+      if (scope->handle_ == handle) return true;
+    }
+    return false;
+  }
+
+ private:
+  static inline thread_local const HandleCallbackScope* innermost_ = nullptr;
+  const void* const handle_;
+  const HandleCallbackScope* const outer_;
+};
 
 // Collects options until it is started, and then owns a `Client` of the SDK until it is shut down. `Self` is
 // the type that C code points to, and `Options` are those of the `Client`.
@@ -29,6 +52,9 @@ struct Handle {
   ClientSettings settings ORBITMQ_GUARDED_BY(mutex);
   Options options ORBITMQ_GUARDED_BY(mutex);
   std::shared_ptr<Client> client ORBITMQ_GUARDED_BY(mutex);  // Null unless running.
+  // Clients whose shutdown has begun, and whose callbacks may still run.
+  std::vector<std::shared_ptr<Client>> stopping ORBITMQ_GUARDED_BY(mutex);
+  std::string name_space ORBITMQ_GUARDED_BY(mutex);  // That of `client`.
   // A C application's reference. The client's callbacks hold copies, so they may destroy the handle.
   std::shared_ptr<Self> self;
 
@@ -51,6 +77,12 @@ struct Handle {
     return Status(StatusCode::kFailedPrecondition, "the client is not running; start it first");
   }
 
+  // See CheckUnambiguous. Accepts any topic unless the client is running.
+  Status CheckTopic(const std::string& topic) {
+    const MutexLock lock(mutex);
+    return client ? CheckUnambiguous(name_space, topic) : Status();
+  }
+
   // Unless the client is running, calls `start(Options)`, which returns a Result<shared_ptr<Client>>.
   template <class Fn>
   Status Start(Fn start) {
@@ -58,6 +90,13 @@ struct Handle {
     if (client) return {};
     auto resolved = settings.Resolve();
     if (!resolved.ok()) return resolved.status();
+    name_space = resolved->name_space;
+    if (Status valid = CheckUnambiguous(name_space, settings.group); !valid.ok()) return valid;
+    if constexpr (requires(Options all) { all.subscriptions; }) {
+      for (const auto& subscription : options.subscriptions) {
+        if (Status valid = CheckUnambiguous(name_space, subscription.topic); !valid.ok()) return valid;
+      }
+    }
     Options complete = options;
     complete.client = *std::move(resolved);
     complete.group = settings.group;
@@ -66,10 +105,33 @@ struct Handle {
     return started.status();
   }
 
-  // Returns the client, or null if it is not running, and leaves the handle ready for another start.
-  std::shared_ptr<Client> TakeClient() {
+  // Calls `stop(Client&)`, which returns a Status, for the running client, and leaves the handle ready for
+  // another start. Outside the handle's callbacks, also calls it to wait for every unfinished shutdown.
+  template <class Fn>
+  Status Stop(Fn stop) {
+    const bool outside = !HandleCallbackScope::Inside(static_cast<Self*>(this));
+    std::vector<std::shared_ptr<Client>> targets;
+    {
+      const MutexLock lock(mutex);
+      if (client) targets.push_back(client);
+      if (outside) targets.insert(targets.end(), stopping.begin(), stopping.end());
+      if (client) stopping.push_back(std::move(client));
+    }
+    Status result;
+    for (const auto& target : targets) {
+      if (Status stopped = stop(*target); result.ok()) result = stopped;
+      const MutexLock lock(mutex);
+      if (outside) std::erase(stopping, target);
+    }
+    return result;
+  }
+
+  // Releases all clients, whose callbacks may own the handle.
+  void DropClients() {
+    std::vector<std::shared_ptr<Client>> dropped;  // Destroyed outside the lock.
     const MutexLock lock(mutex);
-    return std::move(client);
+    dropped.swap(stopping);
+    dropped.push_back(std::move(client));
   }
 
   // Calls `change(ClientSettings&)` or `change(Options&)`, which returns a Status, if the client is not
@@ -126,7 +188,9 @@ int SetText(const char* function, Self* handle, std::string ClientSettings::*fie
   int Destroy##Kind(C##Kind* handle) {                                                                     \
     return Call({__func__}, {{C##Kind::kName, handle}}, [&] {                                              \
       const std::shared_ptr<C##Kind> owned = std::move(handle->self);                                      \
-      return owned->Shutdown();                                                                            \
+      const Status stopped = owned->Shutdown();                                                            \
+      owned->DropClients();                                                                                \
+      return stopped;                                                                                      \
     });                                                                                                    \
   }                                                                                                        \
   const char* Show##Kind##Version(C##Kind* handle) {                                                       \

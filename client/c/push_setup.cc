@@ -36,7 +36,7 @@ Result<PushConsumer> StartBroadcasting(PushConsumerOptions options, const Messag
   if (!directory.ok()) return directory.status();
   for (int number = 1;; ++number) {
     options.offset_file = StrCat(*directory, "/offsets-", number, ".json");
-    const Status imported = ImportApacheOffsets(*files, options.offset_file);
+    const Status imported = SeedOffsetFile(*files, options.offset_file);
     auto consumer = imported.ok() ? PushConsumer::Start(options, listener) : imported;
     if (consumer.status().code() != StatusCode::kAlreadyExists || number == kOffsetFilesMax) return consumer;
   }

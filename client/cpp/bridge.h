@@ -50,14 +50,14 @@ struct Bridge {
   static void CheckFixed(const MQClient& client, std::string_view setter, bool changes);
 };
 
-// Calls `stop(client)` when the last copy of a client object is destroyed. Releasing the client would not be
+// Calls Handle::Stop when the last copy of a client object is destroyed. Releasing the client would not be
 // enough: a callback may hold a reference to it, and would then outlive the object. During exit(), however, a
 // callback may never return.
 template <class Handle, class Fn>
 void ReleaseClient(const std::shared_ptr<Handle>& handle, Fn stop) {
   if (handle.use_count() > 1) return;
-  const auto client = handle->TakeClient();
-  if (client && !orbitmq::client::ProcessIsExiting()) (void)stop(client);
+  if (!orbitmq::client::ProcessIsExiting()) (void)handle->Stop(stop);
+  handle->DropClients();
 }
 
 }  // namespace rocketmq::internal

@@ -108,11 +108,12 @@ void RecordId(MQMessage& message, const std::string& id) {
   message.setProperty(std::string(orbitmq::property::kUniqueKey), id);
 }
 
-orbitmq::SendCallback ToSdkCallback(SendCallback* callback) {
+orbitmq::SendCallback ToSdkCallback(const ProducerHandle* handle, SendCallback* callback) {
   if (callback == nullptr) return {};
   // Asked now, because a callback of the other type may delete itself.
   const bool owned = callback->getSendCallbackType() == autoDeleteSendCallback;
-  return [callback, owned](const Result<orbitmq::SendResult>& outcome) {
+  return [handle, callback, owned](const Result<orbitmq::SendResult>& outcome) {
+    const c::HandleCallbackScope scope(handle);
     const std::unique_ptr<SendCallback> owner(owned ? callback : nullptr);
     if (outcome.ok()) {
       SendResult result = ToSendResult(*outcome);
@@ -134,7 +135,7 @@ orbitmq::TransactionState ToSdkState(LocalTransactionState state) {
 class SendCall final {
  public:
   SendCall(const MQProducer& settings, ProducerHandle& handle)
-      : settings_(settings), running_(internal::ValueOrThrow(handle.Running())) {}
+      : settings_(settings), handle_(handle), running_(internal::ValueOrThrow(handle.Running())) {}
 
   SendCall& To(const MQMessageQueue& queue) {
     queue_ = queue;
@@ -143,6 +144,7 @@ class SendCall final {
 
   Status TrySelect(const MQMessage& message, MessageQueueSelector* selector, void* argument) {
     if (selector == nullptr) internal::ThrowMisuse("the selector must not be null");
+    internal::ThrowIfFailed(handle_.CheckTopic(message.getTopic()));
     const auto queues = c::QueuesForSelector(producer(), message.getTopic());
     if (queues.ok()) queue_ = selector->select(internal::FromSdk(*queues), message, argument);
     return queues.status();
@@ -171,7 +173,7 @@ class SendCall final {
     // The SDK would report an invalid message only to the callback, and there may be none.
     internal::ThrowIfFailed(
         orbitmq::client::CheckMessage(converted, {.message_bytes_max = MessageBytesMaxOf(settings_)}));
-    producer().SendAsync(std::move(converted), OptionsFor(message), ToSdkCallback(callback));
+    producer().SendAsync(std::move(converted), OptionsFor(message), ToSdkCallback(&handle_, callback));
   }
 
   void SendOneway(const MQMessage& message) {
@@ -182,6 +184,7 @@ class SendCall final {
   orbitmq::Producer& producer() { return std::get<orbitmq::Producer>(*running_); }
 
   orbitmq::SendOptions OptionsFor(const MQMessage& message) const {
+    internal::ThrowIfFailed(handle_.CheckTopic(message.getTopic()));
     orbitmq::SendOptions options{.timeout = TimeoutOf(settings_)};
     if (queue_)
       options.queue =
@@ -190,6 +193,7 @@ class SendCall final {
   }
 
   const MQProducer& settings_;
+  ProducerHandle& handle_;
   const std::shared_ptr<c::AnyProducer> running_;
   std::optional<MQMessageQueue> queue_;
 };
@@ -203,7 +207,7 @@ MQProducer::~MQProducer() { internal::ReleaseClient(handle_, c::StopAnyProducer)
 
 bool MQProducer::HasSdkClient() const { return handle_->Running().ok(); }
 
-void MQProducer::shutdown() { internal::ThrowIfFailed(c::StopAnyProducer(handle_->TakeClient())); }
+void MQProducer::shutdown() { internal::ThrowIfFailed(handle_->Stop(c::StopAnyProducer)); }
 
 void MQProducer::setMaxMessageSize(int bytes) {
   internal::Bridge::CheckFixed(*this, __func__, bytes != message_bytes_max_);
@@ -280,13 +284,15 @@ void DefaultMQProducer::sendOneway(MQMessage& message, MessageQueueSelector* sel
 TransactionMQProducer::TransactionMQProducer(const std::string& group) : MQProducer(group) {}
 
 void TransactionMQProducer::start() {
-  StartWith(*this, *handle_, [slot = handle_->listener](const orbitmq::ReceivedMessage& received) {
-    const auto listener = slot->Get();
-    if (!listener) return orbitmq::TransactionState::kUnknown;
-    MQMessageExt message = internal::FromSdk(std::span(&received, 1)).front();
-    message.setTransactionId(message.getMsgId());
-    return ToSdkState(listener->checkLocalTransaction(message));
-  });
+  StartWith(*this, *handle_,
+            [handle = handle_.get(), slot = handle_->listener](const orbitmq::ReceivedMessage& received) {
+              const c::HandleCallbackScope scope(handle);
+              const auto listener = slot->Get();
+              if (!listener) return orbitmq::TransactionState::kUnknown;
+              MQMessageExt message = internal::FromSdk(std::span(&received, 1)).front();
+              message.setTransactionId(message.getMsgId());
+              return ToSdkState(listener->checkLocalTransaction(message));
+            });
 }
 
 void TransactionMQProducer::setTransactionListener(TransactionListener* listener) {
@@ -301,6 +307,8 @@ TransactionSendResult TransactionMQProducer::sendMessageInTransaction(MQMessage&
   const auto listener = getTransactionListener();
   if (!listener) internal::ThrowMisuse("the producer has no listener; call setTransactionListener() first");
   const auto running = internal::ValueOrThrow(handle_->Running());
+  internal::ThrowIfFailed(handle_->CheckTopic(message.getTopic()));
+  const c::HandleCallbackScope scope(handle_.get());
   TransactionSendResult result;
   const auto work = [&](const orbitmq::SendResult& half) {
     RecordId(message, half.message_id);

@@ -25,6 +25,11 @@ constexpr std::chrono::seconds kBlockingPullWait(20);
 constexpr int64 kNoOffset = -1;
 constexpr int64 kOffsetQueryFailed = -2;
 
+orbitmq::Status StopPuller(c::QueuePuller& puller) {
+  puller.Stop();
+  return {};
+}
+
 PullResult ToPullResult(const c::PulledMessages& pulled) {
   PullResult out(OFFSET_ILLEGAL, pulled.next_offset, pulled.range.begin, pulled.range.end);
   if (pulled.status == orbitmq::net::PullStatus::kFound) out.pullStatus = FOUND;
@@ -36,6 +41,7 @@ PullResult ToPullResult(const c::PulledMessages& pulled) {
 
 PullResult PullAndWait(internal::PullHandle& handle, const c::PullRequest& request) {
   internal::ThrowIfFailed(request.Check());
+  internal::ThrowIfFailed(handle.CheckTopic(request.queue.topic));
   const auto puller = internal::ValueOrThrow(handle.Running());
   const auto pulled = puller->Pull(request);
   if (pulled.ok()) return ToPullResult(*pulled);
@@ -46,7 +52,10 @@ PullResult PullAndWait(internal::PullHandle& handle, const c::PullRequest& reque
 void PullWithCallback(internal::PullHandle& handle, const c::PullRequest& request, PullCallback* callback) {
   if (callback == nullptr) internal::ThrowMisuse("the callback must not be null");
   internal::ThrowIfFailed(request.Check());
-  const auto deliver = [callback, source = request.queue](const orbitmq::Result<c::PulledMessages>& pulled) {
+  internal::ThrowIfFailed(handle.CheckTopic(request.queue.topic));
+  const auto deliver = [owner = &handle, callback,
+                        source = request.queue](const orbitmq::Result<c::PulledMessages>& pulled) {
+    const c::HandleCallbackScope scope(owner);
     if (pulled.ok()) {
       MQMessageQueue queue = internal::FromSdk(source);
       PullResult result = ToPullResult(*pulled);
@@ -64,21 +73,18 @@ void PullWithCallback(internal::PullHandle& handle, const c::PullRequest& reques
 DefaultMQPullConsumer::DefaultMQPullConsumer(const std::string& group)
     : MQClient(group), handle_(std::make_shared<internal::PullHandle>()) {}
 
-DefaultMQPullConsumer::~DefaultMQPullConsumer() {
-  internal::ReleaseClient(handle_, [](const auto& puller) { puller->Stop(); });
-}
+DefaultMQPullConsumer::~DefaultMQPullConsumer() { internal::ReleaseClient(handle_, StopPuller); }
 
 bool DefaultMQPullConsumer::HasSdkClient() const { return handle_->Running().ok(); }
 
 void DefaultMQPullConsumer::start() { internal::Bridge::Start(*this, *handle_, c::QueuePuller::Start); }
 
-void DefaultMQPullConsumer::shutdown() {
-  if (const auto puller = handle_->TakeClient()) puller->Stop();
-}
+void DefaultMQPullConsumer::shutdown() { internal::ThrowIfFailed(handle_->Stop(StopPuller)); }
 
 void DefaultMQPullConsumer::fetchSubscribeMessageQueues(const std::string& topic,
                                                         std::vector<MQMessageQueue>& queues) {
   queues.clear();
+  internal::ThrowIfFailed(handle_->CheckTopic(topic));
   const auto puller = internal::ValueOrThrow(handle_->Running());
   const auto found = puller->Queues(topic);
   if (!found.ok()) return puller->LogFailure("cannot fetch the queues of a topic", found.status());
@@ -121,6 +127,7 @@ void DefaultMQPullConsumer::persistConsumerOffset4PullConsumer(const MQMessageQu
   const auto puller = handle_->Running();
   const auto offset = handle_->OffsetOf(queue);
   if (!puller.ok() || !offset) return;
+  internal::ThrowIfFailed(handle_->CheckTopic(queue.getTopic()));
   const orbitmq::Status committed = (*puller)->Commit(internal::ToSdk(queue), *offset);
   if (!committed.ok()) (*puller)->LogFailure("cannot commit an offset", committed);
 }
@@ -128,6 +135,7 @@ void DefaultMQPullConsumer::persistConsumerOffset4PullConsumer(const MQMessageQu
 int64 DefaultMQPullConsumer::fetchConsumeOffset(const MQMessageQueue& queue, bool from_broker) {
   if (const auto remembered = handle_->OffsetOf(queue); remembered && !from_broker) return *remembered;
   const auto puller = internal::ValueOrThrow(handle_->Running());
+  internal::ThrowIfFailed(handle_->CheckTopic(queue.getTopic()));
   const auto committed = puller->Committed(internal::ToSdk(queue));
   if (!committed.ok()) {
     puller->LogFailure("cannot fetch a committed offset", committed.status());

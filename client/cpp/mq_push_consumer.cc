@@ -18,7 +18,7 @@ DefaultMQPushConsumer::DefaultMQPushConsumer(const std::string& group)
       handle_(std::make_shared<internal::PushHandle>()) {}
 
 DefaultMQPushConsumer::~DefaultMQPushConsumer() {
-  internal::ReleaseClient(handle_, [](const auto& consumer) { return c::StopClient(*consumer); });
+  internal::ReleaseClient(handle_, [](auto& consumer) { return c::StopClient(consumer); });
 }
 
 bool DefaultMQPushConsumer::HasSdkClient() const { return handle_->Running().ok(); }
@@ -27,8 +27,9 @@ void DefaultMQPushConsumer::start() {
   if (listener_ == nullptr)
     internal::ThrowMisuse("the consumer has no listener; call registerMessageListener() first");
   const bool ordered = getMessageListenerType() == messageListenerOrderly;
-  const auto deliver = [listener = listener_](std::span<const orbitmq::ReceivedMessage> messages,
-                                              orbitmq::ConsumeContext&) {
+  const auto deliver = [handle = handle_.get(), listener = listener_](
+                           std::span<const orbitmq::ReceivedMessage> messages, orbitmq::ConsumeContext&) {
+    const c::HandleCallbackScope scope(handle);
     const ConsumeStatus status = listener->consumeMessage(internal::FromSdk(messages));
     return status == CONSUME_SUCCESS ? orbitmq::ConsumeResult::kSuccess
                                      : orbitmq::ConsumeResult::kReconsumeLater;
@@ -54,10 +55,11 @@ void DefaultMQPushConsumer::start() {
 }
 
 void DefaultMQPushConsumer::shutdown() {
-  if (const auto running = handle_->TakeClient()) internal::ThrowIfFailed(c::StopClient(*running));
+  internal::ThrowIfFailed(handle_->Stop([](auto& consumer) { return c::StopClient(consumer); }));
 }
 
 void DefaultMQPushConsumer::subscribe(const std::string& topic, const std::string& tags) {
+  internal::ThrowIfFailed(handle_->CheckTopic(topic));
   const orbitmq::MutexLock lock(handle_->mutex);
   internal::ThrowIfFailed(
       c::AddSubscription(handle_->options, handle_->client.get(), {.topic = topic, .expression = tags}));

@@ -21,7 +21,7 @@ class ApacheOffsetsTest : public ::testing::Test {
 
   Status Import(const std::string& archive) {
     EXPECT_TRUE(WriteFileAtomically(*files_, directory_.path() + "/offsets.Json", archive).ok());
-    return ImportApacheOffsets(*files_, target_);
+    return SeedOffsetFile(*files_, target_);
   }
 
   std::map<MessageQueue, int64_t> Imported() {
@@ -48,6 +48,19 @@ TEST_F(ApacheOffsetsTest, Import_OffsetFileOrItsBackupExists_ChangesNothing) {
   ASSERT_TRUE(files_->Rename(target_, target_ + ".bak").ok());
   ASSERT_TRUE(Import(Archive()).ok());
   EXPECT_FALSE(files_->Exists(target_));
+}
+
+TEST_F(ApacheOffsetsTest, Import_NumberedFilesExist_PrefersTheirLowestOffsets) {
+  const MessageQueue first{"T", "b", 0};
+  const MessageQueue second{"T", "b", 1};
+  const auto write = [&](const char* name, const std::map<MessageQueue, int64_t>& offsets) {
+    return WriteFileAtomically(*files_, directory_.path() + name,
+                               proto::EncodeBody(proto::ResetOffsetBody{offsets}));
+  };
+  ASSERT_TRUE(write("/offsets-2.json", {{first, 10}, {second, 40}}).ok());
+  ASSERT_TRUE(write("/offsets-3.json.bak", {{first, 20}, {second, 30}}).ok());
+  ASSERT_TRUE(Import(Archive()).ok());
+  EXPECT_EQ(Imported(), (std::map<MessageQueue, int64_t>{{first, 10}, {second, 30}}));
 }
 
 TEST_F(ApacheOffsetsTest, Import_Corrupt_FailsAndWritesNothing) {

@@ -32,7 +32,7 @@ def output_of(*command):
 def exports(library):
     """nm appends `@VERSION` to a versioned symbol, so this also checks that there are none."""
     text = ''.join(header.read_text() for header in HEADERS)
-    declared = set(re.findall(r'^ROCKETMQCLIENT_API [^(]*?(\w+)\(', text, re.M))
+    declared = set(re.findall(r'^ROCKETMQ_C_LINKAGE [^(]*?(\w+)\(', text, re.M))
     check(len(declared) == 115, 'rocketmq-client-cpp declares 115 functions', len(declared))
     exported = {line.split()[-1] for line in output_of('nm', '-D', '--defined-only', library).splitlines()}
     # A member without the tag could have the same symbol in rocketmq-client-cpp.

@@ -8,8 +8,10 @@
 #include <cstdlib>
 #include <deque>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <stdexcept>
+#include <thread>
 
 // Applications declare the classes themselves, which an inline namespace would break.
 namespace rocketmq {
@@ -81,7 +83,7 @@ struct Recorder : Kind, Inbox<MQMessageExt> {
   std::atomic<int> failures{0};
 };
 
-struct ByNumber : MessageQueueSelector {
+struct ROCKETMQCLIENT_API ByNumber : MessageQueueSelector {
   MQMessageQueue select(const std::vector<MQMessageQueue>& queues, const MQMessage&, void* number) override {
     if (number == nullptr) THROW_MQEXCEPTION(MQClientException, "no number", 1);
     return queues[*static_cast<size_t*>(number) % queues.size()];
@@ -186,6 +188,7 @@ void EmptyValuesAndTuning() {
   consumer.setConsumeThreadCount(2);
   MQMessage message(topic, "body");
   message.setTags("");
+  message.setDelayTimeLevel(-1);
   message.setProperty("colour", "");
   const std::string id = producer.send(message).getMsgId();
   REQUIRE(listener.Take().getMsgId() == id);
@@ -401,6 +404,85 @@ void InNamespace() {
   REQUIRE(consumer.pullBlockIfNotFound(queues[id], "*", 0, 1).msgFoundList.at(0).getTopic() == topic);
 }
 
+void AmbiguousNames() {
+  Recorder<> listener;
+  auto consumer = ConsumerFor(listener);
+  consumer.setNameSpace("order");
+  consumer.setGroupName("order_group");
+  THROWS(consumer.start(), "write 'order%order_group'");
+  consumer.setGroupName("order%order_group");
+  consumer.start();
+  THROWS(consumer.subscribe("order_paid", "*"), "contains the namespace");
+  consumer.shutdown();
+  consumer.subscribe("order_paid", "*");
+  THROWS(consumer.start(), "contains the namespace");
+  auto producer = Configured<DefaultMQProducer>();
+  producer.setNameSpace("order");
+  producer.start();
+  MQMessage message("new_order", "body");
+  THROWS(producer.send(message), "contains the namespace");
+}
+
+void LogOff() {
+  auto producer = Configured<DefaultMQProducer>();
+  producer.setLogPath("/dev/null/logs");
+  THROWS(producer.start(), "/dev/null");
+  producer.setLogLevel(eLOG_LEVEL_FATAL);
+  producer.start();
+}
+
+// Shuts its client down, and checks that a shutdown on another thread does not return meanwhile.
+template <class Client>
+struct Quitter : MessageListenerConcurrently, SendCallback, PullCallback, Inbox<bool> {
+  ConsumeStatus consumeMessage(const std::vector<MQMessageExt>&) override {
+    Quit();
+    return CONSUME_SUCCESS;
+  }
+  void onSuccess(SendResult&) override { Quit(); }
+  void onSuccess(MQMessageQueue&, PullResult&, bool) override { Quit(); }
+  void onException(MQException&) override { Quit(); }
+  void Quit() {
+    client.shutdown();
+    Put(true);
+    REQUIRE(returned.wait_for(std::chrono::milliseconds(200)) == std::future_status::timeout);
+    client.shutdown();
+    finished = true;
+  }
+  void ExpectShutdownWaits() {
+    Take();
+    std::thread other([this] {
+      client.shutdown();
+      REQUIRE(finished);
+    });
+    client.shutdown();
+    outside_shutdown.set_value();
+    REQUIRE(finished);
+    other.join();
+  }
+  std::promise<void> outside_shutdown;
+  std::future<void> returned = outside_shutdown.get_future();
+  std::atomic<bool> finished{false};
+  Client client = Configured<Client>();
+};
+
+void RepeatedShutdown() {
+  const MQMessageQueue queue = SendBody("first").getMessageQueue();
+  Quitter<DefaultMQPushConsumer> push;
+  push.client.subscribe(topic, "*");
+  push.client.registerMessageListener(&push);
+  push.client.start();
+  push.ExpectShutdownWaits();
+  Quitter<DefaultMQPullConsumer> pull;
+  pull.client.start();
+  pull.client.pull(queue, "*", 0, 1, &pull);
+  pull.ExpectShutdownWaits();
+  Quitter<DefaultMQProducer> sender;
+  sender.client.start();
+  MQMessage message(topic, "body");
+  sender.client.send(message, &sender);
+  sender.ExpectShutdownWaits();
+}
+
 // The broker replicates synchronously, and has no slave.
 void WithoutSlave() {
   MQMessage message(topic, "body");
@@ -431,6 +513,9 @@ int RunCase(const Arg_helper& words) {
                                              {"broadcasting", Broadcasting},
                                              {"transactions", Transactions},
                                              {"pulls", Pulls},
+                                             {"ambiguous-names", AmbiguousNames},
+                                             {"log-off", LogOff},
+                                             {"repeated-shutdown", RepeatedShutdown},
                                              {"async-pulls", AsyncPulls},
                                              {"namespace", InNamespace}};
   if (words.is_enable_option("--list")) {

@@ -10,7 +10,7 @@
 typedef struct CBatchMessage CBatchMessage;
 
 // Creates an empty batch.
-ROCKETMQCLIENT_API CBatchMessage* CreateBatchMessage(void);
+ROCKETMQ_C_LINKAGE CBatchMessage* CreateBatchMessage(void);
 
 // rocketmq-client-cpp declares this function without a prototype, and C programs pass it a topic, which is
 // ignored. Unlike such a declaration, the macro also works in C23 and with -Wstrict-prototypes.
@@ -19,7 +19,7 @@ ROCKETMQCLIENT_API CBatchMessage* CreateBatchMessage(void);
 #endif
 
 // Appends a copy of `message`.
-ROCKETMQCLIENT_API int AddMessage(CBatchMessage* batch, CMessage* message);
+ROCKETMQ_C_LINKAGE int AddMessage(CBatchMessage* batch, CMessage* message);
 
 // Frees a batch and its copies of the messages.
-ROCKETMQCLIENT_API int DestroyBatchMessage(CBatchMessage* batch);
+ROCKETMQ_C_LINKAGE int DestroyBatchMessage(CBatchMessage* batch);

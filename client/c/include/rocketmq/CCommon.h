@@ -18,11 +18,16 @@
 //   start it again, which does not affect the parent.
 #pragma once
 
+// For applications that mark their own declarations with it.
+#ifndef ROCKETMQCLIENT_API
+#define ROCKETMQCLIENT_API
+#endif
+
 // Marks a function of the library.
 #ifdef __cplusplus
-#define ROCKETMQCLIENT_API extern "C" __attribute__((visibility("default")))
+#define ROCKETMQ_C_LINKAGE extern "C" __attribute__((visibility("default")))
 #else
-#define ROCKETMQCLIENT_API __attribute__((visibility("default")))
+#define ROCKETMQ_C_LINKAGE __attribute__((visibility("default")))
 #endif
 
 // Lets an enum hold any int in C++, as it does in C, so that the library can reject invalid values.
@@ -65,7 +70,7 @@ typedef enum ROCKETMQ_INT_ENUM {
   NOT_SUPPORT_NOW = -1  // The feature is not supported, or the client is in the wrong state for the call.
 } CStatus;
 
-// The minimum severity of log lines. FATAL is treated as ERROR, and TRACE and LEVEL_NUM as DEBUG.
+// The minimum severity of log lines. FATAL turns the log off. TRACE and LEVEL_NUM mean DEBUG.
 typedef enum ROCKETMQ_INT_ENUM {
   E_LOG_LEVEL_FATAL = 1,
   E_LOG_LEVEL_ERROR = 2,

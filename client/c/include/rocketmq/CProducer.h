@@ -33,127 +33,127 @@ typedef CTransactionStatus (*CLocalTransactionCheckerCallback)(CProducer* produc
                                                                void* argument);
 
 // Creates a producer. `group` has at most 120 characters from `[A-Za-z0-9_%|-]`.
-ROCKETMQCLIENT_API CProducer* CreateProducer(const char* group);
+ROCKETMQ_C_LINKAGE CProducer* CreateProducer(const char* group);
 
 // The same as CreateProducer(). Every such producer can send in order.
-ROCKETMQCLIENT_API CProducer* CreateOrderlyProducer(const char* group);
+ROCKETMQ_C_LINKAGE CProducer* CreateOrderlyProducer(const char* group);
 
 // Creates a producer for SendMessageTransaction(), which is the only send that it supports. `argument` is
 // passed to `checker`, and may be null.
-ROCKETMQCLIENT_API CProducer* CreateTransactionProducer(const char* group,
+ROCKETMQ_C_LINKAGE CProducer* CreateTransactionProducer(const char* group,
                                                         CLocalTransactionCheckerCallback checker,
                                                         void* argument);
 
 // Validates the options and starts the producer, unless it is running. Returns PRODUCER_START_FAILED on
 // failure.
-ROCKETMQCLIENT_API int StartProducer(CProducer* producer);
+ROCKETMQ_C_LINKAGE int StartProducer(CProducer* producer);
 
 // Waits for pending sends, open transactions and callbacks, then releases the producer's threads and
 // connections. Inside one of its callbacks, returns without waiting. The producer can be started again.
-ROCKETMQCLIENT_API int ShutdownProducer(CProducer* producer);
+ROCKETMQ_C_LINKAGE int ShutdownProducer(CProducer* producer);
 
 // Shuts the producer down if necessary, and frees it.
-ROCKETMQCLIENT_API int DestroyProducer(CProducer* producer);
+ROCKETMQ_C_LINKAGE int DestroyProducer(CProducer* producer);
 
 // Returns the name and version of the library.
-ROCKETMQCLIENT_API const char* ShowProducerVersion(CProducer* producer);
+ROCKETMQ_C_LINKAGE const char* ShowProducerVersion(CProducer* producer);
 
 // Sets the NameServers, as `host:port;host:port`. The default is the environment variable NAMESRV_ADDR. A
 // leading `http://` is ignored. If the host name starts with `MQ_INST_`, its first label is the namespace of
 // all topics and groups.
-ROCKETMQCLIENT_API int SetProducerNameServerAddress(CProducer* producer, const char* addresses);
+ROCKETMQ_C_LINKAGE int SetProducerNameServerAddress(CProducer* producer, const char* addresses);
 
 // Looking up the NameServers over HTTP is not supported. Returns NOT_SUPPORT_NOW unless `url` is empty, and
 // the client then starts only if its NameServers are also set by address.
-ROCKETMQCLIENT_API int SetProducerNameServerDomain(CProducer* producer, const char* url);
+ROCKETMQ_C_LINKAGE int SetProducerNameServerDomain(CProducer* producer, const char* url);
 
 // Signs requests with these keys. If both are empty, the client uses ORBITMQ_ACCESS_KEY and
 // ORBITMQ_SECRET_KEY; if only one is, it fails to start. `channel` is ignored, and may be null.
-ROCKETMQCLIENT_API int SetProducerSessionCredentials(CProducer* producer, const char* access_key,
+ROCKETMQ_C_LINKAGE int SetProducerSessionCredentials(CProducer* producer, const char* access_key,
                                                      const char* secret_key, const char* channel);
 
 // Enables TLS if `enabled` is not 0.
-ROCKETMQCLIENT_API int SetProducerSsl(CProducer* producer, int enabled);
+ROCKETMQ_C_LINKAGE int SetProducerSsl(CProducer* producer, int enabled);
 
 // Sets the properties file with the TLS settings. The default is `/etc/rocketmq/tls.properties`, if it
 // exists. The keys are `tls.client.` followed by `certPath`, `keyPath`, `keyPassword`, `trustCertPath` and
 // `authServer`. As in Apache's clients, the server's certificate is verified only with
 // `tls.client.authServer=true`.
-ROCKETMQCLIENT_API int SetProducerSslPropertyFile(CProducer* producer, const char* path);
+ROCKETMQ_C_LINKAGE int SetProducerSslPropertyFile(CProducer* producer, const char* path);
 
 // Sets the directory for the log file, `client-<pid>-<number>.log`. The default is the environment variable
 // ROCKETMQ_CLIENT_LOG_DIR, or else `~/logs/rocketmq-client`. Unless that variable or one of the three log
 // options is set, the client has no log file, and writes warnings and errors to stderr.
-ROCKETMQCLIENT_API int SetProducerLogPath(CProducer* producer, const char* directory);
+ROCKETMQ_C_LINKAGE int SetProducerLogPath(CProducer* producer, const char* directory);
 
 // Sets how many log files to keep (1 to 1000, default 3), and the size of each (1 to 1048576 MiB, default
 // 100).
-ROCKETMQCLIENT_API int SetProducerLogFileNumAndSize(CProducer* producer, int count, long mebibytes);
+ROCKETMQ_C_LINKAGE int SetProducerLogFileNumAndSize(CProducer* producer, int count, long mebibytes);
 
 // Sets the minimum severity of log lines. The default is E_LOG_LEVEL_INFO.
-ROCKETMQCLIENT_API int SetProducerLogLevel(CProducer* producer, CLogLevel level);
+ROCKETMQ_C_LINKAGE int SetProducerLogLevel(CProducer* producer, CLogLevel level);
 
 // Sets a name that is appended to the client id. Client ids are unique with or without it.
-ROCKETMQCLIENT_API int SetProducerInstanceName(CProducer* producer, const char* name);
+ROCKETMQ_C_LINKAGE int SetProducerInstanceName(CProducer* producer, const char* name);
 
 // Turns message tracing on or off. It is off by default.
-ROCKETMQCLIENT_API int SetProducerMessageTrace(CProducer* producer, CTraceModel trace);
+ROCKETMQ_C_LINKAGE int SetProducerMessageTrace(CProducer* producer, CTraceModel trace);
 
 // Replaces the producer group.
-ROCKETMQCLIENT_API int SetProducerGroupName(CProducer* producer, const char* group);
+ROCKETMQ_C_LINKAGE int SetProducerGroupName(CProducer* producer, const char* group);
 
 // Sets the timeout for a send, including retries: 1 ms to 1 day, default 3000 ms. May be called at any time.
-ROCKETMQCLIENT_API int SetProducerSendMsgTimeout(CProducer* producer, int milliseconds);
+ROCKETMQ_C_LINKAGE int SetProducerSendMsgTimeout(CProducer* producer, int milliseconds);
 
 // Sets the zlib level for bodies of 4096 bytes or more: 1 to 9, 0 for no compression, or -1 for the default,
 // 5. StartProducer() checks the range.
-ROCKETMQCLIENT_API int SetProducerCompressLevel(CProducer* producer, int level);
+ROCKETMQ_C_LINKAGE int SetProducerCompressLevel(CProducer* producer, int level);
 
 // Sets the maximum size of a body or batch: 1 byte to 15 MiB, default 4 MiB.
-ROCKETMQCLIENT_API int SetProducerMaxMessageSize(CProducer* producer, int bytes);
+ROCKETMQ_C_LINKAGE int SetProducerMaxMessageSize(CProducer* producer, int bytes);
 
 // Sends a message and waits for the broker. Returns PRODUCER_SEND_SYNC_FAILED on failure; the error text says
 // if the message may have been stored anyway.
-ROCKETMQCLIENT_API int SendMessageSync(CProducer* producer, CMessage* message, CSendResult* result);
+ROCKETMQ_C_LINKAGE int SendMessageSync(CProducer* producer, CMessage* message, CSendResult* result);
 
 // Like SendMessageSync(), for a batch. Its messages are stored consecutively in one queue.
-ROCKETMQCLIENT_API int SendBatchMessage(CProducer* producer, CBatchMessage* batch, CSendResult* result);
+ROCKETMQ_C_LINKAGE int SendBatchMessage(CProducer* producer, CBatchMessage* batch, CSendResult* result);
 
 // Queues a message for sending without a response. Call ShutdownProducer() before exiting, or queued messages
 // are lost. Returns PRODUCER_SEND_ONEWAY_FAILED on failure.
-ROCKETMQCLIENT_API int SendMessageOneway(CProducer* producer, CMessage* message);
+ROCKETMQ_C_LINKAGE int SendMessageOneway(CProducer* producer, CMessage* message);
 
 // Like SendMessageOneway(), to the queue that `selector` chooses. `argument` may be null.
-ROCKETMQCLIENT_API int SendMessageOnewayOrderly(CProducer* producer, CMessage* message,
+ROCKETMQ_C_LINKAGE int SendMessageOnewayOrderly(CProducer* producer, CMessage* message,
                                                 QueueSelectorCallback selector, void* argument);
 
 // Sends a message to the queue that `selector` chooses, and waits for the broker. After a temporary failure,
 // repeats the send up to `retries` times, each with the full timeout; this can store duplicates. Returns
 // PRODUCER_SEND_ORDERLY_FAILED on failure.
-ROCKETMQCLIENT_API int SendMessageOrderly(CProducer* producer, CMessage* message,
+ROCKETMQ_C_LINKAGE int SendMessageOrderly(CProducer* producer, CMessage* message,
                                           QueueSelectorCallback selector, void* argument, int retries,
                                           CSendResult* result);
 
 // Sends messages with equal keys to the same queue, and stores the key in the property __SHARDINGKEY. The
 // queue is `std::hash<std::string>` of the key modulo the queue count, as in rocketmq-client-cpp; the Java
 // client and the C++ SDK use a different hash. Returns PRODUCER_SEND_ORDERLY_FAILED on failure.
-ROCKETMQCLIENT_API int SendMessageOrderlyByShardingKey(CProducer* producer, CMessage* message,
+ROCKETMQ_C_LINKAGE int SendMessageOrderlyByShardingKey(CProducer* producer, CMessage* message,
                                                        const char* key, CSendResult* result);
 
 // Sends a message without waiting for the broker, and blocks only while too many sends are in flight. If it
 // returns OK, exactly one of the callbacks is called. Otherwise it returns PRODUCER_SEND_ASYNC_FAILED and
 // calls neither.
-ROCKETMQCLIENT_API int SendMessageAsync(CProducer* producer, CMessage* message,
+ROCKETMQ_C_LINKAGE int SendMessageAsync(CProducer* producer, CMessage* message,
                                         CSendSuccessCallback on_success, CSendExceptionCallback on_failure);
 
 // Like SendMessageAsync(), but also passes `message` and `argument` to the callback, which may destroy the
 // message. `argument` may be null.
-ROCKETMQCLIENT_API int SendAsync(CProducer* producer, CMessage* message, COnSendSuccessCallback on_success,
+ROCKETMQ_C_LINKAGE int SendAsync(CProducer* producer, CMessage* message, COnSendSuccessCallback on_success,
                                  COnSendExceptionCallback on_failure, void* argument);
 
 // Like SendMessageAsync(), to the queue that `selector` chooses. Blocks until the topic's route is known.
 // `argument` may be null. Returns PRODUCER_SEND_ORDERLYASYNC_FAILED on failure.
-ROCKETMQCLIENT_API int SendMessageOrderlyAsync(CProducer* producer, CMessage* message,
+ROCKETMQ_C_LINKAGE int SendMessageOrderlyAsync(CProducer* producer, CMessage* message,
                                                QueueSelectorCallback selector, void* argument,
                                                CSendSuccessCallback on_success,
                                                CSendExceptionCallback on_failure);
@@ -164,6 +164,6 @@ ROCKETMQCLIENT_API int SendMessageOrderlyAsync(CProducer* producer, CMessage* me
 // Returns OK whatever `executor` decides; if the report is lost, the broker calls the checker. Returns
 // PRODUCER_SEND_TRANSACTION_FAILED if the half message could not be stored, in which case `executor` was not
 // called, or if `executor` threw a C++ exception.
-ROCKETMQCLIENT_API int SendMessageTransaction(CProducer* producer, CMessage* message,
+ROCKETMQ_C_LINKAGE int SendMessageTransaction(CProducer* producer, CMessage* message,
                                               CLocalTransactionExecutorCallback executor, void* argument,
                                               CSendResult* result);

@@ -31,7 +31,8 @@ class ROCKETMQ_CLASS DefaultMQProducer : public MQProducer {
   ROCKETMQ_ABI virtual SendResult send(MQMessage& message, MessageQueueSelector* selector, void* argument);
 
   // These sends copy the message and report to `callback`, which may be null. They block only while too many
-  // sends are in flight, or to fetch the queues for a selector.
+  // sends are in flight, or to fetch the queues for a selector. Inside a send callback, a send that exceeds
+  // the limit fails instead of blocking.
   ROCKETMQ_ABI virtual void send(MQMessage& message, SendCallback* callback, bool active_broker = false);
   ROCKETMQ_ABI virtual void send(MQMessage& message, const MQMessageQueue& queue, SendCallback* callback);
   ROCKETMQ_ABI virtual void send(MQMessage& message, MessageQueueSelector* selector, void* argument,

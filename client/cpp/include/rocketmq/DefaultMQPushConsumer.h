@@ -24,7 +24,7 @@ class ROCKETMQ_CLASS DefaultMQPushConsumer : public MQClient {
   ROCKETMQ_ABI virtual void start();
 
   // Waits for running listener calls, unless it is called from one, saves the offsets and leaves the group.
-  // Does nothing if the consumer is not running. Throws if broadcasting offsets cannot be written.
+  // A repeated call waits too. Throws if broadcasting offsets cannot be written.
   ROCKETMQ_ABI virtual void shutdown();
 
   // Adds or replaces the subscription to a topic, even while the consumer runs. `tags` is a list such as

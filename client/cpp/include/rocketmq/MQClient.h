@@ -6,7 +6,7 @@
 
 namespace rocketmq {
 
-// The minimum severity of log lines. FATAL is treated as ERROR, and TRACE and LEVEL_NUM as DEBUG.
+// The minimum severity of log lines. FATAL turns the log off. TRACE and LEVEL_NUM mean DEBUG.
 enum elogLevel {
   eLOG_LEVEL_FATAL = 1,
   eLOG_LEVEL_ERROR,
@@ -54,6 +54,7 @@ class ROCKETMQ_CLASS MQClient {
   ROCKETMQ_ABI void setInstanceName(const std::string& name) { instance_name_ = name; }
 
   // If not empty, topics and groups have the prefix `name%` on the servers. Fixed.
+  // A topic or group that contains `name` but lacks that prefix is rejected as ambiguous.
   ROCKETMQ_ABI const std::string& getNameSpace() const { return name_space_; }
   ROCKETMQ_ABI void setNameSpace(const std::string& name);
 
@@ -74,8 +75,8 @@ class ROCKETMQ_CLASS MQClient {
   ROCKETMQ_ABI bool getMessageTrace() const { return trace_; }
   ROCKETMQ_ABI void setMessageTrace(bool enabled) { trace_ = enabled; }
 
-  // Each of these setters turns on this client's log file. The defaults are three files of 100 MiB in
-  // ROCKETMQ_CLIENT_LOG_DIR, or else in ~/logs/rocketmq-client.
+  // Each of these setters turns on this client's log file, unless the level is FATAL. The defaults are
+  // three files of 100 MiB in ROCKETMQ_CLIENT_LOG_DIR, or else in ~/logs/rocketmq-client.
   ROCKETMQ_ABI elogLevel getLogLevel() const { return log_level_; }
   ROCKETMQ_ABI void setLogLevel(elogLevel level);
   ROCKETMQ_ABI void setLogPath(const std::string& directory);

@@ -51,7 +51,7 @@ class ROCKETMQ_CLASS MQMessage {
   ROCKETMQ_ABI void setKeys(const std::string& keys) { setProperty("KEYS", keys); }
   ROCKETMQ_ABI void setKeys(const std::vector<std::string>& keys);
 
-  // An entry of the broker's delay table, from 1 to 18, or 0 for no delay.
+  // An entry of the broker's delay table, from 1 to 18, or 0 for no delay. A negative level acts as 0.
   ROCKETMQ_ABI int getDelayTimeLevel() const;
   ROCKETMQ_ABI void setDelayTimeLevel(int level) { setProperty("DELAY", std::to_string(level)); }
 

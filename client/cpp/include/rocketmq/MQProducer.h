@@ -15,7 +15,7 @@ class ROCKETMQ_CLASS MQProducer : public MQClient {
   ROCKETMQ_ABI ~MQProducer() override;
 
   // Waits for sends, callbacks and transactions in progress, unless it is called from one, and stops the
-  // producer. Does nothing if it is not running. It can be started again.
+  // producer. A repeated call waits too. It can be started again.
   ROCKETMQ_ABI virtual void shutdown();
 
   // The timeout of a send including its retries, limited to between 1 ms and 1 day. Applies immediately.

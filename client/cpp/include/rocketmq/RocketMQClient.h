@@ -32,6 +32,11 @@
 #endif
 #endif
 
+// For applications that mark their own declarations with it.
+#ifndef ROCKETMQCLIENT_API
+#define ROCKETMQCLIENT_API
+#endif
+
 // Marks a class of the library.
 #define ROCKETMQ_CLASS __attribute__((visibility("default")))
 
