@@ -104,6 +104,10 @@ enum class Bug : uint8_t {
   // ordered producers
   kOvertakeFailedSend,  // A failed send does not block its key.
   kResendWithNewId,     // A message that was handed back loses its id.
+  // cluster tables and key rotation
+  kChangeOutdatedCopy,  // The controllers commit a change that was derived from an outdated copy.
+  kKeepDeletedUser,     // A broker keeps the users that a newer table lacks.
+  kAcceptRetiredKey,    // A retired cluster key still authenticates.
   // Add new bugs below.
 };
 
