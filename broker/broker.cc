@@ -30,7 +30,7 @@
 #include "broker/stats/deleted_unread_counter.h"
 #include "common/base/strings.h"
 #include "common/env/async.h"
-#include "remoting/transport/certificate_reloader.h"
+#include "remoting/access/secret_reloader.h"
 #include "store/api/store_files.h"
 
 namespace orbitmq::broker {
@@ -118,7 +118,7 @@ class BrokerProcess final : public Broker {
   RoleView
       role_view_;  // Not in replica_, because the store's listener reads it until the store is destroyed.
   BrokerExecutors executors_;
-  net::CertificateReloader certificates_{env_, *executors_.disk};
+  net::SecretReloader certificates_{env_, *executors_.disk, options_.Get()->access};
   // Null if there is nothing to check or audit. Outlives every member that can hold a request.
   std::unique_ptr<AccessControl> access_;
   std::unique_ptr<ParkedRequests> parked_requests_;
@@ -486,6 +486,8 @@ void BrokerProcess::RunPeriodically(Duration period, UniqueFunction<void()> work
 
 void BrokerProcess::StartTimers() {
   const auto options = options_.Get();
+  const SaveStep save = std::bind_front(&UserTable::Flush, tables_.users.get());
+  certificates_.WatchClusterKey([save] { SaveSequentially({save, save}, {}); });  // Twice, for the .bak file.
   limits_->StartMonitor(env_, *executors_.housekeeping);
   RunPeriodically(kSampleInterval, [this] {
     stats_->Sample();

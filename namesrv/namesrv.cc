@@ -12,10 +12,10 @@
 #include "namesrv/kv_config.h"
 #include "namesrv/route_handlers.h"
 #include "remoting/access/cluster_access.h"
+#include "remoting/access/secret_reloader.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/rpc_server.h"
-#include "remoting/transport/certificate_reloader.h"
 #include "remoting/transport/port_check.h"
 
 namespace orbitmq::namesrv {
@@ -102,6 +102,7 @@ class NamesrvProcess final : public Namesrv {
     if (!metrics.ok()) return metrics.status();
     metrics_server_ = *std::move(metrics);
     routes_.StartScan();
+    certificates_.WatchClusterKey();
     limits_->StartMonitor(env_, *disk_executor_);
     env_.log().Info("NameServer is listening", {{"address", local_.ToString()}});
     return {};
@@ -157,6 +158,7 @@ class NamesrvProcess final : public Namesrv {
     scrape.Family("rocketmq_namesrv_connections", Type::kGauge,
                   "Number of open connections from brokers, clients and tools.");
     scrape.Sample({}, static_cast<int64_t>(server_->connection_count()));
+    options_.Get()->access.certificates->AddMetrics(scrape, {});
     limits_->AddMetrics(scrape, {});
     return controller_ == nullptr ? scrape.Take() : scrape.Take() + controller_->Metrics();
   }
@@ -167,7 +169,7 @@ class NamesrvProcess final : public Namesrv {
   const std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<Executor> route_executor_;
   std::unique_ptr<Executor> disk_executor_;
-  net::CertificateReloader certificates_{env_, *disk_executor_};
+  net::SecretReloader certificates_{env_, *disk_executor_, options_.Get()->access};
   std::unique_ptr<net::ClusterAccess> access_;  // Null if there is nothing to check or audit.
   RouteHandlers routes_;
   ConfigHandlers configs_;

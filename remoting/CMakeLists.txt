@@ -12,7 +12,10 @@ orbitmq_module(NAME remoting
     access/cluster_access.cc
     access/cluster_key.cc
     access/failure_limiter.cc
+    access/key_file.cc
     access/member_network.cc
+    access/secret_reloader.cc
+    access/secrets_report.cc
     access/security_warnings.cc
     http/http_server.cc
     http/metrics_server.cc
@@ -48,6 +51,7 @@ orbitmq_module(NAME remoting
     transport/tcp_connection.cc
     transport/tcp_network.cc
     transport/tls.cc
+    transport/tls_certificates.cc
     transport/tls_context.cc
     transport/tls_network.cc
     transport/unauthenticated_peers.cc

@@ -8,6 +8,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/access/secrets_report.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::broker {
@@ -49,6 +50,7 @@ std::string BrokerMetrics::Scrape() {
   AddReplication(scrape);
   AddConnections(scrape);
   AddLag(scrape);
+  deps_.options.Get()->access.certificates->AddMetrics(scrape, Labels({}));
   deps_.services.AddMetrics(scrape, Labels({}));
   deps_.limits.AddMetrics(scrape, Labels({}));
   deps_.quotas.AddMetrics(scrape, Labels({}));

@@ -74,8 +74,10 @@ Status PersistedFile::Load(Env& env, const std::string& path, UniqueFunction<Sta
   auto version = LoadFileWithBackup(env.files(), env.log(), {.path = path, .bytes_max = bytes_max},
                                     [&read](std::string_view text) -> Status {
                                       const Status parsed = read(text);
-                                      if (parsed.ok()) return parsed;
-                                      // Report any error as corruption so that the backup is tried.
+                                      // The file is intact if only its key is missing.
+                                      if (parsed.ok() || parsed.code() == StatusCode::kPermissionDenied)
+                                        return parsed;
+                                      // Report other errors as corruption so that the backup is tried.
                                       return {StatusCode::kCorrupt, std::string(parsed.text())};
                                     });
   return version.ok() ? Status() : version.status();

@@ -42,7 +42,8 @@ class PersistedFile final {
 
   // Passes the file's content to `read`. If the file is missing or `read` rejects it, falls back to the .bak
   // file and logs which one was used. If neither exists, `read` is not called. kCorrupt: neither file is
-  // intact (common/env/file_with_backup.h). Blocks.
+  // intact (common/env/file_with_backup.h). kPermissionDenied from `read` is returned without a fallback.
+  // Blocks.
   static Status Load(Env& env, const std::string& path, UniqueFunction<Status(std::string_view)> read,
                      uint64_t bytes_max = limits::kTableFileBytesMax);
 

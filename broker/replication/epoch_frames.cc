@@ -52,6 +52,8 @@ std::string EncodeEpochFrame(const EpochChunkHeader& chunk) {
 }
 
 Result<std::optional<SlaveFrame>> DecodeSlaveFrame(std::string_view input) {
+  // Fewer bytes may be the start of a proof of the cluster key (remoting/access/member_network.h).
+  if (input.size() < sizeof(int64_t)) return std::optional<SlaveFrame>();
   ByteReader in(input);
   const auto state = in.Read<int32_t>();
   if (in.ok() && state != kHandshakeState && state != kTransferState) return NotAutoSwitch();

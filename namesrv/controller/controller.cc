@@ -8,11 +8,11 @@
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
 #include "namesrv/controller/supervisor.h"
+#include "remoting/access/secret_reloader.h"
 #include "remoting/access/security_warnings.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/unsaved_config_reply.h"
-#include "remoting/transport/certificate_reloader.h"
 #include "remoting/transport/port_check.h"
 
 namespace orbitmq::controller {
@@ -99,6 +99,7 @@ class ControllerProcess final : public Controller {
                                   Exposition scrape;
                                   supervisor_.AddMetrics(scrape);
                                   limits_->AddMetrics(scrape, {});
+                                  host_.access.certificates->AddMetrics(scrape, {});
                                   return scrape.Take();
                                 });
     if (!metrics.ok()) return metrics.status();
@@ -108,6 +109,7 @@ class ControllerProcess final : public Controller {
     });
     if (Status s = server_->Start(); !s.ok()) return s;
     listening_.store(true);
+    certificates_.WatchClusterKey();
     limits_->StartMonitor(env_, *executor_);
     env_.log().Info("controller is listening",
                     {{"address", local_.ToString()}, {"name", options_.Get()->self_id}});
@@ -241,7 +243,7 @@ class ControllerProcess final : public Controller {
   const std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<Executor> io_;
   std::unique_ptr<Executor> executor_;
-  net::CertificateReloader certificates_{env_, *executor_};
+  net::SecretReloader certificates_{env_, *executor_, host_.access};
   std::unique_ptr<net::ClusterAccess>
       own_access_;  // Null in a NameServer, or if nothing is checked or audited.
   std::unique_ptr<net::RpcClient> rpc_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/access/secrets_report.h"
 #include "remoting/access/security_warnings.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/request_signature.h"
@@ -176,14 +177,14 @@ const OptionTable<AccessOptions>& AccessOptionTable() {
        TextOption<&A::cluster_key_file>(
            "clusterKeyFile", Reload::kNo,
            "File with at least 32 random characters, the same on all servers. The key encrypts the users' "
-           "passwords and authenticates the servers to each other."),
+           "passwords and authenticates the servers to each other. The file is reloaded when it changes."),
        SecretOption<&A::initial_user_json>(
            "initAuthenticationUser",
            R"(A super user, as {"username":"...","password":"..."}. A stored user overrides it.)"),
        SecretOption<&A::inner_credentials_json>(
            "innerClientAuthenticationCredentials",
            R"(A super user, as {"accessKey":"...","secretKey":"..."}, that signs this server's own requests )"
-           "instead of the cluster key. Needed only in a cluster with Apache's brokers."),
+           "in addition to the cluster key. Needed only in a cluster with Apache's brokers."),
        TextOption<&A::authentication_whitelist>(
            "authenticationWhitelist", Reload::kNo,
            "Request codes, separated by commas, that need no signature. With authorizationEnabled, a code "
@@ -228,6 +229,7 @@ Status ResolveAccessOptions(FileSystem& files, const TlsServerSettings& tls, Acc
   if (!options.unauthenticated_peers)
     options.unauthenticated_peers = std::make_shared<UnauthenticatedPeers>();
   if (!options.plaintext_signers) options.plaintext_signers = std::make_shared<PlaintextSigners>();
+  if (!options.certificates) options.certificates = std::make_shared<LoadedCertificates>();
   if (!options.cluster_key_file.empty()) {
     auto key = ClusterKey::Load(files, options.cluster_key_file);
     if (!key.ok()) return key.status().Annotate("clusterKeyFile");
@@ -258,9 +260,11 @@ std::string RenderAccessMode(const AccessOptions& options) {
 
 RequestSigner ServerSignerOf(const AccessOptions& options) {
   if (options.inner_credentials) {
-    return ExceptPublicQueries([user = *options.inner_credentials](proto::Command& request) {
-      SignRequest(request, user.access_key, user.secret_key);
-    });
+    return ExceptPublicQueries(
+        [user = *options.inner_credentials, key = options.cluster_key](proto::Command& request) {
+          if (key) return key->Cosign(request, user.access_key, user.secret_key);
+          SignRequest(request, user.access_key, user.secret_key);
+        });
   }
   if (!options.cluster_key) return {};
   return [key = *options.cluster_key](proto::Command& request) { key.Sign(request); };

@@ -18,6 +18,7 @@
 
 namespace orbitmq::net {
 
+class LoadedCertificates;
 class PlaintextSigners;
 class UnauthenticatedPeers;
 
@@ -67,6 +68,7 @@ struct AccessOptions {
   // Created by ResolveAccessOptions unless they are set, so that the servers of one process can share them.
   std::shared_ptr<UnauthenticatedPeers> unauthenticated_peers{};
   std::shared_ptr<PlaintextSigners> plaintext_signers{};
+  std::shared_ptr<LoadedCertificates> certificates{};
 };
 
 const OptionTable<AccessOptions>& AccessOptionTable();
@@ -81,8 +83,8 @@ void WarnIfOpenToNetwork(Logger& log, const AccessOptions& options, std::string_
 // The lines of a configuration response that tell `mqadmin doctor` whether access control is enforced.
 std::string RenderAccessMode(const AccessOptions& options);
 
-// Signs a server's requests to other servers: with the inner credentials, which Apache's brokers can
-// verify, or else with the cluster key. Null if there is neither.
+// Signs a server's requests to other servers with the cluster key, and with the inner credentials, which
+// Apache's brokers can verify. Null if there is neither.
 RequestSigner ServerSignerOf(const AccessOptions& options);
 
 }  // namespace orbitmq::net

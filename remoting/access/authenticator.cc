@@ -23,6 +23,9 @@ Authenticator::Claim Authenticator::ClaimOf(const ServerRequest& request) {
 
 std::string_view Authenticator::ClaimedUser(const Claim& claim) const {
   if (!claim.peer.verified_user().empty()) return claim.peer.verified_user();
+  if (claim.command != nullptr && options_.cluster_key &&
+      options_.cluster_key->IsNamedAsCosigner(*claim.command))
+    return kServerAccessKey;
   if (!claim.access_key.empty() || !options_.certificate_authentication) return claim.access_key;
   return claim.peer.certificate_name();
 }

@@ -39,8 +39,8 @@ class Authenticator final {
   };
   static Claim ClaimOf(const ServerRequest& request);
 
-  // The user of an in-process connection, or else the access key, or else the name in the client certificate
-  // if that is enabled, or else empty. The result is unverified.
+  // The user of an in-process connection, or else kServerAccessKey for a cosigned request, or else the access
+  // key, or else the name in the client certificate if that is enabled, or else empty. It is unverified.
   std::string_view ClaimedUser(const Claim& claim) const;
   // Returns kPermissionDenied, with a text for the client, unless the ClaimedUser sent the request.
   // kServerAccessKey needs no `passwords`. `proven` says that this connection has authenticated as the same

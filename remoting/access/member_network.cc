@@ -24,6 +24,10 @@ constexpr std::string_view kChallengePrefix("\xFFOMQAUTH\x00\x10\x00\x00", 12);
 constexpr size_t kNonceBytes = 16;
 constexpr std::string_view kProofPrefix = "\xFFOMQPROOF";
 constexpr Duration kProofTimeout = std::chrono::seconds(5);
+constexpr size_t kProofMessageBytes = kProofPrefix.size() + ClusterKey::kProofBytes;
+// The consumer leaves fewer bytes than this in the input, so a proof that arrives in pieces is found in time.
+constexpr std::string_view kProofMarker = kProofPrefix.substr(0, 8);
+constexpr Duration kProofCheckInterval = std::chrono::seconds(1);
 constexpr size_t kUnprovenBytesMax = 4096;
 
 struct MemberContext {
@@ -91,14 +95,30 @@ class AnsweringConnection final : public FilteredConnection {
                          "the master requires access control; set clusterKeyFile on this broker"});
       return input.size();
     }
-    const std::string_view nonce = input.substr(kChallengePrefix.size(), kNonceBytes);
-    raw_->Write({Bytes(StrCat(kProofPrefix, context_->options.cluster_key->Prove(nonce)))});
+    nonce_ = input.substr(kChallengePrefix.size(), kNonceBytes);
+    KeepProving();
     // The master sends nothing else until it has the proof.
     return kChallengeBytes;
   }
 
+  void OnClosed(const Status& why) override {
+    next_proof_.Cancel();
+    events_->OnClosed(why);
+  }
+
  private:
+  // Proves each new primary key. Reconnecting instead would fail the sends that wait for this replica.
+  void KeepProving() {
+    next_proof_ =
+        executor().PostAt(context_->env.clock().Monotonic() + kProofCheckInterval, [this] { KeepProving(); });
+    const std::string proof = context_->options.cluster_key->Prove(nonce_);
+    if (std::exchange(sent_proof_, proof) != proof) raw_->Write({Bytes(StrCat(kProofPrefix, proof))});
+  }
+
   bool first_byte_seen_ = false;
+  std::string nonce_;
+  std::string sent_proof_;
+  Timer next_proof_;
 };
 
 // The peer has sent its first message before it sees the challenge, so the proof follows that message. This
@@ -128,13 +148,15 @@ class ChallengingConnection final : public FilteredConnection {
   size_t OnInput(std::string_view input) override {
     if (state_ == State::kClosed || input.empty()) return input.size();
     if (state_ == State::kNew) Challenge();
-    if (state_ == State::kAdmitted && held_.empty()) return events_->OnInput(input);
+    if (state_ == State::kAdmitted && nonce_.empty()) return events_->OnInput(input);
     held_.append(input);
     if (state_ == State::kChallenged && !ConsumeProof()) return input.size();
+    const size_t deliverable_bytes = ConsumeLaterProofs();
+    if (deliverable_bytes == 0) return input.size();
     // The consumer may destroy this connection.
     const Lifetime::Watch lifetime = lifetime_.watch();
     const std::string text = std::exchange(held_, {});
-    const size_t consumed = events_->OnInput(text);
+    const size_t consumed = events_->OnInput(std::string_view(text).substr(0, deliverable_bytes));
     if (!lifetime.expired()) held_ = text.substr(consumed);
     return input.size();
   }
@@ -156,19 +178,42 @@ class ChallengingConnection final : public FilteredConnection {
   // Returns whether the peer is admitted. Otherwise this connection may have been destroyed.
   bool ConsumeProof() {
     const size_t at = held_.find(kProofPrefix);
-    const size_t proof_bytes = kProofPrefix.size() + ClusterKey::kProofBytes;
-    if (at == std::string::npos || held_.size() < at + proof_bytes) {
+    if (at == std::string::npos || held_.size() < at + kProofMessageBytes) {
       if (held_.size() > kUnprovenBytesMax) Reject("no proof of the cluster key");
       return false;
     }
-    const std::string proof = held_.substr(at + kProofPrefix.size(), ClusterKey::kProofBytes);
-    if (!context_->options.cluster_key->HasProven(nonce_, proof)) {
+    valid_proof_ = TakeProof(at);
+    if (!context_->options.cluster_key->HasProven(nonce_, valid_proof_)) {
       Reject("the peer has another cluster key");
       return false;
     }
-    held_.erase(at, proof_bytes);
     Admit();
+    ScheduleProofCheck();
     return true;
+  }
+
+  // Returns the number of held bytes that precede an incomplete proof, or else all of them.
+  size_t ConsumeLaterProofs() {
+    for (size_t at = held_.find(kProofMarker); at != std::string::npos; at = held_.find(kProofMarker, at)) {
+      if (held_.size() < at + kProofMessageBytes) return at;
+      latest_proof_ = TakeProof(at);
+    }
+    return held_.size();
+  }
+
+  std::string TakeProof(size_t at) {
+    std::string proof = held_.substr(at + kProofPrefix.size(), ClusterKey::kProofBytes);
+    held_.erase(at, kProofMessageBytes);
+    return proof;
+  }
+
+  void ScheduleProofCheck() {
+    deadline_ = executor().PostAt(context_->env.clock().Monotonic() + kProofCheckInterval, [this] {
+      const ClusterKey& key = *context_->options.cluster_key;
+      if (key.HasProven(nonce_, latest_proof_)) valid_proof_ = std::exchange(latest_proof_, {});
+      if (!key.HasProven(nonce_, valid_proof_)) return Reject("the peer's cluster key has been retired");
+      ScheduleProofCheck();
+    });
   }
 
   void Admit() {
@@ -189,7 +234,9 @@ class ChallengingConnection final : public FilteredConnection {
 
   std::optional<UnauthenticatedPeers::Id> unproven_id_;
   State state_ = State::kNew;
-  std::string nonce_;
+  std::string nonce_;  // Empty for a trusted peer.
+  std::string valid_proof_;
+  std::string latest_proof_;  // May be of a key that this server has not loaded yet.
   std::string held_;
   Timer deadline_;
   Lifetime lifetime_;

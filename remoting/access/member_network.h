@@ -14,7 +14,10 @@ namespace orbitmq::net {
 // Neither side adds a byte otherwise, so Apache's brokers remain compatible. Format:
 // docs/internals/wire-format/access-control.md "Replication".
 //
-// The connecting side must send first, and the accepting side's first byte must never be 0xFF. `options` must
+// A connection ends within a second once none of the keys that its peer has proven authenticates any more.
+//
+// The connecting side must send first, and write whole messages of at least 8 bytes, which the accepting side
+// consumes only when they are complete. The accepting side's first byte must never be 0xFF. `options` must
 // have been resolved. `env` and `underlying` must outlive the returned network and its connections. Threads:
 // same as Network.
 std::unique_ptr<Network> NewMemberNetwork(Env& env, Network& underlying, AccessOptions options);

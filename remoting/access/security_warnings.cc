@@ -9,6 +9,7 @@
 #include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/config/config.h"
+#include "remoting/access/secrets_report.h"
 
 namespace orbitmq::net {
 namespace {
@@ -79,6 +80,9 @@ std::string RenderSecurityWarnings(Env& env, const SecretSources& sources) {
   std::vector<std::string_view> exposed;
   for (const auto& [what, path] : ExposedSecrets(env.files(), sources)) exposed.push_back(what);
   std::string lines = exposed.empty() ? "" : RenderSetting(kExposedSecretsKey, Join(exposed, ", "));
+  SecretsReport report{.tls_contexts = sources.access.certificates->ByContext()};
+  if (sources.access.cluster_key) report.key_fingerprints = sources.access.cluster_key->Fingerprints();
+  lines += RenderSecretsReport(report);
   const std::string signer = sources.access.plaintext_signers->Recent(env.clock().Monotonic());
   return signer.empty() ? lines : lines + RenderSetting(kPlaintextSuperUserKey, signer);
 }

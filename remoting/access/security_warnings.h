@@ -41,7 +41,7 @@ void WarnOfExposedSecrets(Env& env, const SecretSources& sources);
 // Keys of a configuration response that are present only if there is such a weakness.
 inline constexpr std::string_view kExposedSecretsKey = "orbitmqExposedSecrets";  // Names options, not paths.
 inline constexpr std::string_view kPlaintextSuperUserKey = "orbitmqPlaintextSuperUser";
-// Returns their lines. The access options must have been resolved. Blocks.
+// Returns their lines and the SecretsReport. The access options must have been resolved. Blocks.
 std::string RenderSecurityWarnings(Env& env, const SecretSources& sources);
 
 }  // namespace orbitmq::net

@@ -13,10 +13,13 @@ namespace orbitmq::net {
 inline constexpr std::string_view kAccessKeyField = "AccessKey";
 inline constexpr std::string_view kSecurityTokenField = "SecurityToken";
 inline constexpr std::string_view kSignatureField = "Signature";
+// An OrbitMQ extension; see ClusterKey::Cosign.
+inline constexpr std::string_view kServerSignatureField = "orbitmqServerSignature";
 
 // A server must not pass these fields on to a client, which could replay the signature.
 inline bool IsSignatureField(std::string_view key) {
-  return key == kAccessKeyField || key == kSecurityTokenField || key == kSignatureField;
+  return key == kAccessKeyField || key == kSecurityTokenField || key == kSignatureField ||
+         key == kServerSignatureField;
 }
 
 // Adds the access key, the security token unless it is empty, and the signature. Changing a header field or

@@ -219,6 +219,27 @@ std::string FileVersions(const TlsOptions& options) {
   return versions;
 }
 
+// Call it before the context is in use, because a handshake may reorder the trust store.
+CertificateList ListCertificates(SSL_CTX* context, const TlsOptions& options) {
+  CertificateList certificates;
+  if (!options.certificate_path.empty()) {
+    const bool server = SSL_CTX_get_ssl_method(context) == TLS_server_method();
+    certificates.push_back(SummarizeCertificate(server ? kServerCertificate : kClientCertificate,
+                                                SSL_CTX_get0_certificate(context)));
+    STACK_OF(X509)* chain = nullptr;
+    SSL_CTX_get0_chain_certs(context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); ++i)
+      certificates.push_back(SummarizeCertificate(kChainCertificate, sk_X509_value(chain, i)));
+  }
+  if (options.trusted_ca_path.empty()) return certificates;
+  const auto* trusted = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  for (int i = 0; i < sk_X509_OBJECT_num(trusted); ++i) {
+    if (const X509* authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(trusted, i)))
+      certificates.push_back(SummarizeCertificate(kTrustedCertificate, authority));
+  }
+  return certificates;
+}
+
 class OpenSslContext final : public TlsContext {
  public:
   using Loader = Result<SslContextPtr> (*)(const TlsOptions&);
@@ -249,13 +270,19 @@ class OpenSslContext final : public TlsContext {
     const MutexLock lock(mutex_);
     return SslPtr(SSL_new(context_.get()));
   }
+  CertificateList certificates() const {
+    const MutexLock lock(mutex_);
+    return certificates_;
+  }
 
  private:
   Status Load() {
     auto loaded = load_(options_);
     if (!loaded.ok()) return loaded.status();
+    CertificateList listed = ListCertificates(loaded->get(), options_);
     const MutexLock lock(mutex_);
     context_.swap(*loaded);
+    certificates_.swap(listed);
     return {};
   }
 
@@ -265,6 +292,7 @@ class OpenSslContext final : public TlsContext {
   bool reload_failed_ = false;
   mutable Mutex mutex_;
   SslContextPtr context_ ORBITMQ_GUARDED_BY(mutex_);
+  CertificateList certificates_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace
@@ -284,6 +312,10 @@ Result<std::shared_ptr<TlsContext>> TlsContext::NewServer(const TlsOptions& opti
 
 Result<std::shared_ptr<TlsContext>> TlsContext::NewClient(const TlsOptions& options) {
   return OpenSslContext::New(&LoadClientContext, options);
+}
+
+CertificateList CertificatesOf(const TlsContext& context) {
+  return static_cast<const OpenSslContext&>(context).certificates();
 }
 
 SSL* NewOpenSslSession(const TlsContext& context) {

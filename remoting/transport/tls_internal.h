@@ -4,8 +4,11 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include <openssl/ssl.h>
+
+#include "remoting/transport/tls_certificates.h"
 
 namespace orbitmq::net {
 
@@ -20,6 +23,8 @@ using SslPtr = std::unique_ptr<SSL, OpenSslDeleter<SSL_free>>;
 
 // Returns the first reason in OpenSSL's error queue and empties the queue.
 std::string OpenSslReason();
+
+CertificateSummary SummarizeCertificate(std::string_view use, const X509* certificate);
 
 // Ports with different protocols share a context, so a session's application data says whether it is HTTP/2.
 inline constexpr unsigned char kHttp2Protocol[] = {2, 'h', '2'};

@@ -53,7 +53,7 @@ METRIC_SUBJECTS = [
     ("Storage", "stor(e|age)_"), ("Pop", "pop_"), ("Delayed and timer messages", "tim(er|ing)_|delay_"),
     ("Transactions", "half_|commit_|rollback_|finish_|discarded_"),
     ("Consumers", "consumer_(?!group)|send_to_dlq"), ("Shared limits", "limit_"),
-    ("Process", "process_"), ("Broker", ""),
+    ("Process", "process_|certificate_"), ("Broker", ""),
 ]
 STRING = r'"(?:\\.|[^"\\])*"'
 # A call that registers a metric: its name, perhaps its type or value, and then the help text.
@@ -207,7 +207,7 @@ def mqadmin_page(mqadmin):
 def metrics_page():
     """Reads the sources, because no single running server exposes all metrics."""
     sections = {heading: [] for heading, _ in reversed(METRIC_SUBJECTS)}
-    for path in sorted(path for module in ("broker", "namesrv", "common/limits", "remoting/http")
+    for path in sorted(path for module in ("broker", "namesrv", "common/limits", "remoting/access", "remoting/http")
                        for path in ROOT.glob(f"{module}/**/*.cc")):
         source = path.read_text()
         found = METRIC.findall(source)

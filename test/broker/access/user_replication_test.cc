@@ -48,11 +48,11 @@ TEST_F(StaticUserReplicationTest, ChangesSentToBothBrokers_SucceedInEitherOrder)
   EXPECT_TRUE(Eventually([&] { return !Knows(kSlave, "alice"); }));
 }
 
-TEST_F(StaticUserReplicationTest, InnerCredentials_ReplaceTheClusterKeyAsSigner) {
+TEST_F(StaticUserReplicationTest, InnerCredentials_DifferBetweenReplicas_TheClusterKeyAuthenticates) {
   BrokerOptions master = Secured();
   BrokerOptions slave = Secured(Slave());
   master.access.inner_credentials_json = R"({"accessKey":"inner","secretKey":"inner-s3cret"})";
-  slave.access = master.access;
+  slave.access.inner_credentials_json = R"({"accessKey":"inner","secretKey":"changed"})";
   StartBothWithAlice(master, slave);
   EXPECT_EQ(CallSlave(PutUser("bob")).code, 0);
   EXPECT_TRUE(AuditLines(R"("user":"inner")").empty());
@@ -99,6 +99,7 @@ class ReplicationPortTest : public AccessFixture {
   static constexpr size_t kChallengeBytes = 28;
   void StartWithOneRecord(const std::string& trusted = {}) {
     BrokerOptions options = Secured();
+    options.access.cluster_key = key_;
     options.access.trusted_server_addresses = trusted;
     Start(options);
     ASSERT_TRUE(Eventually([&] { return Send().code == 0; }));
@@ -117,6 +118,7 @@ class ReplicationPortTest : public AccessFixture {
     return client.received().find("hello") != std::string::npos;
   }
 
+  net::ClusterKey key_ = *Enforced().cluster_key;
   sim::SimHost host_{"replica", "10.0.7.7", 1, {}};
   sim::SimEnv env_{scheduler_, network_, host_, log_};
   std::unique_ptr<Executor> loop_ = env_.NewExecutor({"loop", ExecutorKind::kIo});
@@ -143,6 +145,22 @@ TEST_F(ReplicationPortTest, Proof_IsValidOnlyForItsConnection) {
   replaying->Send(proof);
   EXPECT_TRUE(replaying->closed());
   EXPECT_EQ(replaying->received().size(), kChallengeBytes);
+}
+
+TEST_F(ReplicationPortTest, KeyIsRetired_OnlyAPeerThatHasProvenTheNewKeyStaysConnected) {
+  StartWithOneRecord();
+  const auto member = RequestLog();
+  const auto thief = RequestLog();
+  const std::string renewal = "\xFFOMQPROOF" + net::ClusterKey("new").Prove(member->received().substr(12));
+  member->Send(ProofFor(member->received()));
+  thief->Send(ProofFor(thief->received()) + renewal);
+  for (const char byte : renewal) member->Send(std::string(1, byte), milliseconds(50));
+  Run(seconds(2));
+  ASSERT_TRUE(HasRecord(*thief) && !thief->closed());
+  ASSERT_TRUE(key_.Update({.primary = "new", .retired = {"the cluster key"}}).ok());
+  Run(seconds(2));
+  EXPECT_TRUE(thief->closed());
+  EXPECT_FALSE(member->closed());
 }
 
 TEST_F(ReplicationPortTest, IdleConnections_BeyondTheLimit_CloseTheOldest) {

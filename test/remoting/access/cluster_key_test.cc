@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "remoting/access/cluster_key.h"
+#include "remoting/rpc/request_signature.h"
 
 namespace orbitmq::net {
 namespace {
@@ -36,6 +37,59 @@ TEST(ClusterKeyTest, HasSigned_OtherKeyOrRequestCode_IsFalse) {
   EXPECT_FALSE(ClusterKey("two").HasSigned(view));
   view.code = 3005;
   EXPECT_FALSE(ClusterKey("one").HasSigned(view));
+}
+
+TEST(ClusterKeyTest, Cosign_IsValidForTheUserAndTheKey_ButTheUserCannotForgeIt) {
+  proto::Command request;
+  request.ext.Set("topic", "T");
+  ClusterKey("one").Cosign(request, "inner", "password");
+  const auto signed_by = [&request](const KeyRoles& keys) {
+    std::vector<proto::ExtEntry> fields;
+    for (const auto& [key, value] : request.ext.entries()) fields.push_back({key, value});
+    proto::CommandView view;
+    view.code = request.code;
+    view.ext = fields;
+    EXPECT_TRUE(HasValidSignature(view, "password"));
+    return ClusterKey(keys).HasSigned(view);
+  };
+  EXPECT_TRUE(signed_by({.primary = "two", .accepted = {"one"}}));
+  EXPECT_FALSE(signed_by({.primary = "two", .retired = {"one"}}));
+  request.ext.Set("topic", "U");
+  SignRequest(request, "inner", "password");
+  EXPECT_FALSE(signed_by({.primary = "one"}));
+}
+
+TEST(ClusterKeyTest, Update_ReachesCopies_AndARemovedKeyOnlyDecrypts) {
+  ClusterKey key("one");
+  const ClusterKey copy = key;
+  const std::string encrypted = key.Encrypt("text");
+  const std::string proof = key.Prove("nonce");
+  ASSERT_TRUE(key.Update({.primary = "two", .accepted = {"one"}}).ok());
+  EXPECT_EQ(copy.Encrypt("text"), ClusterKey("two").Encrypt("text"));
+  EXPECT_TRUE(copy.HasProven("nonce", proof));
+  ASSERT_TRUE(key.Update({.primary = "two"}).ok());
+  EXPECT_FALSE(copy.HasProven("nonce", proof));
+  EXPECT_EQ(copy.Decrypt(encrypted).value(), "text");
+}
+
+TEST(KeyFileTest, Parse_KeyOfSeveralLines_SurvivesARotation) {
+  const std::string key = std::string(20, 'a') + "\n" + std::string(20, 'b');
+  KeyRoles keys = ParseKeyFile(" " + key + "\r\n").value();
+  EXPECT_EQ(keys.primary, key);
+  keys.accepted = {std::string(32, 'c')};
+  keys.retired = {std::string(32, 'd'), key + "e"};
+  EXPECT_EQ(ParseKeyFile(RenderKeyFile(keys)).value(), keys);
+}
+
+TEST(KeyFileTest, Parse_InvalidFile_FailsWithoutQuotingIt) {
+  const std::string a = std::string(32, 'a') + "\n";
+  const std::string accept = "accept " + std::string(32, 'b') + "\n";
+  for (const std::string& text : {std::string(), accept, a + a + accept, a + "accept aaaa",
+                                  a + "retired " + a, a + accept + accept + accept + accept}) {
+    const Status status = ParseKeyFile(text).status();
+    EXPECT_EQ(status.code(), StatusCode::kInvalidArgument) << text;
+    EXPECT_EQ(status.text().find("aaaa"), std::string::npos);
+  }
 }
 
 }  // namespace
