@@ -57,6 +57,7 @@ orbitmq_module(NAME broker
     elected_durability/metadata_log.cc
     elected_durability/offset_journal.cc
     elected_durability/topic_commands.cc
+    failover/cluster_tables.cc
     failover/controller_link.cc
     failover/elected_role.cc
     failover/master_health.cc
@@ -83,6 +84,7 @@ orbitmq_module(NAME broker
     metadata/quota_table.cc
     metadata/request_modes.cc
     metadata/saves.cc
+    metadata/shared_table.cc
     metadata/table_copy.cc
     metadata/table_journal.cc
     metadata/table_version.cc

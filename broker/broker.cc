@@ -357,11 +357,11 @@ Status BrokerProcess::Listen() {
 }
 
 Status BrokerProcess::StartGrpcEndpoint() {
-  auto endpoint =
-      grpc::GrpcEndpoint::Start({env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_,
-                                 replica_->routes, *replica_->rpc, replica_->deps.tls, *server_,
-                                 access_.get(), KindOfRequest, [this] { return role_view_.isolated(); }},
-                                PointersTo(executors_.io));
+  auto endpoint = grpc::GrpcEndpoint::Start(
+      {env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_, replica_->routes,
+       *replica_->rpc, replica_->deps.tls, *server_, access_.get(), KindOfRequest,
+       [this] { return role_view_.isolated() || tables_.users->lacks_copy(); }},
+      PointersTo(executors_.io));
   if (endpoint.ok()) grpc_ = *std::move(endpoint);
   return endpoint.status();
 }
@@ -386,7 +386,7 @@ void BrokerProcess::StartMonitoring() {
   monitoring_.metrics = std::make_unique<BrokerMetrics>(BrokerMetrics::Dependencies{
       env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_, *tables_.offsets,
       *parked_requests_, *stats_, *store_, *deleted_unread_, *tables_.services, *ha_, *limits_,
-      *tables_.quota_ledger, [this] { return server_->connection_count(); }});
+      *tables_.quota_ledger, replica_->cluster_tables, [this] { return server_->connection_count(); }});
   monitoring_.readiness =
       std::make_unique<Readiness>(*replica_, dynamic_cast<const ElectedRole*>(replica_->policy.get()));
   loop().Post([this] {
@@ -449,6 +449,7 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
                                                                   .tables = tables_.all,
                                                                   .topics = *tables_.topics,
                                                                   .users = *tables_.users,
+                                                                  .quotas = *tables_.quotas,
                                                                   .offsets = *tables_.offsets,
                                                                   .services = *tables_.services,
                                                                   .store = *store_,

@@ -246,6 +246,7 @@ constexpr std::array kRows = {
     ROW(kUpdateLease, Routine(kSub), kConsumerGroup, kInline, kAnyRole, kOwnRecord, services, Serve),
     ROW(kReportGrpcUse, NamedOnly(kSubOrPub), kTopicAndConsumerGroup, kAdmin, kAnyRole, kReadOnly,
         broker_admin, ReportGrpcUse),
+    ROW(kGetTableCopies, kGet, kNoSubjects, kInline, kAnyRole, kReadOnly, cluster_tables, ServeCopies),
 };
 #undef ROW
 
@@ -333,8 +334,9 @@ Handlers::Handlers(const Dependencies& p)
       dead_letters({p.env.clock(), p.options, p.identity, p.topics, p.groups, p.offsets, p.clients, p.store}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
                 p.split_brain, p.elected_role}),
-      user_admin({p.env.clock(), p.env.files(), p.options, p.users}),
-      quota_admin({p.env.log(), p.options, p.quotas, p.quota_ledger}),
+      user_admin({p.env.clock(), p.env.files(), p.options, p.users, p.replica.cluster_tables}),
+      quota_admin({p.env.log(), p.options, p.quotas, p.quota_ledger, p.replica.cluster_tables}),
+      cluster_tables(p.replica.cluster_tables),
       services(p.services) {}
 
 std::span<const HandlerRow> HandlerTable() { return kRows; }

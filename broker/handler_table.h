@@ -89,6 +89,7 @@ struct Handlers final {
   HaAdmin ha_admin;
   UserAdmin user_admin;
   QuotaAdmin quota_admin;
+  ClusterTables& cluster_tables;
   MasterServices& services;  // Each master service handles its own requests.
 };
 

@@ -22,7 +22,8 @@ constexpr std::array kDiagnosticCodes = {proto::RequestCode::kGetBrokerRuntimeIn
                                          proto::RequestCode::kGetBrokerConfig,
                                          proto::RequestCode::kDescribeBrokerConfig,
                                          proto::RequestCode::kGetUnsavedConfig,
-                                         proto::RequestCode::kGetLimits};
+                                         proto::RequestCode::kGetLimits,
+                                         proto::RequestCode::kGetTableCopies};
 
 }  // namespace
 
@@ -47,12 +48,21 @@ void RequestDispatcher::Dispatch(const HandlerRow& row, Executor* executor, net:
     return ReplyError(request, proto::ResponseCode::kServiceNotAvailable, "the broker is shutting down");
   }
   if (quotas_->has_quotas() && !AdmitWithinQuotas(quotas_, row.request, request)) return;
+  if (IsForControllers(row)) return row.run(handlers_, std::move(request));
   if (role_view_.state() != RoleView::State::kMaster)
     return ServeAsNonMaster(row, executor, std::move(request));
   Run(row, std::move(request));
 }
 
-// Every request reaches its handler through here, so no handler can bypass AckGate.
+// The controllers order and store such a change, so it needs neither a master nor in-sync replicas.
+bool RequestDispatcher::IsForControllers(const HandlerRow& row) const {
+  const SharedTable* table = nullptr;
+  if (row.rule == RoleRule::kUserChange) table = &replica_.deps.users;
+  if (row.request.code == proto::RequestCode::kUpdateQuota) table = &replica_.deps.quotas;
+  return table != nullptr && !table->local() && table->joined();
+}
+
+// Every other request reaches its handler through here, so no handler can bypass AckGate.
 void RequestDispatcher::Run(const HandlerRow& row, net::ServerRequest request) {
   if (ack_gate_ == nullptr) return row.run(handlers_, std::move(request));
   ack_gate_->Admit(std::move(request), row.ack, replica_.deps.worker,

@@ -10,6 +10,9 @@ orbitmq_module(NAME controller
     controller/raft_engine.cc
     controller/raft_types.cc
     controller/supervisor.cc
+    controller/table_authority.cc
+    controller/table_records.cc
+    controller/table_variants.cc
   DEPS remoting protocol common LIBS PkgConfig::RAFT)
 orbitmq_program(NAME mqcontroller SRCS controller/main.cc DEPS controller process LIBS gflags
   INSTALL COMPONENT server)

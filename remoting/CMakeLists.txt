@@ -17,6 +17,7 @@ orbitmq_module(NAME remoting
     access/secret_reloader.cc
     access/secrets_report.cc
     access/security_warnings.cc
+    access/table_follower.cc
     http/http_server.cc
     http/metrics_server.cc
     http/process_metrics.cc

@@ -37,6 +37,9 @@ class AccessControl::Sender final : public net::Principal {
   bool is_super_user() const override { return user_->super_user; }
   bool is_forwarded() const override { return forwarded_; }
   const HostAddress& host() const override { return host_; }
+  bool revoked() const override {
+    return user_ != owner_.server_user_ && IsRevocation(*user_, owner_.users_.Find(user()).get());
+  }
   const UserRef& entry() const { return user_; }
 
   bool MayPublishTo(std::string_view topic) const override {
@@ -152,7 +155,14 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
   const net::Peer& peer = *request.peer();
   Status status;
   if (NeedsSignature(kind, peer)) {
+    const bool lacks_users = options_.enforced() && users_.lacks_copy();
     status = Authenticate(request, principal);
+    // Clients retry this code on another broker, but give up after a denial.
+    if (!status.ok() && lacks_users) {
+      return net::ErrorResponse(
+          proto::ResponseCode::kServiceNotAvailable,
+          "this broker is waiting for the cluster's users from the controllers; use another broker");
+    }
     if (status.ok()) {
       status = Authorize(kind, command, static_cast<const Sender&>(*principal));
     } else {

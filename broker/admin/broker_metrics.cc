@@ -54,6 +54,7 @@ std::string BrokerMetrics::Scrape() {
   deps_.services.AddMetrics(scrape, Labels({}));
   deps_.limits.AddMetrics(scrape, Labels({}));
   deps_.quotas.AddMetrics(scrape, Labels({}));
+  net::AddTableCopyMetrics(deps_.cluster_tables.Describe(), scrape, Labels({}));
   scrape.Family(
       "rocketmq_metrics_omitted_series", Type::kGauge,
       "Number of series that were aggregated into overflow series because of metricsOtelCardinalityLimit.");

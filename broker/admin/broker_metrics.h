@@ -7,6 +7,7 @@
 #include "broker/clients/client_table.h"
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
+#include "broker/failover/cluster_tables.h"
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
@@ -46,6 +47,7 @@ class BrokerMetrics final {
     const HaService& ha;
     const LimitRegistry& limits;
     const QuotaLedger& quotas;
+    const ClusterTables& cluster_tables;
     UniqueFunction<size_t()> connections;
   };
   explicit BrokerMetrics(Dependencies deps) : deps_(std::move(deps)) {}

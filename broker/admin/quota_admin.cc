@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/failover/cluster_tables.h"
 #include "broker/metadata/quota_table.h"
 #include "broker/quota/quota_ledger.h"
 #include "common/base/strings.h"
@@ -24,14 +25,12 @@ void QuotaAdmin::Update(net::ServerRequest request) {
                       "a user's quota would have no effect, because this broker does not authenticate "
                       "clients; set authenticationEnabled, or limit a topic, group or address");
   }
-  if (const Status updated = deps_.table.Update(*header); !updated.ok())
-    return ReplyError(request, proto::ResponseCode::kInvalidParameter, std::string(updated.text()));
-  deps_.log.Info("quota changed", {{"kind", header->kind}, {"name", header->name}});
-  deps_.table.Flush([request = std::move(request)](const Result<Done>& saved) mutable {
-    if (saved.ok()) return ReplyOk(request);
-    ReplyError(request, proto::ResponseCode::kSystemError,
-               StrCat("the quota is in effect, but could not be saved yet: ", saved.status().text()));
-  });
+  deps_.log.Info("changing a quota", {{"kind", Printable(header->kind)}, {"name", Printable(header->name)}});
+  deps_.cluster_tables.Change(
+      deps_.table, std::move(request), [this, update = *header](const proto::CommandView&) {
+        const Result<EntryChange> change = deps_.table.PlanUpdate(update);
+        return change.ok() ? change : change.status().WithWireCode(proto::ResponseCode::kInvalidParameter);
+      });
 }
 
 void QuotaAdmin::Get(net::ServerRequest request) {

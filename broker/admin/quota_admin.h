@@ -6,6 +6,7 @@
 
 namespace orbitmq::broker {
 
+class ClusterTables;
 class QuotaLedger;
 class QuotaTable;
 
@@ -17,6 +18,7 @@ class QuotaAdmin final {
     const SnapshotCell<BrokerOptions>& options;
     QuotaTable& table;
     const QuotaLedger& ledger;
+    ClusterTables& cluster_tables;
   };
   explicit QuotaAdmin(const Dependencies& deps) : deps_(deps) {}
 

@@ -53,9 +53,12 @@ Status ApplyChoice(const Choice& choice, const std::optional<std::string>& text,
                    "' is neither ", choice.if_true, " nor ", choice.if_false);
 }
 
-void ReplyUserError(net::ServerRequest& request, const Status& error) {
-  net::ReplyError(request, error.wire_code() > 0 ? error.wire_code() : proto::ResponseCode::kNoPermission,
-                  std::string(error.text()));
+int32_t ResponseCodeOf(const Status& error) {
+  return error.wire_code() > 0 ? error.wire_code() : proto::ResponseCode::kNoPermission;
+}
+
+Status RecoveryUserRejection() {
+  return UserRejection("This name belongs to recoveryUser, which only the configuration can change.");
 }
 
 }  // namespace
@@ -72,18 +75,17 @@ void UserAdmin::Serve(net::ServerRequest request) {
     case proto::RequestCode::kAuthListAcl:
     case proto::RequestCode::kGetUserTable: {
       Result<std::string> body = Query(request.command());
-      return body.ok() ? ReplyBody(request, *std::move(body)) : ReplyUserError(request, body.status());
+      if (body.ok()) return ReplyBody(request, *std::move(body));
+      return ReplyError(request, ResponseCodeOf(body.status()), std::string(body.status().text()));
     }
     case proto::RequestCode::kGetAuditLog:
       return ServeAuditLog(std::move(request));
     default:
       break;
   }
-  if (Status changed = ApplyChange(request.command()); !changed.ok()) return ReplyUserError(request, changed);
-  deps_.users.Flush([request = std::move(request)](const Result<Done>& saved) mutable {
-    if (saved.ok()) return ReplyOk(request);
-    ReplyError(request, proto::ResponseCode::kSystemError,
-               StrCat("the change is in effect, but has not been saved yet: ", saved.status().text()));
+  deps_.cluster_tables.Change(deps_.users, std::move(request), [this](const proto::CommandView& command) {
+    const Result<EntryChange> change = PlanChange(command);
+    return change.ok() ? change : change.status().WithWireCode(ResponseCodeOf(change.status()));
   });
 }
 
@@ -98,7 +100,7 @@ void UserAdmin::ServeAuditLog(net::ServerRequest request) const {
   ReplyBody(request, proto::EncodeBody(*page));
 }
 
-Status UserAdmin::ApplyChange(const proto::CommandView& request) {
+Result<EntryChange> UserAdmin::PlanChange(const proto::CommandView& request) {
   switch (request.code) {
     case proto::RequestCode::kAuthCreateUser:
     case proto::RequestCode::kAuthUpdateUser:
@@ -112,9 +114,10 @@ Status UserAdmin::ApplyChange(const proto::CommandView& request) {
   }
 }
 
-Status UserAdmin::PutUser(const proto::CommandView& request) {
+Result<EntryChange> UserAdmin::PutUser(const proto::CommandView& request) {
   const std::string_view name = request.Ext("username").value_or("");
   if (Status valid = CheckUserName(name); !valid.ok()) return valid;
+  if (deps_.users.IsRecoveryUser(name)) return RecoveryUserRejection();
   const auto info = proto::DecodeBody<proto::UserInfo>(request.body);
   // The parser's text could quote the password.
   if (!info.ok()) return UserError(proto::ResponseCode::kSystemError, "the body is not a user in JSON");
@@ -135,7 +138,7 @@ Status UserAdmin::PutUser(const proto::CommandView& request) {
     }
     user = *existing;
   }
-  return deps_.users.Put(std::move(user));
+  return deps_.users.PlanPut(user);
 }
 
 Status UserAdmin::ChangePassword(const proto::CommandView& request, const std::string& password,
@@ -151,28 +154,28 @@ Status UserAdmin::ChangePassword(const proto::CommandView& request, const std::s
   return {};
 }
 
-Status UserAdmin::DeleteUser(std::string_view name) {
+Result<EntryChange> UserAdmin::DeleteUser(std::string_view name) {
   if (IsBlank(name)) return UserRejection("username can not be blank");
-  if (!CheckUserName(name).ok()) return {};  // No such user can exist.
+  if (!CheckUserName(name).ok()) return EntryChange{};  // No such user can exist.
   if (deps_.users.IsConfigured(name)) {
     return UserRejection(
         "The user is defined in the broker's configuration. Disable the user, or remove it "
         "from the configuration of every broker first.");
   }
   // Also if the user is unknown: a replica may still have them if an earlier master failed while deleting.
-  deps_.users.Delete(name);
-  return {};
+  return EntryChange{std::string(name)};
 }
 
 Result<UserRef> UserAdmin::FindSubject(std::string_view subject) const {
   constexpr std::string_view kPrefix = "User:";
   if (!EqualsIgnoreCase(subject.substr(0, kPrefix.size()), kPrefix))
     return UserRejection("The subject is null. Write it as User:NAME.");
+  if (deps_.users.IsRecoveryUser(subject.substr(kPrefix.size()))) return RecoveryUserRejection();
   if (UserRef user = deps_.users.Find(subject.substr(kPrefix.size()))) return user;
   return UserRejection("The subject of ", Printable(subject), " is not exist.");
 }
 
-Status UserAdmin::MergeAcl(const proto::CommandView& request) {
+Result<EntryChange> UserAdmin::MergeAcl(const proto::CommandView& request) {
   const auto acl = proto::DecodeBody<proto::AclInfo>(request.body);
   if (!acl.ok()) return UserError(proto::ResponseCode::kSystemError, acl.status().text());
   if (acl->policies.empty()) return UserError(proto::ResponseCode::kSystemError, "The body of acl is null");
@@ -180,10 +183,10 @@ Status UserAdmin::MergeAcl(const proto::CommandView& request) {
   if (!found.ok()) return found.status();
   User user = **found;
   if (Status merged = user.acl.Merge(*acl); !merged.ok()) return merged;
-  return deps_.users.Put(std::move(user));
+  return deps_.users.PlanPut(user);
 }
 
-Status UserAdmin::DeleteAcl(const proto::CommandView& request) {
+Result<EntryChange> UserAdmin::DeleteAcl(const proto::CommandView& request) {
   const auto header = proto::DecodeHeader<proto::AclRequestHeader>(request);
   if (!header.ok()) return header.status();
   const auto found = FindSubject(header->subject);
@@ -198,7 +201,7 @@ Status UserAdmin::DeleteAcl(const proto::CommandView& request) {
     if (!resource.ok()) return resource.status();
     user.acl.Remove(*policy, *resource);
   }
-  return deps_.users.Put(std::move(user));
+  return deps_.users.PlanPut(user);
 }
 
 proto::UserInfo UserAdmin::InfoOf(const User& user) const {
@@ -215,7 +218,8 @@ Result<std::string> UserAdmin::Query(const proto::CommandView& request) const {
     case proto::RequestCode::kAuthGetUser: {
       if (IsBlank(field("username"))) return CheckUserName({});
       const UserRef user = deps_.users.Find(field("username"));
-      return user == nullptr ? std::string() : proto::EncodeBody(InfoOf(*user));
+      return user == nullptr || deps_.users.IsRecoveryUser(user->name) ? std::string()
+                                                                       : proto::EncodeBody(InfoOf(*user));
     }
     case proto::RequestCode::kAuthListUser: {
       proto::UserInfoList list;

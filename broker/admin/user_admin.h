@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "broker/failover/cluster_tables.h"
 #include "broker/metadata/user_table.h"
 #include "remoting/rpc/rpc_server.h"
 
@@ -23,6 +24,7 @@ class UserAdmin final {
     FileSystem& files;
     const SnapshotCell<BrokerOptions>& options;
     UserTable& users;
+    ClusterTables& cluster_tables;
   };
   explicit UserAdmin(Dependencies deps) : deps_(deps) {}
 
@@ -32,12 +34,12 @@ class UserAdmin final {
 
  private:
   // An error's wire code is the response code; without one it is NO_PERMISSION, as on Apache's broker.
-  Status ApplyChange(const proto::CommandView& request);
-  Status PutUser(const proto::CommandView& request);
+  Result<EntryChange> PlanChange(const proto::CommandView& request);
+  Result<EntryChange> PutUser(const proto::CommandView& request);
   Status ChangePassword(const proto::CommandView& request, const std::string& password, User& user) const;
-  Status DeleteUser(std::string_view name);
-  Status MergeAcl(const proto::CommandView& request);
-  Status DeleteAcl(const proto::CommandView& request);
+  Result<EntryChange> DeleteUser(std::string_view name);
+  Result<EntryChange> MergeAcl(const proto::CommandView& request);
+  Result<EntryChange> DeleteAcl(const proto::CommandView& request);
   // Returns the response body, which is empty if nothing was found.
   Result<std::string> Query(const proto::CommandView& request) const;
   void ServeAuditLog(net::ServerRequest request) const;

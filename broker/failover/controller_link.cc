@@ -226,7 +226,7 @@ void ControllerLink::OnPollResponse(size_t index, const Result<proto::Command>& 
   controller.last_poll_status = StatusOf(reply);
   const MonoTime now = deps_.env.clock().Monotonic();
   if (controller.last_poll_status.ok() || MeansUnknownBroker(controller.last_poll_status.wire_code())) {
-    leader_ = index;
+    if (std::exchange(leader_, index) != index) deps_.on_leader(controller.endpoint);
     leader_seen_at_ = now;
   } else if (leader_ == index) {
     leader_.reset();
@@ -251,6 +251,7 @@ void ControllerLink::UpdateView(const proto::Command& reply) {
                       header->unclean_epoch.value_or(INT32_MAX)};
   view.had_three_in_sync = view_.had_three_in_sync || header->had_three_in_sync.value_or(false) ||
                            proto::HasThreeReplicas(view.in_sync.sync_state_set);
+  view.apache_controllers = apache_controllers_;
   const auto version_of = [](const ControllerView& of) {
     return std::tuple(of.epoch, of.in_sync.sync_state_set_epoch);
   };

@@ -32,6 +32,7 @@ struct ControllerView {
   // Three replicas have been in sync at the same time. Apache's controllers do not record that, so with them
   // it covers only what this process has seen.
   bool had_three_in_sync = false;
+  bool apache_controllers = false;
   friend bool operator==(const ControllerView&, const ControllerView&) = default;
 };
 
@@ -49,7 +50,7 @@ struct HeartbeatState {
 // because any of them may become the leader.
 //
 // Threads: runs on a dedicated executor, `bk-vote`, so that a busy broker is not declared dead. All methods
-// may be called from any thread. `state`, `on_view` and completions are called on that executor.
+// may be called from any thread. The callbacks and completions are called on that executor.
 // Invariant: each view is at least as new as the previous one.
 class ControllerLink final {
  public:
@@ -62,6 +63,7 @@ class ControllerLink final {
     std::shared_ptr<net::TlsContext> tls;
     std::function<HeartbeatState()> state;
     std::function<void(const ControllerView&)> on_view;
+    std::function<void(const Endpoint&)> on_leader;
   };
   explicit ControllerLink(Dependencies deps);
   ~ControllerLink() { StopExecutor(); }

@@ -38,7 +38,11 @@ ElectedRole::ElectedRole(ReplicaContext& context, ElectionFiles& files, DurableS
       loop_alive_at_(deps_.env.clock().Monotonic()),
       link_({deps_.env, deps_.disk, deps_.options, deps_.identity, files, deps_.tls,
              [this] { return BuildHeartbeatState(); },
-             [this](const ControllerView& view) { deps_.loop.Post([this, view] { UpdateView(view); }); }}) {
+             [this](const ControllerView& view) { deps_.loop.Post([this, view] { UpdateView(view); }); },
+             [this](const Endpoint& leader) {
+               deps_.worker.Post([this, leader] { context_.cluster_tables.SetLeader(leader); });
+             }}) {
+  context_.cluster_tables.OnPolled([this] { deps_.loop.Post([this] { OnTablesPolled(); }); });
   deps_.services.Attach(deps_.store, deps_.store);
   role_.SetAwaitsControllers(true);
 }
@@ -67,7 +71,6 @@ void ElectedRole::CheckIsolation(MonoTime now) {
   // A slave learns of deleted users from its master, not from the controllers.
   const bool needs_master = deps_.options.Get()->access.enforced() && view_.master != 0 && !IsElected();
   if (!needs_master) last_contact_at_ = std::max(last_contact_at_, link_.leader_seen_at());
-  if (link_.leader_seen_at() != MonoTime{}) role_.SetAwaitsControllers(false);
   // The next regular poll may be too late, because its period is configurable.
   if (now - last_contact_at_ >= kIsolatedAfter / 2) link_.PollNow();
   const bool isolated = now - last_contact_at_ >= kIsolatedAfter;
@@ -78,6 +81,11 @@ void ElectedRole::CheckIsolation(MonoTime now) {
   deps_.env.log().Error(
       "this broker is isolated from its replica group, and rejects clients until it regains contact");
   deps_.parked_requests.RedirectToMaster();
+}
+
+void ElectedRole::OnTablesPolled() {
+  if (context_.cluster_tables.polled()) role_.SetAwaitsControllers(false);
+  if (epoch_awaiting_tables_ != 0) OpenToClients(std::exchange(epoch_awaiting_tables_, 0));
 }
 
 void ElectedRole::ChangeRole(BrokerRole /*role*/, BrokerId /*id*/, Completion<Done> done) {
@@ -133,6 +141,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
   if (options->min_in_sync_explicit || options->min_in_sync_replicas > 1) {
     details.min_in_sync_replicas = options->min_in_sync_replicas;
   }
+  details.has_cluster_key = deps_.users.enabled();
   details.log_begin = watermarks.min.value;
   const store::LogCoverage coverage = deps_.store.coverage();
   details.lacks_below = coverage.lost_below.value;
@@ -155,7 +164,8 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
 
 void ElectedRole::UpdateView(const ControllerView& view) {
   CHECK_ON(deps_.loop);
-  role_.SetAwaitsControllers(false);
+  if (view.apache_controllers && !view_.apache_controllers)
+    deps_.worker.Post([this] { context_.cluster_tables.UseLocalTables(); });
   if (view.epoch != view_.epoch) {
     deps_.env.log().Info("the controllers reported a new epoch",
                          {{"epoch", view.epoch},
@@ -339,6 +349,11 @@ void ElectedRole::ServeSlaves(const ControllerView& view) {
 void ElectedRole::OpenToClients(int32_t epoch) {
   CHECK_ON(deps_.loop);
   if (role_.changing() || leading_epoch_ != epoch || role_.stopping()) return;
+  deps_.worker.Post([this] { context_.cluster_tables.SetMaster(true); });
+  if (deps_.role_view.awaits_controllers() || context_.cluster_tables.lacks_copy()) {
+    epoch_awaiting_tables_ = epoch;
+    return;
+  }
   durable_.topic_commands.Begin(unfinished_topic_command_);
   durable_.metadata.Begin();
   durable_.journal.Begin();
@@ -377,6 +392,7 @@ Async<Done> ElectedRole::StepDown() {
 
 Async<Done> ElectedRole::Demote() {
   role_.BeginDemotion();
+  deps_.worker.Post([this] { context_.cluster_tables.SetMaster(false); });
   const Result<Done> demoted = co_await role_.Demote(view_.own_id, Duration(0));
   if (!demoted.ok()) co_return demoted;
   followed_epoch_ = 0;

@@ -25,6 +25,7 @@ namespace orbitmq::broker {
 //      slaves (LeaderTerm::LastContact), for kIsolatedAfter is isolated (RoleView::isolated).
 //      With access control, the controllers do not count for a slave whose group has a master.
 //      A restart does not help: it serves no client until it has reached the leader.
+//   5. A master opens to clients only once it has users and quotas.
 //
 // Threads: see RolePolicy.
 class ElectedRole final : public RolePolicy {
@@ -51,6 +52,7 @@ class ElectedRole final : public RolePolicy {
   HeartbeatState BuildHeartbeatState();
   void Tick();
   void CheckIsolation(MonoTime now);
+  void OnTablesPolled();
   void PersistLogState();
   void UpdateView(const ControllerView& view);
   void RaiseDefaultMinInSync();
@@ -80,8 +82,9 @@ class ElectedRole final : public RolePolicy {
   DurableState& durable_;
   std::optional<store::TopicCommand> unfinished_topic_command_;  // Set by ReplayOffsets for OpenToClients.
   ControllerView view_;
-  BrokerId elected_as_id_ = 0;  // The broker id under which this broker was elected.
-  int32_t followed_epoch_ = 0;  // The epoch whose master is being followed or queried for its address.
+  BrokerId elected_as_id_ = 0;         // The broker id under which this broker was elected.
+  int32_t epoch_awaiting_tables_ = 0;  // The epoch in which OpenToClients waits for users and quotas.
+  int32_t followed_epoch_ = 0;         // The epoch whose master is being followed or queried for its address.
   MonoTime following_since_;
   MonoTime last_contact_at_;        // With a server that counts against isolation.
   Lifetime master_query_lifetime_;  // Guards the queries to that master.

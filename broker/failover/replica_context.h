@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "broker/failover/cluster_tables.h"
 #include "broker/failover/role_machine.h"
 #include "broker/failover/role_policy.h"
 #include "broker/routing/route_publisher.h"
@@ -33,6 +34,7 @@ struct ReplicaContext final {
   ReplicaGroup replicas;
   TopicRoutes routes;
   StandbySync tables;
+  ClusterTables cluster_tables;
   RoutePublisher publisher;
   SendForwarder relay;
   PullRedirector redirector;

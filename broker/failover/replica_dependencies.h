@@ -28,6 +28,7 @@ struct ReplicaDependencies {
   const TableList& tables;
   TopicTable& topics;
   UserTable& users;
+  SharedTable& quotas;
   ConsumerOffsets& offsets;
   MasterServices& services;
   store::MessageStore& store;

@@ -6,33 +6,48 @@
 #include "common/base/strings.h"
 
 namespace orbitmq::broker {
+namespace {
+
+EntryChange EntryOf(const proto::Quota& quota) {
+  return {StrCat(quota.kind, ":", quota.name),
+          quota.limits == proto::QuotaValues() ? "" : proto::EncodeBody(quota)};
+}
+
+}  // namespace
 
 QuotaTable::QuotaTable(Dependencies deps)
-    : deps_(std::move(deps)), file_(deps_.env, deps_.disk, deps_.path, [this] { return Snapshot(); }) {}
+    : SharedTable(deps.env, *deps.options.Get(), proto::kQuotasTable, proto::RequestCode::kGetQuotas),
+      deps_(std::move(deps)),
+      file_(deps_.env, deps_.disk, deps_.path, [this] { return Snapshot(); }) {}
 
 Result<std::unique_ptr<QuotaTable>> QuotaTable::Load(Dependencies deps) {
   auto table = std::make_unique<QuotaTable>(std::move(deps));
   const Status read =
-      PersistedFile::Load(table->deps_.env, table->deps_.path, [&table](std::string_view text) {
-        const Status installed = table->Install(text).status();
-        const MutexLock lock(table->mutex_);
-        table->used_ = true;
-        return installed;
-      });
+      PersistedFile::Load(table->deps_.env, table->deps_.path,
+                          [&table](std::string_view text) { return table->Install(text).status(); });
   if (!read.ok()) return read;
   return table;
 }
 
-Status QuotaTable::Update(const proto::UpdateQuotaRequestHeader& update) {
+Result<EntryChange> QuotaTable::PlanUpdate(const proto::UpdateQuotaRequestHeader& update) const {
   proto::Quota quota{.kind = update.kind, .limits = {}, .name = update.name};
-  {
-    const MutexLock lock(mutex_);
-    if (const auto found = entries_.find({quota.kind, quota.name}); found != entries_.end())
-      quota.limits = found->second;
-  }
+  const MutexLock lock(mutex_);
+  const auto found = entries_.find({quota.kind, quota.name});
+  if (found != entries_.end()) quota.limits = found->second;
   for (const proto::QuotaLimit& limit : proto::kQuotaLimits)
     quota.limits.*limit.value = (update.*limit.update).value_or(quota.limits.*limit.value);
-  return Put(quota);
+  if (Status valid = proto::CheckQuota(quota); !valid.ok()) return valid;
+  if (found == entries_.end() && entries_.size() >= kQuotasMax && quota.limits != proto::QuotaValues()) {
+    return Status(StatusCode::kResourceExhausted, StrCat("a broker holds at most ", kQuotasMax,
+                                                         " quotas; delete some with mqadmin deleteQuota"));
+  }
+  return EntryOf(quota);
+}
+
+Status QuotaTable::Change(const EntryChange& change) {
+  if (!change.value.empty()) return ApplyRecord("put", change.value);
+  const size_t colon = change.name.find(':');
+  return Put({.kind = change.name.substr(0, colon), .limits = {}, .name = change.name.substr(colon + 1)});
 }
 
 Status QuotaTable::Put(const proto::Quota& quota) {
@@ -42,13 +57,10 @@ Status QuotaTable::Put(const proto::Quota& quota) {
     const std::pair key(quota.kind, quota.name);
     if (quota.limits == proto::QuotaValues()) {
       entries_.erase(key);
-    } else if (entries_.size() < kQuotasMax || entries_.contains(key) || version_.follower()) {
-      entries_[key] = quota.limits;
     } else {
-      return {StatusCode::kResourceExhausted,
-              StrCat("a broker holds at most ", kQuotasMax, " quotas; delete some with mqadmin deleteQuota")};
+      entries_[key] = quota.limits;
     }
-    used_ = true;
+    origin_.modified = true;
     version_.Record("put", [&] { return proto::EncodeBody(quota); });
   }
   deps_.on_change(quota);
@@ -61,30 +73,43 @@ std::string QuotaTable::Snapshot() const {
   {
     const MutexLock lock(mutex_);
     table.data_version = version();
+    table.origin = origin_;
     for (const auto& [key, values] : entries_) table.quotas.push_back({key.first, values, key.second});
   }
   return proto::EncodeBody(table);
 }
 
-std::string QuotaTable::SnapshotIfNewerThan(const proto::DataVersion& known) const {
-  return CompareVersions(version(), known) > 0 ? Snapshot() : std::string();
+proto::TableEntries QuotaTable::Export() const {
+  proto::TableEntries entries;
+  const MutexLock lock(mutex_);
+  for (const auto& [key, values] : entries_) {
+    EntryChange entry = EntryOf({key.first, values, key.second});
+    entries[entry.name] = std::move(entry.value);
+  }
+  return entries;
 }
 
-std::vector<CopyStep> QuotaTable::CopyFrom(const CopySource& source) {
-  const auto install = [this](std::string_view snapshot) {
-    Result<bool> installed = Install(snapshot);
-    if (installed.ok() && *installed) Flush({});
-    return installed;
-  };
-  return {
-      CopySnapshot(deps_.env.log(), source, {proto::RequestCode::kGetQuotas, "quotas", version_, install})};
+Status QuotaTable::Import(const proto::ClusterTable& table) {
+  std::vector<proto::Quota> quotas;
+  for (const auto& [name, json] : table.entries) {
+    auto quota = proto::DecodeBody<proto::Quota>(json);
+    if (!quota.ok()) return quota.status();
+    quotas.push_back(*std::move(quota));
+  }
+  const Status replaced = Replace(quotas, {{table.history}}).status();
+  if (replaced.ok()) Flush({});
+  return replaced;
 }
 
 Result<bool> QuotaTable::Install(std::string_view snapshot) {
   const auto table = proto::DecodeBody<proto::StoredQuotas>(snapshot);
   if (!table.ok()) return table.status();
+  return Replace(table->quotas, {table->origin, table->data_version});
+}
+
+Result<bool> QuotaTable::Replace(const std::vector<proto::Quota>& quotas, const Source& source) {
   Entries entries;
-  for (const proto::Quota& quota : table->quotas) {
+  for (const proto::Quota& quota : quotas) {
     if (Status valid = proto::CheckQuota(quota); !valid.ok())
       return Status(StatusCode::kCorrupt, valid.text());
     entries[{quota.kind, quota.name}] = quota.limits;
@@ -92,9 +117,8 @@ Result<bool> QuotaTable::Install(std::string_view snapshot) {
   Entries before;
   {
     const MutexLock lock(mutex_);
-    if (!SnapshotIsNewer(table->data_version, version(), entries_.size())) return false;
-    version_.Set(table->data_version);
-    used_ = used_ || !entries.empty();
+    used_ = used_ || origin_ != proto::TableOrigin();
+    if (!Accept(source, entries_.size(), entries.size())) return false;
     before = std::exchange(entries_, entries);
   }
   for (const auto& [key, values] : before) entries.try_emplace(key);
@@ -104,27 +128,18 @@ Result<bool> QuotaTable::Install(std::string_view snapshot) {
   return true;
 }
 
-void QuotaTable::SetFollower(bool follower) {
-  if (version_.SetFollower(follower)) Flush({});
-}
-
-void QuotaTable::BeginEpoch(int64_t epoch) {
-  version_.BeginEpoch(epoch);
-  Flush({});
-}
-
-Status QuotaTable::Apply(std::string_view operation, std::string_view body) {
+Status QuotaTable::ApplyRecord(std::string_view operation, std::string_view body) {
   if (operation != "put") return UnknownOperationError(operation);
   const auto quota = proto::DecodeBody<proto::Quota>(body);
   return quota.ok() ? Put(*quota) : quota.status();
 }
 
-// A store that has never had a quota gets no file.
+// A store that has never had a quota or the cluster's table gets no file.
 void QuotaTable::Flush(Completion<Done> done) {
   bool used = false;
   {
     const MutexLock lock(mutex_);
-    used = used_;
+    used = used_ || origin_ != proto::TableOrigin();
   }
   if (used) return file_.Save(std::move(done));
   if (done) done(Done{});

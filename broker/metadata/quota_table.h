@@ -11,7 +11,7 @@
 
 #include "broker/config/broker_options.h"
 #include "broker/metadata/persisted_file.h"
-#include "broker/metadata/replicated_table.h"
+#include "broker/metadata/shared_table.h"
 #include "common/base/mutex.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 
@@ -22,9 +22,9 @@ namespace orbitmq::broker {
 //
 // Threads: any; one leaf lock. Only one thread at a time may change the table.
 // Format: docs/internals/wire-format/quotas.md "Quota table".
-class QuotaTable final : public ReplicatedTable {
+class QuotaTable final : public SharedTable {
  public:
-  // Keeps the table and its usage within one frame. Update rejects further quotas.
+  // Keeps the table and its usage within one frame. PlanUpdate rejects further quotas.
   static constexpr size_t kQuotasMax = 5000;
 
   struct Dependencies {
@@ -40,31 +40,24 @@ class QuotaTable final : public ReplicatedTable {
   explicit QuotaTable(Dependencies deps);
 
   // Errors: those of proto::CheckQuota; kResourceExhausted if the table is full.
-  Status Update(const proto::UpdateQuotaRequestHeader& update);
+  Result<EntryChange> PlanUpdate(const proto::UpdateQuotaRequestHeader& update) const;
 
-  // The encoded table, or an empty string unless it is newer than `known`.
-  std::string SnapshotIfNewerThan(const proto::DataVersion& known) const;
-
-  void SetFollower(bool follower) override;
-  void BeginEpoch(int64_t epoch) override;
+  Status Change(const EntryChange& change) override;
+  proto::TableEntries Export() const override;
+  Status Import(const proto::ClusterTable& table) override;
   void Flush(Completion<Done> done) override;
-  std::vector<CopyStep> CopyFrom(const CopySource& source) override;
-  proto::DataVersion version() const override { return version_.Get(); }
-  std::vector<TableChange> TakeChanges() override { return version_.TakeChanges(); }
-  Status Apply(std::string_view operation, std::string_view body) override;
 
  private:
   using Entries = std::map<std::pair<std::string, std::string>, proto::QuotaValues>;  // By kind and name.
-  std::string Snapshot() const;
-  // Replaces the table if `snapshot` is newer, and returns whether it was.
-  Result<bool> Install(std::string_view snapshot);
+  std::string Snapshot() const override;
+  Result<bool> Install(std::string_view snapshot) override;
+  Status ApplyRecord(std::string_view operation, std::string_view body) override;
+  Result<bool> Replace(const std::vector<proto::Quota>& quotas, const Source& source);
   Status Put(const proto::Quota& quota);
 
   Dependencies deps_;
-  TableVersion version_{deps_.env.clock(), *deps_.options.Get(), TableVersion::Counter::kWallClock};
-  mutable Mutex mutex_;
   Entries entries_ ORBITMQ_GUARDED_BY(mutex_);
-  bool used_ ORBITMQ_GUARDED_BY(mutex_) = false;  // The table has held a quota, or has a file.
+  bool used_ ORBITMQ_GUARDED_BY(mutex_) = false;  // Earlier contents needed a file.
   PersistedFile file_;
 };
 

@@ -28,6 +28,11 @@ Result<User> FromStoredUser(const proto::StoredUser& stored) {
   return user;
 }
 
+UserRef SuperUserOf(const proto::SessionCredentials& user) {
+  return std::make_shared<const User>(
+      User{.name = user.access_key, .password = user.secret_key, .super_user = true});
+}
+
 Result<proto::StoredUsers> DecryptUsers(const net::ClusterKey& key, std::string_view snapshot) {
   const auto envelope = proto::DecodeBody<proto::EncryptedUsers>(snapshot);
   if (!envelope.ok()) return envelope.status();
@@ -53,14 +58,17 @@ bool IsRevocation(const User& before, const User* after) {
 }
 
 UserTable::UserTable(Dependencies deps)
-    : deps_(std::move(deps)), file_(deps_.env, deps_.disk, deps_.path, [this] { return Snapshot(); }) {
+    : SharedTable(deps.env, *deps.options.Get(), proto::kUsersTable, proto::RequestCode::kGetUserTable),
+      deps_(std::move(deps)),
+      file_(deps_.env, deps_.disk, deps_.path, [this] { return Snapshot(); }) {
   if (!enabled()) return;
   const auto options = deps_.options.Get();
-  for (const auto& user : {options->access.initial_user, options->access.inner_credentials}) {
-    if (!user) continue;
-    configured_[user->access_key].user = std::make_shared<const User>(
-        User{.name = user->access_key, .password = user->secret_key, .super_user = true});
+  const net::AccessOptions& access = options->access;
+  for (const auto& user : {access.initial_user, access.inner_credentials}) {
+    if (user) configured_[user->access_key].user = SuperUserOf(*user);
   }
+  if (access.inner_credentials) inner_user_ = access.inner_credentials->access_key;
+  if (access.recovery_user) recovery_ = SuperUserOf(*access.recovery_user);
 }
 
 Result<std::unique_ptr<UserTable>> UserTable::Load(Dependencies deps) {
@@ -73,15 +81,19 @@ Result<std::unique_ptr<UserTable>> UserTable::Load(Dependencies deps) {
   return table;
 }
 
-UserRef UserTable::FindIn(const Entries& entries, std::string_view name) const {
-  if (const auto found = entries.find(name); found != entries.end()) return found->second.user;
+UserRef UserTable::FindLocked(std::string_view name) const {
+  if (IsRecoveryUser(name)) return recovery_;
+  if (LacksCopy()) return nullptr;
+  if (const auto found = stored_.find(name); found != stored_.end()) return found->second.user;
+  // Apache's brokers may be added at any time, and sign as the inner user.
+  if (!local() && origin_.copied && name != inner_user_) return nullptr;
   const auto found = configured_.find(name);
   return found == configured_.end() ? nullptr : found->second.user;
 }
 
 UserRef UserTable::Find(std::string_view name) const {
   const MutexLock lock(mutex_);
-  return FindIn(stored_, name);
+  return FindLocked(name);
 }
 
 std::vector<UserRef> UserTable::List() const {
@@ -90,56 +102,82 @@ std::vector<UserRef> UserTable::List() const {
     const MutexLock lock(mutex_);
     for (const auto& [name, entry] : stored_) users.push_back(entry.user);
     for (const auto& [name, entry] : configured_) {
-      if (!stored_.contains(name)) users.push_back(entry.user);
+      if (FindLocked(name) == entry.user) users.push_back(entry.user);
     }
   }
   std::ranges::sort(users, {}, &User::name);
   return users;
 }
 
-Status UserTable::Put(User user) {
+Result<EntryChange> UserTable::PlanPut(const User& user) const {
   const std::string json = proto::EncodeBody(ToStoredUser(user));
   if (json.size() > limits::kUserBytesMax) {
-    return {StatusCode::kResourceExhausted,
-            StrCat("the user and their ACL would take ", json.size(), " bytes, but the limit is ",
-                   limits::kUserBytesMax, "; replace entries with a prefix such as Topic:orders-*")};
+    return Status(StatusCode::kResourceExhausted,
+                  StrCat("the user and their ACL would take ", json.size(), " bytes, but the limit is ",
+                         limits::kUserBytesMax, "; replace entries with a prefix such as Topic:orders-*"));
   }
   size_t table_bytes = json.size();
+  const MutexLock lock(mutex_);
+  for (const auto& [name, entry] : stored_) table_bytes += name == user.name ? 0 : entry.encoded_bytes;
+  // Disabling a user must always be possible.
+  if (table_bytes > limits::kUserTableBytesMax && (user.enabled || !stored_.contains(user.name))) {
+    return Status(StatusCode::kResourceExhausted,
+                  StrCat("all users and ACLs together would exceed ", limits::kUserTableBytesMax,
+                         " bytes; delete unused users"));
+  }
+  return EntryChange{user.name, json};
+}
+
+Status UserTable::Change(const EntryChange& change) {
+  UserRef after;
+  if (!change.value.empty()) {
+    const auto stored = proto::DecodeBody<proto::StoredUser>(change.value);
+    auto user = stored.ok() ? FromStoredUser(*stored) : stored.status();
+    if (!user.ok()) return user.status();
+    after = std::make_shared<const User>(*std::move(user));
+  }
+  UserRef before;
   {
     const MutexLock lock(mutex_);
-    for (const auto& [name, entry] : stored_) table_bytes += name == user.name ? 0 : entry.encoded_bytes;
-    // A slave accepts whatever its master has accepted. Disabling a user must always be possible.
-    if (table_bytes > limits::kUserTableBytesMax && !version_.follower() &&
-        (user.enabled || !stored_.contains(user.name))) {
-      return {StatusCode::kResourceExhausted,
-              StrCat("all users and ACLs together would exceed ", limits::kUserTableBytesMax,
-                     " bytes; delete unused users")};
+    before = FindLocked(change.name);
+    if (after == nullptr) {
+      stored_.erase(change.name);
+      version_.Record("delete", [&] { return key()->Encrypt(change.name); });
+    } else {
+      stored_[change.name] = {after, change.value.size()};
+      version_.Record("put", [&] { return key()->Encrypt(change.value); });
     }
+    origin_.modified = true;
+    after = FindLocked(change.name);
   }
-  const std::string name = user.name;
-  Change(name, {std::make_shared<const User>(std::move(user)), json.size()}, json);
+  Flush({});
+  if (before != nullptr && IsRevocation(*before, after.get())) on_revoked_(change.name);
   return {};
 }
 
-void UserTable::Delete(std::string_view name) { Change(std::string(name), {}, name); }
-
-void UserTable::Change(const std::string& name, Entry entry, std::string_view plaintext) {
-  const std::string_view operation = entry.user == nullptr ? "delete" : "put";
-  UserRef before;
-  UserRef after;
+proto::TableEntries UserTable::Export() const {
+  Entries users;
   {
     const MutexLock lock(mutex_);
-    before = FindIn(stored_, name);
-    if (entry.user == nullptr) {
-      stored_.erase(name);
-    } else {
-      stored_[name] = std::move(entry);
-    }
-    after = FindIn(stored_, name);
-    version_.Record(operation, [&] { return key_->Encrypt(plaintext); });
+    users = stored_;
+    if (!origin_.copied) users.insert(configured_.begin(), configured_.end());
   }
-  Flush({});
-  if (before != nullptr && IsRevocation(*before, after.get())) on_revoked_(name);
+  proto::TableEntries entries;
+  for (const auto& [name, entry] : users) entries[name] = proto::EncodeBody(ToStoredUser(*entry.user));
+  return entries;
+}
+
+Status UserTable::Import(const proto::ClusterTable& table) {
+  std::vector<proto::StoredUser> users;
+  for (const auto& [name, json] : table.entries) {
+    auto stored = proto::DecodeBody<proto::StoredUser>(json);
+    // The parser's text could quote the password.
+    if (!stored.ok()) return {StatusCode::kCorrupt, StrCat("the user '", Printable(name), "' is invalid")};
+    users.push_back(*std::move(stored));
+  }
+  const Status replaced = Replace(users, {{table.history}}).status();
+  if (replaced.ok()) Flush({});
+  return replaced;
 }
 
 std::string UserTable::Snapshot() const {
@@ -148,34 +186,28 @@ std::string UserTable::Snapshot() const {
   {
     const MutexLock lock(mutex_);
     table.data_version = version();
+    table.origin = origin_;
     for (const auto& [name, entry] : stored_) users.push_back(entry.user);
   }
   for (const UserRef& user : users) table.users.push_back(ToStoredUser(*user));
-  proto::EncryptedUsers envelope{.encrypted = Base64(key_->Encrypt(proto::EncodeBody(table)))};
+  proto::EncryptedUsers envelope{.encrypted = Base64(key()->Encrypt(proto::EncodeBody(table)))};
   envelope.crc32 = Crc32(envelope.encrypted);
   return proto::EncodeBody(envelope);
 }
 
-std::string UserTable::SnapshotIfNewerThan(const proto::DataVersion& known) const {
-  return CompareVersions(version(), known) > 0 ? Snapshot() : std::string();
-}
-
 std::vector<CopyStep> UserTable::CopyFrom(const CopySource& source) {
-  if (!enabled()) return {};
-  const auto install = [this](std::string_view snapshot) {
-    Result<bool> installed = Install(snapshot);
-    if (installed.ok() && *installed) Flush({});
-    return installed;
-  };
-  return {
-      CopySnapshot(deps_.env.log(), source, {proto::RequestCode::kGetUserTable, "users", version_, install})};
+  return enabled() ? SharedTable::CopyFrom(source) : std::vector<CopyStep>();
 }
 
 Result<bool> UserTable::Install(std::string_view snapshot) {
-  const auto table = DecryptUsers(*key_, snapshot);
+  const auto table = DecryptUsers(*key(), snapshot);
   if (!table.ok()) return table.status();
+  return Replace(table->users, {table->origin, table->data_version});
+}
+
+Result<bool> UserTable::Replace(const std::vector<proto::StoredUser>& users, const Source& source) {
   Entries entries;
-  for (const proto::StoredUser& stored : table->users) {
+  for (const proto::StoredUser& stored : users) {
     auto user = FromStoredUser(stored);
     if (!user.ok()) return user.status();
     entries[stored.name] = {std::make_shared<const User>(*std::move(user)), proto::EncodeBody(stored).size()};
@@ -183,8 +215,7 @@ Result<bool> UserTable::Install(std::string_view snapshot) {
   const std::vector<UserRef> before = List();
   {
     const MutexLock lock(mutex_);
-    if (!SnapshotIsNewer(table->data_version, version(), stored_.size())) return false;
-    version_.Set(table->data_version);
+    if (!Accept(source, stored_.size(), entries.size())) return false;
     stored_.swap(entries);
   }
   for (const UserRef& user : before) {
@@ -193,29 +224,14 @@ Result<bool> UserTable::Install(std::string_view snapshot) {
   return true;
 }
 
-void UserTable::SetFollower(bool follower) {
-  if (version_.SetFollower(follower)) Flush({});
-}
-
-void UserTable::BeginEpoch(int64_t epoch) {
-  if (!enabled()) return;
-  version_.BeginEpoch(epoch);
-  Flush({});
-}
-
-Status UserTable::Apply(std::string_view operation, std::string_view body) {
+Status UserTable::ApplyRecord(std::string_view operation, std::string_view body) {
   if (!enabled()) return {};
-  const auto plaintext = key_->Decrypt(body);
+  const auto plaintext = key()->Decrypt(body);
   if (!plaintext.ok()) return plaintext.status();
-  if (operation == "delete") {
-    Delete(*plaintext);
-    return {};
-  }
+  if (operation == "delete") return Change({*plaintext});
   if (operation != "put") return UnknownOperationError(operation);
   const auto stored = proto::DecodeBody<proto::StoredUser>(*plaintext);
-  if (!stored.ok()) return stored.status();
-  auto user = FromStoredUser(*stored);
-  return user.ok() ? Put(*std::move(user)) : user.status();
+  return stored.ok() ? Change({stored->name, *plaintext}) : stored.status();
 }
 
 void UserTable::Flush(Completion<Done> done) {

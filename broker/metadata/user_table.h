@@ -11,7 +11,7 @@
 
 #include "broker/config/broker_options.h"
 #include "broker/metadata/persisted_file.h"
-#include "broker/metadata/replicated_table.h"
+#include "broker/metadata/shared_table.h"
 #include "common/base/mutex.h"
 #include "remoting/access/acl.h"
 
@@ -33,11 +33,12 @@ using UserRef = std::shared_ptr<const User>;
 // is encrypted with the cluster key. Without a key the table is disabled: it is empty and touches no file.
 //
 // The super users from the configuration are not stored. Find falls back to them, so they exist on a slave
-// and on a new disk without a change that would make this table look newer than the real one.
+// and on a new disk without a change that would make this table look newer than the real one. Export
+// includes them, and the cluster's table then replaces initAuthenticationUser. Nothing replaces recoveryUser.
 //
 // Threads: any; one leaf lock and immutable entries. Only one thread at a time may change the table.
 // Format: docs/internals/wire-format/access-control.md "User table".
-class UserTable final : public ReplicatedTable {
+class UserTable final : public SharedTable {
  public:
   struct Dependencies {
     Env& env;
@@ -49,31 +50,29 @@ class UserTable final : public ReplicatedTable {
   static Result<std::unique_ptr<UserTable>> Load(Dependencies deps);
   explicit UserTable(Dependencies deps);
 
-  bool enabled() const { return key_.has_value(); }
+  bool enabled() const { return key() != nullptr; }
   // Returns null if there is no such user.
   UserRef Find(std::string_view name) const;
-  std::vector<UserRef> List() const;  // Sorted by name.
-  bool IsConfigured(std::string_view name) const { return configured_.contains(name); }
+  std::vector<UserRef> List() const;  // Sorted by name, without the recovery user.
+  bool IsConfigured(std::string_view name) const {
+    return IsRecoveryUser(name) || configured_.contains(name);
+  }
+  bool IsRecoveryUser(std::string_view name) const { return recovery_ != nullptr && recovery_->name == name; }
 
-  // Creates or replaces a user. kResourceExhausted: the user's ACL or the whole table would be too large.
-  Status Put(User user);
-  void Delete(std::string_view name);
+  // The change that creates or replaces a user. kResourceExhausted: the user's ACL or the whole table would
+  // be too large.
+  Result<EntryChange> PlanPut(const User& user) const;
   // `listener` is called after a user has lost a right or a password, on the thread that made the change. Set
   // it before the first change.
   void OnRevoked(UniqueFunction<void(const std::string& name)> listener) {
     on_revoked_ = std::move(listener);
   }
 
-  // The encrypted table, or an empty string unless it is newer than `known`.
-  std::string SnapshotIfNewerThan(const proto::DataVersion& known) const;
-
-  void SetFollower(bool follower) override;
-  void BeginEpoch(int64_t epoch) override;
+  Status Change(const EntryChange& change) override;
+  proto::TableEntries Export() const override;
+  Status Import(const proto::ClusterTable& table) override;
   void Flush(Completion<Done> done) override;
   std::vector<CopyStep> CopyFrom(const CopySource& source) override;
-  proto::DataVersion version() const override { return version_.Get(); }
-  std::vector<TableChange> TakeChanges() override { return version_.TakeChanges(); }
-  Status Apply(std::string_view operation, std::string_view body) override;
 
  private:
   struct Entry {
@@ -81,19 +80,18 @@ class UserTable final : public ReplicatedTable {
     size_t encoded_bytes = 0;
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
-  std::string Snapshot() const;
-  // Replaces the table if `snapshot` is newer, and returns whether it was.
-  Result<bool> Install(std::string_view snapshot);
-  // Sets the entry, or removes it if entry.user is null. An elected master logs `plaintext`, encrypted.
-  void Change(const std::string& name, Entry entry, std::string_view plaintext);
-  UserRef FindIn(const Entries& entries, std::string_view name) const;
+  std::string Snapshot() const override;
+  Result<bool> Install(std::string_view snapshot) override;
+  Status ApplyRecord(std::string_view operation, std::string_view body) override;
+  Result<bool> Replace(const std::vector<proto::StoredUser>& users, const Source& source);
+  UserRef FindLocked(std::string_view name) const ORBITMQ_REQUIRES(mutex_);
 
   Dependencies deps_;
-  const std::optional<net::ClusterKey> key_ = deps_.options.Get()->access.cluster_key;
-  TableVersion version_{deps_.env.clock(), *deps_.options.Get(), TableVersion::Counter::kWallClock};
-  Entries configured_;  // Constant after construction.
+  // These three are constant after construction.
+  Entries configured_;
+  std::string inner_user_;
+  UserRef recovery_;
   UniqueFunction<void(const std::string& name)> on_revoked_ = [](const std::string&) {};
-  mutable Mutex mutex_;
   Entries stored_ ORBITMQ_GUARDED_BY(mutex_);
   PersistedFile file_;
 };

@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
 #include "namesrv/controller/supervisor.h"
+#include "namesrv/controller/table_authority.h"
 #include "remoting/access/secret_reloader.h"
 #include "remoting/access/security_warnings.h"
 #include "remoting/rpc/limits_reply.h"
@@ -51,8 +52,10 @@ class ControllerProcess final : public Controller {
                                  *io_)),
         records_(env.log()),
         supervisor_({env, *rpc_, options_, records_, consensus_}),
+        tables_({env, host_.access.cluster_key, table_records_, consensus_,
+                 std::bind_front(&Supervisor::MasterLacksTable, &supervisor_)}),
         consensus_({env, *executor_, *rpc_, options.group, options.self_id, peers,
-                    DirectoryOf(options, host_), records_, [this] { Work(); }}) {
+                    DirectoryOf(options, host_), table_records_, [this] { Work(); }}) {
     certificates_.Watch(std::move(outgoing));
   }
 
@@ -159,6 +162,10 @@ class ControllerProcess final : public Controller {
         kUrgent);
     add({RequestCode::kGetLimits, kGet}, *this, &ControllerProcess::GetLimits);
     add({RequestCode::kGetUnsavedConfig, kGet}, *this, &ControllerProcess::GetUnsavedOptions);
+    add(from_server(RequestCode::kPollClusterTable, kUpdate), tables_, &TableAuthority::Poll);
+    add(from_server(RequestCode::kChangeClusterTable, kUpdate), tables_, &TableAuthority::Change);
+    add({RequestCode::kReconcileClusterTable, kUpdate, {}, net::Scope::kSuperUser}, tables_,
+        &TableAuthority::Reconcile);
     server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
       executor_->Post([this, connection = peer->id()] { supervisor_.PeerClosed(connection); });
     });
@@ -166,6 +173,7 @@ class ControllerProcess final : public Controller {
 
   void Work() {
     supervisor_.Work();
+    tables_.Work();
     const MonoTime now = env_.clock().Monotonic();
     if (now < next_metrics_) return;
     next_metrics_ = now + kMetricsEvery;
@@ -248,7 +256,10 @@ class ControllerProcess final : public Controller {
       own_access_;  // Null in a NameServer, or if nothing is checked or audited.
   std::unique_ptr<net::RpcClient> rpc_;
   GroupRecords records_;
-  Supervisor supervisor_;  // Outlives the consensus, which holds its completions.
+  TableRecords table_records_{env_.log(), records_};
+  // These two outlive the consensus, which holds their completions.
+  Supervisor supervisor_;
+  TableAuthority tables_;
   Consensus consensus_;
   std::unique_ptr<net::RpcServer> server_;
   std::unique_ptr<net::HttpServer> metrics_server_;  // Null unless configured.

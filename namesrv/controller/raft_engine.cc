@@ -422,7 +422,7 @@ class LibraryEngine final : public RaftEngine {
   }
 
   void Send(raft_io_send* request, const raft_message& sent, raft_io_send_cb callback) {
-    RaftMessage message = FromMessage(sent);
+    RaftMessage message = FitIntoFrame(FromMessage(sent));
     message.founder = state_.founder;
     message.from = state_.self;
     message.from_name = deps_.name;

@@ -151,6 +151,19 @@ std::optional<RaftState> DecodeState(std::string_view bytes) {
 
 }  // namespace
 
+RaftMessage FitIntoFrame(RaftMessage message) {
+  constexpr size_t kAppendBytesMax = size_t{4} << 20;
+  size_t bytes = 0;
+  for (size_t i = 0; i < message.entries.size(); ++i) {
+    bytes += message.entries[i].bytes.size();
+    if (i == 0 || bytes <= kAppendBytesMax) continue;
+    message.entries.resize(i);
+    // The follower may have other entries at the omitted indexes.
+    message.commit_index = std::min(message.commit_index, message.log_index + i);
+  }
+  return message;
+}
+
 std::string EncodeRaftMessage(const RaftMessage& message) {
   RaftWriter out;
   out.Number(kRaftFormat);

@@ -83,6 +83,9 @@ struct RaftMessage {
   friend bool operator==(const RaftMessage&, const RaftMessage&) = default;
 };
 
+// Omits the last entries of an append that has several large ones. The leader sends them again.
+RaftMessage FitIntoFrame(RaftMessage message);
+
 // Format: docs/internals/wire-format/controller.md "Raft messages". Decoding returns kCorrupt for an invalid
 // message.
 std::string EncodeRaftMessage(const RaftMessage& message);

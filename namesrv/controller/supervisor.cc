@@ -5,6 +5,7 @@
 
 #include "common/base/strings.h"
 #include "namesrv/controller/limits.h"
+#include "remoting/protocol/bodies/security/cluster_tables.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::controller {
@@ -445,6 +446,15 @@ void Supervisor::CleanBrokers(net::ServerRequest request) {
          masterless_reasons_.erase(record.name);
          return net::Response{};
        }});
+}
+
+bool Supervisor::MasterLacksTable(const std::string& name, std::string_view table) const {
+  const GroupRecord* record = deps_.records.Find(name);
+  return record != nullptr && WithGroupState(*record, [table](const GroupState& group) {
+           if (!HasWorkingMaster(group)) return false;
+           const auto& master = group.heartbeats.at(group.record.master);
+           return table == proto::kUsersTable ? !master.state.has_cluster_key : !master.is_orbitmq();
+         });
 }
 
 void Supervisor::AddMetrics(Exposition& scrape) const {

@@ -48,6 +48,8 @@ class Supervisor final {
   void ElectMaster(net::ServerRequest request);
   void CleanBrokers(net::ServerRequest request);
 
+  // Whether the group's master is Apache's, or lacks the cluster key that the table needs.
+  bool MasterLacksTable(const std::string& name, std::string_view table) const;
   void AddMetrics(Exposition& scrape) const;
 
  private:

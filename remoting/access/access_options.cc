@@ -55,20 +55,29 @@ Status InvalidAccessOption(std::string_view key, std::string_view problem) {
   return {StatusCode::kInvalidArgument, StrCat(key, ": ", problem)};
 }
 
+bool AreUsableCredentials(const proto::SessionCredentials& user) {
+  return !IsBlank(user.access_key) && !IsBlank(user.secret_key) && user.access_key != kServerAccessKey;
+}
+
 // The errors omit the parser's text, which could quote the password.
+Status ParseConfiguredUser(std::string_view key, std::string_view json,
+                           std::optional<proto::SessionCredentials>& parsed) {
+  if (json.empty()) return {};
+  const auto user = proto::DecodeBody<proto::UserInfo>(json);
+  if (user.ok()) parsed = {user->username, user->password.value_or("")};
+  if (user.ok() && AreUsableCredentials(*parsed)) return {};
+  return InvalidAccessOption(key, R"(expected {"username":"...","password":"..."})");
+}
+
 Status ParseConfiguredUsers(AccessOptions& options) {
-  const auto usable = [](const proto::SessionCredentials& user) {
-    return !IsBlank(user.access_key) && !IsBlank(user.secret_key) && user.access_key != kServerAccessKey;
-  };
-  if (!options.initial_user_json.empty()) {
-    const auto user = proto::DecodeBody<proto::UserInfo>(options.initial_user_json);
-    if (user.ok()) options.initial_user = {user->username, user->password.value_or("")};
-    if (!user.ok() || !usable(*options.initial_user))
-      return InvalidAccessOption("initAuthenticationUser", R"(expected {"username":"...","password":"..."})");
+  for (const Status& status :
+       {ParseConfiguredUser("initAuthenticationUser", options.initial_user_json, options.initial_user),
+        ParseConfiguredUser("recoveryUser", options.recovery_user_json, options.recovery_user)}) {
+    if (!status.ok()) return status;
   }
   if (!options.inner_credentials_json.empty()) {
     const auto inner = proto::DecodeBody<proto::SessionCredentials>(options.inner_credentials_json);
-    if (!inner.ok() || !usable(*inner)) {
+    if (!inner.ok() || !AreUsableCredentials(*inner)) {
       return InvalidAccessOption("innerClientAuthenticationCredentials",
                                  R"(expected {"accessKey":"...","secretKey":"..."})");
     }
@@ -79,6 +88,10 @@ Status ParseConfiguredUsers(AccessOptions& options) {
       options.initial_user->secret_key != options.inner_credentials->secret_key) {
     return InvalidAccessOption("innerClientAuthenticationCredentials",
                                "names the same user as initAuthenticationUser, but has another password");
+  }
+  for (const auto& user : {options.initial_user, options.inner_credentials}) {
+    if (user && options.recovery_user && user->access_key == options.recovery_user->access_key)
+      return InvalidAccessOption("recoveryUser", "must have a name that no other configured user has");
   }
   return {};
 }
@@ -180,7 +193,12 @@ const OptionTable<AccessOptions>& AccessOptionTable() {
            "passwords and authenticates the servers to each other. The file is reloaded when it changes."),
        SecretOption<&A::initial_user_json>(
            "initAuthenticationUser",
-           R"(A super user, as {"username":"...","password":"..."}. A stored user overrides it.)"),
+           R"(The first super user, as {"username":"...","password":"..."}. A stored user overrides it. )"
+           "With controllers, it counts only when the cluster first starts with a cluster key."),
+       SecretOption<&A::recovery_user_json>(
+           "recoveryUser",
+           R"(A super user for emergencies, as {"username":"...","password":"..."}. It depends on no other )"
+           "server, and only the configuration can change it."),
        SecretOption<&A::inner_credentials_json>(
            "innerClientAuthenticationCredentials",
            R"(A super user, as {"accessKey":"...","secretKey":"..."}, that signs this server's own requests )"

@@ -43,6 +43,7 @@ struct AccessOptions {
   bool certificate_authentication = false;
   std::string cluster_key_file{};
   std::string initial_user_json{};
+  std::string recovery_user_json{};
   std::string inner_credentials_json{};
   std::string authentication_whitelist{};
   std::string authorization_whitelist{};
@@ -56,6 +57,7 @@ struct AccessOptions {
   // The parsed forms of the options above, set by ResolveAccessOptions.
   std::optional<ClusterKey> cluster_key{};  // Without it, the broker has no users.
   std::optional<proto::SessionCredentials> initial_user{};
+  std::optional<proto::SessionCredentials> recovery_user{};
   std::optional<proto::SessionCredentials> inner_credentials{};
   std::set<int32_t> unauthenticated_codes{};
   std::set<int32_t> unauthorized_codes{};

@@ -26,6 +26,7 @@ orbitmq_module(NAME protocol
     bodies/messages/timer_bodies.cc
     bodies/messages/transaction_bodies.cc
     bodies/security/auth_bodies.cc
+    bodies/security/cluster_tables.cc
     bodies/security/quota_bodies.cc
     bodies/security/stored_users.cc
     bodies/topics/batch_topics.cc

@@ -26,6 +26,8 @@ class Principal {
   virtual bool is_super_user() const = 0;
   // Whether another server sent the request on this user's behalf, over a connection that it shares.
   virtual bool is_forwarded() const { return false; }
+  // Whether the user has lost a right or a password since the request was authenticated.
+  virtual bool revoked() const { return false; }
   // The client's address. It differs from the peer's if another server forwarded the request.
   virtual const HostAddress& host() const = 0;
 

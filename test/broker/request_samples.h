@@ -197,6 +197,7 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kReleaseUserLimits, Sample<proto::LimitsRequestHeader>},
     {Code::kConsoleLogin, Sample<proto::ConsoleLoginRequestHeader>},
     {Code::kGetLimits, SampleWithoutHeader},
+    {Code::kGetTableCopies, SampleWithoutHeader},
     {Code::kGetUnsavedConfig, SampleWithoutHeader},
     {Code::kDescribeBrokerConfig, SampleWithoutHeader},
     {Code::kGetAuditLog, SampleWithoutHeader},

@@ -242,11 +242,12 @@ struct BrokerStatusHeader {
   std::string activity{};  // Slaves only: the current activity, if not normal replication.
   // The broker's minInSyncReplicas; absent if it is the default.
   std::optional<int32_t> min_in_sync_replicas{};
+  bool has_cluster_key = false;
   ORBITMQ_FIELDS(BrokerStatusHeader, ORBITMQ_OPTIONAL(resigned_epoch), ORBITMQ_OPTIONAL(ineligible_reason),
                  ORBITMQ_OPTIONAL(possibly_behind), ORBITMQ_OPTIONAL(lost_power), ORBITMQ_OPTIONAL(log_begin),
                  ORBITMQ_OPTIONAL(lacks_below), ORBITMQ_OPTIONAL(retained_from),
                  ORBITMQ_OPTIONAL(master_contact_age_millis), ORBITMQ_OPTIONAL(activity),
-                 ORBITMQ_OPTIONAL(min_in_sync_replicas))
+                 ORBITMQ_OPTIONAL(min_in_sync_replicas), ORBITMQ_OPTIONAL(has_cluster_key))
 };
 inline constexpr int64_t kMasterLost = INT32_MAX;
 // A value of `ineligible_reason` that the controller matches: the broker is shutting down and would not

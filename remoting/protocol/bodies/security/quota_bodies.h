@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "remoting/protocol/bodies/data_version.h"
+#include "remoting/protocol/bodies/security/cluster_tables.h"
 
 // OrbitMQ extensions for quotas. Format: docs/internals/wire-format/quotas.md "Requests".
 namespace orbitmq::proto {
@@ -88,7 +89,9 @@ Status CheckQuota(const Quota& quota);
 struct StoredQuotas {
   DataVersion data_version{};
   std::vector<Quota> quotas{};
-  ORBITMQ_FIELDS(StoredQuotas, ORBITMQ_REQUIRED(data_version), ORBITMQ_OPTIONAL(quotas))
+  TableOrigin origin{};
+  ORBITMQ_FIELDS(StoredQuotas, ORBITMQ_REQUIRED(data_version), ORBITMQ_OPTIONAL(quotas),
+                 ORBITMQ_OPTIONAL(origin))
 };
 
 // GET_QUOTAS (900231) from a tool. A replica sends its table's DataVersion as the header instead.

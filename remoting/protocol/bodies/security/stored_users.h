@@ -9,6 +9,7 @@
 
 #include "remoting/protocol/bodies/data_version.h"
 #include "remoting/protocol/bodies/security/auth_bodies.h"
+#include "remoting/protocol/bodies/security/cluster_tables.h"
 
 // OrbitMQ extensions for access control. Format: docs/internals/wire-format/access-control.md "User table".
 namespace orbitmq::proto {
@@ -37,7 +38,9 @@ struct StoredUser {
 struct StoredUsers {
   DataVersion data_version{};
   std::vector<StoredUser> users{};
-  ORBITMQ_FIELDS(StoredUsers, ORBITMQ_REQUIRED(data_version), ORBITMQ_OPTIONAL(users))
+  TableOrigin origin{};
+  ORBITMQ_FIELDS(StoredUsers, ORBITMQ_REQUIRED(data_version), ORBITMQ_OPTIONAL(users),
+                 ORBITMQ_OPTIONAL(origin))
 };
 
 // The file config/orbitmqUsers.json, and the response to GET_USER_TABLE (900222).

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "broker/config/broker_identity.h"
+#include "broker/metadata/shared_table.h"
+#include "common/env/async.h"
+#include "remoting/rpc/rpc_server.h"
+
+namespace orbitmq::broker {
+
+// Keeps the broker's users and quotas up to date with the controllers', and makes changes to them: through
+// the controllers, or directly if the table is local (decision 0159).
+//
+// Threads: the worker, except where noted. Destroy it after the worker has stopped.
+class ClusterTables final {
+ public:
+  struct Dependencies {
+    Env& env;
+    Executor& worker;
+    net::RpcClient& rpc;
+    const BrokerIdentity& identity;
+    SharedTable& users;
+    SharedTable& quotas;
+  };
+  explicit ClusterTables(Dependencies deps);
+
+  // `listener` is called after each poll. Set it before the first SetLeader, from any thread.
+  void OnPolled(Task listener) { on_polled_ = std::move(listener); }
+  void SetLeader(const Endpoint& leader);
+  void SetMaster(bool master);
+  // For controllers that hold no tables.
+  void UseLocalTables();
+
+  // These four may be called from any thread.
+  // Whether each table has had a chance to catch up since the broker started.
+  bool polled() const;
+  bool lacks_copy() const { return deps_.users.lacks_copy() || deps_.quotas.lacks_copy(); }
+  proto::TableCopies Describe() const;
+  void ServeCopies(net::ServerRequest request) const;
+
+  // Derives a change from the request and the table's current contents. It is called again if those were
+  // outdated. An error's wire code is the response code.
+  using Plan = UniqueFunction<Result<EntryChange>(const proto::CommandView& request)>;
+  // Answers `request`. Success means that the change is durable.
+  void Change(SharedTable& table, net::ServerRequest request, Plan plan);
+
+ private:
+  struct Followed {
+    explicit Followed(SharedTable& of) : table(of) {}
+    SharedTable& table;
+    std::unique_ptr<net::TableFollower> follower{};
+    std::atomic<bool> polled{false};
+  };
+  struct QueuedChange {
+    SharedTable& table;
+    net::ServerRequest request;
+    Plan plan;
+    MonoTime deadline;
+  };
+  void Follow(SharedTable& table);
+  void ProposeNext();
+  Async<Done> Propose(QueuedChange& change);
+  // kUnavailable: nothing has changed, and another attempt may succeed.
+  Async<proto::Revision> ProposeOnce(QueuedChange& change);
+
+  Dependencies deps_;
+  std::deque<Followed> followed_;  // Constant after construction.
+  std::optional<Endpoint> leader_;
+  Task on_polled_;
+  // One at a time, because each would invalidate the others. The server's request memory limits their number.
+  std::deque<QueuedChange> changes_;
+  Lifetime lifetime_;
+};
+
+}  // namespace orbitmq::broker
