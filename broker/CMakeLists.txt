@@ -60,6 +60,7 @@ orbitmq_module(NAME broker
     failover/cluster_tables.cc
     failover/controller_link.cc
     failover/elected_role.cc
+    failover/initial_groups.cc
     failover/master_health.cc
     failover/promotion_time.cc
     failover/startup_log_check.cc

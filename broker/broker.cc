@@ -258,7 +258,7 @@ void BrokerProcess::ChooseRolePolicy(Handlers::Dependencies& handlers) {
   }
   durable_state_ = std::make_unique<DurableState>(DurableState::Dependencies{
       env_, loop(), *executors_.admin, options_, identity_, *store_, tables_.all, *tables_.offsets});
-  auto policy = std::make_unique<ElectedRole>(*replica_, *election_files_, *durable_state_);
+  auto policy = std::make_unique<ElectedRole>(*replica_, *election_files_, *durable_state_, *tables_.groups);
   handlers.durable_state = durable_state_.get();
   handlers.elected_role = policy.get();
   replica_->policy = std::move(policy);

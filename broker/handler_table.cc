@@ -322,7 +322,9 @@ Handlers::Handlers(const Dependencies& p)
                      replica.SyncTablesNow();
                      return true;
                    },
-                   p.durable_state == nullptr ? nullptr : &p.durable_state->topic_commands}),
+                   p.groups, p.replica.deps.worker,
+                   p.durable_state == nullptr ? nullptr : &p.durable_state->topic_commands,
+                   p.durable_state == nullptr ? nullptr : &p.durable_state->ack_gate}),
       group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats, topic_admin}),
       offset_admin({p.env, p.options, p.identity, p.topics, p.groups, p.clients, p.offsets, p.store, p.stats,
                     p.deleted_unread, p.parked_requests}),

@@ -13,6 +13,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/topics/topic_consumers.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/stubs/table_pages.h"
 
@@ -231,7 +232,7 @@ void GroupAdmin::SetRequestMode(net::ServerRequest request) {
   if (IsRetryTopic(setting->topic)) {
     return ReplyError(request, ResponseCode::kNoPermission, "retry topic is not allowed to set mode");
   }
-  if (deps_.topics.Find(setting->topic) == nullptr) {
+  if (deps_.topics.Find(setting->topic) == nullptr && !request.command().Ext(proto::kBeforeTopicField)) {
     return ReplyError(request, ResponseCode::kTopicNotExist, StrCat("topic[", setting->topic, "] not exist"));
   }
   if (const auto group = deps_.groups.FindOrCreate(setting->consumer_group, request.administrative_holder());

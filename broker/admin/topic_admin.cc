@@ -2,6 +2,7 @@
 #include "broker/admin/topic_admin.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -75,6 +76,80 @@ void TopicAdmin::ReplyWhenDurable(net::ServerRequest request) {
   });
 }
 
+std::set<std::string> TopicAdmin::ClusteringGroupsOf(const std::string& topic) const {
+  std::set<std::string> groups = deps_.clients.GroupsOfTopic(topic);
+  std::erase_if(groups, [&](const std::string& group) {
+    return deps_.clients.View(group, topic).message_model == proto::MessageModel::kBroadcasting;
+  });
+  groups.merge(deps_.offsets.GroupsOf(topic));
+  std::erase_if(groups, IsPredefinedGroup);
+  return groups;
+}
+
+// The sender has a right only on the topic. An offset makes its group an owner of %RETRY%<group>_<topic>, so
+// an ordinary user must not create one that locks another group out of a retry topic of the same name.
+bool TopicAdmin::MayNameConsumer(const OffsetKey& key, Holder sender) const {
+  if (sender.user.empty()) return CheckGroupName(key.group).ok();
+  const std::string name = StrCat(key.group, "_", key.topic);
+  if (deps_.groups.Find(key.group) == nullptr || deps_.groups.Find(name) != nullptr) return false;
+  for (size_t at = name.find('_'); at != std::string::npos; at = name.find('_', at + 1)) {
+    if (at != key.group.size() && deps_.offsets.table().Find(name.substr(0, at), name.substr(at + 1)))
+      return false;
+  }
+  return true;
+}
+
+// Without an offset, a group would count as new in the queue, and might start at its end.
+Result<bool> TopicAdmin::SetStartOffsets(const proto::TopicConfig& config, std::set<std::string> groups,
+                                         Holder creator) {
+  const std::string& topic = config.topic_name;
+  const TopicRef before = deps_.topics.Find(topic);
+  const QueueId first_added = before == nullptr ? 0 : before->config.read_queue_nums;
+  // The offsets in a retry topic determine which group owns it.
+  if (first_added >= config.read_queue_nums || IsRetryTopic(topic)) return false;
+  std::erase_if(groups, [&](const std::string& group) {
+    return !MayNameConsumer({group, topic, 0}, creator);
+  });
+  if (before != nullptr) groups.merge(ClusteringGroupsOf(topic));
+  for (QueueId id = first_added; id < config.read_queue_nums && !groups.empty(); ++id) {
+    const int64_t start = deps_.store.Range({topic, id}).value_or(store::OffsetRange{}).min.value;
+    for (const std::string& group : groups) {
+      const OffsetKey key{group, topic, id};
+      if (deps_.offsets.Query(key)) continue;
+      if (Status set = deps_.offsets.Commit(key, start, creator); !set.ok()) return set;
+    }
+  }
+  return !groups.empty();
+}
+
+void TopicAdmin::PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerRequest request,
+                               net::RequestHandler update) {
+  for (const proto::TopicConfig& config : topics.topic_config_list) {
+    if (Status checked = CheckTopicConfig(config); !checked.ok()) {
+      return ReplyError(request, ResponseCode::kInvalidParameter, std::string(checked.text()));
+    }
+  }
+  bool has_offsets = false;
+  for (const proto::TopicConfig& config : topics.topic_config_list) {
+    const Result<bool> set =
+        SetStartOffsets(config, topics.orbitmq_consumers[config.topic_name], request.administrative_holder());
+    if (!set.ok()) {
+      return ReplyError(request, ResponseCode::kSystemError,
+                        StrCat("cannot add queues to topic ", config.topic_name, ": ", set.status().text()));
+    }
+    has_offsets = has_offsets || *set;
+  }
+  if (!has_offsets) return update(std::move(request));
+  if (deps_.ack_gate != nullptr)
+    return deps_.ack_gate->Admit(std::move(request), AckRule::kFenced, deps_.admin, std::move(update));
+  deps_.offsets.Flush(
+      [this, waiting = std::move(request), then = std::move(update)](Result<Done> saved) mutable {
+        if (!saved.ok()) return ReplyError(waiting, ResponseCode::kSystemError, saved.status().ToString());
+        deps_.admin.Post(
+            [ready = std::move(waiting), run = std::move(then)]() mutable { run(std::move(ready)); });
+      });
+}
+
 void TopicAdmin::Update(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::CreateTopicRequestHeader>(request);
   if (!header) return;
@@ -92,38 +167,41 @@ void TopicAdmin::Update(net::ServerRequest request) {
   config.topic_filter_type = *filter_type;
   config.topic_sys_flag = header->topic_sys_flag;
   config.order = header->order;
-  Status updated = CheckTopicConfig(config);
-  if (updated.ok())
-    updated = deps_.topics.Update(std::move(config), header->attributes, request.administrative_holder());
-  if (!updated.ok()) {
-    return ReplyError(request, ResponseCode::kInvalidParameter, std::string(updated.text()));
-  }
-  deps_.draining_queues.RemoveDrained();
-  deps_.env.log().Info("topic updated", {{"topic", header->topic},
-                                         {"read_queues", header->read_queue_nums},
-                                         {"write_queues", header->write_queue_nums},
-                                         {"perm", header->perm},
-                                         {"peer", request.peer()->remote().ToString()}});
-  ReplyWhenDurable(std::move(request));
+  auto body = request.command().body.empty() ? std::optional(proto::TopicsWithConsumers{})
+                                             : BodyOrReply<proto::TopicsWithConsumers>(request);
+  if (!body) return;
+  body->topic_config_list = {config};  // Only the topic in the header has been authorized.
+  auto update = [this, config, changes = header->attributes](net::ServerRequest prepared) {
+    if (Status updated = deps_.topics.Update(config, changes, prepared.administrative_holder());
+        !updated.ok()) {
+      return ReplyError(prepared, ResponseCode::kInvalidParameter, std::string(updated.text()));
+    }
+    deps_.draining_queues.RemoveDrained();
+    deps_.env.log().Info("topic updated", {{"topic", config.topic_name},
+                                           {"read_queues", config.read_queue_nums},
+                                           {"write_queues", config.write_queue_nums},
+                                           {"perm", config.perm},
+                                           {"peer", prepared.peer()->remote().ToString()}});
+    ReplyWhenDurable(std::move(prepared));
+  };
+  PrepareUpdate(*std::move(body), std::move(request), std::move(update));
 }
 
 void TopicAdmin::UpdateList(net::ServerRequest request) {
-  auto body = BodyOrReply<proto::CreateTopicListRequestBody>(request);
+  auto body = BodyOrReply<proto::TopicsWithConsumers>(request);
   if (!body) return;
-  for (const proto::TopicConfig& config : body->topic_config_list) {
-    if (Status checked = CheckTopicConfig(config); !checked.ok()) {
-      return ReplyError(request, ResponseCode::kInvalidParameter, std::string(checked.text()));
+  auto update = [this, configs = body->topic_config_list](net::ServerRequest prepared) {
+    for (const proto::TopicConfig& config : configs) {
+      const std::string changes = AttributeChangesOf(config.attributes);
+      if (Status updated = deps_.topics.Update(config, changes, prepared.administrative_holder());
+          !updated.ok()) {
+        return ReplyError(prepared, ResponseCode::kInvalidParameter, std::string(updated.text()));
+      }
     }
-  }
-  for (proto::TopicConfig& config : body->topic_config_list) {
-    const std::string changes = AttributeChangesOf(config.attributes);
-    if (Status updated = deps_.topics.Update(std::move(config), changes, request.administrative_holder());
-        !updated.ok()) {
-      return ReplyError(request, ResponseCode::kInvalidParameter, std::string(updated.text()));
-    }
-  }
-  deps_.draining_queues.RemoveDrained();
-  ReplyWhenDurable(std::move(request));
+    deps_.draining_queues.RemoveDrained();
+    ReplyWhenDurable(std::move(prepared));
+  };
+  PrepareUpdate(*std::move(body), std::move(request), std::move(update));
 }
 
 void TopicAdmin::Delete(net::ServerRequest request) {
@@ -369,6 +447,7 @@ void TopicAdmin::ConsumerGroupsOfTopic(net::ServerRequest request) {
   if (!header) return;
   std::set<std::string> groups = deps_.clients.GroupsOfTopic(header->topic);
   groups.merge(deps_.offsets.GroupsOf(header->topic));
+  if (request.command().Ext(proto::kClusteringOnlyField)) groups = ClusteringGroupsOf(header->topic);
   proto::GroupList body;
   body.group_list.assign(groups.begin(), groups.end());
   ReplyBody(request, proto::EncodeBody(body));

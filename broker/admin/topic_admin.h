@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -9,10 +10,13 @@
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
+#include "broker/elected_durability/ack_gate.h"
 #include "broker/elected_durability/topic_commands.h"
 #include "broker/metadata/consumer_offsets.h"
+#include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/stats/broker_stats.h"
+#include "remoting/protocol/bodies/topics/topic_consumers.h"
 #include "remoting/rpc/rpc_server.h"
 #include "store/api/message_store.h"
 
@@ -35,7 +39,11 @@ class TopicAdmin final {
     // On a slave, starts syncing the tables and queues from the master and returns true. On a master, returns
     // false.
     UniqueFunction<bool()> sync_if_slave;
-    TopicCommands* topic_commands = nullptr;  // Null without a controller.
+    const GroupTable& groups;
+    Executor& admin;
+    // Both are null without a controller.
+    TopicCommands* topic_commands = nullptr;
+    AckGate* ack_gate = nullptr;
   };
   explicit TopicAdmin(Dependencies deps) : deps_(std::move(deps)) {}
 
@@ -61,6 +69,16 @@ class TopicAdmin final {
  private:
   bool IsSystem(std::string_view topic) const;
   Status CheckTopicConfig(const proto::TopicConfig& config) const;
+  std::set<std::string> ClusteringGroupsOf(const std::string& topic) const;
+  bool MayNameConsumer(const OffsetKey& key, Holder sender) const;
+  // Gives `groups`, and the groups that consume the topic here, an offset in each queue that `config` adds.
+  // Returns whether there are any such offsets.
+  Result<bool> SetStartOffsets(const proto::TopicConfig& config, std::set<std::string> groups,
+                               Holder creator);
+  // Validates `topics` and sets their start offsets. Passes the request to `update` once a restart or
+  // failover can no longer lose these offsets, or else responds with an error.
+  void PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerRequest request,
+                     net::RequestHandler update);
   // Delete or purge the queues of a topic; in controller mode, on all replicas. Threads: any.
   void DeleteQueues(const std::string& topic, Completion<Done> done);
   void PurgeQueues(const std::string& topic, Completion<Done> done);

@@ -28,12 +28,14 @@ constexpr Duration kIsolatedAfter = std::chrono::seconds(10);
 
 }  // namespace
 
-ElectedRole::ElectedRole(ReplicaContext& context, ElectionFiles& files, DurableState& durable)
+ElectedRole::ElectedRole(ReplicaContext& context, ElectionFiles& files, DurableState& durable,
+                         GroupTable& groups)
     : context_(context),
       deps_(context.deps),
       role_(context.role),
       files_(files),
       durable_(durable),
+      initial_groups_(context, groups, durable.metadata),
       resigned_epoch_(files.history()->last()),
       loop_alive_at_(deps_.env.clock().Monotonic()),
       link_({deps_.env, deps_.disk, deps_.options, deps_.identity, files, deps_.tls,
@@ -242,6 +244,8 @@ Async<Done> ElectedRole::RunChange(std::string_view role_name, Async<Done> chang
 }
 
 void ElectedRole::MayRegister(const Endpoint& /*nameserver*/, Completion<Done> done) {
+  if (awaits_consumer_groups())
+    return done(Status(StatusCode::kFailedPrecondition, "the consumer groups have not been copied"));
   if (role_.state() == RoleState::kMaster || deps_.options.Get()->broker_id > kMasterId) return done(Done{});
   done(Status(StatusCode::kFailedPrecondition, "a role change is in progress"));
 }
@@ -367,7 +371,7 @@ void ElectedRole::OpenToClients(int32_t epoch) {
                        {{"epoch", epoch},
                         {"log_end", deps_.ha.status().log_end.value},
                         {"minInSyncReplicas", ToAckPolicy(*deps_.options.Get()).in_sync_min}});
-  RegisterWithNameservers();
+  initial_groups_.Begin([this] { RegisterWithNameservers(); });
 }
 
 // --- demotion

@@ -8,6 +8,7 @@
 
 #include "broker/elected_durability/durable_state.h"
 #include "broker/failover/controller_link.h"
+#include "broker/failover/initial_groups.h"
 #include "broker/failover/master_health.h"
 #include "broker/failover/replica_context.h"
 
@@ -30,7 +31,7 @@ namespace orbitmq::broker {
 // Threads: see RolePolicy.
 class ElectedRole final : public RolePolicy {
  public:
-  ElectedRole(ReplicaContext& context, ElectionFiles& files, DurableState& durable);
+  ElectedRole(ReplicaContext& context, ElectionFiles& files, DurableState& durable, GroupTable& groups);
 
   // `registered` is not called until this broker is the master or follows one.
   void Start(Task registered) override;
@@ -47,6 +48,7 @@ class ElectedRole final : public RolePolicy {
   void PollNow() { link_.PollNow(); }
   std::shared_ptr<const EpochHistory> history() const { return files_.history(); }
   const ControllerView& view() const { return view_; }
+  bool awaits_consumer_groups() const { return initial_groups_.pending(); }
 
  private:
   HeartbeatState BuildHeartbeatState();
@@ -80,6 +82,7 @@ class ElectedRole final : public RolePolicy {
   RoleMachine& role_;
   ElectionFiles& files_;
   DurableState& durable_;
+  InitialGroups initial_groups_;
   std::optional<store::TopicCommand> unfinished_topic_command_;  // Set by ReplayOffsets for OpenToClients.
   ControllerView view_;
   BrokerId elected_as_id_ = 0;         // The broker id under which this broker was elected.

@@ -45,6 +45,7 @@ std::string_view Readiness::WhyNotJoined() const {
   const RoleState state = context_.role.state();
   if (state != RoleState::kMaster && state != RoleState::kSlave) return "changing its role";
   if (!context_.publisher.registered()) return "not registered with a NameServer";
+  if (elected_ != nullptr && elected_->awaits_consumer_groups()) return "copying the consumer groups";
   return state == RoleState::kSlave ? WhyNotInSync() : std::string_view();
 }
 

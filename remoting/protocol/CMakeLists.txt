@@ -32,6 +32,7 @@ orbitmq_module(NAME protocol
     bodies/topics/batch_topics.cc
     bodies/topics/dedup_window.cc
     bodies/topics/topic_config.cc
+    bodies/topics/topic_consumers.cc
     bodies/topics/topic_retention.cc
     bodies/topics/unsupported_topics.cc
     json/json_document.cc

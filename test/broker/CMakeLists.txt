@@ -49,7 +49,7 @@ orbitmq_test(NAME ha_test
   SRCS broker_fixture.cc replication/ha_faults_test.cc replication/ha_resync_test.cc
     replication/log_chunker_test.cc replication/ha_test.cc requests/queue_kinds_test.cc
     replication/epochs_test.cc
-    failover/group_retention_test.cc failover/isolated_broker_test.cc
+    failover/group_retention_test.cc failover/isolated_broker_test.cc failover/new_group_test.cc
     failover/controller_mode_test.cc replication/min_in_sync_test.cc
     elected_durability/ack_gate_test.cc elected_durability/metadata_log_test.cc
     message/dedup_failover_test.cc
