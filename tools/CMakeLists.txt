@@ -36,6 +36,7 @@ orbitmq_module(NAME admin COLD
   SRCS
     admin/actions/drain_broker.cc
     admin/actions/election.cc
+    admin/actions/extend_topics.cc
     admin/actions/group_change.cc
     admin/actions/move_timers.cc
     admin/actions/offset_reset.cc

@@ -11,6 +11,7 @@
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/admin_stub.h"
 #include "remoting/stubs/broker_stub.h"
+#include "remoting/stubs/scale_out_stub.h"
 
 namespace orbitmq::client {
 namespace {
@@ -126,12 +127,15 @@ Result<std::optional<int64_t>> CommittedOffset(ClusterOperation& operation, cons
 
 Status CreateTopic(ClusterOperation& operation, const std::string& topic, const TopicOptions& options) {
   BrokerNames lacking;
+  BrokerNames holders;
   for (const auto& [name, existing] : operation.Call(operation.healthy(), &AdminStub::FindTopic, topic)) {
     if (!existing) {
       lacking.insert(name);
     } else if (const std::string difference = TopicDifference(*existing, options); !difference.empty()) {
       return {StatusCode::kAlreadyExists, StrCat("the topic already exists on ", Printable(name), " and ",
                                                  difference, "; change it with mqadmin updateTopic")};
+    } else {
+      holders.insert(name);
     }
   }
   proto::CreateTopicRequestHeader header{.topic = topic,
@@ -141,7 +145,12 @@ Status CreateTopic(ClusterOperation& operation, const std::string& topic, const 
                                          .perm = kPermReadWrite};
   for (const auto& [name, value] : options.attributes)
     StrAppend(header.attributes, header.attributes.empty() ? "+" : ",+", name, "=", value);
-  operation.Call(lacking, &AdminStub::UpdateTopic, header);
+  std::set<std::string> groups;
+  if (!lacking.empty()) {
+    for (const auto& [name, list] : operation.Call(holders, &net::ScaleOutStub::GetClusteringGroups, topic))
+      groups.insert(list.group_list.begin(), list.group_list.end());
+  }
+  operation.Call(lacking, &net::ScaleOutStub::UpdateTopic, header, groups);
   if (Status created = operation.status(); !created.ok()) return created;
   return AwaitTopicRoute(operation, topic, options.queues);
 }

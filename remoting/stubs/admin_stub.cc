@@ -67,17 +67,6 @@ Completion<Table> EntryOf(Entries Table::*entries, std::string name, Completion<
 
 }  // namespace
 
-void AdminStub::UpdateTopic(const Endpoint& to, const proto::CreateTopicRequestHeader& header,
-                            Duration timeout, Completion<Done> done) {
-  Invoke(rpc_, to, MakeRequest(RequestCode::kUpdateAndCreateTopic, header), timeout, std::move(done));
-}
-
-void AdminStub::UpdateTopics(const Endpoint& to, const proto::CreateTopicListRequestBody& body,
-                             Duration timeout, Completion<Done> done) {
-  Invoke(rpc_, to, BareRequest(RequestCode::kUpdateAndCreateTopicList, EncodeBody(body)), timeout,
-         std::move(done));
-}
-
 void AdminStub::DeleteTopic(const Endpoint& to, const std::string& topic, Duration timeout,
                             Completion<Done> done) {
   Invoke(rpc_, to,

@@ -35,11 +35,7 @@ class AdminStub final {
  public:
   explicit AdminStub(RpcClient& rpc) : rpc_(rpc) {}
 
-  // ---- topics
-  void UpdateTopic(const Endpoint& to, const proto::CreateTopicRequestHeader& header, Duration timeout,
-                   Completion<Done> done);
-  void UpdateTopics(const Endpoint& to, const proto::CreateTopicListRequestBody& body, Duration timeout,
-                    Completion<Done> done);
+  // ---- topics; ScaleOutStub creates and updates them
   void DeleteTopic(const Endpoint& to, const std::string& topic, Duration timeout, Completion<Done> done);
   // Supported only by OrbitMQ brokers; others respond with REQUEST_CODE_NOT_SUPPORTED.
   void PurgeTopic(const Endpoint& to, const std::string& topic, Duration timeout, Completion<Done> done);

@@ -74,6 +74,11 @@ orbitmq_script_test(NAME mqadmin_drain LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_drain_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
+orbitmq_test_program(NAME scale_out_clients SRCS scale_out_clients.cc LIBS OrbitMQ::client)
+orbitmq_script_test(NAME mqadmin_extend LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_extend_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker scale_out_clients)
 orbitmq_script_test(NAME mqadmin_retention LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_retention_test.py"
           "${PROJECT_BINARY_DIR}/bin"

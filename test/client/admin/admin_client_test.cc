@@ -91,6 +91,18 @@ class AdminClientTest : public testing::Test {
   std::map<std::string, TestBroker> brokers_;
 };
 
+TEST_F(AdminClientTest, CreateTopic_OnAnotherBroker_GivesItsGroupsAnOffset) {
+  StartBroker("a");
+  AdminClient admin = Admin();
+  ASSERT_EQ(admin.CreateTopic("Orders", {.queues = 1}).ToString(), kOk);
+  ASSERT_EQ(admin.CreateGroup("billing").ToString(), kOk);
+  ASSERT_TRUE(admin.ResetToEnd("billing", "Orders").ok());
+  StartBroker("b");
+  ASSERT_EQ(admin.CreateGroup("billing").ToString(), kOk);
+  ASSERT_EQ(admin.CreateTopic("Orders", {.queues = 1}).ToString(), kOk);
+  EXPECT_EQ(admin.Progress("billing", "Orders").value().queues.at(kQueueB).committed, 0);
+}
+
 TEST_F(AdminClientTest, Topic_CreatedAndDeleted_OnEveryBrokerAndInTheRoute) {
   StartBroker("a");
   StartBroker("b");

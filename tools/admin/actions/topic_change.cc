@@ -6,6 +6,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/stubs/scale_out_stub.h"
 #include "tools/admin/actions/order_conf.h"
 #include "tools/admin/query/topics/topic_view.h"
 #include "tools/admin/text/java_text.h"
@@ -155,12 +156,46 @@ Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, pro
   return topic;
 }
 
+Result<std::set<std::string>> ClusteringGroupsAt(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                 const std::string& topic) {
+  std::set<std::string> groups;
+  for (const auto& list : cluster.admin().CallAll(&net::ScaleOutStub::GetClusteringGroups, brokers, topic)) {
+    if (!list.ok()) return list.status();
+    groups.insert(list->group_list.begin(), list->group_list.end());
+  }
+  return groups;
+}
+
+std::set<std::string> ClusteringGroupsOf(Cluster& cluster, const std::string& topic) {
+  if (cluster.admin().name_servers().empty()) return {};
+  const auto route = cluster.Route(topic);
+  if (route.status().code() == StatusCode::kNotFound) return {};
+  Status failure = route.status();
+  std::set<std::string> groups;
+  for (const Endpoint& broker : route.ok() ? BrokersOfRoute(*route) : std::vector<Endpoint>()) {
+    auto found = ClusteringGroupsAt(cluster, {broker}, topic);
+    if (found.ok()) {
+      groups.merge(*found);
+    } else {
+      failure = found.status();
+    }
+  }
+  if (!failure.ok()) {
+    cluster.observer().Warn(
+        StrCat("cannot list all groups of topic ", topic,
+               ", so some may start in its new queues like new groups: ", failure.text()));
+  }
+  return groups;
+}
+
 Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic,
-                  const std::map<std::string, std::string>& attribute_changes) {
+                  const std::map<std::string, std::string>& attribute_changes,
+                  const std::set<std::string>& groups) {
   const auto header = CreateTopicHeader(topic, attribute_changes);
   if (!header.ok()) return header.status();
   return cluster
-      .Change(StrCat("set topic ", TopicConfigText(topic)), &net::AdminStub::UpdateTopic, broker, *header)
+      .Change(StrCat("set topic ", TopicConfigText(topic)), &net::ScaleOutStub::UpdateTopic, broker, *header,
+              groups)
       .status();
 }
 
@@ -172,21 +207,22 @@ Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpo
                                        const TopicUpdate& update) {
   const proto::TopicConfig defaults = NewTopic(update.topic);
   ChangedTopics changed;
-  Status done =
-      cluster
-          .ApplyToEach(
-              brokers,
-              [&](const Endpoint& broker) -> Status {
-                const auto known = update.from_defaults ? Result<proto::TopicConfig>(defaults)
-                                                        : TopicAt(cluster, broker, defaults);
-                if (!known.ok()) return known.status();
-                const proto::TopicConfig topic = WithTopicUpdate(update, *known);
-                if (Status set = SetTopicAt(cluster, broker, topic, update.attributes); !set.ok()) return set;
-                cluster.observer().ReportSuccess(StrCat("create topic to ", broker.ToString(), " success."));
-                changed[broker] = topic;
-                return {};
-              })
-          .status();
+  std::optional<std::set<std::string>> groups;  // Fetched for the first broker that may lack the topic.
+  const auto change = [&](const Endpoint& broker) -> Status {
+    Result<std::optional<proto::TopicConfig>> known = std::optional<proto::TopicConfig>();
+    if (!update.from_defaults) known = cluster.admin().Call(&net::AdminStub::FindTopic, broker, update.topic);
+    if (!known.ok()) return known.status();
+    if (!*known && !groups) groups = ClusteringGroupsOf(cluster, update.topic);
+    proto::TopicConfig topic = WithTopicUpdate(update, known->value_or(defaults));
+    topic.topic_name = update.topic;
+    const Status set =
+        SetTopicAt(cluster, broker, topic, update.attributes, groups.value_or(std::set<std::string>()));
+    if (!set.ok()) return set;
+    cluster.observer().ReportSuccess(StrCat("create topic to ", broker.ToString(), " success."));
+    changed[broker] = topic;
+    return {};
+  };
+  Status done = cluster.ApplyToEach(brokers, change).status();
   if (!done.ok()) return done;
   const bool ordered =
       std::any_of(changed.begin(), changed.end(), [](const auto& entry) { return entry.second.order; });

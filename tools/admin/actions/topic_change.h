@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,10 +42,19 @@ std::string UnreadText(const UnreadByGroup& unread);
 // Returns the topic's configuration on `broker`, or `fallback` if the topic does not exist there.
 Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, proto::TopicConfig fallback);
 
+// The clustering groups that consume the topic on any of `brokers`. Fails unless all of them respond.
+Result<std::set<std::string>> ClusteringGroupsAt(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                 const std::string& topic);
+// The same for the brokers in the topic's route. A server that does not respond only causes a warning,
+// because adding a topic to another replica group is a way out of an outage.
+std::set<std::string> ClusteringGroupsOf(Cluster& cluster, const std::string& topic);
+
 // Creates the topic on `broker`, or replaces its configuration. The broker keeps the topic's attributes and
 // applies `attribute_changes` to them; topic.attributes appears only in the description of a dry run.
+// `groups` start at the first message of each added queue, as do those that consume the topic on `broker`.
 Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic,
-                  const std::map<std::string, std::string>& attribute_changes = {});
+                  const std::map<std::string, std::string>& attribute_changes = {},
+                  const std::set<std::string>& groups = {});
 
 // Returns a usage error for invalid settings. Does no I/O.
 Status CheckTopicUpdate(const TopicUpdate& update);

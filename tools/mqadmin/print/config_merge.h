@@ -51,16 +51,18 @@ struct ConfigListSpec {
 };
 // Reads the file given by --filename and applies its settings to the target brokers. `configs` is a member of
 // the body that `update` sends, and `existing` is a member of the body that `get_all` returns.
+// `complete`, if set, adds to the body once before it is sent.
 template <class Body, class Config, class All, class GetAll, class Update>
 Status UpdateFromFile(Session& session, const ConfigListSpec& spec, std::vector<Config> Body::*configs,
-                      std::map<std::string, Config> All::*existing, GetAll get_all, Update update) {
+                      std::map<std::string, Config> All::*existing, GetAll get_all, Update update,
+                      void (*complete)(Cluster&, Body&) = nullptr) {
   const std::string path = session.args().Text("filename");
   if (!session.env().files().Exists(path)) {
     return {StatusCode::kNotFound, StrCat("the file path ", path, " does not exists")};
   }
   const auto text = ReadWholeFile(session.env().files(), path, uint64_t{64} << 20);
   if (!text.ok()) return text.status();
-  const auto body = proto::DecodeBody<Body>(StrCat("{\"", spec.list_key, "\":", *text, "}"));
+  auto body = proto::DecodeBody<Body>(StrCat("{\"", spec.list_key, "\":", *text, "}"));
   if (!body.ok()) return body.status().Annotate(path);
   if ((*body.*configs).empty()) {
     return {StatusCode::kFailedPrecondition,
@@ -70,6 +72,7 @@ Status UpdateFromFile(Session& session, const ConfigListSpec& spec, std::vector<
   if (!targets.ok()) return targets.status();
   const auto document = proto::JsonDocument::Parse(*text);
   if (!document.ok()) return document.status().Annotate(path);
+  if (complete != nullptr) complete(session.cluster(), *body);
   return session.ApplyToEach(*targets, [&](const Endpoint& broker) -> Status {
     Body wanted = *body;
     if (!session.args().Has("java-defaults")) {

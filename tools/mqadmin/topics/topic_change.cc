@@ -10,6 +10,8 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
+#include "remoting/stubs/scale_out_stub.h"
+#include "tools/admin/actions/extend_topics.h"
 #include "tools/admin/actions/order_conf.h"
 #include "tools/admin/query/topics/topic_retention.h"
 #include "tools/admin/query/topics/topic_view.h"
@@ -22,6 +24,9 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr TableFormat kUnread = {"groups", "%-48s  %-12s%n", "%-48s  %-12s%n", "#Group|#Unread"};
+constexpr TableFormat kExtendedTopics = {"topics", "%-40s  %-8s  %-12s  %-8s  %s%n",
+                                         "%-40s  %-8s  %-12s  %-8s  %s%n",
+                                         "#Topic|#Queues|#New Queues|#Groups|#Order At Risk"};
 
 Result<TopicUpdate> ReadTopicUpdate(const Arguments& args) {
   TopicUpdate update{.topic = args.Text("topic"), .from_defaults = args.Has("java-defaults")};
@@ -143,6 +148,11 @@ Status RunUpdateTopicPerm(Session& session) {
   }
   const auto routed = TopicFromRoute(*route, name, broker_name);
   if (!routed.ok()) return routed.status();
+  // As in Apache's mqadmin, -c also creates the topic on the masters that lack it.
+  const std::vector<Endpoint> holders = BrokersOfRoute(*route);
+  const auto lacks_topic = [&](const Endpoint& master) { return std::ranges::count(holders, master) == 0; };
+  std::set<std::string> groups;
+  if (std::ranges::any_of(*targets, lacks_topic)) groups = ClusteringGroupsOf(session.cluster(), name);
   return session.ApplyToEach(*targets, [&](const Endpoint& broker) -> Status {
     auto topic = session.args().Has("java-defaults") ? routed : TopicAt(session.cluster(), broker, *routed);
     if (!topic.ok()) return topic.status();
@@ -152,7 +162,7 @@ Status RunUpdateTopicPerm(Session& session) {
       session.out().Message("new perm equals to the old one!");
       return {};
     }
-    if (Status set = SetTopicAt(session.cluster(), broker, *topic); !set.ok()) return set;
+    if (Status set = SetTopicAt(session.cluster(), broker, *topic, {}, groups); !set.ok()) return set;
     session.ReportSuccess(StrCat("update topic perm from ", old_perm, " to ", topic->perm, " in ",
                                  broker.ToString(), " success."));
     if (!broker_name.empty()) session.ReportSuccess(StrCat(TopicConfigText(*topic), "."));
@@ -184,11 +194,63 @@ Status RunUpdateOrderConf(Session& session) {
   return deleted;
 }
 
+void AddTopicConsumers(Cluster& cluster, proto::TopicsWithConsumers& body) {
+  for (const proto::TopicConfig& topic : body.topic_config_list) {
+    std::set<std::string> groups = ClusteringGroupsOf(cluster, topic.topic_name);
+    if (!groups.empty()) body.orbitmq_consumers[topic.topic_name] = std::move(groups);
+  }
+}
+
 Status RunUpdateTopicList(Session& session) {
   return UpdateFromFile(session, {"topic", "topics", "topicName", "topicConfigList"},
-                        &proto::CreateTopicListRequestBody::topic_config_list,
+                        &proto::TopicsWithConsumers::topic_config_list,
                         &proto::TopicConfigAndMappingSerializeWrapper::topic_config_table,
-                        &net::AdminStub::GetAllTopics, &net::AdminStub::UpdateTopics);
+                        &net::AdminStub::GetAllTopics, &net::ScaleOutStub::UpdateTopics, AddTopicConsumers);
+}
+
+void PrintExtensionPlan(Session& session, const ExtensionPlan& plan) {
+  Output& out = session.out();
+  out.TableHeader(kExtendedTopics);
+  for (const TopicExtension& topic : plan.topics) {
+    out.Row(kExtendedTopics,
+            {topic.config.topic_name, topic.queues_before, topic.present ? 0 : topic.config.write_queue_nums,
+             topic.groups.size(), Cell::YesNo(!topic.order_reasons.empty())});
+  }
+  for (const auto& [name, change] : plan.groups) {
+    out.Line(StrCat("consumer group ", Printable(name), change.before ? ": update" : ": create"));
+    out.Append(change.before ? "groupsToUpdate" : "groupsToCreate", name);
+  }
+  for (const std::string& warning : plan.warnings) {
+    session.Warn(warning);
+    out.Append("warnings", warning);
+  }
+}
+
+Status RunExtendTopics(Session& session) {
+  const Arguments& args = session.args();
+  ExtensionRequest request{.cluster_name = args.Text("clusterName"), .broker_name = args.Text("brokerName")};
+  if (args.Has("topic")) {
+    const std::string list = args.Text("topic");
+    for (const std::string_view name : Split(list, ',')) request.topics.emplace(Trim(name));
+    if (request.topics.empty() || request.topics.contains(""))
+      return UsageError("-t needs topic names separated by commas, such as orders,payments");
+  }
+  const auto plan = PlanExtension(session.cluster(), request);
+  session.ClearProgress();
+  if (!plan.ok()) return plan.status().Annotate("nothing was changed");
+  PrintExtensionPlan(session, *plan);
+  const auto count = std::ranges::count(plan->topics, false, &TopicExtension::present);
+  if (count > 0 || !plan->groups.empty() || !plan->warnings.empty()) {
+    const Status confirmed = session.Confirm(StrCat("extend ", Pluralize(count, "topic"), " and copy ",
+                                                    Pluralize(std::ssize(plan->groups), "consumer group"),
+                                                    " to ", request.broker_name));
+    if (!confirmed.ok()) return confirmed;
+  }
+  const Status applied = ApplyExtension(session.cluster(), *plan);
+  session.ClearProgress();
+  if (!applied.ok()) return applied.Annotate("not finished; run the command again to continue");
+  session.ReportSuccess(StrCat("extended ", Pluralize(count, "topic"), " to ", request.broker_name, "."));
+  return {};
 }
 
 constexpr CliOption kTopicOption = {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"};
@@ -232,11 +294,19 @@ constexpr CliOption kUpdateTopicList[] = {
     kOneBroker,
     kOneCluster,
     {"f", "filename", ValueKind::kPath, Need::kRequired, "file with a JSON array of topic configurations"}};
+constexpr CliOption kExtendTopics[] = {
+    {"c", "clusterName", ValueKind::kCluster, Need::kRequired, "cluster that has the topics"},
+    {"bn", "brokerName", ValueKind::kBroker, Need::kRequired, "replica group that gets the new queues"},
+    {"t", "topic", ValueKind::kText, Need::kOneOf, "comma-separated topic names"},
+    {"", "all", ValueKind::kFlag, Need::kOneOf, "all topics except system, retry and dead-letter topics"}};
 
 constexpr CommandSpec kTopicChangeCommands[] = {
     {"updateTopic", "Topics", "Create a topic or update the given settings", kUpdateTopic,
      "mqadmin updateTopic -c DefaultCluster -t orders -r 8 -w 8", ServerRequirement::kNameServer,
      RunUpdateTopic},
+    {"extendTopics", "Topics", "Extend topics and their consumer groups to another replica group",
+     kExtendTopics, "mqadmin extendTopics -c DefaultCluster -bn broker-b --all --dry-run",
+     ServerRequirement::kNameServer, RunExtendTopics},
     {"deleteTopic", "Topics", "Delete a topic from the brokers and NameServers", kDeleteTopic,
      "mqadmin deleteTopic -c DefaultCluster -t orders --yes", ServerRequirement::kNameServer, RunDeleteTopic},
     {"purgeTopic", "Topics", "Delete all messages in a topic without disconnecting its clients", kPurgeTopic,
