@@ -65,6 +65,7 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/master_switch.cc
     admin/diagnose/replica_findings.cc
     admin/diagnose/retention_findings.cc
+    admin/diagnose/secret_findings.cc
     admin/diagnose/timer_findings.cc
     admin/diagnose/unsaved_settings.cc
     admin/query/cluster/broker_details.cc
@@ -154,6 +155,9 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/import_acl.cc
     mqadmin/security/init_security.cc
     mqadmin/security/plain_acl.cc
+    mqadmin/security/rotate_secrets.cc
+    mqadmin/security/rotation_steps.cc
+    mqadmin/security/security_directory.cc
     mqadmin/security/user.cc
     mqadmin/session/export_file.cc
     mqadmin/session/session.cc

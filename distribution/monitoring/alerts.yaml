@@ -83,6 +83,17 @@ groups:
             Retention deleted messages of {{ $labels.topic }} before {{ $labels.consumer_group }} read them.
           runbook: docs/operating/alerts.md#orbitmqunreadmessagesdeleted
 
+      - alert: OrbitMQCertificateExpiring
+        expr: >
+          (min by (job, instance, subject) (rocketmq_certificate_expiry_timestamp_seconds) - time())
+          / 86400 < 30
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The certificate {{ $labels.subject }} of {{ $labels.instance }} has
+            {{ $value | printf "%.0f" }} days left.
+          runbook: docs/operating/alerts.md#orbitmqcertificateexpiring
+
   - name: orbitmq-applications
     rules:
       # Slaves report lag too. Only masters report rocketmq_ha_in_sync_brokers.

@@ -47,6 +47,12 @@ orbitmq_script_test(NAME e2e_security LABEL e2e OWN_NETWORK TIMEOUT 400
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/security.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqnamesrv mqbroker mqcontroller mqadmin mqstore)
 
+# The cluster key, the CA and a password are replaced under load.
+orbitmq_script_test(NAME e2e_rotation LABEL e2e OWN_NETWORK TIMEOUT 300
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/rotation.py" "${PROJECT_BINARY_DIR}/bin"
+    $<TARGET_FILE:e2e_client>
+  TARGETS mqnamesrv mqbroker mqcontroller mqadmin mqstore e2e_client)
+
 # Tests the checker of `failover.py --features` on journals with injected losses.
 orbitmq_script_test(NAME e2e_feature_checker LABEL e2e PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/feature_checker_test.py")

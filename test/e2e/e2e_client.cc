@@ -4,6 +4,7 @@
 //   e2e_client send    namesrv=H:P topic=T first=0 count=1000 [window=32] [ca=FILE]
 //   e2e_client receive namesrv=H:P topic=T group=G [ca=FILE] [journal=yes]
 //   e2e_client journal namesrv=H:P topic=T first=0 file=F [window=32] [rate=0] [avoid=yes] [defaults=yes]
+//                      [ca=FILE] [timeout_ms=N]
 //   e2e_client queues  namesrv=H:P topic=T [ca=FILE]
 //   e2e_client features namesrv=H:P file=F log=F [slowdown=N]
 //
@@ -146,6 +147,9 @@ int Journal(const Args& args) {
     options.client = CommonOptions(args);
     options.retries = 0;
   }
+  options.client.tls = CommonOptions(args).tls;
+  if (const int timeout_ms = Number(args, "timeout_ms", 0))
+    options.send_timeout = orbitmq::Millis(timeout_ms);
   options.group = "e2e_journals";
   options.latency_fault_avoidance = !Text(args, "avoid").empty();
   auto producer = orbitmq::Producer::Start(std::move(options));

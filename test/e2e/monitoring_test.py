@@ -18,6 +18,7 @@ sys.path.insert(1, f"{sys.path[0]}/..")
 
 from feature_load import BROKER_SETTINGS, FeatureLoad
 from harness import Sandbox, eventually, isolate, run_in_order, wire
+from harness.certificates import make_certificates
 from harness.cluster import Group
 from harness.network import execute
 from prometheus import Prometheus, unpack_prometheus
@@ -42,7 +43,11 @@ class Monitored:
             os.mkdir(f"{sandbox.workdir}/broker-{name}")
             execute("mount", "-t", "tmpfs", "-o", "size=128m", "tmpfs", f"{sandbox.workdir}/broker-{name}")
         os.environ["ORBITMQ_SET_metricsExporterType"] = "PROM"
-        self.group = Group(sandbox, broker_settings=(*BROKER_SETTINGS, *SMALL_STORE))
+        self.certificates = f"{sandbox.workdir}/certificates"
+        make_certificates(self.certificates, days=31)
+        self.group = Group(sandbox, broker_settings=(
+            *BROKER_SETTINGS, *SMALL_STORE, f"tls.server.certPath={self.certificates}/server.pem",
+            f"tls.server.keyPath={self.certificates}/server.key"))
         targets = [target for machine in self.group.machines
                    for target in (f"{machine.broker_name}:5557", f"{machine.namesrv_name}:5558")]
         rules = re.sub(r"\b(\d+)m\b", r"\1s", RULES.read_text()).replace(" * 60", "")
@@ -172,6 +177,13 @@ def filling_disk_alerts(cluster):
     cluster.await_alert("OrbitMQStoreNotWritable", address, meanwhile=lambda: cluster.fill_disk(0.95))
 
 
+def expiring_certificate_alerts(cluster):
+    os.rename(cluster.certificates, f"{cluster.certificates}.old")
+    make_certificates(cluster.certificates, days=29)
+    cluster.await_alert("OrbitMQCertificateExpiring",
+                        f"/CN=server of {cluster.group.master.broker_name}:5557 has 29 days left")
+
+
 def dead_master_alerts(cluster):
     cluster.group.master.broker_process.kill()
     cluster.await_alert("OrbitMQNoMaster", "broker-a")
@@ -183,8 +195,8 @@ def every_alert_was_provoked(cluster):
 
 CASES = (rules_are_valid_and_have_runbooks, healthy_cluster_raises_no_alert,
          dashboard_has_data_and_dead_letters_alert, growing_lag_alerts_once, nearly_reached_limit_alerts,
-         dead_slave_alerts, lost_quorum_alerts, filling_disk_alerts, dead_master_alerts,
-         every_alert_was_provoked)
+         dead_slave_alerts, lost_quorum_alerts, filling_disk_alerts, expiring_certificate_alerts,
+         dead_master_alerts, every_alert_was_provoked)
 
 
 def main():

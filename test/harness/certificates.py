@@ -12,7 +12,7 @@ SIGNED = {
 }
 
 
-def make_certificates(directory):
+def make_certificates(directory, days=90):
     """Writes ca.pem, and NAME.pem and NAME.key for each entry of SIGNED. "other" names a different host."""
     os.makedirs(directory)
 
@@ -30,10 +30,11 @@ def make_certificates(directory):
             raise OSError('openssl %s failed: %s' % (arguments[0], result.stdout))
 
     request = ['req', '-newkey', 'rsa:2048', '-nodes']
-    openssl(*request, '-x509', '-keyout', 'ca.key', '-out', 'ca.pem', '-days', '2', '-subj', '/CN=OrbitMQ CA')
+    openssl(*request, '-x509', '-keyout', 'ca.key', '-out', 'ca.pem', '-days', '90',
+            '-subj', '/CN=OrbitMQ CA')
     for name, names in SIGNED.items():
         with open(os.path.join(directory, name + '.ext'), 'w') as file:
             file.write('subjectAltName=%s\n' % names)
         openssl(*request, '-keyout', name + '.key', '-out', name + '.csr', '-subj', '/CN=' + name)
-        signing = ['x509', '-req', '-CA', 'ca.pem', '-CAkey', 'ca.key', '-CAcreateserial', '-days', '2']
+        signing = ['x509', '-req', '-CA', 'ca.pem', '-CAkey', 'ca.key', '-CAcreateserial', '-days', str(days)]
         openssl(*signing, '-in', name + '.csr', '-extfile', name + '.ext', '-out', name + '.pem')

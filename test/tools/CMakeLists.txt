@@ -11,6 +11,7 @@ orbitmq_test(NAME mqadmin_test
     admin/diagnose/group_report_test.cc
     admin/diagnose/master_switch_test.cc
     admin/diagnose/retention_findings_test.cc
+    admin/diagnose/secret_findings_test.cc
     admin/text/trace_record_test.cc
     json/json_value_test.cc
     mqadmin/cli/tls_choice_test.cc

@@ -232,7 +232,7 @@ Status FetchRoutes(Cluster& cluster, std::vector<RoutedTopic>& routes) {
 }  // namespace
 
 Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
-  ClusterSnapshot snapshot;
+  ClusterSnapshot snapshot{.collected_ms = cluster.env().clock().WallMillis()};
   proto::ClusterInfo view;
   bool responded = false;
   for (const Endpoint& server : cluster.admin().name_servers()) {

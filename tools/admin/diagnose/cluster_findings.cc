@@ -11,6 +11,7 @@
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/diagnose/master_switch.h"
 #include "tools/admin/diagnose/replica_findings.h"
+#include "tools/admin/diagnose/secret_findings.h"
 #include "tools/admin/diagnose/timer_findings.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
@@ -423,6 +424,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineActingMasters(snapshot, findings);
   ExamineExternalAddresses(snapshot, findings);
   ExamineRoutes(snapshot, findings);
+  ExamineSecrets(snapshot, findings);
   ExamineAccess(snapshot, findings);
   for (const auto& [where, limits] : snapshot.limits) {
     for (Finding& finding : ExamineLimits(limits, where)) findings.push_back(std::move(finding));

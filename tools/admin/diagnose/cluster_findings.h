@@ -77,6 +77,7 @@ struct ClusterSnapshot {
   std::vector<NameServerSnapshot> name_servers{};
   std::vector<BrokerSnapshot> brokers{};
   std::vector<RoutedTopic> routes{};
+  int64_t collected_ms = 0;  // Epoch milliseconds.
   // Replica groups with no registered broker, mapped to the last known address; see ClusterInfo.
   std::map<std::string, std::string> lost{};
   std::vector<QuorumSnapshot> quorums{};  // Empty unless a broker is in controller mode.

@@ -12,16 +12,17 @@ const std::vector<const CommandSpec*>& AllCommands() {
   static const std::vector<const CommandSpec*> all = [] {
     std::vector<const CommandSpec*> joined;
     for (const auto& table :
-         {TopicCommands(),      TopicChangeCommands(),   GroupCommands(),         GroupChangeCommands(),
-          WhyCommands(),        MonitorCommands(),       OffsetCommands(),        ConnectionCommands(),
-          BrokerCommands(),     ClusterCommands(),       DoctorCommands(),        HealthCommands(),
-          LimitCommands(),      ReplicationCommands(),   SwitchMasterCommands(),  ControllerCommands(),
-          MessageCommands(),    PrintCommands(),         CompactionCommands(),    TransactionCommands(),
-          TimerCommands(),      TraceCommands(),         SendCommands(),          ProduceCommands(),
-          ConsumeCommands(),    BenchCommands(),         StatsCommands(),         TopCommands(),
-          ExportCommands(),     ExportMetricsCommands(), NamesrvCommands(),       InitSecurityCommands(),
-          UserCommands(),       AclCommands(),           ExplainAccessCommands(), ImportAclCommands(),
-          RedeliveryCommands(), DrainCommands(),         ConsoleCommands(),       MetaCommands()}) {
+         {TopicCommands(),         TopicChangeCommands(),   GroupCommands(),        GroupChangeCommands(),
+          WhyCommands(),           MonitorCommands(),       OffsetCommands(),       ConnectionCommands(),
+          BrokerCommands(),        ClusterCommands(),       DoctorCommands(),       HealthCommands(),
+          LimitCommands(),         ReplicationCommands(),   SwitchMasterCommands(), ControllerCommands(),
+          MessageCommands(),       PrintCommands(),         CompactionCommands(),   TransactionCommands(),
+          TimerCommands(),         TraceCommands(),         SendCommands(),         ProduceCommands(),
+          ConsumeCommands(),       BenchCommands(),         StatsCommands(),        TopCommands(),
+          ExportCommands(),        ExportMetricsCommands(), NamesrvCommands(),      InitSecurityCommands(),
+          RotateSecretsCommands(), UserCommands(),          AclCommands(),          ExplainAccessCommands(),
+          ImportAclCommands(),     RedeliveryCommands(),    DrainCommands(),        ConsoleCommands(),
+          MetaCommands()}) {
       for (const CommandSpec& command : table) joined.push_back(&command);
     }
     // A category can span several tables, but its heading must appear only once.

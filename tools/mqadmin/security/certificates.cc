@@ -138,6 +138,43 @@ Result<std::string> IssueCertificate(const CertificateRequest& request) {
   return TextOf(pem.get());
 }
 
+Result<CertificateRequest> RenewalOf(const std::string& certificate) {
+  const CertificatePtr parsed = ParseCertificate(certificate);
+  char common_name[256] = "";
+  if (parsed == nullptr || X509_NAME_get_text_by_NID(X509_get_subject_name(parsed.get()), NID_commonName,
+                                                     common_name, sizeof(common_name)) < 0) {
+    return OpenSslFailure("the certificate is invalid or has no common name");
+  }
+  CertificateRequest request{.common_name = common_name};
+  const OpenSslPtr<GENERAL_NAMES, GENERAL_NAMES_free> names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(parsed.get(), NID_subject_alt_name, nullptr, nullptr)));
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type != GEN_DNS && name->type != GEN_IPADD) continue;
+    const BioPtr printed(BIO_new(BIO_s_mem()));
+    if (printed == nullptr || GENERAL_NAME_print(printed.get(), name) != 1)
+      return OpenSslFailure("cannot read the certificate's hosts");
+    const std::string text = TextOf(printed.get());  // "DNS:name" or "IP Address:address".
+    request.hosts.emplace_back(Trim(std::string_view(text).substr(text.find(':') + 1)));
+  }
+  return request;
+}
+
+Result<std::vector<std::string>> SplitCertificates(const std::string& pem) {
+  const BioPtr reader = ReaderOf(pem);
+  std::vector<std::string> certificates;
+  while (const CertificatePtr certificate{PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr)}) {
+    const BioPtr text(BIO_new(BIO_s_mem()));
+    if (text == nullptr || PEM_write_bio_X509(text.get(), certificate.get()) != 1)
+      return OpenSslFailure("cannot encode a certificate");
+    certificates.push_back(TextOf(text.get()));
+  }
+  if (certificates.empty() || ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+    return OpenSslFailure("expected PEM certificates");
+  ERR_clear_error();
+  return certificates;
+}
+
 bool IsCertificateHost(const std::string& host) {
   if (IsIpAddress(host)) return true;
   const std::string name = AsciiLower(host);

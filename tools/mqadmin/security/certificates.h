@@ -34,6 +34,12 @@ struct CertificateRequest {
 // A CA's certificate is valid for ten years, the others for two. Errors: kFailedPrecondition.
 Result<std::string> IssueCertificate(const CertificateRequest& request);
 
+// Returns a request with the common name and the hosts of `certificate`. Errors: kFailedPrecondition.
+Result<CertificateRequest> RenewalOf(const std::string& certificate);
+// Returns each certificate of a PEM text in canonical form, so that equal certificates have equal texts.
+// Fails with kFailedPrecondition if one is invalid or there is none.
+Result<std::vector<std::string>> SplitCertificates(const std::string& pem);
+
 // Returns true for an IP address or a DNS name without wildcards.
 bool IsCertificateHost(const std::string& host);
 // Returns the hosts for which the certificate is not valid; all of them if it cannot be parsed.

@@ -4,111 +4,22 @@
 #include <map>
 #include <utility>
 
-#include "common/base/limits.h"
 #include "remoting/access/cluster_key.h"
+#include "tools/admin/diagnose/secret_findings.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/mqadmin/cli/contexts.h"
 #include "tools/mqadmin/cli/credentials_file.h"
 #include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/security/certificates.h"
+#include "tools/mqadmin/security/security_directory.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
 
-constexpr size_t kClusterKeyBytes = 32;
 constexpr size_t kPasswordBytes = 16;
 constexpr size_t kCommonNameBytesMax = 64;  // X.509's limit.
 constexpr uint16_t kDefaultNameServerPort = 9876;
-
-// The files of the directory: those that exist, and those that this run adds. Nothing is written until Save,
-// so that an error leaves the directory as it was.
-class SecurityDirectory final {
- public:
-  SecurityDirectory(FileSystem& files, std::string path) : files_(files), path_(std::move(path)) {}
-
-  std::string PathOf(std::string_view name) const { return StrCat(path_, "/", name); }
-  bool Exists(std::string_view name) const { return files_.Exists(PathOf(name)); }
-
-  Result<std::string> Read(std::string_view name) const {
-    const auto added = std::ranges::find(added_, name, &NewFile::name);
-    if (added != added_.end()) return added->content;
-    return ReadWholeFile(files_, PathOf(name), limits::kConfigFileBytesMax);
-  }
-
-  Status Add(std::string name, Result<std::string> content) {
-    if (!content.ok()) return content.status().Annotate(StrCat("cannot create ", PathOf(name)));
-    added_.push_back({std::move(name), *std::move(content)});
-    return {};
-  }
-
-  // Fails if `name` is missing although `dependent`, which a new `name` would not match, exists.
-  Status CheckNotLost(std::string_view name, std::string_view dependent) const {
-    if (Exists(name) || !Exists(dependent)) return {};
-    return {StatusCode::kFailedPrecondition,
-            StrCat(PathOf(name), " is missing, but ", dependent, " depends on it; restore it, or delete ",
-                   dependent, " too")};
-  }
-
-  // Writes the files in the order in which they were added, so that the next run can complete an interrupted
-  // one.
-  Status Save(Session& session) const {
-    session.out().JsonField("dir", path_);
-    std::vector<std::string> created;
-    for (const NewFile& file : added_) {
-      if (!session.dry_run()) {
-        if (Status written = Write(file); !written.ok()) return written;
-        created.push_back(file.name);
-      }
-      session.out().Message(StrCat(session.dry_run() ? "would create " : "created ", PathOf(file.name)));
-    }
-    session.out().JsonField("created", Json::ArrayOf(created));
-    if (added_.empty()) session.out().Message(StrCat(path_, " already has all files"));
-    return {};
-  }
-
- private:
-  struct NewFile {
-    std::string name;
-    std::string content;
-  };
-
-  // Existing files are never replaced, so a file must not appear under its name until it is complete.
-  Status Write(const NewFile& file) const {
-    const std::string parent = DirectoryOf(path_);
-    const std::string temporary = StrCat(file.name, ".tmp");
-    Status status = CreateDirectoriesDurably(files_, parent);
-    if (status.ok())
-      status = files_.WritePrivateFile(parent, StrCat(FileNameOf(path_), "/", temporary), file.content);
-    if (!status.ok()) return status;
-    const auto written = files_.Open(PathOf(temporary), OpenMode::kReadWrite);
-    status = written.ok() ? (*written)->Sync() : written.status();
-    if (status.ok()) status = files_.Rename(PathOf(temporary), PathOf(file.name));
-    return status.ok() ? files_.SyncDirectory(path_) : status;
-  }
-
-  FileSystem& files_;
-  const std::string path_;
-  std::vector<NewFile> added_;
-};
-
-// The configuration and the context must work from any directory.
-Result<std::string> AbsoluteDirectory(Session& session) {
-  std::string path = session.args().Text("dir");
-  if (!path.empty() && !path.starts_with('/')) {
-    if (session.process().working_directory.empty())
-      return UsageError("cannot determine the working directory; give --dir an absolute path");
-    path = StrCat(session.process().working_directory, "/", path);
-  }
-  std::string normalized;
-  for (const std::string_view part : Split(path, '/')) {
-    if (!part.empty() && part != ".") StrAppend(normalized, "/", part);
-  }
-  if (normalized.empty() || normalized.find_first_of("#\n") != std::string::npos)
-    return UsageError(
-        "option --dir must name a directory other than /, without '#' or a newline in its path");
-  return normalized;
-}
 
 Result<std::vector<std::string>> CertificateHosts(const Arguments& args) {
   std::vector<std::string> hosts = ListOption(args, "host");
@@ -206,7 +117,7 @@ Status ProvideFiles(Session& session, SecurityDirectory& directory, const std::v
   if (!user.ok()) return user.status();
   const int64_t now_ms = session.env().clock().WallMillis();
   const std::pair<std::string_view, CertificateRequest> certificates[] = {
-      {"ca", {.use = CertificateUse::kAuthority, .common_name = "OrbitMQ CA", .now_ms = now_ms}},
+      {"ca", {.use = CertificateUse::kAuthority, .common_name = kAuthorityName, .now_ms = now_ms}},
       {"server",
        {.use = CertificateUse::kServer, .common_name = "OrbitMQ server", .hosts = hosts, .now_ms = now_ms}},
       {"admin", {.use = CertificateUse::kClient, .common_name = user->access_key, .now_ms = now_ms}}};
