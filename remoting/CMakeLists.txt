@@ -8,6 +8,7 @@ orbitmq_module(NAME remoting
     access/acl.cc
     access/audit_log.cc
     access/authenticator.cc
+    access/certificate_reloader.cc
     access/change_description.cc
     access/cluster_access.cc
     access/cluster_key.cc
@@ -39,7 +40,6 @@ orbitmq_module(NAME remoting
     rpc/server_request.cc
     transport/adaptive_spin.cc
     transport/address_list.cc
-    transport/certificate_reloader.cc
     transport/connection_router.cc
     transport/deadline_wheel.cc
     transport/event_loop.cc

@@ -14,7 +14,7 @@
 #include "common/message/message_id.h"
 #include "orbitmq/client_options.h"
 #include "orbitmq/result.h"
-#include "remoting/transport/certificate_reloader.h"
+#include "remoting/access/certificate_reloader.h"
 
 namespace orbitmq::client {
 

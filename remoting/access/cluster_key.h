@@ -29,7 +29,7 @@ class ClusterKey final {
   explicit ClusterKey(const KeyRoles& keys);
 
   // Replaces the keys. A key that is no longer listed still decrypts, because stored data may need it. Fails
-  // with kInvalidArgument, and changes nothing, if a key is a damaged form of a known one. Calls must not
+  // with kInvalidArgument, and changes nothing, if a key is a corrupt form of a known one. Calls must not
   // overlap.
   Status Update(const KeyRoles& keys);
   // Identifies the listed keys without revealing them.

@@ -7,8 +7,8 @@
 
 #include "common/env/env.h"
 #include "remoting/access/access_options.h"
+#include "remoting/access/certificate_reloader.h"
 #include "remoting/access/secrets_report.h"
-#include "remoting/transport/certificate_reloader.h"
 
 namespace orbitmq::net {
 

@@ -207,8 +207,8 @@ def mqadmin_page(mqadmin):
 def metrics_page():
     """Reads the sources, because no single running server exposes all metrics."""
     sections = {heading: [] for heading, _ in reversed(METRIC_SUBJECTS)}
-    for path in sorted(path for module in ("broker", "namesrv", "common/limits", "remoting/access", "remoting/http")
-                       for path in ROOT.glob(f"{module}/**/*.cc")):
+    modules = ("broker", "namesrv", "common/limits", "remoting/access", "remoting/http")
+    for path in sorted(path for module in modules for path in ROOT.glob(f"{module}/**/*.cc")):
         source = path.read_text()
         found = METRIC.findall(source)
         if unread := set(re.findall(r'"(rocketmq_\w+)"', source)) - {name for name, _, _ in found}:

@@ -79,7 +79,7 @@ TEST_F(KeyRotationTest, SynchronousReplicas_ChangeOneAtATime_NoSendFails) {
   EXPECT_FALSE(AcceptsKey(old_));
 }
 
-TEST_F(KeyRotationTest, DamagedFile_KeepsThePreviousKeys) {
+TEST_F(KeyRotationTest, CorruptFile_KeepsThePreviousKeys) {
   StartWithKeys(added_);
   for (const std::string& text : {std::string(), switched_.substr(0, 40), switched_.substr(0, 68),
                                   switched_.substr(0, 120), old_ + "\n" + new_}) {

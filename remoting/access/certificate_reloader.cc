@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "remoting/transport/certificate_reloader.h"
+#include "remoting/access/certificate_reloader.h"
 
 #include <utility>
 
