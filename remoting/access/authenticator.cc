@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/access/authenticator.h"
 
+#include <openssl/crypto.h>
+
 #include "common/base/strings.h"
+#include "remoting/protocol/codes.h"
 #include "remoting/rpc/request_signature.h"
 
 namespace orbitmq::net {
@@ -9,6 +12,20 @@ namespace {
 
 // The texts start with Apache's, which users search for.
 Status NotAuthenticated(std::string_view text) { return {StatusCode::kPermissionDenied, text}; }
+
+// Apache's mqadmin sends a change of its own password to each broker in turn, still signed with the old one,
+// although the first request has changed it everywhere. The new password in the body proves the sender.
+bool RepeatsOwnPasswordChange(const Authenticator::Claim& claim, std::string_view password) {
+  constexpr size_t kBodyBytesMax = 1024;
+  const proto::CommandView* request = claim.command;
+  if (request == nullptr || request->code != proto::RequestCode::kAuthUpdateUser ||
+      request->body.size() > kBodyBytesMax || request->Ext("username") != claim.access_key) {
+    return false;
+  }
+  const auto user = proto::DecodeBody<proto::UserInfo>(request->body);
+  return user.ok() && user->password && !password.empty() && user->password->size() == password.size() &&
+         CRYPTO_memcmp(user->password->data(), password.data(), password.size()) == 0;
+}
 
 }  // namespace
 
@@ -58,6 +75,7 @@ Status Authenticator::Verify(const Claim& claim, const Passwords& passwords, boo
                            : IsHexSignatureOf(claim.signed_text, password, claim.hex_signature);
     if (valid && !password.empty()) return {};
   }
+  if (RepeatsOwnPasswordChange(claim, passwords.current)) return {};
   failures_.RecordFailure(
       host, name,
       passwords.current.empty() ? FailureLimiter::Name::kUnknown : FailureLimiter::Name::kOfAUser);
