@@ -155,6 +155,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/import_acl.cc
     mqadmin/security/init_security.cc
     mqadmin/security/plain_acl.cc
+    mqadmin/security/reconcile_access.cc
     mqadmin/security/rotate_secrets.cc
     mqadmin/security/rotation_steps.cc
     mqadmin/security/security_directory.cc

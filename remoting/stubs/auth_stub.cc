@@ -150,4 +150,19 @@ void AuthStub::LogInToConsole(const Endpoint& to, const std::string& browser_add
          timeout, std::move(done));
 }
 
+void AuthStub::GetTableCopies(const Endpoint& to, Duration timeout, Completion<proto::TableCopies> done) {
+  Invoke(rpc_, to, BareRequest(RequestCode::kGetTableCopies), timeout, std::move(done));
+}
+
+void AuthStub::GetTableVariants(const Endpoint& to, const proto::ClusterTableId& id, Duration timeout,
+                                Completion<proto::TableVariants> done) {
+  Invoke(rpc_, to, AllowMultiFrameResponse(proto::MakeRequest(RequestCode::kReconcileClusterTable, id)),
+         timeout, std::move(done));
+}
+
+void AuthStub::ChooseTableVariant(const Endpoint& to, const proto::ReconcileTableRequestHeader& choice,
+                                  Duration timeout, Completion<Done> done) {
+  Invoke(rpc_, to, proto::MakeRequest(RequestCode::kReconcileClusterTable, choice), timeout, std::move(done));
+}
+
 }  // namespace orbitmq::net

@@ -6,6 +6,7 @@
 
 #include "common/base/completion.h"
 #include "remoting/protocol/bodies/security/auth_bodies.h"
+#include "remoting/protocol/bodies/security/cluster_tables.h"
 #include "remoting/rpc/rpc_client.h"
 
 namespace orbitmq::net {
@@ -48,6 +49,14 @@ class AuthStub final {
   // Verifies the credentials and has the login audited. Only OrbitMQ's brokers support it.
   void LogInToConsole(const Endpoint& to, const std::string& browser_address, Duration timeout,
                       Completion<Done> done);
+
+  // The state of an OrbitMQ server's copies of the cluster tables.
+  void GetTableCopies(const Endpoint& to, Duration timeout, Completion<proto::TableCopies> done);
+  // For the controllers' leader: list the conflicting versions of a table, and choose one of them.
+  void GetTableVariants(const Endpoint& to, const proto::ClusterTableId& id, Duration timeout,
+                        Completion<proto::TableVariants> done);
+  void ChooseTableVariant(const Endpoint& to, const proto::ReconcileTableRequestHeader& choice,
+                          Duration timeout, Completion<Done> done);
 
  private:
   RpcClient& rpc_;

@@ -43,6 +43,10 @@ orbitmq_script_test(NAME mqadmin_access LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_access_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker mqperf)
+orbitmq_script_test(NAME mqadmin_cluster_users LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_cluster_users_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_controller LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_controller_test.py"
           "${PROJECT_BINARY_DIR}/bin"

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/admin/diagnose/access_findings.h"
 
+#include <algorithm>
+#include <array>
 #include <map>
 #include <string>
 #include <string_view>
@@ -66,20 +68,28 @@ std::vector<std::string> AccessDifferences(const AccessTable& here, const Access
   return differences;
 }
 
-}  // namespace
+// Returns null if the server has not reported its copies.
+const proto::TableCopies* CopiesAt(const ClusterSnapshot& snapshot, const std::string& where) {
+  const auto found = snapshot.table_copies.find(where);
+  return found == snapshot.table_copies.end() ? nullptr : &found->second;
+}
 
-void ExamineAccess(const ClusterSnapshot& snapshot, std::vector<Finding>& findings) {
-  for (const NameServerSnapshot& server : snapshot.name_servers)
-    ExamineExposure(server.address, server.config, findings);
-  for (const auto& [address, config] : snapshot.controller_configs)
-    ExamineExposure(address, config, findings);
+// ExamineTableCopies covers such brokers, without mistaking a concurrent change for a difference.
+bool BothShare(const ClusterSnapshot& snapshot, const BrokerSnapshot& a, const BrokerSnapshot& b,
+               std::string_view table) {
+  return std::ranges::all_of(std::array{&a, &b}, [&](const BrokerSnapshot* broker) {
+    const proto::TableCopies* copies = CopiesAt(snapshot, LocationOf(*broker));
+    return copies != nullptr && FindSharedCopy(*copies, table) != nullptr;
+  });
+}
+
+void ExamineSeparateUsers(const ClusterSnapshot& snapshot, std::vector<Finding>& findings) {
   std::map<std::string, const BrokerSnapshot*> first_of_cluster;
   for (const BrokerSnapshot& broker : snapshot.brokers) {
-    ExamineExposure(LocationOf(broker), broker.config, findings);
     if (!broker.users) continue;
     const BrokerSnapshot& first = *first_of_cluster.emplace(broker.cluster, &broker).first->second;
     const std::vector<std::string> differences = AccessDifferences(*broker.users, *first.users);
-    if (differences.empty()) continue;
+    if (differences.empty() || BothShare(snapshot, broker, first, proto::kUsersTable)) continue;
     findings.push_back(
         {Severity::kWarning, LocationOf(broker),
          StrCat("users or ACLs differ from those of ", first.name, ": ", Join(differences, ", ")),
@@ -87,6 +97,89 @@ void ExamineAccess(const ClusterSnapshot& snapshot, std::vector<Finding>& findin
              "compare them with mqadmin listUser -b and listAcl -b, and repeat the missed changes with -c ",
              broker.cluster, "; copyUser and copyAcl fill a new replica group")});
   }
+}
+
+void ExamineSeparateQuotas(const ClusterSnapshot& snapshot, std::vector<Finding>& findings) {
+  std::map<std::string, const BrokerSnapshot*> first_of_cluster;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (!broker.quotas) continue;
+    const BrokerSnapshot& first = *first_of_cluster.emplace(broker.cluster, &broker).first->second;
+    if (BothShare(snapshot, broker, first, proto::kQuotasTable) ||
+        std::ranges::is_permutation(*broker.quotas, *first.quotas))
+      continue;
+    findings.push_back(
+        {Severity::kWarning, LocationOf(broker), StrCat("quotas differ from those of ", first.name),
+         StrCat("compare them with mqadmin quotas, and repeat the missed changes with -c ", broker.cluster)});
+  }
+}
+
+void ExamineTableCopy(const std::string& where, const proto::TableCopyStatus& copy,
+                      const proto::Revision& newest, std::vector<Finding>& findings) {
+  // The leader confirms a copy every two seconds.
+  constexpr int64_t kOverdueMillis = 3000;
+  constexpr int64_t kStaleMillis = 10'000;
+  const std::string table = StrCat("the ", Printable(copy.id.table), " of ", Printable(copy.id.cluster));
+  if (copy.state == proto::copy_state::kConflict) {
+    findings.push_back({Severity::kError, where,
+                        StrCat("its copy of ", table, " conflicts with the controllers', so changes fail"),
+                        StrCat("list the differences and choose with mqadmin reconcileAccess -c ",
+                               Printable(copy.id.cluster))});
+    return;
+  }
+  const bool differs = !newest.branch.empty() && copy.revision != newest;
+  if (copy.age_millis < (differs ? kOverdueMillis : kStaleMillis)) return;
+  std::string what = StrCat("its copy of ", table, " is ", copy.age_millis / 1000, " s old");
+  if (differs)
+    StrAppend(what, " and differs from the cluster's (revision ", copy.revision.number, ", not ",
+              newest.number, ")");
+  if (!copy.problem.empty()) StrAppend(what, ": ", Printable(copy.problem, 256));
+  const bool waits = copy.state == proto::copy_state::kWaiting && copy.problem.empty();
+  findings.push_back({Severity::kWarning, where, what,
+                      waits ? "it waits for a master with the cluster's copy; check mqadmin getSyncStateSet "
+                              "and reconcileAccess"
+                            : "check that it reaches the controllers' leader and has the same cluster key"});
+}
+
+void ExamineTableCopies(const ClusterSnapshot& snapshot, std::vector<Finding>& findings) {
+  std::map<proto::ClusterTableId, proto::Revision> newest;
+  for (const auto& [where, tables] : snapshot.table_copies) {
+    for (const proto::TableCopyStatus& copy : tables.copies) {
+      if (copy.state == proto::copy_state::kCurrent && copy.revision.number >= newest[copy.id].number)
+        newest[copy.id] = copy.revision;
+    }
+  }
+  for (const NameServerSnapshot& server : snapshot.name_servers) {
+    const proto::TableCopies* copies = CopiesAt(snapshot, server.address);
+    const auto enabled = server.config.find("authenticationEnabled");
+    if (enabled == server.config.end() || enabled->second != "true" || copies == nullptr) continue;
+    for (const auto& [id, revision] : newest) {
+      if (id.table != proto::kUsersTable || FindSharedCopy(*copies, id.table, id.cluster) != nullptr)
+        continue;
+      findings.push_back({Severity::kWarning, server.address,
+                          StrCat("does not have the users of ", Printable(id.cluster),
+                                 ", so it ignores new users and changed passwords"),
+                          "set controllerAddr in its configuration, and restart it"});
+    }
+  }
+  for (const auto& [where, tables] : snapshot.table_copies) {
+    for (const proto::TableCopyStatus& copy : tables.copies) {
+      if (copy.state != proto::copy_state::kLocal) ExamineTableCopy(where, copy, newest[copy.id], findings);
+    }
+  }
+}
+
+}  // namespace
+
+void ExamineAccess(const ClusterSnapshot& snapshot, std::vector<Finding>& findings) {
+  for (const NameServerSnapshot& server : snapshot.name_servers)
+    ExamineExposure(server.address, server.config, findings);
+  for (const auto& [address, config] : snapshot.controller_configs)
+    ExamineExposure(address, config, findings);
+  for (const BrokerSnapshot& broker : snapshot.brokers)
+    ExamineExposure(LocationOf(broker), broker.config, findings);
+  ExamineTableCopies(snapshot, findings);
+  ExamineSeparateUsers(snapshot, findings);
+  ExamineSeparateQuotas(snapshot, findings);
 }
 
 }  // namespace orbitmq::tools

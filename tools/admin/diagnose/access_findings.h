@@ -8,8 +8,7 @@
 namespace orbitmq::tools {
 
 // Warns about servers that other machines can use without credentials, about exposed secrets,
-// and about replica groups whose users
-// or ACLs differ from those of the first replica group in their cluster.
+// and about servers whose users, ACLs or quotas differ from their cluster's.
 void ExamineAccess(const ClusterSnapshot& snapshot, std::vector<Finding>& findings);
 
 }  // namespace orbitmq::tools

@@ -10,6 +10,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
+#include "tools/admin/actions/quotas.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/retention_findings.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
@@ -137,8 +138,8 @@ std::vector<QuorumSnapshot> ProbeQuorums(Cluster& cluster, const std::vector<Bro
   return quorums;
 }
 
-// Queries the servers that have responded so far for their limits and unsaved settings. Apache's servers
-// support neither request.
+// Queries the servers that have responded so far for their limits, cluster tables and unsaved settings.
+// Apache's servers support none of these requests.
 void ProbeExtensions(Cluster& cluster, ClusterSnapshot& snapshot) {
   std::vector<Endpoint> servers;
   std::vector<std::string> locations;
@@ -160,7 +161,9 @@ void ProbeExtensions(Cluster& cluster, ClusterSnapshot& snapshot) {
     }
   }
   auto lists = cluster.admin().CallAll(&net::AdminStub::GetLimits, servers);
+  auto copies = cluster.admin().CallAll(&net::AuthStub::GetTableCopies, servers);
   for (size_t i = 0; i < lists.size(); ++i) {
+    if (copies[i].ok()) snapshot.table_copies[locations[i]] = *std::move(copies[i]);
     if (lists[i].ok()) snapshot.limits[locations[i]] = *std::move(lists[i]);
   }
   for (const UnsavedSettingWarning& warning : FindUnsavedSettings(cluster, servers)) {
@@ -178,8 +181,15 @@ void ProbeAccess(Cluster& cluster, ClusterSnapshot& snapshot) {
   for (const auto& [name, masters] : masters_of_cluster) {
     if (masters.size() < 2) continue;
     for (BrokerSnapshot* master : masters) {
-      auto users = FetchAccessTable(cluster.admin(), *ParseEndpoint(master->address));
+      const Endpoint address = *ParseEndpoint(master->address);
+      auto users = FetchAccessTable(cluster.admin(), address);
       if (users.ok()) master->users = *std::move(users);
+      const auto listed = ListQuotas(cluster, {address}).front().list;
+      if (!listed.ok()) continue;
+      master->quotas.emplace();
+      for (const proto::QuotaStatus& status : listed->quotas) {
+        if (!status.inherited) master->quotas->push_back(status.quota);
+      }
     }
   }
   for (const QuorumSnapshot& quorum : snapshot.quorums) {

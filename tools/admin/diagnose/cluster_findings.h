@@ -11,6 +11,7 @@
 #include "common/base/ids.h"
 #include "orbitmq/status.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
 #include "tools/admin/query/cluster/controller_state.h"
 #include "tools/admin/query/security/user_access.h"
@@ -57,6 +58,7 @@ struct BrokerSnapshot {
   std::optional<proto::HARuntimeInfo> replication{};  // nullopt if the broker does not report it.
   std::optional<int64_t> clock_ahead_ms{};  // Minimum skew from the local clock; see MinClockSkewMs.
   std::optional<AccessTable> users{};       // Only for masters that let the caller list them.
+  std::optional<std::vector<proto::Quota>> quotas{};  // Likewise.
 };
 
 struct RoutedTopic {
@@ -85,8 +87,9 @@ struct ClusterSnapshot {
   std::map<std::string, std::map<std::string, std::string>> controller_configs{};
   // The shared limits of every OrbitMQ server that responded, by its location.
   std::map<std::string, proto::LimitList> limits{};
-  std::vector<Finding> unsaved_settings{};  // Run-time changes that a restart would undo.
-  std::vector<Finding> topic_retention{};   // Topics that hold log segments with reserve.time.
+  std::map<std::string, proto::TableCopies> table_copies{};  // Likewise.
+  std::vector<Finding> unsaved_settings{};                   // Run-time changes that a restart would undo.
+  std::vector<Finding> topic_retention{};  // Topics that hold log segments with reserve.time.
 };
 
 // Runs all checks. Findings are sorted by descending severity, then by location.

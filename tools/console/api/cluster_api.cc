@@ -8,6 +8,7 @@
 #include "tools/admin/client/name_checks.h"
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/limit_findings.h"
+#include "tools/admin/query/security/access_queries.h"
 #include "tools/console/api/api_call.h"
 
 namespace orbitmq::tools::console {
@@ -220,7 +221,8 @@ ApiResult PutQuota(ApiCall& call) {
   call.Describe(StrCat("change the quota of ", update.kind, " ", update.name, " on each broker"));
   call.AddCommand("updateQuota", options);
   const auto apply = [&](const Endpoint& master) { return UpdateQuota(call.cluster(), master, update); };
-  if (Status changed = call.cluster().ApplyToEach(*masters, apply).status(); !changed.ok()) return changed;
+  const auto targets = BrokersToChange(call.cluster(), *masters, proto::kQuotasTable);
+  if (Status changed = call.cluster().ApplyToEach(targets, apply).status(); !changed.ok()) return changed;
   return Json::Members();
 }
 

@@ -10,6 +10,7 @@
 #include "tools/admin/actions/quotas.h"
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/query/cluster/broker_runtime.h"
+#include "tools/admin/query/security/access_queries.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -190,7 +191,8 @@ Status RunUpdateQuota(Session& session) {
   if (Status valid = CheckQuotaUpdate(update); !valid.ok()) return valid;
   const auto masters = session.Targets("brokerAddr", "clusterName");
   if (!masters.ok()) return masters.status();
-  const Status applied = ApplyQuota(session, *masters, update, "update");
+  const auto targets = BrokersToChange(session.cluster(), *masters, proto::kQuotasTable);
+  const Status applied = ApplyQuota(session, targets, update, "update");
   if (applied.ok()) WarnIfQuotaNameIsUnknown(session.cluster(), *masters, update);
   return applied;
 }
@@ -203,7 +205,8 @@ Status RunDeleteQuota(Session& session) {
   const auto masters = session.Targets("brokerAddr", "clusterName");
   if (!masters.ok()) return masters.status();
   const std::string name = StrCat(update.kind, " ", update.name);
-  const auto holders = BrokersWithQuota(session.cluster(), *masters, update);
+  const auto targets = BrokersToChange(session.cluster(), *masters, proto::kQuotasTable);
+  const auto holders = BrokersWithQuota(session.cluster(), targets, update);
   if (holders.empty()) {
     session.out().Message(StrCat(name, " has no quota"));
   } else if (Status confirmed = session.Confirm(StrCat("delete the quota of ", name)); !confirmed.ok()) {

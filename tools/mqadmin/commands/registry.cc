@@ -21,8 +21,8 @@ const std::vector<const CommandSpec*>& AllCommands() {
           ConsumeCommands(),       BenchCommands(),         StatsCommands(),        TopCommands(),
           ExportCommands(),        ExportMetricsCommands(), NamesrvCommands(),      InitSecurityCommands(),
           RotateSecretsCommands(), UserCommands(),          AclCommands(),          ExplainAccessCommands(),
-          ImportAclCommands(),     RedeliveryCommands(),    DrainCommands(),        ConsoleCommands(),
-          MetaCommands()}) {
+          ImportAclCommands(),     ReconcileCommands(),     RedeliveryCommands(),   DrainCommands(),
+          ConsoleCommands(),       MetaCommands()}) {
       for (const CommandSpec& command : table) joined.push_back(&command);
     }
     // A category can span several tables, but its heading must appear only once.

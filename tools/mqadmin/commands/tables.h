@@ -19,6 +19,7 @@ std::span<const CommandSpec> CompactionCommands();
 std::span<const CommandSpec> ControllerCommands();
 std::span<const CommandSpec> DoctorCommands();
 std::span<const CommandSpec> DrainCommands();
+std::span<const CommandSpec> ReconcileCommands();
 std::span<const CommandSpec> ExplainAccessCommands();
 std::span<const CommandSpec> ExportCommands();
 std::span<const CommandSpec> ExportMetricsCommands();

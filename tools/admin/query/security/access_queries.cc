@@ -5,28 +5,69 @@
 #include "common/message/names.h"
 #include "remoting/access/acl.h"
 #include "remoting/access/authenticator.h"
+#include "remoting/access/table_follower.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::tools {
 
-Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name) {
-  if (name.empty()) {
-    const auto view = cluster.View();
-    if (!view.ok()) return view.status();
-    if (view->cluster_addr_table.size() != 1) {
-      return UsageError(StrCat("the NameServers know ", view->cluster_addr_table.size(),
-                               " clusters; specify --clusterName or --brokerAddr"));
+Result<std::string> ClusterOrOnlyOne(Cluster& cluster, std::string name) {
+  if (!name.empty()) return name;
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  if (view->cluster_addr_table.size() == 1) return view->cluster_addr_table.begin()->first;
+  return UsageError(
+      StrCat("the NameServers know ", view->cluster_addr_table.size(), " clusters; specify --clusterName"));
+}
+
+std::vector<Endpoint> BrokersToChange(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                      std::string_view table) {
+  // A broker whose copy is older has probably lost contact with the controllers.
+  constexpr Millis kFreshAgeMax = std::chrono::duration_cast<Millis>(net::kTablePollHoldMax) + Millis(500);
+  const auto replies = cluster.admin().CallAll(&net::AuthStub::GetTableCopies, brokers);
+  std::vector<Endpoint> separate;
+  std::vector<Endpoint> silent;
+  std::optional<Endpoint> chosen;
+  std::pair<bool, int64_t> chosen_rank;
+  for (size_t i = 0; i < brokers.size(); ++i) {
+    const proto::TableCopyStatus* copy = replies[i].ok() ? FindSharedCopy(*replies[i], table) : nullptr;
+    if (copy == nullptr) {
+      const int code = replies[i].status().wire_code();
+      const bool unavailable =
+          !replies[i].ok() && (code <= 0 || code == proto::ResponseCode::kServiceNotAvailable);
+      (unavailable ? silent : separate).push_back(brokers[i]);
+      continue;
     }
-    name = view->cluster_addr_table.begin()->first;
+    const bool fresh = copy->state == proto::copy_state::kCurrent && copy->problem.empty() &&
+                       copy->age_millis <= kFreshAgeMax.count();
+    const std::pair rank(fresh, copy->revision.number);
+    if (chosen && rank <= chosen_rank) continue;
+    chosen = brokers[i];
+    chosen_rank = rank;
   }
-  const auto masters = cluster.MastersOf(name);
+  if (!chosen) return brokers;
+  if (!separate.empty()) {
+    separate.insert(separate.end(), silent.begin(), silent.end());
+    separate.insert(separate.begin(), *chosen);
+    return separate;
+  }
+  (void)cluster.TakeGroupsWithoutMaster();
+  for (const Endpoint& broker : silent)
+    cluster.observer().Warn(StrCat(
+        broker.ToString(), " is unavailable; if it uses the controllers, it gets the change from them"));
+  return {*chosen};
+}
+
+Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name) {
+  const auto chosen = ClusterOrOnlyOne(cluster, std::move(name));
+  if (!chosen.ok()) return chosen.status();
+  const auto masters = cluster.MastersOf(*chosen);
   if (!masters.ok()) return masters.status();
-  auto brokers = cluster.MastersAndSlavesOf(name);
+  auto brokers = cluster.MastersAndSlavesOf(*chosen);
   if (!brokers.ok()) return brokers.status();
   std::stable_partition(brokers->begin(), brokers->end(), [&masters](const Endpoint& broker) {
     return std::ranges::find(*masters, broker) != masters->end();
   });
-  return brokers;
+  return BrokersToChange(cluster, *brokers, proto::kUsersTable);
 }
 
 Result<AccessTable> FetchAccessTable(AdminConnection& admin, const Endpoint& broker) {

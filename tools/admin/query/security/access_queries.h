@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Queries for users and ACLs, which every broker stores separately.
+// Queries for users and ACLs.
 #pragma once
 
 #include <algorithm>
@@ -13,8 +13,16 @@
 
 namespace orbitmq::tools {
 
-// Returns the brokers to which a change of a user or ACL must go: all brokers of the cluster `name`, or of
-// the only cluster if it is empty. Slaves are included because Apache's do not replicate users and ACLs, and
+// Returns `name`, or if that is empty the name of the only cluster.
+Result<std::string> ClusterOrOnlyOne(Cluster& cluster, std::string name);
+
+// Reduces the `brokers` of one cluster to those that must receive a change of the cluster table `table`. One
+// is enough for all that share it through the controllers.
+std::vector<Endpoint> BrokersToChange(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                      std::string_view table);
+
+// Returns the brokers to which a change of a user or ACL must go: the BrokersToChange of
+// ClusterOrOnlyOne. Slaves are included because Apache's do not replicate users and ACLs, and
 // come last because OrbitMQ's expect the master to have the change already.
 Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name);
 

@@ -30,4 +30,14 @@ UserAccess AccessOf(const proto::UserInfo& user, const proto::AclInfo& acl) {
   return access;
 }
 
+const proto::TableCopyStatus* FindSharedCopy(const proto::TableCopies& tables, std::string_view table,
+                                             std::string_view cluster) {
+  for (const proto::TableCopyStatus& copy : tables.copies) {
+    if (copy.id.table == table && (cluster.empty() || copy.id.cluster == cluster) &&
+        copy.state != proto::copy_state::kLocal)
+      return &copy;
+  }
+  return nullptr;
+}
+
 }  // namespace orbitmq::tools

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "remoting/protocol/bodies/security/auth_bodies.h"
+#include "remoting/protocol/bodies/security/cluster_tables.h"
 
 namespace orbitmq::tools {
 
@@ -20,5 +21,10 @@ struct UserAccess {
 using AccessTable = std::map<std::string, UserAccess>;  // By user name.
 
 UserAccess AccessOf(const proto::UserInfo& user, const proto::AclInfo& acl);
+
+// Returns a server's copy of the controllers' `table`, or null if it keeps its own. An empty `cluster`
+// matches any.
+const proto::TableCopyStatus* FindSharedCopy(const proto::TableCopies& tables, std::string_view table,
+                                             std::string_view cluster = {});
 
 }  // namespace orbitmq::tools
