@@ -87,6 +87,7 @@ orbitmq_test(NAME access_test
     access/bypass_test.cc
     access/cluster_access_test.cc
     access/isolation_test.cc
+    access/cluster_tables_test.cc
     access/key_rotation_test.cc
     access/stranger_test.cc
     access/user_admin_test.cc

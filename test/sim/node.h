@@ -136,6 +136,7 @@ class BrokerNode final : public Node {
     options_.broker_role = role;
     options_.broker_id = id;
   }
+  broker::BrokerOptions& options_for_next_start() { return options_; }
   bool sync_flush() const { return options_.flush_disk_type == store::FlushMode::kSync; }
 
  protected:

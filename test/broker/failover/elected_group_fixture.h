@@ -28,8 +28,8 @@ class ControllerModeTest : public testing::Test {
   using Node = sim::Node;
 
   explicit ControllerModeTest(store::FlushMode flush = store::FlushMode::kSync,
-                              net::AccessOptions access = {})
-      : flush_(flush), access_(std::move(access)) {
+                              net::AccessOptions access = {}, net::AccessOptions controller_access = {})
+      : flush_(flush), access_(std::move(access)), world_(1, std::move(controller_access)) {
     controller_.EnableController({"g", "n0-10.0.0.1:9878", "n0", "/controller"});
     controller_.Start();
     for (int i = 1; i <= 3; ++i) AddBroker(i, "10.0.0.1:9878").Start();
@@ -190,7 +190,7 @@ class ControllerModeTest : public testing::Test {
 
   const store::FlushMode flush_;
   const net::AccessOptions access_;
-  sim::World world_{1};
+  sim::World world_;
   sim::Probe probe_{world_};
   const Endpoint at_controller_{"10.0.0.1", 9878};
   sim::NamesrvNode controller_{world_, {"n0", "10.0.0.1", {}}};
