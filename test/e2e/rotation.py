@@ -140,7 +140,7 @@ class Cluster:
             for server in servers:
                 server.receive(*result["copyToServers"])
 
-    def expect_refusal(self, server, reason):
+    def expect_rejection(self, server, reason):
         before = self.contents()
         for secret in SECRETS:
             output = self.rotate(secret, succeeds=False)
@@ -162,13 +162,13 @@ def both_passwords_work_during_the_overlap(cluster):
 
 def step_waits_for_a_server_without_the_files(cluster):
     cluster.step("add", [server for server in cluster.servers if server is not cluster.controller])
-    cluster.expect_refusal(cluster.controller, "has not loaded")
+    cluster.expect_rejection(cluster.controller, "has not loaded")
     cluster.controller.receive("cluster.key", "ca.pem")
 
 
 def step_waits_for_a_stopped_server_unless_it_is_skipped(cluster):
     assert cluster.slave.process.stop() == 0
-    cluster.expect_refusal(cluster.slave, "cannot be checked")
+    cluster.expect_rejection(cluster.slave, "cannot be checked")
     before = cluster.contents()
     for secret in SECRETS:
         eventually(lambda: cluster.rotate(secret, "--skip", cluster.slave.address, "--dry-run"), interval=0.4)
@@ -183,7 +183,7 @@ def interrupted_step_is_repeated(cluster):
     for name in ("server.pem", "admin.key", "admin.pem", "ca.pem"):  # As if it had died after server.key.
         (cluster.files / name).write_text(before[name])
     cluster.step("switch", cluster.servers[:-1])
-    cluster.expect_refusal(cluster.slave, "has not loaded")
+    cluster.expect_rejection(cluster.slave, "has not loaded")
     cluster.slave.receive("cluster.key", "server.pem", "server.key")
 
 
