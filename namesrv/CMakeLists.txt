@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_module(NAME controller
   SRCS
+    controller/cluster_directory.cc
     controller/consensus.cc
     controller/controller.cc
     controller/controller_options.cc
@@ -24,6 +25,7 @@ orbitmq_module(NAME namesrv
     kv_config.cc
     namesrv.cc
     namesrv_options.cc
+    request_target.cc
     route_handlers.cc
     route_snapshot.cc
     route_table.cc

@@ -12,6 +12,9 @@
 
 namespace orbitmq::namesrv {
 
+// Its keys are topics.
+inline constexpr char kOrderTopicNamespace[] = "ORDER_TOPIC_CONFIG";
+
 // Key/value pairs that operators store in the NameServer, grouped by namespace. The file is Apache's
 // kvConfig.json: {"configTable":{"ns":{"k":"v"}}}. `ORDER_TOPIC_CONFIG` configures ordered topics.
 //

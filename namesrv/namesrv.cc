@@ -10,6 +10,7 @@
 #include "namesrv/config_handlers.h"
 #include "namesrv/controller/controller.h"
 #include "namesrv/kv_config.h"
+#include "namesrv/request_target.h"
 #include "namesrv/route_handlers.h"
 #include "remoting/access/cluster_access.h"
 #include "remoting/access/secret_reloader.h"
@@ -20,6 +21,18 @@
 
 namespace orbitmq::namesrv {
 namespace {
+
+Result<std::vector<Endpoint>> ControllersOf(const NamesrvOptions& options) {
+  if (!options.has_controllers()) return std::vector<Endpoint>();
+  if (options.enable_controller) {
+    const auto peers = controller::PeersOf(options.controller);
+    if (!peers.ok()) return peers.status();
+    return controller::AddressesOf(*peers);
+  }
+  auto listed = ParseEndpoints(options.controller_addr);
+  if (!listed.ok()) return listed.status().Annotate("controllerAddr");
+  return listed;
+}
 
 // Wires the components together. Members are declared in construction order and destroyed in reverse: first
 // the server (no more requests), then the executors (their remaining tasks are run or destroyed), then the
@@ -51,12 +64,10 @@ class NamesrvProcess final : public Namesrv {
     auto tls = net::NewServerTlsContext(options->tls);
     if (!tls.ok()) return tls.status();
     certificates_.Watch(*tls);
-    auto access = net::ClusterAccess::Open(env_, *disk_executor_, options->access,
-                                           DirectoryOf(options->KvConfigPath()));
-    if (!access.ok()) return access.status();
-    access_ = *std::move(access);
+    if (Status s = OpenAccess(*options); !s.ok()) return s;
     net::RpcServerOptions server;
-    if (access_ != nullptr) server.check = access_->AsRequestCheck();
+    server.check = access_->AsRequestCheck(
+        [this](const proto::CommandView& request) { return TargetOf(*routes_.snapshot(), request); });
     server.name = "namesrv";
     server.limits = limits_;
     server.unauthenticated_peers = options->access.unauthenticated_peers;
@@ -88,7 +99,10 @@ class NamesrvProcess final : public Namesrv {
                     [this](net::ServerRequest request) {
                       request.Reply(net::LimitsResponse(*limits_, request.command()));
                     });
+    server_->Handle({proto::RequestCode::kGetTableCopies, net::Action::kGet}, nullptr,
+                    [this](net::ServerRequest request) { access_->ServeCopies(std::move(request)); });
     if (Status s = server_->Start(); !s.ok()) return s;
+    access_->Start();
     local_ = server_->local_endpoints().front();
     // Readiness does not wait for routes, because brokers must reach the NameServer to register them.
     auto metrics =
@@ -109,7 +123,11 @@ class NamesrvProcess final : public Namesrv {
   }
 
   const Endpoint& local() const override { return local_; }
-  Status AwaitControllers() override { return controller_ == nullptr ? Status() : controller_->AwaitPeers(); }
+  Status AwaitControllers() override {
+    const Status agreed = controller_ == nullptr ? Status() : controller_->AwaitPeers();
+    if (agreed.ok()) access_->AwaitUsers();
+    return agreed;
+  }
 
   void Shutdown(Completion<Done> done) override {
     stopping_.store(true);
@@ -120,6 +138,28 @@ class NamesrvProcess final : public Namesrv {
   }
 
  private:
+  Status OpenAccess(const NamesrvOptions& options) {
+    auto controllers = ControllersOf(options);
+    if (!controllers.ok()) return controllers.status();
+    const Endpoint self{options.bind_address, static_cast<uint16_t>(options.listen_port)};
+    net::SharedUsers::Source users{
+        .controllers = *std::move(controllers),
+        .server =
+            StrCat("NameServer ", options.enable_controller ? options.controller.self_id : self.ToString())};
+    if (options.has_controllers() && options.access.cluster_key) {
+      auto outgoing = net::NewOutgoingTlsContext(options.tls);
+      if (!outgoing.ok()) return outgoing.status();
+      users.tls = *outgoing;
+      certificates_.Watch(*std::move(outgoing));
+    }
+    auto access = net::ClusterAccess::Open({env_, *disk_executor_, options.access,
+                                            DirectoryOf(options.KvConfigPath()), std::move(users),
+                                            [this] { return routes_.snapshot()->ClustersSharingUsers(); }});
+    if (!access.ok()) return access.status();
+    access_ = *std::move(access);
+    return {};
+  }
+
   Status StartController(const NamesrvOptions& options) {
     if (!options.enable_controller) return {};
     // The controller's metrics are served on the NameServer's metrics endpoint.
@@ -160,6 +200,7 @@ class NamesrvProcess final : public Namesrv {
     scrape.Sample({}, static_cast<int64_t>(server_->connection_count()));
     options_.Get()->access.certificates->AddMetrics(scrape, {});
     limits_->AddMetrics(scrape, {});
+    net::AddTableCopyMetrics(access_->DescribeCopies(), scrape);
     return controller_ == nullptr ? scrape.Take() : scrape.Take() + controller_->Metrics();
   }
 
@@ -170,7 +211,7 @@ class NamesrvProcess final : public Namesrv {
   std::unique_ptr<Executor> route_executor_;
   std::unique_ptr<Executor> disk_executor_;
   net::SecretReloader certificates_{env_, *disk_executor_, options_.Get()->access};
-  std::unique_ptr<net::ClusterAccess> access_;  // Null if there is nothing to check or audit.
+  std::unique_ptr<net::ClusterAccess> access_;
   RouteHandlers routes_;
   ConfigHandlers configs_;
   std::unique_ptr<controller::Controller> controller_;  // Null unless enabled.

@@ -25,7 +25,7 @@ class Namesrv {
 
   // The address in use, with the real port if port 0 was requested.
   virtual const Endpoint& local() const = 0;
-  // With enableControllerInNamesrv, calls Controller::AwaitPeers. Otherwise returns immediately.
+  // Calls Controller::AwaitPeers of an embedded controller, and SharedUsers::AwaitCopies.
   virtual Status AwaitControllers() = 0;
   // Sends pending replies and closes all connections. `done` runs on an executor of this object. Destroy this
   // object only after that call has returned.

@@ -30,6 +30,14 @@ constexpr std::string_view kIgnoredKeys[] = {
     "useEpollNativeSelector",
 };
 
+constexpr char kDeleteWithRegistrationHelp[] =
+    "Whether a registration of more than one topic removes the broker's other topics from the "
+    "routes even if it is not marked as complete. Apache's brokers never mark a registration as "
+    "complete and may send only changed topics, so this can remove topics that still exist.";
+constexpr char kControllerAddrHelp[] =
+    "All of OrbitMQ's controllers, as host:port separated by semicolons, from which the NameServer "
+    "gets the clusters' users. Ignored with enableControllerInNamesrv.";
+
 }  // namespace
 
 std::string NamesrvOptions::KvConfigPath() const {
@@ -79,11 +87,8 @@ const OptionTable<NamesrvOptions>& NamesrvOptionTable() {
               "notifyMinBrokerIdChanged", Reload::kYes,
               "Whether the NameServer notifies the members of a replica group when the group's smallest live "
               "broker id changes."),
-          BoolOption<&O::delete_topic_with_broker_registration>(
-              "deleteTopicWithBrokerRegistration", Reload::kNo,
-              "Whether a registration of more than one topic removes the broker's other topics from the "
-              "routes even if it is not marked as complete. Apache's brokers never mark a registration as "
-              "complete and may send only changed topics, so this can remove topics that still exist."),
+          BoolOption<&O::delete_topic_with_broker_registration>("deleteTopicWithBrokerRegistration",
+                                                                Reload::kNo, kDeleteWithRegistrationHelp),
           BoolOption<&O::need_wait_for_service>(
               "needWaitForService", Reload::kYes,
               "Whether the NameServer rejects route requests for waitSecondsForService seconds after "
@@ -103,6 +108,7 @@ const OptionTable<NamesrvOptions>& NamesrvOptionTable() {
               "enableControllerInNamesrv", Reload::kNo,
               "Whether to run a controller inside the NameServer process. The controller listens on its own "
               "port, which is set in controllerDLegerPeers."),
+          TextOption<&O::controller_addr>("controllerAddr", Reload::kNo, kControllerAddrHelp),
       },
       kIgnoredKeys);
   return table;

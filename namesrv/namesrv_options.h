@@ -43,6 +43,7 @@ struct NamesrvOptions {
   int32_t server_channel_max_idle_time_seconds = 120;
   int32_t io_threads = 2;
   bool enable_controller = false;
+  std::string controller_addr;
   controller::ControllerOptions controller;
   net::TlsServerSettings tls;
   net::AccessOptions access;
@@ -50,6 +51,7 @@ struct NamesrvOptions {
   // Not 5557, the broker's default, because both often run on the same machine.
   net::MetricsSettings metrics = net::MetricsSettings::OnPort(5558);
 
+  bool has_controllers() const { return enable_controller || !controller_addr.empty(); }
   std::string KvConfigPath() const;
 };
 

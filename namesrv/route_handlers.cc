@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "namesrv/route_handlers.h"
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "namesrv/limits.h"
+#include "remoting/access/cluster_access.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/register_broker.h"
 #include "remoting/protocol/bodies/cluster/route_epochs.h"
@@ -27,7 +29,6 @@ using enum net::Action;
 // A request without a topic applies to the whole cluster.
 constexpr net::SubjectLocation kTopic = net::InFields(net::TopicIn("topic"));
 
-constexpr char kOrderTopicNamespace[] = "ORDER_TOPIC_CONFIG";
 constexpr std::string_view kZoneMode = "__ZONE_MODE";
 constexpr std::string_view kZoneName = "__ZONE_NAME";
 
@@ -37,6 +38,19 @@ net::Response TopicListReply(const std::set<std::string>& topics,
   list.topic_list.assign(topics.begin(), topics.end());
   list.broker_addr = std::move(broker_addr);
   return net::BodyResponse(proto::EncodeBody(list));
+}
+
+void ReplyVisibleTopics(net::ServerRequest& request, const RouteSnapshot& routes,
+                        std::set<std::string> topics) {
+  const auto visible = [&request](const std::string& cluster) {
+    return net::ClusterAccess::MaySeeCluster(request, cluster);
+  };
+  if (request.principal() != nullptr) {
+    std::erase_if(topics, [&](const std::string& topic) {
+      return std::ranges::none_of(routes.ClustersOfTopic(topic), visible);
+    });
+  }
+  request.Reply(TopicListReply(topics));
 }
 
 // Adds a header field about one replica group, unless the number is 0 or the header is full.
@@ -179,7 +193,8 @@ void RouteHandlers::AddTopicListHandlers(net::RpcServer& server) {
   server.Handle({RequestCode::kGetAllTopicListFromNameserver, kList}, nullptr,
                 [this](net::ServerRequest request) {
                   if (!deps_.options.Get()->enable_all_topic_list) return request.Reply(Disabled());
-                  request.Reply(TopicListReply(snapshot_.Get()->Topics()));
+                  const auto snapshot = snapshot_.Get();
+                  ReplyVisibleTopics(request, *snapshot, snapshot->Topics());
                 });
   server.Handle({RequestCode::kGetTopicsByCluster, kList}, nullptr, [this](net::ServerRequest request) {
     if (!deps_.options.Get()->enable_topic_list) return request.Reply(Disabled());
@@ -200,7 +215,8 @@ void RouteHandlers::AddTopicListHandlers(net::RpcServer& server) {
   for (const auto& [code, filter] : unit_lists) {
     server.Handle({code, kList}, nullptr, [this, filter = filter](net::ServerRequest request) {
       if (!deps_.options.Get()->enable_topic_list) return request.Reply(Disabled());
-      request.Reply(TopicListReply(snapshot_.Get()->UnitTopics(filter)));
+      const auto snapshot = snapshot_.Get();
+      ReplyVisibleTopics(request, *snapshot, snapshot->UnitTopics(filter));
     });
   }
 }
@@ -257,6 +273,7 @@ net::Response RouteHandlers::RegisterBroker(const proto::RegisterBrokerRequestHe
   report.broker_id = header.broker_id;
   report.ha_addr = header.ha_server_addr;
   report.external_addr = external_addr;
+  report.shares_users = command.Ext(proto::kSharedUsersKey).has_value();
   if (header.heartbeat_timeout_millis.value_or(0) > 0)
     report.timeout = Millis(*header.heartbeat_timeout_millis);
   report.enable_acting_master = header.enable_acting_master;

@@ -117,6 +117,30 @@ std::optional<proto::BrokerMemberGroup> RouteSnapshot::MemberGroup(const std::st
   return members;
 }
 
+std::map<std::string, bool> RouteSnapshot::ClustersSharingUsers() const {
+  std::map<std::string, bool> clusters;
+  for (const GroupTable* table : {groups_.get(), lost_groups_.get()}) {
+    for (const auto& [name, group] : *table) clusters[group.cluster] |= group.shares_users;
+  }
+  return clusters;
+}
+
+std::optional<std::string> RouteSnapshot::ClusterOfGroup(const std::string& broker_name) const {
+  const auto group = groups_->find(broker_name);
+  if (group == groups_->end()) return std::nullopt;
+  return group->second.cluster;
+}
+
+std::set<std::string> RouteSnapshot::ClustersOfTopic(const std::string& topic) const {
+  std::set<std::string> clusters;
+  const auto& shard = shards_[TopicShardOf(topic)];
+  if (shard == nullptr || !shard->contains(topic)) return clusters;
+  for (const auto& [broker_name, queue] : shard->at(topic).queues) {
+    if (auto cluster = ClusterOfGroup(broker_name)) clusters.insert(*std::move(cluster));
+  }
+  return clusters;
+}
+
 std::set<std::string> RouteSnapshot::Topics() const {
   std::set<std::string> out;
   for (const auto& shard : shards_) {

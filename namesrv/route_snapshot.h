@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -28,7 +29,8 @@ struct BrokerGroup {
   bool write_wiped = false;
   // When the process of the last master started; absent for Apache's brokers, which do not report it.
   std::optional<int64_t> master_started_at;
-  int64_t master_epoch = 0;  // The stateVersion of the last master; 0 if it was not elected.
+  int64_t master_epoch = 0;   // The stateVersion of the last master; 0 if it was not elected.
+  bool shares_users = false;  // A member has registered that takes its users from the controllers.
 };
 
 // The queues of one topic, by broker name.
@@ -73,6 +75,12 @@ class RouteSnapshot final {
   // Returns nullopt if the broker name is unknown.
   std::optional<proto::BrokerMemberGroup> MemberGroup(const std::string& cluster,
                                                       const std::string& broker_name) const;
+
+  // The clusters of the registered and the lost groups, and whether one of their groups shares_users.
+  std::map<std::string, bool> ClustersSharingUsers() const;
+  // Returns nullopt if the group is not registered.
+  std::optional<std::string> ClusterOfGroup(const std::string& broker_name) const;
+  std::set<std::string> ClustersOfTopic(const std::string& topic) const;
 
   std::set<std::string> Topics() const;
   std::set<std::string> TopicsOfCluster(const std::string& cluster) const;

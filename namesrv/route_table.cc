@@ -35,6 +35,7 @@ void ListMember(const BrokerRegistration& report, BrokerGroup& group) {
   address_of_id = report.broker_addr;
   group.external_addrs.erase(report.broker_addr);
   if (!report.external_addr.empty()) group.external_addrs[report.broker_addr] = report.external_addr;
+  group.shares_users |= report.shares_users;
 }
 
 }  // namespace
@@ -248,11 +249,13 @@ void RouteTable::AwaitMaster(const std::string& broker_name) {
   }
   if (writable.empty() || awaited_.size() >= limits::kAwaitedGroupsMax) return;
   awaited_[broker_name] = std::make_shared<const WritableQueues>(std::move(writable));
+  awaited_clusters_[broker_name] = groups_.at(broker_name).cluster;
   awaited_dirty_ = true;
 }
 
 void RouteTable::StopAwaiting(const std::string& broker_name) {
   awaited_until_.erase(broker_name);
+  awaited_clusters_.erase(broker_name);
   if (awaited_.erase(broker_name) > 0) awaited_dirty_ = true;
 }
 
@@ -369,7 +372,7 @@ int32_t RouteTable::SetWriteWiped(const std::string& broker_name, bool wiped) {
 
 void RouteTable::DeleteTopic(const std::string& topic, const std::string& cluster) {
   for (auto& [name, queues] : awaited_) {
-    if (!queues->contains(topic)) continue;
+    if (!queues->contains(topic) || (!cluster.empty() && awaited_clusters_.at(name) != cluster)) continue;
     auto remaining = std::make_shared<WritableQueues>(*queues);
     remaining->erase(topic);
     queues = std::move(remaining);

@@ -34,6 +34,7 @@ struct BrokerRegistration {
   std::optional<int64_t> running_since;
   // The registering connection; later ones have higher ids. When it closes, the broker is removed.
   uint64_t peer = 0;
+  bool shares_users = false;  // The broker takes its users from the controllers.
 };
 
 enum class RegisterOutcome : uint8_t {
@@ -182,6 +183,7 @@ class RouteTable final {
   std::map<std::string, LostGroup> lost_groups_;
   AwaitedTable awaited_;                           // Bounded by limits::kAwaitedGroupsMax.
   std::map<std::string, MonoTime> awaited_until_;  // For those that have no broker left.
+  std::map<std::string, std::string> awaited_clusters_;
   bool awaited_dirty_ = false;
   bool lost_dirty_ = false;
   bool groups_dirty_ = false;

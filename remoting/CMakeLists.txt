@@ -18,7 +18,9 @@ orbitmq_module(NAME remoting
     access/secret_reloader.cc
     access/secrets_report.cc
     access/security_warnings.cc
+    access/shared_users.cc
     access/table_follower.cc
+    access/user.cc
     http/http_server.cc
     http/metrics_server.cc
     http/process_metrics.cc

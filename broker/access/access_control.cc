@@ -260,12 +260,7 @@ Result<UserRef> AccessControl::VerifySender(const net::Authenticator::Claim& cla
                                             const net::Principal* previous) {
   const std::string_view name = authenticator_.ClaimedUser(claim);
   UserRef user = name == net::kServerAccessKey ? server_user_ : users_.Find(name);
-  net::Authenticator::Passwords passwords;
-  if (user != nullptr) {
-    passwords.current = user->password;
-    if (!user->previous_password.empty() && env_.clock().WallMillis() < user->previous_until_ms)
-      passwords.previous = user->previous_password;
-  }
+  const net::Authenticator::Passwords passwords = net::PasswordsOf(user.get(), env_.clock());
   const bool proven = previous != nullptr && previous->user() == name;
   if (Status verified = authenticator_.Verify(claim, passwords, proven); !verified.ok()) return verified;
   // The signature of the cluster key covers the request code.

@@ -15,24 +15,6 @@ namespace {
 
 static_assert(limits::kUserBytesMax + 64 <= kTableChangeBytesMax, "an encrypted user must fit into a record");
 
-proto::StoredUser ToStoredUser(const User& user) {
-  return {user.acl.ToInfo(user.name), user.enabled,           user.name,      user.password,
-          user.previous_password,     user.previous_until_ms, user.super_user};
-}
-
-Result<User> FromStoredUser(const proto::StoredUser& stored) {
-  User user{stored.name,       stored.password, stored.previous_password, stored.previous_until_ms,
-            stored.super_user, stored.enabled};
-  if (Status merged = user.acl.Merge(stored.acl); !merged.ok())
-    return Status(StatusCode::kCorrupt, merged.text());
-  return user;
-}
-
-UserRef SuperUserOf(const proto::SessionCredentials& user) {
-  return std::make_shared<const User>(
-      User{.name = user.access_key, .password = user.secret_key, .super_user = true});
-}
-
 Result<proto::StoredUsers> DecryptUsers(const net::ClusterKey& key, std::string_view snapshot) {
   const auto envelope = proto::DecodeBody<proto::EncryptedUsers>(snapshot);
   if (!envelope.ok()) return envelope.status();
@@ -65,10 +47,10 @@ UserTable::UserTable(Dependencies deps)
   const auto options = deps_.options.Get();
   const net::AccessOptions& access = options->access;
   for (const auto& user : {access.initial_user, access.inner_credentials}) {
-    if (user) configured_[user->access_key].user = SuperUserOf(*user);
+    if (user) configured_[user->access_key].user = net::SuperUserOf(*user);
   }
   if (access.inner_credentials) inner_user_ = access.inner_credentials->access_key;
-  if (access.recovery_user) recovery_ = SuperUserOf(*access.recovery_user);
+  if (access.recovery_user) recovery_ = net::SuperUserOf(*access.recovery_user);
 }
 
 Result<std::unique_ptr<UserTable>> UserTable::Load(Dependencies deps) {
@@ -110,7 +92,7 @@ std::vector<UserRef> UserTable::List() const {
 }
 
 Result<EntryChange> UserTable::PlanPut(const User& user) const {
-  const std::string json = proto::EncodeBody(ToStoredUser(user));
+  const std::string json = proto::EncodeBody(net::ToStoredUser(user));
   if (json.size() > limits::kUserBytesMax) {
     return Status(StatusCode::kResourceExhausted,
                   StrCat("the user and their ACL would take ", json.size(), " bytes, but the limit is ",
@@ -132,7 +114,7 @@ Status UserTable::Change(const EntryChange& change) {
   UserRef after;
   if (!change.value.empty()) {
     const auto stored = proto::DecodeBody<proto::StoredUser>(change.value);
-    auto user = stored.ok() ? FromStoredUser(*stored) : stored.status();
+    auto user = stored.ok() ? net::FromStoredUser(*stored) : stored.status();
     if (!user.ok()) return user.status();
     after = std::make_shared<const User>(*std::move(user));
   }
@@ -163,7 +145,7 @@ proto::TableEntries UserTable::Export() const {
     if (!origin_.copied) users.insert(configured_.begin(), configured_.end());
   }
   proto::TableEntries entries;
-  for (const auto& [name, entry] : users) entries[name] = proto::EncodeBody(ToStoredUser(*entry.user));
+  for (const auto& [name, entry] : users) entries[name] = proto::EncodeBody(net::ToStoredUser(*entry.user));
   return entries;
 }
 
@@ -189,7 +171,7 @@ std::string UserTable::Snapshot() const {
     table.origin = origin_;
     for (const auto& [name, entry] : stored_) users.push_back(entry.user);
   }
-  for (const UserRef& user : users) table.users.push_back(ToStoredUser(*user));
+  for (const UserRef& user : users) table.users.push_back(net::ToStoredUser(*user));
   proto::EncryptedUsers envelope{.encrypted = Base64(key()->Encrypt(proto::EncodeBody(table)))};
   envelope.crc32 = Crc32(envelope.encrypted);
   return proto::EncodeBody(envelope);
@@ -208,7 +190,7 @@ Result<bool> UserTable::Install(std::string_view snapshot) {
 Result<bool> UserTable::Replace(const std::vector<proto::StoredUser>& users, const Source& source) {
   Entries entries;
   for (const proto::StoredUser& stored : users) {
-    auto user = FromStoredUser(stored);
+    auto user = net::FromStoredUser(stored);
     if (!user.ok()) return user.status();
     entries[stored.name] = {std::make_shared<const User>(*std::move(user)), proto::EncodeBody(stored).size()};
   }

@@ -13,21 +13,12 @@
 #include "broker/metadata/persisted_file.h"
 #include "broker/metadata/shared_table.h"
 #include "common/base/mutex.h"
-#include "remoting/access/acl.h"
+#include "remoting/access/user.h"
 
 namespace orbitmq::broker {
 
-struct User {
-  std::string name{};
-  std::string password{};
-  // During a rotation, this password is valid too, until `previous_until_ms` (epoch milliseconds).
-  std::string previous_password{};
-  int64_t previous_until_ms = 0;
-  bool super_user = false;
-  bool enabled = true;
-  net::Acl acl{};
-};
-using UserRef = std::shared_ptr<const User>;
+using net::User;
+using net::UserRef;
 
 // The users and their ACLs (decision 0130). Everything that this class writes or returns for another broker
 // is encrypted with the cluster key. Without a key the table is disabled: it is empty and touches no file.

@@ -10,6 +10,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/cluster/register_broker.h"
+#include "remoting/protocol/bodies/security/cluster_list.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/protocol/limits.h"
@@ -276,6 +277,8 @@ void RoutePublisher::SendNext(size_t index, const std::shared_ptr<Registration>&
   proto::Command request = NextRequest(*registration);
   if (!options->external_address.empty())
     request.ext.Set(proto::kExternalAddressKey, options->external_address);
+  if (options->enable_controller_mode && options->access.cluster_key)
+    request.ext.Set(proto::kSharedUsersKey, "true");
   deps_.rpc.Call(target.endpoint, std::move(request), options->register_broker_timeout,
                  lifetime_.Guard([this, index, registration](Result<proto::Command> reply) {
                    const bool accepted = reply.ok() && reply->code == proto::ResponseCode::kSuccess;

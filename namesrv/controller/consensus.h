@@ -69,6 +69,7 @@ class Consensus final {
 
   // Whether this controller is the leader and may make decisions about brokers.
   bool leads() const;
+  int64_t term() const { return static_cast<int64_t>(engine_->state().term); }
   // Whether this controller leads and no change is in flight.
   bool ready() const { return leads() && engine_->ready() && !on_proposal_done_; }
   // Requires ready(). `done` is called after the state machine has applied the command. kUnknown: this

@@ -7,6 +7,7 @@
 
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
+#include "namesrv/controller/cluster_directory.h"
 #include "namesrv/controller/supervisor.h"
 #include "namesrv/controller/table_authority.h"
 #include "remoting/access/secret_reloader.h"
@@ -66,19 +67,19 @@ class ControllerProcess final : public Controller {
     io_->Stop();
   }
 
-  Status Open() {
+  Status Open(net::SharedUsers::Source users) {
     if (Status s = net::CheckPort(env_.network(), *io_, local_, "controllerDLegerPeers"); !s.ok()) return s;
     auto tls = net::NewServerTlsContext(host_.tls);
     if (!tls.ok()) return tls.status();
     if (Status s = consensus_.Open(); !s.ok()) return s;
     certificates_.Watch(*tls);
     if (host_.shared_access == nullptr) {
-      auto opened =
-          net::ClusterAccess::Open(env_, *executor_, host_.access, DirectoryOf(*options_.Get(), host_));
+      auto opened = net::ClusterAccess::Open(
+          {env_, *executor_, host_.access, DirectoryOf(*options_.Get(), host_), std::move(users)});
       if (!opened.ok()) return opened.status();
       own_access_ = *std::move(opened);
     }
-    net::ClusterAccess* access = own_access_ != nullptr ? own_access_.get() : host_.shared_access;
+    const auto target_of = std::bind_front(&ClusterDirectory::TargetOf, &directory_);
     server_ = net::RpcServer::New(env_,
                                   {.listen = {local_},
                                    .tls_mode = host_.tls.mode,
@@ -87,7 +88,7 @@ class ControllerProcess final : public Controller {
                                    .unauthenticated_peers = host_.access.unauthenticated_peers,
                                    .proxy_protocol_senders = host_.access.proxy_protocol_senders,
                                    .name = "controller",
-                                   .check = access != nullptr ? access->AsRequestCheck() : nullptr},
+                                   .check = access().AsRequestCheck(target_of)},
                                   {io_.get()});
     AddHandlers();
     // Readiness does not wait for a leader, because the peers must reach this controller to elect one.
@@ -103,6 +104,7 @@ class ControllerProcess final : public Controller {
                                   supervisor_.AddMetrics(scrape);
                                   limits_->AddMetrics(scrape, {});
                                   host_.access.certificates->AddMetrics(scrape, {});
+                                  net::AddTableCopyMetrics(access().DescribeCopies(), scrape);
                                   return scrape.Take();
                                 });
     if (!metrics.ok()) return metrics.status();
@@ -111,6 +113,7 @@ class ControllerProcess final : public Controller {
       consensus_.Start([this](const Result<Done>& probed) { probed_.set_value(probed.status()); });
     });
     if (Status s = server_->Start(); !s.ok()) return s;
+    if (own_access_ != nullptr) own_access_->Start();
     listening_.store(true);
     certificates_.WatchClusterKey();
     limits_->StartMonitor(env_, *executor_);
@@ -123,12 +126,17 @@ class ControllerProcess final : public Controller {
 
   Status AwaitPeers() override {
     std::future<Status> probed = probed_.get_future();
-    return probed.wait_for(kAwaitPeersMax) == std::future_status::ready ? probed.get() : Status();
+    const Status agreed =
+        probed.wait_for(kAwaitPeersMax) == std::future_status::ready ? probed.get() : Status();
+    if (agreed.ok() && own_access_ != nullptr) own_access_->AwaitUsers();
+    return agreed;
   }
 
   std::string Metrics() const override { return *metrics_.Get(); }
 
  private:
+  net::ClusterAccess& access() const { return own_access_ != nullptr ? *own_access_ : *host_.shared_access; }
+
   void AddHandlers() {
     using enum net::Action;
     // Raft messages and heartbeats are urgent: if they waited behind queries, the controller would lose its
@@ -166,12 +174,15 @@ class ControllerProcess final : public Controller {
     add(from_server(RequestCode::kChangeClusterTable, kUpdate), tables_, &TableAuthority::Change);
     add({RequestCode::kReconcileClusterTable, kUpdate, {}, net::Scope::kSuperUser}, tables_,
         &TableAuthority::Reconcile);
+    add(from_server(RequestCode::kPollClusterList, kGet), directory_, &ClusterDirectory::Poll);
+    add({RequestCode::kGetTableCopies, kGet}, access(), &net::ClusterAccess::ServeCopies);
     server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
       executor_->Post([this, connection = peer->id()] { supervisor_.PeerClosed(connection); });
     });
   }
 
   void Work() {
+    directory_.Work();
     supervisor_.Work();
     tables_.Work();
     const MonoTime now = env_.clock().Monotonic();
@@ -198,7 +209,7 @@ class ControllerProcess final : public Controller {
   void GetOptions(net::ServerRequest request) {
     ControllerOptions options = *options_.Get();
     ReplyBody(request, RenderProperties({ControllerOptionTable().Bind(options)}) +
-                           net::RenderAccessMode(host_.access) +
+                           net::RenderAccessMode(host_.access) + net::RenderRecoveryWarning(host_.access) +
                            net::RenderSecurityWarnings(env_, {host_.access, host_.tls, host_.config_file}) +
                            StrCat("bindAddress=", host_.bind_address, "\n"));
   }
@@ -252,8 +263,7 @@ class ControllerProcess final : public Controller {
   std::unique_ptr<Executor> io_;
   std::unique_ptr<Executor> executor_;
   net::SecretReloader certificates_{env_, *executor_, host_.access};
-  std::unique_ptr<net::ClusterAccess>
-      own_access_;  // Null in a NameServer, or if nothing is checked or audited.
+  std::unique_ptr<net::ClusterAccess> own_access_;  // Null in a NameServer.
   std::unique_ptr<net::RpcClient> rpc_;
   GroupRecords records_;
   TableRecords table_records_{env_.log(), records_};
@@ -261,6 +271,7 @@ class ControllerProcess final : public Controller {
   Supervisor supervisor_;
   TableAuthority tables_;
   Consensus consensus_;
+  ClusterDirectory directory_{{env_.clock(), records_, table_records_, consensus_}};
   std::unique_ptr<net::RpcServer> server_;
   std::unique_ptr<net::HttpServer> metrics_server_;  // Null unless configured.
 };
@@ -288,9 +299,10 @@ Result<std::unique_ptr<Controller>> Controller::Start(Env& env, ControllerOption
   if (Status s = net::ResolveAccessOptions(env.files(), host.tls, host.access); !s.ok()) return s;
   auto outgoing = net::NewOutgoingTlsContext(host.tls);
   if (!outgoing.ok()) return outgoing.status();
-  auto process =
-      std::make_unique<ControllerProcess>(env, options, std::move(host), *peers, *std::move(outgoing));
-  if (Status s = process->Open(); !s.ok()) return s.Annotate("controller");
+  auto process = std::make_unique<ControllerProcess>(env, options, std::move(host), *peers, *outgoing);
+  if (Status s = process->Open({AddressesOf(*peers), *outgoing, StrCat("controller ", options.self_id)});
+      !s.ok())
+    return s.Annotate("controller");
   return std::unique_ptr<Controller>(std::move(process));
 }
 

@@ -23,7 +23,8 @@ struct ControllerHost {
   net::MetricsSettings metrics = net::MetricsSettings::OnPort(5559);
   LimitOptions limits{};
   net::AccessOptions access{};
-  // A NameServer's, so that the process has one audit log. It must outlive the controller.
+  // A NameServer's, so that the process has one audit log and one copy of the users. It must outlive the
+  // controller.
   net::ClusterAccess* shared_access = nullptr;
   std::vector<ConfigEntry> overrides{};  // The environment variables and --set entries of the process.
 };
@@ -45,8 +46,9 @@ class Controller {
 
   virtual const Endpoint& local() const = 0;
   // Waits up to two seconds until each peer has responded once or was found unreachable. kInvalidArgument:
-  // this controller is new, and a peer's options conflict with its own. Call it at most once. Blocks the
-  // thread, so simulations cannot use it.
+  // this controller is new, and a peer's options conflict with its own. A standalone controller then waits
+  // for the users (SharedUsers::AwaitCopies). Call it at most once. Blocks the thread, so simulations cannot
+  // use it.
   virtual Status AwaitPeers() = 0;
   // The controller's metric families for /metrics, at most one second old.
   virtual std::string Metrics() const = 0;

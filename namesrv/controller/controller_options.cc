@@ -111,4 +111,10 @@ std::string PeersText(const Peers& peers) {
   return text;
 }
 
+std::vector<Endpoint> AddressesOf(const Peers& peers) {
+  std::vector<Endpoint> addresses;
+  for (const auto& [name, address] : peers) addresses.push_back(address);
+  return addresses;
+}
+
 }  // namespace orbitmq::controller

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "common/base/endpoint.h"
 #include "common/config/config.h"
@@ -31,5 +32,6 @@ Result<Peers> PeersOf(const ControllerOptions& options);
 
 // "n0-host:port;n1-host:port", sorted by name.
 std::string PeersText(const Peers& peers);
+std::vector<Endpoint> AddressesOf(const Peers& peers);
 
 }  // namespace orbitmq::controller

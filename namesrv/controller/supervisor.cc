@@ -5,6 +5,7 @@
 
 #include "common/base/strings.h"
 #include "namesrv/controller/limits.h"
+#include "remoting/access/cluster_access.h"
 #include "remoting/protocol/bodies/security/cluster_tables.h"
 #include "remoting/rpc/replies.h"
 
@@ -376,7 +377,8 @@ void Supervisor::SyncStateData(net::ServerRequest request) {
   const std::set<std::string> wanted(names->begin(), names->end());
   proto::BrokerReplicasInfo body;
   for (const auto& [name, record] : deps_.records.all()) {
-    if (wanted.empty() || wanted.contains(name))
+    if ((wanted.empty() || wanted.contains(name)) &&
+        net::ClusterAccess::MaySeeCluster(request, record.cluster))
       body.replicas_info_table[name] = WithGroupState(record, ReplicasOf);
   }
   ReplyBody(request, proto::EncodeBody(body));

@@ -12,6 +12,10 @@ namespace orbitmq::limits {
 inline constexpr size_t kFailingLoginsMax = 16'384;
 inline constexpr size_t kFailingNameBytesMax = 160;  // More than any stored user's name has.
 
+// Clusters whose users a NameServer or controller has copied since it started. Further clusters' users are
+// denied.
+inline constexpr size_t kFollowedClustersMax = 1024;
+
 // Replication connections that have not yet proven the cluster key or, without access control, sent anything.
 // A further one closes the oldest of the address that has the most. Each holds at most 512 KiB.
 inline constexpr size_t kUnprovenReplicasMax = 32;

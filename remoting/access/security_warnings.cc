@@ -27,6 +27,10 @@ bool HoldsPassword(FileSystem& files, const std::string& config_file) {
   return false;
 }
 
+bool LacksRecoveryUser(const AccessOptions& access) {
+  return access.authentication_enabled && !access.recovery_user;
+}
+
 // Pairs of a description and a path.
 std::vector<std::pair<std::string_view, std::string>> ExposedSecrets(FileSystem& files,
                                                                      const SecretSources& sources) {
@@ -67,6 +71,17 @@ void PlaintextSigners::Record(Env& env, std::string_view user, const Peer& peer)
 std::string PlaintextSigners::Recent(MonoTime now) const {
   const MutexLock lock(mutex_);
   return now < reported_until_ ? last_ : std::string();
+}
+
+void WarnWithoutRecoveryUser(Logger& log, const AccessOptions& access) {
+  if (!LacksRecoveryUser(access)) return;
+  log.Warn(
+      "there is no recovery account, so no user can log in after a restart without the controllers' leader, "
+      "and resetting the controllers makes the configured passwords valid again; set recoveryUser");
+}
+
+std::string RenderRecoveryWarning(const AccessOptions& access) {
+  return LacksRecoveryUser(access) ? RenderSetting(kNoRecoveryUserKey, "true") : "";
 }
 
 void WarnOfExposedSecrets(Env& env, const SecretSources& sources) {

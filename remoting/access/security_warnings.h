@@ -28,6 +28,12 @@ class PlaintextSigners final {
   MonoTime next_warning_ ORBITMQ_GUARDED_BY(mutex_){};
 };
 
+// For a NameServer or controller that takes its users from the controllers. Both do nothing if the resolved
+// `access` has a recovery account or needs none. The line is for a configuration response.
+inline constexpr std::string_view kNoRecoveryUserKey = "orbitmqNoRecoveryUser";
+void WarnWithoutRecoveryUser(Logger& log, const AccessOptions& access);
+std::string RenderRecoveryWarning(const AccessOptions& access);
+
 // What names a server's secrets.
 struct SecretSources {
   const AccessOptions& access;

@@ -89,6 +89,7 @@ orbitmq_test(NAME access_test
     access/isolation_test.cc
     access/cluster_tables_test.cc
     access/key_rotation_test.cc
+    access/shared_users_test.cc
     access/stranger_test.cc
     access/user_admin_test.cc
     access/user_limits_test.cc

@@ -229,7 +229,9 @@ TEST_F(RouteTableTest, GroupWithActingMaster_IsAwaitedUntilItsMasterReturns) {
 TEST_F(RouteTableTest, DeletedTopicOrWipedGroup_IsNotAwaited) {
   table_.Register(Report(), At(0));
   table_.ConnectionClosed(1);
-  table_.DeleteTopic("T1", "");
+  table_.DeleteTopic("T1", "another cluster");
+  EXPECT_FALSE(table_.Snapshot()->AwaitedQueues("T1").empty());
+  table_.DeleteTopic("T1", Report().cluster);
   EXPECT_TRUE(table_.Snapshot()->AwaitedQueues("T1").empty());
   EXPECT_FALSE(table_.Snapshot()->AwaitedQueues("T2").empty());
   table_.WipeWritePermission("b0");

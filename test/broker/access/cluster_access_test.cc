@@ -167,8 +167,9 @@ TEST_F(ClusterAccessTest, Changes_AreAudited_AndSecretsStayHidden) {
   StartServers();
   EXPECT_EQ(caller_->CallAt(kNamesrv, As("admin", PutKv())).code, 0);
   EXPECT_EQ(AuditCount("/namesrv", R"("user":"admin","address":"10.0.0.2","request":"PUT_KV_CONFIG")"), 1u);
-  for (const char* setting : {"authenticationEnabled=false", "initAuthenticationUser=s3cret",
-                              "trustedServerAddresses=0.0.0.0/0", "auditLogFile=/etc/passwd"}) {
+  for (const char* setting :
+       {"authenticationEnabled=false", "initAuthenticationUser=s3cret", "recoveryUser=s3cret",
+        "trustedServerAddresses=0.0.0.0/0", "auditLogFile=/etc/passwd"}) {
     proto::Command update = Bare(RequestCode::kUpdateNamesrvConfig);
     update.body.emplace_back(std::string(setting));
     EXPECT_NE(caller_->CallAt(kNamesrv, As("admin", update)).code, 0) << setting;
@@ -177,7 +178,7 @@ TEST_F(ClusterAccessTest, Changes_AreAudited_AndSecretsStayHidden) {
   const std::string text(config.JoinedBody().view());
   EXPECT_NE(text.find("authenticationEnabled=true"), std::string::npos);
   EXPECT_EQ(text.find("s3cret"), std::string::npos);
-  EXPECT_EQ(AuditCount("/namesrv", "UPDATE_NAMESRV_CONFIG"), 4u);
+  EXPECT_EQ(AuditCount("/namesrv", "UPDATE_NAMESRV_CONFIG"), 5u);
   EXPECT_EQ(AuditCount("/namesrv", "s3cret"), 0u);
 }
 

@@ -5,6 +5,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_binding.h"
+#include "remoting/protocol/bodies/security/cluster_list.h"
 
 namespace orbitmq::proto {
 
@@ -27,6 +28,7 @@ void RevisionHistory::Supersede(const RevisionHistory& other) {
   for (const auto& [name, number] : other.branches) branches[name] = std::max(branches[name], number);
 }
 
+ORBITMQ_BODY_CODEC(ClusterList)
 ORBITMQ_BODY_CODEC(ClusterTable)
 ORBITMQ_BODY_CODEC(TableCopies)
 ORBITMQ_BODY_CODEC(TableVariants)
