@@ -35,7 +35,7 @@ Status DeleteRouteAt(AdminRpc& rpc, const Endpoint& namesrv, const TopicInCluste
   Status deleted;
   for (;;) {
     if (deleted.ok()) deleted = rpc.Call(&net::NamesrvStub::DeleteTopic, namesrv, header).status();
-    // Only super users may change a NameServer, but the next registration of an OrbitMQ broker has the same
+    // The NameServer may not know this user, but the next registration of an OrbitMQ broker has the same
     // effect.
     if (!deleted.ok() && deleted.code() != StatusCode::kPermissionDenied) return deleted;
     rpc.Pause(kRouteCheckInterval);

@@ -24,8 +24,8 @@
 #   --json             Print the status as JSON.
 #   --secure           With start or restart: turn on access control and TLS, with the keys and the super user
 #                      that mqadmin initSecurity creates in DIR/security. The cluster then stays secured.
-#   --credentials FILE Query the members as this super user (default: DIR/security/admin.credentials, then
-#                      ORBITMQ_ACCESS_KEY and ORBITMQ_SECRET_KEY).
+#   --credentials FILE Query the members as this super user (default: DIR/security/recovery.credentials, then
+#                      admin.credentials there, then ORBITMQ_ACCESS_KEY and ORBITMQ_SECRET_KEY).
 #
 # States other than running and stopped:
 #   no route    The broker is running, but a NameServer does not list it.

@@ -218,6 +218,8 @@ command_of() {
     at+=",controllerDLegerPeers=$(controller_peers),controllerStorePath=$home/controller"
   elif is_replica "$1" && [ "${#controllers[@]}" -gt 0 ]; then
     broker+=",controllerAddr=$(controller_addresses)"
+  elif [ "${#controllers[@]}" -gt 0 ]; then
+    at+=",controllerAddr=$(controller_addresses)"  # A NameServer gets the users from them.
   fi
   case "$(member_file "$1" role)" in
     NameServer)

@@ -5,6 +5,7 @@
 # environment, because every user can read a command line.
 
 admin_options=()  # The credentials and TLS options with which mqadmin reaches this cluster.
+query_options=()  # The same for this script's own queries.
 mqadmin=''  # Set if the members must be queried through mqadmin.
 
 is_secured() {
@@ -56,7 +57,7 @@ requires_credentials() {
   return 1
 }
 
-# choose_credentials: sets `mqadmin` and `admin_options`. Without --credentials, mqadmin uses the environment.
+# choose_credentials: sets `mqadmin` and its options. Without --credentials, mqadmin uses the environment.
 choose_credentials() {
   admin_options=()
   if [ -n "$credentials" ]; then
@@ -66,14 +67,23 @@ choose_credentials() {
   elif ! is_secured && { [ -z "${ORBITMQ_ACCESS_KEY:-}" ] || ! requires_credentials; }; then
     return 0
   fi
-  ! is_secured || admin_options+=(--tls-ca "$dir/security/ca.pem")
+  query_options=("${admin_options[@]}")
+  if is_secured; then
+    # The cluster's users do not exist until a broker has started, and their passwords can change.
+    if [ -z "$credentials" ] && [ -e "$dir/security/recovery.credentials" ] &&
+      [ -n "$(option_of "$dir/security/server.conf" recoveryUser)" ]; then
+      query_options=(--credentials "$dir/security/recovery.credentials")
+    fi
+    admin_options+=(--tls-ca "$dir/security/ca.pem")
+    query_options+=(--tls-ca "$dir/security/ca.pem")
+  fi
   mqadmin=$(orbitmq_program mqadmin) || exit 1
 }
 
 # query_with_mqadmin PORT: like query_server, but prints mqadmin's error if the server rejects the request,
 # and `denied` before it if the credentials are the reason.
 query_with_mqadmin() {
-  local output code=0 options=("${admin_options[@]}" --rpc-timeout $((query_timeout * 1000)))
+  local output code=0 options=("${query_options[@]}" --rpc-timeout $((query_timeout * 1000)))
   [ "$request_code" != 1006 ] || options+=(--sync-state)
   # NAMESRV_ADDR keeps mqadmin from using the settings of the user's current context.
   output=$(NAMESRV_ADDR=$HOST:$1 "$mqadmin" queryServer -a "$HOST:$1" "${options[@]}" 2>&1) || code=$?
@@ -87,8 +97,8 @@ query_with_mqadmin() {
 # warn_if_denied PORT: without this, wrong credentials would look like controllers that have no leader.
 warn_if_denied() {
   [ "$denial_reported" = 0 ] && [[ "${response[${1:-0}]:-}" == denied* ]] || return 0
-  log "warning: the controllers reject this script's credentials; use --credentials with the super user of" \
-    "their configuration: ${response[$1]#denied }"
+  log "warning: the controllers reject this script's credentials; use --credentials with a super user or" \
+    "the recovery account: ${response[$1]#denied }"
   denial_reported=1
 }
 denial_reported=0

@@ -74,20 +74,51 @@ def secured_replicas_survive_master_loss(site):
                                                    code=4).stderr
     output = site.run("cluster.sh", "start", "3-replicas").stdout
     assert f"--credentials {admin}" in output, output
+    shop.write_text("access_key=shop\nsecret_key=wrong")
     warning = site.run("cluster.sh", "status", "3-replicas", "--credentials", shop, code=1).stderr
     assert "reject this script's credentials" in warning, warning
 
     password = admin.read_text().split("=")[-1].strip()
     visible = [pathlib.Path(f"/proc/{pid}/cmdline") for pid in site.running()]
     visible += [*home.glob("*/log"), *home.glob("*/out"), *home.rglob("audit.jsonl")]
-    for secret in (password, (home / "security/cluster.key").read_text().strip(), "shop-password"):
+    recovery = home / "security/recovery.credentials"
+    for secret in (password, recovery.read_text().split("=")[-1].strip(), "shop-password",
+                   (home / "security/cluster.key").read_text().strip()):
         assert secret not in output and not [path for path in visible if secret.encode() in path.read_bytes()]
     assert stat.S_IMODE(home.stat().st_mode) == 0o700
     admin.unlink()
+    recovery.unlink()
     site.run("cluster.sh", "status", "3-replicas",
              environment={"ORBITMQ_ACCESS_KEY": "admin", "ORBITMQ_SECRET_KEY": password})
     site.run("cluster.sh", "stop", "3-replicas")
     assert not site.running(), site.running()
+
+
+@case
+def named_super_user_administers_every_server(site):
+    """A changed password stops working on the controllers, and the recovery account needs no broker."""
+    status = site.cluster("start", "3-replicas", "--secure")
+    security = pathlib.Path(status["dir"], "security")
+    admin, recovery, alice = (security / f"{name}.credentials" for name in ("admin", "recovery", "alice"))
+    alice.write_text("access_key=alice\nsecret_key=alice-password\n")
+    alice.chmod(0o600)
+    cluster, controllers = ("-c", "DefaultCluster"), ("-a", status["controllerAddr"])
+    site.admin(status, admin, "createUser", *cluster, "-u", "alice", "-t", "Super", "--password-file", "-",
+               input="alice-password")
+    site.admin(status, alice, "updateUser", *cluster, "-u", "admin", "--password-file", "-",
+               input="another-password")
+    until(lambda: site.admin(status, admin, "getSyncStateSet", *controllers, code=None).returncode == 4,
+          TIMEOUT, "the old password is denied")
+    site.admin(status, alice, "updateTopic", *cluster, "-t", "scratch", "-o", "true")
+    site.admin(status, alice, "deleteTopic", *cluster, "-t", "scratch")
+    site.admin(status, alice, "electMaster", "-bn", "broker-a", "-b", "2")
+    site.run("cluster.sh", "kill", "3-replicas")
+    site.run("cluster.sh", "start", "3-replicas", "namesrv-n0", "namesrv-n1", "namesrv-n2")
+    site.admin(status, admin, "getNamesrvConfig", code=4)
+    clean = ("cleanBrokerMetadata", *controllers, "-bn", "broker-a")
+    until(lambda: site.admin(status, recovery, *clean, code=None).returncode == 0, TIMEOUT,
+          "the recovery account has removed the replica group")
+    site.run("cluster.sh", "kill", "3-replicas")
 
 
 @case

@@ -17,8 +17,8 @@ from fixture import CLUSTER, TIMEOUT, Fixture, main
 from harness import case
 
 SECRET = "s3cr3t-value"
-FILES = ["admin.credentials", "admin.key", "admin.pem", "ca.key", "ca.pem", "cluster.key", "server.conf",
-         "server.key", "server.pem"]
+FILES = ["admin.credentials", "admin.key", "admin.pem", "ca.key", "ca.pem", "cluster.key",
+         "recovery.credentials", "server.conf", "server.key", "server.pem"]
 
 
 class SecuredFixture(Fixture):
@@ -378,6 +378,26 @@ def init_creates_private_files_and_a_context(fixture):
     for bad in (("--host", "a b"), ("--host", "10.0.0.256"), ("-u", 'a"b')):
         fixture.run("initSecurity", "--dir", "unused", "--no-context", *bad, code=2)
     assert not (fixture.workdir / "unused").exists()
+
+
+@case
+def init_adds_a_missing_recovery_account(fixture):
+    recovery = ("--credentials", fixture.security / "recovery.credentials")
+    fixture.run("getNamesrvConfig", *recovery)
+    fixture.run("listUser", "-b", fixture.broker, *recovery)
+    directory, init = fixture.workdir / "older", ("initSecurity", "--dir", "older", "--no-context")
+    fixture.run(*init)
+    (directory / "recovery.credentials").unlink()
+    assert fixture.json(*init)["created"] == []
+    conf = directory / "server.conf"
+    conf.write_text(conf.read_text().partition("recoveryUser")[0])
+    result = fixture.run(*init)
+    assert f"append {directory}/recovery.conf" in result.stderr, result
+    password = (directory / "recovery.credentials").read_text().split("=")[-1].strip()
+    line = (directory / "recovery.conf").read_text()
+    assert password in line and password not in result.stdout + result.stderr
+    conf.write_text(conf.read_text() + line)
+    assert "recovery" not in fixture.run(*init).stderr
 
 
 @case

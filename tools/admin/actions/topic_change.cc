@@ -94,11 +94,30 @@ proto::TopicConfig WithTopicUpdate(const TopicUpdate& update, proto::TopicConfig
   return topic;
 }
 
+// A NameServer with several clusters lets a cluster's users set the order only of a topic that it has
+// registered. Errors are left to that request.
+void AwaitRegistration(Cluster& cluster, const proto::ClusterInfo& view, const std::string& topic) {
+  constexpr Millis kWaitMax{1000};
+  constexpr Millis kInterval{20};
+  if (view.cluster_addr_table.size() < 2) return;
+  const Clock& clock = cluster.env().clock();
+  const MonoTime deadline = clock.Monotonic() + kWaitMax;
+  for (const Endpoint& namesrv : cluster.admin().name_servers()) {
+    const auto lacks_topic = [&](const auto& entry) {
+      const auto routed = client::RoutedQueuesAt(cluster.admin(), namesrv, {topic, entry.first});
+      return routed.ok() && routed->empty();
+    };
+    while (clock.Monotonic() < deadline && std::ranges::all_of(view.cluster_addr_table, lacks_topic))
+      cluster.admin().Pause(kInterval);
+  }
+}
+
 // Stores an ordered topic's queue count per broker on the NameServers.
 Status SetOrderOf(Cluster& cluster, const TopicUpdate& update, const ChangedTopics& changed) {
   const std::string& topic = update.topic;
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
+  AwaitRegistration(cluster, *view, topic);
   if (update.cluster_name) {
     const auto brokers = view->cluster_addr_table.find(*update.cluster_name);
     if (brokers == view->cluster_addr_table.end()) {

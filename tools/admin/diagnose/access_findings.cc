@@ -33,6 +33,13 @@ void ExamineExposure(const std::string& where, std::map<std::string, std::string
              " has signed a request without TLS in the last hour, so anyone who saw it can act as that user"),
          "set tls.server.mode=enforcing (mqadmin initSecurity), and then change the password"});
   }
+  if (config.contains(std::string(net::kNoRecoveryUserKey))) {
+    findings.push_back({Severity::kWarning, where,
+                        "has no recovery account, so no user can log in after a restart without the "
+                        "controllers' leader, and "
+                        "resetting the controllers makes the configured passwords valid again",
+                        "set recoveryUser on every server; mqadmin initSecurity creates one"});
+  }
   if (!config.contains("bindAddress") || net::IsLoopback(config["bindAddress"])) return;
   const std::string listens = StrCat("listens on ", Printable(config["bindAddress"]));
   if (config["authenticationEnabled"] == "false") {

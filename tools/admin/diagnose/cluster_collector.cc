@@ -98,7 +98,7 @@ QuorumSnapshot ProbeQuorum(Cluster& cluster, std::vector<ControllerState> contro
   quorum.groups_status = groups.status();
   if (groups.status().code() == StatusCode::kPermissionDenied)
     cluster.observer().ReportIncomplete(
-        "the elections are not checked, because only a super user can query the controllers");
+        "the elections are not checked, because the controllers deny this user");
   if (groups.ok()) quorum.groups = groups->replicas_info_table;
   return quorum;
 }

@@ -52,7 +52,7 @@ void ExamineNameServers(const ClusterSnapshot& snapshot, FindingList& findings) 
     if (server.probe_status.code() == StatusCode::kPermissionDenied) {
       Error(findings, server.address,
             StrCat("not checked, because access is denied: ", server.probe_status.text()),
-            "use the credentials of a super user from the NameServer's configuration");
+            "use the credentials of a super user that the NameServer knows, or the recovery account");
       continue;
     }
     if (!server.probe_status.ok()) {

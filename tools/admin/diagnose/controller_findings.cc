@@ -45,7 +45,7 @@ void ExamineQuorum(const QuorumSnapshot& quorum, FindingList& findings) {
       denied = true;
       findings.push_back({Severity::kError, location,
                           StrCat("not checked, because access is denied: ", controller.probe_status.text()),
-                          "use the credentials of a super user from the controller's configuration"});
+                          "use the credentials of a super user, or the recovery account"});
     } else if (!controller.probe_status.ok()) {
       findings.push_back({Severity::kWarning, location,
                           StrCat("not responding: ", controller.probe_status.text()),

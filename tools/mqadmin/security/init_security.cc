@@ -20,6 +20,7 @@ namespace {
 constexpr size_t kPasswordBytes = 16;
 constexpr size_t kCommonNameBytesMax = 64;  // X.509's limit.
 constexpr uint16_t kDefaultNameServerPort = 9876;
+constexpr char kRecoveryCredentials[] = "recovery.credentials";
 
 Result<std::vector<std::string>> CertificateHosts(const Arguments& args) {
   std::vector<std::string> hosts = ListOption(args, "host");
@@ -31,6 +32,16 @@ Result<std::vector<std::string>> CertificateHosts(const Arguments& args) {
     if (std::ranges::find(hosts, local) == hosts.end()) hosts.emplace_back(local);
   }
   return hosts;
+}
+
+Result<ClientCredentials> AddCredentials(SecurityDirectory& directory, std::string file,
+                                         std::string_view user) {
+  const auto password = NewSecret(kPasswordBytes);
+  if (!password.ok()) return password.status();
+  const Status added =
+      directory.Add(std::move(file), StrCat("access_key=", user, "\nsecret_key=", *password, "\n"));
+  if (!added.ok()) return added;
+  return ClientCredentials{.access_key = std::string(user), .secret_key = *password};
 }
 
 Result<ClientCredentials> ProvideSuperUser(Session& session, SecurityDirectory& directory) {
@@ -45,12 +56,7 @@ Result<ClientCredentials> ProvideSuperUser(Session& session, SecurityDirectory& 
     return UsageError(StrCat("option -u/--username: use at most ", kCommonNameBytesMax,
                              " letters, digits, '-', '_' and '.', and no reserved name"));
   }
-  const auto password = NewSecret(kPasswordBytes);
-  if (!password.ok()) return password.status();
-  const Status added =
-      directory.Add("admin.credentials", StrCat("access_key=", name, "\nsecret_key=", *password, "\n"));
-  if (!added.ok()) return added;
-  return ClientCredentials{.access_key = name, .secret_key = *password};
+  return AddCredentials(directory, "admin.credentials", name);
 }
 
 // Adds STEM.key and STEM.pem unless they exist. A certificate is renewed by deleting it, which keeps its key.
@@ -72,13 +78,16 @@ Status ProvideCertificate(SecurityDirectory& directory, std::string_view stem, C
   return directory.Add(certificate, IssueCertificate(request));
 }
 
+std::string UserOption(const ClientCredentials& user) {
+  return Json::Object({{"username", user.access_key}, {"password", user.secret_key}}).text();
+}
+
 std::string ServerConfiguration(const SecurityDirectory& directory, const ClientCredentials& user) {
   const std::pair<std::string_view, std::string> settings[] = {
       {"authenticationEnabled", "true"},
       {"authorizationEnabled", "true"},
       {"clusterKeyFile", directory.PathOf("cluster.key")},
-      {"initAuthenticationUser",
-       Json::Object({{"username", user.access_key}, {"password", user.secret_key}}).text()},
+      {"initAuthenticationUser", UserOption(user)},
       {"tls.server.mode", "enforcing"},
       {"tls.test.mode.enable", "false"},
       {"tls.server.certPath", directory.PathOf("server.pem")},
@@ -88,9 +97,31 @@ std::string ServerConfiguration(const SecurityDirectory& directory, const Client
       {"tls.client.trustCertPath", directory.PathOf("ca.pem")}};
   // The empty line keeps this text apart from a last line without a newline when it is appended to a file.
   std::string text =
-      "\n# Access control and TLS for mqbroker, mqnamesrv and mqcontroller. Contains a password.\n";
+      "\n# Access control and TLS for mqbroker, mqnamesrv and mqcontroller. Contains passwords.\n";
   for (const auto& [key, value] : settings) text += PropertyLine(key, value);
   return text;
+}
+
+// Once the configuration has the recovery account, its credentials may be kept elsewhere.
+Status ProvideConfiguration(Session& session, SecurityDirectory& directory, const ClientCredentials& admin) {
+  const bool exists = directory.Exists("server.conf");
+  if (exists) {
+    const auto text = directory.Read("server.conf");
+    if (!text.ok() || ParseProperties(*text).contains("recoveryUser")) return text.status();
+    session.Warn(StrCat(
+        "server.conf has no recovery account; append ", directory.PathOf("recovery.conf"),
+        " to it and to the configuration file of every server, and restart the servers one at a time"));
+    if (directory.Exists("recovery.conf")) return {};
+  }
+  const auto recovery =
+      directory.Exists(kRecoveryCredentials)
+          ? ReadCredentialsFile(session.env().files(), directory.PathOf(kRecoveryCredentials))
+          : AddCredentials(directory, kRecoveryCredentials,
+                           admin.access_key == "recovery" ? "recovery2" : "recovery");
+  if (!recovery.ok()) return recovery.status();
+  const std::string line = PropertyLine("recoveryUser", UserOption(*recovery));
+  if (exists) return directory.Add("recovery.conf", StrCat("\n", line));
+  return directory.Add("server.conf", ServerConfiguration(directory, admin) + line);
 }
 
 Status CheckExistingFiles(const SecurityDirectory& directory, const std::vector<std::string>& hosts) {
@@ -127,8 +158,7 @@ Status ProvideFiles(Session& session, SecurityDirectory& directory, const std::v
   if (!directory.Exists("cluster.key")) {
     if (Status added = directory.Add("cluster.key", NewSecret(kClusterKeyBytes)); !added.ok()) return added;
   }
-  if (directory.Exists("server.conf")) return {};
-  return directory.Add("server.conf", ServerConfiguration(directory, *user));
+  return ProvideConfiguration(session, directory, *user);
 }
 
 struct NewContext {
@@ -187,7 +217,8 @@ void PrintNextSteps(Output& out, const SecurityDirectory& directory, std::string
       "\n"
       "  4. Create a user for each application with mqadmin createUser and mqadmin grant. Clients need "
       "their\n"
-      "     credentials, and TLS with ca.pem.\n"));
+      "     credentials, and TLS with ca.pem.\n"
+      "  5. Lock recovery.credentials away. It works when the cluster's users are unavailable.\n"));
 }
 
 Status InitSecurity(Session& session) {

@@ -17,7 +17,7 @@ struct ListedTopic {
   std::string name;
   TopicKind kind = TopicKind::kApplication;
 };
-// The NameServers are cheaper to ask, but have users of their own and can deny a super user of the brokers.
+// The NameServers are cheaper to ask, but without controllers they can deny a super user of the brokers.
 enum class TopicSource : uint8_t { kNameServers, kBrokers };
 // Sorted by name.
 Result<std::vector<ListedTopic>> ListTopics(Cluster& cluster, TopicSource source);
