@@ -392,7 +392,7 @@ TEST_F(AckGateTest, TableChange_DuringAHandover_SucceedsOnlyIfItTakesEffect) {
   };
   for (const bool creates : {false, true}) {
     std::map<std::string, proto::Command> changes;  // By topic.
-    for (int i = 0; i < 20; ++i) {
+    for (int i = 0; i < 30; ++i) {
       const std::string topic = StrCat(creates ? "new" : "old", i);
       if (!creates) CallOk(create(topic));
       changes[topic] = creates
@@ -400,9 +400,15 @@ TEST_F(AckGateTest, TableChange_DuringAHandover_SucceedsOnlyIfItTakesEffect) {
                            : MakeRequest(Code::kDeleteTopicInBroker, proto::DeleteTopicRequestHeader{topic});
     }
     const Endpoint old_master = master_->address();
-    probe_.Call(at_controller_, ElectMasterRequest(Slave().broker_id), [](const Result<proto::Command>&) {});
+    const proto::Command election = ElectMasterRequest(Slave().broker_id);
     std::vector<std::string> changed;
+    int sent = 0;
     for (const auto& change : changes) {
+      // Begin the handover with the first success, so that it cannot overtake every change.
+      if (sent++ == 10) {
+        world_.scheduler.RunUntil(world_.scheduler.now() + Millis(5000), [&] { return !changed.empty(); });
+        probe_.Call(at_controller_, election, [](const Result<proto::Command>&) {});
+      }
       caller_->Call(old_master, change.second, [&changed, &change](const Result<proto::Command>& reply) {
         if (reply.ok() && reply->code == 0) changed.push_back(change.first);
       });
