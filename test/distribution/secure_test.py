@@ -110,8 +110,8 @@ def named_super_user_administers_every_server(site):
     until(lambda: site.admin(status, admin, "getSyncStateSet", *controllers, code=None).returncode == 4,
           TIMEOUT, "the old password is denied")
     site.admin(status, alice, "updateTopic", *cluster, "-t", "scratch", "-o", "true")
-    site.admin(status, alice, "deleteTopic", *cluster, "-t", "scratch")
     site.admin(status, alice, "electMaster", "-bn", "broker-a", "-b", "2")
+    site.admin(status, alice, "deleteTopic", *cluster, "-t", "scratch")
     site.run("cluster.sh", "kill", "3-replicas")
     site.run("cluster.sh", "start", "3-replicas", "namesrv-n0", "namesrv-n1", "namesrv-n2")
     site.admin(status, admin, "getNamesrvConfig", code=4)

@@ -12,6 +12,22 @@ namespace {
 // OrbitMQ's controller responds only after the old master has handed over its log, which can take half of
 // this timeout.
 constexpr Duration kElectionTimeoutMin = std::chrono::seconds(5);
+constexpr Duration kNewMasterWaitMax = std::chrono::seconds(3);
+constexpr Millis kNewMasterPollInterval{50};
+
+// Without this wait, a script's next command would find no master. The election has succeeded regardless.
+void AwaitNewMaster(Cluster& cluster, const ElectionResult& result) {
+  if (cluster.dry_run() || cluster.admin().name_servers().empty()) return;
+  const Clock& clock = cluster.env().clock();
+  const MonoTime deadline = clock.Monotonic() + kNewMasterWaitMax;
+  while (clock.Monotonic() < deadline) {
+    auto view = cluster.admin().FetchCluster();
+    if (!view.ok()) return;
+    proto::BrokerData& group = view->broker_addr_table[result.request.broker_name];
+    if (group.broker_addrs[kMasterId] == result.election.header.master_address) return;
+    cluster.admin().Pause(kNewMasterPollInterval);
+  }
+}
 
 }  // namespace
 
@@ -74,6 +90,7 @@ Result<ElectionResult> ApplyElection(Cluster& cluster, const ElectionPlan& plan)
   });
   admin.set_timeout(before);
   if (!status.ok()) return status;
+  AwaitNewMaster(cluster, result);
   return result;
 }
 

@@ -99,7 +99,7 @@ proto::TopicConfig WithTopicUpdate(const TopicUpdate& update, proto::TopicConfig
 void AwaitRegistration(Cluster& cluster, const proto::ClusterInfo& view, const std::string& topic) {
   constexpr Millis kWaitMax{1000};
   constexpr Millis kInterval{20};
-  if (view.cluster_addr_table.size() < 2) return;
+  if (cluster.dry_run() || view.cluster_addr_table.size() < 2) return;
   const Clock& clock = cluster.env().clock();
   const MonoTime deadline = clock.Monotonic() + kWaitMax;
   for (const Endpoint& namesrv : cluster.admin().name_servers()) {
