@@ -7,7 +7,7 @@
 #   test/campaign.sh bit-rot [COUNT]        corruption of every kind of store file (100000)
 #   test/campaign.sh kill [CYCLES]          kill -9 of a broker under load (1000)
 #   test/campaign.sh failover [COUNT]       all features under all kinds of fault; needs root (200)
-#   test/campaign.sh secured [COUNT]        the failover campaign with access control (200)
+#   test/campaign.sh secured [COUNT]        the same with access control; then changing users and keys (200)
 #   test/campaign.sh election [COUNT]       time to replace a failed master; needs root (500)
 #   test/campaign.sh fuzz [SECONDS]         run each libFuzzer target under ASan and UBSan (300)
 #   test/campaign.sh services [OPERATIONS]  transactions, delays and timers against a model (1000000)
@@ -63,11 +63,12 @@ case $command in
       "$tree/test-bin/e2e_client" --cycles "${number:-1000}" --seed "$seed"
     ;;
   failover | secured)
-    options=(--features)
-    [ "$command" = failover ] || options+=(--secured)
     build mqnamesrv mqbroker e2e_client mqadmin
-    exec python3 test/e2e/failover.py "$tree/bin/mqnamesrv" "$tree/bin/mqbroker" \
-      "$tree/test-bin/e2e_client" "$tree/bin/mqadmin" "${options[@]}" --failovers "${number:-200}"
+    campaign=(python3 test/e2e/failover.py "$tree/bin/mqnamesrv" "$tree/bin/mqbroker"
+      "$tree/test-bin/e2e_client" "$tree/bin/mqadmin" --failovers "${number:-200}")
+    [ "$command" = secured ] || exec "${campaign[@]}" --features
+    "${campaign[@]}" --features --secured
+    exec "${campaign[@]}" --users
     ;;
   election)
     build mqnamesrv mqbroker e2e_client mqadmin

@@ -69,7 +69,14 @@ orbitmq_script_test(NAME e2e_failover_features LABEL e2e OWN_NETWORK TIMEOUT 500
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> --features --secured
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
 
-# The same load at a low rate, with the console, under ThreadSanitizer (requires root). The script's first
+# A growing cluster whose users and key change, under three faults (requires root).
+orbitmq_script_test(NAME e2e_failover_users LABEL e2e OWN_NETWORK TIMEOUT 500
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/failover.py" $<TARGET_FILE:mqnamesrv>
+    $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> --users --rate 50
+    --kinds wipe,full-disk,kill-leader
+  TARGETS mqnamesrv mqbroker e2e_client mqadmin)
+
+# All features at a low rate, with the console, under ThreadSanitizer (requires root). The script's first
 # line selects Debian's Python, which has the modules that the console's client needs.
 if(ORBITMQ_SANITIZE STREQUAL "thread")
   add_library(deliberate_race MODULE deliberate_race.cc)

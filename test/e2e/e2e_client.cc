@@ -2,15 +2,16 @@
 // A small application for the end-to-end tests, driven by run.py:
 //
 //   e2e_client send    namesrv=H:P topic=T first=0 count=1000 [window=32] [ca=FILE]
-//   e2e_client receive namesrv=H:P topic=T group=G [ca=FILE] [journal=yes]
+//   e2e_client receive namesrv=H:P topic=T group=G [ca=FILE] [journal=yes] [last=yes]
 //   e2e_client journal namesrv=H:P topic=T first=0 file=F [window=32] [rate=0] [avoid=yes] [defaults=yes]
-//                      [ca=FILE] [timeout_ms=N]
+//                      [ca=FILE] [timeout_ms=N] [retries=0]
 //   e2e_client queues  namesrv=H:P topic=T [ca=FILE]
 //   e2e_client features namesrv=H:P file=F log=F [slowdown=N]
 //
 // `send` prints "acked N" or "failed N REASON" for every message.
 // `receive` prints "got N" for every message until its standard input is closed. It expects the messages of
-// `send`, or those of `journal` if journal=yes.
+// `send`, or those of `journal` if journal=yes. With last=yes, it starts at the end of every queue in which
+// its group has no offset.
 // `journal` is described in journal_sender.h. avoid=yes avoids brokers that were slow or failed; defaults=yes
 // uses the SDK's default send retries and route polling.
 // `queues` prints the number of queues in the topic's route, or "none REASON".
@@ -115,7 +116,8 @@ int Receive(const Args& args) {
   options.client = CommonOptions(args);
   options.group = Text(args, "group");
   options.subscriptions = {{Text(args, "topic"), "*"}};
-  options.consume_from = orbitmq::ConsumeFrom::kFirstOffset;
+  if (Text(args, "last").empty()) options.consume_from = orbitmq::ConsumeFrom::kFirstOffset;
+  options.untrimmed_queues_from_first = false;
   options.consume_threads = 2;
   options.rebalance_interval = orbitmq::Millis(1000);
   const bool journal = !Text(args, "journal").empty();
@@ -145,7 +147,7 @@ int Journal(const Args& args) {
   options.client.namesrv_addr = Text(args, "namesrv");
   if (Text(args, "defaults").empty()) {
     options.client = CommonOptions(args);
-    options.retries = 0;
+    options.retries = Number(args, "retries", 0);
   }
   options.client.tls = CommonOptions(args).tls;
   if (const int timeout_ms = Number(args, "timeout_ms", 0))

@@ -21,6 +21,9 @@ With --features, the load consists of every kind of producer and consumer, plus 
 of fault, the report lists the acknowledged operations, the lost ones, and each client's gap in progress.
 Timings are not asserted. Without --failovers, each kind of fault occurs once.
 
+With --users, a cluster with access control grows from two groups to three, while its users, quotas and key
+change. user_trial.py describes that campaign and its kinds of fault.
+
 Otherwise the load is one sender with the SDK's default options and one consumer group. A fault lasts until
 the new master has acknowledged a send. For each kind, the report lists the time from the fault to that first
 acknowledgement, and the number of failed sends. Timings are not asserted, but no send may fail on kill -9.
@@ -51,6 +54,7 @@ from group_faults import FAULTS, killed
 from harness import TIMEOUT, Report, Sandbox, eventually, isolate
 from harness.cluster import CONTROLLER_PORT, NAME, Group
 from harness.network import NETWORK
+from user_trial import USER_FAULTS, UserTrial
 
 DEFAULT_RATE = 200  # Messages per second. This script reads them all and cannot keep up with thousands.
 COPIES_PER_ATTEMPT = 3  # The SDK retries a send twice.
@@ -279,18 +283,28 @@ SCENARIOS = (planned_election_fails_no_send, master_survives_loss_of_two_control
              wiped_master_joins_as_new_replica)
 
 
+def kinds_of(arguments):
+    """Returns the kinds of fault that the selected campaign supports."""
+    if arguments.users:
+        return tuple(USER_FAULTS)
+    return tuple(FAULTS) if arguments.features else SEND_KINDS
+
+
 def steps_of(arguments):
     """Returns the steps to run, as (name, function that takes the trial) pairs."""
-    features = arguments.features
-    kinds = arguments.kinds or (tuple(FAULTS) if features else DEFAULT_KINDS)
-    count = arguments.failovers or (1 if features else DEFAULT_FAILOVERS_PER_KIND) * len(kinds)
+    only_sends = not arguments.features and not arguments.users
+    kinds = arguments.kinds or (DEFAULT_KINDS if only_sends else kinds_of(arguments))
+    count = arguments.failovers or (DEFAULT_FAILOVERS_PER_KIND if only_sends else 1) * len(kinds)
     faults = [kinds[index % len(kinds)] for index in range(count)]
     # In a fixed rotation, each kind would always hit the same broker and follow the same other kind.
     random.Random(count).shuffle(faults)
-    step = FeatureTrial.run_fault if features else fail_over
+    step = fail_over if only_sends else lambda trial, kind: trial.run_fault(kind)
     steps = [(f"{index + 1}/{count} {kind}", lambda trial, kind=kind: step(trial, kind))
              for index, kind in enumerate(faults)]
-    if not features and not arguments.kinds and not arguments.failovers:
+    if arguments.users:
+        steps.insert(count // 2, ("scale_out_fails_no_send", UserTrial.scale_out))
+        steps.insert(0, ("key_rotation_fails_no_send", UserTrial.rotate_key))
+    if only_sends and not arguments.kinds and not arguments.failovers:
         steps += [(scenario.__name__, scenario) for scenario in SCENARIOS]
     return [*steps, ("nothing_acknowledged_is_lost", lambda trial: trial.finish())]
 
@@ -313,11 +327,15 @@ def print_log_tails(workdir):
 
 
 def run(sandbox, arguments):
-    """Runs all steps on one group, stopping at the first failure; returns the exit code."""
+    """Runs all steps on one cluster, stopping at the first failure; returns the exit code."""
     report, trial = Report(), None
     with report.guard("startup"):
-        trial = (FeatureTrial(sandbox, arguments.mqadmin, arguments.secured) if arguments.features
-                 else Trial(sandbox, arguments.mqadmin, arguments.rate))
+        if arguments.users:
+            trial = UserTrial(sandbox, arguments.mqadmin, arguments.rate)
+        elif arguments.features:
+            trial = FeatureTrial(sandbox, arguments.mqadmin, arguments.secured)
+        else:
+            trial = Trial(sandbox, arguments.mqadmin, arguments.rate)
     if not (trial and all(report.case(name, step, trial) for name, step in steps_of(arguments))):
         print_log_tails(sandbox.workdir)
     if trial:
@@ -325,28 +343,23 @@ def run(sandbox, arguments):
     return report.finish()
 
 
-def kind_list(text):
-    kinds = text.split(",")
-    if not set(kinds) <= set(FAULTS):
-        raise argparse.ArgumentTypeError(f"choose from {','.join(FAULTS)}")
-    return kinds
-
-
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     for program in ("mqnamesrv", "mqbroker", "e2e_client", "mqadmin"):
         parser.add_argument(program)
-    parser.add_argument("--features", action="store_true", help="run all features under all kinds of fault")
+    campaign = parser.add_mutually_exclusive_group()
+    campaign.add_argument("--features", action="store_true", help="run all features under all kinds of fault")
+    campaign.add_argument("--users", action="store_true", help="add a group, and change users and keys")
     parser.add_argument("--secured", action="store_true", help="with --features: enforce access control")
     parser.add_argument("--failovers", type=int, metavar="N", help="total number of faults")
-    parser.add_argument("--kinds", type=kind_list, help="comma-separated kinds of fault")
+    parser.add_argument("--kinds", type=lambda text: text.split(","), help="comma-separated kinds of fault")
     parser.add_argument("--rate", type=int, default=DEFAULT_RATE, metavar="N",
                         help="messages per second (not used with --features)")
     parser.add_argument("--keep", metavar="DIR", help="keep the stores and logs in this new directory")
     arguments = parser.parse_args()
-    if not arguments.features and not set(arguments.kinds or ()) <= set(SEND_KINDS):
-        parser.error(f"kinds other than {','.join(SEND_KINDS)} need --features")
+    if not set(arguments.kinds or ()) <= set(kinds_of(arguments)):
+        parser.error(f"--kinds: this campaign has only {','.join(kinds_of(arguments))}")
     if arguments.secured and not arguments.features:
         parser.error("--secured needs --features")
     return arguments

@@ -8,6 +8,7 @@ With `named`, servers and clients address each other only by host name, so that 
 The names are in a file mounted over /etc/hosts, so the caller needs a private mount namespace.
 """
 
+import copy
 import itertools
 import json
 import os
@@ -32,12 +33,18 @@ def query(address, code, body=b""):
     return reply
 
 
+def act_as(user, password):
+    """From now on, this process and its new children sign as the user."""
+    wire.credentials = user, password
+    os.environ.update(ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password, MQADMIN_ALLOW_PLAINTEXT="true")
+
+
 def enable_access_control(directory):
     """Returns the servers' arguments. From now on, this process and its children act as the super user."""
     key, conf = pathlib.Path(directory, "cluster.key"), pathlib.Path(directory, "access.conf")
     key.write_text(os.urandom(32).hex(), encoding="ascii")
-    wire.credentials = user, password = "root", os.urandom(8).hex()
-    os.environ.update(ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password, MQADMIN_ALLOW_PLAINTEXT="true")
+    user, password = "root", os.urandom(8).hex()
+    act_as(user, password)
     conf.write_text(f"authenticationEnabled=true\nauthorizationEnabled=true\nclusterKeyFile={key}\n"
                     f"initAuthenticationUser={json.dumps({'username': user, 'password': password})}\n",
                     encoding="ascii")
@@ -49,26 +56,34 @@ class Machine:
 
     def __init__(self, sandbox, index, named):
         self.name = f"n{index}"
-        self.namesrv_host, self.broker_host = Host(sandbox, 11 + index), Host(sandbox, 21 + index)
+        self.namesrv_host = Host(sandbox, 11 + index)
         self.namesrv_name = f"namesrv{index}.test" if named else self.namesrv_host.address
-        self.broker_name = f"broker{index}.test" if named else self.broker_host.address
         self.namesrv = f"{self.namesrv_name}:{NAMESRV_PORT}"
         self.controller = f"{self.namesrv_name}:{CONTROLLER_PORT}"
+        self.controller_store = f"{sandbox.workdir}/controller-{self.name}"
+        self.namesrv_process = None
+        self.place_broker(sandbox, index, named)
+
+    def place_broker(self, sandbox, number, named):
+        """`number` must be unique among the brokers of all groups."""
+        self.broker_host = Host(sandbox, 21 + number)
+        self.broker_name = f"broker{number}.test" if named else self.broker_host.address
         self.broker = f"{self.broker_name}:{BROKER_PORT}"
         # The prefix of the ids of messages that this broker stored at its initial address.
         self.store_host = f"{socket.inet_aton(self.broker_host.address).hex().upper()}{BROKER_PORT:08X}"
-        self.controller_store = f"{sandbox.workdir}/controller-{self.name}"
-        self.broker_store = f"{sandbox.workdir}/broker-{self.name}"
-        self.namesrv_process = self.broker_process = None
+        self.broker_store = f"{sandbox.workdir}/broker-n{number}"
+        self.broker_process = None
 
     def controller_view(self):
         """Returns the controller's view of the controller cluster."""
         return query(self.controller, GET_METADATA_INFO).ext
 
-    def registered_brokers(self):
-        """Returns the NameServer's map of broker ids to addresses. The ids are not quoted on the wire."""
-        text = query(self.namesrv, GET_BROKER_CLUSTER_INFO).body.decode()
-        return {int(number): address for number, address in re.findall(r'(\d+)"?:"([\w.]+:\d+)"', text)}
+    def registered_brokers(self, name):
+        """Returns the NameServer's addresses of a group's brokers by id. The ids lack quotes on the wire."""
+        body = query(self.namesrv, GET_BROKER_CLUSTER_INFO).body
+        groups = json.loads(re.sub(rb"([{,]\s*)(\d+):", rb'\1"\2":', body))["brokerAddrTable"]
+        addresses = groups[name]["brokerAddrs"] if name in groups else {}
+        return {int(number): address for number, address in addresses.items()}
 
 
 class Group:
@@ -76,7 +91,7 @@ class Group:
 
     def __init__(self, sandbox, named=False, broker_settings=(), secured=False):
         self.sandbox, self.named, self.broker_settings = sandbox, named, broker_settings
-        self.secured = secured
+        self.name, self.secured = NAME, secured
         self._access_arguments = enable_access_control(sandbox.workdir) if secured else []
         make_hub()
         self.machines = [Machine(sandbox, index, named) for index in range(3)]
@@ -96,6 +111,19 @@ class Group:
         for machine in self.machines:
             self.start_broker(machine)
         self.await_healthy()
+
+    def start_sibling(self, number):
+        """Starts and returns another group, numbered from 1. The NameServers' processes stay this group's."""
+        assert not self.named, "only the first group's names are published"
+        sibling = copy.copy(self)
+        sibling.name = f"broker-{chr(ord('a') + number)}"
+        sibling.machines = [copy.copy(machine) for machine in self.machines]
+        for index, machine in enumerate(sibling.machines, number * len(self.machines)):
+            machine.namesrv_process = None
+            machine.place_broker(self.sandbox, index, named=False)
+            sibling.start_broker(machine)
+        sibling.await_healthy()
+        return sibling
 
     def others(self, machine):
         return [other for other in self.machines if other is not machine]
@@ -136,7 +164,7 @@ class Group:
         machine.broker_process = self.sandbox.start(
             *machine.broker_host.inside(self.sandbox.broker_program), f"--log={machine.broker_store}.log",
             f"--data-dir={machine.broker_store}", "-n", self.namesrv, *self._access_arguments,
-            f"--set=listenPort={BROKER_PORT},brokerName={NAME},enableControllerMode=true,"
+            f"--set=listenPort={BROKER_PORT},brokerName={self.name},enableControllerMode=true,"
             f"controllerAddr={self.controllers},{','.join(['minInSyncReplicas=2', *settings])}")
         assert machine.broker_process.await_broker() == machine.broker, machine.broker_process.lines
 
@@ -154,8 +182,8 @@ class Group:
         """Returns the leading controller's record of the replica group."""
         reply = query(self.leader().controller, GET_SYNC_STATE_DATA, b"[]")
         table = json.loads(reply.body)["replicasInfoTable"]
-        assert NAME in table, f"the controllers know only {table}"
-        return table[NAME]
+        assert self.name in table, f"the controllers know only {table}"
+        return table[self.name]
 
     def id_of(self, machine):
         """Returns the id that the controllers assigned to the machine's broker, which must be in sync."""
@@ -165,7 +193,7 @@ class Group:
     def await_successor(self, victim):
         """Waits until a NameServer on another machine lists a master other than `victim`."""
         def check():
-            known = self.others(victim)[0].registered_brokers()
+            known = self.others(victim)[0].registered_brokers(self.name)
             assert known.get(0, victim.broker) != victim.broker, f"no new master: {known}"
 
         eventually(check)
@@ -185,7 +213,7 @@ class Group:
         slaves = replicas.status(master.broker).get("haConnectionInfo", [])
         assert [slave["inSync"] for slave in slaves] == [True, True], f"slaves are not in sync: {slaves}"
         for machine in self.machines:
-            known = machine.registered_brokers()
+            known = machine.registered_brokers(self.name)
             assert known.get(0) == master.broker and sorted(known.values()) == addresses, (
                 f"the master is {master.broker}, but the NameServer {machine.namesrv} lists {known}")
         return master, record["masterEpoch"]

@@ -17,7 +17,7 @@ JSON, BINARY = 0, 1
 LANGUAGES = {'JAVA': 0, 'CPP': 1, 'DOTNET': 2, 'PYTHON': 3}
 MAGIC_V1, MAGIC_V2, MAGIC_BLANK = 0xDAA320A7, 0xDAA320AB, 0xCBD43194
 _opaque = itertools.count(1)
-credentials = None  # An (access key, secret key) pair with which this process signs all of its requests.
+credentials = None  # An (access key, secret key) pair with which this process signs unsigned requests.
 
 
 class Frame:
@@ -72,19 +72,19 @@ class Frame:
         )
 
 
-def signed(ext, body):
-    """Returns the fields with an ACL 2.0 signature."""
-    fields = dict(ext or {}, AccessKey=credentials[0])
+def signed(ext, body, access_key, secret):
+    """Returns the fields with an ACL 2.0 signature. `secret` is bytes."""
+    fields = dict(ext or {}, AccessKey=access_key)
     content = ''.join(str(fields[key]) for key in sorted(fields)).encode() + body
-    digest = hmac.digest(credentials[1].encode(), content, 'sha1')
+    digest = hmac.digest(secret, content, 'sha1')
     return dict(fields, Signature=base64.b64encode(digest).decode())
 
 
 def encode(code, ext=None, body=b'', flag=0, opaque=None, version=513, language='CPP', binary=False):
     """Returns the encoded command and its opaque (request id)."""
     opaque = next(_opaque) if opaque is None else opaque
-    if credentials:
-        ext = signed(ext, body)
+    if credentials and 'Signature' not in (ext or {}):
+        ext = signed(ext, body, credentials[0], credentials[1].encode())
     if binary:
         fields = b''
         for key, value in (ext or {}).items():
