@@ -7,6 +7,7 @@
 #include "broker/config/limits.h"
 #include "common/base/base64.h"
 #include "common/base/crc32.h"
+#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/security/stored_users.h"
 
@@ -199,6 +200,7 @@ Result<bool> UserTable::Replace(const std::vector<proto::StoredUser>& users, con
     const MutexLock lock(mutex_);
     if (!Accept(source, stored_.size(), entries.size())) return false;
     stored_.swap(entries);
+    if (BugInjected(Bug::kKeepDeletedUser)) stored_.merge(entries);
   }
   for (const UserRef& user : before) {
     if (IsRevocation(*user, Find(user->name).get())) on_revoked_(user->name);

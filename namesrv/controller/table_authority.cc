@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "namesrv/controller/limits.h"
 #include "remoting/access/table_follower.h"
@@ -340,7 +341,8 @@ void TableAuthority::Change(net::ServerRequest request) {
 std::optional<TableCommand> TableAuthority::DecideChange(net::ServerRequest& request,
                                                          const proto::ChangeTableRequestHeader& header) {
   const TableRecord* record = deps_.records.Find(header.id);
-  bool current = record != nullptr && record->contents.history.head == header.revision;
+  bool current = record != nullptr &&
+                 (record->contents.history.head == header.revision || BugInjected(Bug::kChangeOutdatedCopy));
   const Followers& followers = followers_[header.id];
   for (const auto& [connection, follower] : followers) {
     const std::string_view state = StateOf(follower, followers);

@@ -14,6 +14,7 @@
 #include <openssl/sha.h>
 
 #include "common/base/check.h"
+#include "common/base/injected_bug.h"
 #include "common/base/snapshot_cell.h"
 #include "common/base/strings.h"
 #include "remoting/rpc/request_signature.h"
@@ -96,6 +97,7 @@ struct ClusterKey::State {
     }
     const DerivedKey& primary() const { return keys.front(); }
     std::span<const DerivedKey> authenticating() const {
+      if (BugInjected(Bug::kAcceptRetiredKey)) return keys;
       return {keys.data(), 1 + fingerprints.accepted.size()};
     }
     bool Has(const std::string& text) const { return std::ranges::count(keys, text, &DerivedKey::text) > 0; }

@@ -56,6 +56,10 @@ orbitmq_program(NAME orbitmq_sim_run
     groups/manual_commit_load.cc
     groups/ordered_load.cc
     groups/retention_load.cc
+    users/application_load.cc
+    users/grant_checker.cc
+    users/user_load.cc
+    users/user_simulation.cc
   DEPS grpc_client sim_nodes sim broker client namesrv store stubs remoting protocol common)
 # A separate source file, so that a new commit recompiles nothing else.
 file(CONFIGURE OUTPUT commit.cc CONTENT "extern const char kSimulatedCommit[] = \"${ORBITMQ_COMMIT}\";\n")
@@ -141,6 +145,13 @@ orbitmq_script_test(NAME sim_groups LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbi
   COMMAND orbitmq_sim_run --groups --seeds ${group_seeds})
 orbitmq_script_test(NAME sim_leases LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --leases --seeds ${group_seeds})
+# These seeds begin with a partition, full disks, old table files and a reset of the controllers.
+set(user_seeds 4,9,11,14)
+if(ORBITMQ_SANITIZE)
+  set(user_seeds 14)
+endif()
+orbitmq_script_test(NAME sim_users LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --users --more-seeds ${user_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run

@@ -20,7 +20,8 @@ enum class Scenario : uint8_t {
   kFeatures,
   kSecured,
   kGroups,
-  kLeases
+  kLeases,
+  kUsers
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.
@@ -113,6 +114,9 @@ inline constexpr BugName kBugNames[] = {
     {"lease-needs-no-heartbeat", Bug::kLeaseNeedsNoHeartbeat, Scenario::kLeases},
     {"overtake-failed-send", Bug::kOvertakeFailedSend, Scenario::kGroups},
     {"resend-with-new-id", Bug::kResendWithNewId, Scenario::kGroups},
+    {"change-outdated-copy", Bug::kChangeOutdatedCopy, Scenario::kUsers},
+    {"keep-deleted-user", Bug::kKeepDeletedUser, Scenario::kUsers},
+    {"accept-retired-key", Bug::kAcceptRetiredKey, Scenario::kUsers},
     // Repeats of bugs above, to validate the checkers of the features scenario.
     {"features-ignore-recall", Bug::kIgnoreRecall, Scenario::kFeatures},
     {"features-forget-timers", Bug::kForgetTimers, Scenario::kFeatures},

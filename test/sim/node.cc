@@ -6,12 +6,20 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/headers/headers.h"
+#include "remoting/rpc/request_signature.h"
 
 namespace orbitmq::sim {
 namespace {
 
 constexpr Duration kDrain = std::chrono::seconds(5);
 constexpr Duration kBrokerStop = std::chrono::seconds(10);
+
+net::RequestSigner ProbeSignerOf(const net::AccessOptions& access) {
+  if (!access.recovery_user) return net::ServerSignerOf({.inner_credentials = access.initial_user});
+  return [user = *access.recovery_user](proto::Command& request) {
+    if (!request.ext.Find(net::kAccessKeyField)) net::SignRequest(request, user.access_key, user.secret_key);
+  };
+}
 
 }  // namespace
 
@@ -192,8 +200,7 @@ Probe::Probe(World& world, const std::string& ip, Duration timeout)
       host_("probe", ip, 0, {}),
       env_(world.scheduler, world.network, host_, world.log),
       loop_(env_.NewExecutor({"loop", ExecutorKind::kIo})),
-      client_(net::RpcClient::New(
-          env_, {.sign = net::ServerSignerOf({.inner_credentials = world.access.initial_user})}, *loop_)) {}
+      client_(net::RpcClient::New(env_, {.sign = ProbeSignerOf(world.access)}, *loop_)) {}
 
 Probe::~Probe() {
   env_.MarkKilled();

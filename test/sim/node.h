@@ -22,7 +22,7 @@ namespace orbitmq::sim {
 struct World {
   explicit World(uint64_t seed, net::AccessOptions access_options = {})
       : access(std::move(access_options)), scheduler(seed), network(scheduler, {}) {}
-  const net::AccessOptions access;  // For NameServers and controllers. Probes sign with its initial user.
+  const net::AccessOptions access;  // For NameServers, controllers and probes.
   RunHistory history;
   SimLog log;
   Scheduler scheduler;
@@ -211,7 +211,8 @@ class ConsumerNode final : public ClientNode {
 // avoid the SDK's retries.
 proto::Command NumberedSend(uint64_t seed, const std::string& topic, const SentMessage& message);
 
-// An RPC client on a machine that never fails. Checkers use it to query the servers.
+// An RPC client on a machine that never fails. Checkers use it to query the servers. It signs unsigned
+// requests as the world's recovery user, or else as its initial user.
 class Probe final {
  public:
   explicit Probe(World& world, const std::string& ip = "10.0.9.9",
@@ -221,6 +222,7 @@ class Probe final {
   Status Oneway(const Endpoint& to, proto::Command request) {
     return client_->Oneway(to, std::move(request));
   }
+  void CloseConnection(const Endpoint& to) { client_->CloseConnection(to); }
 
  private:
   World& world_;

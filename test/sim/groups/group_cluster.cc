@@ -10,7 +10,6 @@
 namespace orbitmq::sim {
 namespace {
 
-constexpr uint16_t kEmbeddedControllerPort = 9878;
 constexpr size_t kReplicasPerGroup = 3;
 
 bool IsWorking(const proto::ReplicaIdentity& replica) {
@@ -31,15 +30,18 @@ bool ElectedGroup::IsEligible(BrokerNode& replica) const {
   });
 }
 
-GroupCluster::GroupCluster(const SimulationOptions& options, uint16_t grpc_port)
-    : world_(options.seed),
+GroupCluster::GroupCluster(const SimulationOptions& options, GroupClusterSpec spec)
+    : spec_(std::move(spec)),
+      world_(options.seed, spec_.access),
       random_(options.seed * 32'452'843 + 17),
       time_(world_.scheduler, random_),
       probe_(world_) {
   world_.log.EchoToStderr(options.trace);
   world_.history.seed = options.seed;
-  AddServers(grpc_port);
-  for (const auto& node : nodes_) node->Start();
+  AddNamesrvs();
+  AddGroup();
+  AddGroup();
+  for (const auto& node : nodes_) InstallAndStart(*node);
   PollController(0);
 }
 
@@ -47,37 +49,51 @@ GroupCluster::~GroupCluster() {
   for (const auto& node : nodes_) node->Kill(SimEnv::Loss::kProcess);
 }
 
-void GroupCluster::AddServers(uint16_t grpc_port) {
+void GroupCluster::AddNamesrvs() {
   std::string peers;
-  std::string controllers;
   for (int i = 1; i <= 3; ++i) {
     NamesrvNode& namesrv = Add<NamesrvNode>({StrCat("n", i), StrCat("10.0.0.", i), {}});
     namesrvs_.push_back(&namesrv);
-    const std::string controller = Endpoint{namesrv.host().ip, kEmbeddedControllerPort}.ToString();
+    const std::string controller = Endpoint{namesrv.host().ip, kControllerPort}.ToString();
     StrAppend(peers, namesrv.name(), "-", controller, ";");
-    StrAppend(controllers, controller, ";");
+    StrAppend(controller_addr_, controller, ";");
     StrAppend(namesrv_addr_, namesrv.address().ToString(), ";");
   }
   for (NamesrvNode* namesrv : namesrvs_)
     namesrv->EnableController({"sim", peers, namesrv->name(), "/controller"});
-  for (size_t number = 0; number < groups_.size(); ++number) {
-    ElectedGroup& group = groups_[number];
-    group.name = StrCat("b", number);
-    for (size_t i = 1; i <= kReplicasPerGroup; ++i) {
-      const NodeSpec spec{StrCat(group.name, "-", i), StrCat("10.0.", number + 1, ".", i), {}};
-      broker::BrokerOptions options = SmallBrokerOptions(group.name, spec.ip, namesrv_addr_);
-      options.enable_controller_mode = true;
-      options.controller_addr = controllers;
-      options.grpc_server_port = grpc_port;
-      options.min_in_sync_replicas = 2;
-      options.min_in_sync_explicit = true;
-      options.file_reserved_time = 1;
-      options.clean_file_forcibly_enable = false;
-      options.delete_when = "";  // The hour would depend on the time zone of the real machine.
-      group.replicas.push_back(&Add<BrokerNode>(spec, std::move(options), [](BrokerNode&, bool) {}));
-    }
-    group.master = group.replicas.front();
+}
+
+ElectedGroup& GroupCluster::AddGroup() {
+  const size_t number = groups_.size();
+  ElectedGroup& group = groups_.emplace_back();
+  group.name = StrCat("b", number);
+  for (size_t i = 1; i <= kReplicasPerGroup; ++i) {
+    const NodeSpec spec{StrCat(group.name, "-", i), StrCat("10.0.", number + 1, ".", i), {}};
+    broker::BrokerOptions options = SmallBrokerOptions(group.name, spec.ip, namesrv_addr_);
+    options.enable_controller_mode = true;
+    options.controller_addr = controller_addr_;
+    options.grpc_server_port = spec_.grpc_port;
+    options.access = spec_.access;
+    options.min_in_sync_replicas = 2;
+    options.min_in_sync_explicit = true;
+    options.file_reserved_time = 1;
+    options.clean_file_forcibly_enable = false;
+    options.delete_when = "";  // The hour would depend on the time zone of the real machine.
+    group.replicas.push_back(&Add<BrokerNode>(spec, std::move(options), [](BrokerNode&, bool) {}));
   }
+  group.master = group.replicas.front();
+  return group;
+}
+
+void GroupCluster::InstallAndStart(Node& server) {
+  if (spec_.install) spec_.install(server);
+  server.Start();
+}
+
+ElectedGroup& GroupCluster::StartAnotherGroup() {
+  ElectedGroup& group = AddGroup();
+  for (BrokerNode* replica : group.replicas) InstallAndStart(*replica);
+  return group;
 }
 
 // Only the leader responds, so a failure moves on to the next controller.
@@ -86,6 +102,7 @@ void GroupCluster::PollController(size_t index) {
     const size_t next = body.ok() ? index : (index + 1) % namesrvs_.size();
     time_.After(Millis(200), lifetime_.Guard([this, next] { PollController(next); }));
     if (!body.ok()) return;
+    leader_ = namesrvs_[index];
     for (ElectedGroup& group : groups_) {
       const auto found = body->replicas_info_table.find(group.name);
       if (found == body->replicas_info_table.end() || found->second.master_epoch < group.state.master_epoch)
@@ -97,7 +114,7 @@ void GroupCluster::PollController(size_t index) {
       }
     }
   };
-  probe_.Call({namesrvs_[index]->host().ip, kEmbeddedControllerPort},
+  probe_.Call({namesrvs_[index]->host().ip, kControllerPort},
               net::BareRequest(proto::RequestCode::kControllerGetSyncStateData, "[]"),
               net::ExpectBody<proto::BrokerReplicasInfo>(lifetime_.Guard(on_reply)));
 }
@@ -118,6 +135,14 @@ void GroupCluster::AwaitHealthy() {
 void GroupCluster::AwaitSuccessor(ElectedGroup& group, BrokerNode& deposed) {
   if (Await(std::chrono::minutes(1), [&] { return group.master != &deposed; })) return;
   Report("liveness", StrCat("no replica has replaced ", deposed.name()));
+}
+
+NamesrvNode& GroupCluster::AwaitLeader(const Node* absent) {
+  leader_ = nullptr;
+  Await(std::chrono::minutes(1), [&] { return leader_ != nullptr && leader_ != absent; });
+  if (leader_ != nullptr && leader_ != absent) return *leader_;
+  Report("liveness", "the controllers have no leader");
+  return *namesrvs_.front();
 }
 
 Result<proto::Command> GroupCluster::Call(BrokerNode& broker, const proto::Command& request) {

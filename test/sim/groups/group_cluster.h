@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <array>
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -32,7 +33,13 @@ struct ElectedGroup {
   bool IsEligible(BrokerNode& replica) const;
 };
 
-// Two replica groups, three NameServers with embedded controllers, and the clients that the workloads add.
+struct GroupClusterSpec {
+  uint16_t grpc_port = 0;  // 0 for brokers without a gRPC endpoint.
+  net::AccessOptions access{};
+  std::function<void(Node&)> install{};  // If set, called before the first start of each server.
+};
+
+// Two or more replica groups, three NameServers with embedded controllers, and the workloads' clients.
 // Brokers delete a segment only under disk pressure, and only if it is older than an hour.
 //
 // Threads: the simulator's. Methods that wait advance virtual time, so call them outside simulated tasks.
@@ -41,14 +48,21 @@ class GroupCluster final {
  public:
   static constexpr char kReaderGroup[] = "auditors";  // ReadNumbers needs this consumer group.
 
-  // Starts the servers. `grpc_port` is 0 for brokers without a gRPC endpoint.
-  explicit GroupCluster(const SimulationOptions& options, uint16_t grpc_port = 0);
+  static constexpr uint16_t kControllerPort = 9878;
+
+  // Starts the NameServers and two replica groups.
+  explicit GroupCluster(const SimulationOptions& options, GroupClusterSpec spec = {});
   ~GroupCluster();
 
-  template <class Kind, class Options>
-  Kind& AddClient(const std::string& name, Options options) {
+  ElectedGroup& StartAnotherGroup();
+
+  template <class Kind, class Options, class... Args>
+  Kind& AddClient(const std::string& name, Options options, Args... args) {
+    const auto credentials = options.client.credentials_provider;
     options.client = SmallClientOptions(namesrv_addr_);
-    Kind& client = Add<Kind>({name, StrCat("10.0.3.", nodes_.size()), {}}, std::move(options));
+    options.client.credentials_provider = credentials;
+    Kind& client =
+        Add<Kind>({name, StrCat("10.0.3.", nodes_.size()), {}}, std::move(options), std::move(args)...);
     client.Start();
     return client;
   }
@@ -57,6 +71,8 @@ class GroupCluster final {
   void AwaitHealthy();
   // Waits for a master other than `deposed`. Reports a finding if there is none within a minute.
   void AwaitSuccessor(ElectedGroup& group, BrokerNode& deposed);
+  // Waits until a controller other than `absent` responds as the leader. Reports a finding after a minute.
+  NamesrvNode& AwaitLeader(const Node* absent = nullptr);
   template <class Condition>
   bool Await(Duration timeout, Condition holds) {
     return world_.scheduler.RunUntil(now() + timeout, [&] { return failed() || holds(); });
@@ -94,7 +110,7 @@ class GroupCluster final {
   Random& random() { return random_; }
   VirtualTime& time() { return time_; }
   Probe& probe() { return probe_; }
-  std::array<ElectedGroup, 2>& groups() { return groups_; }
+  std::deque<ElectedGroup>& groups() { return groups_; }
   const std::vector<NamesrvNode*>& namesrvs() const { return namesrvs_; }
 
  private:
@@ -103,11 +119,14 @@ class GroupCluster final {
     nodes_.push_back(std::make_unique<Kind>(world_, spec, std::forward<Args>(args)...));
     return static_cast<Kind&>(*nodes_.back());
   }
-  void AddServers(uint16_t grpc_port);
+  void AddNamesrvs();
+  ElectedGroup& AddGroup();
+  void InstallAndStart(Node& server);
   void PollController(size_t index);
   // Reads `broker` again for each attempt.
   proto::Command CallUntilSuccess(BrokerNode* const& broker, const proto::Command& request);
 
+  const GroupClusterSpec spec_;
   World world_;
   Random random_;
   VirtualTime time_;
@@ -115,7 +134,9 @@ class GroupCluster final {
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<NamesrvNode*> namesrvs_;
   std::string namesrv_addr_;
-  std::array<ElectedGroup, 2> groups_;
+  std::string controller_addr_;
+  NamesrvNode* leader_ = nullptr;
+  std::deque<ElectedGroup> groups_;
   Lifetime lifetime_;
 };
 

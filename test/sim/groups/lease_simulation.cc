@@ -26,7 +26,7 @@ class LeaseRun final {
  public:
   explicit LeaseRun(const SimulationOptions& options)
       : ordered_(options.seed % 2 == 0),
-        cluster_(options, kGrpcPort),
+        cluster_(options, {.grpc_port = kGrpcPort}),
         env_(cluster_.world().scheduler, cluster_.world().network, host_, cluster_.world().log),
         io_(env_.NewExecutor({"balancer", ExecutorKind::kIo})) {}
   ~LeaseRun() {
