@@ -360,7 +360,8 @@ Status BrokerProcess::StartGrpcEndpoint() {
   auto endpoint = grpc::GrpcEndpoint::Start(
       {env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_, replica_->routes,
        *replica_->rpc, replica_->deps.tls, *server_, access_.get(), KindOfRequest,
-       [this] { return role_view_.isolated() || tables_.users->lacks_copy(); }},
+       [this] { return role_view_.isolated(); },
+       [this] { return role_view_.awaits_controllers() || tables_.users->lacks_copy(); }},
       PointersTo(executors_.io));
   if (endpoint.ok()) grpc_ = *std::move(endpoint);
   return endpoint.status();

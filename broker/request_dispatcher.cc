@@ -30,9 +30,12 @@ constexpr std::array kDiagnosticCodes = {proto::RequestCode::kGetBrokerRuntimeIn
 bool RequestDispatcher::IsServedWhileIsolated(const HandlerRow& row, const net::Principal* sender) const {
   if (row.request.scope == net::Scope::kServer || std::ranges::count(kDiagnosticCodes, row.request.code) > 0)
     return true;
-  // The group may have deleted any other user.
-  return sender != nullptr && sender->is_super_user() &&
-         (sender->user() == net::kServerAccessKey || replica_.deps.users.IsConfigured(sender->user()));
+  if (sender == nullptr || !sender->is_super_user()) return false;
+  if (sender->user() == net::kServerAccessKey) return true;
+  // Any other user may have been deleted or changed.
+  const UserTable& users = replica_.deps.users;
+  return replica_.deps.options.Get()->access.recovery_user ? users.IsRecoveryUser(sender->user())
+                                                           : users.IsConfigured(sender->user());
 }
 
 void RequestDispatcher::Dispatch(const HandlerRow& row, Executor* executor, net::ServerRequest request) {

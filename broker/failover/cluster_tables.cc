@@ -13,6 +13,8 @@ namespace {
 // Below the 3 s request timeout of the tools.
 constexpr Duration kTableChangeTimeout = std::chrono::milliseconds(2500);
 constexpr Duration kTableChangeRetryDelay = std::chrono::milliseconds(20);
+// Longer than a change of the controllers' leader.
+constexpr Duration kUnobtainableAfter = std::chrono::seconds(3);
 
 void ReplyChangeError(net::ServerRequest& request, const Status& error) {
   ReplyError(request, error.wire_code() > 0 ? error.wire_code() : proto::ResponseCode::kSystemError,
@@ -60,13 +62,7 @@ ClusterTables::ClusterTables(Dependencies deps) : deps_(deps) {
 
 void ClusterTables::Follow(SharedTable& table) {
   Followed& followed = followed_.emplace_back(table);
-  auto on_polled = [this, &followed](bool unsupported) {
-    if (const proto::TableCopyStatus status = followed.follower->status(); status.problem.empty())
-      followed.table.SetLocal(unsupported ||
-                              (status.state == proto::copy_state::kLocal && !followed.table.joined()));
-    followed.polled.store(true);
-    on_polled_();
-  };
+  auto on_polled = [this, &followed](bool unsupported) { RecordPoll(followed, unsupported); };
   followed.follower = std::make_unique<net::TableFollower>(
       net::TableFollower::Dependencies{deps_.env,
                                        deps_.worker,
@@ -77,6 +73,19 @@ void ClusterTables::Follow(SharedTable& table) {
                                        deps_.identity.address,
                                        deps_.identity.name,
                                        on_polled});
+}
+
+void ClusterTables::RecordPoll(Followed& followed, bool unsupported) {
+  const proto::TableCopyStatus status = followed.follower->status();
+  const MonoTime now = deps_.env.clock().Monotonic();
+  const bool answered = status.problem.empty();
+  if (answered)
+    followed.table.SetLocal(unsupported ||
+                            (status.state == proto::copy_state::kLocal && !followed.table.joined()));
+  followed.failing_since = answered ? kNever : std::min(followed.failing_since, now);
+  followed.unobtainable.store(!answered && now - followed.failing_since >= kUnobtainableAfter);
+  if (answered || followed.unobtainable.load()) followed.polled.store(true);
+  on_polled_();
 }
 
 void ClusterTables::SetLeader(const Endpoint& leader) {
@@ -96,6 +105,14 @@ void ClusterTables::UseLocalTables() {
 bool ClusterTables::polled() const {
   return std::ranges::all_of(
       followed_, [](const Followed& followed) { return followed.polled.load() || followed.table.local(); });
+}
+
+bool ClusterTables::lacks_copy() const {
+  return std::ranges::any_of(followed_, [this](const Followed& followed) {
+    // A dry run must not stop the traffic, even while some controllers lack the cluster key.
+    const bool dispensable = &followed.table == &deps_.users && !deps_.enforces_access;
+    return followed.table.lacks_copy() && !(dispensable && followed.unobtainable.load());
+  });
 }
 
 proto::TableCopies ClusterTables::Describe() const {

@@ -27,6 +27,7 @@ class ClusterTables final {
     const BrokerIdentity& identity;
     SharedTable& users;
     SharedTable& quotas;
+    bool enforces_access = false;
   };
   explicit ClusterTables(Dependencies deps);
 
@@ -40,7 +41,7 @@ class ClusterTables final {
   // These four may be called from any thread.
   // Whether each table has had a chance to catch up since the broker started.
   bool polled() const;
-  bool lacks_copy() const { return deps_.users.lacks_copy() || deps_.quotas.lacks_copy(); }
+  bool lacks_copy() const;  // Whether the broker must wait for a table.
   proto::TableCopies Describe() const;
   void ServeCopies(net::ServerRequest request) const;
 
@@ -56,6 +57,8 @@ class ClusterTables final {
     SharedTable& table;
     std::unique_ptr<net::TableFollower> follower{};
     std::atomic<bool> polled{false};
+    std::atomic<bool> unobtainable{false};  // The polls have kept failing.
+    MonoTime failing_since = kNever;
   };
   struct QueuedChange {
     SharedTable& table;
@@ -64,6 +67,7 @@ class ClusterTables final {
     MonoTime deadline;
   };
   void Follow(SharedTable& table);
+  void RecordPoll(Followed& followed, bool unsupported);
   void ProposeNext();
   Async<Done> Propose(QueuedChange& change);
   // kUnavailable: nothing has changed, and another attempt may succeed.

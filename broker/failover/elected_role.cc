@@ -24,6 +24,8 @@ constexpr Duration kMasterQueryFastPeriod = std::chrono::seconds(1);
 constexpr Duration kMasterQuerySlowInterval = std::chrono::milliseconds(200);
 constexpr Duration kMasterQueryTimeout = std::chrono::seconds(1);
 constexpr Duration kElectedRoleTickInterval = std::chrono::seconds(1);
+// After this time, a replica that has a copy should take over.
+constexpr Duration kTableWaitMax = std::chrono::seconds(10);
 constexpr Duration kIsolatedAfter = std::chrono::seconds(10);
 
 }  // namespace
@@ -87,6 +89,10 @@ void ElectedRole::CheckIsolation(MonoTime now) {
 
 void ElectedRole::OnTablesPolled() {
   if (context_.cluster_tables.polled()) role_.SetAwaitsControllers(false);
+  // The leader may have changed, and the period of the link's polls is configurable.
+  const proto::TableCopies tables = context_.cluster_tables.Describe();
+  if (!std::ranges::all_of(tables.copies, [](const auto& copy) { return copy.problem.empty(); }))
+    link_.PollNow();
   if (epoch_awaiting_tables_ != 0) OpenToClients(std::exchange(epoch_awaiting_tables_, 0));
 }
 
@@ -331,6 +337,7 @@ void ElectedRole::ServeSlaves(const ControllerView& view) {
   ORBITMQ_CHECK(leading_epoch_ == 0 && view.epoch > resigned_epoch_.load(),
                 "a broker leads in an epoch at most once");
   leading_epoch_ = view.epoch;
+  leading_since_ = deps_.env.clock().Monotonic();
   elected_as_id_ = view.own_id;
   last_led_log_generation_.store(deps_.store.replication().generation());
   if (view_.epoch == view.epoch) {
@@ -356,6 +363,8 @@ void ElectedRole::OpenToClients(int32_t epoch) {
   deps_.worker.Post([this] { context_.cluster_tables.SetMaster(true); });
   if (deps_.role_view.awaits_controllers() || context_.cluster_tables.lacks_copy()) {
     epoch_awaiting_tables_ = epoch;
+    if (deps_.env.clock().Monotonic() - leading_since_ >= kTableWaitMax)
+      promotion_failure_.store("the users or quotas cannot be obtained from the controllers");
     return;
   }
   durable_.topic_commands.Begin(unfinished_topic_command_);

@@ -87,7 +87,8 @@ class ElectedRole final : public RolePolicy {
   ControllerView view_;
   BrokerId elected_as_id_ = 0;         // The broker id under which this broker was elected.
   int32_t epoch_awaiting_tables_ = 0;  // The epoch in which OpenToClients waits for users and quotas.
-  int32_t followed_epoch_ = 0;         // The epoch whose master is being followed or queried for its address.
+  MonoTime leading_since_;
+  int32_t followed_epoch_ = 0;  // The epoch whose master is being followed or queried for its address.
   MonoTime following_since_;
   MonoTime last_contact_at_;        // With a server that counts against isolation.
   Lifetime master_query_lifetime_;  // Guards the queries to that master.

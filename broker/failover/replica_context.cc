@@ -32,7 +32,8 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
       routes({deps.env, deps.loop, resolver}),
       tables({deps.env, deps.loop, deps.worker, *rpc, deps.tables, deps.topics, deps.offsets, deps.services,
               deps.store, deps.ha}),
-      cluster_tables({deps.env, deps.worker, *rpc, deps.identity, deps.users, deps.quotas}),
+      cluster_tables({deps.env, deps.worker, *rpc, deps.identity, deps.users, deps.quotas,
+                      deps.options.Get()->access.enforced()}),
       publisher({deps.env, deps.loop, deps.options, deps.identity, deps.topics, *rpc, deps.nameservers,
                  [this](const MasterAddresses& master) {
                    deps.ha.SetMaster(master.ha);

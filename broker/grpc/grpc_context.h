@@ -31,6 +31,7 @@ struct GrpcContext {
   AccessControl* access;                             // Null if the broker checks nothing.
   const net::RequestKind& (*kind_of)(int32_t code);  // The handler table's row for a served code.
   std::function<bool()> isolated;                    // RoleView::isolated.
+  std::function<bool()> awaits_users;  // The broker has not caught up with the controllers since it started.
 };
 
 }  // namespace orbitmq::broker::grpc

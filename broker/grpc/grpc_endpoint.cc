@@ -278,6 +278,8 @@ void GrpcEndpoint::OnRequest(net::GrpcRequest request) {
   // This also covers the calls that would be forwarded to other brokers on behalf of an outdated user.
   if (context_.isolated())
     return call.Finish(GrpcStatus::kUnavailable, "this broker is isolated; connect to another endpoint");
+  if (context_.awaits_users() && context_.options.Get()->access.enforced())
+    return call.Finish(GrpcStatus::kUnavailable, "this broker is waiting for the cluster's users; retry");
   Result<net::PrincipalRef> principal = Authenticate(call);
   if (const std::string& id = call.head().metadata[kClientIdKey];
       principal.ok() && (id.empty() || id.size() > limits::kClientIdBytesMax || !IsUtf8(id))) {

@@ -50,7 +50,6 @@ UserTable::UserTable(Dependencies deps)
   for (const auto& user : {access.initial_user, access.inner_credentials}) {
     if (user) configured_[user->access_key].user = net::SuperUserOf(*user);
   }
-  if (access.inner_credentials) inner_user_ = access.inner_credentials->access_key;
   if (access.recovery_user) recovery_ = net::SuperUserOf(*access.recovery_user);
 }
 
@@ -68,8 +67,7 @@ UserRef UserTable::FindLocked(std::string_view name) const {
   if (IsRecoveryUser(name)) return recovery_;
   if (LacksCopy()) return nullptr;
   if (const auto found = stored_.find(name); found != stored_.end()) return found->second.user;
-  // Apache's brokers may be added at any time, and sign as the inner user.
-  if (!local() && origin_.copied && name != inner_user_) return nullptr;
+  if (!local() && origin_.copied) return nullptr;
   const auto found = configured_.find(name);
   return found == configured_.end() ? nullptr : found->second.user;
 }

@@ -25,7 +25,7 @@ using net::UserRef;
 //
 // The super users from the configuration are not stored. Find falls back to them, so they exist on a slave
 // and on a new disk without a change that would make this table look newer than the real one. Export
-// includes them, and the cluster's table then replaces initAuthenticationUser. Nothing replaces recoveryUser.
+// includes them, and the cluster's table then replaces them. Nothing replaces recoveryUser.
 //
 // Threads: any; one leaf lock and immutable entries. Only one thread at a time may change the table.
 // Format: docs/internals/wire-format/access-control.md "User table".
@@ -78,9 +78,8 @@ class UserTable final : public SharedTable {
   UserRef FindLocked(std::string_view name) const ORBITMQ_REQUIRES(mutex_);
 
   Dependencies deps_;
-  // These three are constant after construction.
+  // These two are constant after construction.
   Entries configured_;
-  std::string inner_user_;
   UserRef recovery_;
   UniqueFunction<void(const std::string& name)> on_revoked_ = [](const std::string&) {};
   Entries stored_ ORBITMQ_GUARDED_BY(mutex_);

@@ -39,6 +39,14 @@ const std::string& HolderOf(const proto::PollTableRequestHeader& poll) {
   return poll.broker_name.empty() ? poll.server : poll.broker_name;
 }
 
+// Only for ordinary changes: a revision that resolves a conflict must keep the branches that it replaces.
+proto::RevisionHistory WithoutOldestBranches(proto::RevisionHistory history) {
+  auto& branches = history.branches;
+  while (branches.size() >= proto::RevisionHistory::kBranchesMax)
+    branches.erase(std::ranges::min_element(branches, {}, [](const auto& entry) { return entry.second; }));
+  return history;
+}
+
 Result<proto::ClusterTable> DecryptTable(const net::ClusterKey* key, Result<proto::ClusterTable> table) {
   if (!table.ok()) return table;
   auto entries = net::DecryptEntries(key, std::move(table->entries));
@@ -112,10 +120,11 @@ void TableAuthority::Poll(net::ServerRequest request) {
   std::optional<proto::ClusterTable> offer;
   if (!request.command().body.empty()) {
     auto table = proto::DecodeBody<proto::ClusterTable>(request.command().body);
-    if (table.ok()) {
-      const Status room = deps_.records.CheckRoomFor({*table, poll->id, {}, true});
-      table = room.ok() ? DecryptTable(KeyOf(poll->id), std::move(table)) : room;
+    // With a record, a copy that does not fit is a conflict, which an operator can resolve.
+    if (table.ok() && deps_.records.Find(poll->id) == nullptr) {
+      if (Status room = deps_.records.CheckRoomFor({*table, poll->id, {}, true}); !room.ok()) table = room;
     }
+    table = DecryptTable(KeyOf(poll->id), std::move(table));
     if (!table.ok()) return ReplyBadRequest(request, table.status());
     if (table->history.head != poll->revision || !table->history.Includes(poll->revision))
       return ReplyBadRequest(request,
@@ -170,8 +179,9 @@ std::string_view TableAuthority::StateOfNewSlave(const Follower& slave, const Fo
     return other.poll.joined && record->contents.history.Includes(other.poll.revision) ? copy_state::kBehind
                                                                                        : copy_state::kWaiting;
   }
-  return deps_.master_lacks_table(slave.poll.broker_name, slave.poll.id.table) ? copy_state::kLocal
-                                                                               : copy_state::kWaiting;
+  if (!deps_.master_lacks_table(slave.poll.broker_name, slave.poll.id.table)) return copy_state::kWaiting;
+  // Without the cluster's users, the slave would accept the original password of the first one.
+  return record != nullptr && slave.poll.revision.number == 0 ? copy_state::kBehind : copy_state::kLocal;
 }
 
 void TableAuthority::AnswerPolls(const Id& id, Followers& followers) {
@@ -237,7 +247,7 @@ void TableAuthority::AdoptOffer(const Id& id, Followers& followers) {
   bool has_master = false;
   for (auto& [connection, follower] : followers) {
     has_master |= follower.poll.master;
-    if (!follower.offer ||
+    if (!follower.offer || follower.offer_compared ||
         (record != nullptr && !follower.offer->history.Includes(record->contents.history.head)))
       continue;
     if (newest == nullptr || follower.poll.revision.number > newest->poll.revision.number) newest = &follower;
@@ -249,9 +259,9 @@ void TableAuthority::AdoptOffer(const Id& id, Followers& followers) {
                         {"table", id.table},
                         {"server", Printable(newest->poll.server)},
                         {"revision", Printable(newest->poll.revision.ToString())}});
-  // If the table does not fit, the follower offers it again and gets the error.
   Propose({*newest->offer, id, {}, true});
-  if (deps_.consensus.ready()) newest->offer.reset();
+  // If the table does not fit, MergeEqualOffer finds a conflict, or else the next offer gets the error.
+  if (deps_.consensus.ready() && record == nullptr) newest->offer.reset();
 }
 
 // Copies with separate histories do not conflict if they have the same entries.
@@ -358,7 +368,8 @@ std::optional<TableCommand> TableAuthority::DecideChange(net::ServerRequest& req
     return std::nullopt;
   }
   auto entries = net::DecryptEntries(KeyOf(header.id), {{header.entry, std::string(request.command().body)}});
-  if (entries.ok()) return TableCommand{{*std::move(entries), record->contents.history}, header.id};
+  if (entries.ok())
+    return TableCommand{{*std::move(entries), WithoutOldestBranches(record->contents.history)}, header.id};
   ReplyBadRequest(request, entries.status());
   return std::nullopt;
 }

@@ -98,14 +98,14 @@ class ClusterTablesTest : public ControllerModeTest {
   }
   proto::TableVariants Variants() {
     return Decoded<proto::TableVariants>(
-        Call(at_controller_, proto::MakeRequest(Code::kReconcileClusterTable, users_)));
+        Call(at_controller_, As("admin", proto::MakeRequest(Code::kReconcileClusterTable, users_))));
   }
   proto::ReconcileTableRequestHeader ChoiceOf(size_t variant) {
     const proto::TableVariants shown = Variants();
     return {.id = users_, .keep = shown.variants.at(variant).revision, .shown = shown.token};
   }
   int Choose(const proto::ReconcileTableRequestHeader& choice) {
-    return CallForCode(at_controller_, Code::kReconcileClusterTable, choice);
+    return Call(at_controller_, As("admin", proto::MakeRequest(Code::kReconcileClusterTable, choice))).code;
   }
 
   const proto::ClusterTableId users_{"sim", "users"};
@@ -146,12 +146,13 @@ TEST_F(ClusterTablesTest, ConcurrentGrantsAtDifferentBrokers_AllApply) {
   EXPECT_EQ(acls.at(0).policies.at(0).entries.size(), 9u);
 }
 
-TEST_F(ClusterTablesTest, NewGroup_WaitsForACopy_AndIgnoresItsInitialUser) {
+TEST_F(ClusterTablesTest, NewGroup_WaitsForACopy_AndIgnoresItsConfiguredUsers) {
   Change(Master(), PutUser("alice"));
   Change(Master(), PutQuota("T"));
   Kill(controller_);
   Broker& added = AddGroup("b1", [](BrokerOptions& options) {
     options.access.initial_user_json = R"({"username":"old","password":"old-s3cret"})";
+    options.access.inner_credentials_json = R"({"accessKey":"inner","secretKey":"inner-s3cret"})";
   });
   EXPECT_EQ(LogIn(added, "alice"), proto::ResponseCode::kServiceNotAvailable);
   EXPECT_EQ(LogIn(added, "old"), proto::ResponseCode::kServiceNotAvailable);
@@ -215,6 +216,24 @@ TEST_F(ClusterTablesTest, MasterThatIsBehind_DoesNotGiveItsSlavesADeletedUser) {
   RunSeconds(7);
   EXPECT_EQ(Contents(master), "admin alice");
   EXPECT_EQ(Contents(slave), "admin");
+}
+
+TEST_F(ClusterTablesTest, RestartWithoutControllers_OnlyTheRecoveryUserIsServed) {
+  Broker& master = Master();
+  KillAll();
+  master.Start();
+  EXPECT_EQ(LogIn(master, "admin"), proto::ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(LogIn(master, "recovery"), 0);
+}
+
+TEST_F(ClusterTablesTest, DryRun_ControllerRejectsTheKey_TheMasterStillServes) {
+  Broker& added = AddGroup("b1", [](BrokerOptions& options) {
+    options.broker_cluster_name = "other";
+    options.access.cluster_key.emplace("another key");
+    options.access.dry_run = true;
+  });
+  RunSeconds(3);
+  EXPECT_EQ(Send(added, 1), 1);
 }
 
 TEST_F(ClusterTablesTest, FullDisks_DoNotPreventARevocation) {
@@ -377,12 +396,13 @@ TEST(RaftAppendTest, SeveralLargeEntries_OnlyTheFirstIsSentAndCommitted) {
   EXPECT_EQ(append.commit_index, 11u);
 }
 
-TEST(RevisionHistoryTest, TooManyBranches_ForgetsOnlyTheOldest) {
+TEST(RevisionHistoryTest, LongHistory_StillSupersedesAnOldBranch) {
   proto::RevisionHistory history;
-  for (size_t i = 1; i <= proto::RevisionHistory::kBranchesMax + 1; ++i) history.Advance(StrCat("b", i));
-  EXPECT_FALSE(history.Includes({"b1", 1}));
-  EXPECT_TRUE(history.Includes({"b2", 2}));
-  EXPECT_FALSE(history.Includes({"b2", 3}));
+  for (size_t i = 0; i <= proto::RevisionHistory::kBranchesMax; ++i) history.Advance(StrCat("b", i));
+  history.Supersede({.branches = {{"old", 1}}});
+  history.Advance("new");
+  EXPECT_TRUE(history.Includes({"old", 1}));
+  EXPECT_FALSE(history.Includes({"old", 2}));
 }
 
 }  // namespace

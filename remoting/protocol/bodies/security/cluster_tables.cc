@@ -20,8 +20,6 @@ void RevisionHistory::Advance(const std::string& branch) {
   for (const auto& [name, number] : branches) head.number = std::max(head.number, number);
   head = {branch, std::min(head.number, INT64_MAX - 1) + 1};
   branches[branch] = head.number;
-  while (branches.size() > kBranchesMax)
-    branches.erase(std::ranges::min_element(branches, {}, [](const auto& entry) { return entry.second; }));
 }
 
 void RevisionHistory::Supersede(const RevisionHistory& other) {
