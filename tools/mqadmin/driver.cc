@@ -273,6 +273,14 @@ Result<AdminConnection::Options> Driver::ResolveConnection(const CommandSpec& co
   auto chosen = ChooseTls(tls);
   if (!chosen.ok()) return chosen.status();
   auto context = client::NewClientTls(*chosen);
+  // An interrupted rotateSecrets may have replaced the private key, but not yet its certificate.
+  if (ClientTlsOptions pending = *chosen; !context.ok() && !pending.certificate_path.empty()) {
+    pending.certificate_path += ".tmp";
+    if (auto resumed = client::NewClientTls(pending); resumed.ok()) {
+      chosen = pending;
+      context = std::move(resumed);
+    }
+  }
   // Not a usage error: the command line can be valid even though a TLS file is unusable.
   if (!context.ok()) return Status(StatusCode::kFailedPrecondition, context.status().text());
   options.tls = *std::move(chosen);

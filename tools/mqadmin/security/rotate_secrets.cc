@@ -2,6 +2,7 @@
 // The rotateSecrets command (an OrbitMQ extension): replaces the cluster key or the CA, one step per run.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -70,6 +71,10 @@ Status CheckServersAreReady(Session& session, const RotationStep& step) {
   const auto servers = KnownServers(*snapshot);
   if (!servers.ok()) return servers.status();
   const std::vector<std::string> skipped = ListOption(session.args(), "skip");
+  std::set<std::string> unread;  // The servers that these brokers know may be missing from the list.
+  for (const BrokerSnapshot& broker : snapshot->brokers) {
+    if (broker.config.empty()) unread.insert(broker.address);
+  }
   constexpr TableFormat kTable{"servers", "%-12s %-24s %s%n", "%-12s %-24s %s%n", "#Kind|#Address|#State"};
   session.out().TableHeader(kTable);
   int64_t unready_count = 0;
@@ -80,9 +85,9 @@ Status CheckServersAreReady(Session& session, const RotationStep& step) {
     }
     const Result<std::string> config = FetchServerConfig(session.admin(), address, kind);
     if (config.status().code() == StatusCode::kPermissionDenied) return config.status();
-    const std::string problem = config.ok()
-                                    ? step.why_not_ready(net::ParseSecretsReport(ParseProperties(*config)))
-                                    : StrCat("cannot be checked: ", config.status().text());
+    std::string problem = config.ok() ? step.why_not_ready(net::ParseSecretsReport(ParseProperties(*config)))
+                                      : StrCat("cannot be checked: ", config.status().text());
+    if (problem.empty() && unread.contains(address)) problem = "did not respond at first";
     unready_count += problem.empty() ? 0 : 1;
     session.out().Row(kTable, {kind, address, problem.empty() ? "ready" : problem});
   }

@@ -57,6 +57,14 @@ Result<proto::BrokerReplicasInfo> FetchReplicaGroups(Cluster& cluster, const std
   return groups;
 }
 
+std::map<std::string, proto::ReplicasInfo> ControlledGroups(Cluster& cluster,
+                                                            const ReplicaGroupFilter& filter) {
+  const auto addresses = ControllerAddresses(cluster, filter);
+  const auto groups = addresses.ok() ? FetchReplicaGroups(cluster, *addresses, {}) : addresses.status();
+  if (!groups.ok()) return {};
+  return groups->replicas_info_table;
+}
+
 Result<proto::ReplicasInfo> FetchReplicaGroup(Cluster& cluster, const std::vector<Endpoint>& addresses,
                                               const std::string& name) {
   const auto groups = FetchReplicaGroups(cluster, addresses, {.broker_name = name});

@@ -2,6 +2,7 @@
 // Queries for the replica groups that controllers manage.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,11 @@ namespace orbitmq::tools {
 // Fetches the leader's view of the selected groups. Returns kNotFound for an unknown `broker_name`.
 Result<proto::BrokerReplicasInfo> FetchReplicaGroups(Cluster& cluster, const std::vector<Endpoint>& addresses,
                                                      const ReplicaGroupFilter& filter);
+
+// All groups that the controllers of a broker that matches `filter` show to the caller, including stopped
+// ones. Empty if there are no controllers or the query fails.
+std::map<std::string, proto::ReplicasInfo> ControlledGroups(Cluster& cluster,
+                                                            const ReplicaGroupFilter& filter);
 
 Result<proto::ReplicasInfo> FetchReplicaGroup(Cluster& cluster, const std::vector<Endpoint>& addresses,
                                               const std::string& name);

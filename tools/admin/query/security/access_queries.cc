@@ -7,8 +7,36 @@
 #include "remoting/access/authenticator.h"
 #include "remoting/access/table_follower.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/query/cluster/replica_groups.h"
 
 namespace orbitmq::tools {
+namespace {
+
+// Returns the `silent` brokers that will not get a change from the controllers later, and reports each such
+// replica group that has no master.
+std::vector<Endpoint> UncontrolledOf(Cluster& cluster, std::vector<Endpoint> silent,
+                                     const std::string& cluster_name) {
+  const std::vector<std::string> masterless = cluster.TakeGroupsWithoutMaster();
+  if (silent.empty() && masterless.empty()) return {};
+  const auto groups = ControlledGroups(cluster, {.cluster_name = cluster_name});
+  for (const std::string& name : masterless) {
+    if (groups.contains(name)) continue;
+    cluster.observer().ReportServerFailure(
+        {StatusCode::kUnavailable,
+         StrCat("broker ", Printable(name), " has no registered master, and may miss the change")});
+  }
+  for (const auto& [name, group] : groups) {
+    for (const ReplicaState& replica : ReplicasOf(group)) {
+      const auto address = ParseEndpoint(replica.address);
+      if (!address.ok() || std::erase(silent, *address) == 0) continue;
+      cluster.observer().Warn(
+          StrCat(replica.address, " is unavailable; it gets the change later, unless it is Apache's"));
+    }
+  }
+  return silent;
+}
+
+}  // namespace
 
 Result<std::string> ClusterOrOnlyOne(Cluster& cluster, std::string name) {
   if (!name.empty()) return name;
@@ -27,6 +55,7 @@ std::vector<Endpoint> BrokersToChange(Cluster& cluster, const std::vector<Endpoi
   std::vector<Endpoint> separate;
   std::vector<Endpoint> silent;
   std::optional<Endpoint> chosen;
+  std::string cluster_name;
   std::pair<bool, int64_t> chosen_rank;
   for (size_t i = 0; i < brokers.size(); ++i) {
     const proto::TableCopyStatus* copy = replies[i].ok() ? FindSharedCopy(*replies[i], table) : nullptr;
@@ -42,19 +71,13 @@ std::vector<Endpoint> BrokersToChange(Cluster& cluster, const std::vector<Endpoi
     const std::pair rank(fresh, copy->revision.number);
     if (chosen && rank <= chosen_rank) continue;
     chosen = brokers[i];
+    cluster_name = copy->id.cluster;
     chosen_rank = rank;
   }
   if (!chosen) return brokers;
-  if (!separate.empty()) {
-    separate.insert(separate.end(), silent.begin(), silent.end());
-    separate.insert(separate.begin(), *chosen);
-    return separate;
-  }
-  (void)cluster.TakeGroupsWithoutMaster();
-  for (const Endpoint& broker : silent)
-    cluster.observer().Warn(StrCat(
-        broker.ToString(), " is unavailable; if it uses the controllers, it gets the change from them"));
-  return {*chosen};
+  separate.insert(separate.begin(), *chosen);
+  for (const Endpoint& broker : UncontrolledOf(cluster, silent, cluster_name)) separate.push_back(broker);
+  return separate;
 }
 
 Result<std::vector<Endpoint>> AccessBrokers(Cluster& cluster, std::string name) {
