@@ -89,12 +89,11 @@ std::set<std::string> TopicAdmin::ClusteringGroupsOf(const std::string& topic) c
 // The sender has a right only on the topic. An offset makes its group an owner of %RETRY%<group>_<topic>, so
 // an ordinary user must not create one that locks another group out of a retry topic of the same name.
 bool TopicAdmin::MayNameConsumer(const OffsetKey& key, Holder sender) const {
-  if (sender.user.empty()) return CheckGroupName(key.group).ok();
+  if (sender.user.empty()) return true;
   const std::string name = StrCat(key.group, "_", key.topic);
   if (deps_.groups.Find(key.group) == nullptr || deps_.groups.Find(name) != nullptr) return false;
   for (size_t at = name.find('_'); at != std::string::npos; at = name.find('_', at + 1)) {
-    if (at != key.group.size() && deps_.offsets.table().Find(name.substr(0, at), name.substr(at + 1)))
-      return false;
+    if (at != key.group.size() && deps_.groups.Find(name.substr(0, at)) != nullptr) return false;
   }
   return true;
 }
@@ -106,16 +105,24 @@ Result<bool> TopicAdmin::SetStartOffsets(const proto::TopicConfig& config, std::
   const TopicRef before = deps_.topics.Find(topic);
   const QueueId first_added = before == nullptr ? 0 : before->config.read_queue_nums;
   // The offsets in a retry topic determine which group owns it.
-  if (first_added >= config.read_queue_nums || IsRetryTopic(topic)) return false;
-  std::erase_if(groups, [&](const std::string& group) {
-    return !MayNameConsumer({group, topic, 0}, creator);
-  });
-  if (before != nullptr) groups.merge(ClusteringGroupsOf(topic));
-  for (QueueId id = first_added; id < config.read_queue_nums && !groups.empty(); ++id) {
-    const int64_t start = deps_.store.Range({topic, id}).value_or(store::OffsetRange{}).min.value;
+  if (IsRetryTopic(topic)) return false;
+  const std::set<std::string> known = before == nullptr ? std::set<std::string>() : ClusteringGroupsOf(topic);
+  std::erase_if(
+      groups, [&](const std::string& group) { return known.contains(group) || !CheckGroupName(group).ok(); });
+  for (const std::string& group : groups) {
+    if (MayNameConsumer({group, topic, 0}, creator)) continue;
+    return Status(StatusCode::kPermissionDenied,
+                  StrCat("its consumer group ", group,
+                         " does not exist here or has an ambiguous retry topic; "
+                         "ask a super user to run mqadmin extendTopics"));
+  }
+  // A group that only other brokers know has not read the existing queues either.
+  for (QueueId id = 0; id < config.read_queue_nums; ++id) {
+    if (id == first_added) groups.insert(known.begin(), known.end());
     for (const std::string& group : groups) {
       const OffsetKey key{group, topic, id};
       if (deps_.offsets.Query(key)) continue;
+      const int64_t start = deps_.store.Range({topic, id}).value_or(store::OffsetRange{}).min.value;
       if (Status set = deps_.offsets.Commit(key, start, creator); !set.ok()) return set;
     }
   }

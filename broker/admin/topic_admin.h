@@ -71,7 +71,8 @@ class TopicAdmin final {
   Status CheckTopicConfig(const proto::TopicConfig& config) const;
   std::set<std::string> ClusteringGroupsOf(const std::string& topic) const;
   bool MayNameConsumer(const OffsetKey& key, Holder sender) const;
-  // Gives `groups`, and the groups that consume the topic here, an offset in each queue that `config` adds.
+  // Gives the groups that consume the topic here an offset in each queue that `config` adds, and the other
+  // `groups` one in every queue.
   // Returns whether there are any such offsets.
   Result<bool> SetStartOffsets(const proto::TopicConfig& config, std::set<std::string> groups,
                                Holder creator);

@@ -153,7 +153,7 @@ void ClusterTables::ProposeNext() {
 Async<Done> ClusterTables::Propose(QueuedChange& change) {
   const Clock& clock = deps_.env.clock();
   Result<proto::Revision> committed = NotChanged("too many changes are waiting for the controllers");
-  // A sender that has given up may have made later changes through another broker.
+  // A sender that has timed out may have made later changes through another broker.
   while (clock.Monotonic() < change.deadline && !change.request.peer()->closed()) {
     Result<proto::Revision> attempt = co_await ProposeOnce(change);
     committed = std::move(attempt);

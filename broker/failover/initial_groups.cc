@@ -74,22 +74,23 @@ bool InitialGroups::NeedsCopy() const {
 Async<Done> InitialGroups::Run(Task on_attempt) {
   const Clock& clock = deps_.env.clock();
   MonoTime deadline = kNever;  // Starts with a NameServer's response; registering is impossible before that.
-  Result<net::GroupSettingsTable> table = net::GroupSettingsTable();
+  net::GroupSettingsTable table;
+  Status complete;
   while (leads()) {
     const Result<proto::ClusterInfo> cluster = co_await Await<proto::ClusterInfo>(
         [&](auto done) { context_.resolver.FetchCluster(kGroupFetchTimeout, std::move(done)); });
     if (cluster.ok()) {
       deadline = std::min<MonoTime>(deadline, clock.Monotonic() + kSourceWaitMax);
-      Async<net::GroupSettingsTable> fetch = Fetch(*cluster);
-      Result<net::GroupSettingsTable> fetched = co_await fetch;
-      table = std::move(fetched);
+      Async<Done> fetch = Fetch(*cluster, table);
+      const Result<Done> fetched = co_await fetch;
+      complete = fetched.status();
     } else {
-      table = cluster.status();
+      complete = cluster.status();
     }
-    if (table.ok() || clock.Monotonic() >= deadline || !leads()) break;
+    if (complete.ok() || clock.Monotonic() >= deadline || !leads()) break;
     if (failure_throttle_.Allows(clock)) {
       deps_.env.log().Warn("cannot read the cluster's consumer groups; retrying before this master registers",
-                           {{"error", table.status().ToString()}});
+                           {{"error", complete.ToString()}});
     }
     on_attempt();
     (void)co_await SleepUntil(deps_.loop, clock.Monotonic() + kGroupFetchRetryDelay);
@@ -98,9 +99,9 @@ Async<Done> InitialGroups::Run(Task on_attempt) {
   const Result<Done> installed = co_await RunOn(deps_.worker, [&] {
     // Roles change on the worker too, so the table cannot start to follow during this task.
     if (deps_.options.Get()->broker_role == BrokerRole::kSlave) return Status();
-    Status status = table.ok() ? Install(*table) : table.status();
+    const Status status = Install(table);
     if (groups_.Find(kCopyMarker) != nullptr) groups_.Delete(kCopyMarker);
-    return status;
+    return status.ok() ? complete : status;
   });
   if (!installed.ok()) {
     deps_.env.log().Warn("this replica group may lack consumer groups; mqadmin extendTopics copies them",
@@ -113,11 +114,11 @@ Async<Done> InitialGroups::Run(Task on_attempt) {
   co_return Done{};
 }
 
-Async<net::GroupSettingsTable> InitialGroups::Fetch(proto::ClusterInfo cluster) {
+Async<Done> InitialGroups::Fetch(proto::ClusterInfo cluster, net::GroupSettingsTable& merged) {
   const GroupSources sources = FindGroupSources(cluster, deps_.identity);
   std::vector<Endpoint> brokers = sources.masters;
   brokers.insert(brokers.end(), sources.slaves.begin(), sources.slaves.end());
-  net::GroupSettingsTable merged;
+  merged.clear();
   Status failure = sources.lost;
   for (size_t i = 0; i < brokers.size(); ++i) {
     // A slave may be stale, so it is the last resort. Waiting for its master instead would deadlock replica
@@ -132,8 +133,7 @@ Async<net::GroupSettingsTable> InitialGroups::Fetch(proto::ClusterInfo cluster) 
       failure = table.status().Annotate(brokers[i].ToString());
     }
   }
-  if (merged.empty() && !failure.ok()) co_return failure;
-  co_return merged;
+  co_return ToResult(failure);
 }
 
 Status InitialGroups::Install(const net::GroupSettingsTable& table) {

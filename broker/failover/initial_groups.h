@@ -40,8 +40,8 @@ class InitialGroups final {
   bool leads() const { return context_.role.state() == RoleState::kMaster && !context_.role.stopping(); }
   bool NeedsCopy() const;
   Async<Done> Run(Task on_attempt);
-  // Fails if it has found no consumer group but an unreachable replica group may have some.
-  Async<net::GroupSettingsTable> Fetch(proto::ClusterInfo cluster);
+  // Fails if a replica group is unreachable. `merged` then has the consumer groups of the others.
+  Async<Done> Fetch(proto::ClusterInfo cluster, net::GroupSettingsTable& merged);
   // Runs on the worker. Keeps what an administrator has set here in the meantime.
   Status Install(const net::GroupSettingsTable& table);
 

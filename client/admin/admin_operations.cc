@@ -123,6 +123,13 @@ Result<std::optional<int64_t>> CommittedOffset(ClusterOperation& operation, cons
   return operation.core().Call(&net::BrokerStub::QueryConsumerOffset, master, header);
 }
 
+bool IsRouted(ClusterOperation& operation, const std::string& topic) {
+  return std::ranges::any_of(operation.core().namesrvs(), [&](const Endpoint& namesrv) {
+    const auto queues = RoutedQueuesAt(operation.core(), namesrv, {topic, operation.cluster()});
+    return queues.ok() && !queues->empty();
+  });
+}
+
 }  // namespace
 
 Status CreateTopic(ClusterOperation& operation, const std::string& topic, const TopicOptions& options) {
@@ -150,6 +157,8 @@ Status CreateTopic(ClusterOperation& operation, const std::string& topic, const 
     for (const auto& [name, list] : operation.Call(holders, &net::ScaleOutStub::GetClusteringGroups, topic))
       groups.insert(list.group_list.begin(), list.group_list.end());
   }
+  // The groups of a broker that has failed might skip the first messages of the new queues.
+  if (!operation.status().ok() && (!holders.empty() || IsRouted(operation, topic))) return operation.status();
   operation.Call(lacking, &net::ScaleOutStub::UpdateTopic, header, groups);
   if (Status created = operation.status(); !created.ok()) return created;
   return AwaitTopicRoute(operation, topic, options.queues);

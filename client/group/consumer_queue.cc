@@ -109,8 +109,8 @@ void ConsumerQueue::ResolveStartOffset() {
       });
 }
 
-// The group has no offset for this queue, so consume_from applies, following the Java client: a retry topic
-// is read from its first message, or from its end with kTimestamp. For kFirstOffset this client queries the
+// The group has no offset for this queue, so consume_from applies. A retry topic is always read from its
+// first message; the Java client skips its messages with kTimestamp. For kFirstOffset this client queries the
 // minimum offset, whereas the Java client pulls at 0 and lets the broker correct it.
 void ConsumerQueue::ResolveDefaultStartOffset() {
   const auto broker = owner_.instance().routes().FindReplica(queue().broker_name, kMasterId);
@@ -123,8 +123,8 @@ void ConsumerQueue::ResolveDefaultStartOffset() {
     self->OnStartOffsetResolved(offset, CommitPoint::Start::kNewGroup);
   };
   net::BrokerStub& stub = owner_.instance().broker();
-  const bool last = retry_topic ? from == ConsumeFrom::kTimestamp : from == ConsumeFrom::kLastOffset;
-  const StartPosition position = last && !retry_topic ? owner_.StartPositionOf(queue()) : StartPosition{};
+  const bool last = !retry_topic && from == ConsumeFrom::kLastOffset;
+  const StartPosition position = last ? owner_.StartPositionOf(queue()) : StartPosition{};
   if (last && position.at == StartPosition::At::kEnd) {
     return stub.GetMaxOffset(broker->endpoint, queue().topic, queue().queue_id, kOffsetTimeout,
                              std::move(done));

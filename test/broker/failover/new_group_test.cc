@@ -81,6 +81,19 @@ TEST_F(NewGroupTest, Joins_CopiesSettingsBeforeItRegisters) {
   EXPECT_EQ(modes.message_request_mode_map["T"]["G"], mode);
 }
 
+TEST_F(NewGroupTest, OneOfTwoSourcesIsUnreachable_WaitsForIt) {
+  sim::BrokerNode& reachable = Join("b1");
+  RunSeconds(4);
+  CreateGroup(reachable, "H");
+  CreateGroup(Master(), "G");
+  sim::BrokerNode& added = Join("b2");
+  BlockOldGroup(added);
+  RunSeconds(10);
+  world_.network.RemoveAllFaults();
+  RunSeconds(8);
+  EXPECT_TRUE(HasGroup(added, "G") && HasGroup(added, "H"));
+}
+
 TEST_F(NewGroupTest, SourcesStayUnreachable_RegistersInTheEnd) {
   sim::BrokerNode& added = Join("b1");
   BlockOldGroup(added);
@@ -135,13 +148,13 @@ TEST_F(NewGroupTest, NewTopic_StartOffsetsSurviveAFailover) {
   EXPECT_TRUE(Offsets("U@G").empty());
 }
 
-TEST_F(NewGroupTest, TopicGrows_OnlyAddedQueuesGetStartOffsets) {
+TEST_F(NewGroupTest, TopicGrows_KnownGroupsGetStartOffsetsOnlyInAddedQueues) {
   ASSERT_EQ(SetQueues(2), 0);
   ASSERT_EQ(Send(Master(), 3), 3);
   Commit(2);
   ASSERT_EQ(SetQueues(3, {{"T", {"H"}}}), 0);
   EXPECT_EQ(Offsets("T@G"), (proto::QueueOffsetMap{{0, 2}, {2, 0}}));
-  EXPECT_EQ(Offsets("T@H"), (proto::QueueOffsetMap{{2, 0}}));
+  EXPECT_EQ(Offsets("T@H"), (proto::QueueOffsetMap{{0, 0}, {1, 0}, {2, 0}}));
 }
 
 TEST(GroupSettingsTest, Merge_KeepsTheFirstConfigurationThatIsNotTheDefault) {

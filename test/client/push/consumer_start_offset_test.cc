@@ -51,5 +51,16 @@ TEST_F(UntrimmedQueueTest, NewGroup_StartsAtFirstMessageUnlessDisabled) {
   }
 }
 
+TEST_F(ConsumerTest, RetryQueueWithoutAnOffset_IsNotSkippedWithATimestamp) {
+  RouteToA(1);
+  PushConsumerOptions options = ConsumerOptions();
+  options.consume_from = ConsumeFrom::kTimestamp;
+  ns_->fake.SetRoute(RetryTopic(options.group), {&a_->fake}, 1);
+  a_->fake.Store({RetryTopic(options.group), "a", 0}, "retry");
+  StartConsumer(options, RecordingListener());
+  Run(seconds(5));
+  EXPECT_TRUE(seen_.contains("retry"));
+}
+
 }  // namespace
 }  // namespace orbitmq::client

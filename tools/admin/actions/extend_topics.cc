@@ -12,6 +12,7 @@
 #include "tools/admin/actions/order_conf.h"
 #include "tools/admin/actions/topic_change.h"
 #include "tools/admin/client/extension_call.h"
+#include "tools/admin/query/cluster/replica_groups.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -34,6 +35,13 @@ Result<TablesByBroker> ReadMasterTables(Cluster& cluster, const ExtensionRequest
           StrCat("replica group ", Printable(name),
                  " is down; start it, or restart the NameServers one at a time if it is gone for good"));
     }
+  }
+  // The NameServers forget a group that was stopped cleanly, and the controllers do not report its cluster.
+  for (const auto& [name, group] : ControlledGroups(cluster, {.cluster_name = request.cluster_name})) {
+    if (!view->broker_addr_table.contains(name))
+      cluster.observer().ReportIncomplete(
+          StrCat("replica group ", Printable(name),
+                 " is stopped; if it belongs to this cluster, repeat the command once it runs"));
   }
   TablesByBroker tables;
   for (const auto& [name, broker] : view->broker_addr_table) {
@@ -264,7 +272,9 @@ Status AddTopicQueues(Cluster& cluster, const Endpoint& master, const TopicExten
   auto groups = ClusteringGroupsAt(cluster, topic.masters, topic.config.topic_name);
   if (!groups.ok()) return groups.status();
   groups->insert(topic.groups.begin(), topic.groups.end());
-  return SetTopicAt(cluster, master, topic.config, AttributeDifference({}, topic.config.attributes), *groups);
+  const AttributeMap added =
+      topic.present ? AttributeMap() : AttributeDifference({}, topic.config.attributes);
+  return SetTopicAt(cluster, master, topic.config, added, *groups);
 }
 
 Status AwaitExtendedRoute(Cluster& cluster, const ExtensionPlan& plan, const std::string& topic) {
@@ -311,7 +321,12 @@ Status ApplyExtension(Cluster& cluster, const ExtensionPlan& plan) {
   for (const TopicExtension& topic : plan.topics) {
     const std::string what = StrCat("extend topic ", topic.config.topic_name);
     report(what);
-    if (topic.present) continue;
+    if (topic.present) {
+      // Another tool may have added the queues without their start offsets.
+      const auto known = ClusteringGroupsAt(cluster, {plan.master}, topic.config.topic_name);
+      if (!known.ok()) return known.status();
+      if (std::ranges::includes(*known, topic.groups)) continue;
+    }
     const Status added =
         cluster.Apply(what, plan.master, [&] { return AddTopicQueues(cluster, plan.master, topic); });
     if (!added.ok()) return added.Annotate(what);
