@@ -12,6 +12,7 @@
 #include "remoting/access/security_warnings.h"
 #include "remoting/protocol/bodies/security/stored_users.h"
 #include "remoting/rpc/replies.h"
+#include "remoting/rpc/request_signature.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -23,6 +24,16 @@ Status DisabledUser(const User& user) {
   return NotAuthenticated(StrCat("User:", user.name, " is disabled."));
 }
 
+// `request` must have been authenticated as `user`.
+Login::Password PasswordUsed(const net::ServerRequest& request, const User& user) {
+  if (!request.peer()->verified_user().empty() ||
+      net::Authenticator::ClaimOf(request).access_key != user.name)
+    return Login::Password::kUnknown;
+  const bool current =
+      user.previous_password.empty() || net::HasValidSignature(request.command(), user.password);
+  return current ? Login::Password::kCurrent : Login::Password::kPrevious;
+}
+
 }  // namespace
 
 // A user as they were when a request was authenticated. Later grants apply from the next request on, and a
@@ -30,8 +41,13 @@ Status DisabledUser(const User& user) {
 class AccessControl::Sender final : public net::Principal {
  public:
   Sender(AccessControl& owner, UserRef user, const HostAddress& host, uint64_t peer_id,
-         bool forwarded = false)
-      : owner_(owner), user_(std::move(user)), host_(host), peer_id_(peer_id), forwarded_(forwarded) {}
+         bool forwarded = false, Login::Password password = Login::Password::kUnknown)
+      : owner_(owner),
+        user_(std::move(user)),
+        host_(host),
+        peer_id_(peer_id),
+        forwarded_(forwarded),
+        password_(password) {}
 
   const std::string& user() const override { return user_->name; }
   bool is_super_user() const override { return user_->super_user; }
@@ -41,6 +57,8 @@ class AccessControl::Sender final : public net::Principal {
     return user_ != owner_.server_user_ && IsRevocation(*user_, owner_.users_.Find(user()).get());
   }
   const UserRef& entry() const { return user_; }
+
+  Login::Password password() const { return password_; }
 
   bool MayPublishTo(std::string_view topic) const override {
     return IsUnrestricted(proto::RequestCode::kCheckTransactionState) || owner_.options_.dry_run ||
@@ -123,6 +141,7 @@ class AccessControl::Sender final : public net::Principal {
   const HostAddress host_;
   const uint64_t peer_id_;
   const bool forwarded_;
+  const Login::Password password_;
 };
 
 AccessControl::AccessControl(const Dependencies& deps, std::unique_ptr<net::AuditLog> audit)
@@ -137,7 +156,8 @@ AccessControl::AccessControl(const Dependencies& deps, std::unique_ptr<net::Audi
       authenticator_(env_.clock(), options_) {
   if (!options_.enforced()) return;
   users_.OnRevoked([this](const std::string& user) {
-    const auto peers = connections_.ConnectionsToClose(user, env_.clock().Monotonic() + kDeferredCloseDelay);
+    const auto peers = connections_.ConnectionsToClose(user, users_.Find(user).get(),
+                                                       env_.clock().Monotonic() + kDeferredCloseDelay);
     if (peers.empty()) return;
     env_.log().Info("closing the connections of a user who has lost a right or a password",
                     {{"user", user}, {"connections", static_cast<uint64_t>(peers.size())}});
@@ -239,20 +259,26 @@ Status AccessControl::Authenticate(const net::ServerRequest& request, net::Princ
     host = *address;
   }
   if (!user->enabled) return DisabledUser(*user);
-  if (previous != nullptr && static_cast<const Sender&>(*previous).entry() == user &&
-      previous->host() == host) {
+  const auto* known = static_cast<const Sender*>(previous.get());
+  const bool same_sender = known != nullptr && known->entry() == user && known->host() == host;
+  // A client may move from the previous password to the current one without reconnecting.
+  const Login::Password password = same_sender && known->password() != Login::Password::kPrevious
+                                       ? known->password()
+                                       : PasswordUsed(request, *user);
+  if (same_sender && known->password() == password) {
     principal = std::move(previous);
     return {};
   }
   // The forwarding broker closes the client's own connection after a revocation.
   if (!forwarded_for && user != server_user_) {
-    connections_.Add(request.peer(), user->name);
+    const Login login{user, password};
+    connections_.Add(request.peer(), login);
     // A revocation since VerifySender has missed this connection.
-    if (const UserRef now = users_.Find(user->name); now != user && IsRevocation(*user, now.get()))
+    if (login.IsRevokedBy(users_.Find(user->name).get()))
       return NotAuthenticated(StrCat("User:", user->name, " has just been changed. Retry the request."));
   }
-  principal =
-      std::make_shared<const Sender>(*this, std::move(user), host, peer.id(), forwarded_for.has_value());
+  principal = std::make_shared<const Sender>(*this, std::move(user), host, peer.id(),
+                                             forwarded_for.has_value(), password);
   return {};
 }
 

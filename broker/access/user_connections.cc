@@ -7,11 +7,20 @@
 
 namespace orbitmq::broker {
 
-void UserConnections::Add(const std::shared_ptr<net::Peer>& peer, const std::string& user) {
+bool Login::IsRevokedBy(const User* now) const {
+  if (user.get() == now || !IsRevocation(*user, now)) return false;
+  if (password != Password::kCurrent || user->previous_password.empty()) return true;
+  User without_previous = *user;
+  without_previous.previous_password.clear();
+  return IsRevocation(without_previous, now);
+}
+
+void UserConnections::Add(const std::shared_ptr<net::Peer>& peer, const Login& login) {
   const MutexLock lock(mutex_);
   Connection& connection = connections_[peer->id()];
   connection.peer = peer;
-  connection.users.insert(user);
+  const Login before = std::exchange(connection.logins[login.user->name], login);
+  if (before.user != nullptr && before.IsRevokedBy(login.user.get())) connection.revoked = true;
 }
 
 void UserConnections::Remove(uint64_t peer_id) {
@@ -32,11 +41,14 @@ void UserConnections::DeferClose(uint64_t peer_id) {
 }
 
 std::vector<std::shared_ptr<net::Peer>> UserConnections::ConnectionsToClose(const std::string& user,
+                                                                            const User* now,
                                                                             MonoTime deferred_until) {
   std::vector<std::shared_ptr<net::Peer>> peers;
   const MutexLock lock(mutex_);
   for (const auto& [id, connection] : connections_) {
-    if (!connection.users.contains(user)) continue;
+    const auto login = connection.logins.find(user);
+    if (login == connection.logins.end()) continue;
+    if (!connection.revoked && !login->second.IsRevokedBy(now)) continue;
     if (connection.defer_close) {
       close_deadlines_.try_emplace(id, deferred_until);
     } else if (auto peer = connection.peer.lock()) {

@@ -9,24 +9,37 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/metadata/user_table.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {
 
+// A user as they were when a connection authenticated, and what it signed with.
+struct Login {
+  enum class Password : uint8_t { kUnknown, kCurrent, kPrevious };
+  // Like IsRevocation, but the end of the previous password spares a connection that has the current one.
+  // Closing it would fail the sends that a client cannot retry.
+  bool IsRevokedBy(const User* now) const;
+
+  UserRef user{};
+  Password password = Password::kUnknown;
+};
+
 // Tracks which users have authenticated on which connections, and which user owns each client id.
 //
 // Threads: any; one leaf lock. Remove must be the last call for a connection.
 class UserConnections final {
  public:
-  void Add(const std::shared_ptr<net::Peer>& peer, const std::string& user);
+  void Add(const std::shared_ptr<net::Peer>& peer, const Login& login);
   // Called when the connection closes. Releases its client ids.
   void Remove(uint64_t peer_id);
   // From now on, ConnectionsToClose does not return the connection, and TakeOverdue returns it instead once
   // `deferred_until` has passed.
   void DeferClose(uint64_t peer_id);
-  std::vector<std::shared_ptr<net::Peer>> ConnectionsToClose(const std::string& user,
+  // The connections whose Login is revoked by `now`, which is null for a deleted user.
+  std::vector<std::shared_ptr<net::Peer>> ConnectionsToClose(const std::string& user, const User* now,
                                                              MonoTime deferred_until);
   std::vector<std::shared_ptr<net::Peer>> TakeOverdue(MonoTime now);
 
@@ -39,7 +52,8 @@ class UserConnections final {
   struct Connection {
     std::weak_ptr<net::Peer> peer;
     bool defer_close = false;
-    std::set<std::string> users;
+    bool revoked = false;  // It logged in again after a revocation, before ConnectionsToClose was called.
+    std::map<std::string, Login> logins;  // The latest of each user.
     std::set<std::string, std::less<>> client_ids;
   };
   bool HasOtherOwner(std::string_view client_id, uint64_t peer_id, std::string_view user) const

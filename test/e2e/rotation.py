@@ -154,10 +154,12 @@ class Cluster:
         return self.mqadmin("doctor", succeeds=None)
 
 
-def both_passwords_work_during_the_overlap(cluster):
+def password_is_changed_with_an_overlap(cluster):
     cluster.set_password("updateUser", "new-password", "--keep-previous-seconds", 3600)
     previous, cluster.sender = cluster.sender, Sender(cluster, "new-password")
     previous.finish()
+    cluster.set_password("updateUser", "new-password")
+    cluster.sender.expect_progress()
 
 
 def step_waits_for_a_server_without_the_files(cluster):
@@ -204,8 +206,10 @@ def finished_rotation_leaves_only_the_new_secrets(cluster):
     cluster.sender.expect_progress()
 
 
-def client_reconnects_with_the_new_ca_when_the_overlap_ends(cluster):
-    cluster.set_password("updateUser", "new-password")
+def client_reconnects_with_the_new_ca(cluster):
+    cluster.mqadmin("grant", "-c", "DefaultCluster", "-u", "shop", "--producer", "-t", "U")
+    cluster.master.process.skip_lines()
+    cluster.mqadmin("deleteAcl", "-c", "DefaultCluster", "-s", "User:shop", "-r", "Topic:U")
     cluster.master.process.wait_for("closing the connections of a user")
     cluster.sender.expect_progress()
     cluster.sender.finish()
@@ -243,10 +247,10 @@ def expiring_certificate_is_exported_and_reported(cluster):
     assert "and 3 more: the certificate /CN=mq expires within 29 days" in cluster.doctor(), cluster.doctor()
 
 
-CASES = (both_passwords_work_during_the_overlap, step_waits_for_a_server_without_the_files,
+CASES = (password_is_changed_with_an_overlap, step_waits_for_a_server_without_the_files,
          step_waits_for_a_stopped_server_unless_it_is_skipped, interrupted_step_is_repeated,
          finished_rotation_leaves_only_the_new_secrets,
-         client_reconnects_with_the_new_ca_when_the_overlap_ends, old_backup_needs_the_retired_key,
+         client_reconnects_with_the_new_ca, old_backup_needs_the_retired_key,
          expiring_certificate_is_exported_and_reported)
 
 if __name__ == "__main__":

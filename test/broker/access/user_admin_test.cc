@@ -104,6 +104,28 @@ TEST_F(UserAdminTest, Rotation_AcceptsBothPasswordsUntilTheDeadline) {
   EXPECT_FALSE(Accepts("alice", PasswordOf("alice")));
 }
 
+TEST_F(UserAdminTest, PreviousPasswordEnds_ClosesOnlyTheConnectionsThatStillUseIt) {
+  Start(Secured());
+  const auto outdated = NewUser("alice", {Allow("*", "All")});
+  proto::Command rotate = UpdateUser({.password = "new", .username = "alice"});
+  rotate.ext.Set(proto::kKeepPreviousPasswordKey, "60");
+  Admin(rotate);
+  const auto updated = NewCaller("updated", "10.0.6.7");
+  ASSERT_EQ(updated->Call(As("alice", SendRequest({}))).code, 0);
+  proto::Command pull = PullRequest({.queue_id = 1, .wait = seconds(20)});
+  const auto with_old = outdated->CallAsync(pull, seconds(30));
+  net::SignRequest(pull, "alice", "new");
+  const auto with_new = updated->CallAsync(pull, seconds(30));
+  Run(seconds(1));
+  Admin(UpdateUser({.password = "new", .username = "alice"}));
+  Run(seconds(1));
+  EXPECT_TRUE(with_old->has_value());
+  EXPECT_FALSE(with_new->has_value());
+  Admin(DeleteAcl("alice"));
+  Run(seconds(1));
+  EXPECT_TRUE(with_new->has_value());
+}
+
 TEST_F(UserAdminTest, Users_SurviveAPowerLoss_EncryptedWithTheClusterKey) {
   Start(Secured());
   NewUser("alice", {Allow("*", "All")});
