@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "namesrv/controller/raft_types.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 

@@ -197,8 +197,7 @@ const OptionTable<AccessOptions>& AccessOptionTable() {
            "With controllers, it counts only when the cluster first starts with a cluster key."),
        SecretOption<&A::recovery_user_json>(
            "recoveryUser",
-           R"(A super user for emergencies, as {"username":"...","password":"..."}. It depends on no other )"
-           "server, and only the configuration can change it."),
+           R"(A super user for emergencies, as {"username":"...","password":"..."}, that is never stored.)"),
        SecretOption<&A::inner_credentials_json>(
            "innerClientAuthenticationCredentials",
            R"(A super user, as {"accessKey":"...","secretKey":"..."}, that signs this server's own requests )"

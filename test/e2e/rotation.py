@@ -182,6 +182,10 @@ def step_waits_for_a_stopped_server_unless_it_is_skipped(cluster):
 def interrupted_step_is_repeated(cluster):
     before = cluster.contents()
     assert "Step: switch" in cluster.rotate("--ca")
+    (cluster.files / "admin.pem").rename(cluster.files / "admin.pem.tmp")
+    for name in ("admin.pem", "ca.pem"):  # As if it had died after admin.key.
+        (cluster.files / name).write_text(before[name])
+    assert "Step: switch" in cluster.rotate("--ca")
     for name in ("server.pem", "admin.key", "admin.pem", "ca.pem"):  # As if it had died after server.key.
         (cluster.files / name).write_text(before[name])
     cluster.step("switch", cluster.servers[:-1])

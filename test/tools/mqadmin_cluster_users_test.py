@@ -52,7 +52,8 @@ class TakeoverFixture(Fixture):
         return [user["name"] for user in self.json("listUser", "-b", self.addresses[name])["users"]]
 
     def findings(self):
-        return " ".join(row["finding"] for row in json.loads(self.call("doctor", "--json").stdout)["findings"])
+        report = json.loads(self.call("doctor", "--json").stdout)
+        return " ".join(row["finding"] for row in report["findings"])
 
 
 @case
@@ -111,7 +112,8 @@ def without_the_controllers_only_changes_fail(fixture):
     fixture.until(lambda: f"its copy of the users of {CLUSTER} is " in fixture.findings())
     assert fixture.users("broker-b") == ["admin", "shop"]
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    lines = opener.open(f"http://127.0.0.1:{fixture.metrics['broker-b']}/metrics").read().decode().splitlines()
+    with opener.open(f"http://127.0.0.1:{fixture.metrics['broker-b']}/metrics") as response:
+        lines = response.read().decode().splitlines()
     ages = [int(line.split()[-1]) for line in lines if line.startswith("rocketmq_cluster_table_age_seconds")]
     assert len(ages) == 2 and min(ages) > 0, ages
 

@@ -10,7 +10,8 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
-#include "tools/admin/actions/quotas.h"
+#include "remoting/stubs/stub_call.h"
+#include "tools/admin/client/extension_call.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/retention_findings.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
@@ -184,7 +185,10 @@ void ProbeAccess(Cluster& cluster, ClusterSnapshot& snapshot) {
       const Endpoint address = *ParseEndpoint(master->address);
       auto users = FetchAccessTable(cluster.admin(), address);
       if (users.ok()) master->users = *std::move(users);
-      const auto listed = ListQuotas(cluster, {address}).front().list;
+      const auto reply =
+          CallExtension(cluster.admin(), address, net::BareRequest(proto::RequestCode::kGetQuotas), "quotas");
+      if (!reply.ok()) continue;
+      const auto listed = proto::DecodeBody<proto::QuotaStatusList>(reply->JoinedBody().view());
       if (!listed.ok()) continue;
       master->quotas.emplace();
       for (const proto::QuotaStatus& status : listed->quotas) {
