@@ -64,6 +64,19 @@ class GrpcAccessTest : public GrpcFixture {
   }
 };
 
+TEST_F(GrpcAccessTest, BeforeTheBrokerHasReachedTheControllers_ItsSavedUsersAreNotServed) {
+  BrokerOptions options = WithGrpc(Secured());
+  StartWithTopic(options);
+  NewUser("alice", {Allow("*", "All")});
+  Stop();
+  options.enable_controller_mode = true;
+  options.controller_addr = "10.0.0.77:9878";
+  Start(options);
+  const auto app = AppOf("alice");
+  const auto response = app->Finish(app->Begin("QueryRoute", Encode(pb::QueryRouteRequest{Named("T")})));
+  EXPECT_NE(response.text.find("waiting for the cluster's users"), std::string::npos) << response.text;
+}
+
 TEST_F(GrpcAccessTest, EveryCall_HasASample) {
   for (const net::GrpcMethod& method : GrpcEndpoint::Methods())
     EXPECT_TRUE(Samples().contains(std::string(method.path.substr(method.path.rfind('/') + 1))))

@@ -6,7 +6,7 @@ import json
 import os
 import subprocess
 
-from harness import check, servers, until, wire
+from harness import check, free_ports, servers, until, wire
 from interop import peers
 from interop.context import SHORT_DELAYS
 from interop.suite_c_api import run_concurrently
@@ -44,10 +44,39 @@ def access_control(context, report):
             target.run(report, clients, source)
             if len(report.failed) > failures:
                 print(target.pair.outputs())
+        report.case("access control: Java's mqadmin changes the users of two elected replica groups",
+                    java_mqadmin_with_controllers, context)
     finally:
         old_java.kill()
         for secured in [source] + targets:
             secured.pair.kill()
+
+
+def java_mqadmin_with_controllers(context):
+    first, second = (Secured(context, 'ours', name, namesrv_kind='ours') for name in ('first', 'second'))
+    controller = '127.0.0.1:%d' % free_ports(1)
+    first.pair.namesrv_conf.update(enableControllerInNamesrv='true', controllerDLegerGroup='g',
+                                   controllerDLegerPeers='n0-' + controller, controllerDLegerSelfId='n0',
+                                   controllerStorePath='controller')
+    first.pair.conf.update(enableControllerMode='true', controllerAddr=controller)
+    shared = ('enableControllerMode', 'controllerAddr', 'namesrvAddr', 'clusterKeyFile')
+    second.pair.conf.update({key: first.pair.conf[key] for key in shared}, brokerName='broker-b')
+    try:
+        first.pair.start()
+        second.pair.start_broker()
+        second.pair.broker_process.await_boot()
+        for words in (('createUser', '-u', 'frank', '-p', SECRET + 'frank'),
+                      ('createAcl', '-s', 'User:frank', '-r', 'Topic:J', '-a', 'Pub', '-d', 'Allow'),
+                      ('deleteAcl', '-s', 'User:frank'),
+                      ('deleteUser', '-u', 'frank'),
+                      ('updateUser', '-u', 'root', '-p', SECRET + 'changed')):
+            on = ('-n', first.pair.namesrv, *first.on)
+            result = context.peer(JAVA).run('admin', *words, *on, **first.root)
+            check(result[0]['text'].count('success') == 2, words[0] + ' failed', result)
+        first.admin('listUser', '-b', second.pair.broker, code=EXIT_DENIED)
+    finally:
+        first.pair.kill()
+        second.pair.kill()
 
 
 class Secured:
