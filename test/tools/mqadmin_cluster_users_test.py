@@ -83,7 +83,8 @@ def takeover_lists_the_differences(fixture):
 @case
 def the_operator_chooses(fixture):
     assert "broker-b" in fixture.run("reconcileAccess", "--keep", "broker-x", code=2).stderr
-    fixture.run("reconcileAccess", "--keep", "broker-b", "--dry-run")
+    preview = fixture.run("reconcileAccess", "--keep", "broker-b", "--dry-run")
+    assert "deletes the users alice" in preview.stderr
     fixture.run("reconcileAccess", code=5)
     fixture.run("reconcileAccess", "--keep", "broker-b", "--merge")
     fixture.until(lambda: all(fixture.users(name) == ["admin", "alice", "bob", "shop"] for name in GROUPS))

@@ -266,8 +266,7 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   ProbeTopicRetention(cluster, snapshot);
   const Status routes = FetchRoutes(cluster, snapshot.routes);
   if (routes.code() == StatusCode::kPermissionDenied) {
-    cluster.observer().ReportIncomplete(
-        "the routes are not checked, because only a super user can list the topics");
+    cluster.observer().ReportIncomplete(StrCat("the routes are not checked: ", routes.text()));
   } else if (!routes.ok()) {
     return routes;
   }

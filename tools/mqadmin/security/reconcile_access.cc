@@ -43,13 +43,17 @@ struct TableConflict {
   proto::TableVariants table;
 };
 
-void PrintConflict(Output& out, const TableConflict& conflict) {
-  const auto describe = conflict.id.table == proto::kUsersTable ? StoredUserText : StoredQuotaText;
+std::set<std::string> NamesIn(const TableConflict& conflict) {
   std::set<std::string> names;
   for (const proto::TableVariant& variant : conflict.table.variants) {
     for (const auto& [name, value] : variant.entries) names.insert(name);
   }
-  for (const std::string& name : names) {
+  return names;
+}
+
+void PrintConflict(Output& out, const TableConflict& conflict) {
+  const auto describe = conflict.id.table == proto::kUsersTable ? StoredUserText : StoredQuotaText;
+  for (const std::string& name : NamesIn(conflict)) {
     for (const proto::TableVariant& variant : conflict.table.variants) {
       const auto found = variant.entries.find(name);
       out.Row(kDifferences,
@@ -59,7 +63,17 @@ void PrintConflict(Output& out, const TableConflict& conflict) {
   }
 }
 
-Result<proto::ReconcileTableRequestHeader> ChoiceFor(const TableConflict& conflict, const Arguments& args) {
+void WarnOfDeletions(Session& session, const TableConflict& conflict, const proto::TableVariant& kept) {
+  std::vector<std::string> deleted;
+  for (const std::string& name : NamesIn(conflict)) {
+    if (!kept.entries.contains(name)) deleted.push_back(Printable(name));
+  }
+  if (!deleted.empty())
+    session.Warn(StrCat("without --merge, this deletes the ", conflict.id.table, " ", Join(deleted, ", ")));
+}
+
+Result<proto::ReconcileTableRequestHeader> ChoiceFor(Session& session, const TableConflict& conflict) {
+  const Arguments& args = session.args();
   const std::string keep = args.Text("keep");
   std::vector<std::string> holders;
   // A group's replicas may disagree. Its name then stands for the last, which differs from the controllers.
@@ -71,6 +85,7 @@ Result<proto::ReconcileTableRequestHeader> ChoiceFor(const TableConflict& confli
   if (kept == nullptr)
     return UsageError(
         StrCat("option --keep: for the ", conflict.id.table, ", choose one of ", Join(holders, ", ")));
+  if (!args.Has("merge")) WarnOfDeletions(session, conflict, *kept);
   return proto::ReconcileTableRequestHeader{conflict.id, kept->revision, args.Has("merge"),
                                             conflict.table.token};
 }
@@ -78,7 +93,7 @@ Result<proto::ReconcileTableRequestHeader> ChoiceFor(const TableConflict& confli
 Status ApplyChoices(Session& session, const Endpoint& leader, const std::vector<TableConflict>& conflicts) {
   std::vector<proto::ReconcileTableRequestHeader> choices;
   for (const TableConflict& conflict : conflicts) {
-    auto choice = ChoiceFor(conflict, session.args());
+    auto choice = ChoiceFor(session, conflict);
     if (!choice.ok()) return choice.status();
     choices.push_back(*std::move(choice));
   }
@@ -138,7 +153,9 @@ Status RunReconcileAccess(Session& session) {
   if (!conflicts.empty() || session.out().json()) session.out().TableHeader(kDifferences);
   for (const TableConflict& conflict : conflicts) PrintConflict(session.out(), conflict);
   if (conflicts.empty()) {
-    session.out().Message("no server that reaches the controllers has conflicting users or quotas");
+    session.out().Message(
+        "no server that reaches the controllers has conflicting users or quotas; mqadmin doctor checks the "
+        "others");
     return {};
   }
   if (args.Has("keep")) return ApplyChoices(session, leader, conflicts);
