@@ -188,9 +188,7 @@ ClusterAccess::Accounts ClusterAccess::FindAccounts(std::string_view name) const
   if (configured == nullptr) configured = ConfiguredUser(options_.inner_credentials, name);
   Accounts accounts{.unrestricted = ConfiguredUser(options_.recovery_user, name)};
   const auto view = shared_ == nullptr ? nullptr : shared_->view();
-  // Without a recovery account, no operator could elect the first master after a reset of the controllers.
-  if (configured != nullptr && (view == nullptr || (view->no_users_exist && !options_.recovery_user)))
-    accounts.unrestricted = configured;
+  if (configured != nullptr && view == nullptr) accounts.unrestricted = configured;
   if (view == nullptr) return accounts;
   // Only the leader can tell that the configured password has not been replaced.
   accounts.incomplete = !view->list;

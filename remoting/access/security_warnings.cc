@@ -76,8 +76,8 @@ std::string PlaintextSigners::Recent(MonoTime now) const {
 void WarnWithoutRecoveryUser(Logger& log, const AccessOptions& access) {
   if (!LacksRecoveryUser(access)) return;
   log.Warn(
-      "there is no recovery account, so no user can log in after a restart without the controllers' leader, "
-      "and resetting the controllers makes the configured passwords valid again; set recoveryUser");
+      "there is no recovery account, so nobody can log in while this server lacks the users, as after a "
+      "reset of the controllers; set recoveryUser");
 }
 
 std::string RenderRecoveryWarning(const AccessOptions& access) {

@@ -135,8 +135,6 @@ const SharedUsers::Controller* SharedUsers::FindLeader() const {
 void SharedUsers::Follow(const Controller& leader) {
   const proto::ClusterList& list = **leader.response;
   leader_seen_at_ = env_.clock().Monotonic();
-  // The first table gets until the next response to arrive, so that the first super user is not interrupted.
-  leader_lacks_users_ = list.with_users.empty() || (list_ && list_->with_users.empty());
   list_ = list;
   if (std::exchange(followed_, &leader) != &leader) {
     for (const auto& [cluster, copy] : copies_) copy->follower().SetLeader(leader.address);
@@ -149,11 +147,8 @@ void SharedUsers::Follow(const Controller& leader) {
 }
 
 void SharedUsers::Publish() {
-  View next{.list = list_, .no_users_exist = leader_lacks_users_};
-  for (const auto& [cluster, copy] : copies_) {
-    next.clusters[cluster] = {&copy->follower(), copy->users()};
-    if (copy->joined()) next.no_users_exist = false;
-  }
+  View next{.list = list_};
+  for (const auto& [cluster, copy] : copies_) next.clusters[cluster] = {&copy->follower(), copy->users()};
   view_.Set(std::move(next));
   if (started_up_ || AwaitsCopies()) return;
   started_up_ = true;

@@ -36,7 +36,6 @@ class SharedUsers final {
     std::optional<proto::ClusterList> list{};  // The last one from a leader.
     // Also has the clusters that have left the list, whose copies reset controllers may need.
     std::map<std::string, Cluster> clusters{};
-    bool no_users_exist = false;  // Neither the leader nor this process has the users of any cluster.
   };
 
   // `options` must have been resolved, have a cluster key, and outlive this object.
@@ -71,7 +70,6 @@ class SharedUsers final {
   std::vector<Controller> controllers_;
   const Controller* followed_ = nullptr;
   std::optional<proto::ClusterList> list_;
-  bool leader_lacks_users_ = false;
   MonoTime leader_seen_at_;
   LogThrottle warning_throttle_;
   std::map<std::string, std::unique_ptr<Copy>> copies_;  // By cluster. Never shrinks.

@@ -36,7 +36,9 @@ class ClusterAccessTest : public BrokerFixture {
     namesrv_.reset();
   }
   // Starts a NameServer with an embedded controller, and a standalone controller.
-  void StartServers(const net::AccessOptions& access = Enforced()) {
+  void StartServers(net::AccessOptions access = Enforced()) {
+    // No broker supplies the users.
+    access.recovery_user_json = std::exchange(access.initial_user_json, {});
     namesrv::NamesrvOptions options;
     options.kv_config_path = "/namesrv/kvConfig.json";
     options.enable_controller = true;

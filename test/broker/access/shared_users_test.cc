@@ -394,18 +394,22 @@ TEST_F(SharedUsersTest, ConfiguredUser_CountsOnlyForAClusterWithoutSharedUsers) 
   EXPECT_EQ(Call(kAdmin, kNamesrv, About("A", Code::kDeleteTopicInNamesrv)).code, kRefused);
 }
 
-TEST_F(SharedUsersTest, WithoutARecoveryAccount_ConfiguredUserCountsUntilThereAreUsers) {
+TEST_F(SharedUsersTest, WithoutARecoveryAccount_TheConfiguredPasswordStillStaysRevoked) {
   access_.recovery_user.reset();
   StartServers();
   EXPECT_TRUE(world_.log.Has("set recoveryUser"));
+  const Endpoint master = AddBroker("A");
   EXPECT_NE(Read(kAdmin, kNamesrv, Code::kGetNamesrvConfig).find(net::kNoRecoveryUserKey), std::string::npos);
   EXPECT_NE(Read(kAdmin, Leader(), Code::kGetControllerConfig).find(net::kNoRecoveryUserKey),
             std::string::npos);
-  Change(AddBroker("A"), NewAdminPassword());
+  Change(master, NewAdminPassword());
   EXPECT_EQ(CountAccepting(kAdmin), 0);
+  Kill(brokers_[0]);
   KillControllers();
   Restart(namesrv_);
   EXPECT_FALSE(Accepts(kNamesrv, kAdmin));
+  StartControllers("/empty");
+  EXPECT_EQ(CountAccepting(kAdmin), 0);
 }
 
 TEST_F(SharedUsersTest, NameServerWithoutControllers_KnowsOnlyItsConfiguration) {

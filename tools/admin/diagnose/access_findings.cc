@@ -35,9 +35,8 @@ void ExamineExposure(const std::string& where, std::map<std::string, std::string
   }
   if (config.contains(std::string(net::kNoRecoveryUserKey))) {
     findings.push_back({Severity::kWarning, where,
-                        "has no recovery account, so no user can log in after a restart without the "
-                        "controllers' leader, and "
-                        "resetting the controllers makes the configured passwords valid again",
+                        "has no recovery account, so nobody can log in while it lacks the users, as after a "
+                        "reset of the controllers",
                         "set recoveryUser on every server; mqadmin initSecurity creates one"});
   }
   if (!config.contains("bindAddress") || net::IsLoopback(config["bindAddress"])) return;
