@@ -300,6 +300,12 @@ std::unique_ptr<process::ChildProcess> StartConsole(Env& env, std::vector<std::s
   return *std::move(console);
 }
 
+// New controllers take a few seconds to accept a cluster's users, which the first master waits for.
+Duration StartupRegistrationTimeout(const BrokerOptions& options) {
+  const bool awaits_users = options.enable_controller_mode && !options.access.cluster_key_file.empty();
+  return kStartupRegistrationTimeout + std::chrono::seconds(awaits_users ? 4 : 0);
+}
+
 // Serves until a termination signal arrives. A second signal (process::kDuplicateSignalWindow) terminates the
 // process immediately.
 int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEntry> overrides) {
@@ -314,11 +320,12 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
   }
   net::WarnIfOpenToNetwork(log, options.access, options.bind_address);
   net::WarnOfExposedSecrets(*env, {options.access, options.tls, options.config_file});
+  const Duration registration_timeout = StartupRegistrationTimeout(options);
   auto broker = Broker::Start(*env, std::move(options), std::move(overrides));
   if (!broker.ok()) return Fail(log, broker.status());
   // Scripts wait for "boot success" and then start sending. Print both lines only after both servers are
   // serving and registration with the NameServers has succeeded or failed.
-  (*broker)->AwaitRegistration(kStartupRegistrationTimeout);
+  (*broker)->AwaitRegistration(registration_timeout);
   auto console = console_arguments->empty() ? nullptr : StartConsole(*env, *console_arguments, *nameserver);
   if (nameserver != nullptr) {
     if (const auto grpc = (*broker)->grpc_address())

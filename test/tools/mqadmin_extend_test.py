@@ -40,7 +40,9 @@ class GrowingFixture(Fixture):
             settings += f",enableControllerMode=true,controllerAddr={self.controller}"
         self.processes[name] = self.launch_broker(name, name, settings, self.options)
         self.addresses[name] = self.processes[name].await_broker()
-        self.until(lambda: self.call("topicRoute", "-t", name).returncode == 0)
+        master = [name, "0", self.addresses[name]]
+        self.until(lambda: any(row.split()[1:4] == master
+                               for row in self.call("clusterList").stdout.splitlines()))
         return self.addresses[name]
 
     def group(self, name, *options):
@@ -114,9 +116,11 @@ def ordinary_user_cannot_claim_the_retry_topic_of_another_group(fixture):
     status = ("topicStatus", "-t", "own", "--credentials", credentials)
     fixture.until(lambda: fixture.call(*status).returncode == 0)
     create = ("updateTopic", "-b", fixture.addresses["broker-b"], "-t", "own", "--credentials", credentials)
-    fixture.until(lambda: fixture.call(*create).returncode == 0)
+    assert "ambiguous retry topic" in fixture.run(*create, code=1).stderr
+    fixture.run("deleteSubGroup", "-c", CLUSTER, "-g", "team_own")
+    fixture.run(*create)
     fixture.send_everywhere("own")
-    assert len(set(fixture.resume("own", "team"))) < len(set(fixture.resume("own"))) == 40
+    assert len(set(fixture.resume("own", "team"))) == len(set(fixture.resume("own"))) == 40
 
 
 @case
