@@ -224,7 +224,7 @@ Result<ClusterAccess::Accounts> ClusterAccess::Authenticate(const Authenticator:
   Accounts accounts = FindAccounts(name);
   std::vector<UserRef*> candidates = {&accounts.unrestricted};
   for (auto& [cluster, user] : accounts.by_cluster) candidates.push_back(&user);
-  // Only one is verified, so that a namesake in another cluster does not count as a failed login.
+  // Only one is verified, so that the same name in another cluster does not count as a failed login.
   UserRef best;
   bool enabled = false;
   bool super_user = false;

@@ -76,7 +76,7 @@ std::string PlaintextSigners::Recent(MonoTime now) const {
 void WarnWithoutRecoveryUser(Logger& log, const AccessOptions& access) {
   if (!LacksRecoveryUser(access)) return;
   log.Warn(
-      "there is no recovery account, so nobody can log in while this server lacks the users, as after a "
+      "there is no recovery account, so no user can log in while this server lacks the users, as after a "
       "reset of the controllers; set recoveryUser");
 }
 

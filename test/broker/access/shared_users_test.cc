@@ -297,7 +297,7 @@ TEST_F(SharedUsersTest, NormalUser_NeedsAnAcl_EvenWithoutAuthorization) {
   EXPECT_EQ(Call(kAlice, Leader(), About("A", Code::kReconcileClusterTable)).code, kRefused);
 }
 
-TEST_F(SharedUsersTest, FailureLimit_CountsWrongPasswords_ButNotNamesakes) {
+TEST_F(SharedUsersTest, FailureLimit_CountsWrongPasswords_ButNotUsersOfOtherClusters) {
   StartServers();
   AddBroker("A");
   Change(AddBroker("B"), NewAdminPassword());

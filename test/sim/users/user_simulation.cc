@@ -44,7 +44,7 @@ class UserRun final {
           kEpisodes[(step == KeyStep::kAdd ? seed_ / 2 : random().Next()) % std::size(kEpisodes)];
       StrAppend(summary, " ", episode.name);
       BeginKeyStep(step);
-      users_->AwaitChange();  // The other changes of its round are probably under way.
+      users_->AwaitChange();  // The other changes of its round are probably in flight.
       cluster_.world().log.Add(StrCat("episode ", episode.name));
       (this->*episode.run)();
       ConnectAllExcept({});
@@ -163,7 +163,7 @@ class UserRun final {
 
   // --- faults
 
-  // Nobody can reach a leader until the controllers have replaced one that is the victim.
+  // No server can reach a leader until the controllers have replaced one that is the victim.
   void Disconnect(const Node& victim) {
     cluster_.world().log.Add(StrCat("the fault strikes ", victim.name()));
     for (const Node* server : servers_) {

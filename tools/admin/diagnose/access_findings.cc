@@ -35,7 +35,7 @@ void ExamineExposure(const std::string& where, std::map<std::string, std::string
   }
   if (config.contains(std::string(net::kNoRecoveryUserKey))) {
     findings.push_back({Severity::kWarning, where,
-                        "has no recovery account, so nobody can log in while it lacks the users, as after a "
+                        "has no recovery account, so no user can log in while it lacks the users, as after a "
                         "reset of the controllers",
                         "set recoveryUser on every server; mqadmin initSecurity creates one"});
   }
