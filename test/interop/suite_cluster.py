@@ -161,6 +161,7 @@ class Cluster:
         pairs = [self.broker('ours', 'load-a', 0), self.broker('ours', 'load-b', 0)]
         for pair in pairs:
             create_topic(pair.broker, 'Load')
+        until(lambda: route(self.address, 'Load'), 20, 'the topic has a route')
         until(lambda: len(route(self.address, 'Load')['brokerDatas']) == 2, 20, 'both serve the topic')
         jobs = {
             name: self.context.peer(name).begin(
