@@ -54,7 +54,8 @@ Result<proto::Revision> OutcomeOfChange(const Result<proto::Command>& reply) {
 
 }  // namespace
 
-ClusterTables::ClusterTables(Dependencies deps) : deps_(deps) {
+ClusterTables::ClusterTables(Dependencies deps)
+    : deps_(std::move(deps)), restored_(deps_.env.files().Exists(deps_.restored_marker)) {
   for (SharedTable* table : {&deps_.users, &deps_.quotas}) {
     if (!table->local()) Follow(*table);
   }
@@ -72,7 +73,8 @@ void ClusterTables::Follow(SharedTable& table) {
                                        table.key(),
                                        deps_.identity.address,
                                        deps_.identity.name,
-                                       on_polled});
+                                       on_polled,
+                                       restored_});
 }
 
 void ClusterTables::RecordPoll(Followed& followed, bool unsupported) {
@@ -85,7 +87,17 @@ void ClusterTables::RecordPoll(Followed& followed, bool unsupported) {
   followed.failing_since = answered ? kNever : std::min(followed.failing_since, now);
   followed.unobtainable.store(!answered && now - followed.failing_since >= kUnobtainableAfter);
   if (answered || followed.unobtainable.load()) followed.polled.store(true);
+  RemoveRestoredMarker();
   on_polled_();
+}
+
+// The marker must not outlast the restored contents, or later changes of the group would count as outdated.
+void ClusterTables::RemoveRestoredMarker() {
+  const auto settled = [](const Followed& followed) {
+    return followed.table.local() || followed.table.joined();
+  };
+  if (restored_ && std::ranges::all_of(followed_, settled))
+    restored_ = !deps_.env.files().Remove(deps_.restored_marker).ok();
 }
 
 void ClusterTables::SetLeader(const Endpoint& leader) {
@@ -99,6 +111,7 @@ void ClusterTables::SetMaster(bool master) {
 
 void ClusterTables::UseLocalTables() {
   for (Followed& followed : followed_) followed.table.SetLocal(true);
+  RemoveRestoredMarker();
   on_polled_();
 }
 

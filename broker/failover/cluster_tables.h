@@ -28,6 +28,7 @@ class ClusterTables final {
     SharedTable& users;
     SharedTable& quotas;
     bool enforces_access = false;
+    std::string restored_marker{};  // The path of store::StoreFile::kRestored.
   };
   explicit ClusterTables(Dependencies deps);
 
@@ -68,12 +69,14 @@ class ClusterTables final {
   };
   void Follow(SharedTable& table);
   void RecordPoll(Followed& followed, bool unsupported);
+  void RemoveRestoredMarker();
   void ProposeNext();
   Async<Done> Propose(QueuedChange& change);
   // kUnavailable: nothing has changed, and another attempt may succeed.
   Async<proto::Revision> ProposeOnce(QueuedChange& change);
 
   Dependencies deps_;
+  bool restored_;                  // The marker exists.
   std::deque<Followed> followed_;  // Constant after construction.
   std::optional<Endpoint> leader_;
   Task on_polled_;

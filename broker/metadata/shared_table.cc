@@ -10,6 +10,7 @@ SharedTable::SharedTable(Env& env, const BrokerOptions& options, std::string_vie
     : version_(env.clock(), options, TableVersion::Counter::kWallClock),
       log_(env.log()),
       name_(name),
+      replica_group_(options.broker_name),
       copy_code_(copy_code),
       key_(name == proto::kUsersTable ? options.access.cluster_key : std::nullopt),
       local_(!options.enable_controller_mode || (name == proto::kUsersTable && !key_)) {}
@@ -38,7 +39,8 @@ proto::RevisionHistory SharedTable::history() const {
   if (origin.joined()) return *origin.copied;
   proto::ClusterTable table{Export(), origin.copied.value_or(proto::RevisionHistory())};
   if (key_ && table.entries.empty() && !origin.modified) return {};
-  // Groups with the same contents get the same revision. Encrypting keeps it from revealing a password.
+  table.history.groups.insert(replica_group_);
+  // Replicas with the same contents get the same revision. Encrypting keeps it from revealing a password.
   const std::string contents = proto::EncodeBody(table);
   const std::string branch = StrCat(Crc32(key_ ? key_->Encrypt(contents) : contents));
   table.history.head.branch = branch;

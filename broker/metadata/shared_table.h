@@ -76,6 +76,7 @@ class SharedTable : public ReplicatedTable, public net::TableCopy {
  private:
   Logger& log_;
   const std::string_view name_;
+  const std::string replica_group_;
   const int32_t copy_code_;
   const std::optional<net::ClusterKey> key_;
   std::atomic<bool> local_;

@@ -112,10 +112,9 @@ Result<EntryChange> UserTable::PlanPut(const User& user) const {
 Status UserTable::Change(const EntryChange& change) {
   UserRef after;
   if (!change.value.empty()) {
-    const auto stored = proto::DecodeBody<proto::StoredUser>(change.value);
-    auto user = stored.ok() ? net::FromStoredUser(*stored) : stored.status();
+    auto user = net::DecodeUser(change.value);
     if (!user.ok()) return user.status();
-    after = std::make_shared<const User>(*std::move(user));
+    after = *std::move(user);
   }
   UserRef before;
   {
@@ -149,14 +148,13 @@ proto::TableEntries UserTable::Export() const {
 }
 
 Status UserTable::Import(const proto::ClusterTable& table) {
-  std::vector<proto::StoredUser> users;
+  Entries entries;
   for (const auto& [name, json] : table.entries) {
-    auto stored = proto::DecodeBody<proto::StoredUser>(json);
-    // The parser's text could quote the password.
-    if (!stored.ok()) return {StatusCode::kCorrupt, StrCat("the user '", Printable(name), "' is invalid")};
-    users.push_back(*std::move(stored));
+    auto user = net::DecodeUser(json);
+    if (!user.ok()) return user.status().Annotate(Printable(name));
+    entries[name] = {*std::move(user), json.size()};
   }
-  const Status replaced = Replace(users, {{table.history}}).status();
+  const Status replaced = Replace(std::move(entries), {{table.history}}).status();
   if (replaced.ok()) Flush({});
   return replaced;
 }
@@ -183,16 +181,16 @@ std::vector<CopyStep> UserTable::CopyFrom(const CopySource& source) {
 Result<bool> UserTable::Install(std::string_view snapshot) {
   const auto table = DecryptUsers(*key(), snapshot);
   if (!table.ok()) return table.status();
-  return Replace(table->users, {table->origin, table->data_version});
-}
-
-Result<bool> UserTable::Replace(const std::vector<proto::StoredUser>& users, const Source& source) {
   Entries entries;
-  for (const proto::StoredUser& stored : users) {
+  for (const proto::StoredUser& stored : table->users) {
     auto user = net::FromStoredUser(stored);
     if (!user.ok()) return user.status();
     entries[stored.name] = {std::make_shared<const User>(*std::move(user)), proto::EncodeBody(stored).size()};
   }
+  return Replace(std::move(entries), {table->origin, table->data_version});
+}
+
+Result<bool> UserTable::Replace(Entries entries, const Source& source) {
   const std::vector<UserRef> before = List();
   {
     const MutexLock lock(mutex_);

@@ -74,7 +74,7 @@ class UserTable final : public SharedTable {
   std::string Snapshot() const override;
   Result<bool> Install(std::string_view snapshot) override;
   Status ApplyRecord(std::string_view operation, std::string_view body) override;
-  Result<bool> Replace(const std::vector<proto::StoredUser>& users, const Source& source);
+  Result<bool> Replace(Entries entries, const Source& source);
   UserRef FindLocked(std::string_view name) const ORBITMQ_REQUIRES(mutex_);
 
   Dependencies deps_;

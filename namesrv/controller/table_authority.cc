@@ -228,7 +228,7 @@ void TableAuthority::ProposeNext() {
   bool needs_barrier = false;
   for (auto& [id, followers] : followers_) {
     if (consensus.ready()) AdoptOffer(id, followers);
-    if (consensus.ready()) MergeEqualOffer(id, followers);
+    if (consensus.ready()) SupersedeOffer(id, followers);
     for (const auto& [connection, follower] : followers)
       needs_barrier |= !follower.poll.joined && last_committed_proposal_ <= follower.proposals_before;
   }
@@ -260,12 +260,12 @@ void TableAuthority::AdoptOffer(const Id& id, Followers& followers) {
                         {"server", Printable(newest->poll.server)},
                         {"revision", Printable(newest->poll.revision.ToString())}});
   Propose({*newest->offer, id, {}, true});
-  // If the table does not fit, MergeEqualOffer finds a conflict, or else the next offer gets the error.
+  // If the table does not fit, SupersedeOffer finds a conflict, or else the next offer gets the error.
   if (deps_.consensus.ready() && record == nullptr) newest->offer.reset();
 }
 
 // Copies with separate histories do not conflict if they have the same entries.
-void TableAuthority::MergeEqualOffer(const Id& id, Followers& followers) {
+void TableAuthority::SupersedeOffer(const Id& id, Followers& followers) {
   const TableRecord* record = deps_.records.Find(id);
   for (auto& [connection, follower] : followers) {
     if (record == nullptr || !follower.offer || follower.offer_compared) continue;

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -88,9 +89,12 @@ class TableAuthority final {
   void AnswerPolls(const Id& id, Followers& followers);
   void AnswerCommittedChanges();
 
+  // The replica groups that may have a newer copy than `offer`, but have no master that polls.
+  static std::set<std::string> AbsentGroups(const proto::ClusterTable& offer, const Followers& followers);
+
   void ProposeNext();
   void AdoptOffer(const Id& id, Followers& followers);
-  void MergeEqualOffer(const Id& id, Followers& followers);
+  void SupersedeOffer(const Id& id, Followers& followers);
   void EncryptWithCurrentKey();
   void Enqueue(PendingChange change);
   void ProposeChange(PendingChange change);

@@ -52,11 +52,9 @@ class SharedUsers::Copy final : public TableCopy {
   Status Import(const proto::ClusterTable& table) override {
     Users imported;
     for (const auto& [name, json] : table.entries) {
-      const auto stored = proto::DecodeBody<proto::StoredUser>(json);
-      auto user = stored.ok() ? FromStoredUser(*stored) : stored.status();
-      // The parser's text could quote the password.
-      if (!user.ok()) return {StatusCode::kCorrupt, StrCat("the user '", Printable(name), "' is invalid")};
-      imported[name] = std::make_shared<const User>(*std::move(user));
+      auto user = DecodeUser(json);
+      if (!user.ok()) return user.status().Annotate(Printable(name));
+      imported[name] = *std::move(user);
     }
     table_ = table;
     users_ = std::make_shared<const Users>(std::move(imported));

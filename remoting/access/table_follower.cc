@@ -69,7 +69,7 @@ void TableFollower::Poll() {
   proto::Command request = proto::MakeRequest(
       proto::RequestCode::kPollClusterTable,
       proto::PollTableRequestHeader{deps_.id, history.head, deps_.server, deps_.broker_name, master_,
-                                    deps_.copy.joined(), last_response_});
+                                    deps_.copy.joined(), last_response_, deps_.restored});
   if (last_response_ == copy_state::kUnknown) {
     request.body.emplace_back(
         proto::EncodeBody(proto::ClusterTable{EncryptEntries(deps_.key, deps_.copy.Export()), history}));

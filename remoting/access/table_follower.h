@@ -55,6 +55,7 @@ class TableFollower final {
     std::string broker_name{};
     // Called after each poll. Its argument is whether the controllers lack the request, as Apache's do.
     UniqueFunction<void(bool unsupported)> on_polled{};
+    bool restored = false;  // The server has started from a backup.
   };
   explicit TableFollower(Dependencies deps);
 

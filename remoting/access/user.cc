@@ -16,6 +16,14 @@ Result<User> FromStoredUser(const proto::StoredUser& stored) {
   return user;
 }
 
+Result<UserRef> DecodeUser(std::string_view json) {
+  const auto stored = proto::DecodeBody<proto::StoredUser>(json);
+  if (!stored.ok()) return Status(StatusCode::kCorrupt, "invalid user record");
+  auto user = FromStoredUser(*stored);
+  if (!user.ok()) return user.status();
+  return std::make_shared<const User>(*std::move(user));
+}
+
 UserRef SuperUserOf(const proto::SessionCredentials& configured) {
   return std::make_shared<const User>(
       User{.name = configured.access_key, .password = configured.secret_key, .super_user = true});

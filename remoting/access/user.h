@@ -26,6 +26,8 @@ using UserRef = std::shared_ptr<const User>;
 proto::StoredUser ToStoredUser(const User& user);
 // kCorrupt: the ACL is invalid.
 Result<User> FromStoredUser(const proto::StoredUser& stored);
+// Decodes a proto::StoredUser. Errors: kCorrupt, with a text that never quotes `json`.
+Result<UserRef> DecodeUser(std::string_view json);
 UserRef SuperUserOf(const proto::SessionCredentials& configured);
 // Views of the passwords that are valid now. `user` is null if there is no such user.
 Authenticator::Passwords PasswordsOf(const User* user, const Clock& clock);

@@ -24,6 +24,7 @@ void RevisionHistory::Advance(const std::string& branch) {
 
 void RevisionHistory::Supersede(const RevisionHistory& other) {
   for (const auto& [name, number] : other.branches) branches[name] = std::max(branches[name], number);
+  groups.insert(other.groups.begin(), other.groups.end());
 }
 
 ORBITMQ_BODY_CODEC(ClusterList)

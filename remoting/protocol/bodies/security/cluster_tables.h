@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,8 +40,10 @@ struct RevisionHistory {
   void Supersede(const RevisionHistory& other);
 
   std::map<std::string, int64_t> branches{};  // The last number on each.
+  std::set<std::string> groups{};             // The replica groups known to share the table.
   Revision head{};
-  ORBITMQ_FIELDS(RevisionHistory, ORBITMQ_OPTIONAL(branches), ORBITMQ_REQUIRED(head))
+  ORBITMQ_FIELDS(RevisionHistory, ORBITMQ_OPTIONAL(branches), ORBITMQ_OPTIONAL(groups),
+                 ORBITMQ_REQUIRED(head))
 };
 
 // How a broker's table relates to the cluster's.
@@ -87,11 +90,12 @@ struct PollTableRequestHeader {
   std::string server{};       // Identifies the sender to people.
   std::string broker_name{};  // Empty for a NameServer or controller.
   bool master = false;
-  bool joined = false;  // The revision came from the controllers.
-  std::string state{};  // The last response. The leader delays one that would be the same.
+  bool joined = false;    // The revision came from the controllers.
+  std::string state{};    // The last response. The leader delays one that would be the same.
+  bool restored = false;  // The copy comes from a backup that has just been restored.
   ORBITMQ_FIELDS(PollTableRequestHeader, ORBITMQ_INHERITED(id), ORBITMQ_INHERITED(revision),
                  ORBITMQ_REQUIRED(server), ORBITMQ_OPTIONAL(broker_name), ORBITMQ_OPTIONAL(master),
-                 ORBITMQ_OPTIONAL(joined), ORBITMQ_OPTIONAL(state))
+                 ORBITMQ_OPTIONAL(joined), ORBITMQ_OPTIONAL(state), ORBITMQ_OPTIONAL(restored))
 };
 
 // The response to POLL_CLUSTER_TABLE, and to CHANGE_CLUSTER_TABLE, where kBehind means that nothing changed.
