@@ -358,7 +358,7 @@ Status BrokerProcess::Listen() {
 
 Status BrokerProcess::StartGrpcEndpoint() {
   auto endpoint = grpc::GrpcEndpoint::Start(
-      {env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_, replica_->routes,
+      {env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_, *stats_, replica_->routes,
        *replica_->rpc, replica_->deps.tls, *server_, access_.get(), KindOfRequest,
        [this] { return role_view_.isolated(); },
        [this] { return role_view_.awaits_controllers() || tables_.users->lacks_copy(); }},
@@ -456,7 +456,8 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
                                                                   .store = *store_,
                                                                   .ha = *ha_,
                                                                   .parked_requests = *parked_requests_,
-                                                                  .role_view = role_view_});
+                                                                  .role_view = role_view_,
+                                                                  .stats = *stats_});
   CreateHandlers(std::move(overrides));
   listeners_ready_.store(true);
   tables_.topics->OnChange([this] {

@@ -41,14 +41,14 @@ bool RequestDispatcher::IsServedWhileIsolated(const HandlerRow& row, const net::
 void RequestDispatcher::Dispatch(const HandlerRow& row, Executor* executor, net::ServerRequest request) {
   if ((role_view_.isolated() || role_view_.awaits_controllers()) &&
       !IsServedWhileIsolated(row, request.principal().get()) && !BugInjected(Bug::kServeWhileIsolated)) {
-    return ReplyError(
-        request, proto::ResponseCode::kServiceNotAvailable,
-        role_view_.isolated()
-            ? "this broker is isolated from its replica group; use another broker"
-            : "this broker has not reached the controllers since it started; use another broker");
+    return Reject(row, request,
+                  {proto::ResponseCode::kServiceNotAvailable,
+                   role_view_.isolated()
+                       ? "this broker is isolated from its replica group; use another broker"
+                       : "this broker has not reached the controllers since it started; use another broker"});
   }
   if (StoresMessages(row.rule) && replica_.role.stopping()) {
-    return ReplyError(request, proto::ResponseCode::kServiceNotAvailable, "the broker is shutting down");
+    return Reject(row, request, {proto::ResponseCode::kServiceNotAvailable, "the broker is shutting down"});
   }
   if (quotas_->has_quotas() && !AdmitWithinQuotas(quotas_, row.request, request)) return;
   if (IsForControllers(row)) return row.run(handlers_, std::move(request));
@@ -99,7 +99,13 @@ void RequestDispatcher::ServeAsNonMaster(const HandlerRow& row, Executor* execut
   if (row.rule == RoleRule::kPull && state == RoleView::State::kSlave) {
     return replica_.redirector.Handle(std::move(request), *std::move(rejection), run);
   }
-  ReplyError(request, rejection->code, std::move(rejection->remark));
+  Reject(row, request, *std::move(rejection));
+}
+
+void RequestDispatcher::Reject(const HandlerRow& row, net::ServerRequest& request,
+                               RequestRejection rejection) {
+  if (row.rule == RoleRule::kSend) replica_.deps.stats.RecordSendFailure();
+  ReplyError(request, rejection.code, std::move(rejection.remark));
 }
 
 }  // namespace orbitmq::broker

@@ -31,6 +31,7 @@ class RequestDispatcher final {
  private:
   bool IsServedWhileIsolated(const HandlerRow& row, const net::Principal* sender) const;
   bool IsForControllers(const HandlerRow& row) const;
+  void Reject(const HandlerRow& row, net::ServerRequest& request, RequestRejection rejection);
   void Run(const HandlerRow& row, net::ServerRequest request);
   void ServeAsNonMaster(const HandlerRow& row, Executor* executor, net::ServerRequest request);
 

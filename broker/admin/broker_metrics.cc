@@ -32,6 +32,12 @@ MetricLabels LabelsOf(const KeyParts& key_parts) {
           {"is_system", BoolLabel(IsSystemTopic(key_parts.topic) || IsSystemGroup(key_parts.group))}};
 }
 
+int64_t ReplicasRequiredForSends(const store::AckPolicy& policy) {
+  if (policy.controller_mode) return policy.in_sync_min;
+  if (policy.in_sync == 1) return 1;
+  return policy.adaptive ? policy.in_sync_min : std::max(policy.in_sync, policy.in_sync_min);
+}
+
 }  // namespace
 
 MetricLabels BrokerMetrics::Labels(MetricLabels more) const {
@@ -117,6 +123,16 @@ void BrokerMetrics::AddTraffic(Exposition& scrape) const {
   scrape.Family("rocketmq_broker_put_latency_us", Type::kSummary,
                 "Time from receiving a send request to responding, in microseconds.");
   scrape.Sample(Labels({}), deps_.stats.put_us());
+  scrape.Family(
+      "rocketmq_broker_recent_put_latency_ms", Type::kGauge,
+      "Percentiles of the send latency over the last 30 to 60 seconds, in milliseconds; 0 without sends.");
+  for (const auto& [percentile, quantile] : {std::pair("50", 0.5), {"99", 0.99}, {"99.9", 0.999}})
+    scrape.Sample(Labels({{"percentile", percentile}}), deps_.stats.RecentPutMillis(quantile));
+  scrape.Family(
+      "rocketmq_broker_send_failures_total", Type::kCounter,
+      "Total number of sends, over any protocol, that were rejected or not confirmed because of a fault "
+      "in the cluster. Invalid, denied and throttled sends are not counted.");
+  scrape.Sample(Labels({}), static_cast<int64_t>(deps_.stats.send_failure_count()));
 }
 
 // As in Apache, only the series of popped messages have the label is_retry (interop suite "metrics").
@@ -254,13 +270,20 @@ void BrokerMetrics::AddReplication(Exposition& scrape) const {
   scrape.Family("rocketmq_ha_in_sync_brokers", Type::kGauge,
                 "Number of in-sync replicas, including the master.");
   scrape.Sample(Labels({}), int64_t{status.in_sync_count});
+  scrape.Family("rocketmq_ha_required_brokers", Type::kGauge,
+                "Number of in-sync replicas, including the master, that a send needs in order to succeed.");
+  scrape.Sample(Labels({}), ReplicasRequiredForSends(ToAckPolicy(*deps_.options.Get())));
   scrape.Family("rocketmq_ha_replicated_offset", Type::kGauge,
                 "Log offset up to which the required number of slaves have the log, in bytes.");
   scrape.Sample(Labels({}), status.replicated.value);
   const auto per_replica = [&](const char* name, const char* help, auto value) {
     scrape.Family(name, Type::kGauge, help);
+    // The port changes with each connection, so slaves that share a host are numbered instead.
+    std::map<std::string, int> count_by_host;
     for (const HaReplica& replica : status.replicas) {
-      scrape.Sample(Labels({{"replica", replica.address}}), int64_t{value(replica)});
+      std::string host = replica.address.substr(0, replica.address.rfind(':'));
+      if (const int count = ++count_by_host[host]; count > 1) StrAppend(host, "#", count);
+      scrape.Sample(Labels({{"replica", host}}), int64_t{value(replica)});
     }
   };
   per_replica("rocketmq_ha_replica_acked_offset", "Log offset that the slave has acknowledged, in bytes.",

@@ -48,6 +48,7 @@ class ElectedRole final : public RolePolicy {
   void PollNow() { link_.PollNow(); }
   std::shared_ptr<const EpochHistory> history() const { return files_.history(); }
   const ControllerView& view() const { return view_; }
+  MonoTime leader_seen_at() const { return link_.leader_seen_at(); }
   bool awaits_consumer_groups() const { return initial_groups_.pending(); }
 
  private:

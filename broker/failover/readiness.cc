@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/failover/readiness.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -14,15 +15,28 @@ namespace {
 
 constexpr Duration kReadinessPollInterval = std::chrono::milliseconds(250);
 constexpr Duration kLogEndQueryTimeout = std::chrono::seconds(3);
+constexpr Duration kReplicationReviewInterval = std::chrono::seconds(1);
+// Gives a healthy slave time to connect to a new master and to rejoin the in-sync set.
+constexpr Duration kOutOfSyncGrace = std::chrono::seconds(5);
+// Shorter than the grace period, so that the death of the master never makes a slave unready.
+constexpr Duration kMasterSightingValidity = std::chrono::seconds(3);
+// Longer than a failover or a lost query, so that neither makes an out-of-sync slave ready.
+constexpr Duration kMasterGoneAfter = std::chrono::seconds(10);
 
 }  // namespace
 
 void Readiness::Poll() {
   const ReplicaDependencies& deps = context_.deps;
   CHECK_ON(deps.loop);
-  if (WhyNotReady().empty() || context_.role.stopping()) return;
-  if (elected_ == nullptr) QueryMasterLogEnd();
-  poll_ = deps.loop.PostAt(deps.env.clock().Monotonic() + kReadinessPollInterval, [this] { Poll(); });
+  if (context_.role.stopping()) return;
+  const MonoTime now = deps.env.clock().Monotonic();
+  if (joined_) {
+    ReviewReplication(now);
+  } else if (!WhyNotReady().empty() && elected_ == nullptr) {
+    QueryMasterLogEnd();
+  }
+  poll_ = deps.loop.PostAt(now + (joined_ ? kReplicationReviewInterval : kReadinessPollInterval),
+                           [this] { Poll(); });
 }
 
 std::string_view Readiness::WhyNotReady() {
@@ -35,7 +49,8 @@ std::string_view Readiness::WhyNotReady() {
   if (state == RoleState::kSteppedDown) return "another broker is the master";
   if (const std::string_view reason = joined_ ? "" : WhyNotJoined(); !reason.empty()) return reason;
   joined_ = true;
-  return context_.deps.role_view.isolated() ? "isolated from its replica group" : "";
+  if (context_.deps.role_view.isolated()) return "isolated from its replica group";
+  return state == RoleState::kMaster ? std::string_view() : out_of_sync_reason_;
 }
 
 std::string_view Readiness::WhyNotJoined() const {
@@ -54,7 +69,9 @@ std::string_view Readiness::WhyNotInSync() const {
   const HaSlaveStatus slave = deps.ha.status().slave;
   if (slave.state != HaSlaveState::kFollowing) return "not replicating from a master";
   constexpr std::string_view kBehind = "catching up with the master";
+  if (deps.store.replication().ackable() < master_.log_ends.front()) return kBehind;
   if (elected_ == nullptr) {
+    if (joined_) return {};
     // With haMasterAddress and no NameServer, the slave does not know where to send the query.
     if (deps.nameservers.empty()) return {};
     return master_log_end_ && deps.store.watermarks().appended >= *master_log_end_ ? std::string_view()
@@ -85,6 +102,48 @@ void Readiness::QueryMasterLogEnd() {
   context_.rpc->Call(*master, net::BareRequest(proto::RequestCode::kGetBrokerRuntimeInfo),
                      kLogEndQueryTimeout,
                      net::ExpectBody<proto::KVTable>(lifetime_.Guard(std::move(on_response))));
+}
+
+void Readiness::ReviewReplication(MonoTime now) {
+  if (context_.role.state() == RoleState::kMaster) out_of_sync_reason_ = {};
+  if (context_.role.state() != RoleState::kSlave) {
+    master_ = {};
+    return;
+  }
+  const std::string address = context_.replicas.Get()->master;
+  const int32_t epoch = elected_ == nullptr ? 0 : elected_->view().epoch;
+  if (address != master_.address || epoch != master_.epoch) master_ = {.address = address, .epoch = epoch};
+  // Controllers replace a dead master within the grace period, so they vouch for one that this slave cannot
+  // reach. NameServers list a dead master for much longer.
+  if (elected_ != nullptr && !address.empty() && !master_.denies_role)
+    master_seen_at_ = std::max(master_seen_at_, elected_->leader_seen_at());
+  const std::string_view reason = WhyNotInSync();
+  if (reason.empty() || now - master_seen_at_ > kMasterGoneAfter) out_of_sync_reason_ = {};
+  if (reason.empty() || now - master_seen_at_ > kMasterSightingValidity) {
+    master_.behind_since.reset();
+  } else if (!master_.behind_since) {
+    master_.behind_since = now;
+  } else if (now - *master_.behind_since >= kOutOfSyncGrace) {
+    out_of_sync_reason_ = reason;
+  }
+  QueryMasterStatus();
+}
+
+// The replication connection cannot tell a dead master from a blocked port, and does not carry the log's end.
+void Readiness::QueryMasterStatus() {
+  const auto master = ParseEndpoint(master_.address);
+  if (query_in_flight_ || !master.ok()) return;
+  query_in_flight_ = true;
+  auto on_response = [this, address = master_.address](const Result<proto::HARuntimeInfo>& status) {
+    query_in_flight_ = false;
+    if (address != master_.address) return;
+    master_.denies_role = status.ok() && !status->master;
+    if (!status.ok() || !status->master) return;
+    master_seen_at_ = context_.deps.env.clock().Monotonic();
+    master_.log_ends = {master_.log_ends.back(), LogOffset{status->master_commit_log_max_offset}};
+  };
+  context_.rpc->Call(*master, net::BareRequest(proto::RequestCode::kGetBrokerHaStatus), kLogEndQueryTimeout,
+                     net::ExpectBody<proto::HARuntimeInfo>(lifetime_.Guard(std::move(on_response))));
 }
 
 }  // namespace orbitmq::broker

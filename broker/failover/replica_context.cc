@@ -42,7 +42,7 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
                  [this](const Endpoint& nameserver, Completion<Done> allowed) {
                    policy->MayRegister(nameserver, std::move(allowed));
                  }}),
-      relay({deps.env, deps.loop, deps.identity, replicas, *rpc, role.role_view()}),
+      relay({deps.env, deps.loop, deps.identity, replicas, *rpc, role.role_view(), deps.stats}),
       redirector(deps.loop, replicas, *rpc) {
   replicas.OnChange([this](const ReplicaView& before, const ReplicaView& now) {
     // The master's replication address is available only from the response to a registration.

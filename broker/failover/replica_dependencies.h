@@ -11,6 +11,7 @@
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
 #include "broker/standby/role_view.h"
+#include "broker/stats/broker_stats.h"
 
 namespace orbitmq::broker {
 
@@ -35,6 +36,7 @@ struct ReplicaDependencies {
   HaService& ha;
   ParkedRequests& parked_requests;
   RoleView& role_view;
+  BrokerStats& stats;
 };
 
 }  // namespace orbitmq::broker

@@ -11,6 +11,7 @@
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/routing/topic_routes.h"
+#include "broker/stats/broker_stats.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker::grpc {
@@ -24,6 +25,7 @@ struct GrpcContext {
   const TopicTable& topics;
   const GroupTable& groups;
   LimitRegistry& limits;
+  BrokerStats& stats;
   TopicRoutes& routes;
   net::RpcClient& server_rpc;                     // Acts as this broker, never for a client.
   std::shared_ptr<net::TlsContext> outgoing_tls;  // Null means plaintext.

@@ -93,6 +93,16 @@ proto::Command SendRequestOf(const Submission& submission, const TopicQueue& que
   return request;
 }
 
+// Counts a send that fails because no master could be found or reached. A master counts its own rejections.
+void CountIfUnreachable(const GrpcContext& context, const Status& failure) {
+  const StatusCode code = failure.code();
+  const bool no_response =
+      failure.wire_code() < 0 &&
+      (code == StatusCode::kUnavailable || code == StatusCode::kTimeout || code == StatusCode::kUnknown);
+  if (no_response || failure.wire_code() == static_cast<int>(Code::kHaNotAvailable))
+    context.stats.RecordSendFailure();
+}
+
 Async<pb::SendResultEntry> Submit(ClientSession& session, net::GrpcRequest& rpc, Submission submission) {
   const ProducedMessage& message = submission.message;
   const Result<TopicQueue> chosen = message.group ? QueueOfMessageGroup(submission.layout, *message.group)
@@ -154,7 +164,10 @@ Async<pb::SendMessageResponse> SendMessage(ClientSession& session, net::GrpcRequ
   if (!messages.ok()) co_return messages.status();
   auto lookup = session.cluster().FindTopic(topic.name);
   const Result<TopicLayoutRef> layout = co_await lookup;
-  if (!layout.ok()) co_return layout.status();
+  if (!layout.ok()) {
+    CountIfUnreachable(session.context(), layout.status());
+    co_return layout.status();
+  }
   session.ReportNamespace(topic, {});
   for (const ProducedMessage& message : *messages) {
     const pb::MessageType declared = (*layout)->type;
@@ -180,6 +193,7 @@ Async<pb::SendMessageResponse> SendMessage(ClientSession& session, net::GrpcRequ
     response.entries.push_back(last.ok() ? *last
                                          : pb::SendResultEntry{ToClientStatus(last.status()), message.id});
   }
+  if (!last.ok()) CountIfUnreachable(session.context(), last.status());
   response.status = CombinedStatus<pb::SendResultEntry>(response.entries);
   co_return response;
 }

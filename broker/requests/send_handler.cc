@@ -186,8 +186,9 @@ void SendHandler::Handle(net::ServerRequest request) {
   // The topic is not on disk yet. Handle the request again when it is.
   request.Retain();
   deps_.topics.WhenDurable([this, request = std::move(request)](Result<Done> saved) mutable {
-    if (!saved.ok()) return Reject(request, RejectionOf(saved.status(), 0));
-    Handle(std::move(request));
+    if (saved.ok()) return Handle(std::move(request));
+    deps_.stats.RecordSendFailure();
+    Reject(request, RejectionOf(saved.status(), 0));
   });
 }
 
@@ -471,6 +472,10 @@ void SendHandler::OnAppended(net::ServerRequest& request, store::AppendResult re
                              PendingResponse& pending) {
   if (BugInjected(Bug::kAckRejected) && !result.ok()) result = store::AppendReceipt{};
   if (result.ok()) return ReplyStored(request, *result, pending, ResponseCode::kSuccess);
+  if (result.status().code() != StatusCode::kInvalidArgument &&
+      result.status().reason() != Reason::kLightQueueQuota) {
+    deps_.stats.RecordSendFailure();
+  }
   // In controller mode the next master may not have the message, so do not return a status that clients treat
   // as success.
   if (const auto* stored = result.unconfirmed();

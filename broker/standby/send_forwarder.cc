@@ -19,6 +19,12 @@ bool IsForwarded(const net::ServerRequest& request) {
   return (request.command().flag & proto::kFlagForwarded) != 0;
 }
 
+bool IsProducerSend(const net::ServerRequest& request) {
+  const int32_t code = request.command().code;
+  return code == proto::RequestCode::kSendMessage || code == proto::RequestCode::kSendMessageV2 ||
+         code == proto::RequestCode::kSendBatchMessage;
+}
+
 // The RpcClient signs the request as this broker, which is a super user. The master must apply the rights and
 // the address of the original sender instead, and must not believe a sender who was never authenticated.
 void SetOriginalSender(const net::ServerRequest& request, proto::ExtFields& fields) {
@@ -80,6 +86,7 @@ void SendForwarder::OnResponse(const JobRef& job, Result<proto::Command> reply) 
     const StatusCode code = reply.status().code();
     const bool never_sent = code == StatusCode::kUnavailable || code == StatusCode::kTimeout;
     if (never_sent) return Retry(job);
+    if (IsProducerSend(job->request)) deps_.stats.RecordSendFailure();
     return ReplyError(job->request, ResponseCode::kSystemError,
                       StrCat("forwarded to the new master, which did not respond: ", reply.status().text()));
   }
@@ -91,6 +98,7 @@ void SendForwarder::OnResponse(const JobRef& job, Result<proto::Command> reply) 
 void SendForwarder::Retry(const JobRef& job) {
   const MonoTime now = deps_.env.clock().Monotonic();
   if (now + kRetryInterval >= job->deadline) {
+    if (IsProducerSend(job->request)) deps_.stats.RecordSendFailure();
     return ReplyError(job->request, ResponseCode::kSystemBusy, std::string(kRejectedBySlave));
   }
   job->timer = deps_.loop.PostAt(now + kRetryInterval, [this, job] { Forward(job); });

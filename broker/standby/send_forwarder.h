@@ -5,6 +5,7 @@
 
 #include "broker/standby/replica_group.h"
 #include "broker/standby/role_view.h"
+#include "broker/stats/broker_stats.h"
 #include "common/env/env.h"
 #include "common/env/lifetime.h"
 #include "remoting/rpc/rpc_client.h"
@@ -33,6 +34,7 @@ class SendForwarder final {
     ReplicaGroup& replicas;
     net::RpcClient& rpc;
     const RoleView& role_view;
+    BrokerStats& stats;
   };
   explicit SendForwarder(Dependencies deps) : deps_(deps) {}
 

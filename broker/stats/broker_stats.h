@@ -83,6 +83,10 @@ class BrokerStats final {
   // Records a stored send and its latency.
   void RecordPut(const TopicEntry& topic, const Stored& stored, Duration took);
   void RecordPutFailure() { put_failed_.Add(); }
+  // Records a send that failed through no fault of its client, whether or not it reached the store. Invalid,
+  // denied and throttled sends do not count, and neither does an error that another broker has returned.
+  void RecordSendFailure() { send_failures_.Add(); }
+  uint64_t send_failure_count() const { return send_failures_.value(); }
   // Records messages that were acknowledged but not stored again, because of the topic's dedup.window.
   void RecordDuplicates(std::string_view topic, int64_t messages) {
     Count("TOPIC_DEDUP_NUMS", topic, messages);
@@ -176,6 +180,7 @@ class BrokerStats final {
   Counter put_;
   Counter put_bytes_;
   Counter put_failed_;
+  Counter send_failures_;
   Counter delivered_;
   Counter get_found_;
   Counter get_miss_;

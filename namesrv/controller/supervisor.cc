@@ -32,6 +32,8 @@ constexpr int kHandoverBackOffDoublingsMax = 3;
 // A handover has helped if the master does not have the same fault within this time.
 constexpr Duration kHandoverHelpedAfter = std::chrono::seconds(30);
 
+constexpr std::string_view kOperatorElection = "requested by an operator at ";
+
 net::Response RejectionResponse(const Status& rejection) {
   const int32_t code =
       rejection.wire_code() >= 0 ? rejection.wire_code() : ResponseCode::kControllerNotLeader;
@@ -59,6 +61,15 @@ bool HasWorkingMaster(const GroupState& group) {
   const auto master = group.heartbeats.find(group.record.master);
   return master != group.heartbeats.end() && master->second.alive() &&
          !master->second.ResignedFrom(group.record.epoch);
+}
+
+// Whether an election is part of normal operation, such as a rolling restart.
+bool IsPlannedElection(const GroupState& group, std::string_view reason) {
+  if (group.record.epoch == 0 || reason.starts_with(kOperatorElection)) return true;
+  // A master may exit before the handover, which changes the reason but not its last heartbeat.
+  const auto master = group.heartbeats.find(group.record.master);
+  return master != group.heartbeats.end() &&
+         master->second.state.ineligible_reason == proto::kIneligibleShuttingDown;
 }
 
 }  // namespace
@@ -98,6 +109,7 @@ void Supervisor::StepDown() {
 bool Supervisor::RunElections() {
   struct Decided {
     GroupRecord before;
+    bool planned = false;
     std::string reason;
   };
   std::vector<GroupRecord> next;
@@ -110,12 +122,13 @@ bool Supervisor::RunElections() {
       auto elected = Elect(group, election.successor);
       if (!elected.ok()) return;
       next.push_back(*std::move(elected));
-      decided.push_back({group.record, std::move(election.reason)});
+      decided.push_back({group.record, IsPlannedElection(group, election.reason), election.reason});
     });
   }
   if (next.empty()) return false;
   deps_.consensus.Propose(GroupRecords::Command(next), [this, next, decided](const Result<Done>& committed) {
     for (size_t i = 0; committed.ok() && i < next.size(); ++i) {
+      if (!decided[i].planned) ++failover_counts_[next[i].name];
       OnElected(decided[i].before, next[i], decided[i].reason);
     }
   });
@@ -424,7 +437,7 @@ void Supervisor::ElectMaster(net::ServerRequest request) {
       response.remark = StrCat("broker ", id, " is already the master");
       return request.Reply(std::move(response));
     }
-    BeginHandover(*record, id, StrCat("requested by an operator at ", request.peer()->remote().host));
+    BeginHandover(*record, id, StrCat(kOperatorElection, request.peer()->remote().host));
   }
   election_requests_.push_back({std::move(request), header->broker_name,
                                 designates ? header->broker_id : kNoBroker,
@@ -445,6 +458,7 @@ void Supervisor::CleanBrokers(net::ServerRequest request) {
                               {{"broker", record.name}, {"remaining", uint64_t{record.replicas.size()}}});
          handovers_.erase(record.name);
          handover_series_.erase(record.name);
+         if (record.replicas.empty()) failover_counts_.erase(record.name);
          masterless_reasons_.erase(record.name);
          return net::Response{};
        }});
@@ -468,6 +482,15 @@ void Supervisor::AddMetrics(Exposition& scrape) const {
   scrape.Family("rocketmq_controller_elections_total", Type::kCounter,
                 "Number of master elections that this controller has completed since it started.");
   scrape.Sample({}, election_count_);
+  scrape.Family(
+      "rocketmq_controller_failovers_total", Type::kCounter,
+      "Number of elections in which this controller replaced a master that had failed or was unfit. "
+      "Shutdowns and elections that an operator requested are not counted.");
+  for (const auto& [broker, record] : deps_.records.all()) {
+    const auto count = failover_counts_.find(broker);
+    scrape.Sample({{"cluster", record.cluster}, {"broker_name", broker}},
+                  count == failover_counts_.end() ? int64_t{0} : count->second);
+  }
   if (!leads) return;
   const auto family = [&](std::string_view name, std::string_view help, auto value) {
     scrape.Family(name, Type::kGauge, help);

@@ -117,6 +117,7 @@ class Supervisor final {
   std::map<std::string, std::string> masterless_reasons_;  // The last logged reason, by group.
   MonoTime next_scan_;
   int64_t election_count_ = 0;
+  std::map<std::string, int64_t> failover_counts_;  // Unplanned elections, by group.
 };
 
 }  // namespace orbitmq::controller

@@ -7,6 +7,7 @@
 #include "broker/grpc/limits.h"
 #include "broker/grpc/refreshing_cache.h"
 #include "test/grpc/grpc_fixture.h"
+#include "test/sim/raw_client.h"
 
 namespace orbitmq::broker::grpc {
 namespace {
@@ -123,6 +124,28 @@ TEST_F(GrpcClusterTest, Sends_SpreadOverAllBrokers_AndAvoidOneThatHangs) {
   }
   EXPECT_EQ(failures, 1);
   network_.RemoveAllFaults();
+}
+
+TEST_F(GrpcClusterTest, SendToAnUnreachableMaster_CountsAsAFailure_ButAnInvalidOneDoesNot) {
+  BrokerOptions options = WithGrpc();
+  options.metrics.exporter = net::MetricsExporter::kProm;
+  Start(options);
+  StartSlave(SecondBroker());
+  CreateTopicAtSecond(1, "+message.type=NORMAL");
+  const auto app = NewApp();
+  network_.Reject(kSlave);
+  EXPECT_NE(app->Send(NewMessage("")), Code::kOk);
+  EXPECT_NE(app->Send(NewMessage("m")), Code::kOk);
+  sim::SimHost host{"scraper", "10.0.0.78", 78, {}};
+  sim::SimEnv env(scheduler_, network_, host, log_);
+  const auto io = env.NewExecutor({"io", ExecutorKind::kIo});
+  {
+    sim::RawClient scraper(scheduler_, env, *io, {kBrokerIp, 5557});
+    scraper.Send("GET /metrics HTTP/1.0\r\n\r\n");
+    const std::string& page = scraper.received();
+    EXPECT_EQ(page.substr(page.find('}', page.find("send_failures_total{")), 4), "} 1\n");
+  }
+  io->Stop();
 }
 
 TEST_F(GrpcClusterTest, NameServerHangs_KnownTopicsKeepWorking) {

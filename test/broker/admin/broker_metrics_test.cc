@@ -146,9 +146,8 @@ TEST_F(BrokerMetricsTest, Replication_MasterReportsEachSlave_SlaveReportsItself)
   EXPECT_EQ(Value(page, Series("rocketmq_ha_in_sync_brokers")), "2");
   const std::string end = Value(page, Series("rocketmq_store_watermark_offset", "watermark=\"appended\""));
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replicated_offset")), end);
-  const size_t at = page.find("replica=\"10.0.0.2:");
-  ASSERT_NE(at, std::string::npos) << page;
-  const std::string replica = page.substr(at, page.find('"', at + 9) + 1 - at);
+  EXPECT_EQ(Value(page, Series("rocketmq_ha_required_brokers")), "1");
+  const std::string replica = "replica=\"10.0.0.2\"";
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_acked_offset", replica)), end);
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_lag_bytes", replica)), "0");
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_lag_ms", replica)), "0");
@@ -201,11 +200,14 @@ TEST_F(BrokerMetricsTest, Readiness_LaggingSlaveAndStoppingMaster_AreNotReady) {
 
   // The master now waits for its lagging slave before it closes its ports.
   for (int i = 0; i < 40; ++i) ASSERT_EQ(Send({.body = filler}).code, ResponseCode::kSuccess);
-  EXPECT_EQ(Probe("/readyz", kLaggingIp), "200 ok\n") << "a slave that has joined stays ready";
+  EXPECT_EQ(Probe("/readyz", kLaggingIp), "200 ok\n") << "a brief lag is normal";
+  Run(seconds(8));
+  EXPECT_EQ(Probe("/readyz", kLaggingIp), "503 catching up with the master\n");
   EXPECT_EQ(Probe("/readyz"), "200 ok\n");
   broker_->Shutdown(seconds(10), [](const Result<Done>&) {});
   EXPECT_EQ(Probe("/readyz"), "503 shutting down\n");
-  Run(seconds(15));
+  Run(seconds(20));
+  EXPECT_EQ(Probe("/readyz", kLaggingIp), "200 ok\n") << "without a master, the slave serves the consumers";
   env.MarkKilled();
   slave->reset();
   env.FinishKill(sim::SimEnv::Loss::kProcess);
@@ -280,9 +282,33 @@ TEST_F(BrokerMetricsTest, FailedSync_ShowsInMetrics) {
   EXPECT_EQ(Value(page, Series("rocketmq_store_writable")), "0");
   EXPECT_EQ(Value(page, Series("rocketmq_store_failed")), "1");
   EXPECT_EQ(Value(page, Series("rocketmq_broker_put_failed_total")), "1");
+  EXPECT_EQ(Value(page, Series("rocketmq_broker_send_failures_total")), "1");
   EXPECT_EQ(Probe("/healthz"), "200 ok\n");
   EXPECT_EQ(Probe("/readyz"), "200 ok\n") << "the broker still serves consumers";
   Crash();
+}
+
+TEST_F(BrokerMetricsTest, SendFailures_CountUnconfirmedSends_ButNotAClientsMistakes) {
+  BrokerOptions options = WithExporter();
+  options.broker_role = BrokerRole::kSyncMaster;
+  Start(options);
+  ASSERT_EQ(Send({.body = ""}).code, ResponseCode::kSystemError);
+  ASSERT_EQ(Send({.topic = "not valid"}).code, ResponseCode::kInvalidParameter);
+  EXPECT_EQ(Value(Get(), Series("rocketmq_broker_send_failures_total")), "0");
+  ASSERT_EQ(Send().code, ResponseCode::kSlaveNotAvailable);
+  EXPECT_EQ(Value(Get(), Series("rocketmq_broker_send_failures_total")), "1");
+  EXPECT_EQ(Value(Get(), Series("rocketmq_ha_required_brokers")), "2");
+}
+
+TEST_F(BrokerMetricsTest, RecentLatency_ForgetsOldSends) {
+  BrokerOptions options = WithExporter();
+  options.flush_disk_type = store::FlushMode::kSync;
+  Start(options);
+  ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  const std::string series = Series("rocketmq_broker_recent_put_latency_ms", "percentile=\"99\"");
+  EXPECT_GT(std::stod(Value(Get(), series)), 0);
+  Run(seconds(65));
+  EXPECT_EQ(std::stod(Value(Get(), series)), 0);
 }
 
 TEST_F(BrokerMetricsTest, PortInUse_FailsStartupAndNamesTheOption) {
