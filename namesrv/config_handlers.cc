@@ -123,11 +123,15 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
 
 net::Response ConfigHandlers::GetOptions(const net::ServerRequest&) const {
   NamesrvOptions options = *options_.Get();
+  // Identifies the embedded controller, which reports its other options itself.
+  const std::string controller_identity =
+      StrCat("controllerDLegerPeers=", options.controller.peers,
+             "\ncontrollerDLegerSelfId=", options.controller.self_id, "\n");
   // The TLS options and most access options are omitted, because they reveal the location of keys.
   return net::BodyResponse(
       RenderProperties({NamesrvOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
                         LimitOptionTable(LimitScope::kServer).Bind(options.limits)}) +
-      net::RenderAccessMode(options.access) +
+      (options.enable_controller ? controller_identity : "") + net::RenderAccessMode(options.access) +
       (options.has_controllers() ? net::RenderRecoveryWarning(options.access) : "") +
       net::RenderSecurityWarnings(env_, {options.access, options.tls, options.config_file}));
 }

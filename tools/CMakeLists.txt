@@ -66,6 +66,8 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/replica_findings.cc
     admin/diagnose/retention_findings.cc
     admin/diagnose/secret_findings.cc
+    admin/diagnose/stop_check.cc
+    admin/diagnose/stop_rules.cc
     admin/diagnose/timer_findings.cc
     admin/diagnose/unsaved_settings.cc
     admin/query/cluster/broker_details.cc

@@ -12,6 +12,7 @@ orbitmq_test(NAME mqadmin_test
     admin/diagnose/master_switch_test.cc
     admin/diagnose/retention_findings_test.cc
     admin/diagnose/secret_findings_test.cc
+    admin/diagnose/stop_rules_test.cc
     admin/text/trace_record_test.cc
     json/json_value_test.cc
     mqadmin/cli/tls_choice_test.cc
@@ -34,6 +35,10 @@ orbitmq_script_test(NAME big_store_slice LABEL e2e
   COMMAND Python3::Interpreter "${PROJECT_SOURCE_DIR}/bench/big_store.py"
           --build "${PROJECT_BINARY_DIR}" --slice
   TARGETS mqbroker store_bench mqperf)
+orbitmq_script_test(NAME mqadmin_can_stop LABEL e2e
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_can_stop_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker)
 orbitmq_test_program(NAME group_member SRCS group_member.cc LIBS OrbitMQ::client)
 orbitmq_script_test(NAME mqadmin_program LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_program_test.py"

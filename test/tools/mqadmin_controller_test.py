@@ -172,6 +172,7 @@ def single_controller_is_only_a_hint(fixture):
     findings = fixture.findings()
     assert [severity for severity, text in findings if "1 voting controller" in text] == ["hint"], findings
     assert not [text for _, text in findings if "in sync" in text or "master is" in text], findings
+    assert "0 of 1 voting controller" in fixture.run("canStop", "-b", fixture.controller, code=5).stdout
 
 
 @case
@@ -253,13 +254,17 @@ def static_slave_becomes_ready_with_its_master_and_stays_ready(fixture):
     def start(key, more):
         fixture.launch(key, "mqbroker", f"--data-dir={fixture.workdir}/{key}", "-n=" + fixture.namesrv,
                        "--set=listenPort=0,brokerIP1=127.0.0.1,brokerIP2=127.0.0.1,bindAddress=127.0.0.1,"
-                       f"brokerName=static,{more}").await_boot()
+                       f"brokerName=static,{more}")
+        fixture.addresses[key] = fixture.processes[key].await_broker()
 
     start("slave", "brokerId=1,brokerRole=SLAVE")
     fixture.await_unready("slave", "not replicating from a master")
     start("master", f"haListenPort={free_ports(1)}")
     for key in ("master", "slave"):
         fixture.await_ready(key)
+    slave, master = (fixture.addresses[key] for key in ("slave", "master"))
+    fixture.run("canStop", "-b", slave, "--wait", 20)
+    assert "switchMaster" in fixture.run("canStop", "-b", master, code=5).stdout
     fixture.stop_server("master")
     fixture.run("health", "--ready", fixture.metrics["slave"])
     fixture.stop_server("slave")

@@ -245,7 +245,7 @@ Status FetchRoutes(Cluster& cluster, std::vector<RoutedTopic>& routes) {
 
 }  // namespace
 
-Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
+Result<ClusterSnapshot> CollectServers(Cluster& cluster) {
   ClusterSnapshot snapshot{.collected_ms = cluster.env().clock().WallMillis()};
   proto::ClusterInfo view;
   bool responded = false;
@@ -261,6 +261,13 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   }
   ProbeBrokers(cluster, snapshot.brokers);
   snapshot.quorums = ProbeQuorums(cluster, snapshot.brokers);
+  return snapshot;
+}
+
+Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
+  auto servers = CollectServers(cluster);
+  if (!servers.ok()) return servers;
+  ClusterSnapshot snapshot = *std::move(servers);
   ProbeExtensions(cluster, snapshot);
   ProbeAccess(cluster, snapshot);
   ProbeTopicRetention(cluster, snapshot);

@@ -9,5 +9,7 @@ namespace orbitmq::tools {
 
 // Queries every server. An unreachable server is part of the snapshot, unless no NameServer responds.
 Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster);
+// The first part of CollectSnapshot: fills only `name_servers`, `brokers`, `lost` and `quorums`.
+Result<ClusterSnapshot> CollectServers(Cluster& cluster);
 
 }  // namespace orbitmq::tools

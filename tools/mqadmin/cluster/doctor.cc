@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// The doctor command (an OrbitMQ extension): checks every server and reports problems with their remedies.
+// The commands that examine the whole cluster (OrbitMQ extensions): doctor reports problems with their
+// remedies, and canStop tells whether the cluster can do without a server.
 #include <algorithm>
+#include <chrono>
+#include <vector>
 
 #include "common/base/strings.h"
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/cluster_findings.h"
+#include "tools/admin/diagnose/stop_check.h"
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/session/session.h"
 
@@ -54,6 +58,51 @@ Status RunDoctor(Session& session) {
           StrCat(Pluralize(errors, "error"), errors == 1 ? " was found" : " were found")};
 }
 
+// Repeats the check until the answer is yes or `wait` has passed, and returns the last result. Errors are
+// retried too, because the server that was restarted before this one may still be starting.
+Result<std::vector<StopVerdict>> AwaitCanStop(Session& session, const Endpoint& server, Duration wait) {
+  constexpr Millis kRecheckInterval{500};
+  const MonoTime deadline = session.env().clock().Monotonic() + wait;
+  while (true) {
+    auto verdicts = CheckStop(session.cluster(), server);
+    std::string obstacle(verdicts.status().text());
+    if (verdicts.ok()) {
+      const auto refusal = std::ranges::find(*verdicts, false, &StopVerdict::can_stop);
+      if (refusal == verdicts->end()) return verdicts;
+      obstacle = refusal->reason;
+    }
+    if (session.env().clock().Monotonic() >= deadline) return verdicts;
+    session.ReportProgress(StrCat("waiting: ", obstacle));
+    if (!session.Wait(kRecheckInterval)) return verdicts;
+    session.BeginRound();
+  }
+}
+
+Status RunCanStop(Session& session) {
+  const auto server = ParseEndpoint(session.args().Text("server"));
+  if (!server.ok()) return server.status();
+  const std::chrono::seconds wait(session.args().Number("wait", 0));
+  if (wait.count() < 0) return UsageError("--wait must not be negative");
+  const auto verdicts = AwaitCanStop(session, *server, wait);
+  session.ClearProgress();
+  if (!verdicts.ok()) return verdicts.status();
+  const bool can_stop = std::ranges::all_of(*verdicts, &StopVerdict::can_stop);
+  Output& out = session.out();
+  out.Field("canStop", can_stop, StrCat(server->ToString(), can_stop ? " can stop" : " cannot stop now"));
+  out.JsonField("roles", Json::ArrayOf(*verdicts));
+  for (const StopVerdict& verdict : *verdicts) {
+    out.Line(StrCat("  ", verdict.role, ": ", verdict.reason));
+    for (const std::string& problem : verdict.problems) out.Line(StrCat("    ", problem));
+  }
+  if (!can_stop) session.ReportNegativeResult();
+  return {};
+}
+
+constexpr CliOption kCanStop[] = {
+    {"b", "server", ValueKind::kAddress, Need::kRequired, "address of a broker, NameServer or controller"},
+    {"", "wait", ValueKind::kInt, Need::kOptional,
+     "keep checking for up to this many seconds until it can stop"}};
+
 constexpr CommandSpec kDoctorCommands[] = {
     {"doctor",
      "Clusters",
@@ -62,6 +111,8 @@ constexpr CommandSpec kDoctorCommands[] = {
      "mqadmin doctor",
      ServerRequirement::kNameServer,
      RunDoctor},
+    {"canStop", "Clusters", "Check whether the cluster keeps working if a server stops now", kCanStop,
+     "mqadmin canStop -b 127.0.0.1:10911", ServerRequirement::kNameServer, RunCanStop},
 };
 
 }  // namespace

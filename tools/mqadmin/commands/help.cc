@@ -97,7 +97,7 @@ constexpr char kNoAdjusting[] = ".ad l\n";
 
 constexpr char kExitCodes[] =
     R"(exit codes: 0 success, 1 failure, 2 usage error, 3 server unreachable, 4 permission denied,
-5 negative result (explainAccess: denied; drainBroker: not safe to stop)
+5 negative result (explainAccess: denied; canStop, drainBroker: not safe to stop)
 )";
 
 std::string_view NeedName(Need need) {
