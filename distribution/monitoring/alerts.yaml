@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# Prometheus alert rules for OrbitMQ. They expect scrape jobs whose names begin with "orbitmq".
+# Prometheus alert rules for OrbitMQ. They expect scrape jobs whose names begin with "orbitmq", and a
+# scrape_interval of at most 15 seconds.
 # The annotation `runbook` is a path in OrbitMQ's documentation.
 groups:
   - name: orbitmq-availability
+    interval: 15s
     rules:
       - alert: OrbitMQServerDown
         expr: up{job=~"orbitmq.*"} == 0
@@ -23,6 +25,36 @@ groups:
         annotations:
           summary: "The replica group {{ $labels.broker_name }} has no master and accepts no messages."
           runbook: docs/operating/alerts.md#orbitmqnomaster
+
+      # The errors of a single failover leave the range before the alert is due.
+      - alert: OrbitMQSendsFailing
+        expr: >
+          sum by (cluster, node_id) (rate(rocketmq_broker_send_failures_total[1m]))
+          > 0.1 * sum by (cluster, node_id) (rate(rocketmq_broker_put_latency_us_count[1m]))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Sends to {{ $labels.node_id }} are failing: {{ $value | printf \"%.2f\" }} per second."
+          runbook: docs/operating/alerts.md#orbitmqsendsfailing
+
+      # Only masters report these. The range bridges an election, and max() ignores a deposed master.
+      - alert: OrbitMQTooFewInSyncReplicas
+        expr: >
+          max by (cluster, node_id) (
+            last_over_time(rocketmq_ha_in_sync_brokers[30s])
+            - last_over_time(rocketmq_ha_required_brokers[30s])) < 0
+        for: 45s
+        labels: {severity: critical}
+        annotations:
+          summary: "The replica group {{ $labels.node_id }} has fewer in-sync replicas than sends need."
+          runbook: docs/operating/alerts.md#orbitmqtoofewinsyncreplicas
+
+      - alert: OrbitMQRepeatedElections
+        expr: round(sum by (cluster, broker_name) (increase(rocketmq_controller_failovers_total[10m]))) >= 3
+        labels: {severity: critical}
+        annotations:
+          summary: "The master of {{ $labels.broker_name }} has failed {{ $value }} times in ten minutes."
+          runbook: docs/operating/alerts.md#orbitmqrepeatedelections
 
       - alert: OrbitMQNoControllerLeader
         expr: max by (job) (rocketmq_controller_leader) == 0
@@ -45,6 +77,14 @@ groups:
         annotations:
           summary: "A replica of {{ $labels.broker_name }} is down, disconnected or lagging."
           runbook: docs/operating/alerts.md#orbitmqreplicaoutofsync
+
+      - alert: OrbitMQClusterTableStale
+        expr: max by (job, instance) (rocketmq_cluster_table_age_seconds) > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The server {{ $labels.instance }} may have outdated users and quotas."
+          runbook: docs/operating/alerts.md#orbitmqclustertablestale
 
   - name: orbitmq-storage
     rules:

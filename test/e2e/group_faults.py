@@ -12,7 +12,7 @@ import signal
 import time
 
 from harness import eventually
-from harness.network import BLACKHOLE_MAC, NETWORK, Hub, execute
+from harness.network import BLACKHOLE_MAC, BROKER_PORT, NETWORK, Hub, execute
 
 # This routing table sends everything to a gateway that does not exist, so the sender sees no error.
 VOID_TABLE, VOID_GATEWAY = 9, f"{NETWORK}.254"
@@ -84,6 +84,18 @@ def blackholed(sources, targets):
 def blackholed_broker(group, machine):
     host = machine.broker_host
     return blackholed([host], [other for other in group.hosts() if other is not host])
+
+
+@contextlib.contextmanager
+def blocked_replication(group):
+    """No broker reaches another's replication port. The group cannot survive this, so it is not in FAULTS."""
+    rule = f"ipproto {TCP} dport {BROKER_PORT + 1} blackhole"
+    began = time.monotonic()
+    for machine in group.machines:
+        machine.broker_host.ip([f"rule add {rule}"])
+    yield began
+    for machine in group.machines:
+        machine.broker_host.ip([f"rule del {rule}"])
 
 
 @contextlib.contextmanager

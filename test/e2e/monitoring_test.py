@@ -17,6 +17,7 @@ import sys
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 from feature_load import BROKER_SETTINGS, FeatureLoad
+from group_faults import blocked_replication, killed
 from harness import Sandbox, eventually, isolate, run_in_order, wire
 from harness.certificates import make_certificates
 from harness.cluster import Group
@@ -32,6 +33,15 @@ VARIABLES = {"$cluster": "DefaultCluster", "$broker": ".*", "$topic": ".*", "$gr
 SMALL_STORE = ("mappedFileSizeCommitLog=1048576", "mappedFileSizeConsumeQueue=20000", "maxHashSlotNum=1000",
                "maxIndexNum=4000", "maxMessageSize=500000")
 UPDATE_CONSUMER_OFFSET, UPDATE_BROKER_CONFIG = 15, 25
+
+
+def accelerated(rules):
+    """Ranges must still span several scrapes, and the servers' own timing does not shrink."""
+    for old, new in (("interval: 15s", ""), ("[1m]", "[3s]"), ("[30s]", "[2s]"), ("for: 45s", "for: 1s"),
+                     ("failovers_total[10m]", "failovers_total[1h]"), (") > 30", ") > 4"), (" * 60", "")):
+        assert old in rules, f"the rules no longer contain {old}"
+        rules = rules.replace(old, new)
+    return re.sub(r"\b(\d+)m\b", r"\1s", rules)
 
 
 class Monitored:
@@ -50,8 +60,7 @@ class Monitored:
             f"tls.server.keyPath={self.certificates}/server.key"))
         targets = [target for machine in self.group.machines
                    for target in (f"{machine.broker_name}:5557", f"{machine.namesrv_name}:5558")]
-        rules = re.sub(r"\b(\d+)m\b", r"\1s", RULES.read_text()).replace(" * 60", "")
-        self.prometheus = Prometheus(sandbox, programs, targets, rules)
+        self.prometheus = Prometheus(sandbox, programs, targets, accelerated(RULES.read_text()))
 
     def await_alert(self, name, text, meanwhile=lambda: None):
         def check():
@@ -113,6 +122,8 @@ def dashboard_has_data_and_dead_letters_alert(cluster):
         empty = [query for query in queries if not cluster.prometheus.query(substituted(query))]
         assert queries and not empty, f"these queries return no data: {empty}"
 
+    execute(cluster.mqadmin, "updateQuota", "-n", cluster.group.namesrv, "-c", "DefaultCluster", "-t", "plain",
+            "--sendMessages", 100_000)
     load = FeatureLoad(cluster.group, cluster.mqadmin)
     try:
         cluster.await_alert("OrbitMQDeadLetters", "push failed to process messages of plain")
@@ -158,12 +169,30 @@ def dead_slave_alerts(cluster):
     cluster.await_no_alerts()
 
 
+def blocked_replication_alerts(cluster):
+    """A kill causes the first failover, because the controllers delay their third handover."""
+    group = cluster.group
+
+    def send():
+        with wire.Connection(group.master.broker) as connection:
+            connection.call(*wire.send_request("plain", b"0", {}))
+
+    group.await_healthy()
+    with killed(group, group.master):
+        group.await_successor(group.master)
+    group.await_healthy()
+    with blocked_replication(group):
+        for name in ("OrbitMQSendsFailing", "OrbitMQTooFewInSyncReplicas", "OrbitMQRepeatedElections"):
+            cluster.await_alert(name, "broker-a", meanwhile=send)
+
+
 def lost_quorum_alerts(cluster):
     """From here on the master cannot change, as it otherwise would when its disk is full."""
     cluster.group.await_healthy()
     for machine in cluster.group.machines[1:]:
         machine.namesrv_process.kill()
     cluster.await_alert("OrbitMQNoControllerLeader", "orbitmq")
+    cluster.await_alert("OrbitMQClusterTableStale", f"{cluster.group.master.broker_name}:5557")
 
 
 def filling_disk_alerts(cluster):
@@ -195,8 +224,8 @@ def every_alert_was_provoked(cluster):
 
 CASES = (rules_are_valid_and_have_runbooks, healthy_cluster_raises_no_alert,
          dashboard_has_data_and_dead_letters_alert, growing_lag_alerts_once, nearly_reached_limit_alerts,
-         dead_slave_alerts, lost_quorum_alerts, filling_disk_alerts, expiring_certificate_alerts,
-         dead_master_alerts, every_alert_was_provoked)
+         dead_slave_alerts, blocked_replication_alerts, lost_quorum_alerts, filling_disk_alerts,
+         expiring_certificate_alerts, dead_master_alerts, every_alert_was_provoked)
 
 
 def main():
