@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/env/log_throttle.h"
 #include "remoting/http/limits.h"
 
 namespace orbitmq::net {
@@ -106,6 +107,7 @@ struct HttpServer::Core {
   std::map<uint64_t, std::unique_ptr<Session>> sessions;
   uint64_t next_id = 1;
   bool closed = false;
+  LogThrottle rejection_log;
 };
 
 // One client connection.
@@ -164,7 +166,7 @@ class HttpServer::Session final : public ConnectionEvents {
     if (core->probe) {
       if (auto response = core->probe(request.path)) return Respond(request, *std::move(response));
     }
-    if (!listed_) return Respond({.error_status = 403, .head_only = request.head_only, .path = {}}, {});
+    if (!listed_) return RejectUnlisted(*core, request);
     handler_running_ = true;
     (void)core->worker.Post([weak = core_, id = id_, request = std::move(request)]() mutable {
       const auto alive = weak.lock();
@@ -179,6 +181,19 @@ class HttpServer::Session final : public ConnectionEvents {
             found->second->Respond(request, std::move(response));
           });
     });
+  }
+  void RejectUnlisted(Core& core, const HttpRequest& request) {
+    const std::string address = connection_->remote().host;
+    // Prometheus shows only the status code, so the remedy must be in the log too.
+    if (core.rejection_log.Allows(core.env.clock())) {
+      core.env.log().Warn(
+          "rejected a metrics request; to allow it, add the address to metricsAllowedAddresses",
+          {{"address", address}});
+    }
+    Respond(
+        {.head_only = request.head_only, .path = {}},
+        {.status = 403,
+         .body = StrCat("Forbidden: add ", address, " to metricsAllowedAddresses and restart the server\n")});
   }
   void Respond(const HttpRequest& request, HttpResponse response) {
     if (request.error_status != 0) {

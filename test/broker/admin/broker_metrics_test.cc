@@ -172,7 +172,7 @@ TEST_F(BrokerMetricsTest, Readiness_WithoutNameServer_GivesUnlistedAddressesOnly
   Run(seconds(30));
   EXPECT_EQ(Probe("/healthz"), "200 ok\n");
   EXPECT_EQ(Probe("/readyz"), "503 not registered with a NameServer\n");
-  EXPECT_EQ(Probe("/metrics"), "403 Forbidden\n");
+  EXPECT_TRUE(Probe("/metrics").starts_with("403 Forbidden: add "));
 }
 
 TEST_F(BrokerMetricsTest, Readiness_LaggingSlaveAndStoppingMaster_AreNotReady) {
