@@ -582,6 +582,9 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
 
 Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options,
                                               std::vector<ConfigEntry> overrides) {
+  const Status restored =
+      RestoreChangedOptions(env, OptionFilesOf(options), BindBrokerOptions(options), overrides);
+  if (!restored.ok()) return restored;
   if (Status resolved = ResolveDefaults(env.identity(), options); !resolved.ok()) return resolved;
   if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
   if (const auto warning = AdvertisedAddressWarning(options, env.identity())) env.log().Warn(*warning);

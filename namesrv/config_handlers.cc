@@ -104,9 +104,8 @@ net::Response ConfigHandlers::UpdateOptions(const net::ServerRequest& request) {
   for (const std::string& warning : report.warnings) StrAppend(reply.remark, warning, "; ");
   if (next.config_file.empty()) {
     StrAppend(reply.remark, "effective only until restart: the NameServer was started without -c");
-  } else if (Status written = WriteChangedOptions(env_.files(), next.config_file, tables, *entries);
+  } else if (Status written = WriteChangedOptions(env_.files(), OptionFilesOf(next), tables, *entries);
              written.code() == StatusCode::kPermissionDenied) {
-    // A service can often read its configuration file but not write it.
     StrAppend(reply.remark, "effective only until restart, unless you add it to ", next.config_file,
               ", which this NameServer cannot write: ", written.text());
   } else if (!written.ok()) {
@@ -141,7 +140,11 @@ net::Response ConfigHandlers::GetUnsavedOptions(const net::ServerRequest&) const
   NamesrvOptions restart;
   return net::UnsavedConfigResponse(
       env_.files(), changes_,
-      {running.config_file, BindNamesrvOptions(running), BindNamesrvOptions(restart)});
+      {OptionFilesOf(running), BindNamesrvOptions(running), BindNamesrvOptions(restart)});
+}
+
+OptionFiles OptionFilesOf(const NamesrvOptions& options) {
+  return {options.config_file, DirectoryOf(options.KvConfigPath()) + "/changed_namesrv_options.properties"};
 }
 
 }  // namespace orbitmq::namesrv

@@ -35,4 +35,6 @@ class ConfigHandlers final {
   OptionChanges changes_;
 };
 
+OptionFiles OptionFilesOf(const NamesrvOptions& options);
+
 }  // namespace orbitmq::namesrv

@@ -225,6 +225,9 @@ class NamesrvProcess final : public Namesrv {
 }  // namespace
 
 Result<std::unique_ptr<Namesrv>> Namesrv::Start(Env& env, NamesrvOptions options) {
+  const Status restored =
+      RestoreChangedOptions(env, OptionFilesOf(options), BindNamesrvOptions(options), options.overrides);
+  if (!restored.ok()) return restored;
   if (options.external_listen_port != 0 && options.external_listen_port == options.listen_port) {
     return Status(StatusCode::kInvalidArgument,
                   StrCat("name server: the external port must differ from the main port, ",

@@ -16,6 +16,7 @@
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/unsaved_config_reply.h"
+#include "store/api/store_files.h"
 #include "store/log/tail_backup.h"
 
 namespace orbitmq::broker {
@@ -61,6 +62,10 @@ std::string FormatUptime(Millis up) {
 }
 
 }  // namespace
+
+OptionFiles OptionFilesOf(const BrokerOptions& options) {
+  return {options.config_file, store::PathOf(options.store_path_root_dir, store::StoreFile::kChangedOptions)};
+}
 
 void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   auto entries = ParseProperties(request.command().body, "UPDATE_BROKER_CONFIG");
@@ -139,8 +144,8 @@ Status BrokerAdmin::WriteConfigFile(std::span<const ConfigEntry> entries, std::s
     remark = StrCat(remark, "effective only until restart: the broker was started without -c");
     return {};
   }
-  Status written = WriteChangedOptions(deps_.env.files(), file, BindBrokerOptions(options), entries);
-  // A broker that runs as a system service often has read-only access to its configuration file.
+  Status written =
+      WriteChangedOptions(deps_.env.files(), OptionFilesOf(options), BindBrokerOptions(options), entries);
   if (written.code() != StatusCode::kPermissionDenied) return written;
   remark = StrCat(remark, "effective only until restart, unless you add it to ", file,
                   ", which this broker cannot write: ", written.text());
@@ -208,7 +213,7 @@ void BrokerAdmin::GetUnsavedConfig(net::ServerRequest request) {
   const auto resolve = [&] { (void)ResolveDefaults(deps_.env.identity(), restart); };
   request.Reply(net::UnsavedConfigResponse(
       deps_.env.files(), deps_.option_changes,
-      {running.config_file, BindBrokerOptions(running), BindBrokerOptions(restart), resolve}));
+      {OptionFilesOf(running), BindBrokerOptions(running), BindBrokerOptions(restart), resolve}));
 }
 
 void BrokerAdmin::DescribeConfig(net::ServerRequest request) {

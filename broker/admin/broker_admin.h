@@ -81,8 +81,8 @@ class BrokerAdmin final {
   };
   // Changes the role, then responds with the result.
   void ChangeRole(net::ServerRequest request, RoleChangeRequest change, Reason warning);
-  // Writes the entries to the broker's configuration file. If there is no such file or it is read-only,
-  // appends a note to `remark` that the change lasts only until the next restart.
+  // Saves the entries. If the broker has nowhere to save them, appends a note to `remark` that the change
+  // lasts only until the next restart.
   Status WriteConfigFile(std::span<const ConfigEntry> entries, std::string& remark);
   using Table = std::map<std::string, std::string>;
   void AddIdentity(Table& table) const;
@@ -95,5 +95,7 @@ class BrokerAdmin final {
   GrpcWarnings grpc_warnings_{deps_.env};
   proto::DataVersion version_;
 };
+
+OptionFiles OptionFilesOf(const BrokerOptions& options);
 
 }  // namespace orbitmq::broker

@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "common/base/limits.h"
-
 namespace orbitmq {
 
 void OptionChanges::Record(std::span<const OptionBinding> tables, std::span<const ConfigEntry> entries) {
@@ -20,16 +18,12 @@ void OptionChanges::Record(std::span<const OptionBinding> tables, std::span<cons
 Result<std::vector<UnsavedOption>> OptionChanges::FindUnsaved(FileSystem& files, const Query& query) const {
   std::vector<UnsavedOption> unsaved;
   if (changed_.empty()) return unsaved;
-  std::vector<ConfigEntry> entries;
-  if (!query.path.empty()) {
-    const auto text = ReadWholeFile(files, query.path, limits::kConfigFileBytesMax);
-    if (!text.ok()) return text.status();
-    auto parsed = ParseProperties(*text, query.path);
-    if (!parsed.ok()) return parsed.status();
-    entries = *std::move(parsed);
-  }
-  entries.insert(entries.end(), overrides_.begin(), overrides_.end());
-  if (Status applied = ApplyConfig(query.restart, entries, ApplyMode::kStart).status(); !applied.ok()) {
+  auto entries = ReadSavedOptions(files, query.paths, query.restart);
+  if (!entries.ok()) return entries.status();
+  entries->insert(entries->end(), overrides_.begin(), overrides_.end());
+  if (query.is_partial)
+    std::erase_if(*entries, [this](const ConfigEntry& entry) { return !changed_.contains(entry.key); });
+  if (Status applied = ApplyConfig(query.restart, *entries, ApplyMode::kStart).status(); !applied.ok()) {
     return applied;
   }
   if (query.resolve_defaults) query.resolve_defaults();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/config/config.h"
+#include "common/config/config_file.h"
 #include "common/env/file_system.h"
 
 namespace orbitmq {
@@ -36,12 +37,14 @@ class OptionChanges final {
   void Record(std::span<const OptionBinding> tables, std::span<const ConfigEntry> entries);
 
   struct Query {
-    const std::string& path;  // The configuration file; empty if there is none.
+    OptionFiles paths;
     std::span<const OptionBinding> running;
     // The same tables in the same order, bound to default options, which FindUnsaved overwrites.
     std::span<const OptionBinding> restart;
     // Derives the defaults in `restart` that depend on other options, as startup does. May be null.
     std::function<void()> resolve_defaults{};
+    // The file also has the options of other tables, so only the changed options can be validated.
+    bool is_partial = false;
   };
   // Fails if an option was changed and the file is now unreadable or invalid.
   Result<std::vector<UnsavedOption>> FindUnsaved(FileSystem& files, const Query& query) const;

@@ -33,6 +33,10 @@ std::string DirectoryOf(const ControllerOptions& options, const ControllerHost& 
   return StrCat(host.home.empty() ? "." : host.home, "/controller/", options.self_id);
 }
 
+OptionFiles OptionFilesOf(const ControllerOptions& options, const ControllerHost& host) {
+  return {host.config_file, DirectoryOf(options, host) + "/changed_controller_options.properties"};
+}
+
 // Wires the components together.
 class ControllerProcess final : public Controller {
  public:
@@ -220,7 +224,10 @@ class ControllerProcess final : public Controller {
     const OptionBinding running_tables[] = {ControllerOptionTable().Bind(running)};
     const OptionBinding restart_tables[] = {ControllerOptionTable().Bind(restart)};
     request.Reply(net::UnsavedConfigResponse(env_.files(), changes_,
-                                             {host_.config_file, running_tables, restart_tables}));
+                                             {.paths = OptionFilesOf(running, host_),
+                                              .running = running_tables,
+                                              .restart = restart_tables,
+                                              .is_partial = true}));
   }
 
   void UpdateOptions(net::ServerRequest request) {
@@ -235,8 +242,7 @@ class ControllerProcess final : public Controller {
     const Status written =
         host_.config_file.empty()
             ? Status(StatusCode::kPermissionDenied, "the controller was started without -c")
-            : WriteChangedOptions(env_.files(), host_.config_file, tables, *entries);
-    // A service can often read its configuration file but not write it.
+            : WriteChangedOptions(env_.files(), OptionFilesOf(next, host_), tables, *entries);
     if (written.code() == StatusCode::kPermissionDenied) {
       remarks.push_back(StrCat("effective only until restart: ", written.text()));
     } else if (!written.ok()) {
@@ -294,6 +300,9 @@ const OptionTable<ControllerHost>& ControllerHostTable() {
 
 Result<std::unique_ptr<Controller>> Controller::Start(Env& env, ControllerOptions options,
                                                       ControllerHost host) {
+  const OptionBinding tables[] = {ControllerOptionTable().Bind(options)};
+  const Status restored = RestoreChangedOptions(env, OptionFilesOf(options, host), tables, host.overrides);
+  if (!restored.ok()) return restored;
   const auto peers = PeersOf(options);
   if (!peers.ok()) return peers.status();
   if (Status s = net::ResolveAccessOptions(env.files(), host.tls, host.access); !s.ok()) return s;

@@ -8,7 +8,7 @@ namespace orbitmq::net {
 
 Response UnsavedConfigResponse(FileSystem& files, const OptionChanges& changes,
                                const OptionChanges::Query& query) {
-  proto::UnsavedConfig body{.file = query.path};
+  proto::UnsavedConfig body{.file = query.paths.config};
   const auto unsaved = changes.FindUnsaved(files, query);
   if (unsaved.ok()) {
     for (const UnsavedOption& option : *unsaved) {

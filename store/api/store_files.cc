@@ -33,6 +33,8 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kBrokerIdentity, "brokerIdentity", kKeep, kOmit, kReplace, kNone},
     {kRestoreIncomplete, "restore_incomplete", kKeep, kOmit, kLeave, kNone},
     {kAuditLog, "audit/", kKeep, kOmit, kLeave, kNone},
+    // Like the configuration file, it belongs to the server: a backup must not bring another one's role.
+    {kChangedOptions, "changed_options.properties", kKeep, kOmit, kLeave, kNone},
 
     {kConfigDirectory, "config/", kKeep, kBeforeLog, kReplace, kNone},
     // A message needs its topic. The consume modes must be at least as new as the group table, whose version

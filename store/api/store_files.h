@@ -28,6 +28,7 @@ enum class StoreFile : uint8_t {
   // open.
   kRestoreIncomplete,
   kAuditLog,
+  kChangedOptions,
 
   kConfigDirectory,
   kTopics,

@@ -403,7 +403,7 @@ TEST_F(NamesrvTest, UpdateConfig_RewritesOnlyAffectedLinesOfConfigFile) {
   server_host_.disk.SetQuota(uint64_t{1} << 40);
 }
 
-TEST_F(NamesrvTest, UpdateConfig_ReadOnlyFile_AppliesUntilRestart) {
+TEST_F(NamesrvTest, UpdateConfig_ReadOnlyFile_SurvivesARestartUnlessOverridden) {
   NamesrvOptions options;
   options.config_file = "/etc/namesrv.conf";
   {
@@ -415,9 +415,14 @@ TEST_F(NamesrvTest, UpdateConfig_ReadOnlyFile_AppliesUntilRestart) {
   server_host_.disk.DenyCreate("/etc/");
   const Command read_only = Plain(RequestCode::kUpdateNamesrvConfig, "orderMessageEnable=true\n");
   EXPECT_EQ(read_only.code, ResponseCode::kSuccess);
-  EXPECT_NE(read_only.remark.find("only until restart"), std::string::npos) << read_only.remark;
-  EXPECT_NE(Plain(RequestCode::kGetUnsavedConfig).JoinedBody().view().find("orderMessageEnable"),
-            std::string_view::npos);
+  EXPECT_EQ(read_only.remark, "");
+  for (const char* expected : {"orderMessageEnable=true", "orderMessageEnable=false"}) {
+    StopServer();
+    StartServer(options);
+    EXPECT_NE(Plain(RequestCode::kGetNamesrvConfig).JoinedBody().view().find(expected),
+              std::string_view::npos);
+    options.overrides = {{"orderMessageEnable", "false", "--set"}};
+  }
 }
 
 TEST_F(NamesrvTest, UpdateConfig_WithoutFile_ReportsChangeIsTemporary) {

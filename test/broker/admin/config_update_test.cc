@@ -66,53 +66,101 @@ TEST_F(ConfigUpdateTest, Update_NoConfigFile_WarnsThatItIsTemporary) {
   EXPECT_NE(reply.remark.find("only until restart"), std::string::npos) << reply.remark;
 }
 
-// A system service can typically read /etc but not write to it. The update takes effect, and the remark warns
-// that it is temporary.
-TEST_F(ConfigUpdateTest, Update_ReadOnlyConfigFile_AppliesUntilRestart) {
-  BrokerOptions options = Options();
-  options.config_file = "/etc/broker.conf";
-  const std::string before = "autoCreateTopicEnable=true\n";
-  {
-    sim::SimEnv writer(scheduler_, network_, broker_host_, log_);
-    ASSERT_TRUE(writer.files().CreateDirectories("/etc").ok());
-    ASSERT_TRUE(WriteFileAtomically(writer.files(), options.config_file, before).ok());
+// A system service can typically read /etc but not write to it.
+class ReadOnlyConfigTest : public ConfigUpdateTest {
+ protected:
+  static constexpr char kChanges[] = "/data/changed_options.properties";
+
+  void StartWith(std::string_view text) {
+    BrokerOptions options = Options();
+    options.config_file = "/etc/broker.conf";
+    broker_host_.disk.DenyCreate({});
+    {
+      sim::SimEnv writer(scheduler_, network_, broker_host_, log_);
+      ASSERT_TRUE(writer.files().CreateDirectories("/etc").ok());
+      ASSERT_TRUE(WriteFileAtomically(writer.files(), options.config_file, text).ok());
+    }
+    broker_host_.disk.DenyCreate("/etc/");
+    ASSERT_TRUE(ApplyConfig(BindBrokerOptions(options), *ParseProperties(text, "file"), ApplyMode::kStart)
+                    .status()
+                    .ok());
+    Start(options);
   }
-  Start(options);
-  broker_host_.disk.DenyCreate("/etc/");
-  const Command reply =
-      caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "autoCreateTopicEnable=false\n");
-  EXPECT_EQ(reply.code, ResponseCode::kSuccess);
-  EXPECT_NE(reply.remark.find("only until restart"), std::string::npos) << reply.remark;
-  EXPECT_NE(reply.remark.find("/etc/broker.conf"), std::string::npos) << reply.remark;
-  EXPECT_EQ(*ReadWholeFile(broker_env_->files(), options.config_file, 10000), before);
-  EXPECT_EQ(Send({.topic = "New"}).code, ResponseCode::kTopicNotExist);
-  // The same applies to a role change.
-  const Command role =
-      caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "brokerRole=SYNC_MASTER\n");
-  EXPECT_EQ(role.code, ResponseCode::kSuccess);
-  EXPECT_NE(role.remark.find("only until restart"), std::string::npos) << role.remark;
+  void RestartWith(std::string_view text) {
+    Crash();
+    StartWith(text);
+  }
+  // Returns the remark.
+  std::string Update(const char* text) {
+    const Command reply = caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, text);
+    EXPECT_EQ(reply.code, ResponseCode::kSuccess) << reply.remark;
+    return reply.remark;
+  }
+  bool HasSetting(std::string_view line) {
+    const Command reply = caller_->CallWithoutHeader(RequestCode::kGetBrokerConfig);
+    return reply.JoinedBody().view().find(StrCat(line, "\n")) != std::string_view::npos;
+  }
+  proto::UnsavedConfig Unsaved() {
+    return BodyOf<proto::UnsavedConfig>(caller_->CallWithoutHeader(RequestCode::kGetUnsavedConfig));
+  }
+};
+
+TEST_F(ReadOnlyConfigTest, Update_OtherLinesAreEdited_SurvivesARestart) {
+  StartWith("fileReservedTime=1\n");
+  EXPECT_EQ(Update("fileReservedTime=2\nbrokerPermission=4\n"), "");
+  EXPECT_EQ(Update("brokerRole=SYNC_MASTER\n"), "");
+  EXPECT_TRUE(Unsaved().settings.empty());
+  RestartWith("deleteWhen=05\nfileReservedTime = 1\n");
+  EXPECT_TRUE(HasSetting("fileReservedTime=2"));
+  EXPECT_TRUE(HasSetting("brokerPermission=4"));
+  EXPECT_TRUE(HasSetting("brokerRole=SYNC_MASTER"));
 }
 
-TEST_F(ConfigUpdateTest, UnsavedConfig_ReadOnlyConfigFile_ListsOnlyValuesThatDiffer) {
-  BrokerOptions options = Options();
-  options.config_file = "/etc/broker.conf";
-  {
-    sim::SimEnv writer(scheduler_, network_, broker_host_, log_);
-    ASSERT_TRUE(writer.files().CreateDirectories("/etc").ok());
-    ASSERT_TRUE(WriteFileAtomically(writer.files(), options.config_file, "fileReservedTime=1\n").ok());
-  }
-  Start(options);
-  broker_host_.disk.DenyCreate("/etc/");
-  const Command reply = caller_->CallWithoutHeader(
-      RequestCode::kUpdateBrokerConfig, "brokerRole=SYNC_MASTER\nfileReservedTime=1\nbrokerName=b0\nno=1\n");
-  ASSERT_EQ(reply.code, ResponseCode::kSuccess) << reply.remark;
-  const auto unsaved =
-      BodyOf<proto::UnsavedConfig>(caller_->CallWithoutHeader(RequestCode::kGetUnsavedConfig));
-  EXPECT_EQ(unsaved.file, options.config_file);
+TEST_F(ReadOnlyConfigTest, Update_SameKeyIsEdited_IsDiscardedPermanently) {
+  StartWith("fileReservedTime=1\n");
+  Update("fileReservedTime=2\n");
+  RestartWith("fileReservedTime=3\n");
+  EXPECT_TRUE(HasSetting("fileReservedTime=3"));
+  RestartWith("fileReservedTime=1\n");
+  EXPECT_TRUE(HasSetting("fileReservedTime=1"));
+}
+
+TEST_F(ReadOnlyConfigTest, Update_BackToTheConfiguredValue_EndsTheChange) {
+  StartWith("fileReservedTime=1\n");
+  Update("fileReservedTime=2\n");
+  Update("fileReservedTime=1\n");
+  RestartWith("fileReservedTime=1\n");
+  EXPECT_TRUE(HasSetting("fileReservedTime=1"));
+}
+
+TEST_F(ReadOnlyConfigTest, Start_ChangesFileDeleted_UsesTheConfiguration) {
+  StartWith("fileReservedTime=1\n");
+  Update("fileReservedTime=2\n");
+  Update("fileReservedTime=3\n");
+  ASSERT_TRUE(broker_env_->files().Remove(kChanges).ok());
+  RestartWith("fileReservedTime=1\n");
+  EXPECT_TRUE(HasSetting("fileReservedTime=1"));
+}
+
+TEST_F(ReadOnlyConfigTest, Start_ChangesFileHasAStaticOption_IgnoresIt) {
+  StartWith("\n");
+  ASSERT_TRUE(WriteFileAtomically(broker_env_->files(), kChanges, "brokerName=other\n").ok());
+  RestartWith("\n");
+  EXPECT_TRUE(HasSetting("brokerName=b0"));
+}
+
+TEST_F(ReadOnlyConfigTest, Unsaved_FullDisk_AppliesAndListsOnlyValuesThatDiffer) {
+  StartWith("deleteWhen=05\n");
+  broker_host_.disk.SetQuota(0);
+  const std::string remark = Update("fileReservedTime=2\ndeleteWhen=05\nbrokerName=b0\nno=1\n");
+  broker_host_.disk.SetQuota(uint64_t{1} << 40);
+  EXPECT_NE(remark.find("only until restart"), std::string::npos) << remark;
+  const auto unsaved = Unsaved();
+  EXPECT_EQ(unsaved.file, "/etc/broker.conf");
   ASSERT_EQ(unsaved.settings.size(), 1u) << unsaved.file_error;
-  EXPECT_EQ(unsaved.settings[0].key, "brokerRole");
-  EXPECT_EQ(unsaved.settings[0].value, "SYNC_MASTER");
-  EXPECT_EQ(unsaved.settings[0].restart_value, "ASYNC_MASTER");
+  EXPECT_EQ(unsaved.settings[0].key, "fileReservedTime");
+  EXPECT_EQ(unsaved.settings[0].value, "2");
+  EXPECT_EQ(unsaved.settings[0].restart_value, "72");
 }
 
 }  // namespace
