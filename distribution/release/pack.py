@@ -104,6 +104,7 @@ def install(build, prefix):
         sys.exit(f"error: configure {build} with -DCMAKE_INSTALL_LIBDIR=lib")
     # The units start the programs in /usr/bin.
     shutil.rmtree(prefix / "lib/systemd")
+    shutil.rmtree(prefix / "lib/sysusers.d")
 
 
 def bundle(prefix, sysroot):

@@ -70,14 +70,14 @@ removes_everything() {
 }
 
 # systemd_calls SCRIPT ARG...: prints the systemd commands that a maintainer script of the server package
-# runs, on a machine with a running systemd (or without, if MACHINE=bare). Both fake commands fail, which must
+# runs, on a machine with a running systemd (or without, if MACHINE=bare). The fake commands fail, which must
 # not abort a removal. Uses a mount namespace to hide the host's /etc and /run.
 systemd_calls() {
   local script=$1 name
   shift
   mkdir -p "$scratch/control" "$scratch/fake"
   dpkg-deb -e "$scratch"/debs/orbitmq-server_*.deb "$scratch/control"
-  for name in systemctl deb-systemd-invoke; do
+  for name in systemctl systemd-sysusers deb-systemd-invoke; do
     printf '#!/bin/sh\necho "%s $*" >>"%s"\nexit 1\n' "$name" "$scratch/calls" >"$scratch/fake/$name"
     chmod +x "$scratch/fake/$name"
   done
@@ -96,12 +96,14 @@ systemd_calls() {
 }
 
 upgrade_restarts() {
-  [ "$(systemd_calls postinst configure 0.0.9)" = "systemctl --system daemon-reload
+  [ "$(systemd_calls postinst configure 0.0.9)" = "systemd-sysusers orbitmq.conf
+systemctl --system daemon-reload
 deb-systemd-invoke try-restart orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@*.service" ]
 }
 
 installation_starts_nothing() {
-  [ "$(systemd_calls postinst configure '')" = "systemctl --system daemon-reload" ]
+  [ "$(systemd_calls postinst configure '')" = "systemd-sysusers orbitmq.conf
+systemctl --system daemon-reload" ]
 }
 
 removal_stops_and_disables() {
@@ -164,7 +166,7 @@ check "five packages" test "$(find "$scratch/debs" -maxdepth 1 -name '*.deb' | w
 check "dependencies" dependencies_are_installed
 check "dpkg -i" install_all
 check "server" has_files usr/bin/mqbroker usr/bin/mqnamesrv usr/bin/mqshutdown \
-  usr/share/orbitmq/bin/mqbroker usr/share/orbitmq/conf/2m-noslave \
+  usr/share/orbitmq/bin/mqbroker usr/share/orbitmq/conf/2m-noslave usr/lib/sysusers.d/orbitmq.conf \
   etc/orbitmq/broker-a.conf etc/orbitmq/namesrv.conf
 check "controller" has_files usr/bin/mqcontroller usr/share/orbitmq/bin/mqcontroller \
   usr/share/orbitmq/conf/3-replicas etc/orbitmq/controller.conf

@@ -34,7 +34,7 @@ nothing_else_installed() {
   expected='include/orbitmq/[a-z_]+\.h|lib.*/liborbitmq\.a|lib.*/liborbitmq(_testing)?\.so[0-9.]*'
   expected+='|lib.*/cmake/OrbitMQ/.*\.cmake|lib.*/pkgconfig/orbitmq-(client|client-static|testing)\.pc'
   expected+='|bin/mq[a-z]+|share/(doc|man)/.*'
-  expected+='|share/orbitmq/(bin|conf|monitoring)/.*|lib/systemd/system/.*\.service'
+  expected+='|share/orbitmq/(bin|conf|monitoring)/.*|lib/systemd/system/.*\.service|lib/sysusers.d/.*'
   expected+='|share/(bash-completion|zsh|fish)/.*/_?mqadmin(\.fish)?'
   extra=$(find "$prefix" \( -type f -o -type l \) -printf '%P\n' | grep -vE "^($expected)\$" || true)
   [ -z "$extra" ] || { printf 'not expected in the package:\n%s\n' "$extra"; return 1; }
