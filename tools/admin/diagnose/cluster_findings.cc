@@ -39,6 +39,8 @@ std::string ValueOf(const Table& table, const std::string& key) {
 
 // Returns true if this setting is expected to differ between servers.
 bool IsPerServerSetting(std::string_view key) {
+  // These are not options but reports, such as the certificates, which have checks of their own.
+  if (key.starts_with("orbitmq")) return true;
   const std::string name = AsciiLower(key);
   for (const std::string_view part : {"path", "port", "home", "address", "dir", "file"}) {
     if (name.find(part) != std::string::npos) return true;
