@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Generates the C++ source that compiles the web console's files into a program.
+"""Generates the C++ source that compiles files into a program.
 
-usage: embed_files.py OUTPUT NAME=PATH...
+usage: embed_files.py OUTPUT HEADER NAMESPACE NAME=PATH...
+
+HEADER declares Asset and Assets() in NAMESPACE.
 """
 
 import pathlib
@@ -21,14 +23,15 @@ def literal(content):
 
 
 def main():
+    output, header, namespace, *files = sys.argv[1:]
     entries = []
-    for argument in sys.argv[2:]:
+    for argument in files:
         name, path = argument.split("=", 1)
         content = pathlib.Path(path).read_bytes()
         entries.append(f'{{"{name}", {{{literal(content)}, {len(content)}}}}},\n')
-    pathlib.Path(sys.argv[1]).write_text(
-        '#include "tools/console/assets.h"\n'
-        "namespace orbitmq::tools::console {\n"
+    pathlib.Path(output).write_text(
+        f'#include "{header}"\n'
+        f"namespace {namespace} {{\n"
         f"constexpr Asset kAssets[] = {{\n{''.join(entries)}}};\n"
         "std::span<const Asset> Assets() { return kAssets; }\n"
         "}\n", "ascii")

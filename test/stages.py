@@ -59,7 +59,8 @@ SUITES = {
                  "races"),
     "nightly": ("golden", "mixed-groups", "platforms", "clang", "asan-unit", "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
-                "secured", "election", "services", "pop", "long-fuzz", "clang-tests", "bare-core"),
+                "secured", "election", "services", "pop", "long-fuzz", "clang-tests", "bare-core",
+                "systemd"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
 KIND_OF_CASES = {"lint": "lint checks",
@@ -115,7 +116,7 @@ def stages():
     result.append(Stage("workflow", [Command(["actionlint"], MINUTE)], tree=None))
     result.append(Stage("site", [Command([sys.executable, "docs/build_site.py"], 15 * MINUTE)], tree=None))
     result.append(Stage("coverage", [Command([sys.executable, "test/coverage.py"], 60 * MINUTE)], tree=None))
-    for name in SUITES["release"][3:-2]:
+    for name in SUITES["release"][3:SUITES["release"].index("clang-tests")]:
         campaign = Command(["test/campaign.sh", CAMPAIGNS.get(name, name)], 240 * MINUTE)
         result.append(Stage(name, [campaign], tree=None))
     # The "asan-unit" stage already compiles most tests with Clang. This check adds their missing includes.
@@ -123,6 +124,9 @@ def stages():
                         tree=None))
     in_bare_debian = Command(["test/install/bare_debian.sh", "--core-suite", "build"], 90 * MINUTE)
     result.append(Stage("bare-core", [in_bare_debian], tree=None))
+    under_systemd = [sys.executable, "test/e2e/systemd_cluster.py", "build/release/bin",
+                     "build/release/test-bin/e2e_client", "build/systemd"]
+    result.append(Stage("systemd", [Command(under_systemd, 30 * MINUTE)]))
     return result
 
 

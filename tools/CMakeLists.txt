@@ -102,6 +102,16 @@ orbitmq_module(NAME admin COLD
 
 add_subdirectory(console)
 
+# The files that initCluster writes out.
+set(_setup_files cluster/all-brokers.conf cluster/all-namesrvs.conf cluster/deploy.sh cluster/drop-in.conf
+  cluster/install.sh monitoring/alerts.yaml)
+list(TRANSFORM _setup_files PREPEND "${PROJECT_SOURCE_DIR}/distribution/")
+list(TRANSFORM _setup_files REPLACE "^.*/([^/]+)$" "\\1=\\0" OUTPUT_VARIABLE _embedded)
+set(_script "${PROJECT_SOURCE_DIR}/cmake/embed_files.py")
+add_custom_command(OUTPUT setup_assets.cc COMMAND "${Python3_EXECUTABLE}" "${_script}" setup_assets.cc
+    tools/mqadmin/setup/assets.h orbitmq::tools::setup ${_embedded}
+  DEPENDS "${_script}" ${_setup_files} VERBATIM)
+
 orbitmq_module(NAME mqadmin_parts COLD
   SRCS
     mqadmin/cli/arguments.cc
@@ -156,6 +166,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/explain_access.cc
     mqadmin/security/import_acl.cc
     mqadmin/security/init_security.cc
+    mqadmin/security/initial_secrets.cc
     mqadmin/security/plain_acl.cc
     mqadmin/security/reconcile_access.cc
     mqadmin/security/rotate_secrets.cc
@@ -164,6 +175,9 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/user.cc
     mqadmin/session/export_file.cc
     mqadmin/session/session.cc
+    mqadmin/setup/cluster_files.cc
+    mqadmin/setup/cluster_layout.cc
+    mqadmin/setup/init_cluster.cc
     mqadmin/text/line_source.cc
     mqadmin/text/output.cc
     mqadmin/text/tool_time.cc
@@ -173,6 +187,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/topics/topic_change.cc
   DEPS console admin load client stubs remoting protocol common
   LIBS OpenSSL::Crypto PkgConfig::YAML_CPP)
+target_sources(orbitmq_mqadmin_parts PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/setup_assets.cc")
 target_compile_definitions(orbitmq_mqadmin_parts PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_program(NAME mqadmin SRCS mqadmin/main.cc DEPS mqadmin_parts INSTALL)
 

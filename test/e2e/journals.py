@@ -65,10 +65,10 @@ class Scan:
         self.found = collections.defaultdict(list)  # Message number to its (broker, queue, offset) list.
         self.fresh = []  # Numbers found since the last comparison.
 
-    def update(self, brokers):
+    def update(self, brokers, trust=None):
         """Reads the messages added since the last call. `brokers` maps names to addresses."""
         for broker, address in brokers.items():
-            with wire.Connection(address) as connection:
+            with wire.Connection(address, trust=trust) as connection:
                 for queue in range(QUEUES):
                     self._read(connection, (broker, queue))
 

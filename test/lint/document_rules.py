@@ -178,7 +178,7 @@ def named_documents(tree):
 
 INSTALLED = ("common/include/", "client/include/", "client/c/include/", "client/cpp/include/",
              "client/testing/*.in", "cmake/*.in",
-             "distribution/conf/", "distribution/bin/", "distribution/systemd/")
+             "distribution/conf/", "distribution/bin/", "distribution/systemd/", "distribution/cluster/")
 DOCUMENT_OR_HEADER = re.compile(r"[\w./-]+\.(?:md|h)\b")
 
 

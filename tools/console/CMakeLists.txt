@@ -41,7 +41,8 @@ foreach(name IN LISTS _web_files)
 endforeach()
 list(TRANSFORM _web_files PREPEND web/)
 set(_script "${PROJECT_SOURCE_DIR}/cmake/embed_files.py")
-add_custom_command(OUTPUT assets.cc COMMAND "${Python3_EXECUTABLE}" "${_script}" assets.cc ${_embedded}
+add_custom_command(OUTPUT assets.cc COMMAND "${Python3_EXECUTABLE}" "${_script}" assets.cc
+    tools/console/assets.h orbitmq::tools::console ${_embedded}
   DEPENDS "${_script}" "${ORBITMQ_CHART_JS}" ${_web_files} VERBATIM)
 
 orbitmq_module(NAME console COLD

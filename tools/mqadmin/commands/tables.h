@@ -27,6 +27,7 @@ std::span<const CommandSpec> GroupChangeCommands();
 std::span<const CommandSpec> GroupCommands();
 std::span<const CommandSpec> HealthCommands();
 std::span<const CommandSpec> ImportAclCommands();
+std::span<const CommandSpec> InitClusterCommands();
 std::span<const CommandSpec> InitSecurityCommands();
 std::span<const CommandSpec> RotateSecretsCommands();
 std::span<const CommandSpec> LimitCommands();

@@ -118,17 +118,12 @@ Status TakeRotationStep(Session& session, const SecurityDirectory& directory, co
   if (Status confirmed = step.risk.empty() ? Status() : session.Confirm(step.risk); !confirmed.ok())
     return confirmed;
   if (Status saved = directory.Save(session); !saved.ok() || session.dry_run()) return saved;
-  session.out().Line(StrCat("\nNext:\n  - Copy ", Join(step.for_servers, " and "), " to every server."));
+  session.out().Line(
+      StrCat("\nNext:\n  - Copy ", Join(step.for_servers, " and "), " to every server",
+             directory.Exists("deploy.sh") ? StrCat(": sh ", directory.PathOf("deploy.sh")) : "."));
   if (!step.for_clients.empty()) session.out().Line(StrCat("  - ", step.for_clients));
   session.out().Line("  - Then run this command again.");
   return {};
-}
-
-// The exit code for a denial is reserved for servers.
-Status AsLocalFailure(const Status& status) {
-  return status.code() == StatusCode::kPermissionDenied
-             ? Status(StatusCode::kFailedPrecondition, status.text())
-             : status;
 }
 
 Status RunRotateSecrets(Session& session) {
@@ -145,7 +140,7 @@ Status RunRotateSecrets(Session& session) {
 }
 
 constexpr CliOption kRotateSecrets[] = {
-    {"d", "dir", ValueKind::kPath, Need::kRequired, "directory that initSecurity created"},
+    {"d", "dir", ValueKind::kPath, Need::kRequired, "directory that initCluster or initSecurity created"},
     {"", "cluster-key", ValueKind::kFlag, Need::kOneOf, "rotate the cluster key"},
     {"", "ca", ValueKind::kFlag, Need::kOneOf, "rotate the CA, the certificates and their private keys"},
     {"", "skip", ValueKind::kText, Need::kOptional,

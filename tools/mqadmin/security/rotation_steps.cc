@@ -29,6 +29,16 @@ auto ReadAndParse(const SecurityDirectory& directory, std::string_view name, Par
   return parsed;
 }
 
+// The original comes last, so that an interrupted step is repeated.
+Status AddWithHostCopies(SecurityDirectory& directory, const std::string& name, const std::string& content) {
+  const auto hosts = directory.Hosts();
+  if (!hosts.ok()) return hosts.status();
+  for (const std::string& host : *hosts) {
+    if (Status added = directory.Add(HostFile(host, name), content); !added.ok()) return added;
+  }
+  return directory.Add(name, content);
+}
+
 std::string WhyKeysDiffer(const net::KeyRoles& expected, const net::SecretsReport& report) {
   const auto& keys = report.key_fingerprints;
   if (!keys) return "reports no cluster key";
@@ -85,15 +95,19 @@ Status CreateNextAuthority(SecurityDirectory& directory, const std::string& curr
 Status ReissueCertificates(SecurityDirectory& directory, const std::string& authority, int64_t now_ms) {
   const Result<std::string> authority_key = directory.Read(kNextAuthorityKeyFile);
   if (Status added = directory.Add("ca.key", authority_key); !added.ok()) return added;
-  constexpr std::pair<std::string_view, CertificateUse> kIssued[] = {{"server", CertificateUse::kServer},
-                                                                     {"admin", CertificateUse::kClient}};
-  for (const auto& [stem, use] : kIssued) {
+  const auto hosts = directory.Hosts();
+  if (!hosts.ok()) return hosts.status();
+  std::vector<std::string> stems;
+  for (const std::string& host : *hosts) stems.push_back(HostFile(host, "server"));
+  if (hosts->empty() || directory.Exists("server.pem")) stems.emplace_back("server");
+  stems.emplace_back("admin");
+  for (const std::string& stem : stems) {
     const std::string name = StrCat(stem, ".pem");
     Result<CertificateRequest> request = ReadAndParse(directory, name, RenewalOf);
     if (!request.ok()) return request.status();
     const Result<std::string> key = NewPrivateKey();
     if (Status added = directory.Add(StrCat(stem, ".key"), key); !added.ok()) return added;
-    request->use = use;
+    request->use = stem == "admin" ? CertificateUse::kClient : CertificateUse::kServer;
     request->key = *key;
     request->issuer_certificate = authority;
     request->issuer_key = *authority_key;
@@ -131,7 +145,7 @@ Result<RotationStep> PlanKeyRotation(SecurityDirectory& directory) {
     return step;
   }
   step.for_servers = {"cluster.key"};
-  Status status = directory.Add("cluster.key", net::RenderKeyFile(*keys));
+  Status status = AddWithHostCopies(directory, "cluster.key", net::RenderKeyFile(*keys));
   if (status.ok()) status = ReadAndParse(directory, "cluster.key", net::ParseKeyFile).status();
   if (!status.ok()) return status;
   return step;
@@ -179,7 +193,7 @@ Result<RotationStep> PlanAuthorityRotation(SecurityDirectory& directory, int64_t
   }
   step.why_not_ready = std::bind_front(WhyCertificatesDiffer, std::move(demands));
   if (!step.obsolete.empty()) return step;
-  if (Status added = directory.Add("ca.pem", Join(*bundle, "")); !added.ok()) return added;
+  if (Status added = AddWithHostCopies(directory, "ca.pem", Join(*bundle, "")); !added.ok()) return added;
   return step;
 }
 

@@ -22,6 +22,35 @@ Status SecurityDirectory::Add(std::string name, Result<std::string> content) {
   return {};
 }
 
+Status SecurityDirectory::Update(const std::string& name, Result<std::string> content) {
+  if (const auto old = Read(name); old.ok() && content.ok() && *old == *content) return {};
+  std::erase_if(added_, [&name](const NewFile& file) { return file.name == name; });
+  return Add(name, std::move(content));
+}
+
+std::vector<std::string> SecurityDirectory::AddedUnder(std::string_view prefix) const {
+  std::vector<std::string> names;
+  for (const NewFile& file : added_) {
+    if (file.name.starts_with(prefix)) names.push_back(file.name.substr(prefix.size()));
+  }
+  return names;
+}
+
+Result<std::vector<DirEntry>> SecurityDirectory::List(std::string_view subdirectory) const {
+  if (!Exists(subdirectory)) return std::vector<DirEntry>();
+  return files_.List(PathOf(subdirectory));
+}
+
+Result<std::vector<std::string>> SecurityDirectory::Hosts() const {
+  const auto entries = List("hosts");
+  if (!entries.ok()) return entries.status();
+  std::vector<std::string> hosts;
+  for (const DirEntry& entry : *entries) {
+    if (entry.is_directory) hosts.push_back(entry.name);
+  }
+  return hosts;
+}
+
 Status SecurityDirectory::CheckNotLost(std::string_view name, std::string_view dependent) const {
   if (Exists(name) || !Exists(dependent)) return {};
   return {StatusCode::kFailedPrecondition,
@@ -44,8 +73,9 @@ Status SecurityDirectory::Save(Session& session) const {
       continue;
     }
     if (Status renamed = files_.Rename(path + ".tmp", path); !renamed.ok()) return renamed;
-    if (Status synced = files_.SyncDirectory(path_); !synced.ok()) return synced;
+    if (Status synced = files_.SyncDirectory(DirectoryOf(path)); !synced.ok()) return synced;
     if (!replaces) created.push_back(file.name);
+    if (file.name.starts_with("hosts/")) continue;  // The commands summarize these by host.
     session.out().Message(StrCat(replaces ? "replaced " : "created ", path));
   }
   session.out().JsonField("created", Json::ArrayOf(created));
@@ -63,6 +93,15 @@ Status SecurityDirectory::WriteTemporary(const NewFile& file) const {
   const auto written = files_.Open(PathOf(temporary), OpenMode::kReadWrite);
   status = written.ok() ? files_.CopyPermissions(PathOf(file.name), PathOf(temporary)) : written.status();
   return status.ok() ? (*written)->Sync() : status;
+}
+
+std::string HostFile(std::string_view host, std::string_view name) {
+  return StrCat("hosts/", host, "/", name);
+}
+
+Status AsLocalFailure(const Status& status) {
+  if (status.code() != StatusCode::kPermissionDenied) return status;
+  return {StatusCode::kFailedPrecondition, status.text()};
 }
 
 Result<std::string> AbsoluteDirectory(Session& session) {

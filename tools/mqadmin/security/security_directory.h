@@ -25,6 +25,14 @@ class SecurityDirectory final {
   Result<std::string> Read(std::string_view name) const;
   // Returns the error of `content`, if any. Add each name at most once.
   Status Add(std::string name, Result<std::string> content);
+  // Adds or replaces a file, unless it already has this content. Returns the error of `content`, if any.
+  Status Update(const std::string& name, Result<std::string> content);
+  // The added files whose names begin with `prefix`, without it.
+  std::vector<std::string> AddedUnder(std::string_view prefix) const;
+  // The names in a subdirectory on disk; none if it does not exist.
+  Result<std::vector<DirEntry>> List(std::string_view subdirectory) const;
+  // The hosts for which initCluster has created a directory.
+  Result<std::vector<std::string>> Hosts() const;
   // Fails if `name` is missing although `dependent`, which a new `name` would not match, exists.
   Status CheckNotLost(std::string_view name, std::string_view dependent) const;
 
@@ -43,6 +51,12 @@ class SecurityDirectory final {
   const std::string path_;
   std::vector<NewFile> added_;
 };
+
+// The name of a file in the directory that initCluster creates for `host`.
+std::string HostFile(std::string_view host, std::string_view name);
+
+// Turns a denial by the file system into a plain failure, because that exit code is reserved for servers.
+Status AsLocalFailure(const Status& status);
 
 // The option --dir as an absolute path, because the configuration and the context must work from anywhere.
 Result<std::string> AbsoluteDirectory(Session& session);

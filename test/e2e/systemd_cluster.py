@@ -1,0 +1,274 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Follows docs/operating/production.md under load, on four machines with a real systemd. Requires root.
+
+The cases build on each other. WORK_DIR keeps the machines' Debian between runs.
+
+usage: systemd_cluster.py BIN_DIR E2E_CLIENT WORK_DIR
+"""
+
+import os
+import pathlib
+import re
+import ssl
+import subprocess
+import sys
+
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from generated_cluster import BIN, PROJECT, Workstation, scrape
+from harness import TIMEOUT, Sandbox, case, eventually, isolate, run_in_order, until, wire
+from harness.network import NETWORK, Host, Hub, execute, make_hub
+from harness.sandbox import receive_all
+from journals import QUEUES, Journals, Scan, assert_none, lost, stop_senders
+from prometheus import unpack_prometheus
+
+CLIENT, WORK = (pathlib.Path(path).resolve() for path in sys.argv[2:4])
+MACHINE = PROJECT / "test/install/systemd_machine.sh"
+CLUSTER, TOPIC = ("-c", "DefaultCluster"), "orders"
+PORTS = {"namesrv": 9876, "broker-a": 10911, "broker-b": 10921}
+SSH = """#!/bin/sh
+exec nsenter --all --target "$(cat "$HOME/${1#root@}.pid")" env -i PATH=/usr/sbin:/usr/bin sh -c "$2"
+"""
+
+
+def unit_of(server):
+    return "orbitmq-namesrv" if server == "namesrv" else f"orbitmq-broker@{server}"
+
+
+class MachineSandbox(Sandbox):
+    """Boots machines, each in a cgroup below that of this process."""
+
+    def __init__(self, workdir):
+        super().__init__(workdir, (None, None, CLIENT))
+        mount = execute("findmnt", "-nt", "cgroup2", "-o", "TARGET").split()[0]
+        own = re.search("^0::(.*)", pathlib.Path("/proc/self/cgroup").read_text(), re.M)[1]
+        self.cgroup = pathlib.Path(f"{mount}{own}/orbitmq-test-{os.getpid()}")
+        self.cgroup.mkdir()
+
+    def boot(self, number):
+        """Returns the machine's host name."""
+        host = Host(self, 10 + number)
+        (self.cgroup / host.address).mkdir()
+        parent = self.start(*host.inside(MACHINE), "boot", f"{self.workdir}/packages:{WORK}/debian",
+                            f"{self.workdir}/{host.address}", self.cgroup / host.address)
+        parent.wait_for("booting")
+        pid = pathlib.Path(f"/proc/{parent.pid}/task/{parent.pid}/children").read_text()
+        pathlib.Path(self.workdir, f"mq{number}.pid").write_text(pid.strip())
+        return f"mq{number}"
+
+    def close(self):
+        super().close()
+        for directory, _, _ in os.walk(self.cgroup, topdown=False):
+            eventually(lambda: os.rmdir(directory))
+
+
+class Cluster(Workstation):
+    """A cluster on the first three machines, with a producer and a consumer."""
+
+    def __init__(self, sandbox):
+        super().__init__(sandbox)
+        self.sandbox, self.broker_count = sandbox, 3
+        (self.home / "bin").mkdir()
+        (self.home / "bin/ssh").touch(0o755)
+        (self.home / "bin/ssh").write_text(SSH)
+        self.run(MACHINE, "install", self.home / "packages", BIN)
+        names = self.home / "packages/etc/hosts"
+        names.parent.mkdir()
+        names.write_text("".join(f"{NETWORK}.{10 + number} mq{number}\n" for number in range(1, 5)))
+        execute("mount", "--bind", names, "/etc/hosts")
+        self.hosts = [sandbox.boot(number) for number in range(1, 5)]
+        for host in self.hosts:
+            eventually(lambda: self.on(host, "systemctl is-active multi-user.target"), interval=0.5)
+            self.on(host, "/postinst configure")
+        self.init("--host", ",".join(self.hosts[:3]), "--prometheus", Hub.address)
+        self.deploy()
+        self.await_health(self.broker_count)
+        self.mqadmin("updateTopic", *CLUSTER, "-t", TOPIC, "-r", QUEUES, "-w", QUEUES)
+        for user, *rights in (("shop", "--producer"), ("billing", "--consumer", "-g", "billing")):
+            self.mqadmin("createUser", *CLUSTER, "-u", user, "-p", "first-password")
+            self.mqadmin("grant", *CLUSTER, "-u", user, "-t", TOPIC, *rights)
+        self.journals = Journals([])
+        self.sender = self.start_sender("first-password", 0)
+        self.receiver = self.client("receive", "billing", "first-password", group="billing", journal="yes")
+
+    def on(self, host, command, **options):
+        return self.run("ssh", host, command, **options)
+
+    def deploy(self, *hosts):
+        return self.run("sh", "cluster/deploy.sh", *hosts)
+
+    def servers(self, host):
+        """The NameServer comes first."""
+        return [name for name in PORTS if (self.files / f"hosts/{host}/{name}.conf").exists()]
+
+    def process_ids(self):
+        return {self.on(host, f"systemctl show -p InvocationID {unit_of(server)}")
+                for host in self.hosts for server in self.servers(host)}
+
+    def master(self, group):
+        return re.search(r"MasterAddr\s+(\S+)", self.mqadmin("getSyncStateSet", "-b", group))[1]
+
+    def await_can_stop(self, host, server):
+        self.mqadmin("canStop", "-b", f"{host}:{PORTS[server]}", "--wait", 120)
+
+    def client(self, command, user, password, **options):
+        return self.sandbox.client(command, (f"ORBITMQ_ACCESS_KEY={user}", f"ORBITMQ_SECRET_KEY={password}"),
+                                   namesrv=";".join(f"{host}:9876" for host in self.hosts[:3]), topic=TOPIC,
+                                   ca=self.files / "ca.pem", **options)
+
+    def start_sender(self, password, first):
+        path = self.home / f"{first}.journal"
+        sender = self.client("journal", "shop", password, file=path, first=first, rate=50, defaults="yes",
+                             timeout_ms=10000)
+        sender.wait_for("^progress")
+        self.journals.read_to[path] = 0
+        return sender
+
+    def expect_progress(self):
+        self.sender.skip_lines()
+        self.sender.wait_for("^progress")
+        self.expect_no_failed_send()
+
+    def expect_no_failed_send(self):
+        for path in self.journals.read_to:
+            assert_none(re.findall("^(?:failed|kept).*", path.read_text(), re.M))
+
+    def expect_service(self):
+        self.await_health(self.broker_count)
+        self.expect_progress()
+
+
+@case
+def only_the_service_reads_the_secrets(cluster):
+    for path in ("/etc/orbitmq/namesrv.conf", "/etc/orbitmq/broker-a.conf", "/etc/orbitmq/controller.conf",
+                 "/etc/orbitmq/cluster.key", "/etc/orbitmq/server.key", "/var/lib/orbitmq/broker-a"):
+        cluster.on(cluster.hosts[0], f"runuser -u orbitmq -- test -r {path}")
+        cluster.on(cluster.hosts[0], f"runuser -u daemon -- test ! -r {path}")
+    assert cluster.on(cluster.hosts[0], "find /tmp -name '*.key'") == ""
+
+
+@case
+def files_of_another_cluster_are_rejected(cluster):
+    cluster.mqadmin("initCluster", "--dir", "other", "--no-context", "--host", ",".join(cluster.hosts[:3]))
+    assert cluster.run("sh", "other/deploy.sh", code=1).count("has another cluster key") == 3
+
+
+@case
+def host_and_replica_group_are_added(cluster):
+    def new_group_has_messages():
+        cluster.journals.catch_up()
+        return any(position[0] == "broker-b" for position in cluster.journals.acked.values())
+
+    before = cluster.process_ids()
+    assert "needs a restart" not in cluster.deploy(*cluster.init("--host", cluster.hosts[3], "--groups", 2))
+    cluster.broker_count = 6
+    eventually(lambda: cluster.mqadmin("extendTopics", *CLUSTER, "-bn", "broker-b", "--all"), interval=1)
+    until(new_group_has_messages, 2 * TIMEOUT, "broker-b acknowledges a message")
+    cluster.expect_service()
+    assert before < cluster.process_ids()
+
+
+@case
+def prometheus_can_scrape_every_server(cluster):
+    promtool = unpack_prometheus(WORK / "prometheus") / "promtool"
+    assert "rules found" in cluster.run(promtool, "check", "config", "cluster/prometheus/prometheus.yml")
+    assert [scrape(target)[0] for target in cluster.targets()] == [200] * 9
+
+
+@case
+def certificates_and_keys_are_replaced_without_a_restart(cluster):
+    host, before = cluster.hosts[0], cluster.process_ids()
+    certificate = cluster.files / f"hosts/{host}/server.pem"
+    certificate.unlink()
+    assert cluster.init() == [host]
+    cluster.deploy(f"root@{host}")
+    for port in PORTS.values():
+        until(lambda: ssl.get_server_certificate((host, port)) == certificate.read_text(),
+              what=f"port {port} has the new certificate", interval=0.5)
+    cluster.rotate_secrets(cluster.deploy)
+    cluster.expect_service()
+    assert cluster.process_ids() == before
+
+
+@case
+def password_is_replaced(cluster):
+    update = ("updateUser", *CLUSTER, "-u", "shop", "-p", "second-password")
+    cluster.mqadmin(*update, "--keep-previous-seconds", 3600)
+    previous, cluster.sender = cluster.sender, cluster.start_sender("second-password", 1_000_000)
+    previous.stdin.close()
+    assert previous.wait() == 0
+    cluster.mqadmin(*update)
+    cluster.client("send", "shop", "first-password").wait_for("^failed")
+    cluster.expect_service()
+
+
+@case
+def disk_of_a_master_and_a_controller_is_replaced(cluster):
+    host = cluster.master("broker-a").split(":")[0]
+    for server in cluster.servers(host):
+        cluster.await_can_stop(host, server)
+    cluster.on(host, "systemctl stop 'orbitmq-*' && rm -r /var/lib/orbitmq/*")
+    assert "is not running" in cluster.deploy(host)
+    cluster.expect_progress()
+    cluster.on(host, "systemctl start " + " ".join(map(unit_of, cluster.servers(host))))
+    cluster.expect_service()
+
+
+@case
+def every_server_restarts_and_keeps_its_run_time_changes(cluster):
+    cluster.mqadmin("drainBroker", "-b", "broker-b", code=5)
+    cluster.mqadmin("updateNamesrvConfig", "-k", "waitSecondsForService", "-v", 7)
+    controllers = ("-a", ";".join(f"{host}:9878" for host in cluster.hosts[:3]))
+    cluster.mqadmin("updateControllerConfig", *controllers, "-k", "enableElectUncleanMaster", "-v", "true")
+    cluster.edit("all-brokers.conf", "flushDiskType", "fileReservedTime=100\nflushDiskType")
+    assert cluster.deploy(*cluster.init()).count("needs a restart") == 6
+    before = cluster.process_ids()
+
+    def restart(server):
+        hosts = [host for host in cluster.hosts if server in cluster.servers(host)]
+        for host in hosts:
+            cluster.await_can_stop(host, server)
+            cluster.on(host, f"systemctl restart {unit_of(server)}")
+            cluster.expect_progress()
+        return hosts
+
+    def expect_setting(count, key, value, *command):
+        output = eventually(lambda: cluster.mqadmin(*command), interval=0.5)
+        assert re.findall(rf"^{key}\s*=\s*(\S+)", output, re.M) == [value] * count, output
+
+    restart("namesrv")
+    expect_setting(3, "waitSecondsForService", "7", "getNamesrvConfig")
+    expect_setting(3, "enableElectUncleanMaster", "true", "getControllerConfig", *controllers)
+    cluster.mqadmin("updateControllerConfig", *controllers, "-k", "enableElectUncleanMaster", "-v", "false")
+    for host in restart("broker-b"):
+        expect_setting(1, "brokerPermission", "4", "getBrokerConfig", "-b", f"{host}:10921")
+        expect_setting(1, "fileReservedTime", "100", "getBrokerConfig", "-b", f"{host}:10921")
+    restart("broker-a")  # The producer has no other group to turn to.
+    cluster.mqadmin("drainBroker", "-b", "broker-b", "--undo")
+    cluster.expect_service()
+    assert not before & cluster.process_ids()
+
+
+@case
+def no_send_failed_and_no_message_is_lost(cluster):
+    stop_senders([cluster.sender], cluster.journals)
+    cluster.expect_no_failed_send()
+    receive_all(cluster.receiver, cluster.journals.acked, 3 * TIMEOUT)
+    wire.credentials = tuple(re.findall("=(.*)", (cluster.files / "admin.credentials").read_text()))
+    scan = Scan(TOPIC)
+    scan.update({group: cluster.master(group) for group in ("broker-a", "broker-b")},
+                trust=ssl.create_default_context(cafile=cluster.files / "ca.pem"))
+    assert_none(lost(cluster.journals.acked.items(), scan))
+    print(f"        {len(cluster.journals.acked)} messages acknowledged, stored and consumed")
+
+
+if __name__ == "__main__":
+    WORK.mkdir(parents=True, exist_ok=True)
+    os.environ.setdefault("TMPDIR", str(WORK))  # /tmp may be an overlay itself, or too small.
+    # The downloads need the host's network.
+    subprocess.run(["unshare", "--mount", MACHINE, "image", WORK / "debian"], check=True)
+    unpack_prometheus(WORK / "prometheus")
+    isolate("--net", "--mount", scratch=True)
+    make_hub()
+    sys.exit(run_in_order(lambda sandbox: [Cluster(sandbox)], MachineSandbox))

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+// The initCluster command (an OrbitMQ extension): generates the files of every host of a secured cluster.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "tools/admin/query/cluster/properties_view.h"
+#include "tools/mqadmin/print/access_tables.h"
+#include "tools/mqadmin/security/initial_secrets.h"
+#include "tools/mqadmin/setup/cluster_files.h"
+
+namespace orbitmq::tools {
+namespace {
+
+Result<setup::ClusterLayout> LoadClusterLayout(const SecurityDirectory& directory) {
+  if (directory.Exists(setup::kLayoutFile)) {
+    const auto text = directory.Read(setup::kLayoutFile);
+    if (!text.ok()) return text.status();
+    return setup::ClusterLayout::Parse(*text, directory.PathOf(setup::kLayoutFile));
+  }
+  if (!directory.Exists("deploy.sh")) return setup::ClusterLayout();
+  return Status(
+      StatusCode::kFailedPrecondition,
+      StrCat(directory.PathOf(setup::kLayoutFile),
+             " is missing; restore it, because a new layout could move servers away from their data"));
+}
+
+// Returns the hosts whose files have changed.
+std::vector<std::string> PrintClusterHosts(Session& session, const SecurityDirectory& directory,
+                                           const setup::ClusterLayout& layout) {
+  constexpr TableFormat kTable{"hosts", "%-24s %-32s %s%n", "%-24s %-32s %s%n", "#Host|#Servers|#Changed"};
+  session.out().Text("\n");
+  session.out().TableHeader(kTable);
+  std::vector<std::string> changed;
+  for (const std::string& host : layout.hosts) {
+    const std::vector<std::string> servers = layout.ServersOf(host);
+    if (servers.empty()) {
+      session.Warn(StrCat(host, " has no server and no directory until you raise --groups"));
+      continue;
+    }
+    std::vector<std::string> files = directory.AddedUnder(HostFile(host, ""));
+    if (!files.empty()) changed.push_back(host);
+    if (std::ranges::count(files, "server.key") > 0 && std::ranges::count(files, "install.sh") > 0)
+      files = {"all files"};
+    session.out().Row(kTable, {host, Join(servers, ","), files.empty() ? "nothing" : Join(files, ",")});
+  }
+  session.out().JsonField("changedHosts", Json::ArrayOf(changed));
+  return changed;
+}
+
+Status InitCluster(Session& session) {
+  const auto path = AbsoluteDirectory(session);
+  if (!path.ok()) return path.status();
+  SecurityDirectory directory(session.env().files(), *path);
+  auto layout = LoadClusterLayout(directory);
+  if (!layout.ok()) return layout.status();
+  const int64_t previous_count = std::ssize(layout->groups);
+  const int64_t group_count = session.args().Number("groups", std::max<int64_t>(previous_count, 1));
+  Status status = layout->Extend(ListOption(session.args(), "host"), group_count);
+  if (status.ok()) status = ProvideSharedSecrets(session, directory);
+  if (status.ok()) status = setup::ProvideClusterFiles(session, directory, *layout);
+  if (!status.ok()) return status;
+  const auto connection_options = SaveWithContext(session, directory, setup::NameServerList(*layout));
+  if (!connection_options.ok()) return connection_options.status();
+  const std::vector<std::string> changed = PrintClusterHosts(session, directory, *layout);
+  const auto shared = directory.Read("server.conf");
+  if (shared.ok() && !ParseProperties(*shared).contains("metricsAllowedAddresses"))
+    session.Warn("no other machine may read the metrics; run this command again with --prometheus ADDRESS");
+  if (session.dry_run() || changed.empty()) return {};
+  Output& out = session.out();
+  out.Line(StrCat("\nNext:\n  sh ", directory.PathOf("deploy.sh"), " ", Join(changed, " ")));
+  out.Line(StrCat("  mqadmin doctor ", *connection_options));
+  if (previous_count > 0 && group_count > previous_count)
+    out.Line("Then put topics on each new replica group with mqadmin extendTopics.");
+  if (!directory.AddedUnder("prometheus/").empty())
+    out.Line(StrCat("Give Prometheus the files in ", directory.PathOf("prometheus"), "."));
+  out.Line(StrCat("Back up ", *path, ", and keep it private."));
+  return {};
+}
+
+Status RunInitCluster(Session& session) { return AsLocalFailure(InitCluster(session)); }
+
+constexpr CliOption kInitCluster[] = {
+    {"d", "dir", ValueKind::kPath, Need::kRequired,
+     "directory for the files; its secrets and the placement of its servers are kept"},
+    {"", "host", ValueKind::kText, Need::kOptional,
+     "comma-separated names or IP addresses of the hosts to add; a new cluster needs at least three"},
+    {"", "groups", ValueKind::kInt, Need::kOptional,
+     "total number of replica groups, of three replicas each (default: unchanged, or 1)"},
+    kPrometheusOption,
+    kSuperUserOption,
+    {"", "no-context", ValueKind::kFlag, Need::kOptional,
+     "do not create the context, which is otherwise named by --context (default: secure)"}};
+
+constexpr CommandSpec kInitClusterCommands[] = {
+    {"initCluster", "Clusters", "Generate the files for every host of a secured, replicated cluster",
+     kInitCluster,
+     "mqadmin initCluster --dir cluster --host 10.0.0.1,10.0.0.2,10.0.0.3 --prometheus 10.0.0.9",
+     ServerRequirement::kNoServer, RunInitCluster},
+};
+
+}  // namespace
+
+std::span<const CommandSpec> InitClusterCommands() { return kInitClusterCommands; }
+
+}  // namespace orbitmq::tools
