@@ -98,3 +98,6 @@ orbitmq_script_test(NAME monitoring LABEL install TIMEOUT 700
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
     "${PROJECT_BINARY_DIR}/prometheus"
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
+orbitmq_script_test(NAME alert_rules LABEL install TIMEOUT 400
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/alert_rules_test.py"
+    "${PROJECT_BINARY_DIR}/prometheus")

@@ -122,8 +122,8 @@ def dashboard_has_data_and_dead_letters_alert(cluster):
         empty = [query for query in queries if not cluster.prometheus.query(substituted(query))]
         assert queries and not empty, f"these queries return no data: {empty}"
 
-    execute(cluster.mqadmin, "updateQuota", "-n", cluster.group.namesrv, "-c", "DefaultCluster", "-t", "plain",
-            "--sendMessages", 100_000)
+    execute(cluster.mqadmin, "updateQuota", "-n", cluster.group.namesrv, "-c", "DefaultCluster",
+            "-t", "plain", "--sendMessages", 100_000)
     load = FeatureLoad(cluster.group, cluster.mqadmin)
     try:
         cluster.await_alert("OrbitMQDeadLetters", "push failed to process messages of plain")

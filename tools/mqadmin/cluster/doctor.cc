@@ -67,9 +67,9 @@ Result<std::vector<StopVerdict>> AwaitCanStop(Session& session, const Endpoint& 
     auto verdicts = CheckStop(session.cluster(), server);
     std::string obstacle(verdicts.status().text());
     if (verdicts.ok()) {
-      const auto refusal = std::ranges::find(*verdicts, false, &StopVerdict::can_stop);
-      if (refusal == verdicts->end()) return verdicts;
-      obstacle = refusal->reason;
+      const auto negative = std::ranges::find(*verdicts, false, &StopVerdict::can_stop);
+      if (negative == verdicts->end()) return verdicts;
+      obstacle = negative->reason;
     }
     if (session.env().clock().Monotonic() >= deadline) return verdicts;
     session.ReportProgress(StrCat("waiting: ", obstacle));
