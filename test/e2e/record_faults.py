@@ -3,7 +3,8 @@
 """Records what a secured replica group under load exports during a fault, for alert_rules_test.py.
 
 It holds the fault for over two minutes, scrapes every server as Prometheus would, and writes the series that
-the availability alerts use to fault_metrics/SCENARIO.txt. Several scenarios can run at once. Requires root.
+the availability alerts use to fault_metrics/SCENARIO.txt. Several scenarios can run concurrently.
+Requires root.
 
 usage: record_faults.py MQNAMESRV MQBROKER E2E_CLIENT SCENARIO
 """

@@ -54,7 +54,7 @@ class SecuredCluster(Fixture):
         return {role["role"]: role["reason"] for role in report["roles"]}
 
     def await_no(self, address, text, *args):
-        """The answer must be no at once, but the reason may change while the cluster reacts to a fault."""
+        """The answer must always be no, but the reason may change while the cluster reacts to a fault."""
         self.until(lambda: text in self.run("canStop", "-b", address, *args, code=NO).stdout)
 
 
