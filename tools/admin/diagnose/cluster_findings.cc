@@ -42,7 +42,7 @@ bool IsPerServerSetting(std::string_view key) {
   // These are not options but reports, such as the certificates, which have checks of their own.
   if (key.starts_with("orbitmq")) return true;
   const std::string name = AsciiLower(key);
-  for (const std::string_view part : {"path", "port", "home", "address", "dir", "file"}) {
+  for (const std::string_view part : {"path", "port", "home", "address", "dir", "file", "selfid"}) {
     if (name.find(part) != std::string::npos) return true;
   }
   return false;
