@@ -60,7 +60,7 @@ SUITES = {
     "nightly": ("golden", "mixed-groups", "platforms", "clang", "asan-unit", "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "election", "services", "pop", "long-fuzz", "clang-tests", "bare-core",
-                "systemd"),
+                "systemd", "kubernetes"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
 KIND_OF_CASES = {"lint": "lint checks",
@@ -127,6 +127,8 @@ def stages():
     under_systemd = [sys.executable, "test/e2e/systemd_cluster.py", "build/release/bin",
                      "build/release/test-bin/e2e_client", "build/systemd"]
     result.append(Stage("systemd", [Command(under_systemd, 30 * MINUTE)]))
+    on_kubernetes = Command(["test/install/kubernetes_test.py", "build/release"], 50 * MINUTE)
+    result.append(Stage("kubernetes", [on_kubernetes]))
     return result
 
 

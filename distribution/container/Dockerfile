@@ -5,6 +5,8 @@ FROM scratch
 LABEL org.opencontainers.image.title="OrbitMQ"
 COPY rootfs/ /
 COPY --chown=10001:10001 state/ /var/lib/
+# A new volume gets the owner of its mount point, and compose.secured.yaml writes to one at /etc/orbitmq.
+COPY --chown=10001:10001 state/ /etc/
 
 # Every kind of server has its metrics and probes on the same port, so that one health check fits all.
 ENV PATH=/usr/bin \

@@ -8,44 +8,125 @@ a DNS server, and TCP forwarders for the published ports.
 import contextlib
 import dataclasses
 import itertools
+import json
 import os
 import pathlib
 import signal
 import socket
+import ssl
 import struct
 import subprocess
+import sys
+import tempfile
 import threading
+import urllib.request
 
 from harness import until
 
+DISTRIBUTION = pathlib.Path(__file__).resolve().parents[2] / "distribution"
 HOST = "192.0.2.1"
 WAIT_SECONDS = 120
 
-# Runs in the container's new namespaces. Arguments: the root, the volume, its mount point, resolv.conf, and
-# the command. The root file system is read-only.
+# Runs in the container's new namespaces. Arguments: the root, then the source, target and mode of each mount,
+# then "--" and the command. The root file system is read-only.
 SETUP = """
 set -e
-mount --bind "$1" "$1"
-mount -o remount,bind,ro "$1"
-mount --bind "$2" "$1$3"
-mount --bind "$4" "$1/etc/resolv.conf"
-mount -t proc proc "$1/proc"
-mount --rbind /dev "$1/dev"
-shift 4
+root=$1
+shift
+mount --bind -o ro "$root" "$root"
+mount -t proc proc "$root/proc"
+mount --rbind /dev "$root/dev"
+while [ "$1" != -- ]; do
+  mount --bind -o "$3" "$1" "$root$2"
+  shift 3
+done
+shift
 exec "$@"
 """
 
 
-def run(*command, **options):
+def run(*command, timeout=240, **options):
     """Returns the command's output. Fails the test if the command fails."""
-    result = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=240,
+    result = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=timeout,
                             check=False, **options)
-    assert result.returncode == 0, f"{command} exited with {result.returncode}:\n{result.stderr[-3000:]}"
+    output = result.stdout + result.stderr
+    assert result.returncode == 0, f"{command} exited with {result.returncode}:\n{output[-3000:]}"
     return result.stdout
+
+
+def expect_failure(message, *command):
+    result = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=240,
+                            check=False)
+    assert result.returncode != 0 and message in result.stderr, (message, command, result.stderr)
+
+
+def fetch(location, scheme="http", ca=None, body=None):
+    """Returns the response's text, or None on any error. Like a probe, it verifies no server without `ca`."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if ca:
+        context.load_verify_locations(ca)
+    else:
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
+                                         urllib.request.HTTPSHandler(context=context))
+    request = urllib.request.Request(f"{scheme}://{location}", body and json.dumps(body).encode(),
+                                     {"Content-Type": "application/json"})
+    try:
+        with opener.open(request, timeout=15) as response:
+            return response.read().decode()
+    except OSError:
+        return None
+
+
+def check_console_login(host, ca, password):
+    def login(attempt):
+        return fetch(f"{host}:8443/api/v1/session", "https", ca, {"user": "admin", "password": attempt})
+
+    until(lambda: login(password), WAIT_SECONDS, "the console accepts the password", interval=1)
+    assert not login("wrong")
+
+
+def own_namespaces(build, download):
+    """Calls `download`, and runs this script again in new namespaces, where this returns a scratch directory.
+
+    The script's processes, mounts and interfaces therefore disappear with it.
+    """
+    if scratch := os.environ.get("ORBITMQ_RELEASE_TEST_DIR"):
+        return pathlib.Path(scratch)
+    download()
+    offline = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
+    with tempfile.TemporaryDirectory(prefix="release-test.", dir=build) as scratch:
+        sys.exit(subprocess.call(["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child",
+                                  "--mount-proc", sys.executable, *sys.argv],
+                                 env=offline | {"ORBITMQ_RELEASE_TEST_DIR": scratch}))
 
 
 def in_background(function, *args):
     threading.Thread(target=function, args=args, daemon=True).start()
+
+
+class Image:
+    """Packs a build into the tarball, and builds the image from it."""
+
+    def __init__(self, build, scratch):
+        self.tarball = run(DISTRIBUTION / "release/pack.py", build, scratch / "dist").strip()
+        self.tag = "orbitmq:" + pathlib.Path(self.tarball).name.split("-")[1]
+        context = next(scratch.glob("dist/image-*"))
+        self.buildah = ["buildah", "--storage-driver", "vfs", "--root", scratch / "storage", "--runroot",
+                        scratch / "run"]
+        # The OCI format has no health checks.
+        run(*self.buildah, "bud", "--isolation", "chroot", "--format", "docker", "-t", "orbitmq", "-f",
+            DISTRIBUTION / "container/Dockerfile", context)
+        self.config = json.loads(run(*self.buildah, "inspect", "orbitmq"))["Docker"]["config"]
+        self.environment = dict(entry.split("=", 1) for entry in self.config["Env"])
+        self.health_check = self.config["Healthcheck"]["Test"][1:]
+        self.container = run(*self.buildah, "from", "--pull-never", "orbitmq").strip()
+        self.root = pathlib.Path(run(*self.buildah, "mount", self.container).strip())
+        # An engine creates these mount points.
+        for name in ("proc", "dev"):
+            (self.root / name).mkdir(exist_ok=True)
+        for name in ("resolv.conf", "hosts"):
+            (self.root / "etc" / name).touch()
 
 
 class Network:
@@ -58,6 +139,8 @@ class Network:
         run("ip", "link", "add", "name", "br0", "address", "02:00:00:00:00:01", "type", "bridge")
         run("ip", "address", "add", HOST + "/24", "dev", "br0")
         run("ip", "link", "set", "br0", "up")
+
+    def start_dns(self):
         server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         server.bind((HOST, 53))
         in_background(self._serve_dns, server)
@@ -72,6 +155,11 @@ class Network:
         run("ip", "-n", name, "-batch", "-",
             input=f"address add {address}/24 dev eth0\nlink set eth0 up\nlink set lo up\n")
         return ["nsenter", f"--net=/run/netns/{name}"], address
+
+    @staticmethod
+    def detach(address):
+        """Makes the address unresponsive, like that of a deleted pod."""
+        run("ip", "link", "delete", "net" + address.rpartition(".")[2])
 
     def _serve_dns(self, server):
         while True:
@@ -123,12 +211,13 @@ class Spec:
     dns_name: str
     command: list  # Empty for the image's default.
     environment: dict
-    volume: pathlib.Path
-    mount_point: str
+    directory: pathlib.Path  # For the log and the files that an engine generates.
+    mounts: list  # (directory, mount point, "ro" or "rw")
     user: str
     stop_seconds: int
     ports: list = ()  # (host address, host port, container port)
     resolver_options: str = ""
+    hosts: str = ""  # The contents of /etc/hosts.
 
 
 class Container:
@@ -136,7 +225,7 @@ class Container:
 
     def __init__(self, image, network, spec):
         self.image, self.network, self.spec = image, network, spec
-        self.log = spec.volume.with_name(spec.volume.name + ".log")
+        self.log = spec.directory / "log"
         self.process, self.address, self._ports = None, None, []
 
     def _in_root(self, command):
@@ -150,14 +239,18 @@ class Container:
         spec = self.spec
         enter, self.address = self.network.attach()
         self.network.names[spec.dns_name] = self.address
-        spec.volume.mkdir(exist_ok=True)
-        os.chown(spec.volume, *map(int, spec.user.split(":")))
-        resolver = spec.volume.with_name(spec.volume.name + ".resolv")
-        resolver.write_text(f"nameserver {HOST}\n{spec.resolver_options}")
+        spec.directory.mkdir(parents=True, exist_ok=True)
+        mounts = list(spec.mounts)
+        for _, mount_point, _ in mounts:
+            (self.image.root / mount_point[1:]).mkdir(parents=True, exist_ok=True)
+        files = {"resolv.conf": f"nameserver {HOST}\n{spec.resolver_options}", "hosts": spec.hosts}
+        for name, text in files.items():
+            (spec.directory / name).write_text(text)
+            mounts.append((spec.directory / name, f"/etc/{name}", "ro"))
         with open(self.log, "a") as log:
             self.process = subprocess.Popen(
                 [*enter, "unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", SETUP, "sh",
-                 self.image.root, spec.volume, spec.mount_point, resolver,
+                 self.image.root, *itertools.chain(*mounts), "--",
                  *self._in_root(spec.command or self.image.config["Cmd"])],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self._ports = [PublishedPort((host, outer), (self.address, inner))

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Tests the release tarball, the container image, the Compose files and the Kubernetes manifests.
+"""Tests the release tarball, the container image, the Compose files and the Helm chart.
 
 usage: release_test.py BUILD_DIR [CASE...]    Needs root. The last line is `N passed, N failed`.
 """
@@ -13,9 +13,7 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import threading
-import urllib.request
 import zipfile
 
 import jsonschema
@@ -23,45 +21,27 @@ import yaml
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from containers import HOST, WAIT_SECONDS, Container, Network, PublishedPort, Spec, run
+import chart
+from containers import (DISTRIBUTION, HOST, WAIT_SECONDS, Container, Image, Network, PublishedPort, Spec,
+                        check_console_login, expect_failure, fetch, own_namespaces, run)
 from harness import case, run_in_order, until
+from pods import Pod, contents
 
 HERE = pathlib.Path(__file__).resolve().parent
-DISTRIBUTION = HERE.parent.parent / "distribution"
 GLIBC = ("libc.so.6", "libm.so.6", "libpthread.so.0")
-NAMESPACE = "messaging"
-
-
-class Image:
-    def __init__(self, scratch, context):
-        self.buildah = ["buildah", "--storage-driver", "vfs", "--root", scratch / "storage", "--runroot",
-                        scratch / "run"]
-        # The OCI format has no health checks.
-        run(*self.buildah, "bud", "--isolation", "chroot", "--format", "docker", "-t", "orbitmq", "-f",
-            DISTRIBUTION / "container/Dockerfile", context)
-        self.config = json.loads(run(*self.buildah, "inspect", "orbitmq"))["Docker"]["config"]
-        self.environment = dict(entry.split("=", 1) for entry in self.config["Env"])
-        self.health_check = self.config["Healthcheck"]["Test"][1:]
-        self.container = run(*self.buildah, "from", "--pull-never", "orbitmq").strip()
-        self.root = pathlib.Path(run(*self.buildah, "mount", self.container).strip())
-        # An engine creates these mount points.
-        for name in ("proc", "dev"):
-            (self.root / name).mkdir(exist_ok=True)
-        (self.root / "etc/resolv.conf").touch()
 
 
 class Fixture:
     def __init__(self, build, scratch):
         self.scratch, self.wheels = scratch, build / "schemas"
-        tarball = run(DISTRIBUTION / "release/pack.py", build, scratch / "dist").strip()
-        run("sha256sum", "-c", tarball + ".sha256", cwd=scratch / "dist")
-        self.tag = "orbitmq:" + pathlib.Path(tarball).name.split("-")[1]
+        self.image = Image(build, scratch)
+        run("sha256sum", "-c", self.image.tarball + ".sha256", cwd=scratch / "dist")
         self.jail = scratch / "jail"
         self.prefix = self.jail / "opt/orbitmq"
         self.prefix.mkdir(parents=True)
-        run("tar", "-xzf", tarball, "-C", self.prefix, "--strip-components=1")
-        self.image = Image(scratch, next(scratch.glob("dist/image-*")))
+        run("tar", "-xzf", self.image.tarball, "-C", self.prefix, "--strip-components=1")
         self.network = Network()
+        self.network.start_dns()
 
     def mqadmin(self, namesrv):
         """Returns the command prefix for a client on the host."""
@@ -207,7 +187,7 @@ def image_serves_on_a_mapped_port(fixture):
         stdin=subprocess.DEVNULL)
     ports = [PublishedPort((HOST, 30876), (address, 9876)), PublishedPort((HOST, 30911), (address, 10911))]
     try:
-        until(lambda: server.poll() is not None or http_ok(f"{address}:5557/readyz"), WAIT_SECONDS,
+        until(lambda: server.poll() is not None or fetch(f"{address}:5557/readyz"), WAIT_SECONDS,
               "the broker is ready")
         client = Client(fixture.mqadmin(f"{HOST}:30876"))
         client.send()
@@ -223,20 +203,6 @@ def image_serves_on_a_mapped_port(fixture):
             port.close()
 
 
-def http_ok(location):
-    try:
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"http://{location}", timeout=5):
-            return True
-    except OSError:
-        return False
-
-
-def manifests():
-    return [document for name in ("namesrv", "broker")
-            for document in yaml.safe_load_all((DISTRIBUTION / f"kubernetes/{name}.yaml").read_text())]
-
-
 def check_schema(schema, document):
     validator = jsonschema.Draft202012Validator(schema)
     validator.validate(document)
@@ -246,13 +212,15 @@ def check_schema(schema, document):
 @case
 def files_match_their_schemas(fixture):
     schema = fixture.schema("check_jsonschema", "builtin_schemas/vendor/compose-spec.json")
-    for name in ("compose.yaml", "compose.replicas.yaml"):
+    for name in ("compose.yaml", "compose.replicas.yaml", "compose.secured.yaml"):
         check_schema(schema, read_compose(name, {"ORBITMQ_HOST": HOST}))
-    groups = {"v1": "core.v1", "apps/v1": "apps.v1", "policy/v1": "policy.v1"}
+    groups = {"v1": "core.v1", "apps/v1": "apps.v1", "policy/v1": "policy.v1", "batch/v1": "batch.v1",
+              "networking.k8s.io/v1": "networking.v1"}
+    documents = [*chart.render().values(), *chart.render(chart.CUSTOMIZED).values()]
     for version in ("1.28.0", "1.37.0"):
         schema = fixture.schema("kubernetes_validate",
                                 f"kubernetes-json-schema/v{version}-local-strict/_definitions.json")
-        for document in manifests():
+        for document in documents:
             kind = f"#/$defs/io.k8s.api.{groups[document['apiVersion']]}.{document['kind']}"
             check_schema({"$defs": schema["$defs"], "$ref": kind}, document)
 
@@ -271,22 +239,40 @@ def read_compose(name, variables):
     return interpolate(yaml.safe_load((DISTRIBUTION / "container" / name).read_text()))
 
 
-def compose_specs(fixture, name, variables):
-    project = read_compose(name, variables)
-    for service_name, service in project["services"].items():
-        volume, mount_point = service["volumes"][0].split(":")
-        assert service["image"] == fixture.tag and volume in project["volumes"]
-        ports = [entry.split(":") for entry in service["ports"]]
-        yield Spec(dns_name=service_name, command=service.get("command", []),
-                   environment=service["environment"], volume=fixture.scratch / volume,
-                   mount_point=mount_point, user=fixture.image.config["User"],
-                   stop_seconds=int(service["stop_grace_period"].removesuffix("s")),
+def merge_compose(base, override):
+    """Merges two files as Compose does, for the keys that OrbitMQ's files use."""
+    merged = base | override
+    for key in base.keys() & override.keys():
+        if isinstance(base[key], dict):
+            merged[key] = merge_compose(base[key], override[key])
+        elif key == "volumes":
+            merged[key] = base[key] + override[key]
+    return merged
+
+
+def compose_specs(fixture, project):
+    home = fixture.scratch / project["name"]
+
+    def mount(volume, mount_point, mode="rw"):
+        assert volume in project["volumes"]
+        directory, in_image = home / "volumes" / volume, (fixture.image.root / mount_point[1:]).stat()
+        directory.mkdir(parents=True, exist_ok=True)
+        os.chown(directory, in_image.st_uid, in_image.st_gid)
+        return directory, mount_point, mode
+
+    for name, service in project["services"].items():
+        assert service["image"] == fixture.image.tag
+        ports = [entry.split(":") for entry in service.get("ports", [])]
+        yield Spec(dns_name=name, command=service.get("command", []), environment=service["environment"],
+                   directory=home / name, mounts=[mount(*entry.split(":")) for entry in service["volumes"]],
+                   user=fixture.image.config["User"],
+                   stop_seconds=int(service.get("stop_grace_period", "10s").removesuffix("s")),
                    ports=[(host, int(outer), int(inner)) for host, outer, inner in ports])
 
 
 @case
 def compose_broker_keeps_messages_across_a_restart(fixture):
-    specs = compose_specs(fixture, "compose.yaml", {"ORBITMQ_BROKER_PORT": "20911"})
+    specs = compose_specs(fixture, read_compose("compose.yaml", {"ORBITMQ_BROKER_PORT": "20911"}))
     with fixture.running(specs) as (broker,):
         until(broker.healthy, WAIT_SECONDS, "the health check passes")
         client = Client(fixture.mqadmin("127.0.0.1:9876"))
@@ -300,7 +286,8 @@ def compose_broker_keeps_messages_across_a_restart(fixture):
 
 @case
 def compose_replicas_survive_a_crash_of_the_master(fixture):
-    with fixture.running(compose_specs(fixture, "compose.replicas.yaml", {"ORBITMQ_HOST": HOST})) as services:
+    project = read_compose("compose.replicas.yaml", {"ORBITMQ_HOST": HOST})
+    with fixture.running(compose_specs(fixture, project)) as services:
         for service in services:
             until(service.healthy, WAIT_SECONDS, "the health check passes")
         client = Client(fixture.mqadmin(f"{HOST}:9876;{HOST}:9886;{HOST}:9896"))
@@ -314,73 +301,115 @@ def compose_replicas_survive_a_crash_of_the_master(fixture):
         client.check_nothing_lost()
 
 
-def pod_environment(container, fields):
-    environment = {}
-    for entry in container["env"]:
-        if "valueFrom" in entry:
-            value = fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
-        else:
-            value = re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], entry["value"])
-        environment[entry["name"]] = value
-    return environment
-
-
-def pods(fixture):
-    """Yields each pod's Spec and the manifest of its container."""
-    objects = {(document["kind"], document["metadata"]["name"]): document["spec"] for document in manifests()}
-    for name in (name for kind, name in objects if kind == "StatefulSet"):
-        stateful_set = objects["StatefulSet", name]
-        labels, pod = stateful_set["template"]["metadata"]["labels"], stateful_set["template"]["spec"]
-        service = objects["Service", stateful_set["serviceName"]]
-        # The test starts all pods concurrently, and resolves their names before they are ready.
-        assert stateful_set["podManagementPolicy"] == "Parallel" and service["publishNotReadyAddresses"]
-        assert labels == service["selector"] == stateful_set["selector"]["matchLabels"]
-        assert labels == objects["PodDisruptionBudget", name]["selector"]["matchLabels"]
-        container, = pod["containers"]
-        assert container["image"] == fixture.tag
-        for index in range(stateful_set["replicas"]):
-            fields = {"metadata.name": f"{name}-{index}", "metadata.namespace": NAMESPACE,
-                      "metadata.labels['apps.kubernetes.io/pod-index']": str(index)}
-            yield Spec(
-                dns_name=f"{name}-{index}.{stateful_set['serviceName']}.{NAMESPACE}.svc.cluster.local",
-                command=container["command"], environment=pod_environment(container, fields),
-                volume=fixture.scratch / f"{name}-{index}",
-                mount_point=container["volumeMounts"][0]["mountPath"],
-                user="{runAsUser}:{runAsGroup}".format(**pod["securityContext"]),
-                stop_seconds=pod["terminationGracePeriodSeconds"],
-                resolver_options=f"search {NAMESPACE}.svc.cluster.local svc.cluster.local cluster.local\n"
-                                 "options ndots:5\n"), container
-
-
-def await_probes(pod, manifest):
-    ports = {port["name"]: port["containerPort"] for port in manifest["ports"]}
-    for probe in (manifest["livenessProbe"]["httpGet"], manifest["readinessProbe"]["httpGet"]):
-        location = f"{pod.address}:{ports[probe['port']]}{probe['path']}"
-        until(lambda: pod.pid() and http_ok(location), WAIT_SECONDS, f"{location} responds")
+@case
+def compose_secured_serves_only_its_users(fixture):
+    project = merge_compose(*(read_compose(f"compose.{name}.yaml", {"ORBITMQ_HOST": HOST})
+                              for name in ("replicas", "secured")))
+    specs = {spec.dns_name: spec for spec in compose_specs(fixture, project)}
+    setup = specs.pop("security")
+    for _ in range(2):  # Every `up` runs it.
+        with fixture.running([setup]) as (container,):
+            assert container.process.wait(WAIT_SECONDS) == 0
+    ca, credentials = (setup.mounts[0][0] / name for name in ("ca.pem", "admin.credentials"))
+    with fixture.running(specs.values()) as (*servers, _):
+        for server in servers:
+            until(server.healthy, WAIT_SECONDS, "the health check passes", interval=0.5)
+            assert fetch(f"{server.address}:5557/metrics")
+        Client(servers[-1].exec_command(["mqadmin", "--context", "secure"])).master(in_sync=3)
+        mqadmin = fixture.mqadmin(f"{HOST}:9876")
+        client = Client([*mqadmin, "--tls-ca", ca, "--credentials", credentials])
+        client.send()
+        client.check_nothing_lost()
+        expect_failure("may require TLS", *mqadmin, "clusterList")
+        expect_failure("credentials", *mqadmin, "--tls-ca", ca, "topicStatus", "-t", "orders")
+        check_console_login(HOST, ca, credentials.read_text().rpartition("=")[2].strip())
 
 
 @case
-def kubernetes_master_pod_is_replaced_without_a_failed_send(fixture):
-    specs, containers = zip(*pods(fixture))
-    with fixture.running(specs) as running:
-        for pod, manifest in zip(running, containers):
-            await_probes(pod, manifest)
-        brokers, manifest = running[3:], containers[3]
-        hook = manifest["lifecycle"]["preStop"]["exec"]["command"]
-        client = Client(running[0].exec_command(["mqadmin", "-n", specs[3].environment["NAMESRV_ADDR"]]))
+def chart_rejects_bad_values(_):
+    for setting, message in (
+            ("brokers.replicas=3", "brokers"), ("broker.replicas=2", "replicas"),
+            ("groups[0].name=Broker_A", "pattern"), ("groups[0].name=" + "a" * 38, "at most 45"),
+            ("groups[0].name=a,groups[1].name=a", "already in use"), ("broker.storage.size=1GB", "size"),
+            ("broker.options.minInSyncReplicas=3", "less than replicas"),
+            ("namesrv.options.authenticationEnabled=false", "the chart sets"),
+            ("broker.options.innerClientAuthenticationCredentials=x", "is a secret"),
+            ("allowOfflineSecrets=false", "could replace those in use")):
+        expect_failure(message, *chart.TEMPLATE, "--set", setting)
+
+
+@case
+def chart_keeps_groups_and_secrets_apart(_):
+    one, two = chart.render(), chart.render({"groups": [{"name": "broker-a"}, {"name": "broker-b"}]})
+    changed = [key for key in one if key[0] != "Secret" and one[key] != two[key]]
+    assert changed == [("ConfigMap", "orbitmq-prometheus")], changed
+    public = json.dumps([document for (kind, _), document in one.items() if kind != "Secret"])
+    assert not any(secret in public for secret in contents(one["Secret", "orbitmq-auth"]).values())
+
+    objects = chart.render(chart.CUSTOMIZED)
+    assert not re.search('"Secret"|orbitmq-(auth|tls)', json.dumps(list(objects.values())))
+    servers = ["orbitmq-broker-a", "orbitmq-broker-b", "orbitmq-namesrv"]
+    for name in servers:
+        for kind in ("StatefulSet", "PodDisruptionBudget"):
+            assert chart.selected(objects, objects[kind, name]["spec"]["selector"]["matchLabels"]) == [name]
+    assert chart.selected(objects, objects["Service", "orbitmq"]["spec"]["selector"]) == servers
+    assert chart.selected(objects, objects["Service", "orbitmq-grpc"]["spec"]["selector"]) == servers[:2]
+    first, second = (objects["ConfigMap", name]["data"]["server.conf"].split() for name in servers[:2])
+    assert set(second) - set(first) == {"brokerName=broker-b", "maxMessageSize=8388608", "traceOn=false"}
+    _, clients = objects["NetworkPolicy", "orbitmq"]["spec"]["ingress"]
+    assert clients["from"] and not {port["port"] for port in clients["ports"]} & {5557, 9878, 10912}
+
+
+@case
+def chart_gives_the_operator_the_shipped_rules(_):
+    objects = chart.render({"monitoring": {"operator": True, "labels": {"release": "stack"}}})
+    rule, monitor = (objects[kind, "orbitmq-prometheus"] for kind in ("PrometheusRule", "PodMonitor"))
+    assert rule["spec"] == yaml.safe_load((DISTRIBUTION / "monitoring/alerts.yaml").read_text())
+    assert rule["metadata"]["labels"]["release"] == monitor["metadata"]["labels"]["release"] == "stack"
+    scraped = chart.selected(objects, monitor["spec"]["selector"]["matchLabels"])
+    assert scraped == ["orbitmq-broker-a", "orbitmq-namesrv"]
+
+
+def await_probes(container, pod):
+    for probe in ("livenessProbe", "readinessProbe"):
+        until(lambda: container.pid() and pod.passes(probe, container.address), WAIT_SECONDS,
+              f"{pod.name} passes its {probe}")
+
+
+@case
+def chart_master_pod_is_replaced_without_a_failed_send(fixture):
+    objects = chart.render({"broker": {"lingerSeconds": 2, "backup": {"claim": "backups"}}})
+
+    def find(kind, name):
+        return {"spec": {"volumeName": name}} if kind == "PersistentVolumeClaim" else objects[kind, name]
+
+    *pods, backup = (Pod(manifest, find, fixture.scratch, fixture.image) for manifest in chart.pods(objects))
+    with fixture.running(pod.specs()[0] for pod in pods) as running:
+        for container, pod in zip(running, pods):
+            await_probes(container, pod)
+        assert all(fetch(f"{server.address}:5557/metrics") for server in running[:6])
+        brokers, hook = running[:3], pods[0].hook
+        client = Client(running[3].exec_command(["mqadmin"]))
+        client.admin("updateUser", "-c", "DefaultCluster", "-u", "admin", "-p", "changed-password")
+        check_console_login(running[6].address, None, "changed-password")
         address = client.master(in_sync=3)
         master = next(pod for pod in brokers if pod.spec.dns_name.startswith(address.split(":")[0]))
         for slave in (pod for pod in brokers if pod is not master):
             assert "nothing to do" in run(*slave.exec_command(hook))
+        client.admin("updateBrokerConfig", "-b", address, "-k", "fileReservedTime", "-v", "99")
         with client.sending():
             run(*master.exec_command(hook))
             assert client.master(in_sync=3) != address
             master.stop()
             client.master(in_sync=2)
             master.start()
-            await_probes(master, manifest)
+            await_probes(master, pods[0])
             client.master(in_sync=3)
         client.check_nothing_lost()
+        assert re.search(r"fileReservedTime\s*=\s*99", client.admin("getBrokerConfig", "-b", address))
+        for step in backup.specs():
+            with fixture.running([step]) as (container,):
+                assert container.process.wait(WAIT_SECONDS) == 0
 
 
 def download_schemas(directory):
@@ -395,14 +424,13 @@ def download_schemas(directory):
 
 def main():
     build = pathlib.Path(sys.argv[1]).resolve()
-    if scratch := os.environ.get("ORBITMQ_RELEASE_TEST_DIR"):
-        return run_in_order(lambda _: [Fixture(build, pathlib.Path(scratch))], names=sys.argv[2:])
-    download_schemas(build / "schemas")
-    # The cases run in new namespaces, so that their processes, mounts and interfaces disappear with them.
-    with tempfile.TemporaryDirectory(prefix="release-test.", dir=build) as scratch:
-        return subprocess.call(["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child",
-                                "--mount-proc", sys.executable, *sys.argv],
-                               env=os.environ | {"ORBITMQ_RELEASE_TEST_DIR": scratch})
+
+    def download():
+        download_schemas(build / "schemas")
+        chart.provide_helm(build / "helm")
+
+    scratch = own_namespaces(build, download)
+    return run_in_order(lambda _: [Fixture(build, scratch)], names=sys.argv[2:])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,13 @@
+{{- /* SPDX-License-Identifier: Apache-2.0 */}}
+{{- $peers := list }}
+{{- range $index, $address := include "orbitmq.namesrvAddresses" (list . 9878) | splitList ";" }}
+  {{- $peers = append $peers (printf "n%d-%s" $index $address) }}
+{{- end }}
+{{- $values := merge (dict "name" "namesrv" "replicas" (len $peers)) .Values.namesrv }}
+{{- include "orbitmq.servers" (dict "root" . "component" "namesrv" "values" $values "options" (dict
+  "listenPort" 9876
+  "kvConfigPath" "/var/lib/orbitmq/namesrv/kvConfig.json"
+  "enableControllerInNamesrv" true
+  "controllerDLegerGroup" "group1"
+  "controllerDLegerPeers" (join ";" $peers)
+  "controllerStorePath" "/var/lib/orbitmq/controller")) }}
