@@ -27,7 +27,9 @@ orbitmq_module(NAME broker
     admin/broker_admin.cc
     admin/broker_metrics.cc
     admin/client_relay.cc
+    admin/console_admin.cc
     admin/consumer_lag.cc
+    admin/lag_sample.cc
     admin/dead_letter_admin.cc
     admin/group_admin.cc
     admin/grpc_warnings.cc

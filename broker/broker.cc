@@ -288,6 +288,7 @@ void BrokerProcess::CreateHandlers(std::vector<ConfigEntry> overrides) {
                               .ha = *ha_,
                               .promotion_time = *promotion_time_,
                               .replica = *replica_,
+                              .access = access_.get(),
                               .housekeeping = *executors_.housekeeping,
                               .dedup_executor = *executors_.dedup,
                               .readers = PointersTo(executors_.read),
@@ -504,7 +505,7 @@ void BrokerProcess::StartTimers() {
     handlers_->clients.Sweep();
     executors_.disk->Post([this] { deleted_unread_->Scan(); });
     if (role_view_.state() == RoleView::State::kMaster) draining_queues_->RemoveDrained();
-    executors_.admin->Post([this] { handlers_->broker_admin.ClearDiscardedLogEnd(); });
+    executors_.admin->Post([this] { handlers_->Sweep(); });
   });
   if (access_) RunPeriodically(std::chrono::seconds(1), [this] { access_->CloseOverdueConnections(); });
   RunPeriodically(options->flush_consumer_offset_interval, [this] { tables_.offsets->Flush({}); });

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/access/access_control.h"
 #include "broker/body_subjects.h"
 #include "common/base/check.h"
 #include "remoting/protocol/codes.h"
@@ -85,6 +86,16 @@ constexpr net::RequestKind KindOf(int32_t code, AccessRule access, net::SubjectL
         [](Handlers& h, net::ServerRequest r) { h.part.method(std::move(r)); } \
   }
 
+// A request for statistics, which returns their history instead if it has proto::kHistorySpanField.
+#define STATS_ROW(code, subjects, part, method)                                                        \
+  HandlerRow {                                                                                         \
+    KindOf(Code::code, kGet, subjects, kReadOnly), kAdmin, kAnyRole, kReadOnly,                        \
+        [](Handlers& h, net::ServerRequest r) {                                                        \
+          if (r.command().Ext(proto::kHistorySpanField)) return h.console_admin.History(std::move(r)); \
+          h.part.method(std::move(r));                                                                 \
+        }                                                                                              \
+  }
+
 constexpr std::array kRows = {
     ROW(kSendMessage, Routine(kPub), kTopic, kInline, kSend, kOwnRecord, send, Handle),
     ROW(kPullMessage, Routine(kSub), kTopicAndConsumerGroup, kInline, kPull, kExempt, pull, Handle),
@@ -99,7 +110,7 @@ constexpr std::array kRows = {
     ROW(kGetAllTopicConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, topic_admin, GetAll),
     ROW(kUpdateBrokerConfig, kUpdate, kNoSubjects, kAdmin, kAnyRole, kExempt, broker_admin, UpdateConfig),
     ROW(kGetBrokerConfig, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetConfig),
-    ROW(kGetBrokerRuntimeInfo, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, RuntimeInfo),
+    STATS_ROW(kGetBrokerRuntimeInfo, kNoSubjects, broker_admin, RuntimeInfo),
     ROW(kSearchOffsetByTimestamp, kGetOrSub, kTopic, kRead, kAnyRole, kReadOnly, offsets, SearchByTime),
     ROW(kGetMaxOffset, kGetOrSub, kTopic, kInline, kAnyRole, kReadOnly, offsets, GetMaxOffset),
     ROW(kGetMinOffset, kGetOrSub, kTopic, kInline, kAnyRole, kReadOnly, offsets, GetMinOffset),
@@ -129,16 +140,16 @@ constexpr std::array kRows = {
         kFenced, group_admin, Update),
     ROW(kGetAllSubscriptiongroupConfig, kGet, InFields(GroupIn(net::kOnlyGroupField)), kAdmin, kAnyRole,
         kReadOnly, group_admin, GetAll),
-    ROW(kGetTopicStatsInfo, kGet, kTopic, kAdmin, kAnyRole, kReadOnly, topic_admin, Stats),
+    STATS_ROW(kGetTopicStatsInfo, kTopic, topic_admin, Stats),
     ROW(kGetConsumerConnectionList, kGet, kConsumerGroup, kAdmin, kAnyRole, kReadOnly, group_admin,
         ConsumerConnections),
     ROW(kGetProducerConnectionList, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, group_admin,
         ProducerConnections),
     ROW(kDeleteSubscriptiongroup, kDelete, InFields(GroupIn("groupName")), kAdmin, kMasterPreferred, kFenced,
         group_admin, Delete),
-    ROW(kGetConsumeStats, kGet,
-        InFields(GroupIn("consumerGroup"), TopicIn("topic"), TopicIn("topicList", ';')), kAdmin, kAnyRole,
-        kReadOnly, offset_admin, ConsumeStats),
+    STATS_ROW(kGetConsumeStats,
+              InFields(GroupIn("consumerGroup"), TopicIn("topic"), TopicIn("topicList", ';')), offset_admin,
+              ConsumeStats),
     ROW(kDeleteTopicInBroker, kDelete, kTopic, kAdmin, kTopicDeletion, kFenced, topic_admin, Delete),
     ROW(kInvokeBrokerToResetOffset, kUpdate, kTopicAndGroup, kAdmin, kOffsetReset, kFenced, offset_admin,
         Reset),
@@ -241,13 +252,14 @@ constexpr std::array kRows = {
     ROW(kGetAuditLog, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
     ROW(kReleaseUserLimits, SuperUser(kUpdate), kNoSubjects, kAdmin, kAnyRole, kExempt, broker_admin,
         ReleaseUserLimits),
-    ROW(kConsoleLogin, kLogin, kNoSubjects, kInline, kAnyRole, kReadOnly, user_admin, ConfirmLogin),
+    ROW(kConsoleLogin, kLogin, kNoSubjects, kAdmin, kAnyRole, kReadOnly, console_admin, LogIn),
     // It affects only messages that the same user has popped.
     ROW(kUpdateLease, Routine(kSub), kConsumerGroup, kInline, kAnyRole, kOwnRecord, services, Serve),
     ROW(kReportGrpcUse, NamedOnly(kSubOrPub), kTopicAndConsumerGroup, kAdmin, kAnyRole, kReadOnly,
         broker_admin, ReportGrpcUse),
     ROW(kGetTableCopies, kGet, kNoSubjects, kInline, kAnyRole, kReadOnly, cluster_tables, ServeCopies),
 };
+#undef STATS_ROW
 #undef ROW
 
 constexpr int32_t kCodes[] = {
@@ -338,8 +350,20 @@ Handlers::Handlers(const Dependencies& p)
                 p.split_brain, p.elected_role}),
       user_admin({p.env.clock(), p.env.files(), p.options, p.users, p.replica.cluster_tables}),
       quota_admin({p.env.log(), p.options, p.quotas, p.quota_ledger, p.replica.cluster_tables}),
+      console_admin(
+          {p.env.clock(), p.identity, p.topics, p.offsets, p.clients, p.store, p.stats,
+           p.replica.role.role_view(),
+           [access = p.access](const net::ServerRequest& request, const proto::RightsQuestion& question) {
+             return IsServed(question.code) &&
+                    (access == nullptr || access->Permits(request.principal().get(), question));
+           }}),
       cluster_tables(p.replica.cluster_tables),
       services(p.services) {}
+
+void Handlers::Sweep() {
+  broker_admin.ClearDiscardedLogEnd();
+  console_admin.Sample();
+}
 
 std::span<const HandlerRow> HandlerTable() { return kRows; }
 

@@ -8,6 +8,7 @@
 
 #include "broker/admin/broker_admin.h"
 #include "broker/admin/client_relay.h"
+#include "broker/admin/console_admin.h"
 #include "broker/admin/dead_letter_admin.h"
 #include "broker/admin/group_admin.h"
 #include "broker/admin/ha_admin.h"
@@ -32,6 +33,8 @@
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {
+
+class AccessControl;
 
 // Owns all request handlers. To add a handler class, add a member here, pass it its dependencies in the
 // constructor, and route requests to it with rows in HandlerTable().
@@ -59,6 +62,7 @@ struct Handlers final {
     HaService& ha;
     PromotionTime& promotion_time;
     ReplicaContext& replica;
+    const AccessControl* access;  // Null if there is nothing to check.
     Executor& housekeeping;
     Executor& dedup_executor;
     std::vector<Executor*> readers;               // The executors of QueueReads.
@@ -69,6 +73,9 @@ struct Handlers final {
     DurableState* durable_state = nullptr;
   };
   explicit Handlers(const Dependencies& deps);
+
+  // The periodic work of the admin handlers. Call every 10 s on the admin executor.
+  void Sweep();
 
   PutContext put;    // Shared by the handlers that store messages.
   QueueReads reads;  // Shared by the handlers that read queues.
@@ -89,6 +96,7 @@ struct Handlers final {
   HaAdmin ha_admin;
   UserAdmin user_admin;
   QuotaAdmin quota_admin;
+  ConsoleAdmin console_admin;
   ClusterTables& cluster_tables;
   MasterServices& services;  // Each master service handles its own requests.
 };

@@ -34,6 +34,21 @@ Login::Password PasswordUsed(const net::ServerRequest& request, const User& user
   return current ? Login::Password::kCurrent : Login::Password::kPrevious;
 }
 
+// One name for each entry that can match a resource of this type. If the list allows an action on any name,
+// it allows it on one of these.
+std::vector<std::string> RepresentativeNames(const User& user, net::ResourceType type) {
+  std::vector<std::string> names;
+  for (const proto::PolicyInfo& policy : user.acl.ToInfo(user.name).policies) {
+    for (const proto::PolicyEntryInfo& entry : policy.entries) {
+      const auto pattern = net::ResourcePattern::Parse(entry.resource);
+      if (!pattern.ok() || (pattern->type != type && pattern->type != net::ResourceType::kAny)) continue;
+      // No valid name has this character, so no more specific entry matches the result.
+      names.push_back(pattern->is_prefix ? pattern->name + "?" : pattern->name);
+    }
+  }
+  return names;
+}
+
 }  // namespace
 
 // A user as they were when a request was authenticated. Later grants apply from the next request on, and a
@@ -194,7 +209,8 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
     principal = nullptr;
   }
   if (!status.ok()) return net::ErrorResponse(proto::ResponseCode::kNoPermission, std::string(status.text()));
-  if (net::IsAudited(kind, command)) {
+  const bool asks_for_rights = kind.code == proto::RequestCode::kConsoleLogin && !command.body.empty();
+  if (net::IsAudited(kind, command) && !asks_for_rights) {
     // A super user who changes their own password must still receive the response.
     if (kind.scope == net::Scope::kSuperUser) connections_.DeferClose(peer.id());
     audit_->RecordWhenAnswered(kind, request, principal.get(), DescribeChange(kind, command));
@@ -228,6 +244,30 @@ Status AccessControl::AuthorizeCall(const net::Principal& caller, const net::Req
   view.ext = fields;
   view.body = body.view();
   return Authorize(kind, view, static_cast<const Sender&>(caller));
+}
+
+bool AccessControl::Permits(const net::Principal* sender, const proto::RightsQuestion& question) const {
+  const net::RequestKind& kind = kind_of_(question.code);
+  if (kind.scope == net::Scope::kSuperUser) return sender != nullptr && sender->is_super_user();
+  if (options_.dry_run || !options_.RequiresSignature(kind.code)) return true;
+  if (sender == nullptr) return false;
+  const auto& user = static_cast<const Sender&>(*sender);
+  if (user.IsUnrestricted(kind.code)) return true;
+  const auto permits = [&](const std::string& topic, const std::string& group) {
+    net::Subjects subjects;
+    if (!topic.empty()) subjects.topics.insert(topic);
+    if (!group.empty()) subjects.groups.insert(group);
+    return user.FirstMissing(required_.OfSubjects(kind, subjects)) == nullptr;
+  };
+  if (question.topic == proto::kAnyName) {
+    return std::ranges::any_of(RepresentativeNames(*user.entry(), net::ResourceType::kTopic),
+                               [&](const std::string& topic) { return permits(topic, question.group); });
+  }
+  if (question.group == proto::kAnyName) {
+    return std::ranges::any_of(RepresentativeNames(*user.entry(), net::ResourceType::kGroup),
+                               [&](const std::string& group) { return permits(question.topic, group); });
+  }
+  return permits(question.topic, question.group);
 }
 
 bool AccessControl::NeedsSignature(const net::RequestKind& kind, const net::Peer& peer) const {

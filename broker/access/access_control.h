@@ -13,6 +13,7 @@
 #include "broker/metadata/user_table.h"
 #include "remoting/access/audit_log.h"
 #include "remoting/access/authenticator.h"
+#include "remoting/protocol/bodies/cluster/console_bodies.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {
@@ -53,6 +54,10 @@ class AccessControl final {
   // `caller` must be a result of AuthenticateCall.
   Status AuthorizeCall(const net::Principal& caller, const net::RequestKind& kind,
                        const proto::Command& request) const;
+
+  // Whether Check would let `sender`, which it has set and which may be null, make such a request. Audits
+  // nothing. The broker must serve the question's code.
+  bool Permits(const net::Principal* sender, const proto::RightsQuestion& question) const;
 
   // Call once per second.
   void CloseOverdueConnections();

@@ -29,26 +29,34 @@ bool OmitsSubject(const net::RequestKind& kind, const proto::CommandView& reques
 
 }  // namespace
 
-Result<Rights> RequiredRights::OfRequest(const net::RequestKind& kind,
-                                         const proto::CommandView& request) const {
+Rights RequiredRights::OfSubjects(const net::RequestKind& kind, const net::Subjects& subjects) const {
   const net::ActionSet actions = kind.accepted_actions();
   if (kind.scope == net::Scope::kSuperUser)
     return Rights{{net::ResourceType::kCluster, cluster_, actions, true}};
-  const Result<net::Subjects> subjects = net::SubjectsOf(kind, request);
-  if (!subjects.ok()) return subjects.status();
   Rights rights;
-  for (const std::string& group : subjects->groups)
+  for (const std::string& group : subjects.groups)
     rights.push_back({net::ResourceType::kGroup, group, actions, IsSystemGroup(group)});
-  for (const std::string& topic : subjects->topics) {
+  for (const std::string& topic : subjects.topics) {
     // Producers answer a transaction check with the check's topic, which is the internal half topic. The
     // handler checks the message's real topic.
     if (kind.code == proto::RequestCode::kEndTransaction && HoldsPendingMessages(topic)) continue;
-    AddTopic(actions, topic, subjects->groups, rights);
+    AddTopic(actions, topic, subjects.groups, rights);
   }
-  if (kind.scope != net::Scope::kNamedSubjectsOnly &&
-      (rights.empty() || (kind.action != net::Action::kGet && OmitsSubject(kind, request)))) {
+  if (kind.scope != net::Scope::kNamedSubjectsOnly && rights.empty())
     rights.push_back({net::ResourceType::kCluster, cluster_, actions});
-  }
+  return rights;
+}
+
+Result<Rights> RequiredRights::OfRequest(const net::RequestKind& kind,
+                                         const proto::CommandView& request) const {
+  if (kind.scope == net::Scope::kSuperUser) return OfSubjects(kind, {});
+  const Result<net::Subjects> subjects = net::SubjectsOf(kind, request);
+  if (!subjects.ok()) return subjects.status();
+  const net::ActionSet actions = kind.accepted_actions();
+  Rights rights = OfSubjects(kind, *subjects);
+  if (kind.scope != net::Scope::kNamedSubjectsOnly && kind.action != net::Action::kGet &&
+      OmitsSubject(kind, request))
+    rights.push_back({net::ResourceType::kCluster, cluster_, actions});
   switch (kind.code) {
     case proto::RequestCode::kSendMessage:
     case proto::RequestCode::kSendMessageV2:

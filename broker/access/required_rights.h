@@ -42,6 +42,8 @@ class RequiredRights final {
 
   // Fails if the request's body cannot be decoded.
   Result<Rights> OfRequest(const net::RequestKind& kind, const proto::CommandView& request) const;
+  // The part of OfRequest that depends only on the request's kind, topics and groups.
+  Rights OfSubjects(const net::RequestKind& kind, const net::Subjects& subjects) const;
   // The ways in which a user can be entitled to a record: through its topic, which comes first, or through
   // one of its light queues. `group` is the consumer group that asks, if any.
   std::vector<Rights> OfRecord(net::ActionSet actions, const MessageView& record,

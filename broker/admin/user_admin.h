@@ -29,8 +29,6 @@ class UserAdmin final {
   explicit UserAdmin(Dependencies deps) : deps_(deps) {}
 
   void Serve(net::ServerRequest request);
-  // CONSOLE_LOGIN. Access control has already verified the password, and audits the response. Threads: any.
-  static void ConfirmLogin(net::ServerRequest request) { request.Reply({}); }
 
  private:
   // An error's wire code is the response code; without one it is NO_PERMISSION, as on Apache's broker.

@@ -299,6 +299,16 @@ std::optional<proto::BrokerStatsData> BrokerStats::FindNamedStats(std::string_vi
   return data;
 }
 
+std::vector<StatsItem::Snapshot> BrokerStats::HistoryOf(std::string_view name, std::string_view key) const {
+  const auto item = Find(name, key);
+  if (item == nullptr) return {};
+  MutexLock lock(mutex_);
+  std::vector<StatsItem::Snapshot> history(item->snapshots.begin(), item->snapshots.end());
+  history.push_back({clock_.Monotonic(), item->sum.load(std::memory_order_relaxed),
+                     item->calls.load(std::memory_order_relaxed)});
+  return history;
+}
+
 double BrokerStats::TopicPutPerSecond(std::string_view topic) const {
   const auto data = FindNamedStats("TOPIC_PUT_NUMS", topic);
   return data ? data->stats_minute.tps : 0;

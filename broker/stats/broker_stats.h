@@ -139,6 +139,8 @@ class BrokerStats final {
 
   // Returns nullopt if nothing has been recorded for this name and key.
   std::optional<proto::BrokerStatsData> FindNamedStats(std::string_view name, std::string_view key) const;
+  // The snapshots of the last hour followed by the current value, or nothing if nothing has been recorded.
+  std::vector<StatsItem::Snapshot> HistoryOf(std::string_view name, std::string_view key) const;
   double TopicPutPerSecond(std::string_view topic) const;
   double GroupGetPerSecond(std::string_view topic, std::string_view group) const;
   void RemoveTopic(std::string_view topic);

@@ -10,6 +10,7 @@ orbitmq_module(NAME protocol
     json_plain_header.cc
     bodies/cluster/admin_bodies.cc
     bodies/cluster/broker_inspection.cc
+    bodies/cluster/console_bodies.cc
     bodies/cluster/controller.cc
     bodies/cluster/register_broker.cc
     bodies/cluster/route.cc

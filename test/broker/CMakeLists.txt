@@ -88,6 +88,7 @@ orbitmq_test(NAME access_test
     access/cluster_access_test.cc
     access/isolation_test.cc
     access/cluster_tables_test.cc
+    access/console_admin_test.cc
     access/key_rotation_test.cc
     access/shared_users_test.cc
     access/stranger_test.cc

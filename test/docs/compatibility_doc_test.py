@@ -114,7 +114,7 @@ def report_codes(report, rows):
     known = {
         name: int(code) for name, code in CODE.findall(tested_by.read('remoting', 'protocol', 'codes.def'))
     }
-    supported = re.findall(r'\bROW\((k\w+),', read_handler_table())
+    supported = re.findall(r'\b(?:STATS_)?ROW\((k\w+),', read_handler_table())
     report.case('codes that the broker supports', check_codes, rows, 'Broker request', known, supported)
     rejected = known.keys() - set(supported)
     report.case('codes that the broker rejects', check_codes, rows, 'Rejected request', known, rejected)
