@@ -59,6 +59,8 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/controller_findings.cc
     admin/diagnose/drain_status.cc
     admin/diagnose/group_collector.cc
+    admin/diagnose/lag_findings.cc
+    admin/diagnose/replica_health.cc
     admin/diagnose/group_diagnosis.cc
     admin/diagnose/group_report.cc
     admin/diagnose/limit_findings.cc
@@ -76,6 +78,7 @@ orbitmq_module(NAME admin COLD
     admin/query/cluster/controller_state.cc
     admin/query/cluster/properties_view.cc
     admin/query/cluster/replica_groups.cc
+    admin/query/cluster/stats_history.cc
     admin/query/groups/group_summary.cc
     admin/query/groups/group_view.cc
     admin/query/groups/in_flight.cc

@@ -19,7 +19,7 @@ import zlib
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 from api_client import OPERATIONS, Api, documented_parameters, path_of, succeeded
-from harness import Sandbox, eventually, run_in_order, wire
+from harness import Sandbox, eventually, run_in_order, until, wire
 from standalone import BIN, JSON, ROOT_USER, Standalone, first_item, message_path, url_of
 
 
@@ -253,6 +253,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
         "/clusters",
         "/history",
         "/topics/orders/producers",
+        "/topics/orders/history",
         "/groups",
         "/groups/analytics",
         "/groups/analytics/history",
@@ -287,9 +288,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
         ("DELETE", "/replica-groups/a/drain", {}),
     ):
         plain.shell(api.call(method, path, dryRun=True, **parameters)["command"] + " --dry-run")
-    assert (
-        "UPDATE_AND_CREATE_TOPIC" in audited and audit_log.read_text() == audited
-    ), "a preview made a change"
+    assert "UPDATE_AND_CREATE_TOPIC" in audited and audit_log.read_text() == audited, "a preview had effects"
     assert api.get("/quotas/topic/orders")["items"] == []
     first_item(api, "/groups/warehouse/in-flight", offset=held["offset"], queueId=held["queueId"])
     assert first_item(api, "/groups/shipping/dead-letters")["resentTimestamp"] is None
@@ -298,6 +297,13 @@ def every_query_and_preview_works_under_traffic(plain, _):
         transaction["messageId"] in str(api.get("/transactions"))
         and timer in api.get("/topics/reminders/timers")["items"]
     )
+
+
+def timer_leads_only_to_its_own_message(plain, _):
+    timer = first_item(plain.api, "/topics/reminders/timers")
+    path = f"/topics/reminders/pending/a/{timer['commitLogOffset']}"
+    assert plain.api.get(path, id=timer["messageId"])["properties"]["KEYS"] == timer["keys"]
+    plain.api.get(path, 404, id="another")
 
 
 def jobs_report_outcomes_and_can_be_stopped(plain, _):
@@ -331,13 +337,15 @@ def hand_over_works_without_controllers(plain, _):
         def is_master(target=target):
             replicas = plain.api.get("/overview")["replicaGroups"][0]["replicas"]
             assert [one["address"] for one in replicas if one["master"]] == [target], replicas
-            assert [one["inSync"] for one in replicas if not one["master"]] == [True], replicas
+            assert [one["state"] for one in replicas] == ["healthy"] * 2, replicas
 
         eventually(is_master)
     slave.signal(signal.SIGSTOP)
     console = Api(url_of(plain.console("--listen=127.0.0.1:0", "--rpc-timeout=1000")))
     assert [bool(one["problem"]) for one in console.get("/brokers", sort="role")["items"]] == [False, True]
     slave.kill()
+    eventually(lambda: plain.shell(f"! mqadmin clusterList | grep {address}"))
+    assert first_item(plain.api, "/brokers", q="not registered")["state"] == "down"
 
 
 def huge_compressed_body_stays_compressed(plain, _):
@@ -446,6 +454,9 @@ def users_have_only_their_own_rights(_, secured):
     )
     assert alice.call("POST", "/session", user="alice", password="alice-secret")["user"] == "alice"
     alice.call("POST", "/topics/own/messages", body="x")
+    for topic, actions in (("own", ["recall", "send"]), ("other", [])):
+        assert alice.get("/permissions", topic=topic)["actions"] == actions
+    until(lambda: alice.get("/topics/own")["storedBytes"], what="the topic has a size")
     # Root has just loaded these, so a shared cache would reveal them.
     for path in (
         "/topics",
@@ -454,6 +465,8 @@ def users_have_only_their_own_rights(_, secured):
         "/acls",
         "/topics/other",
         "/topics/other/messages",
+        "/topics/other/history",
+        "/groups/g/history",
         f"/brokers/{secured.broker}/audit",
     ):
         root.get(path)
@@ -553,6 +566,7 @@ CASES = (
     browsing_returns_each_message_once_and_consumes_nothing,
     commands_survive_a_shell_and_send_the_same_message,
     every_query_and_preview_works_under_traffic,
+    timer_leads_only_to_its_own_message,
     jobs_report_outcomes_and_can_be_stopped,
     hand_over_works_without_controllers,
     huge_compressed_body_stays_compressed,

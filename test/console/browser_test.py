@@ -20,6 +20,7 @@ from selenium.webdriver import ActionChains, Keys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
+import health_cases
 from browser import Browser, eventually, fetch_axe
 from harness import Sandbox, isolate, run_in_order, wire
 from harness.cluster import Group
@@ -37,8 +38,24 @@ class Site:
         self.group = Group(sandbox, broker_settings=SETTINGS, secured=True)
         os.environ["NAMESRV_ADDR"] = self.group.namesrv
         sandbox.start(self.bin / "orbitmq_demo", self.group.namesrv).wait_for("Sending")
-        console = sandbox.start(self.bin / "mqadmin", "console", "--listen=127.0.0.1:0")
-        self.browser = Browser(console.wait_for(r"console is at (\S+)").group(1), sandbox.workdir, axe)
+        # This group stops here, so its lag grows however fast the machine is.
+        self.mqadmin("consume", "-t", "orders", "-g", "archive", "-s", "first", "--count", "8")
+        self.browser = Browser(self.start_console(), sandbox.workdir, axe)
+
+    def start_console(self):
+        """Returns its URL."""
+        self.console = self.group.sandbox.start(self.bin / "mqadmin", "console", "--listen=127.0.0.1:0")
+        return self.console.wait_for(r"console is at (\S+)").group(1)
+
+    def restart_console(self, user=None, password=None):
+        """Logs in to a new console, by default as the super user."""
+        self.browser.driver.get("about:blank")
+        self.console.kill()
+        self.browser.url = self.start_console()
+        self.browser.open("/search")
+        self.browser.fill({"User": user or "root", "Password": password or wire.credentials[1]})
+        self.browser.click("Log in")
+        self.browser.expect("Log out")
 
     def mqadmin(self, *arguments):
         result = subprocess.run(
@@ -171,6 +188,21 @@ def messages_are_sent_tailed_filtered_and_resent(site):
     site.expect("edited", "printMsg", "-t", "scratch")
 
 
+def expanded_body_stays_open_in_a_live_tail(site):
+    browser = site.browser
+    browser.open("/topics/orders/messages?start=tail")
+    eventually(lambda: browser.run("document.querySelector('td summary').click()"))
+
+    def moved_down():
+        assert browser.run("return document.querySelector('td pre').closest('tr').sectionRowIndex") > 0
+
+    eventually(moved_down)
+    browser.open("/search?topic=orders&q=order-90")
+    browser.click("", selector="td summary")
+    browser.expect('"currency": ')
+    site.inspect("expanded-body")
+
+
 def offsets_are_reset_after_a_preview(site):
     browser = site.browser
     site.mqadmin("consume", "-t", "scratch", "-g", "reader", "-s", "first", "--count", "3")
@@ -255,6 +287,10 @@ def markup_in_messages_and_names_stays_text(site):
             ), path
     for row in ("<img", '{"<img'):
         browser.open("/topics/scratch/messages")
+        browser.click(row, selector="summary")
+        browser.expect("Hex")
+        assert ATTACK in browser.find("td pre", "").text
+        assert not browser.run("return window.hacked || document.querySelector('main img, main script')")
         browser.click("", row)
         browser.expect("Properties", ATTACK, "__proto__")
         browser.preview("Edit and send", {})
@@ -269,6 +305,9 @@ def timer_is_recalled_and_topic_is_purged_and_deleted(site):
     site.expect("onerror", "timers", "-t", "scratch", "--list")
     browser.open("/timers")
     browser.click("scratch")
+    browser.click("", "onerror")
+    browser.expect("Pending message", ATTACK, "Hex")
+    browser.driver.back()
     browser.change("Recall")
     browser.expect("No pending timers")
     site.expect("onerror", "timers", "-t", "scratch", "--list", present=False)
@@ -292,6 +331,11 @@ def transactions_are_committed_and_rolled_back(site):
             return transaction["messageId"]
 
         message_id = eventually(oldest)
+        browser.click(message_id)
+        browser.expect("Pending message", message_id, "Hex")
+        if delivered:
+            site.inspect("pending-message")
+        browser.driver.back()
         browser.change(button, row=message_id)
         site.expect(message_id, "transactions", present=False)
         site.expect(message_id, "printMsg", "-t", "payments", present=delivered)
@@ -380,7 +424,7 @@ def keyboard_alone_can_make_a_change(site):
 def setting_is_changed_and_marked(site):
     browser = site.browser
     master = site.group.master.broker
-    browser.open(f"/brokers/{master}")
+    browser.open(f"/brokers/{master}/configuration")
     browser.fill({"Search": "fileReservedTime"})
     browser.expect("1–2 of 2")  # The rows move when the search takes effect.
     browser.change("Edit", {"Value": "48"}, row="fileReservedTime")
@@ -397,7 +441,7 @@ def every_page_is_accessible_and_fits_a_phone(site):
     pages = {
         "overview": ("/", "Leader", "epoch 1", "In sync", "Shared limits"),
         "topics": ("/topics", "payments"),
-        "topic": ("/topics/orders", "analytics", "Recent producers"),
+        "topic": ("/topics/orders", "analytics", "Recent producers", "Size", "iB"),
         "messages": ("/topics/orders/messages", "currency"),
         "groups": ("/groups?sort=lag&order=desc", "analytics"),
         "group": ("/groups/analytics", "Lag per queue", "Members"),
@@ -408,7 +452,8 @@ def every_page_is_accessible_and_fits_a_phone(site):
         "timers": ("/timers/reminders", "cart-"),
         "transactions": ("/transactions", "checkout"),
         "brokers": ("/brokers", "Master", "Slave"),
-        "configuration": (f"/brokers/{master}?changed=true", "Changed", "Hand over"),
+        "broker": (f"/brokers/{master}", "Healthy", "Replicas of broker-a"),
+        "configuration": (f"/brokers/{master}/configuration?changed=true", "Changed", "Hand over"),
         "connections": (f"/brokers/{master}/connections", "Producer", "billing"),
         "users": ("/security", "Super user"),
         "acls": ("/security/acls", "Topic:orders"),
@@ -439,7 +484,10 @@ def master_is_handed_over_and_drained(site):
     browser.expect("What remains", "sends to it will fail")
     browser.confirm("not safe to stop yet")
     site.expect(r"brokerPermission\W+4", "getBrokerConfig", "-b", successor.broker)
-    browser.change("Resume writes")
+    browser.open("/")
+    health_cases.follow_remedy(browser, "Resume writes")
+    browser.expect("This will restore the write permission")
+    browser.confirm()
     site.expect(r"brokerPermission\W+6", "getBrokerConfig", "-b", successor.broker)
 
 
@@ -449,6 +497,11 @@ def overview_follows_a_failover(site):
     group.master.broker_process.kill()
     browser.expect(f"epoch {group.epoch + 1}", "Down", "Remedy")
     site.inspect("overview-failover")
+    return [502, 503]
+
+
+def logout_ends_the_session(site):
+    browser = site.browser
     browser.click("Log out")
     browser.expect("Log in as a user")
     browser.open("/topics")
@@ -470,9 +523,18 @@ CASES = (
     users_and_acls_are_managed,
     keyboard_alone_can_make_a_change,
     every_page_is_accessible_and_fits_a_phone,
+    expanded_body_stays_open_in_a_live_tail,
     setting_is_changed_and_marked,
+    health_cases.lagging_group_is_named_and_its_remedy_opens_the_action,
+    health_cases.incomplete_check_is_not_a_clean_result,
+    health_cases.user_sees_only_permitted_actions_and_plain_errors,
+    health_cases.charts_have_history_at_login,
     master_is_handed_over_and_drained,
     overview_follows_a_failover,
+    health_cases.dead_replica_stays_visible_in_a_new_console,
+    health_cases.blocked_replication_port_turns_the_topology_red,
+    health_cases.controllers_list_the_replicas_when_all_are_dead,
+    logout_ends_the_session,
 )
 
 

@@ -84,6 +84,8 @@ class Console:
         )
         for path in ('/brokers', broker + '/connections', '/timers', '/topics/' + TOPIC):
             check(self.call(path)['warnings'] == [], path, self.call(path))
+        check('send' in self.call('/permissions')['actions'], 'the console hides an action')
+        check(self.call('/topics/' + TOPIC)['storedBytes'] is None, 'the topic has a size')
         for path in ('/transactions', '/quotas/topic/t', '/groups/g/in-flight', '/topics/t/timers'):
             self.call(path, status=501)
         self.call('/topics/%s/purge' % TOPIC, 'POST', 501)

@@ -13,6 +13,7 @@ orbitmq_test(NAME mqadmin_test
     admin/diagnose/retention_findings_test.cc
     admin/diagnose/secret_findings_test.cc
     admin/diagnose/stop_rules_test.cc
+    admin/query/cluster/stats_history_test.cc
     admin/text/trace_record_test.cc
     json/json_value_test.cc
     mqadmin/cli/tls_choice_test.cc

@@ -372,10 +372,11 @@ def produce_and_consume_exit_codes(fixture):
 
 @case
 def doctor_reports_problems(fixture):
-    # Disk usage depends on the machine, and earlier cases left an unsaved setting and a read-only topic.
+    # Disk usage depends on the machine, and earlier cases left lag, an unsaved setting and a read-only topic.
     proc = fixture.call("doctor", "--json")
     found = json.loads(proc.stdout)
-    texts = [row["finding"].split()[-1] for row in found["findings"] if "disk usage is" not in row["finding"]]
+    texts = [row["finding"].split()[-1] for row in found["findings"]
+             if not row["finding"].startswith(("disk usage is", "lag is"))]
     assert (texts, proc.returncode) == (["'false'", "L2"], min(found["errors"], 1)), found
     proc = fixture.run("doctor", "-n", f"127.0.0.1:1;{fixture.namesrv}", code=1)
     assert "ERROR    127.0.0.1:1: NameServer is not responding: " in proc.stdout, proc.stdout

@@ -15,6 +15,8 @@ set(_web_files
   forms.js
   layout.js
   live.js
+  permissions.js
+  remedy.js
   router.js
   tables.js
   widgets.js
@@ -57,6 +59,7 @@ orbitmq_module(NAME console COLD
     api/paging.cc
     api/parameters.cc
     api/pending_api.cc
+    api/permission_api.cc
     api/topic_api.cc
     api_server.cc
     console.cc
@@ -64,6 +67,7 @@ orbitmq_module(NAME console COLD
     http/web_server.cc
     http/worker_pool.cc
     state/history.cc
+    state/known_replicas.cc
     state/logins.cc
     state/report.cc
     state/workspace.cc

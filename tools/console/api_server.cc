@@ -20,7 +20,7 @@ bool IsChange(const Route& route) {
 std::vector<Route> AllRoutes() {
   std::vector<Route> all;
   for (const auto table : {ClusterRoutes, TopicRoutes, MessageRoutes, GroupRoutes, DeadLetterRoutes,
-                           PendingRoutes, BrokerRoutes, AccessRoutes}) {
+                           PendingRoutes, BrokerRoutes, AccessRoutes, PermissionRoutes}) {
     for (Route& route : table()) {
       if (IsChange(route)) route.parameters.push_back(BoolParameter("dryRun"));
       all.push_back(std::move(route));

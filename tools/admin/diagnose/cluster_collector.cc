@@ -12,6 +12,7 @@
 #include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/stubs/stub_call.h"
 #include "tools/admin/client/extension_call.h"
+#include "tools/admin/diagnose/lag_findings.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/retention_findings.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
@@ -23,6 +24,15 @@
 
 namespace orbitmq::tools {
 namespace {
+
+// Returns whether the query succeeded. A server may lack an optional query or reserve it for super users, but
+// if it fails to answer, the check is incomplete.
+template <class T>
+bool Answered(Cluster& cluster, const Result<T>& result) {
+  if (AdminConnection::Unreachable(result.status()) || result.status().code() == StatusCode::kBusy)
+    cluster.observer().ReportIncomplete(StrCat("some checks were skipped: ", result.status().text()));
+  return result.ok();
+}
 
 NameServerSnapshot ProbeNameServer(Cluster& cluster, const Endpoint& server, proto::ClusterInfo& view,
                                    std::map<std::string, std::string>& lost) {
@@ -42,12 +52,12 @@ NameServerSnapshot ProbeNameServer(Cluster& cluster, const Endpoint& server, pro
   }
   snapshot.write_wiped = info->write_wiped_brokers.value_or(std::set<std::string>());
   const auto config = cluster.admin().Call(&net::NamesrvStub::GetConfig, server);
-  if (config.ok()) snapshot.config = ParseProperties(*config);
+  if (Answered(cluster, config)) snapshot.config = ParseProperties(*config);
   return snapshot;
 }
 
 // The first request doubles as a probe. An unresponsive broker gets no further requests, because each would
-// wait for the full timeout. A broker may not support the other requests, so their failures are ignored.
+// wait for the full timeout.
 void ProbeBrokers(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
   std::vector<Endpoint> servers;
   std::vector<BrokerSnapshot*> queried;
@@ -78,12 +88,24 @@ void ProbeBrokers(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
     responsive.push_back(&snapshot);
   }
   const auto configs = admin.CallAll(&net::AdminStub::GetConfig, alive);
-  const auto topics = admin.CallAll(&net::AdminStub::GetAllTopics, alive);
   const auto replication = admin.CallAll(&net::AdminStub::GetHaStatus, alive);
   for (size_t i = 0; i < alive.size(); ++i) {
-    if (configs[i].ok()) responsive[i]->config = ParseProperties(*configs[i]);
-    if (topics[i].ok()) responsive[i]->topics = topics[i]->topic_config_table;
-    if (replication[i].ok()) responsive[i]->replication = *replication[i];
+    if (Answered(cluster, configs[i])) responsive[i]->config = ParseProperties(*configs[i]);
+    if (Answered(cluster, replication[i])) responsive[i]->replication = *replication[i];
+  }
+}
+
+void ProbeTopics(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
+  std::vector<Endpoint> alive;
+  std::vector<BrokerSnapshot*> responsive;
+  for (BrokerSnapshot& broker : brokers) {
+    if (!broker.probe_status.ok()) continue;
+    alive.push_back(*ParseEndpoint(broker.address));
+    responsive.push_back(&broker);
+  }
+  auto topics = cluster.admin().CallAll(&net::AdminStub::GetAllTopics, alive);
+  for (size_t i = 0; i < alive.size(); ++i) {
+    if (Answered(cluster, topics[i])) responsive[i]->topics = std::move(topics[i]->topic_config_table);
   }
 }
 
@@ -139,6 +161,18 @@ std::vector<QuorumSnapshot> ProbeQuorums(Cluster& cluster, const std::vector<Bro
   return quorums;
 }
 
+// While all brokers are down, only the NameServers can tell where the controllers are.
+std::vector<QuorumSnapshot> ProbeQuorumOfNameServers(Cluster& cluster, const ClusterSnapshot& snapshot) {
+  for (const NameServerSnapshot& server : snapshot.name_servers) {
+    std::map<std::string, std::string> config = server.config;
+    auto listed = ParseEndpoints(config["controllerAddr"]);
+    std::vector<Endpoint> addresses = listed.ok() ? *std::move(listed) : std::vector<Endpoint>();
+    if (auto embedded = EmbeddedControllerOf(config)) addresses = std::move(embedded->peers);
+    if (!addresses.empty()) return {ProbeQuorum(cluster, QueryControllers(cluster.admin(), addresses), {})};
+  }
+  return {};
+}
+
 // Queries the servers that have responded so far for their limits, cluster tables and unsaved settings.
 // Apache's servers support none of these requests.
 void ProbeExtensions(Cluster& cluster, ClusterSnapshot& snapshot) {
@@ -164,8 +198,8 @@ void ProbeExtensions(Cluster& cluster, ClusterSnapshot& snapshot) {
   auto lists = cluster.admin().CallAll(&net::AdminStub::GetLimits, servers);
   auto copies = cluster.admin().CallAll(&net::AuthStub::GetTableCopies, servers);
   for (size_t i = 0; i < lists.size(); ++i) {
-    if (copies[i].ok()) snapshot.table_copies[locations[i]] = *std::move(copies[i]);
-    if (lists[i].ok()) snapshot.limits[locations[i]] = *std::move(lists[i]);
+    if (Answered(cluster, copies[i])) snapshot.table_copies[locations[i]] = *std::move(copies[i]);
+    if (Answered(cluster, lists[i])) snapshot.limits[locations[i]] = *std::move(lists[i]);
   }
   for (const UnsavedSettingWarning& warning : FindUnsavedSettings(cluster, servers)) {
     snapshot.unsaved_settings.push_back(
@@ -184,7 +218,7 @@ void ProbeAccess(Cluster& cluster, ClusterSnapshot& snapshot) {
     for (BrokerSnapshot* master : masters) {
       const Endpoint address = *ParseEndpoint(master->address);
       auto users = FetchAccessTable(cluster.admin(), address);
-      if (users.ok()) master->users = *std::move(users);
+      if (Answered(cluster, users)) master->users = *std::move(users);
       const auto reply =
           CallExtension(cluster.admin(), address, net::BareRequest(proto::RequestCode::kGetQuotas), "quotas");
       if (!reply.ok()) continue;
@@ -211,7 +245,7 @@ void ProbeTopicRetention(Cluster& cluster, ClusterSnapshot& snapshot) {
   for (const BrokerSnapshot& broker : snapshot.brokers) {
     if (std::ranges::none_of(broker.topics, has_time)) continue;
     const auto retention = QueryTopicRetention(cluster, *ParseEndpoint(broker.address));
-    if (!retention.ok()) continue;
+    if (!Answered(cluster, retention)) continue;
     for (const auto& [at_risk, what, remedy] : ExamineTopicRetention(*retention)) {
       snapshot.topic_retention.push_back(
           {at_risk ? Severity::kWarning : Severity::kHint, LocationOf(broker), what, remedy});
@@ -245,6 +279,16 @@ Status FetchRoutes(Cluster& cluster, std::vector<RoutedTopic>& routes) {
 
 }  // namespace
 
+std::optional<EmbeddedController> EmbeddedControllerOf(std::map<std::string, std::string> config) {
+  if (config["enableControllerInNamesrv"] != "true") return std::nullopt;
+  EmbeddedController controller{.name = config["controllerDLegerSelfId"]};
+  for (const std::string_view peer : Split(config["controllerDLegerPeers"], ';')) {
+    if (auto address = ParseEndpoint(Trim(peer.substr(peer.find('-') + 1))); address.ok())
+      controller.peers.push_back(*std::move(address));
+  }
+  return controller;
+}
+
 Result<ClusterSnapshot> CollectServers(Cluster& cluster) {
   ClusterSnapshot snapshot{.collected_ms = cluster.env().clock().WallMillis()};
   proto::ClusterInfo view;
@@ -260,7 +304,10 @@ Result<ClusterSnapshot> CollectServers(Cluster& cluster) {
     }
   }
   ProbeBrokers(cluster, snapshot.brokers);
-  snapshot.quorums = ProbeQuorums(cluster, snapshot.brokers);
+  const bool all_down =
+      std::ranges::all_of(snapshot.brokers, AdminConnection::Unreachable, &BrokerSnapshot::probe_status);
+  snapshot.quorums =
+      all_down ? ProbeQuorumOfNameServers(cluster, snapshot) : ProbeQuorums(cluster, snapshot.brokers);
   return snapshot;
 }
 
@@ -268,6 +315,8 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   auto servers = CollectServers(cluster);
   if (!servers.ok()) return servers;
   ClusterSnapshot snapshot = *std::move(servers);
+  ProbeTopics(cluster, snapshot.brokers);
+  snapshot.lagging_groups = FindLaggingGroups(cluster, snapshot);
   ProbeExtensions(cluster, snapshot);
   ProbeAccess(cluster, snapshot);
   ProbeTopicRetention(cluster, snapshot);

@@ -11,6 +11,7 @@
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/diagnose/master_switch.h"
 #include "tools/admin/diagnose/replica_findings.h"
+#include "tools/admin/diagnose/replica_health.h"
 #include "tools/admin/diagnose/secret_findings.h"
 #include "tools/admin/diagnose/timer_findings.h"
 #include "tools/admin/text/java_format.h"
@@ -420,6 +421,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineGroups(snapshot, findings);
   ExamineControllers(snapshot, findings);
   ExamineLost(snapshot, findings);
+  ExamineReplicaHealth(snapshot, findings);
   ExamineWiped(snapshot, findings);
   ExamineDrained(snapshot, findings);
   ExamineTopicSettings(snapshot, findings);
@@ -433,6 +435,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   }
   findings.insert(findings.end(), snapshot.unsaved_settings.begin(), snapshot.unsaved_settings.end());
   findings.insert(findings.end(), snapshot.topic_retention.begin(), snapshot.topic_retention.end());
+  findings.insert(findings.end(), snapshot.lagging_groups.begin(), snapshot.lagging_groups.end());
   if (snapshot.brokers.empty()) {
     Error(findings, "brokers", "no broker is registered",
           "start a broker whose namesrvAddr lists these NameServers");

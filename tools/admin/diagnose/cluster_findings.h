@@ -90,6 +90,9 @@ struct ClusterSnapshot {
   std::map<std::string, proto::TableCopies> table_copies{};  // Likewise.
   std::vector<Finding> unsaved_settings{};                   // Run-time changes that a restart would undo.
   std::vector<Finding> topic_retention{};  // Topics that hold log segments with reserve.time.
+  std::vector<Finding> lagging_groups{};
+  // Replicas that were registered earlier, for a caller that watches the cluster: broker names by address.
+  std::map<std::string, std::string> seen_replicas{};
 };
 
 // Runs all checks. Findings are sorted by descending severity, then by location.

@@ -155,7 +155,8 @@ void ExamineGroup(const std::string& name, const proto::ReplicasInfo& group, con
   }
 }
 
-// The controllers keep the metadata of a group whose brokers no longer run in controller mode.
+}  // namespace
+
 bool LeftControllerMode(const ClusterSnapshot& snapshot, const std::string& name) {
   bool left = false;
   for (const BrokerSnapshot& broker : snapshot.brokers) {
@@ -165,8 +166,6 @@ bool LeftControllerMode(const ClusterSnapshot& snapshot, const std::string& name
   }
   return left;
 }
-
-}  // namespace
 
 void ExamineControllers(const ClusterSnapshot& snapshot, std::vector<Finding>& findings) {
   for (const QuorumSnapshot& quorum : snapshot.quorums) {

@@ -14,4 +14,7 @@ void ExamineControllers(const ClusterSnapshot& snapshot, std::vector<Finding>& f
 // Returns true if ExamineControllers reports that replica group `name` has no working master.
 bool ControllersReportNoMaster(const ClusterSnapshot& snapshot, const std::string& name);
 
+// The controllers keep the metadata of a group whose brokers no longer run in controller mode.
+bool LeftControllerMode(const ClusterSnapshot& snapshot, const std::string& name);
+
 }  // namespace orbitmq::tools

@@ -2,11 +2,15 @@
 #include "tools/admin/diagnose/group_collector.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
 
 #include "common/base/strings.h"
 #include "common/filter/suspicious_tag.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/stubs/console_stub.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/text/running_info_text.h"
@@ -45,23 +49,60 @@ void ApplyOwnerPosition(const proto::ProcessQueueInfo& owner, GroupQueue& queue)
   queue.in_flight = std::min<int64_t>(owner.cached_msg_count, queue.lag);
 }
 
+using SnapshotsByGroup = std::map<std::string, GroupSnapshot*>;
+
 // Fills in the age of the oldest unconsumed message of each lagging queue, as reported by the brokers.
-void AddMessageAges(Cluster& cluster, const std::string& group, const std::vector<Endpoint>& brokers,
-                    GroupSnapshot& snapshot) {
-  std::set<std::string> topics;
-  for (const GroupQueue& queue : snapshot.queues) {
-    if (queue.lag > 0) topics.insert(queue.queue.topic);
+// Returns the broker of each request that failed, by group.
+std::multimap<std::string, Endpoint> AddMessageAges(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                    const SnapshotsByGroup& snapshots) {
+  std::vector<std::pair<Endpoint, proto::QueryConsumeTimeSpanRequestHeader>> requests;
+  for (const auto& [group, snapshot] : snapshots) {
+    std::set<std::string> topics;
+    for (const GroupQueue& queue : snapshot->queues) {
+      if (queue.lag == 0 || !topics.insert(queue.queue.topic).second) continue;
+      for (const Endpoint& broker : brokers)
+        requests.push_back({broker, {.topic = queue.queue.topic, .group = group, .rpc = {}}});
+    }
   }
-  for (const std::string& topic : topics) {
-    const proto::QueryConsumeTimeSpanRequestHeader header{.topic = topic, .group = group, .rpc = {}};
-    for (const auto& spans : cluster.admin().CallAll(&net::AdminStub::GetConsumeTimeSpan, brokers, header)) {
-      if (!spans.ok()) continue;
-      for (const proto::QueueTimeSpan& span : spans->consume_time_span_set) {
-        for (GroupQueue& queue : snapshot.queues) {
-          if (queue.queue == span.message_queue) queue.waited_ms = std::max<int64_t>(span.delay_time, 0);
-        }
+  std::multimap<std::string, Endpoint> failures;
+  const auto spans = cluster.admin().CallEach(&net::AdminStub::GetConsumeTimeSpan, requests);
+  for (size_t i = 0; i < spans.size(); ++i) {
+    const auto& [broker, header] = requests[i];
+    if (!spans[i].ok()) {
+      if (spans[i].status().wire_code() != proto::ResponseCode::kTopicNotExist)
+        failures.emplace(header.group, broker);
+      continue;
+    }
+    for (const proto::QueueTimeSpan& span : spans[i]->consume_time_span_set) {
+      for (GroupQueue& queue : snapshots.at(header.group)->queues) {
+        if (queue.queue == span.message_queue) queue.waited_ms = std::max<int64_t>(span.delay_time, 0);
       }
     }
+  }
+  return failures;
+}
+
+// Fills in `lag_growth` where it matters. Needs the ages.
+void AddLagGrowth(Cluster& cluster, const std::vector<Endpoint>& brokers, const SnapshotsByGroup& snapshots) {
+  constexpr int64_t kEarlierMsMin = 20'000;
+  std::vector<std::pair<Endpoint, net::HistoryQuery>> requests;
+  for (const auto& [group, snapshot] : snapshots) {
+    // Popped messages may stay in flight for long, and are no sign that the group is falling behind.
+    const bool waits = std::ranges::any_of(snapshot->queues, [](const GroupQueue& queue) {
+      return queue.waited_ms > kGrowingLagAgeMs && queue.lag > queue.acknowledged_later;
+    });
+    if (!waits) continue;
+    for (const Endpoint& broker : brokers) requests.push_back({broker, {.group = group, .span_ms = kSlowMs}});
+  }
+  const auto histories = cluster.admin().CallEach(&net::ConsoleStub::GetHistory, requests);
+  for (size_t i = 0; i < histories.size(); ++i) {
+    if (!histories[i].ok()) continue;
+    std::optional<int64_t> earlier, latest;
+    for (const proto::HistorySample& sample : histories[i]->samples) {
+      if (sample.age_ms >= kEarlierMsMin) earlier = std::max(earlier, sample.lag);
+      latest = sample.lag;
+    }
+    if (earlier && latest) snapshots.at(requests[i].second.group)->lag_growth += *latest - *earlier;
   }
 }
 
@@ -177,8 +218,8 @@ void AddFilters(const proto::ConsumerConnection& members, GroupSnapshot& snapsho
   }
 }
 
-// Returns the brokers on which consumption is disabled for the group. Unresponsive brokers are skipped; they
-// have already been reported.
+}  // namespace
+
 std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group) {
   std::vector<std::string> disabled;
   const auto brokers = BrokersOfGroup(cluster, group, "");
@@ -191,7 +232,54 @@ std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& gr
   return disabled;
 }
 
-}  // namespace
+std::set<std::string> UncommittedGroups(Cluster& cluster, const std::vector<Endpoint>& brokers) {
+  std::set<std::string> groups;
+  auto histories =
+      cluster.admin().CallAll(&net::ConsoleStub::GetHistory, brokers, net::HistoryQuery{.span_ms = 0});
+  for (size_t i = 0; i < brokers.size(); ++i) {
+    if (histories[i].ok()) {
+      groups.merge(histories[i]->uncommitted_groups);
+    } else {
+      ReportGap(cluster, "groups without offsets", brokers[i], histories[i].status());
+    }
+  }
+  return groups;
+}
+
+std::vector<std::optional<SurveyedGroup>> SurveyGroups(Cluster& cluster,
+                                                       const std::vector<std::string>& groups) {
+  std::vector<std::optional<SurveyedGroup>> surveyed(groups.size());
+  const auto view = cluster.View();
+  if (!view.ok()) {
+    cluster.observer().ReportServerFailure(view.status());
+    return surveyed;
+  }
+  std::vector<std::optional<GroupTotals>> totals = SumUpGroups(cluster, groups);
+  SnapshotsByGroup snapshots;
+  for (size_t i = 0; i < groups.size(); ++i) {
+    if (!totals[i]) continue;
+    GroupSnapshot snapshot{.queues = QueuesOf(groups[i], totals[i]->stats),
+                           .members = static_cast<size_t>(totals[i]->members),
+                           .popping = totals[i]->stats.popped_topics.has_value(),
+                           .unknown = LostBrokers(*view)};
+    surveyed[i] = SurveyedGroup{*std::move(totals[i]), std::move(snapshot)};
+    snapshots[groups[i]] = &surveyed[i]->snapshot;
+  }
+  const std::vector<Endpoint> brokers = OneReplicaOfEachGroup(*view);
+  for (const auto& [group, broker] : AddMessageAges(cluster, brokers, snapshots))
+    snapshots[group]->unknown.push_back(broker.ToString());
+  AddLagGrowth(cluster, brokers, snapshots);
+  if (snapshots.empty()) return surveyed;
+  for (const std::string& group : UncommittedGroups(cluster, brokers)) {
+    if (!snapshots.contains(group)) continue;
+    if (auto full = CollectGroupSnapshot(cluster, group); full.ok()) {
+      *snapshots[group] = *std::move(full);
+    } else {
+      snapshots[group]->unknown.emplace_back("its uncommitted queues");
+    }
+  }
+  return surveyed;
+}
 
 void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapshot& snapshot) {
   for (const auto& [client, info] : infos) {
@@ -273,7 +361,10 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     // register with every broker that they can reach.
     return members.status();
   }
-  if (stats.ok()) AddMessageAges(cluster, group, stats->brokers, snapshot);
+  if (stats.ok()) {
+    AddMessageAges(cluster, stats->brokers, {{group, &snapshot}});
+    AddLagGrowth(cluster, stats->brokers, {{group, &snapshot}});
+  }
   snapshot.dead_letters = DeadLetters(cluster, group);
   if (TotalLag(snapshot) > 0) snapshot.disabled_brokers = DisabledBrokers(cluster, group);
   return snapshot;

@@ -1,18 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/admin/client/cluster.h"
 #include "tools/admin/diagnose/group_diagnosis.h"
 #include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/query/topics/inventory.h"
 
 namespace orbitmq::tools {
 
 // Queries the brokers and members of a group for the data that DiagnoseGroup needs. Warns about members that
 // do not respond. Returns kNotFound if no broker has offsets for the group and no member is online.
 Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& group);
+
+// See proto::StatsHistory::uncommitted_groups. Reports a failure as incomplete.
+std::set<std::string> UncommittedGroups(Cluster& cluster, const std::vector<Endpoint>& brokers);
+
+// What the brokers know of a group. Except for UncommittedGroups, the snapshot lacks the members' reports and
+// `disabled_brokers`.
+struct SurveyedGroup {
+  GroupTotals totals;
+  GroupSnapshot snapshot;
+};
+// Queries many groups concurrently. Results and failures are as for SumUpGroups.
+std::vector<std::optional<SurveyedGroup>> SurveyGroups(Cluster& cluster,
+                                                       const std::vector<std::string>& groups);
+
+// Returns the brokers on which consumption is disabled for the group. Unresponsive brokers are skipped.
+std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group);
 
 // Merges the members' reports into the queues that the brokers reported. Does no I/O.
 void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapshot& snapshot);

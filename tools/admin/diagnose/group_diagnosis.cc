@@ -13,7 +13,6 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr int64_t kStuckConsumerMs = 60'000;  // The same threshold as in Apache's consumerStatus.
-constexpr int64_t kSlowMs = 60'000;           // A group is slow if a message has waited longer.
 constexpr int64_t kFirstMessageMs = 10'000;   // Time allowed for a new group to consume its first message.
 // A few such expiries are normal when the last message of a batch fails.
 constexpr int64_t kBacklogExpiriesMin = 32;
@@ -77,12 +76,12 @@ GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
                 ? "healthy: no lag; recently failed messages will be retried automatically after 10 s to 2 h"
                 : "healthy: no lag"};
   }
-  if (slowest->waited_ms <= kSlowMs) {
+  if (slowest->waited_ms <= kSlowMs && !LagIsGrowing(snapshot)) {
     return {GroupState::kHealthy, StrCat("healthy: ", LagPhrase(TotalLag(snapshot)), ", all recent")};
   }
   // If most messages since the oldest one have not been delivered yet, the members are slow, regardless of
   // acknowledgements.
-  if (slowest->popped &&
+  if (slowest->popped && slowest->waited_ms > kSlowMs &&
       slowest->in_flight + slowest->acknowledged_later > slowest->lag - slowest->in_flight) {
     return {
         GroupState::kStuck,
@@ -92,12 +91,13 @@ GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
         "the message is waiting for a retry, or a listener still holds it; mqadmin inFlight shows when it "
         "will be redelivered, and the members' logs show why it was not acknowledged"};
   }
-  return {GroupState::kSlow,
-          StrCat("slow consumer: ", LagPhrase(TotalLag(snapshot)), "; the slowest queue is ",
-                 Name(slowest->queue), ", whose oldest unconsumed message is ", Seconds(slowest->waited_ms),
-                 " s old"),
-          StrCat("start more members", slowest->popped ? "" : " (up to one per queue)",
-                 ", add consumer threads, or speed up the listener")};
+  return {
+      GroupState::kSlow,
+      StrCat("slow consumer: ", LagPhrase(TotalLag(snapshot)), LagIsGrowing(snapshot) ? " and growing" : "",
+             "; the slowest queue is ", Name(slowest->queue), ", whose oldest unconsumed message is ",
+             Seconds(slowest->waited_ms), " s old"),
+      StrCat("start more members", slowest->popped ? "" : " (up to one per queue)",
+             ", add consumer threads, or speed up the listener")};
 }
 
 // Detects members that conflict with each other.
@@ -203,6 +203,18 @@ bool PopCovers(const MessageQueue& popped, std::string_view group, const Message
   if (popped.topic == queue.topic) return popped.queue_id < 0 || popped.queue_id == queue.queue_id;
   return queue.topic == PopRetryTopic(popped.topic, group) ||
          queue.topic == PopRetryTopicV2(popped.topic, group);
+}
+
+int64_t LagAgeMs(const GroupSnapshot& snapshot) {
+  int64_t age_ms = 0;
+  for (const GroupQueue& queue : snapshot.queues) {
+    if (queue.lag > 0) age_ms = std::max(age_ms, queue.waited_ms);
+  }
+  return age_ms;
+}
+
+bool LagIsGrowing(const GroupSnapshot& snapshot) {
+  return snapshot.lag_growth > 0 && LagAgeMs(snapshot) > kGrowingLagAgeMs;
 }
 
 int64_t TotalLag(const GroupSnapshot& snapshot) {

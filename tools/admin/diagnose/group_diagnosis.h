@@ -56,6 +56,8 @@ struct GroupSnapshot {
   double ok_tps = 0;                   // The sum over the listeners of all members.
   double failed_tps = 0;
   int64_t dead_letters = 0;
+  // The lag minus its highest value of 20 to 60 s ago, on the brokers that know both.
+  int64_t lag_growth = 0;
   // Failed messages that the brokers hold until their retry is due. Not included in the lag.
   int64_t scheduled_retries = 0;
   // Filtered subscriptions, such as "Orders: paid || shipped". The lag includes non-matching messages until a
@@ -104,6 +106,15 @@ std::string_view GroupStateName(GroupState state);  // For example, "slow".
 // all queues of a broker, and every pop also reads the retry topic.
 bool PopCovers(const MessageQueue& popped, std::string_view group, const MessageQueue& queue);
 
+// Consumers commit every few seconds, so the lag of a healthy group rises and falls. A rise counts only once
+// a message has waited this long.
+inline constexpr int64_t kGrowingLagAgeMs = 15'000;
+// A group is slow if a message has waited longer.
+inline constexpr int64_t kSlowMs = 60'000;
+
+// The age of the oldest unconsumed message; 0 without lag.
+int64_t LagAgeMs(const GroupSnapshot& snapshot);
+bool LagIsGrowing(const GroupSnapshot& snapshot);
 int64_t TotalLag(const GroupSnapshot& snapshot);
 // Returns the queue with the largest lag, breaking ties by the oldest unconsumed message. Null if there is no
 // lag.

@@ -17,21 +17,6 @@ namespace {
 
 using StopVerdicts = std::vector<StopVerdict>;
 
-struct EmbeddedController {
-  std::string name;
-  std::vector<Endpoint> peers{};
-};
-
-std::optional<EmbeddedController> EmbeddedControllerOf(std::map<std::string, std::string> config) {
-  if (config["enableControllerInNamesrv"] != "true") return std::nullopt;
-  EmbeddedController controller{.name = config["controllerDLegerSelfId"]};
-  for (const std::string_view peer : Split(config["controllerDLegerPeers"], ';')) {
-    if (auto address = ParseEndpoint(Trim(peer.substr(peer.find('-') + 1))); address.ok())
-      controller.peers.push_back(*std::move(address));
-  }
-  return controller;
-}
-
 Result<StopVerdicts> CheckBrokerStop(Cluster& cluster, const ClusterSnapshot& snapshot,
                                      const Endpoint& server) {
   const auto state = cluster.admin().Call(&net::AdminStub::GetHaStatus, server);

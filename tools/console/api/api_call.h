@@ -91,6 +91,7 @@ std::vector<Route> DeadLetterRoutes();
 std::vector<Route> GroupRoutes();
 std::vector<Route> MessageRoutes();
 std::vector<Route> PendingRoutes();
+std::vector<Route> PermissionRoutes();
 std::vector<Route> TopicRoutes();
 
 }  // namespace orbitmq::tools::console

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Lists and configures brokers, and hands over or drains their replica groups.
+#include <algorithm>
+#include <utility>
+
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/command_codec.h"
@@ -7,6 +10,8 @@
 #include "tools/admin/actions/drain_broker.h"
 #include "tools/admin/actions/election.h"
 #include "tools/admin/actions/switch_master.h"
+#include "tools/admin/diagnose/cluster_collector.h"
+#include "tools/admin/diagnose/replica_health.h"
 #include "tools/admin/query/cluster/broker_details.h"
 #include "tools/admin/query/cluster/broker_runtime.h"
 #include "tools/admin/query/cluster/properties_view.h"
@@ -16,12 +21,39 @@
 namespace orbitmq::tools::console {
 namespace {
 
-ApiResult GetBrokers(ApiCall& call) {
-  const auto brokers = FetchBrokerRuntimes(call.cluster(), "");
-  if (!brokers.ok()) return brokers.status();
+Row BrokerRow(BrokerRuntime broker, const ReplicaHealth& replica) {
+  const BrokerSnapshot* registered = replica.registered;
+  if (registered != nullptr && registered->probe_status.ok()) broker.stats = registered->runtime;
+  Row row = ToJson(replica);
+  row.emplace_back("role", replica.master ? "master" : registered != nullptr ? "slave" : Json());
+  row.emplace_back("brokerId", registered != nullptr ? registered->id : Json());
+  for (auto& member : ToJson(broker)) {
+    if (std::ranges::count(row, member.first, &Row::value_type::first) == 0) row.push_back(std::move(member));
+  }
+  return row;
+}
+
+Result<std::vector<Row>> LoadBrokers(ApiCall& call) {
+  auto seen = call.workspace().known_replicas().Refresh(call.cluster());
+  auto snapshot = CollectServers(call.cluster());
+  if (!snapshot.ok()) return snapshot.status();
+  snapshot->seen_replicas = std::move(seen);
   std::vector<Row> rows;
-  for (const BrokerRuntime& broker : *brokers) rows.push_back(ToJson(broker));
-  return PageOf(call.parameters(), rows);
+  for (const auto& [name, group] : AssessReplicas(*snapshot)) {
+    for (const auto& [address, replica] : group.replicas) {
+      rows.push_back(
+          BrokerRow({.cluster = group.cluster, .broker = name, .address = address, .stats = {}}, replica));
+      rows.back().emplace_back("readOnly", group.read_only);
+    }
+  }
+  return rows;
+}
+
+ApiResult GetBrokers(ApiCall& call) {
+  const auto rows =
+      call.workspace().Cached<std::vector<Row>>("brokers", call.report(), [&] { return LoadBrokers(call); });
+  if (!rows.ok()) return rows.status();
+  return PageOf(call.parameters(), **rows);
 }
 
 ApiResult GetSettings(ApiCall& call) {
@@ -154,7 +186,7 @@ ApiResult ResumeWrites(ApiCall& call) {
 std::vector<Route> BrokerRoutes() {
   using enum Route::Kind;
   return {{"GET", "/brokers", kQuery, GetBrokers,
-           ListParameters("address|brokerName|role|inPerSecond|outPerSecond|diskUsedRatio|startedMs")},
+           ListParameters("address|brokerName|role|state|inPerSecond|outPerSecond|diskUsedRatio|startedMs")},
           {"GET", "/brokers/{broker}/settings", kQuery, GetSettings,
            ListParameters("key", {BoolParameter("changed")})},
           {"PUT",

@@ -2,12 +2,14 @@
 // The overview of a cluster, its history, quotas and jobs.
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "common/base/strings.h"
 #include "tools/admin/actions/quotas.h"
 #include "tools/admin/client/name_checks.h"
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/limit_findings.h"
+#include "tools/admin/diagnose/replica_health.h"
 #include "tools/admin/query/security/access_queries.h"
 #include "tools/console/api/api_call.h"
 
@@ -30,72 +32,12 @@ Json ControllersToJson(const ClusterSnapshot& snapshot) {
   return Json::Array(controllers);
 }
 
-struct ShownReplica {
-  bool up = false;
-  bool master = false;
-  std::optional<bool> in_sync{};
-  std::optional<int64_t> lag_bytes{};
-  std::string problem = "not registered with the NameServers";
-};
-struct ShownReplicaGroup {
-  std::string cluster{};
-  std::optional<int32_t> epoch{};
-  bool read_only = false;
-  std::map<std::string, ShownReplica> replicas{};  // By address.
-};
-
-// Without controllers, a slave's own report is the only one that can be matched to its address.
-void AddStaticReplication(const ClusterSnapshot& snapshot, const BrokerSnapshot& slave,
-                          ShownReplica& replica) {
-  const auto log_end = [](const BrokerSnapshot& broker) {
-    return ParseInt<int64_t>(ValueIn(broker.runtime, "commitLogMaxOffset"));
-  };
-  for (const BrokerSnapshot& master : snapshot.brokers) {
-    if (master.name != slave.name || master.id != 0 || !log_end(master) || !log_end(slave)) continue;
-    replica.lag_bytes = std::max<int64_t>(0, *log_end(master) - *log_end(slave));
-    const std::string state = ValueIn(slave.runtime, "haState");
-    replica.in_sync =
-        *replica.lag_bytes <= proto::kCaughtUpBytesMax && (state.empty() || state == "following");
-  }
-}
-
-std::map<std::string, ShownReplicaGroup> ReplicaGroupsOf(const ClusterSnapshot& snapshot) {
-  std::map<std::string, ShownReplicaGroup> groups;
-  for (const auto& [name, address] : snapshot.lost) groups[name].replicas[address];
-  for (const BrokerSnapshot& broker : snapshot.brokers) {
-    groups[broker.name].cluster = broker.cluster;
-    ShownReplica& replica = groups[broker.name].replicas[broker.address];
-    replica.master = replica.master || broker.id == 0;
-    replica.up = !AdminConnection::Unreachable(broker.probe_status);
-    replica.problem = broker.probe_status.text();
-    if (const auto permission = ParseInt<int32_t>(ValueIn(broker.config, "brokerPermission"));
-        permission && broker.id == 0)
-      groups[broker.name].read_only = (*permission & proto::kPermWrite) == 0;
-    if (broker.id != 0) AddStaticReplication(snapshot, broker, replica);
-  }
-  for (const QuorumSnapshot& quorum : snapshot.quorums) {
-    for (const auto& [name, record] : quorum.groups) {
-      groups[name].epoch = record.master_epoch;
-      for (const ReplicaState& state : ReplicasOf(record)) {
-        ShownReplica& replica = groups[name].replicas[state.address];
-        replica = {replica.up, state.master, state.in_sync, state.lag_bytes,
-                   replica.problem.empty() ? state.reason : replica.problem};
-      }
-    }
-  }
-  return groups;
-}
-
-Json ReplicaGroupToJson(const std::pair<const std::string, ShownReplicaGroup>& named) {
+Json ReplicaGroupToJson(const ReplicaGroupHealthTable::value_type& named) {
   const auto& [name, group] = named;
   const auto replica_to_json = [](const auto& entry) {
-    const auto& [address, replica] = entry;
-    return Json::Object({{"address", address},
-                         {"up", replica.up},
-                         {"master", replica.master},
-                         {"inSync", replica.in_sync},
-                         {"lagBytes", replica.lag_bytes},
-                         {"problem", replica.problem.empty() ? Json() : replica.problem}});
+    Json::Members members = ToJson(entry.second);
+    members.insert(members.begin(), {{"address", entry.first}, {"master", entry.second.master}});
+    return Json::Object(members);
   };
   return Json::Object({{"name", name},
                        {"cluster", group.cluster},
@@ -134,9 +76,13 @@ Json LimitsToJson(const ClusterSnapshot& snapshot) {
   });
 }
 
-ApiResult LoadOverview(Cluster& cluster) {
-  const auto snapshot = CollectSnapshot(cluster);
+ApiResult LoadOverview(ApiCall& call) {
+  Cluster& cluster = call.cluster();
+  // First, so that a broker that registers in between is not taken for a missing one.
+  auto seen = call.workspace().known_replicas().Refresh(cluster);
+  auto snapshot = CollectSnapshot(cluster);
   if (!snapshot.ok()) return snapshot.status();
+  snapshot->seen_replicas = std::move(seen);
   const auto name_server_to_json = [](const NameServerSnapshot& server) {
     return Json::Object({{"address", server.address}, {"problem", ProblemOf(server.probe_status)}});
   };
@@ -144,14 +90,14 @@ ApiResult LoadOverview(Cluster& cluster) {
                        {"findings", Json::ArrayOf(ExamineCluster(*snapshot))},
                        {"nameServers", Json::ArrayOf(snapshot->name_servers, name_server_to_json)},
                        {"controllers", ControllersToJson(*snapshot)},
-                       {"replicaGroups", Json::ArrayOf(ReplicaGroupsOf(*snapshot), ReplicaGroupToJson)},
+                       {"replicaGroups", Json::ArrayOf(AssessReplicas(*snapshot), ReplicaGroupToJson)},
                        {"disks", DisksToJson(*snapshot)},
                        {"limits", LimitsToJson(*snapshot)}};
 }
 
 ApiResult GetOverview(ApiCall& call) {
-  const auto overview = call.workspace().Cached<Json::Members>("overview", call.report(),
-                                                               [&] { return LoadOverview(call.cluster()); });
+  const auto overview =
+      call.workspace().Cached<Json::Members>("overview", call.report(), [&] { return LoadOverview(call); });
   if (!overview.ok()) return overview.status();
   return **overview;
 }
@@ -179,7 +125,9 @@ ApiResult GetHistory(ApiCall& call) {
   const History& history = call.workspace().history();
   if (const std::string denial = history.denial(); !denial.empty())
     return Status(StatusCode::kPermissionDenied, denial);
-  return Json::Members{{"samples", history.ClusterSamples(call.parameters().Integer("since").value_or(0))}};
+  const auto samples = history.Samples(call.cluster(), "", call.parameters().Integer("since").value_or(0));
+  if (!samples.ok()) return samples.status();
+  return Json::Members{{"samples", *samples}};
 }
 
 ApiResult GetQuota(ApiCall& call) {
@@ -254,7 +202,7 @@ std::vector<Route> ClusterRoutes() {
   for (const proto::QuotaLimit& limit : proto::kQuotaLimits) quota.push_back(TextParameter(limit.name));
   return {{"GET", "/overview", kQuery, GetOverview},
           {"GET", "/clusters", kQuery, GetClusterNames, {TextParameter("topic"), TextParameter("group")}},
-          {"GET", "/history", kLocal, GetHistory, {IntParameter("since")}},
+          {"GET", "/history", kQuery, GetHistory, {IntParameter("since")}},
           {"GET", "/quotas/{kind}/{name}", kQuery, GetQuota, {}, "Quotas"},
           {"PUT", "/quotas/{kind}/{name}", kChange, PutQuota, quota, "Quotas"},
           {"GET", "/jobs/{job}", kLocal, GetJob, {IntParameter("offset")}},

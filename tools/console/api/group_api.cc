@@ -12,6 +12,7 @@
 #include "tools/admin/actions/quotas.h"
 #include "tools/admin/actions/redelivery.h"
 #include "tools/admin/client/name_checks.h"
+#include "tools/admin/diagnose/group_collector.h"
 #include "tools/admin/diagnose/group_report.h"
 #include "tools/admin/query/cluster/broker_details.h"
 #include "tools/admin/query/groups/group_view.h"
@@ -32,16 +33,23 @@ Status UnknownGroup(const std::string& group) {
   return {StatusCode::kNotFound, StrCat("there is no consumer group ", Printable(group))};
 }
 
-std::vector<Row> GroupRows(Cluster& cluster, const std::vector<std::string>& names) {
-  const std::vector<std::optional<GroupTotals>> totals = SumUpGroups(cluster, names);
+std::vector<Row> GroupRows(Cluster& cluster, const GroupTable& configs,
+                           const std::vector<std::string>& names) {
+  const std::vector<std::optional<SurveyedGroup>> groups = SurveyGroups(cluster, names);
   std::vector<Row> rows;
   for (size_t i = 0; i < names.size(); ++i) {
-    const std::optional<GroupTotals>& sum = totals[i];
+    const std::optional<SurveyedGroup>& group = groups[i];
+    const GroupState state = !group                                ? GroupState::kUnknown
+                             : configs.at(names[i]).consume_enable ? DiagnoseGroup(group->snapshot).state
+                                                                   : GroupState::kDisabled;
+    const int64_t age_ms = group ? LagAgeMs(group->snapshot) : 0;
     rows.push_back({{"name", names[i]},
-                    {"members", sum ? sum->members : Json()},
-                    {"topics", sum ? sum->topics : Json()},
-                    {"outPerSecond", sum ? sum->out_per_second : Json()},
-                    {"lag", sum ? sum->lag : Json()}});
+                    {"state", GroupStateName(state)},
+                    {"members", group ? group->totals.members : Json()},
+                    {"topics", group ? group->totals.topics : Json()},
+                    {"outPerSecond", group ? group->totals.stats.consume_tps : Json()},
+                    {"lag", group ? TotalLag(group->snapshot) : Json()},
+                    {"lagAgeMs", age_ms > 0 ? age_ms : Json()}});
   }
   return rows;
 }
@@ -52,7 +60,7 @@ ApiResult GetGroups(ApiCall& call) {
   std::vector<std::string> names;
   for (const auto& [name, config] : **groups) names.push_back(name);
   return PageOfNames(call, "groups/totals", names,
-                     [&](const auto& page) { return GroupRows(call.cluster(), page); });
+                     [&](const auto& page) { return GroupRows(call.cluster(), **groups, page); });
 }
 
 Json MembersToJson(Cluster& cluster, const std::string& group) {
@@ -86,8 +94,10 @@ ApiResult GetGroup(ApiCall& call) {
 
 ApiResult GetGroupHistory(ApiCall& call) {
   const Parameters& parameters = call.parameters();
-  return Json::Members{{"samples", call.workspace().history().GroupSamples(
-                                       parameters.Text("group"), parameters.Integer("since").value_or(0))}};
+  const auto samples = call.workspace().history().Samples(call.cluster(), parameters.Text("group"),
+                                                          parameters.Integer("since").value_or(0));
+  if (!samples.ok()) return samples.status();
+  return Json::Members{{"samples", *samples}};
 }
 
 ApiResult GetGroupSettings(ApiCall& call) {
@@ -235,10 +245,11 @@ std::vector<Route> GroupRoutes() {
                                             TextParameter("holder"),
                                             IntParameter("olderThanSeconds", 0, INT32_MAX),
                                             IntParameter("limit", 1, proto::kInFlightPerRequestMax)};
-  return {{"GET", "/groups", kQuery, GetGroups, ListParameters("name|members|topics|outPerSecond|lag")},
+  return {{"GET", "/groups", kQuery, GetGroups,
+           ListParameters("name|state|members|topics|outPerSecond|lag|lagAgeMs")},
           {"GET", "/groups/{group}", kQuery, GetGroup},
           {"DELETE", "/groups/{group}", kChange, DeleteGroup, {cluster, BoolParameter("removeOffset")}},
-          {"GET", "/groups/{group}/history", kLocal, GetGroupHistory, {IntParameter("since")}},
+          {"GET", "/groups/{group}/history", kQuery, GetGroupHistory, {IntParameter("since")}},
           {"GET", "/groups/{group}/settings", kQuery, GetGroupSettings},
           {"PUT",
            "/groups/{group}/settings",

@@ -170,8 +170,7 @@ PropertyMap UserPropertiesOf(const ShownMessage& message) {
   return properties;
 }
 
-ApiResult GetMessage(ApiCall& call) {
-  auto message = MessageOfPath(call);
+ApiResult DescribeMessage(Result<ShownMessage> message) {
   if (!message.ok()) return message.status();
   for (const std::string_view added_by_pull : {property::kMinOffset, property::kMaxOffset})
     message->properties.erase(std::string(added_by_pull));
@@ -182,6 +181,34 @@ ApiResult GetMessage(ApiCall& call) {
                   {"userProperties", Json::ObjectOf(UserPropertiesOf(*message))},
                   {"bodyBase64", Base64(std::string_view(message->body).substr(0, kShownBodyBytesMax))}});
   return members;
+}
+
+ApiResult GetMessage(ApiCall& call) { return DescribeMessage(MessageOfPath(call)); }
+
+ApiResult GetPendingMessage(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  const int64_t offset = parameters.Integer("commitLogOffset").value_or(-1);
+  if (offset < 0) return UsageError("the commit log offset must be an integer of at least 0");
+  const std::string topic = parameters.Text("topic");
+  const auto route = call.cluster().Route(topic);
+  if (!route.ok()) return route.status();
+  const std::string wanted = parameters.Text("broker");
+  for (const proto::BrokerData& broker : route->broker_datas) {
+    const auto address = SelectAddress(broker);
+    const auto is_wanted = [&wanted](const auto& replica) { return replica.second == wanted; };
+    if (!address || (broker.broker_name != wanted && std::ranges::none_of(broker.broker_addrs, is_wanted)))
+      continue;
+    const auto record = call.admin().Call(&net::AdminStub::ViewMessage, *address,
+                                          proto::ViewMessageRequestHeader{topic, offset});
+    if (record.status().wire_code() == proto::ResponseCode::kSystemError) break;  // No such record.
+    if (!record.ok()) return record.status();
+    auto messages = DecodeMessages(record->view(), broker.broker_name);
+    if (!messages.ok()) return messages.status();
+    // After a failover, the offset may hold another message.
+    if (!messages->empty() && messages->front().Property(property::kUniqueKey, "") == parameters.Text("id"))
+      return DescribeMessage(std::move(messages->front()));
+  }
+  return Status(StatusCode::kNotFound, StrCat("the message is no longer available from ", Printable(wanted)));
 }
 
 ApiResult GetDeliveries(ApiCall& call) {
@@ -309,6 +336,11 @@ std::vector<Route> MessageRoutes() {
       {"GET", "/topics/{topic}/messages/{brokerName}/{queueId}/{offset}", kQuery, GetMessage},
       {"GET", "/topics/{topic}/messages/{brokerName}/{queueId}/{offset}/deliveries", kQuery, GetDeliveries},
       {"POST", "/topics/{topic}/messages/{brokerName}/{queueId}/{offset}/resend", kChange, ResendMessage},
+      {"GET",
+       "/topics/{topic}/pending/{broker}/{commitLogOffset}",
+       kQuery,
+       GetPendingMessage,
+       {TextParameter("id")}},
       {"GET", "/trace", kQuery, GetTrace, {Required(TextParameter("id")), TextParameter("traceTopic")}}};
 }
 

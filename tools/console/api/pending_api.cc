@@ -55,8 +55,12 @@ ApiResult GetTimers(ApiCall& call) {
       ListPendingTimers(call.cluster(), {parameters.Text("topic"), parameters.Integer("from").value_or(0),
                                          static_cast<size_t>(parameters.Integer("limit").value_or(50))});
   if (!list.ok()) return list.status();
-
-  return Json::Members{{"items", Json::ArrayOf(list->entries)}, {"more", list->truncated}};
+  const auto to_json = [](const PendingTimerList::Entry& entry) {
+    Json::Members members = ToJson(entry);
+    members.emplace_back("commitLogOffset", entry.timer.commit_log_offset);
+    return Json::Object(members);
+  };
+  return Json::Members{{"items", Json::ArrayOf(list->entries, to_json)}, {"more", list->truncated}};
 }
 
 ApiResult RecallPendingTimer(ApiCall& call) {
@@ -77,7 +81,7 @@ ApiResult GetTransactions(ApiCall& call) {
       [&](const Endpoint& master) { return ListOpenTransactions(call.cluster(), master, filter); },
       [&](const Endpoint& master, const proto::OpenTransactionList& list) {
         for (const proto::OpenTransactionEntry& open : list.transactions)
-          rows.push_back(ToJson(master, open));
+          rows.emplace_back(ToJson(master, open)).emplace_back("commitLogOffset", open.commit_log_offset);
         if (list.count > std::ssize(list.transactions)) {
           call.report().Warn(StrCat(master.ToString(), " has ", list.count,
                                     " open transactions; showing the ", list.transactions.size(), " oldest"));

@@ -9,6 +9,7 @@
 #include "remoting/protocol/codes.h"
 #include "tools/admin/actions/topic_change.h"
 #include "tools/admin/query/cluster/properties_view.h"
+#include "tools/admin/query/cluster/stats_history.h"
 #include "tools/admin/query/topics/inventory.h"
 #include "tools/admin/query/topics/topic_retention.h"
 #include "tools/admin/query/topics/topic_view.h"
@@ -93,15 +94,35 @@ ApiResult GetTopic(ApiCall& call) {
                                     {"retentionHours", RetentionHours(call, *address, *config)},
                                     {"attributes", Json::ObjectOf(config->attributes)}}));
   }
-  const auto traffic = TrafficOfTopic(cluster, topic);
+  auto traffic = TrafficOfTopic(cluster, topic);
   if (!traffic.ok()) return traffic.status();
+  // Unlike the statistics, this rate needs no right on the cluster.
+  if (traffic->in.tps == 0) traffic->in.tps = stats->topic_put_tps;
   const auto queue_to_json = [](const auto& entry) {
     return Json::Object(ToJson(entry.first, entry.second));
   };
   Json::Members members = ToJson(*traffic);
+  members.emplace_back("storedBytes", FetchStoredBytes(cluster, BrokersOfRoute(*route), topic));
   members.emplace_back("brokers", Json::Array(brokers));
   members.emplace_back("queues", Json::ArrayOf(stats->offset_table, queue_to_json));
   return members;
+}
+
+ApiResult GetTopicHistory(ApiCall& call) {
+  const int64_t since_ms = call.parameters().Integer("since").value_or(0);
+  const int64_t span_ms = std::max<int64_t>(0, call.cluster().env().clock().WallMillis() - since_ms);
+  // The margin includes a sample of every broker.
+  auto points = FetchHistory(call.cluster(), {.topic = call.parameters().Text("topic"),
+                                              .span_ms = span_ms + 2 * proto::kHistoryIntervalMs});
+  if (!points.ok()) return points.status();
+  std::erase_if(*points, [since_ms](const HistoryPoint& point) { return point.time_ms <= since_ms; });
+  const auto to_json = [](const HistoryPoint& point) {
+    return Json::Object({{"timeMs", point.time_ms},
+                         {"inPerSecond", point.in_per_second},
+                         {"outPerSecond", point.out_per_second},
+                         {"partial", point.partial}});
+  };
+  return Json::Members{{"samples", Json::ArrayOf(*points, to_json)}};
 }
 
 struct TopicMasters {
@@ -236,6 +257,12 @@ std::vector<Route> TopicRoutes() {
            ListParameters("name|queues|messages|inPerSecond|lastWriteMs",
                           {ChoiceParameter("kind", "application|retry|deadLetter|system|all")})},
           {"GET", "/topics/{topic}", kQuery, GetTopic},
+          {"GET",
+           "/topics/{topic}/history",
+           kQuery,
+           GetTopicHistory,
+           {IntParameter("since")},
+           "The history of a topic"},
           {"PUT",
            "/topics/{topic}",
            kChange,

@@ -38,6 +38,11 @@ inline constexpr size_t kConsoleJobOutcomesMax = 10'000;
 // A response omits further warnings and steps.
 inline constexpr size_t kConsoleReportLinesMax = 50;
 
+// A replica that is no longer registered is shown as down for this long, unless controllers know better.
+// Further replicas are not remembered.
+inline constexpr std::chrono::hours kConsoleReplicaMemory{24};
+inline constexpr size_t kConsoleKnownReplicasMax = 4096;
+
 // The lag history covers this many groups, and this many of a group's queues, by lag.
 inline constexpr size_t kConsoleWatchedGroupsMax = 16;
 inline constexpr size_t kConsoleWatchedQueuesMax = 8;

@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "tools/admin/query/cluster/broker_runtime.h"
+#include "tools/admin/query/cluster/stats_history.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/console/http/limits.h"
 
@@ -18,6 +19,22 @@ constexpr int64_t kHourMs = 3'600'000;
 // Each denied request adds a line to the broker's audit log.
 constexpr Duration kPauseAfterDenial = std::chrono::minutes(10);
 
+Json ClusterSample(const HistoryPoint& point) {
+  return Json::Object({{"timeMs", point.time_ms},
+                       {"inPerSecond", point.in_per_second},
+                       {"outPerSecond", point.out_per_second},
+                       {"storeLatencyP99Ms", point.store_latency_ms},
+                       {"lag", point.lag},
+                       {"partial", point.partial}});
+}
+
+Json GroupSample(const HistoryPoint& point) {
+  return Json::Object({{"timeMs", point.time_ms},
+                       {"lag", point.lag},
+                       {"queues", Json::ObjectOf(point.queues)},
+                       {"partial", point.partial}});
+}
+
 }  // namespace
 
 void History::Append(std::deque<TimedJson>& samples, TimedJson sample) {
@@ -26,14 +43,6 @@ void History::Append(std::deque<TimedJson>& samples, TimedJson sample) {
     return old.time_ms < sample.time_ms - kHourMs || old.time_ms >= sample.time_ms;
   });
   samples.push_back(std::move(sample));
-}
-
-Json History::Since(const std::deque<TimedJson>& samples, int64_t since_ms) {
-  std::vector<Json> selected;
-  for (const TimedJson& timed : samples) {
-    if (timed.time_ms > since_ms) selected.push_back(timed.sample);
-  }
-  return Json::Array(selected);
 }
 
 void History::Sample(Cluster& cluster) {
@@ -75,11 +84,11 @@ void History::SampleBrokers(Cluster& cluster, int64_t now_ms) {
   const MutexLock lock(mutex_);
   if (out) has_extensions_ = extensions;
   denial_ = denial;
-  Append(samples_, {now_ms, Json::Object({{"timeMs", now_ms},
-                                          {"inPerSecond", in},
-                                          {"outPerSecond", out},
-                                          {"storeLatencyP99Ms", latency},
-                                          {"lag", out ? total_lag_ : std::nullopt}})});
+  Append(samples_, {now_ms, ClusterSample({.time_ms = now_ms,
+                                           .in_per_second = in,
+                                           .out_per_second = out,
+                                           .store_latency_ms = latency,
+                                           .lag = out ? total_lag_ : std::nullopt})});
 }
 
 void History::SampleTotalLag(Cluster& cluster, int64_t now_ms) {
@@ -124,23 +133,22 @@ void History::SampleTotalLag(Cluster& cluster, int64_t now_ms) {
 
 void History::SampleGroup(Cluster& cluster, const std::string& group, int64_t now_ms) {
   const auto stats = ConsumeStatsOfGroup(cluster, {.group = group});
-  Json::Members queues;
+  HistoryPoint point{.time_ms = now_ms};
   if (stats.ok()) {
+    point.lag = std::max<int64_t>(0, TotalDiff(*stats));
     std::multimap<int64_t, const MessageQueue*, std::greater<>> by_lag;
     for (const auto& [queue, offset] : stats->offset_table)
       by_lag.emplace(offset.broker_offset - offset.consumer_offset, &queue);
     for (const auto& [lag, queue] : by_lag) {
-      if (lag > 0 && queues.size() < limits::kConsoleWatchedQueuesMax)
-        queues.emplace_back(StrCat(queue->topic, "/", queue->broker_name, "/", queue->queue_id), lag);
+      if (lag > 0 && point.queues.size() < limits::kConsoleWatchedQueuesMax)
+        point.queues.emplace(StrCat(queue->topic, "/", queue->broker_name, "/", queue->queue_id), lag);
     }
   }
-  const Json lag = stats.ok() ? Json(std::max<int64_t>(0, TotalDiff(*stats))) : Json();
   const MutexLock lock(mutex_);
   const auto watched = groups_.find(group);
   if (watched == groups_.end()) return;
   watched->second.denied = stats.status().code() == StatusCode::kPermissionDenied;
-  Append(watched->second.samples,
-         {now_ms, Json::Object({{"timeMs", now_ms}, {"lag", lag}, {"queues", Json::Object(queues)}})});
+  Append(watched->second.samples, {now_ms, GroupSample(point)});
 }
 
 void History::Watch(const std::string& group, int64_t now_ms) {
@@ -153,15 +161,26 @@ void History::Watch(const std::string& group, int64_t now_ms) {
   groups_[group].until_ms = now_ms + kHourMs;
 }
 
-Json History::ClusterSamples(int64_t since_ms) const {
-  const MutexLock lock(mutex_);
-  return Since(samples_, since_ms);
-}
-
-Json History::GroupSamples(const std::string& group, int64_t since_ms) const {
-  const MutexLock lock(mutex_);
-  const auto watched = groups_.find(group);
-  return watched == groups_.end() ? Json::Array({}) : Since(watched->second.samples, since_ms);
+Result<Json> History::Samples(Cluster& cluster, const std::string& group, int64_t since_ms) const {
+  std::deque<TimedJson> own;
+  {
+    const MutexLock lock(mutex_);
+    if (group.empty()) own = samples_;
+    if (const auto watched = groups_.find(group); watched != groups_.end()) own = watched->second.samples;
+  }
+  std::vector<Json> selected;
+  if (since_ms == 0) {
+    const auto earlier = FetchHistory(cluster, {.group = group});
+    if (earlier.status().code() == StatusCode::kPermissionDenied) return earlier.status();
+    for (const HistoryPoint& point : earlier.ok() ? *earlier : std::vector<HistoryPoint>()) {
+      if (!own.empty() && point.time_ms >= own.front().time_ms) break;
+      selected.push_back(group.empty() ? ClusterSample(point) : GroupSample(point));
+    }
+  }
+  for (const TimedJson& timed : own) {
+    if (timed.time_ms > since_ms) selected.push_back(timed.sample);
+  }
+  return Json::Array(selected);
 }
 
 bool History::has_extensions() const {

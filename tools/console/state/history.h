@@ -15,7 +15,9 @@
 
 namespace orbitmq::tools::console {
 
-// The last hour of a cluster's rates, latency and lag, for the charts. Brokers keep no history.
+// The last hour of a cluster's rates, latency and lag, for the charts. The brokers' own history covers
+// the time before the first sample. It cannot replace the samples: Apache's brokers have none, and a master's
+// is lost when it stops.
 //
 // Threads: Sample on one thread at a time, the rest on any.
 // Invariant: querying the lag of all groups takes at most a fiftieth of the time, however many there are.
@@ -28,9 +30,9 @@ class History final {
   // Includes the lag of this group's queues in the samples of the next hour.
   void Watch(const std::string& group, int64_t now_ms);
 
-  // Both return the samples after `since_ms`, oldest first.
-  Json ClusterSamples(int64_t since_ms) const;
-  Json GroupSamples(const std::string& group, int64_t since_ms) const;
+  // Returns the samples of a group, or of the cluster if `group` is empty, after `since_ms` and oldest first.
+  // If that is 0, blocks to ask the brokers for the earlier ones. Errors: kPermissionDenied.
+  Result<Json> Samples(Cluster& cluster, const std::string& group, int64_t since_ms) const;
   // False if all brokers that responded last were Apache's.
   bool has_extensions() const;
   // Why there are no cluster samples, if the user may not query the brokers.
@@ -48,7 +50,6 @@ class History final {
     std::deque<TimedJson> samples;
   };
   static void Append(std::deque<TimedJson>& samples, TimedJson sample);
-  static Json Since(const std::deque<TimedJson>& samples, int64_t since_ms);
   void SampleBrokers(Cluster& cluster, int64_t now_ms);
   void SampleTotalLag(Cluster& cluster, int64_t now_ms);
   void SampleGroup(Cluster& cluster, const std::string& group, int64_t now_ms);

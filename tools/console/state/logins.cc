@@ -59,7 +59,7 @@ std::shared_ptr<Workspace> Logins::NewWorkspace(ClientCredentials credentials) c
   AdminConnection::Options options = cluster_;
   options.credentials = std::move(credentials);
   options.on_notice = nullptr;
-  return std::make_shared<Workspace>(env_, std::move(options));
+  return std::make_shared<Workspace>(env_, std::move(options), replicas_);
 }
 
 Result<Logins::Verdicts> Logins::QueryBrokers(Workspace& workspace, const std::string& browser_address,
@@ -86,7 +86,7 @@ Result<std::set<std::string>> Logins::EnforcingGroups() {
   AdminConnection::Options probe =
       NewWorkspace({.access_key = "console-probe", .secret_key = RandomToken()})->options();
   probe.allow_plaintext = true;  // These credentials are worthless.
-  Workspace workspace(env_, std::move(probe));
+  Workspace workspace(env_, std::move(probe), replicas_);
   const auto verdicts = QueryBrokers(workspace, {});
   if (!verdicts.ok()) return verdicts.status();
   std::set<std::string> enforcing;
@@ -188,7 +188,15 @@ std::shared_ptr<Workspace> Logins::Find(const std::string& token) {
   return session->second.workspace;
 }
 
+void Logins::RefreshReplicas() {
+  Workspace::Lease lease(*anonymous_);
+  Report report(stopping_);
+  Cluster cluster(lease.admin(), report);
+  replicas_->Refresh(cluster);
+}
+
 void Logins::Maintain() {
+  RefreshReplicas();
   // A denial means that access control has been enabled since the last probe.
   if (!login_required() && (!probed_ || !anonymous_->history().denial().empty())) (void)Probe();
   std::map<std::shared_ptr<Workspace>, std::set<std::string>> workspaces;  // With their verifiers.

@@ -61,12 +61,14 @@ class Logins final {
                                 const std::set<std::string>* only = nullptr);
   // The replica groups that reject a made-up user.
   Result<std::set<std::string>> EnforcingGroups();
+  void RefreshReplicas();
   bool ChargeAttempt(const AttemptSource& source);
   Result<std::string> StartSession(std::shared_ptr<Workspace> workspace, std::set<std::string> verifiers);
 
   Env& env_;
   const AdminConnection::Options cluster_;
   const std::atomic<bool>& stopping_;
+  const std::shared_ptr<KnownReplicas> replicas_ = std::make_shared<KnownReplicas>();
   const std::shared_ptr<Workspace> anonymous_;
   std::atomic<bool> anonymous_allowed_{false};
   std::atomic<bool> login_required_{false};

@@ -12,6 +12,7 @@
 #include "common/base/mutex.h"
 #include "tools/admin/client/admin_connection.h"
 #include "tools/console/state/history.h"
+#include "tools/console/state/known_replicas.h"
 #include "tools/console/state/report.h"
 
 namespace orbitmq::tools::console {
@@ -19,11 +20,12 @@ namespace orbitmq::tools::console {
 // Everything that the console holds for one user: connections, cached lists, history and jobs.
 //
 // Threads: any. The destructor waits for the clients' threads.
-// Invariant: all of it was fetched with this user's credentials, so no user sees data through another's
-// rights.
+// Invariant: all of it is public or was fetched with this user's credentials, so no user sees data through
+// another's rights.
 class Workspace final {
  public:
-  Workspace(Env& env, AdminConnection::Options options) : env_(env), options_(std::move(options)) {}
+  Workspace(Env& env, AdminConnection::Options options, std::shared_ptr<KnownReplicas> replicas)
+      : env_(env), options_(std::move(options)), replicas_(std::move(replicas)) {}
 
   // The exclusive use of an AdminConnection. The workspace must outlive it.
   class Lease final {
@@ -39,6 +41,7 @@ class Workspace final {
 
   const AdminConnection::Options& options() const { return options_; }
   History& history() { return history_; }
+  KnownReplicas& known_replicas() { return *replicas_; }
   // Remembered, because the NameServers would treat repeated attempts as password guessing.
   std::atomic<bool>& denied_by_name_servers() { return denied_by_name_servers_; }
 
@@ -78,6 +81,7 @@ class Workspace final {
 
   Env& env_;
   const AdminConnection::Options options_;
+  const std::shared_ptr<KnownReplicas> replicas_;
   History history_;
   std::atomic<bool> denied_by_name_servers_{false};
   mutable Mutex mutex_;

@@ -3,12 +3,12 @@
 import {refreshSession, session} from './api.js';
 import {h, replace} from './dom.js';
 import {frame, page} from './layout.js';
-import {brokersPage, connectionsPage, settingsPage} from './pages/brokers.js';
+import {brokerPage, brokersPage, connectionsPage, settingsPage} from './pages/brokers.js';
 import {browserPage} from './pages/browser.js';
 import {deadLetterGroupsPage, deadLettersPage} from './pages/dead_letters.js';
 import {groupPage, groupsPage} from './pages/group.js';
 import {loginPage} from './pages/login.js';
-import {messagePage, searchPage} from './pages/message.js';
+import {messagePage, pendingMessagePage, searchPage} from './pages/message.js';
 import {overviewPage} from './pages/overview.js';
 import {timerTopicsPage, timersPage, transactionsPage} from './pages/pending.js';
 import {aclsPage, auditPage, usersPage} from './pages/security.js';
@@ -22,6 +22,7 @@ const PAGES = {
   '/topics/:topic': topicPage,
   '/topics/:topic/messages': browserPage,
   '/topics/:topic/messages/:brokerName/:queueId/:offset': messagePage,
+  '/topics/:topic/pending/:broker/:commitLogOffset': pendingMessagePage,
   '/groups': groupsPage,
   '/groups/:group': groupPage,
   '/search': searchPage,
@@ -31,7 +32,8 @@ const PAGES = {
   '/timers/:topic': timersPage,
   '/transactions': transactionsPage,
   '/brokers': brokersPage,
-  '/brokers/:broker': settingsPage,
+  '/brokers/:broker': brokerPage,
+  '/brokers/:broker/configuration': settingsPage,
   '/brokers/:broker/connections': connectionsPage,
   '/security': usersPage,
   '/security/acls': aclsPage,

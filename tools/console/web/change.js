@@ -4,7 +4,8 @@ import {ApiError, request, session} from './api.js';
 import {h, patch, replace} from './dom.js';
 import * as format from './format.js';
 import {form} from './forms.js';
-import {pageSignal} from './router.js';
+import {ifPermitted} from './permissions.js';
+import {pageSignal, query, updateQuery} from './router.js';
 import {codeBlock, copyButton, errorNotice, loading, notice, toast, warningList} from './widgets.js';
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -188,17 +189,24 @@ class ChangeDialog {
  * Returns a button that opens the dialog, or nothing if the console is read-only. `change` has:
  *   title, action, done  the texts of the dialog, of its confirming button and of the result
  *   request(values)      returns [method, path, parameters]
+ *   needs                the action and scope that the user must be permitted; see permissions.js
  *   fields               optional: see forms.js; or an async function that returns them
  *   perCluster           optional: asks for the cluster if there are several; {}, {topic} or {group}
  *   details(response)    optional: more to show in the preview and the result
  *   report(outcomes)     optional: shows the outcomes of a job
  *   after(values)        optional: leaves the page, instead of refreshing it
  *   danger, extension    optional: the change destroys data; Apache's brokers do not support it
+ * A link with ?change=TEXT opens the dialog of the button with that text.
  */
 export function changeButton(text, change, {style, disabled, label} = {}) {
+  if (session.readOnly) return null;
   const unavailable = change.extension && !session.extensions;
-  return (
-    !session.readOnly &&
+  if (query().change === text && !label && !disabled && !unavailable) {
+    updateQuery({change: undefined});
+    queueMicrotask(() => new ChangeDialog(change));
+  }
+  return ifPermitted(
+    change.needs,
     h(
       'button',
       {
@@ -209,7 +217,7 @@ export function changeButton(text, change, {style, disabled, label} = {}) {
         onclick: () => new ChangeDialog(change),
       },
       text,
-    )
+    ),
   );
 }
 

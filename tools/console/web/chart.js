@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Line charts of the history that the console samples.
+// Line charts of the history of rates and lags.
 import {h} from './dom.js';
 import * as format from './format.js';
 import {get} from './router.js';
@@ -57,6 +57,7 @@ function chartOptions({samples, series, unit}, colour) {
       tooltip: {
         callbacks: {
           title: ([item]) => format.clock(item.parsed.x),
+          footer: ([item]) => (samples[item.dataIndex].partial ? 'Inexact: a master is missing' : ''),
           label: (item) => `${item.dataset.label}: ${format.compact(item.parsed.y)} ${unit}`,
         },
       },
@@ -80,6 +81,7 @@ customElements.define(
         borderColor: colour(`series-${index % 8}`),
         backgroundColor: `${colour(`series-${index % 8}`)}1f`,
         borderWidth: 2,
+        segment: {borderDash: ({p0DataIndex}) => (samples[p0DataIndex]?.partial ? [3, 3] : undefined)},
         pointRadius: samples.length === 1 ? 2 : 0,
         fill: series.length === 1,
       }));

@@ -49,15 +49,21 @@ export function replace(parent, ...children) {
  */
 export function patch(parent, ...children) {
   const wanted = nodes(children);
-  const existing = [...parent.childNodes];
+  const keyed = new Map([...parent.children].map((child) => [child.dataset.key, child]));
   wanted.forEach((node, index) => {
-    const old = existing[index];
+    let old = parent.childNodes[index];
+    const key = node.dataset?.key;
+    // A row that has moved keeps its state, such as an expanded body.
+    if (old && key !== undefined && old.dataset?.key !== key)
+      old = parent.insertBefore(keyed.get(key) ?? node, old);
+    keyed.delete(key);
+    if (old === node) return;
     if (!old) parent.append(node);
     else if (old.nodeName !== node.nodeName || old.dataset?.key !== node.dataset?.key) old.replaceWith(node);
     else if (node.nodeType !== Node.TEXT_NODE) patchElement(old, node);
     else if (old.data !== node.data) old.data = node.data;
   });
-  existing.slice(wanted.length).forEach((node) => node.remove());
+  [...parent.childNodes].slice(wanted.length).forEach((node) => node.remove());
 }
 
 function patchElement(old, element) {

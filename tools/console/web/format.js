@@ -49,9 +49,26 @@ export const relative = known((ms) => {
   return age > 0 ? `${duration(age)} ago` : `in ${duration(-age)}`;
 });
 
+const REWORDINGS = [
+  [/\b[A-Z][A-Z_]+ \(-?\d+\): /g, ''],
+  [/\b(?:[a-z]+\.){2,}\w+(?:Exception|Error): /g, ''],
+  [
+    /(?:\S+:\d+: )?User:.*? has no permission to access (.*?) from \S+.*?(?: The request needs (.*?)\.)?$/,
+    (_, resource, needs = 'a right') =>
+      needs.startsWith('a super user')
+        ? 'only a super user may do this'
+        : `you need ${needs} on ${resource}; ask an administrator for it`,
+  ],
+  [/(?:\S+:\d+: )?No topic route info in name server for the topic: /, 'there is no topic '],
+];
+
+/** Rewords an error for people. The API keeps the servers' response codes and Apache's wording. */
+export const plain = (text) => REWORDINGS.reduce((result, rule) => result.replace(...rule), text);
+
 /** Servers write lower-case phrases. Only the first word of plain prose is capitalized, never a name. */
-export function sentence(text) {
-  return /^(a|an|all|no|not|the|this|there|too|only|cannot|some|start|check|add|use) /.test(text)
+export function sentence(phrase) {
+  const text = plain(phrase);
+  return /^(a|an|all|no|not|the|this|there|too|only|cannot|some|start|check|add|use|you|it|its) /.test(text)
     ? text[0].toUpperCase() + text.slice(1)
     : text;
 }

@@ -2,6 +2,7 @@
 // The frame around every page.
 import {request, session} from './api.js';
 import {h} from './dom.js';
+import {ifPermitted} from './permissions.js';
 import {badge, icon, link} from './widgets.js';
 
 const SECTIONS = [
@@ -9,11 +10,11 @@ const SECTIONS = [
   ['/topics', 'Topics', 'topics'],
   ['/groups', 'Consumer groups', 'groups'],
   ['/search', 'Find a message', 'search'],
-  ['/dead-letters', 'Dead letters', 'deadLetters'],
-  ['/timers', 'Timers', 'timers'],
-  ['/transactions', 'Transactions', 'transactions'],
-  ['/brokers', 'Brokers', 'brokers'],
-  ['/security', 'Security', 'security'],
+  ['/dead-letters', 'Dead letters', 'deadLetters', 'viewCluster'],
+  ['/timers', 'Timers', 'timers', 'viewCluster'],
+  ['/transactions', 'Transactions', 'transactions', 'viewCluster'],
+  ['/brokers', 'Brokers', 'brokers', 'viewCluster'],
+  ['/security', 'Security', 'security', 'manageUsers'],
 ];
 
 export const brand = () => [h('img', {src: '/assets/logo.svg', alt: '', width: 28, height: 28}), 'OrbitMQ'];
@@ -46,8 +47,8 @@ export function frame(content) {
       h(
         'nav',
         {'aria-label': 'Sections'},
-        SECTIONS.map(([href, title, name]) =>
-          h('a', {href, 'aria-current': href === current && 'page'}, icon(name), title),
+        SECTIONS.map(([href, title, name, needs]) =>
+          ifPermitted([needs], h('a', {href, 'aria-current': href === current && 'page'}, icon(name), title)),
         ),
       ),
       h(
@@ -62,7 +63,12 @@ export function frame(content) {
   ];
 }
 
-/** `parents` and `tabs` are [href, title]. */
+function tab([href, text, needs = []]) {
+  const current = decodeURIComponent(href) === decodeURIComponent(location.pathname);
+  return ifPermitted(needs, h('a', {href, 'aria-current': current && 'page'}, text));
+}
+
+/** `parents` and `tabs` are [href, title]. A tab can add the action and scope that it needs. */
 export function page({title, parents = [], description, actions, tabs}, ...content) {
   document.title = `${title} · OrbitMQ`;
   return [
@@ -78,21 +84,7 @@ export function page({title, parents = [], description, actions, tabs}, ...conte
       h('div', {}, h('h1', {}, title), description && h('p.muted', {}, description)),
       h('div.actions', {}, actions),
     ),
-    tabs &&
-      h(
-        'nav.tabs',
-        {'aria-label': 'Views'},
-        tabs.map(([href, text]) =>
-          h(
-            'a',
-            {
-              href,
-              'aria-current': decodeURIComponent(href) === decodeURIComponent(location.pathname) && 'page',
-            },
-            text,
-          ),
-        ),
-      ),
+    tabs && h('nav.tabs', {'aria-label': 'Views'}, tabs.map(tab)),
     h('div.stack', {}, content),
   ];
 }

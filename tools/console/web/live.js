@@ -9,7 +9,7 @@ const REFRESH_MS = 5000;
 /**
  * Returns an element that shows render(data), where data comes from load(). It loads again every `intervalMs`
  * (never if 0) while the tab is visible, and after each change. The element has the methods refresh(), which
- * loads now, and redraw(), which does not load.
+ * loads now, and redraw(), which does not load. If the data is stale, render also receives the error.
  */
 export function live(load, render, {intervalMs = REFRESH_MS, onDraw} = {}) {
   const element = h('div.live', {'aria-busy': 'true'}, loading());
@@ -23,7 +23,7 @@ export function live(load, render, {intervalMs = REFRESH_MS, onDraw} = {}) {
     patch(
       element,
       h('div.notices', {}, error ? errorNotice(error) : warningList(data.warnings)),
-      h('div.stack', {class: error && 'stale'}, shown && render(data)),
+      h('div.stack', {class: error && 'stale'}, shown && render(data, error)),
     );
     onDraw?.(shown && data, error);
   };

@@ -114,6 +114,34 @@ paths:
                   total: {type: integer, description: Includes those that are omitted.}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
+  /permissions:
+    get:
+      tags: [Cluster]
+      summary: List the actions that the brokers permit this user
+      description: Without a topic, a group or a cluster, an action is listed if it is permitted on any.
+        Those on offsets, popped messages and dead letters need the group.
+        With Apache's brokers, all are listed.
+      parameters:
+      - {name: topic, in: query, schema: {type: string}}
+      - {name: group, in: query, schema: {type: string}}
+      - {name: cluster, in: query, schema: {type: string}}
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [actions, warnings]
+                properties:
+                  actions:
+                    type: array
+                    items: {type: string, enum: [browse, changeBroker, changeGroup, changeQuota, changeTopic,
+                        deleteGroup, deleteTopic, endTransaction, manageUsers, purgeTopic, recall, release,
+                        readDeadLetters, resendDeadLetters, resetOffsets, send, viewCluster]}
+                  warnings: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
   /history:
     get:
       tags: [Cluster]
@@ -265,11 +293,12 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [name, inPerSecond, inPerDay, brokers, queues, groups, warnings]
+                required: [name, inPerSecond, inPerDay, storedBytes, brokers, queues, groups, warnings]
                 properties:
                   name: {type: string}
                   inPerSecond: {type: number}
                   inPerDay: {type: integer}
+                  storedBytes: {type: [integer, 'null'], description: An estimate for one copy.}
                   brokers: {type: array, items: {$ref: '#/components/schemas/TopicSettings'}}
                   queues: {type: array, items: {$ref: '#/components/schemas/TopicQueue'}}
                   groups: {type: array, items: {$ref: '#/components/schemas/TopicGroup'}}
@@ -308,6 +337,28 @@ paths:
         '200':
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /topics/{topic}/history:
+    parameters:
+    - {name: topic, in: path, required: true, schema: {type: string}}
+    get:
+      tags: [Topics]
+      summary: Get the rates of a topic in the last hour
+      parameters:
+      - {name: since, in: query, schema: {type: integer, minimum: 0}, description: Only samples after
+          this time.}
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [samples, warnings]
+                properties:
+                  samples: {type: array, items: {$ref: '#/components/schemas/TopicSample'}}
+                  warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /topics/{topic}/purge:
     parameters:
@@ -456,34 +507,7 @@ paths:
           description: OK
           content:
             application/json:
-              schema:
-                type: object
-                additionalProperties: false
-                required: [msgId, offsetMsgId, topic, brokerName, queueId, queueOffset, commitLogOffset,
-                  reconsumeTimes, bornTimestamp, storeTimestamp, bornHost, storeHost, sysFlag, bodyBytes,
-                  compressed, properties, userProperties, bodyBase64, warnings]
-                properties:
-                  msgId: {type: string}
-                  offsetMsgId: {type: string}
-                  topic: {type: string}
-                  brokerName: {type: string}
-                  queueId: {type: integer}
-                  queueOffset: {type: integer}
-                  commitLogOffset: {type: integer}
-                  reconsumeTimes: {type: integer}
-                  bornTimestamp: {type: integer}
-                  storeTimestamp: {type: integer}
-                  bornHost: {type: string}
-                  storeHost: {type: string}
-                  sysFlag: {type: integer}
-                  bodyBytes: {type: integer}
-                  compressed: {type: boolean, description: Whether the body is too large to decompress
-                      or corrupt.}
-                  properties: {type: object, additionalProperties: {type: string}}
-                  userProperties: {type: object, additionalProperties: {type: string}, description: Those
-                      that a copy keeps.}
-                  bodyBase64: {type: string, description: 'The first 512 KiB, decompressed.'}
-                  warnings: {type: array, items: {type: string}}
+              schema: {$ref: '#/components/schemas/Message'}
         default: {$ref: '#/components/responses/Error'}
   /topics/{topic}/messages/{brokerName}/{queueId}/{offset}/deliveries:
     parameters:
@@ -570,7 +594,7 @@ paths:
       parameters:
       - {$ref: '#/components/parameters/q'}
       - {name: sort, in: query, schema: {type: string, enum: [name, members, topics, outPerSecond,
-            lag]}}
+            lag, lagAgeMs, state]}}
       - {$ref: '#/components/parameters/order'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
@@ -649,7 +673,7 @@ paths:
     - {name: group, in: path, required: true, schema: {type: string}}
     get:
       tags: [Groups]
-      summary: Get the lag of a group that lags or has been viewed
+      summary: Get the lag of a group in the last hour
       parameters:
       - {name: since, in: query, schema: {type: integer, minimum: 0}, description: Only samples after
           this time.}
@@ -969,6 +993,22 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}
         default: {$ref: '#/components/responses/Error'}
+  /topics/{topic}/pending/{broker}/{commitLogOffset}:
+    parameters:
+    - {name: topic, in: path, required: true, schema: {type: string}}
+    - {name: broker, in: path, required: true, schema: {type: string}, description: The name of a replica
+        group or the address of one of its brokers.}
+    - {name: commitLogOffset, in: path, required: true, schema: {type: integer}}
+    get:
+      tags: [Timers and transactions]
+      summary: Show the message of a timer or a transaction
+      parameters:
+      - {name: id, in: query, schema: {type: string}, description: Required unless the message has no id.}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
+        default: {$ref: '#/components/responses/Error'}
   /transactions:
     get:
       tags: [Timers and transactions]
@@ -1022,7 +1062,7 @@ paths:
       parameters:
       - {$ref: '#/components/parameters/q'}
       - {name: sort, in: query, schema: {type: string, enum: [address, brokerName, role, inPerSecond,
-            outPerSecond, diskUsedRatio, startedMs]}}
+            outPerSecond, diskUsedRatio, startedMs, state]}}
       - {$ref: '#/components/parameters/order'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
@@ -1438,15 +1478,15 @@ components:
         epoch: {type: [integer, 'null'], description: Null without controllers.}
         readOnly: {type: boolean, description: True while it is drained.}
         replicas: {type: array, items: {$ref: '#/components/schemas/Replica'}}
+    ReplicaState: {type: string, enum: [healthy, unknown, outOfSync, failing, disconnected, down]}
     Replica:
       type: object
       additionalProperties: false
-      required: [address, up, master, inSync, lagBytes, problem]
+      required: [address, master, state, lagBytes, problem]
       properties:
         address: {type: string}
-        up: {type: boolean}
         master: {type: boolean}
-        inSync: {type: [boolean, 'null']}
+        state: {$ref: '#/components/schemas/ReplicaState'}
         lagBytes: {type: [integer, 'null']}
         problem: {type: [string, 'null']}
     Disk:
@@ -1481,22 +1521,33 @@ components:
     ClusterSample:
       type: object
       additionalProperties: false
-      required: [timeMs, inPerSecond, outPerSecond, storeLatencyP99Ms, lag]
+      required: [timeMs, inPerSecond, outPerSecond, storeLatencyP99Ms, lag, partial]
       properties:
         timeMs: {type: integer}
         inPerSecond: {type: [number, 'null']}
         outPerSecond: {type: [number, 'null']}
         storeLatencyP99Ms: {type: [number, 'null'], description: That of the slowest master.}
         lag: {type: [integer, 'null']}
+        partial: {type: boolean, description: The metrics of a master of that time are missing.}
+    TopicSample:
+      type: object
+      additionalProperties: false
+      required: [timeMs, inPerSecond, outPerSecond, partial]
+      properties:
+        timeMs: {type: integer}
+        inPerSecond: {type: [number, 'null']}
+        outPerSecond: {type: [number, 'null'], description: Needs Get on the cluster.}
+        partial: {type: boolean, description: The metrics of a master of that time are missing.}
     GroupSample:
       type: object
       additionalProperties: false
-      required: [timeMs, lag, queues]
+      required: [timeMs, lag, queues, partial]
       properties:
         timeMs: {type: integer}
         lag: {type: [integer, 'null']}
         queues: {type: object, additionalProperties: {type: integer}, description: 'The lag of the
             eight queues with the most, by topic/broker/queue.'}
+        partial: {type: boolean, description: The metrics of a master of that time are missing.}
     QuotaLimit:
       type: object
       additionalProperties: false
@@ -1561,6 +1612,34 @@ components:
         address: {type: string}
         messages: {type: integer}
         lastSendMs: {type: integer}
+    Message:
+      type: object
+      additionalProperties: false
+      required: [msgId, offsetMsgId, topic, brokerName, queueId, queueOffset, commitLogOffset,
+        reconsumeTimes, bornTimestamp, storeTimestamp, bornHost, storeHost, sysFlag, bodyBytes,
+        compressed, properties, userProperties, bodyBase64, warnings]
+      properties:
+        msgId: {type: string}
+        offsetMsgId: {type: string}
+        topic: {type: string}
+        brokerName: {type: string}
+        queueId: {type: integer}
+        queueOffset: {type: integer}
+        commitLogOffset: {type: integer}
+        reconsumeTimes: {type: integer}
+        bornTimestamp: {type: integer}
+        storeTimestamp: {type: integer}
+        bornHost: {type: string}
+        storeHost: {type: string}
+        sysFlag: {type: integer}
+        bodyBytes: {type: integer}
+        compressed: {type: boolean, description: Whether the body is too large to decompress
+            or corrupt.}
+        properties: {type: object, additionalProperties: {type: string}}
+        userProperties: {type: object, additionalProperties: {type: string}, description: Those
+            that a copy keeps.}
+        bodyBase64: {type: string, description: 'The first 512 KiB, decompressed.'}
+        warnings: {type: array, items: {type: string}}
     MessageSummary:
       type: object
       additionalProperties: false
@@ -1601,13 +1680,15 @@ components:
     GroupRow:
       type: object
       additionalProperties: false
-      required: [name, members, topics, outPerSecond, lag]
+      required: [name, members, topics, outPerSecond, lag, lagAgeMs, state]
       properties:
         name: {type: string}
         members: {type: [integer, 'null']}
         topics: {type: [integer, 'null']}
         outPerSecond: {type: [number, 'null']}
         lag: {type: [integer, 'null']}
+        lagAgeMs: {type: [integer, 'null'], description: The age of the oldest unconsumed message.}
+        state: {type: string, description: As in mqadmin why.}
     GroupQueue:
       type: object
       additionalProperties: false
@@ -1755,7 +1836,7 @@ components:
     Timer:
       type: object
       additionalProperties: false
-      required: [messageId, dueMs, brokerName, tags, keys, recallHandle]
+      required: [messageId, dueMs, brokerName, tags, keys, recallHandle, commitLogOffset]
       properties:
         messageId: {type: string}
         dueMs: {type: integer}
@@ -1763,10 +1844,11 @@ components:
         tags: {type: string}
         keys: {type: string}
         recallHandle: {type: string}
+        commitLogOffset: {type: integer}
     Transaction:
       type: object
       additionalProperties: false
-      required: [messageId, broker, topic, producerGroup, keys, ageMs, checks, lastResponse]
+      required: [messageId, broker, topic, producerGroup, keys, ageMs, checks, lastResponse, commitLogOffset]
       properties:
         messageId: {type: string}
         broker: {type: string}
@@ -1776,22 +1858,26 @@ components:
         ageMs: {type: integer}
         checks: {type: integer}
         lastResponse: {type: string}
+        commitLogOffset: {type: integer}
     Broker:
       type: object
       additionalProperties: false
       required: [address, brokerName, cluster, role, inPerSecond, outPerSecond, diskUsedRatio, startedMs,
-        problem, brokerId, version, oldestMessageMs]
+        problem, brokerId, version, oldestMessageMs, state, lagBytes, readOnly]
       properties:
         address: {type: string}
         brokerName: {type: string}
         cluster: {type: string}
-        role: {type: string, enum: [master, slave]}
+        role: {enum: [master, slave, null], description: Null if it is not registered.}
+        state: {$ref: '#/components/schemas/ReplicaState'}
+        lagBytes: {type: [integer, 'null']}
+        readOnly: {type: boolean, description: True while its replica group is drained.}
         inPerSecond: {type: [number, 'null']}
         outPerSecond: {type: [number, 'null']}
         diskUsedRatio: {type: [number, 'null']}
         startedMs: {type: [integer, 'null']}
         problem: {type: [string, 'null']}
-        brokerId: {type: integer}
+        brokerId: {type: [integer, 'null']}
         version: {type: [string, 'null']}
         oldestMessageMs: {type: [integer, 'null']}
     Setting:

@@ -142,7 +142,7 @@ export const codeBlock = (content, label) =>
   h('pre', {tabindex: 0, role: 'group', 'aria-label': label}, content);
 
 export function toast(text, tone = 'good') {
-  const element = h('div.toast', {}, icon(tone), text);
+  const element = h('div.toast', {}, icon(tone), format.plain(text));
   document.getElementById('toasts').append(element);
   setTimeout(() => element.remove(), tone === 'good' ? 4000 : 20000);
 }

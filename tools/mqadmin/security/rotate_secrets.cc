@@ -66,7 +66,7 @@ Result<std::string> FetchServerConfig(AdminConnection& admin, const std::string&
 }
 
 Status CheckServersAreReady(Session& session, const RotationStep& step) {
-  const auto snapshot = CollectSnapshot(session.cluster());
+  const auto snapshot = CollectServers(session.cluster());
   if (!snapshot.ok()) return snapshot.status();
   const auto servers = KnownServers(*snapshot);
   if (!servers.ok()) return servers.status();

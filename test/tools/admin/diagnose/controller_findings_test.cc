@@ -6,6 +6,7 @@
 
 #include "common/base/strings.h"
 #include "tools/admin/diagnose/controller_findings.h"
+#include "tools/admin/diagnose/replica_health.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -56,6 +57,26 @@ std::string ControllerFindingsText(const ClusterSnapshot& snapshot) {
 
 TEST(ControllerFindings, HealthyCluster_HasNoFindings) {
   EXPECT_EQ(ControllerFindingsText(ElectedCluster()), "");
+}
+
+TEST(ReplicaHealth, DisconnectedSlaveThatTheControllersCallInSync_IsReported) {
+  ClusterSnapshot snapshot = ElectedCluster();
+  snapshot.brokers[0].config["minInSyncReplicas"] = "2";
+  snapshot.brokers[1].runtime["haState"] = "connecting";
+  EXPECT_EQ(AssessReplicas(snapshot)["a"].replicas["h:2"].state, ReplicaHealth::State::kDisconnected);
+  EXPECT_EQ(ControllerFindingsText(snapshot),
+            "W a h:1: a send needs 2 replicas in sync, but the group has 1\n"
+            "W a h:2: not connected to a master's replication port\n");
+}
+
+TEST(ReplicaHealth, ReplacedDiskOrRemovedReplica_IsNotDown) {
+  ClusterSnapshot snapshot = ElectedCluster();
+  snapshot.quorums[0].groups["a"].not_in_sync_replicas.push_back({false, "h:2", 3, "a"});
+  snapshot.seen_replicas = {{"h:3", "a"}, {"h:4", "removed"}};
+  ReplicaGroupHealthTable groups = AssessReplicas(snapshot);
+  EXPECT_EQ(groups.size(), 1u);
+  EXPECT_EQ(groups["a"].replicas.size(), 2u);
+  EXPECT_EQ(groups["a"].replicas["h:2"].state, ReplicaHealth::State::kHealthy);
 }
 
 TEST(ControllerFindings, IncompleteControllerAddr_IsAWarning) {

@@ -272,7 +272,7 @@ TEST(Doctor, SlaveAheadOfMaster_IsReported) {
             "E a 10.0.0.2:10911: the slave's log ends at 8192, but the master's ends at 0: messages that "
             "exist only on this slave cannot be consumed\n");
   snapshot.brokers[0].runtime["commitLogMaxOffset"] = "8192";
-  EXPECT_EQ(FindingsText(snapshot), "");
+  EXPECT_EQ(FindingsText(snapshot), "W a 10.0.0.2:10911: its replication state is comparing\n");
 }
 
 TEST(Doctor, ReplicaGroupDown_IsReported) {

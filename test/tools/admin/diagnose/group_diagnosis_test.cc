@@ -32,6 +32,17 @@ TEST(Why, HealthyGroup_HasNoRemedy) {
   EXPECT_EQ(SlowestQueue(snapshot), &snapshot.queues[1]);
 }
 
+TEST(Why, GrowingLag_IsSlowOnceItOutlastsTheCommitInterval) {
+  GroupSnapshot snapshot = HealthyGroup();
+  snapshot.queues[1].lag = snapshot.lag_growth = 30;
+  snapshot.queues[1].waited_ms = 5000;
+  EXPECT_EQ(DiagnoseGroup(snapshot).state, GroupState::kHealthy);
+  snapshot.queues[1].waited_ms = 20'000;
+  EXPECT_TRUE(DiagnoseGroup(snapshot).text.starts_with("slow consumer: lag is 30 messages and growing"));
+  snapshot.lag_growth = 0;
+  EXPECT_EQ(DiagnoseGroup(snapshot).state, GroupState::kHealthy);
+}
+
 // The diagnosis for a queue whose 100 old messages were all delivered but not committed.
 std::string DiagnosisWith(const RunningInfos& members) {
   GroupSnapshot snapshot{.members = members.size(), .responding_members = members.size()};

@@ -153,7 +153,7 @@ std::vector<std::optional<GroupTotals>> SumUpGroups(Cluster& cluster,
         offset_requests.emplace_back(broker, header);
       }
     }
-    const auto offsets = cluster.admin().CallEach(&net::AdminStub::GetConsumeStats, offset_requests);
+    auto offsets = cluster.admin().CallEach(&net::AdminStub::GetConsumeStats, offset_requests);
     const auto members = cluster.admin().CallEach(&net::AdminStub::GetConsumers, member_requests);
     std::vector<std::set<std::string>> topics(names.size());
     for (size_t i = 0; i < offsets.size(); ++i) {
@@ -165,8 +165,12 @@ std::vector<std::optional<GroupTotals>> SumUpGroups(Cluster& cluster,
         if (!IsRetryTopic(queue.topic)) topics[owner].insert(queue.topic);
       }
       sum->topics = std::ssize(topics[owner]);
-      sum->lag += std::max<int64_t>(0, TotalDiff(*offsets[i]));
-      sum->out_per_second += offsets[i]->consume_tps;
+      sum->stats.consume_tps += offsets[i]->consume_tps;
+      sum->stats.offset_table.merge(offsets[i]->offset_table);
+      if (auto& popped = offsets[i]->popped_topics) {
+        if (sum->stats.popped_topics) popped->merge(*sum->stats.popped_topics);
+        sum->stats.popped_topics = std::move(popped);
+      }
       // A member connects to every broker of its topics.
       if (members[i].ok())
         sum->members = std::max<int64_t>(sum->members, std::ssize(members[i]->connection_set));

@@ -35,8 +35,7 @@ struct TopicTotals {
 struct GroupTotals {
   int64_t members = 0;
   int64_t topics = 0;
-  int64_t lag = 0;
-  double out_per_second = 0;
+  proto::ConsumeStats stats{};  // The rate, the offsets and the popped topics.
 };
 // Both return one result per name, which is nullopt if a part of it is unavailable, and report each failure
 // to the observer.

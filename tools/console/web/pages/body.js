@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows a message body as JSON, text or hex.
-import {h, patch} from '../dom.js';
+import {h, patch, replace} from '../dom.js';
 import * as format from '../format.js';
-import {card, codeBlock, notice} from '../widgets.js';
+import {get} from '../router.js';
+import {card, codeBlock, errorNotice, loading, messagePath, notice} from '../widgets.js';
 
 const FORMATTED_BYTES_MAX = 64 * 1024;
 const INDENT_MAX = 20;
@@ -97,3 +98,24 @@ export function bodyCard({bodyBase64, bodyBytes, compressed}) {
   show(json ? 'JSON' : text === null ? 'Hex' : 'Text');
   return card('Body', content, buttons);
 }
+
+// A custom element, so that a refresh of its table leaves its content alone.
+customElements.define(
+  'message-body',
+  class extends HTMLElement {
+    connectedCallback() {
+      if (this.firstChild) return;
+      const content = h('div');
+      const ontoggle = async ({target}) => {
+        if (!target.open) return;
+        replace(content, loading());
+        replace(content, await get(this.dataset.key).then(bodyCard, errorNotice));
+      };
+      this.append(h('details', {ontoggle}, h('summary', {}, this.summary), content));
+    }
+  },
+);
+
+/** Shows `summary`, and loads the message's body when the user expands it. */
+export const expandableBody = (message, summary) =>
+  h('message-body', {'data-key': messagePath(message), '.summary': summary});

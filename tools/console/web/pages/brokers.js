@@ -1,25 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
-import {url} from '../api.js';
+import {ApiError, url} from '../api.js';
 import {changeButton, rowButton} from '../change.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
 import {page} from '../layout.js';
-import {once} from '../live.js';
+import {live} from '../live.js';
 import {get} from '../router.js';
 import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
-import {badge, brokerLink, clipped, empty, groupLink, mono, muted, notice, since} from '../widgets.js';
+import {
+  badge,
+  brokerLink,
+  card,
+  clipped,
+  empty,
+  facts,
+  groupLink,
+  mono,
+  muted,
+  notice,
+  since,
+  statistics,
+} from '../widgets.js';
+import {REPLICA_STATES} from './topology.js';
+
+const ROLES = {master: ['info', 'Master'], slave: ['plain', 'Slave']};
+const roleCell = ({role}) => (role ? badge(...ROLES[role]) : muted('–'));
+const stateCell = ({state, problem}) => [
+  badge(...REPLICA_STATES[state]),
+  problem && h('small', {}, format.sentence(problem)),
+];
 
 export function brokersPage() {
-  const role = ({role: name, problem}) => [
-    name === 'master' ? badge('info', 'Master') : badge('plain', 'Slave'),
-    problem && h('small.problem', {}, problem),
-  ];
   return page(
     {title: 'Brokers'},
     pagedList({
       label: 'Brokers',
       path: '/brokers',
-      key: ({address, role: name}) => address + name,
+      key: ({address, brokerName}) => `${brokerName} ${address}`,
       defaults: {sort: 'brokerName'},
       whenEmpty: empty(
         'No broker is registered',
@@ -30,7 +47,8 @@ export function brokersPage() {
         column('Replica group', ({brokerName, cluster}) => [brokerName, ' ', muted(cluster)], {
           sort: 'brokerName',
         }),
-        column('Role', role, {sort: 'role'}),
+        column('Role', roleCell, {sort: 'role'}),
+        column('State', stateCell, {sort: 'state'}),
         numberColumn('In per second', 'inPerSecond', format.rate, {sort: 'inPerSecond'}),
         numberColumn('Out per second', 'outPerSecond', format.rate, {sort: 'outPerSecond'}),
         numberColumn('Disk', 'diskUsedRatio', format.percent, {sort: 'diskUsedRatio'}),
@@ -75,20 +93,21 @@ async function replicasOf(address) {
   const own = (await get('/brokers', {q: address, limit: 500})).items.find(
     (broker) => broker.address === address,
   );
-  const {items} = own ? await get('/brokers', {q: own.brokerName, limit: 500}) : {items: []};
-  return {
-    own,
-    slaves: items.filter(({brokerName, role}) => brokerName === own.brokerName && role === 'slave'),
-  };
+  if (!own) throw new ApiError(404, {error: `The cluster has no broker at ${address}`});
+  const {items, warnings} = await get('/brokers', {q: own.brokerName, limit: 500});
+  return {own, replicas: items.filter(({brokerName}) => brokerName === own.brokerName), warnings};
 }
 
-function replicaGroupActions({own, slaves}) {
+function replicaGroupActions({own, replicas}) {
   if (!own) return null;
+  if (!own.role || own.state === 'down') return badge(...REPLICA_STATES[own.state]);
+  const slaves = replicas.filter(({role, state}) => role === 'slave' && state === 'healthy');
   const name = own.brokerName;
   const path = url`/replica-groups/${name}`;
   return h(
     'div.actions',
     {},
+    own.state !== 'healthy' && badge(...REPLICA_STATES[own.state]),
     badge(
       own.role === 'master' ? 'info' : 'plain',
       `${own.role === 'master' ? 'Master' : 'Slave'} of ${name}`,
@@ -97,6 +116,7 @@ function replicaGroupActions({own, slaves}) {
       'Hand over',
       {
         title: `Hand over the master role of ${name}`,
+        needs: ['changeBroker', {cluster: own.cluster}],
         action: 'Hand over',
         done: 'The master has changed',
         fields: [
@@ -114,6 +134,7 @@ function replicaGroupActions({own, slaves}) {
     ),
     changeButton('Drain', {
       title: `Drain ${name}`,
+      needs: ['changeBroker', {cluster: own.cluster}],
       action: 'Drain',
       done: 'The replica group accepts no more messages',
       danger: true,
@@ -124,6 +145,7 @@ function replicaGroupActions({own, slaves}) {
     }),
     changeButton('Resume writes', {
       title: `Resume writes to ${name}`,
+      needs: ['changeBroker', {cluster: own.cluster}],
       action: 'Resume',
       extension: true,
       done: 'The replica group accepts messages again',
@@ -134,19 +156,65 @@ function replicaGroupActions({own, slaves}) {
 
 function brokerFrame(broker, content) {
   const path = url`/brokers/${broker}`;
-  // The list below reports any error.
-  const actions = once(() => replicasOf(broker).catch(() => ({})), replicaGroupActions);
+  // The content reports errors and warnings.
+  const load = async () => ({...(await replicasOf(broker).catch(() => ({}))), warnings: []});
+  const actions = live(load, replicaGroupActions);
   return page(
     {
       title: broker,
       parents: [['/brokers', 'Brokers']],
       actions,
       tabs: [
-        [path, 'Configuration'],
+        [path, 'Status'],
+        [`${path}/configuration`, 'Configuration'],
         [`${path}/connections`, 'Connections'],
       ],
     },
     content,
+  );
+}
+
+function status({own, replicas}) {
+  const behind = ({role, lagBytes}) => format.bytes(role === 'slave' ? lagBytes : null);
+  return [
+    notice(...REPLICA_STATES[own.state], own.problem && h('p', {}, format.sentence(own.problem))),
+    own.readOnly && notice('warning', 'Writes stopped', h('p', {}, 'The replica group is drained.')),
+    statistics([
+      ['In per second', format.rate(own.inPerSecond)],
+      ['Out per second', format.rate(own.outPerSecond)],
+      ['Disk used', format.percent(own.diskUsedRatio)],
+      ['Started', since(own.startedMs)],
+    ]),
+    card(
+      `Replicas of ${own.brokerName}`,
+      table(
+        'Replicas',
+        [
+          column('Address', ({address}) => brokerLink(address)),
+          column('Role', roleCell),
+          column('State', stateCell),
+          column('Behind the master', behind, {numeric: true}),
+        ],
+        replicas,
+      ),
+    ),
+    own.version &&
+      card(
+        'Details',
+        facts([
+          ['Cluster', own.cluster],
+          ['Broker id', own.brokerId],
+          ['Protocol version', own.version],
+          ['Oldest message', format.time(own.oldestMessageMs)],
+        ]),
+      ),
+  ];
+}
+
+export function brokerPage({broker}) {
+  return brokerFrame(
+    broker,
+    live(() => replicasOf(broker), status),
   );
 }
 
@@ -157,6 +225,7 @@ export function settingsPage({broker}) {
       ? muted('Needs a restart')
       : rowButton('Edit', key, {
           title: `Change ${key}`,
+          needs: ['changeBroker'],
           action: 'Save',
           done: 'The setting is changed',
           fields: [{name: 'value', label: 'Value', value, help: description}],

@@ -5,9 +5,11 @@ import {h, patch, replace} from '../dom.js';
 import * as format from '../format.js';
 import {form} from '../forms.js';
 import {page} from '../layout.js';
+import {ifPermitted} from '../permissions.js';
 import {get, navigate, pageSignal, query} from '../router.js';
 import {column, growingList, numberColumn, pagedList, table} from '../tables.js';
 import {badge, card, clipped, empty, errorNotice, link, messagePath, mono, muted, since} from '../widgets.js';
+import {expandableBody} from './body.js';
 
 export const PREFIX = '%DLQ%';
 const OUTCOMES_SHOWN = 200;
@@ -59,7 +61,7 @@ function outcomeReport(outcomes) {
           [
             column('Message id', ({msgId}) => mono(msgId)),
             column('Outcome', ({outcome}) => badge(...OUTCOMES[outcome])),
-            column('Detail', ({detail}) => muted(detail)),
+            column('Detail', ({detail}) => muted(format.plain(detail))),
           ],
           shown,
         ),
@@ -101,7 +103,7 @@ function exportButton(group, filter, problems) {
     }
     Object.assign(button, {disabled: false, textContent: 'Export'});
   };
-  return h('button', {onclick}, 'Export');
+  return ifPermitted(['readDeadLetters', {group}], h('button', {onclick}, 'Export'));
 }
 
 /** `selection()` returns the parameters that select the dead letters. */
@@ -110,6 +112,7 @@ export function resendButton(text, {group, selection, ...options}) {
     text,
     {
       title: `Resend to ${group}`,
+      needs: ['resendDeadLetters', {group}],
       action: 'Resend',
       done: 'The dead letters are resent',
       extension: true,
@@ -172,6 +175,7 @@ export function deadLettersPage({group}) {
         column('Topic', (letter) => clipped(letter.topic)),
         column('Tag', (letter) => clipped(letter.tag)),
         column('Keys', ({keys}) => clipped(keys)),
+        column('Body', (letter) => expandableBody({...letter, topic: PREFIX + group, queueId: 0}, 'Show')),
         column('Resent', ({resentTimestamp}) =>
           resentTimestamp ? badge('good', format.time(resentTimestamp)) : muted('No'),
         ),

@@ -7,7 +7,9 @@ import * as format from '../format.js';
 import {changedValues} from '../forms.js';
 import {page} from '../layout.js';
 import {live, liveInTwoParts} from '../live.js';
-import {get, navigate} from '../router.js';
+import {ifPermitted} from '../permissions.js';
+import {remedy} from '../remedy.js';
+import {get, navigate, query} from '../router.js';
 import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
 import {
   badge,
@@ -25,6 +27,10 @@ import {
   topicLink,
 } from '../widgets.js';
 import {quotaCard} from './quotas.js';
+
+const TONES = {healthy: 'good', slow: 'warning', offline: 'warning', unknown: 'warning'};
+const toneOf = (state) => TONES[state] ?? 'bad';
+const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
 
 function settingFields(current) {
   return [
@@ -46,6 +52,7 @@ export function groupsPage() {
     'Create group',
     {
       title: 'Create a consumer group',
+      needs: ['changeGroup'],
       action: 'Create',
       done: 'The group is created',
       perCluster: {},
@@ -70,10 +77,12 @@ export function groupsPage() {
       whenEmpty: empty('No consumer groups yet', 'A group appears when its first consumer starts.'),
       columns: [
         column('Group', ({name}) => groupLink(name), {sort: 'name'}),
+        column('State', ({state}) => badge(toneOf(state), capitalized(state)), {sort: 'state'}),
         numberColumn('Members', 'members', members, {sort: 'members'}),
         numberColumn('Topics', 'topics', format.count, {sort: 'topics'}),
         numberColumn('Out per second', 'outPerSecond', format.rate, {sort: 'outPerSecond'}),
         numberColumn('Lag', 'lag', format.count, {sort: 'lag'}),
+        numberColumn('Lag age', 'lagAgeMs', format.duration, {sort: 'lagAgeMs'}),
       ],
     }),
   );
@@ -106,12 +115,14 @@ function groupActions(group) {
       {
         name: 'topic',
         label: 'Topic',
+        value: query().topic,
         required: true,
         ...(topics.length > 0 && {type: 'select', options: topics}),
       },
       {
         name: 'to',
         label: 'Reset to',
+        value: query().to,
         type: 'select',
         options: [
           ['time', 'A point in time'],
@@ -133,6 +144,7 @@ function groupActions(group) {
   return [
     changeButton('Reset offsets', {
       title: `Reset the offsets of ${group}`,
+      needs: ['resetOffsets', {group}],
       action: 'Reset',
       done: 'The offsets are reset',
       danger: true,
@@ -142,6 +154,7 @@ function groupActions(group) {
     }),
     changeButton('Edit', {
       title: `Edit ${group}`,
+      needs: ['changeGroup', {group}],
       action: 'Save',
       done: 'The group is saved',
       perCluster: {group},
@@ -150,6 +163,7 @@ function groupActions(group) {
     }),
     changeButton('Delete', {
       title: `Delete ${group}`,
+      needs: ['deleteGroup', {group}],
       action: 'Delete',
       done: 'The group is deleted',
       perCluster: {group},
@@ -165,7 +179,7 @@ function summary({
   group,
   state,
   diagnosis,
-  remedy,
+  remedy: advice,
   throttledBy,
   filters,
   ready,
@@ -174,12 +188,11 @@ function summary({
   scheduledRetries,
   deadLetters,
 }) {
-  const tone = {healthy: 'good', slow: 'warning', offline: 'warning', unknown: 'warning'}[state] ?? 'bad';
   return [
     notice(
-      tone,
-      diagnosis[0].toUpperCase() + diagnosis.slice(1),
-      remedy && h('p', {}, h('strong', {}, 'Remedy: '), remedy),
+      toneOf(state),
+      capitalized(diagnosis),
+      advice && remedy(advice, {group}),
       throttledBy.map((quota) => h('p', {}, `Throttled in the last minute by ${quota}.`)),
       filters.length > 0 &&
         h('p', {}, 'The lag includes messages that these filters drop: ', mono(filters.join(', '))),
@@ -188,7 +201,11 @@ function summary({
       ['Ready', format.count(ready), 'Waiting for a consumer'],
       ['In flight', format.count(inFlight), 'Delivered, not committed'],
       ['Retries', format.count(retries), `Due now; ${format.count(scheduledRetries)} more scheduled`],
-      ['Dead letters', format.count(deadLetters), link(url`/dead-letters/${group}`, 'Browse and resend')],
+      [
+        'Dead letters',
+        format.count(deadLetters),
+        ifPermitted(['readDeadLetters', {group}], link(url`/dead-letters/${group}`, 'Browse and resend')),
+      ],
     ]),
   ];
 }
@@ -272,6 +289,7 @@ function inFlightCard(group) {
     rowButton('Release', `message ${queueId}:${offset}`, {
       ...release,
       title: 'Release this message',
+      needs: ['release', {group, topic}],
       request: () => ['POST', `${path}/release`, {topic, brokerName, queueId, offset}],
     });
   const render = ({items, total}) => [
@@ -299,6 +317,7 @@ function inFlightCard(group) {
       {
         ...release,
         title: 'Release popped messages',
+        needs: ['release', {group}],
         fields: [
           {
             name: 'olderThanSeconds',

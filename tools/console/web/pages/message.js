@@ -24,7 +24,7 @@ import {
   muted,
   topicLink,
 } from '../widgets.js';
-import {bodyCard, decodeBase64, strictText} from './body.js';
+import {bodyCard, decodeBase64, expandableBody, strictText} from './body.js';
 import {PREFIX, resendButton} from './dead_letters.js';
 
 const STATES = {
@@ -34,6 +34,9 @@ const STATES = {
   deadLetter: ['bad', 'Dead letter', 'Moved to the dead-letter queue'],
   unknown: ['warning', 'Unknown', "The broker did not report the group's offset"],
 };
+
+const bodySummary = ({bodyStart, compressed}) =>
+  bodyStart === null ? muted(compressed ? 'Compressed' : 'Binary') : h('code.clipped.long', {}, bodyStart);
 
 export function messageTable(messages, whenEmpty) {
   return table(
@@ -46,11 +49,7 @@ export function messageTable(messages, whenEmpty) {
       numberColumn('Offset', 'queueOffset'),
       column('Tag', ({tag}) => clipped(tag)),
       column('Keys', ({keys}) => clipped(keys)),
-      column('Body', ({bodyStart, compressed}) =>
-        bodyStart === null
-          ? muted(compressed ? 'Compressed' : 'Binary')
-          : h('code.clipped.long', {}, bodyStart),
-      ),
+      column('Body', (message) => expandableBody(message, bodySummary(message))),
       numberColumn('Size', 'bodyBytes', format.bytes),
     ],
     messages,
@@ -79,6 +78,7 @@ export function sendButton(topic, draft = {}, {text = 'Send a message', ...optio
     text,
     {
       title: `Send a message to ${topic}`,
+      needs: ['send', {topic}],
       action: 'Send',
       done: 'The message is sent',
       fields: fields.map((one) => ({...one, value: draft[one.name]})),
@@ -112,6 +112,7 @@ function messageActions(message) {
   return [
     changeButton('Resend', {
       title: 'Resend this message',
+      needs: ['send', {topic: message.topic}],
       action: 'Send',
       done: 'The copy is sent',
       request: () => ['POST', `${messagePath(message)}/resend`],
@@ -186,6 +187,9 @@ function timeline(message, {items}) {
   );
 }
 
+const propertiesCard = ({properties}) =>
+  card('Properties', facts(Object.entries(properties).map(([name, value]) => [mono(name), value])));
+
 function messageCards(message) {
   return [
     h(
@@ -207,10 +211,7 @@ function messageCards(message) {
           ['Retries', message.reconsumeTimes],
         ]),
       ),
-      card(
-        'Properties',
-        facts(Object.entries(message.properties).map(([name, value]) => [mono(name), value])),
-      ),
+      propertiesCard(message),
     ),
     bodyCard(message),
     h(
@@ -254,6 +255,40 @@ export function messagePage(position) {
       ],
     },
     content,
+  );
+}
+
+/** A timer or a transaction, which has no position in its topic until it is delivered or committed. */
+export function pendingMessagePage({topic, broker, commitLogOffset}) {
+  const render = (message) => [
+    h(
+      'div.grid.two',
+      {},
+      card(
+        'Message',
+        facts([
+          ['Id', mono(message.msgId)],
+          ['Topic', topicLink(topic)],
+          ['Replica group', message.brokerName],
+          ['Stored', format.preciseTime(message.storeTimestamp)],
+          ['Producer', message.bornHost],
+          ['Size', format.bytes(message.bodyBytes)],
+        ]),
+      ),
+      propertiesCard(message),
+    ),
+    bodyCard(message),
+  ];
+  return page(
+    {
+      title: 'Pending message',
+      description: 'Consumers receive a copy of it when its timer is due or its transaction is committed.',
+      parents: [
+        ['/topics', 'Topics'],
+        [url`/topics/${topic}`, topic],
+      ],
+    },
+    once(() => get(url`/topics/${topic}/pending/${broker}/${commitLogOffset}`, {id: query().id}), render),
   );
 }
 

@@ -1,23 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
-import {session} from '../api.js';
+import {ApiError, session, url} from '../api.js';
 import {historyLoader, timeChart} from '../chart.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
 import {page} from '../layout.js';
 import {live, liveInTwoParts} from '../live.js';
+import {ifPermitted} from '../permissions.js';
+import {remedy} from '../remedy.js';
 import {get} from '../router.js';
-import {bar, card, empty, mono, muted, notice} from '../widgets.js';
+import {badge, bar, card, empty, link, mono, muted, notice} from '../widgets.js';
 import {topology} from './topology.js';
 
 const TONES = {error: 'bad', warning: 'warning', hint: 'info'};
 const FINDINGS_SHOWN = 5;
 const LIMITS_SHOWN = 4;
 
-function findingNotice({severity, where, finding, remedy}) {
+/** A finding is at 'group NAME', at a replica group, at one of its brokers, or at something else. */
+function subjectOf(where, replicaGroups) {
+  const [first, second] = where.split(' ');
+  const replicas = replicaGroups.find(({name}) => name === first)?.replicas ?? [];
+  const broker = replicas.find(({address, master}) => (second ? address === second : master))?.address;
+  if (broker) return {brokerName: first, broker, href: url`/brokers/${broker}`};
+  return first === 'group' && second ? {group: second, href: url`/groups/${second}`} : {};
+}
+
+function findingNotice({severity, where, finding, remedy: advice}, replicaGroups) {
+  const subject = subjectOf(where, replicaGroups);
   return notice(
     TONES[severity],
-    [mono(where), ' ', finding],
-    h('p', {}, h('strong', {}, 'Remedy: '), remedy),
+    [subject.href ? link(subject.href, mono(where)) : mono(where), ' ', format.plain(finding)],
+    remedy(advice, subject),
   );
 }
 
@@ -25,10 +37,17 @@ function collapsed(summary, content) {
   return content.length > 0 && h('details', {}, h('summary', {}, summary), h('div.stack.tight', {}, content));
 }
 
-function health({findings, checkedMs}) {
+function health({findings, checkedMs, replicaGroups, warnings}, error) {
+  const show = (finding) => findingNotice(finding, replicaGroups);
+  const verdict =
+    error || warnings.length > 0
+      ? notice('warning', 'The health is unknown, because the check is incomplete')
+      : notice('good', 'No problems found');
   const problems = findings.filter(({severity}) => severity !== 'hint');
-  const shown = problems.slice(0, FINDINGS_SHOWN);
-  const others = findings.slice(shown.length);
+  // Warnings about servers must not crowd out the lagging groups.
+  const lagging = problems.filter(({where}) => where.startsWith('group ')).slice(0, FINDINGS_SHOWN);
+  const shown = problems.filter((one, index) => index < FINDINGS_SHOWN || lagging.includes(one));
+  const others = findings.filter((one) => !shown.includes(one));
   const summary =
     problems.length > shown.length ? `${others.length} more findings` : format.plural(others.length, 'hint');
   return card(
@@ -36,8 +55,8 @@ function health({findings, checkedMs}) {
     h(
       'div.padded.stack.tight',
       {},
-      shown.length > 0 ? shown.map(findingNotice) : notice('good', 'No problems found'),
-      collapsed(summary, others.map(findingNotice)),
+      shown.length > 0 ? shown.map(show) : verdict,
+      collapsed(summary, others.map(show)),
     ),
     muted(`Checked at ${format.clock(checkedMs)}`),
   );
@@ -71,7 +90,7 @@ function charts({samples}) {
   );
 }
 
-function disks({disks: all}) {
+function disks({disks: all, replicaGroups}) {
   const bars = all.map(({brokerName, address, usedRatio, capacity}) =>
     bar({
       label: brokerName,
@@ -83,6 +102,12 @@ function disks({disks: all}) {
       ],
     }),
   );
+  for (const {name, replicas} of replicaGroups) {
+    for (const {address} of replicas.filter(({state}) => state === 'down'))
+      bars.push(
+        h('div.bar', {}, h('div', {}, h('span', {}, name, ' ', muted(address)), badge('bad', 'Down'))),
+      );
+  }
   return card(
     'Disks',
     bars.length > 0 ? h('div.padded.stack', {}, bars) : empty('No broker reports its disk'),
@@ -119,13 +144,24 @@ function limits({limits: all}) {
 }
 
 export function overviewPage() {
+  // Without the right, every broker would appear as a finding.
+  const permissions = session.user && get('/permissions').catch(() => null);
+  const load = async () => {
+    const overview = await get('/overview');
+    if (overview.disks.length > 0 || (await permissions)?.actions.includes('viewCluster') !== false)
+      return overview;
+    throw new ApiError(403, {
+      error: 'The overview needs Get on the cluster. You can still open your topics and groups by name.',
+    });
+  };
   const [top, bottom] = liveInTwoParts(
-    () => get('/overview'),
+    load,
     health,
     (overview) => [
       card('Topology', topology(overview)),
       h('div.grid.two', {}, disks(overview), limits(overview)),
     ],
   );
-  return page({title: 'Overview'}, top, live(historyLoader('/history'), charts), bottom);
+  const history = ifPermitted(['viewCluster'], h('div', {}, live(historyLoader('/history'), charts)));
+  return page({title: 'Overview'}, top, history, bottom);
 }

@@ -10,6 +10,12 @@ import {get, query} from '../router.js';
 import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
 import {card, clipped, empty, link, muted, since, topicLink} from '../widgets.js';
 
+const messageLink = ({topic, broker, commitLogOffset, messageId}) =>
+  link(
+    url`/topics/${topic}/pending/${broker}/${commitLogOffset}?id=${messageId}`,
+    h('code.clipped', {}, messageId || 'No id'),
+  );
+
 export function timerTopicsPage() {
   return page(
     {title: 'Timers', description: 'Messages that are waiting for their delivery time.'},
@@ -32,6 +38,7 @@ export function timersPage({topic}) {
   const recall = ({messageId, recallHandle}) =>
     rowButton('Recall', messageId, {
       title: 'Recall this message',
+      needs: ['recall', {topic}],
       action: 'Recall',
       done: 'The message is recalled',
       danger: true,
@@ -44,7 +51,7 @@ export function timersPage({topic}) {
       'Timers',
       [
         column('Due', ({dueMs}) => h('span.nowrap', {}, format.time(dueMs), ' ', muted(since(dueMs)))),
-        column('Message id', ({messageId}) => h('code.clipped', {}, messageId)),
+        column('Message id', (timer) => messageLink({...timer, topic, broker: timer.brokerName})),
         column('Tag', ({tags}) => clipped(tags)),
         column('Keys', ({keys}) => clipped(keys)),
         column('Replica group', ({brokerName}) => brokerName),
@@ -71,9 +78,10 @@ export function timersPage({topic}) {
 }
 
 export function transactionsPage() {
-  const end = ({messageId, broker}, outcome, text, done) =>
+  const end = ({messageId, broker, topic}, outcome, text, done) =>
     rowButton(text, messageId, {
       title: `${text} this transaction`,
+      needs: ['endTransaction', {topic}],
       action: text,
       done,
       danger: outcome === 'rollback',
@@ -88,7 +96,7 @@ export function transactionsPage() {
       defaults: {sort: 'ageMs', order: 'desc'},
       whenEmpty: empty('No open transactions'),
       columns: [
-        column('Message id', ({messageId}) => h('code.clipped', {}, messageId)),
+        column('Message id', messageLink),
         column('Topic', ({topic}) => topicLink(topic), {sort: 'topic'}),
         column('Producer group', ({producerGroup}) => clipped(producerGroup), {sort: 'producerGroup'}),
         column('Keys', ({keys}) => clipped(keys)),

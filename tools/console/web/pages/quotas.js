@@ -5,6 +5,7 @@ import {changeButton} from '../change.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
 import {live} from '../live.js';
+import {ifPermitted} from '../permissions.js';
 import {get} from '../router.js';
 import {bar, card, empty} from '../widgets.js';
 
@@ -45,13 +46,14 @@ export function quotaCard(kind, name) {
             });
           }),
         );
-  return card(
+  const element = card(
     'Quota',
     live(() => get(path), render),
     changeButton(
       'Edit quota',
       {
         title: `Quota of ${name}, on each broker`,
+        needs: ['changeQuota'],
         action: 'Save',
         done: 'The quota is saved',
         extension: true,
@@ -62,4 +64,5 @@ export function quotaCard(kind, name) {
       {style: 'small'},
     ),
   );
+  return ifPermitted(['viewCluster'], element);
 }

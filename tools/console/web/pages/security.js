@@ -69,6 +69,7 @@ export function usersPage() {
     'Create user',
     {
       title: 'Create a user',
+      needs: ['manageUsers'],
       action: 'Create',
       done: 'The user is created',
       perCluster: {},
@@ -84,6 +85,7 @@ export function usersPage() {
   const buttons = (user, cluster) => [
     rowButton('Edit', user.name, {
       title: `Edit ${user.name}`,
+      needs: ['manageUsers'],
       action: 'Save',
       done: 'The user is saved',
       fields: [
@@ -104,6 +106,7 @@ export function usersPage() {
     }),
     rowButton('Delete', user.name, {
       title: `Delete ${user.name}`,
+      needs: ['manageUsers'],
       action: 'Delete',
       done: 'The user is deleted',
       danger: true,
@@ -139,6 +142,7 @@ export function aclsPage() {
     'Add entry',
     {
       title: 'Add an ACL entry',
+      needs: ['manageUsers'],
       action: 'Add',
       done: 'The entry is saved',
       perCluster: {},
@@ -178,6 +182,7 @@ export function aclsPage() {
   const remove = ({user, resource, policyType}, cluster) =>
     rowButton('Delete', `${resource} of ${user}`, {
       title: 'Delete this entry',
+      needs: ['manageUsers'],
       action: 'Delete',
       done: 'The entry is deleted',
       danger: true,
@@ -231,7 +236,8 @@ function auditTable(events) {
 }
 
 export function auditPage() {
-  return securityPage(null, '/brokers', ({items}) => {
+  return securityPage(null, '/brokers', (brokers) => {
+    const items = brokers.items.filter(({state, role}) => role && state !== 'down');
     const {q, broker = items[0]?.address} = query();
     if (!broker) return card(null, empty('No broker is registered'));
     return card(null, [

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import {request, url} from '../api.js';
 import {changeButton} from '../change.js';
+import {historyLoader, timeChart} from '../chart.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
 import {changedValues} from '../forms.js';
 import {page} from '../layout.js';
-import {live, once} from '../live.js';
+import {live, liveInTwoParts, once} from '../live.js';
+import {ifPermitted} from '../permissions.js';
 import {get, navigate} from '../router.js';
 import {column, numberColumn, pagedList, table} from '../tables.js';
 import {card, empty, facts, groupLink, link, mono, since, statistics, topicLink} from '../widgets.js';
@@ -72,6 +74,7 @@ export function topicsPage() {
     'Create topic',
     {
       title: 'Create a topic',
+      needs: ['changeTopic'],
       action: 'Create',
       done: 'The topic is created',
       perCluster: {},
@@ -137,6 +140,7 @@ function topicActions(topic) {
     sendButton(topic),
     changeButton('Edit', {
       title: `Edit ${topic}`,
+      needs: ['changeTopic', {topic}],
       action: 'Save',
       done: 'The topic is saved',
       perCluster: {topic},
@@ -145,6 +149,7 @@ function topicActions(topic) {
     }),
     changeButton('Purge', {
       title: `Purge ${topic}`,
+      needs: ['purgeTopic', {topic}],
       action: 'Purge',
       done: 'The topic is purged',
       perCluster: {topic},
@@ -154,6 +159,7 @@ function topicActions(topic) {
     }),
     changeButton('Delete', {
       title: `Delete ${topic}`,
+      needs: ['deleteTopic', {topic}],
       action: 'Delete',
       done: 'The topic is deleted',
       perCluster: {topic},
@@ -173,7 +179,7 @@ export function topicFrame(topic, ...content) {
       actions: topicActions(topic),
       tabs: [
         [path, 'Summary'],
-        [`${path}/messages`, 'Messages'],
+        [`${path}/messages`, 'Messages', ['browse', {topic}]],
       ],
     },
     content,
@@ -193,21 +199,33 @@ function brokerSettings({brokerName, readQueues, writeQueues, perm, order, reten
   ]);
 }
 
-function topicSummary({name, inPerSecond, brokers, queues, groups}) {
-  const stored = ({minOffset, maxOffset}) => maxOffset - minOffset;
+const stored = ({minOffset, maxOffset}) => maxOffset - minOffset;
+
+function topicMetrics({inPerSecond, storedBytes, queues, groups}) {
   const sum = (rows, value) => rows.reduce((total, row) => total + value(row), 0);
+  return statistics([
+    ['In per second', format.rate(inPerSecond)],
+    ['Out per second', format.rate(sum(groups, (group) => group.outPerSecond))],
+    ['Stored messages', format.count(sum(queues, stored))],
+    ['Size', format.bytes(storedBytes), 'Estimated, for one copy'],
+    ['Queues', format.count(queues.length)],
+  ]);
+}
+
+function trafficChart({samples}) {
+  const series = [{label: 'In', value: ({inPerSecond}) => inPerSecond}];
+  if (samples.some(({outPerSecond}) => outPerSecond !== null))
+    series.push({label: 'Out', value: ({outPerSecond}) => outPerSecond});
+  return timeChart('Messages per second', {samples, unit: 'per second', series});
+}
+
+function topicDetails({name, brokers, queues, groups}) {
   const browse = ({brokerName, queueId}) =>
     link(
       url`/topics/${name}/messages?brokerName=${brokerName}&queueId=${queueId}`,
       `${brokerName} / ${queueId}`,
     );
   return [
-    statistics([
-      ['In per second', format.rate(inPerSecond)],
-      ['Out per second', format.rate(sum(groups, (group) => group.outPerSecond))],
-      ['Stored messages', format.count(sum(queues, stored))],
-      ['Queues', format.count(queues.length)],
-    ]),
     h(
       'div.grid.two',
       {},
@@ -262,9 +280,17 @@ export function topicPage({topic}) {
         {whenEmpty: empty('No producers', 'The topic has no messages.')},
       ),
   );
+  const [top, bottom] = liveInTwoParts(() => get(url`/topics/${topic}`), topicMetrics, topicDetails);
   return topicFrame(
     topic,
-    live(() => get(url`/topics/${topic}`), topicSummary),
-    h('div.grid.two', {}, card('Recent producers', producers), quotaCard('topic', topic)),
+    top,
+    card('Messages/s', live(historyLoader(url`/topics/${topic}/history`), trafficChart)),
+    bottom,
+    h(
+      'div.grid.two',
+      {},
+      ifPermitted(['browse', {topic}], card('Recent producers', producers)),
+      quotaCard('topic', topic),
+    ),
   );
 }

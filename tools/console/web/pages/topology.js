@@ -4,13 +4,23 @@ import {h} from '../dom.js';
 import * as format from '../format.js';
 import {badge, brokerLink, muted} from '../widgets.js';
 
+/** The tone and the name of each state. */
+export const REPLICA_STATES = {
+  healthy: ['good', 'Healthy'],
+  unknown: ['warning', 'Unknown'],
+  outOfSync: ['warning', 'Out of sync'],
+  failing: ['bad', 'Writes fail'],
+  disconnected: ['bad', 'Disconnected'],
+  down: ['bad', 'Down'],
+};
+
 function node(tone, title, status, problem) {
   return h(
     `li.node.${tone}`,
     {},
     h('div.node-title', {}, title),
     h('div.node-status', {}, status),
-    problem && h('small', {}, problem),
+    problem && h('small', {}, format.sentence(problem)),
   );
 }
 
@@ -34,13 +44,14 @@ function controllerNode({name, address, state, term, problem}) {
   );
 }
 
-function replicaNode({address, up, master, inSync, lagBytes, problem}) {
-  if (!up) return node('bad', address, [badge('bad', 'Down'), master && muted('Master')], problem);
-  const tone = problem ? 'bad' : inSync === false ? 'warning' : 'good';
-  const slave =
-    inSync === null ? muted('Slave') : inSync ? badge('good', 'In sync') : badge('warning', 'Out of sync');
-  const lag = !master && lagBytes > 0 && muted(`${format.bytes(lagBytes)} behind`);
-  return node(tone, brokerLink(address), [master ? badge('info', 'Master') : slave, lag], problem);
+function replicaNode({address, master, state, lagBytes, problem}) {
+  const [tone, text] = REPLICA_STATES[state];
+  const status = [
+    master && badge('info', 'Master'),
+    state === 'healthy' ? !master && badge(tone, 'In sync') : badge(tone, text),
+    !master && state !== 'down' && lagBytes > 0 && muted(`${format.bytes(lagBytes)} behind`),
+  ];
+  return node(tone, brokerLink(address), status, problem);
 }
 
 function replicaGroup({name, cluster, epoch, readOnly, replicas}) {

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/admin/diagnose/lag_findings.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/strings.h"
+#include "common/message/names.h"
+#include "tools/admin/diagnose/group_collector.h"
+#include "tools/admin/text/plural.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr size_t kExaminedGroupsMax = 50;
+
+// Drops the failures of single groups, whose texts name them.
+class QuietObserver final : public AdminObserver {
+ public:
+  explicit QuietObserver(const AdminObserver& outer) : outer_(outer) {}
+  void Warn(std::string_view) override {}
+  void ReportIncomplete(const std::string&) override {}
+  void ReportServerFailure(const Status&) override {}
+  void ReportProgress(std::string_view) override {}
+  bool Interrupted() const override { return outer_.Interrupted(); }
+
+ private:
+  const AdminObserver& outer_;
+};
+
+// The lag of the queues that may have an unconsumed message from before `before_ms`: those whose last
+// consumed message is that old, and those that are acknowledged out of order.
+int64_t LagOfOldQueues(const std::vector<proto::ConsumeStats>& topics, int64_t before_ms) {
+  int64_t lag = 0;
+  for (const proto::ConsumeStats& topic : topics) {
+    for (const auto& [queue, offset] : topic.offset_table) {
+      if (offset.last_timestamp < before_ms || offset.committed_offset)
+        lag += std::max<int64_t>(0, offset.broker_offset - offset.consumer_offset);
+    }
+  }
+  return lag;
+}
+
+// The groups that may be behind, the largest lag first.
+std::vector<std::string> SuspectGroups(Cluster& cluster, const ClusterSnapshot& snapshot) {
+  std::map<std::string, int64_t> lags;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.id != 0 || !broker.probe_status.ok()) continue;
+    const int64_t now_ms = cluster.env().clock().WallMillis() + broker.clock_ahead_ms.value_or(0);
+    const auto list =
+        cluster.admin().Call(&net::AdminStub::GetAllConsumeStats, *ParseEndpoint(broker.address),
+                             proto::GetConsumeStatsInBrokerHeader());
+    if (!list.ok()) {
+      cluster.observer().ReportIncomplete(
+          StrCat("the consumer groups are not checked: ", list.status().text()));
+      continue;
+    }
+    for (const std::string& group : UncommittedGroups(cluster, {*ParseEndpoint(broker.address)}))
+      ++lags[group];
+    for (const auto& groups : list->consume_stats_list) {
+      for (const auto& [group, topics] : groups)
+        lags[group] += LagOfOldQueues(topics, now_ms - kGrowingLagAgeMs);
+    }
+  }
+  std::vector<std::string> names;
+  for (const auto& [group, lag] : lags) {
+    if (lag > 0 && !IsSystemGroup(group) && !IsPredefinedGroup(group)) names.push_back(group);
+  }
+  std::ranges::stable_sort(names, std::greater<>(),
+                           [&lags](const std::string& name) { return lags.at(name); });
+  return names;
+}
+
+Finding LagFinding(const std::string& group, const GroupSnapshot& snapshot) {
+  const char* cause = !snapshot.disabled_brokers.empty()           ? "; its consumption is disabled"
+                      : snapshot.members == 0 && !snapshot.popping ? "; no member is connected"
+                                                                   : "";
+  return {Severity::kWarning, StrCat("group ", group),
+          StrCat("lag is ", Pluralize(TotalLag(snapshot), "message"),
+                 LagIsGrowing(snapshot) ? " and growing" : "", "; the oldest has waited for ",
+                 LagAgeMs(snapshot) / 1000, " s", cause),
+          StrCat("find the cause: mqadmin why ", group,
+                 "; if the backlog is not needed: mqadmin skipAccumulatedMessage -g ", group, " -t ",
+                 Printable(SlowestQueue(snapshot)->queue.topic))};
+}
+
+}  // namespace
+
+FindingList FindLaggingGroups(Cluster& cluster, const ClusterSnapshot& snapshot) {
+  std::vector<std::string> names = SuspectGroups(cluster, snapshot);
+  if (names.empty()) return {};
+  // Each request to an unresponsive master would wait for the timeout, and leave the lag unknown anyway.
+  const bool reachable = std::ranges::none_of(snapshot.brokers, [](const BrokerSnapshot& broker) {
+    return broker.id == 0 && AdminConnection::Unreachable(broker.probe_status);
+  });
+  int64_t unchecked_count = std::ssize(names);
+  names.resize(reachable ? std::min(names.size(), kExaminedGroupsMax) : 0);
+  QuietObserver observer(cluster.observer());
+  Cluster quiet(cluster.admin(), observer);
+  auto groups = SurveyGroups(quiet, names);
+  FindingList findings;
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (!groups[i]) continue;
+    GroupSnapshot& group = groups[i]->snapshot;
+    const bool behind = LagIsGrowing(group) || LagAgeMs(group) > kSlowMs;
+    if (behind || group.unknown.empty()) --unchecked_count;
+    if (!behind) continue;
+    group.disabled_brokers = DisabledBrokers(quiet, names[i]);
+    findings.push_back(LagFinding(names[i], group));
+  }
+  if (unchecked_count > 0) {
+    cluster.observer().ReportIncomplete(StrCat(
+        "the lag of ", Pluralize(unchecked_count, "consumer group"), " is not checked; the check covers the ",
+        kExaminedGroupsMax, " largest lags, and needs all masters and Get on each group and its topics"));
+  }
+  return findings;
+}
+
+}  // namespace orbitmq::tools
