@@ -217,7 +217,7 @@ def disk_of_a_master_and_a_controller_is_replaced(cluster):
 
 @case
 def every_server_restarts_and_keeps_its_run_time_changes(cluster):
-    cluster.mqadmin("drainBroker", "-b", "broker-b", code=5)
+    cluster.mqadmin("drainBroker", "-b", "broker-b", "--wait")
     cluster.mqadmin("updateNamesrvConfig", "-k", "waitSecondsForService", "-v", 7)
     controllers = ("-a", ";".join(f"{host}:9878" for host in cluster.hosts[:3]))
     cluster.mqadmin("updateControllerConfig", *controllers, "-k", "enableElectUncleanMaster", "-v", "true")
