@@ -6,7 +6,8 @@ name: orbitmq-secured
 x-secured: &secured
   depends_on:
     security: {condition: service_completed_successfully}
-  volumes: ["security:/etc/orbitmq:ro"]
+  # The second mount hides the CA's key. Mounting single files would keep the servers from reloading them.
+  volumes: ["security:/etc/orbitmq:ro", "/dev/null:/etc/orbitmq/ca.key:ro"]
 
 x-environment: &environment
   # mqadmin finds the context `secure` in /etc/orbitmq.
@@ -50,8 +51,24 @@ services:
   broker-1: *broker
   broker-2: *broker
 
+  # The console shares the servers' address, so a certificate from their CA would let it pass for one of them.
+  console-security:
+    <<: *tool
+    command: [mqadmin, initSecurity, --dir, /etc/orbitmq, --no-context, --host, "${ORBITMQ_HOST}"]
+    volumes: ["console-security:/etc/orbitmq"]
+
   console:
-    <<: [*tool, *secured]
+    <<: *tool
+    depends_on:
+      security: {condition: service_completed_successfully}
+      console-security: {condition: service_completed_successfully}
+    volumes:
+      - {type: volume, source: security, target: /etc/orbitmq/ca.pem, read_only: true,
+         volume: {subpath: ca.pem, nocopy: true}}
+      - {type: volume, source: console-security, target: /etc/orbitmq/server.pem, read_only: true,
+         volume: {subpath: server.pem, nocopy: true}}
+      - {type: volume, source: console-security, target: /etc/orbitmq/server.key, read_only: true,
+         volume: {subpath: server.key, nocopy: true}}
     command: [mqadmin, console, --listen, "0.0.0.0:8443", --access-control, "true",
               -n, "namesrv-0:9876;namesrv-1:9876;namesrv-2:9876", --tls-ca, /etc/orbitmq/ca.pem,
               --https-cert, /etc/orbitmq/server.pem, --https-key, /etc/orbitmq/server.key]
@@ -60,3 +77,4 @@ services:
 
 volumes:
   security:
+  console-security:

@@ -37,6 +37,7 @@ auth: {existingSecret: own-auth}
 tls: {existingSecret: own-tls}
 console: {hosts: [mq.example.com], tlsSecret: own-https, env: [{name: TZ, value: UTC}]}
 networkPolicy: {monitoring: []}
+seLinuxLevel: ""
 """)
 
 
@@ -68,10 +69,11 @@ def provide_helm(prefix):
                          f"helm.sh/helm/v3/cmd/helm@v{HELM_VERSION}"])
 
 
-def render(values=None):
+def render(values=None, flags=()):
     """Returns the objects by kind and name."""
-    text = run(*TEMPLATE, "-f", "-", input=json.dumps(values or {}))
-    documents = list(yaml.load_all(text, yaml.CSafeLoader))
+    text = run(*TEMPLATE, *flags, "-f", "-", input=json.dumps(values or {}))
+    documents = [item for document in yaml.load_all(text, yaml.CSafeLoader)
+                 for item in document.get("items", [document])]
     objects = {(document["kind"], document["metadata"]["name"]): document for document in documents}
     assert len(objects) == len(documents), "two objects have the same name"
     return objects

@@ -212,7 +212,7 @@ class Spec:
     command: list  # Empty for the image's default.
     environment: dict
     directory: pathlib.Path  # For the log and the files that an engine generates.
-    mounts: list  # (directory, mount point, "ro" or "rw")
+    mounts: list  # (directory or file, mount point, "ro" or "rw")
     user: str
     stop_seconds: int
     ports: list = ()  # (host address, host port, container port)
@@ -241,8 +241,11 @@ class Container:
         self.network.names[spec.dns_name] = self.address
         spec.directory.mkdir(parents=True, exist_ok=True)
         mounts = list(spec.mounts)
-        for _, mount_point, _ in mounts:
-            (self.image.root / mount_point[1:]).mkdir(parents=True, exist_ok=True)
+        for source, mount_point, _ in mounts:
+            if source.is_dir():
+                (self.image.root / mount_point[1:]).mkdir(parents=True, exist_ok=True)
+            else:
+                (self.image.root / mount_point[1:]).touch()
         files = {"resolv.conf": f"nameserver {HOST}\n{spec.resolver_options}", "hosts": spec.hosts}
         for name, text in files.items():
             (spec.directory / name).write_text(text)

@@ -130,7 +130,7 @@ class Cluster:
 
 @case
 def group_is_added_without_a_restart_or_new_secrets(cluster):
-    names = ("orbitmq-auth", "orbitmq-ca", "orbitmq-tls")
+    names = ("orbitmq-auth", "orbitmq-ca", "orbitmq-tls", "orbitmq-console-tls")
     running, before = pod_ids(), list(map(secret, names))
     expect_failure("the installed group broker-a is missing", *HELM, "--set", "groups[0].name=broker-b")
     cluster.groups.append("broker-b")
@@ -146,6 +146,32 @@ def group_is_added_without_a_restart_or_new_secrets(cluster):
     assert running < pod_ids() and before == list(map(secret, names))
     for group in ("namesrv", *cluster.groups):
         assert len({ZONES[pod["spec"]["nodeName"]] for pod in pods(f"orbitmq/group={group}").values()}) == 3
+
+
+@case
+def added_group_survives_a_rollback(cluster):
+    running = pod_ids()
+    run("helm", "rollback", "orbitmq", 1)
+    kubectl("get", "statefulset/orbitmq-broker-b", "pdb/orbitmq-broker-b")
+    expect_failure("the installed group broker-b is missing", *HELM)
+    run(*HELM, "--set", "groups[0].name=broker-a,groups[1].name=broker-b")
+    cluster.expect_progress()
+    assert running == pod_ids()
+
+
+@case
+def unsafe_changes_are_rejected(cluster):
+    expect_failure("clusterName must stay DefaultCluster", *HELM, "--set", "clusterName=Other")
+    # No node matches the selector, so this release is degraded and runs nothing.
+    idle = ("helm", "upgrade", "--install", "idle", CHART, "--set",
+            "broker.nodeSelector.pool=none,namesrv.nodeSelector.pool=none,console.enabled=false", "--set")
+    run(*idle, "broker.replicas=5")
+    expect_failure("remove one at a time", *idle, "broker.replicas=3,allowDegradedUpgrade=true")
+    expect_failure("only 0 of its pods are ready", *idle, "broker.replicas=4")
+    run(*idle, "broker.replicas=4,allowDegradedUpgrade=true")
+    run("helm", "uninstall", "idle")
+    assert "idle" not in kubectl("get", "statefulset,pdb")
+    cluster.wait(lambda: not pods("app.kubernetes.io/instance=idle"), "its pods are gone")
 
 
 @case
@@ -314,6 +340,7 @@ def reinstallation_keeps_the_data_and_needs_its_secrets(cluster):
     with cluster.nodes.tolerating_failed_hooks():
         run("helm", "uninstall", "orbitmq")
         cluster.wait(lambda: not pods(), "all servers have stopped")
+    expect_failure("the installed group broker-b is missing", *HELM)
     for kind in ("auth", "tls"):
         api(f"{IN_NAMESPACE}/secrets", "POST",
             {"metadata": {"name": f"own-{kind}"}, "stringData": secret(f"orbitmq-{kind}")})

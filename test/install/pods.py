@@ -47,17 +47,23 @@ class Pod:
         return fetch(f"{address}:{port}{get['path']}", get.get("scheme", "HTTP").lower()) is not None
 
     def update_files(self):
-        """Updates the volumes of Secrets and ConfigMaps. That of a deleted object keeps its files."""
+        """Updates the volumes of Secrets and the downward API. That of a deleted Secret keeps its files."""
         for volume in self.spec["volumes"]:
-            for field, kind, name in (("secret", "Secret", "secretName"), ("configMap", "ConfigMap", "name")):
-                if (source := volume.get(field)) and (found := self._find(kind, source[name])):
-                    files = contents(found)
-                    if "items" in source:
-                        files = {item["path"]: files[item["key"]] for item in source["items"]}
-                    if files != self._projected.get(volume["name"]):
-                        mode = source.get("defaultMode", 0o644)
-                        self._project(self.directory / volume["name"], files, mode)
-                        self._projected[volume["name"]] = files
+            if source := volume.get("downwardAPI"):
+                files = {item["path"]: self._field(item["fieldRef"]) for item in source["items"]}
+            elif (source := volume.get("secret")) and (found := self._find("Secret", source["secretName"])):
+                files = contents(found)
+                if "items" in source:
+                    files = {item["path"]: files[item["key"]] for item in source["items"]}
+            else:
+                continue
+            if files != self._projected.get(volume["name"]):
+                self._project(self.directory / volume["name"], files, source.get("defaultMode", 0o644))
+                self._projected[volume["name"]] = files
+
+    def _field(self, reference):
+        section, key = re.fullmatch(r"metadata\.(\w+)\['(.*)'\]", reference["fieldPath"]).groups()
+        return self.metadata[section][key]
 
     def _project(self, directory, files, mode):
         """The files are links through `..data`, so the servers must notice when only that link changes."""
@@ -96,8 +102,7 @@ class Pod:
             elif secret := entry["valueFrom"].get("secretKeyRef"):
                 value = contents(self._find("Secret", secret["name"]))[secret["key"]]
             else:
-                path = entry["valueFrom"]["fieldRef"]["fieldPath"]
-                value = self.metadata["labels"][re.fullmatch(r"metadata\.labels\['(.*)'\]", path)[1]]
+                value = self._field(entry["valueFrom"]["fieldRef"])
             values[entry["name"]] = value
         return values
 

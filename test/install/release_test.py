@@ -253,7 +253,13 @@ def merge_compose(base, override):
 def compose_specs(fixture, project):
     home = fixture.scratch / project["name"]
 
-    def mount(volume, mount_point, mode="rw"):
+    def mount(entry):
+        if isinstance(entry, dict):
+            source = home / "volumes" / entry["source"] / entry["volume"]["subpath"]
+            return source, entry["target"], "ro" if entry.get("read_only") else "rw"
+        volume, mount_point, mode = f"{entry}:rw".split(":")[:3]
+        if volume.startswith("/"):
+            return pathlib.Path(volume), mount_point, mode
         assert volume in project["volumes"]
         directory, in_image = home / "volumes" / volume, (fixture.image.root / mount_point[1:]).stat()
         directory.mkdir(parents=True, exist_ok=True)
@@ -264,7 +270,7 @@ def compose_specs(fixture, project):
         assert service["image"] == fixture.image.tag
         ports = [entry.split(":") for entry in service.get("ports", [])]
         yield Spec(dns_name=name, command=service.get("command", []), environment=service["environment"],
-                   directory=home / name, mounts=[mount(*entry.split(":")) for entry in service["volumes"]],
+                   directory=home / name, mounts=[mount(entry) for entry in service["volumes"]],
                    user=fixture.image.config["User"],
                    stop_seconds=int(service.get("stop_grace_period", "10s").removesuffix("s")),
                    ports=[(host, int(outer), int(inner)) for host, outer, inner in ports])
@@ -301,20 +307,29 @@ def compose_replicas_survive_a_crash_of_the_master(fixture):
         client.check_nothing_lost()
 
 
+def visible_files(container, volume):
+    """Returns the names of the volume's files whose contents the container has under /etc."""
+    paths = pathlib.Path(f"/proc/{container.pid()}/root/etc").rglob("*")
+    visible = {path.read_bytes() for path in paths if path.is_file()}
+    return {path.name for path in volume.iterdir() if path.read_bytes() in visible}
+
+
 @case
 def compose_secured_serves_only_its_users(fixture):
     project = merge_compose(*(read_compose(f"compose.{name}.yaml", {"ORBITMQ_HOST": HOST})
                               for name in ("replicas", "secured")))
     specs = {spec.dns_name: spec for spec in compose_specs(fixture, project)}
-    setup = specs.pop("security")
-    for _ in range(2):  # Every `up` runs it.
+    setups = [specs.pop(name) for name in ("security", "console-security")]
+    for setup in 2 * setups:  # Every `up` runs them.
         with fixture.running([setup]) as (container,):
             assert container.process.wait(WAIT_SECONDS) == 0
-    ca, credentials = (setup.mounts[0][0] / name for name in ("ca.pem", "admin.credentials"))
-    with fixture.running(specs.values()) as (*servers, _):
+    security, https = (setup.mounts[0][0] for setup in setups)
+    ca, credentials = security / "ca.pem", security / "admin.credentials"
+    with fixture.running(specs.values()) as (*servers, console):
         for server in servers:
             until(server.healthy, WAIT_SECONDS, "the health check passes", interval=0.5)
             assert fetch(f"{server.address}:5557/metrics")
+            assert visible_files(server, security) == set(os.listdir(security)) - {"ca.key"}
         Client(servers[-1].exec_command(["mqadmin", "--context", "secure"])).master(in_sync=3)
         mqadmin = fixture.mqadmin(f"{HOST}:9876")
         client = Client([*mqadmin, "--tls-ca", ca, "--credentials", credentials])
@@ -322,7 +337,9 @@ def compose_secured_serves_only_its_users(fixture):
         client.check_nothing_lost()
         expect_failure("may require TLS", *mqadmin, "clusterList")
         expect_failure("credentials", *mqadmin, "--tls-ca", ca, "topicStatus", "-t", "orders")
-        check_console_login(HOST, ca, credentials.read_text().rpartition("=")[2].strip())
+        check_console_login(HOST, https / "ca.pem", credentials.read_text().rpartition("=")[2].strip())
+        assert visible_files(console, security) == {"ca.pem"}
+        assert visible_files(console, https) == {"server.pem", "server.key"}
 
 
 @case
@@ -346,15 +363,17 @@ def chart_keeps_groups_and_secrets_apart(_):
     public = json.dumps([document for (kind, _), document in one.items() if kind != "Secret"])
     assert not any(secret in public for secret in contents(one["Secret", "orbitmq-auth"]).values())
 
-    objects = chart.render(chart.CUSTOMIZED)
-    assert not re.search('"Secret"|orbitmq-(auth|tls)', json.dumps(list(objects.values())))
+    objects = chart.render(chart.CUSTOMIZED, ["--is-upgrade"])
+    assert not re.search('"Secret"|orbitmq-(auth|tls|console-tls)', json.dumps(list(objects.values())))
     servers = ["orbitmq-broker-a", "orbitmq-broker-b", "orbitmq-namesrv"]
     for name in servers:
         for kind in ("StatefulSet", "PodDisruptionBudget"):
             assert chart.selected(objects, objects[kind, name]["spec"]["selector"]["matchLabels"]) == [name]
+            assert {"keep", "Prune=false"} <= set(objects[kind, name]["metadata"]["annotations"].values())
     assert chart.selected(objects, objects["Service", "orbitmq"]["spec"]["selector"]) == servers
     assert chart.selected(objects, objects["Service", "orbitmq-grpc"]["spec"]["selector"]) == servers[:2]
-    first, second = (objects["ConfigMap", name]["data"]["server.conf"].split() for name in servers[:2])
+    pods = (objects["StatefulSet", name]["spec"]["template"] for name in servers[:2])
+    first, second = (pod["metadata"]["annotations"]["orbitmq/configuration"].split() for pod in pods)
     assert set(second) - set(first) == {"brokerName=broker-b", "maxMessageSize=8388608", "traceOn=false"}
     _, clients = objects["NetworkPolicy", "orbitmq"]["spec"]["ingress"]
     assert clients["from"] and not {port["port"] for port in clients["ports"]} & {5557, 9878, 10912}
@@ -364,6 +383,10 @@ def chart_keeps_groups_and_secrets_apart(_):
 def chart_gives_the_operator_the_shipped_rules(_):
     objects = chart.render({"monitoring": {"operator": True, "labels": {"release": "stack"}}})
     rule, monitor = (objects[kind, "orbitmq-prometheus"] for kind in ("PrometheusRule", "PodMonitor"))
+    missing, = rule["spec"]["groups"].pop()["rules"]
+    assert set(missing["expr"].split(" or ")) == {
+        f'absent(up{{job="orbitmq/messaging/orbitmq", instance="{pod["metadata"]["name"]}"}})'
+        for pod in chart.pods(objects) if "orbitmq/server" in pod["metadata"]["labels"]}
     assert rule["spec"] == yaml.safe_load((DISTRIBUTION / "monitoring/alerts.yaml").read_text())
     assert rule["metadata"]["labels"]["release"] == monitor["metadata"]["labels"]["release"] == "stack"
     scraped = chart.selected(objects, monitor["spec"]["selector"]["matchLabels"])
@@ -384,6 +407,7 @@ def chart_master_pod_is_replaced_without_a_failed_send(fixture):
         return {"spec": {"volumeName": name}} if kind == "PersistentVolumeClaim" else objects[kind, name]
 
     *pods, backup = (Pod(manifest, find, fixture.scratch, fixture.image) for manifest in chart.pods(objects))
+    assert len({pod.spec["securityContext"]["seLinuxOptions"]["level"] for pod in (pods[0], backup)}) == 1
     with fixture.running(pod.specs()[0] for pod in pods) as running:
         for container, pod in zip(running, pods):
             await_probes(container, pod)
@@ -392,6 +416,7 @@ def chart_master_pod_is_replaced_without_a_failed_send(fixture):
         client = Client(running[3].exec_command(["mqadmin"]))
         client.admin("updateUser", "-c", "DefaultCluster", "-u", "admin", "-p", "changed-password")
         check_console_login(running[6].address, None, "changed-password")
+        assert visible_files(running[6], pods[0].directory / "tls/..data") == {"ca.crt"}
         address = client.master(in_sync=3)
         master = next(pod for pod in brokers if pod.spec.dns_name.startswith(address.split(":")[0]))
         for slave in (pod for pod in brokers if pod is not master):

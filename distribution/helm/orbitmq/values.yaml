@@ -9,7 +9,7 @@ image:
   # As in a pod: [{name: registry}]
   pullSecrets: []
 
-# The brokers' brokerClusterName. Do not change it after the installation.
+# The brokers' brokerClusterName. It cannot change after the installation.
 clusterName: DefaultCluster
 
 # The replica groups. Besides its name, an entry may override anything under `broker`.
@@ -75,7 +75,8 @@ console:
   enabled: true
   # The names that browsers use, besides localhost and that of the Service.
   hosts: []
-  # A Secret with tls.crt and tls.key for HTTPS. If empty, the console presents the servers' certificate.
+  # A Secret with tls.crt and tls.key for HTTPS. If empty, the chart generates one, unless tls.existingSecret
+  # is set; the console then holds the servers' key.
   tlsSecret: ""
   env: []
   service: {type: ClusterIP, annotations: {}}
@@ -104,10 +105,14 @@ monitoring:
   # The servers' metricsAllowedAddresses. Pods have no fixed addresses, so the NetworkPolicy limits access.
   allowedAddresses: [0.0.0.0/0, "::/0"]
 
+# The pods' SELinux level. With a level of its own, a backup pod would relabel the broker's volume and lock the
+# broker out. Set it to "" if the platform gives each namespace a level.
+seLinuxLevel: "s0:c109,c911"
+
 # How long the cluster's DNS may return a replaced pod's old address. No new pod is ready before that.
 dnsCacheSeconds: 30
 
-# Lets an upgrade restart a StatefulSet although some of its pods are not ready, which can stop all sends.
+# Lets an upgrade restart or shrink a StatefulSet that is only partly ready, which can stop all sends.
 allowDegradedUpgrade: false
 
 # Lets `helm template` generate secrets. They differ each time, so never apply them to an existing cluster.

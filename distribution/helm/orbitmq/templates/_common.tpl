@@ -35,6 +35,10 @@ labels:
 {{ .Values.tls.existingSecret | default (print .Release.Name "-tls") }}
 {{- end }}
 
+{{- define "orbitmq.consoleSecret" -}}
+{{ coalesce .Values.console.tlsSecret .Values.tls.existingSecret (print .Release.Name "-console-tls") }}
+{{- end }}
+
 {{- define "orbitmq.consoleHosts" -}}
 {{ append .Values.console.hosts (printf "%s-console.%s.svc" .Release.Name .Release.Namespace) | join "," }}
 {{- end }}
@@ -50,6 +54,9 @@ securityContext:
   fsGroup: 10001
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+  {{- with (first .).Values.seLinuxLevel }}
+  seLinuxOptions: {level: {{ quote . }}}
+  {{- end }}
 {{- with (first .).Values.image.pullSecrets }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}

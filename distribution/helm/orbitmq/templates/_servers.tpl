@@ -6,6 +6,7 @@ The templates in this file describe one replica group, or the NameServers. They 
   component   broker or namesrv
   values      the component's values, with `name` and `replicas`
   options     the options that the chart sets for this component
+  name, pod   the StatefulSet's name and pod template, which orbitmq.servers adds
 */}}
 
 {{- define "orbitmq.selector" -}}
@@ -111,7 +112,9 @@ metadata:
     {{- include "orbitmq.selector" . | nindent 4 }}
     orbitmq/server: "true"
   annotations:
-    orbitmq/configuration-checksum: {{ include "orbitmq.configuration" . | sha256sum | quote }}
+    {{- /* Unlike a ConfigMap, this keeps a bad option from the pods that a rollout has not yet replaced. */}}
+    orbitmq/configuration: |
+      {{- include "orbitmq.configuration" . | trim | nindent 6 }}
     {{- with .values.podAnnotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -169,7 +172,10 @@ spec:
         - {name: tls, mountPath: /etc/orbitmq/tls, readOnly: true}
   volumes:
     - name: config
-      configMap: {name: {{ .root.Release.Name }}-{{ .values.name }}}
+      downwardAPI:
+        items:
+          - path: server.conf
+            fieldRef: {fieldPath: "metadata.annotations['orbitmq/configuration']"}
     - name: auth
       secret:
         secretName: {{ include "orbitmq.authSecret" .root | quote }}
@@ -189,40 +195,72 @@ spec:
                   "rename the release or the group") }}
 {{- end }}
 {{- $pod := include "orbitmq.serverPod" . }}
-{{- /* A rolling update ignores the disruption budget, and stops the last pod even if another is down. */}}
+{{- /* Rolling updates and scaling ignore the disruption budget, and stop a pod even if another is down. */}}
 {{- with lookup "apps/v1" "StatefulSet" .root.Release.Namespace $name }}
   {{- $ready := dig "status" "readyReplicas" 0 . | int }}
   {{- $restarts := ne (sha256sum $pod) (dig "metadata" "annotations" "orbitmq/pod-checksum" "" .) }}
-  {{- if and $restarts $ready (lt $ready (int .spec.replicas)) (not $.root.Values.allowDegradedUpgrade) }}
-    {{- fail (print "this upgrade restarts " $name ", but only " $ready " of its pods are ready, so sends "
+  {{- $removed := sub .spec.replicas $.values.replicas }}
+  {{- if gt $removed 1 }}
+    {{- fail (print $name " has " .spec.replicas " replicas; remove one at a time, because two of them may "
+                    "hold the only copies of a message") }}
+  {{- end }}
+  {{- $disrupts := or (and $restarts $ready) (gt $removed 0) }}
+  {{- if and $disrupts (lt $ready (int .spec.replicas)) (not $.root.Values.allowDegradedUpgrade) }}
+    {{- fail (print "this upgrade disrupts " $name ", but only " $ready " of its pods are ready, so sends "
                     "could stop; wait for the others, or pass --set allowDegradedUpgrade=true") }}
   {{- end }}
 {{- end }}
+{{- $_ := set (set . "name" $name) "pod" $pod }}
+{{- /*
+A rollback reads the resource policy from the live object, but `helm uninstall` reads it from the top of each
+document. Inside a List, a group therefore survives a rollback and can still be uninstalled. Only upgrades
+add groups that a rollback could drop; other renderings omit the policy, which `helm lint` rejects in a List.
+*/}}
+{{- if .root.Release.IsUpgrade }}
 ---
 apiVersion: v1
-kind: ConfigMap
-metadata:
-  {{- include "orbitmq.metadata" (list .root $name) | nindent 2 }}
-data:
-  server.conf: |
-    {{- include "orbitmq.configuration" . | trim | nindent 4 }}
+kind: List
+items:
+  - {{ include "orbitmq.disruptionBudget" . | indent 4 | trim }}
+  - {{ include "orbitmq.statefulSet" . | indent 4 | trim }}
+{{- else }}
 ---
+{{ include "orbitmq.disruptionBudget" . }}
+---
+{{ include "orbitmq.statefulSet" . }}
+{{- end }}
+{{- end }}
+
+{{- /* Rollbacks and Argo CD bypass the checks in brokers.yaml. Dropping a group would strand its messages. */}}
+{{- define "orbitmq.keep" -}}
+argocd.argoproj.io/sync-options: Prune=false
+{{- if .root.Release.IsUpgrade }}
+helm.sh/resource-policy: keep
+{{- end }}
+{{- end }}
+
+{{- define "orbitmq.disruptionBudget" -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  {{- include "orbitmq.metadata" (list .root $name) | nindent 2 }}
+  {{- include "orbitmq.metadata" (list .root .name) | nindent 2 }}
+  annotations:
+    {{- include "orbitmq.keep" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
       {{- include "orbitmq.selector" . | nindent 6 }}
----
+{{- end }}
+
+{{- define "orbitmq.statefulSet" -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "orbitmq.metadata" (list .root $name) | nindent 2 }}
+  {{- include "orbitmq.metadata" (list .root .name) | nindent 2 }}
   annotations:
-    orbitmq/pod-checksum: {{ sha256sum $pod | quote }}
+    {{- include "orbitmq.keep" . | nindent 4 }}
+    orbitmq/pod-checksum: {{ sha256sum .pod | quote }}
 spec:
   serviceName: {{ .root.Release.Name | quote }}
   replicas: {{ .values.replicas }}
@@ -232,12 +270,13 @@ spec:
     matchLabels:
       {{- include "orbitmq.selector" . | nindent 6 }}
   template:
-    {{- $pod | nindent 4 }}
+    {{- .pod | nindent 4 }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
       metadata:
         name: data
+        annotations: {orbitmq/cluster: {{ quote .root.Values.clusterName }}}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .values.storage.className }}

@@ -25,11 +25,23 @@
   {{- end }}
 {{- end }}
 
-{{- /* A list replaces the default, so it is easy to drop a group while adding another. */}}
-{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
-  {{- $group := dig "spec" "selector" "matchLabels" "orbitmq/group" "" . }}
-  {{- if and $group (eq .spec.serviceName $.Release.Name) (not (has $group $taken)) }}
-    {{- fail (print "groups: the installed group " $group " is missing; list it, or drain it and delete the "
-                    "StatefulSet " .metadata.name) }}
+{{- /*
+A list replaces the default, so it is easy to drop a group while adding another. The claims also show what was
+installed before a `helm uninstall`.
+*/}}
+{{- $sets := (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items | default list }}
+{{- $claims := (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items | default list }}
+{{- range concat $sets $claims }}
+  {{- $labels := dig "spec" "template" "metadata" "labels" .metadata.labels . | default dict }}
+  {{- $group := get $labels "orbitmq/group" }}
+  {{- if and $group (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
+    {{- if not (has $group $taken) }}
+      {{- fail (print "groups: the installed group " $group " is missing; list it, or drain it and delete its "
+                      "StatefulSet and volume claims (found " .metadata.name ")") }}
+    {{- end }}
+    {{- $cluster := dig "metadata" "annotations" "orbitmq/cluster" $.Values.clusterName . }}
+    {{- if ne $cluster $.Values.clusterName }}
+      {{- fail (print "clusterName must stay " $cluster ", because the release's volumes belong to it") }}
+    {{- end }}
   {{- end }}
 {{- end }}

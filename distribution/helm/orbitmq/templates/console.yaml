@@ -59,6 +59,6 @@ spec:
             items: [{key: ca.crt, path: ca.crt}]
         - name: https
           secret:
-            secretName: {{ .Values.console.tlsSecret | default (include "orbitmq.tlsSecret" .) | quote }}
+            secretName: {{ include "orbitmq.consoleSecret" . | quote }}
             defaultMode: 0440
 {{- end }}

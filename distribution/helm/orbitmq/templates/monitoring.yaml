@@ -7,6 +7,12 @@
 {{- end }}
 {{- $metadata := include "orbitmq.metadata" (list . (print .Release.Name "-prometheus")) | fromYaml }}
 {{- $_ := mergeOverwrite $metadata.labels .Values.monitoring.labels }}
+{{- $pods := list }}
+{{- range $group := prepend .Values.groups (dict "name" "namesrv" "replicas" 3) }}
+  {{- range $group.replicas | default $.Values.broker.replicas | int | until }}
+    {{- $pods = append $pods (printf "%s-%s-%d" $.Release.Name $group.name .) }}
+  {{- end }}
+{{- end }}
 {{- if .Values.monitoring.operator }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -30,7 +36,22 @@ kind: PrometheusRule
 metadata:
   {{- toYaml $metadata | nindent 2 }}
 spec:
-  {{- $rules | nindent 2 }}
+  groups:
+    {{- toYaml (fromYaml $rules).groups | nindent 4 }}
+    # A pod without an address is not a target, so it never has `up == 0`.
+    - name: orbitmq-pods
+      interval: 15s
+      rules:
+        - alert: OrbitMQServerDown
+          expr: >-
+            {{- range $index, $pod := $pods }}
+            {{ if $index }}or {{ end }}absent(up{job="{{ $job }}", instance="{{ $pod }}"})
+            {{- end }}
+          for: 1m
+          labels: {severity: critical, reason: no-target}
+          annotations:
+            summary: "The pod {{ `{{ $labels.instance }}` }} is pending or missing."
+            runbook: docs/operating/alerts.md#orbitmqserverdown
 {{- else }}
 apiVersion: v1
 kind: ConfigMap
@@ -46,13 +67,8 @@ data:
         scrape_interval: 15s
         static_configs:
           - targets:
-              {{- range include "orbitmq.namesrvAddresses" (list . 5557) | splitList ";" }}
-              - {{ . }}
-              {{- end }}
-              {{- range $group := .Values.groups }}
-              {{- range $group.replicas | default $.Values.broker.replicas | int | until }}
-              - {{ $.Release.Name }}-{{ $group.name }}-{{ . }}.{{ include "orbitmq.domain" $ }}:5557
-              {{- end }}
+              {{- range $pods }}
+              - {{ . }}.{{ include "orbitmq.domain" $ }}:5557
               {{- end }}
   alerts.yaml: |
     {{- $rules | nindent 4 }}

@@ -1,7 +1,8 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */}}
 {{- /*
-Generated Secrets are hooks that are rendered only when they are missing. They are therefore not part of the
-release: no upgrade or rollback undoes a rotation, and like the volumes they outlive `helm uninstall`.
+Generated Secrets are hooks that are rendered only when they are missing. Helm does not manage hooks, so no
+upgrade or rollback undoes a rotation, and like the volumes they outlive `helm uninstall`. It does record them
+in the revision that generated them, where `helm get hooks` shows them.
 */}}
 {{- $namespace := .Release.Namespace }}
 {{- $authName := include "orbitmq.authSecret" . }}
@@ -54,12 +55,26 @@ data:
   recovery-password: {{ randAlphaNum 32 | b64enc }}
 {{- end }}
 
-{{- $hosts := concat
-  (list (print "*." (include "orbitmq.domain" .)) (printf "%s-grpc.%s.svc" .Release.Name $namespace) "localhost")
-  (include "orbitmq.consoleHosts" . | splitList ",") .Values.tls.extraHosts }}
-{{- /* A certificate without the annotation is not the chart's, and is never replaced. */}}
-{{- $certified := dig "metadata" "annotations" "orbitmq/hosts" (join "," $hosts) $tls }}
-{{- if and (not .Values.tls.existingSecret) (or (not $tls) (ne $certified (join "," $hosts))) }}
+{{- /* The hosts of each generated certificate. The console is exposed, so it must not pass for a server. */}}
+{{- $certificates := dict }}
+{{- if not .Values.tls.existingSecret }}
+  {{- $_ := set $certificates $tlsName (concat
+    (list (print "*." (include "orbitmq.domain" .)) (printf "%s-grpc.%s.svc" .Release.Name $namespace))
+    .Values.tls.extraHosts) }}
+  {{- if and .Values.console.enabled (not .Values.console.tlsSecret) }}
+    {{- $_ := set $certificates (include "orbitmq.consoleSecret" .)
+                  (include "orbitmq.consoleHosts" . | splitList ",") }}
+  {{- end }}
+{{- end }}
+{{- range $name, $hosts := $certificates }}
+  {{- $secret := lookup "v1" "Secret" $namespace $name }}
+  {{- /* A certificate without the annotation is not the chart's, and is never replaced. */}}
+  {{- $certified := dig "metadata" "annotations" "orbitmq/hosts" (join "," $hosts) $secret }}
+  {{- if and $secret (eq $certified (join "," $hosts)) }}
+    {{- $_ := unset $certificates $name }}
+  {{- end }}
+{{- end }}
+{{- if $certificates }}
   {{- $caName := print .Release.Name "-ca" }}
   {{- $ca := lookup "v1" "Secret" $namespace $caName }}
   {{- if $ca }}
@@ -80,12 +95,14 @@ data:
   tls.crt: {{ b64enc $ca.Cert }}
   tls.key: {{ b64enc $ca.Key }}
   {{- end }}
-  {{- $certificate := genSignedCert "OrbitMQ server" nil $hosts 730 $ca }}
+  {{- range $name, $hosts := $certificates }}
+    {{- $subject := eq $name $tlsName | ternary "OrbitMQ server" "OrbitMQ console" }}
+    {{- $certificate := genSignedCert $subject nil (append $hosts "localhost") 730 $ca }}
 ---
 apiVersion: v1
 kind: Secret
 metadata:
-  {{- include "orbitmq.metadata" (list . $tlsName) | nindent 2 }}
+  {{- include "orbitmq.metadata" (list $ $name) | nindent 2 }}
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     orbitmq/hosts: {{ join "," $hosts | quote }}
@@ -94,4 +111,5 @@ data:
   tls.crt: {{ b64enc $certificate.Cert }}
   tls.key: {{ b64enc $certificate.Key }}
   ca.crt: {{ dig "data" "ca.crt" (b64enc $ca.Cert) $tls }}
+  {{- end }}
 {{- end }}
