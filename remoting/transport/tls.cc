@@ -34,8 +34,11 @@ constexpr size_t kDeclaredHelloBytesMax = size_t{176} << 10;
 // reads and writes memory BIOs.
 class TlsConnection final : public Connection, public ConnectionEvents {
  public:
-  TlsConnection(const TlsContext& context, std::unique_ptr<Connection> raw)
-      : raw_(std::move(raw)), ssl_(NewOpenSslSession(context)) {
+  TlsConnection(std::shared_ptr<TlsContext> context, std::unique_ptr<Connection> raw)
+      : context_(std::move(context)),
+        trust_removals_(TrustRemovalsOf(*context_)),
+        raw_(std::move(raw)),
+        ssl_(NewOpenSslSession(*context_)) {
     ORBITMQ_CHECK(ssl_ != nullptr, "cannot create an OpenSSL session");
     from_peer_ = BIO_new(BIO_s_mem());
     to_peer_ = BIO_new(BIO_s_mem());
@@ -71,6 +74,7 @@ class TlsConnection final : public Connection, public ConnectionEvents {
     }
   }
   void Write(BytesChain pieces) override {
+    if (established_) CheckTrust();
     for (Bytes& piece : pieces) {
       if (piece.empty()) continue;
       if (!established_) {
@@ -93,6 +97,7 @@ class TlsConnection final : public Connection, public ConnectionEvents {
     // Input that was decrypted before the pause is delivered in a separate task, never inside this call, and
     // before more is read, so that it cannot pile up.
     (void)executor().Post(lifetime_.Guard([this] {
+      CheckTrust();
       if (paused_ || failed_) return;
       const Lifetime::Watch lifetime = lifetime_.watch();
       Deliver();
@@ -141,6 +146,8 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   // Removes from `input` what the handshake needs, and returns whether it is complete.
   bool Handshake(std::string_view& input);
   void ContinueHandshake();
+  // Fails the connection if the peer's CA has been removed since the session was created.
+  void CheckTrust();
   bool Decrypt();
   void Deliver();
   void Encrypt(std::string_view plaintext);
@@ -148,6 +155,8 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   void FailLater(std::string reason);
   std::string Reason() const;
 
+  const std::shared_ptr<TlsContext> context_;
+  uint64_t trust_removals_;  // At the last check. Must be read before ssl_ is created.
   std::unique_ptr<Connection> raw_;
   SslPtr ssl_;
   BIO* from_peer_ = nullptr;  // ssl_ owns both BIOs.
@@ -220,6 +229,8 @@ size_t TlsConnection::OnInput(std::string_view input) {
   if (failed_) return input.size();
   std::string_view rest = input;
   if (!Handshake(rest)) return input.size();
+  CheckTrust();
+  if (failed_) return input.size();
   // Memory BIOs accept any amount.
   BIO_write(from_peer_, rest.data(), static_cast<int>(rest.size()));
   const bool open = Decrypt();
@@ -263,10 +274,17 @@ void TlsConnection::ContinueHandshake() {
   }
   if (result == 1) {
     established_ = true;
+    CheckTrust();
     early_bytes_ = 0;
     for (const Bytes& piece : std::exchange(early_writes_, {})) Encrypt(piece.view());
   }
   SendCipherText();
+}
+
+void TlsConnection::CheckTrust() {
+  const uint64_t removals = TrustRemovalsOf(*context_);
+  if (std::exchange(trust_removals_, removals) != removals && !IsPeerStillTrusted(*context_, ssl_.get()))
+    FailLater("the certificate that the peer presented when it connected is no longer trusted");
 }
 
 // Returns false once the session has ended, including after a clean shutdown.
@@ -297,7 +315,10 @@ void TlsConnection::Deliver() {
 }
 
 void TlsConnection::Encrypt(std::string_view plaintext) {
-  if (failed_) return;
+  if (failed_) {
+    plaintext_bytes_ += plaintext.size();  // They stay pending, so the caller knows that it may retry.
+    return;
+  }
   const uint64_t begin = cipher_bytes_ + BIO_ctrl_pending(to_peer_);
   ERR_clear_error();
   // A memory BIO never runs out of space. If the peer has shut down the session, the bytes are dropped, as on
@@ -345,14 +366,14 @@ void TlsConnection::FailLater(std::string reason) {
 
 std::unique_ptr<Connection> WrapServerTls(std::shared_ptr<TlsContext> context,
                                           std::unique_ptr<Connection> raw, Alpn alpn) {
-  auto connection = std::make_unique<TlsConnection>(*context, std::move(raw));
+  auto connection = std::make_unique<TlsConnection>(std::move(context), std::move(raw));
   connection->Accept(alpn);
   return connection;
 }
 
 std::unique_ptr<Connection> WrapClientTls(std::shared_ptr<TlsContext> context,
                                           std::unique_ptr<Connection> raw, const std::string& host_name) {
-  auto connection = std::make_unique<TlsConnection>(*context, std::move(raw));
+  auto connection = std::make_unique<TlsConnection>(std::move(context), std::move(raw));
   connection->ConnectTo(host_name);
   return connection;
 }

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -274,6 +275,7 @@ class OpenSslContext final : public TlsContext {
     const MutexLock lock(mutex_);
     return certificates_;
   }
+  uint64_t trust_removals() const { return trust_removals_.load(); }
 
  private:
   Status Load() {
@@ -281,6 +283,10 @@ class OpenSslContext final : public TlsContext {
     if (!loaded.ok()) return loaded.status();
     CertificateList listed = ListCertificates(loaded->get(), options_);
     const MutexLock lock(mutex_);
+    const auto removed = [&listed](const CertificateSummary& old) {
+      return old.use == kTrustedCertificate && std::ranges::count(listed, old) == 0;
+    };
+    if (std::ranges::any_of(certificates_, removed)) ++trust_removals_;
     context_.swap(*loaded);
     certificates_.swap(listed);
     return {};
@@ -290,6 +296,7 @@ class OpenSslContext final : public TlsContext {
   const TlsOptions options_;
   std::string versions_;
   bool reload_failed_ = false;
+  std::atomic<uint64_t> trust_removals_{0};
   mutable Mutex mutex_;
   SslContextPtr context_ ORBITMQ_GUARDED_BY(mutex_);
   CertificateList certificates_ ORBITMQ_GUARDED_BY(mutex_);
@@ -316,6 +323,24 @@ Result<std::shared_ptr<TlsContext>> TlsContext::NewClient(const TlsOptions& opti
 
 CertificateList CertificatesOf(const TlsContext& context) {
   return static_cast<const OpenSslContext&>(context).certificates();
+}
+
+uint64_t TrustRemovalsOf(const TlsContext& context) {
+  return static_cast<const OpenSslContext&>(context).trust_removals();
+}
+
+bool IsPeerStillTrusted(const TlsContext& context, const SSL* session) {
+  X509* certificate = SSL_get0_peer_certificate(session);
+  if (certificate == nullptr || SSL_get_verify_mode(session) == SSL_VERIFY_NONE) return true;
+  const SslPtr current(NewOpenSslSession(context));  // Keeps the trust store alive during another reload.
+  const std::unique_ptr<X509_STORE_CTX, OpenSslDeleter<X509_STORE_CTX_free>> check(X509_STORE_CTX_new());
+  if (current == nullptr || check == nullptr) return false;
+  X509_STORE* store = SSL_CTX_get_cert_store(SSL_get_SSL_CTX(current.get()));
+  const bool trusted =
+      X509_STORE_CTX_init(check.get(), store, certificate, SSL_get_peer_cert_chain(session)) == 1 &&
+      X509_verify_cert(check.get()) == 1;
+  ERR_clear_error();
+  return trusted;
 }
 
 SSL* NewOpenSslSession(const TlsContext& context) {

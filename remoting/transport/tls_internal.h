@@ -26,6 +26,11 @@ std::string OpenSslReason();
 
 CertificateSummary SummarizeCertificate(std::string_view use, const X509* certificate);
 
+// How often a reload of `context` has removed a trusted CA. Cheap enough to call for each read and write.
+uint64_t TrustRemovalsOf(const TlsContext& context);
+// Whether the peer's certificate, if the handshake verified one, chains to a CA that `context` trusts now.
+bool IsPeerStillTrusted(const TlsContext& context, const SSL* session);
+
 // Ports with different protocols share a context, so a session's application data says whether it is HTTP/2.
 inline constexpr unsigned char kHttp2Protocol[] = {2, 'h', '2'};
 

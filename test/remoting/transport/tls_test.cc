@@ -332,6 +332,42 @@ TEST_F(TlsBetweenServersTest, NoClientCertificate_IsRejected) {
   EXPECT_FALSE(EchoAt("127.0.0.1").ok());
 }
 
+// The parameter is whether the server's trust file changes, or else the client's.
+class TlsTrustChangeTest : public TlsTest, public testing::WithParamInterface<bool> {
+ protected:
+  static void Trust(std::initializer_list<const char*> authorities) {
+    std::ofstream file(Path("trusted.pem"));
+    for (const char* name : authorities) file << std::ifstream(Path(name)).rdbuf();
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Side, TlsTrustChangeTest, testing::Bool());
+
+TEST_P(TlsTrustChangeTest, OpenConnection_EndsOnlyWhenItsCaIsRemoved) {
+  Trust({"ca.pem", "other.pem"});
+  TlsOptions options = ServerFiles();
+  options.trusted_ca_path = Path("trusted.pem");
+  const std::shared_ptr<TlsContext> server = Server(options);
+  StartServer({.listen = {{"127.0.0.1", 0}}, .tls = server});
+  RpcClientOptions client = QuickClient();
+  client.tls = TlsContext::NewClient(options).value();
+  Client(client);
+  TlsContext& changing = GetParam() ? *server : *client.tls;
+  auto pending = StartCall(kHold, "x");
+  ASSERT_TRUE(held_count_.WaitFor(1));
+  Trust({"ca.pem"});
+  ASSERT_TRUE(changing.ReloadIfChanged().value());
+  ReleaseHeld();
+  EXPECT_TRUE(pending.Wait().ok());
+
+  pending = StartCall(kHold, "x");
+  ASSERT_TRUE(held_count_.WaitFor(2));
+  Trust({"other.pem", "other.pem"});
+  ASSERT_TRUE(changing.ReloadIfChanged().value());
+  ReleaseHeld();
+  EXPECT_FALSE(pending.Wait().ok());
+  EXPECT_FALSE(Call(kEcho, "x").ok());
+}
+
 TEST_F(TlsTest, Reload_FailsTemporarily_IsReportedOnceAndRetried) {
   std::filesystem::copy_file(Path("ca.pem"), Path("renewed.pem"),
                              std::filesystem::copy_options::overwrite_existing);
