@@ -5,6 +5,8 @@
 #include <chrono>
 #include <utility>
 
+#include "store/api/store_files.h"
+
 namespace orbitmq::broker {
 namespace {
 
@@ -33,7 +35,8 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
       tables({deps.env, deps.loop, deps.worker, *rpc, deps.tables, deps.topics, deps.offsets, deps.services,
               deps.store, deps.ha}),
       cluster_tables({deps.env, deps.worker, *rpc, deps.identity, deps.users, deps.quotas,
-                      deps.options.Get()->access.enforced()}),
+                      deps.options.Get()->access.enforced(),
+                      store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kRestored)}),
       publisher({deps.env, deps.loop, deps.options, deps.identity, deps.topics, *rpc, deps.nameservers,
                  [this](const MasterAddresses& master) {
                    deps.ha.SetMaster(master.ha);

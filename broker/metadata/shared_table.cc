@@ -39,12 +39,12 @@ proto::RevisionHistory SharedTable::history() const {
   if (origin.joined()) return *origin.copied;
   proto::ClusterTable table{Export(), origin.copied.value_or(proto::RevisionHistory())};
   if (key_ && table.entries.empty() && !origin.modified) return {};
-  table.history.groups.insert(replica_group_);
-  // Replicas with the same contents get the same revision. Encrypting keeps it from revealing a password.
+  // Groups with the same contents get the same revision. Encrypting keeps it from revealing a password.
   const std::string contents = proto::EncodeBody(table);
   const std::string branch = StrCat(Crc32(key_ ? key_->Encrypt(contents) : contents));
   table.history.head.branch = branch;
   if (origin.modified) table.history.Advance(branch);
+  table.history.groups.insert(replica_group_);
   return table.history;
 }
 

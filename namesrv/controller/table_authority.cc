@@ -2,6 +2,7 @@
 #include "namesrv/controller/table_authority.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "common/base/injected_bug.h"
@@ -33,6 +34,11 @@ void ReplyNotLeader(net::ServerRequest& request) {
 
 bool IsNewSlave(const proto::PollTableRequestHeader& poll) {
   return !poll.broker_name.empty() && !poll.master && !poll.joined;
+}
+
+// Whether the copy is from before its replica group began to share the table.
+bool IsOutdatedBackup(const proto::PollTableRequestHeader& poll, const TableRecord& record) {
+  return poll.restored && !poll.joined && record.contents.history.groups.contains(poll.broker_name);
 }
 
 const std::string& HolderOf(const proto::PollTableRequestHeader& poll) {
@@ -110,6 +116,8 @@ std::string TableAuthority::KeyIdOf(const Id& id) const { return net::EncryptEnt
 void TableAuthority::Poll(net::ServerRequest request) {
   const auto poll = HeaderOrReply<proto::PollTableRequestHeader>(request);
   if (!poll || !Admit(request, poll->id)) return;
+  if (poll->broker_name.size() > limits::kControllerTextBytesMax)
+    return ReplyBadRequest(request, {StatusCode::kInvalidArgument, "the broker name is too long"});
   // While access control is being turned on, the brokers may get the key first.
   const bool keyless = !deps_.key && !poll->joined && deps_.records.Find(poll->id) == nullptr &&
                        request.command().body.empty();
@@ -172,6 +180,7 @@ std::string_view TableAuthority::StateOf(const Follower& follower, const Followe
 // A slave's own table may lag behind its group's, so its master decides for it.
 std::string_view TableAuthority::StateOfNewSlave(const Follower& slave, const Followers& all) const {
   const TableRecord* record = deps_.records.Find(slave.poll.id);
+  if (record != nullptr && IsOutdatedBackup(slave.poll, *record)) return copy_state::kBehind;
   for (const auto& [connection, other] : all) {
     if (other.poll.broker_name != slave.poll.broker_name || !other.poll.master) continue;
     if (record == nullptr)
@@ -229,6 +238,7 @@ void TableAuthority::ProposeNext() {
   for (auto& [id, followers] : followers_) {
     if (consensus.ready()) AdoptOffer(id, followers);
     if (consensus.ready()) SupersedeOffer(id, followers);
+    if (consensus.ready()) RecordNewGroups(id, followers);
     for (const auto& [connection, follower] : followers)
       needs_barrier |= !follower.poll.joined && last_committed_proposal_ <= follower.proposals_before;
   }
@@ -239,6 +249,23 @@ void TableAuthority::ProposeNext() {
     ProposeChange(std::move(change));
   }
   if (consensus.ready() && needs_barrier) ProposeEncoded(GroupRecords::Command({}), {});
+}
+
+// A slave does not count, because it may have been offline for long.
+std::vector<std::string> TableAuthority::AwaitedGroups(const Id& id) {
+  if (id.table != proto::kUsersTable || deps_.records.Find(id) != nullptr) return {};
+  const Followers& followers = followers_[id];
+  std::set<std::string> absent;
+  for (const auto& [connection, follower] : followers) {
+    if (follower.offer)
+      absent.insert(follower.offer->history.groups.begin(), follower.offer->history.groups.end());
+  }
+  for (const auto& [connection, follower] : followers) {
+    if (follower.poll.master && (follower.offer || follower.poll.revision.number == 0))
+      absent.erase(follower.poll.broker_name);
+  }
+  std::erase_if(absent, [&](const std::string& group) { return deps_.master_lacks_table(group, id.table); });
+  return {absent.begin(), absent.end()};
 }
 
 void TableAuthority::AdoptOffer(const Id& id, Followers& followers) {
@@ -254,6 +281,7 @@ void TableAuthority::AdoptOffer(const Id& id, Followers& followers) {
   }
   // Without a master, the servers that have polled may all have been offline for long.
   if (newest == nullptr || (record == nullptr && !(has_master && IsSettled(id)))) return;
+  if (!AwaitedGroups(id).empty()) return;
   deps_.env.log().Info("adopting a server's copy of a table",
                        {{"cluster", Printable(id.cluster)},
                         {"table", id.table},
@@ -270,12 +298,36 @@ void TableAuthority::SupersedeOffer(const Id& id, Followers& followers) {
   for (auto& [connection, follower] : followers) {
     if (record == nullptr || !follower.offer || follower.offer_compared) continue;
     auto table = DecryptTable(KeyOf(id), record->contents);
-    follower.offer_compared = !table.ok() || table->entries != follower.offer->entries;
+    follower.offer_compared = !table.ok() || (table->entries != follower.offer->entries &&
+                                              !IsOutdatedBackup(follower.poll, *record));
     if (follower.offer_compared) continue;
     table->history.Supersede(follower.offer->history);
     table->history.Advance(branch_);
     return Propose({{.history = table->history}, id});
   }
+}
+
+// This takes a revision, because the copies must name the groups if the controllers are reset.
+void TableAuthority::RecordNewGroups(const Id& id, const Followers& followers) {
+  const TableRecord* record = deps_.records.Find(id);
+  if (record == nullptr || !IsSettled(id)) return;
+  const proto::RevisionHistory& known = record->contents.history;
+  std::set<std::string> added;
+  for (const auto& [connection, follower] : followers) {
+    const proto::PollTableRequestHeader& poll = follower.poll;
+    if (poll.joined && !known.Includes(poll.revision)) return;  // A new revision would conflict with it.
+    if (poll.joined && poll.master && !known.groups.contains(poll.broker_name))
+      added.insert(poll.broker_name);
+  }
+  if (added.empty() || known.groups.size() >= limits::kControllerBrokersMax) return;
+  proto::RevisionHistory history = WithoutOldestBranches(known);
+  history.groups.merge(added);
+  if (history.head.number > 0) {
+    history.Advance(branch_);
+  } else {
+    history.head.branch = StrCat(random_.Below(INT64_MAX));  // An unchanged table still yields to any other.
+  }
+  Propose({{.history = std::move(history)}, id});
 }
 
 void TableAuthority::EncryptWithCurrentKey() {
@@ -322,11 +374,9 @@ void TableAuthority::ProposeChange(PendingChange change) {
   if (!command) return;
   // Even a change without effect gets a revision, so that a delayed earlier change cannot follow it.
   command->contents.history.Advance(branch_);
-  CommittedChange done{std::move(change.request),
-                       change.id,
-                       {deps_.records.Find(change.id)->contents.history.head},
-                       command->contents.history.head,
-                       {}};
+  CommittedChange done{std::move(change.request), change.id, {}, command->contents.history.head, {}};
+  if (const TableRecord* record = deps_.records.Find(change.id))
+    done.replaced.push_back(record->contents.history.head);
   for (const auto& [connection, follower] : followers_[change.id]) {
     if (follower.offer) done.replaced.push_back(follower.poll.revision);
   }
@@ -354,6 +404,12 @@ std::optional<TableCommand> TableAuthority::DecideChange(net::ServerRequest& req
   bool current = record != nullptr &&
                  (record->contents.history.head == header.revision || BugInjected(Bug::kChangeOutdatedCopy));
   const Followers& followers = followers_[header.id];
+  if (const auto absent = AwaitedGroups(header.id); !absent.empty()) {
+    ReplyError(request, proto::ResponseCode::kSystemError,
+               StrCat("the controllers were reset, and wait for the users of ", Printable(Join(absent, ", ")),
+                      "; elect a master there, or choose another copy with mqadmin reconcileAccess"));
+    return std::nullopt;
+  }
   for (const auto& [connection, follower] : followers) {
     const std::string_view state = StateOf(follower, followers);
     if (state == copy_state::kUnknown) current = false;  // Its copy may be newer.
@@ -377,8 +433,8 @@ std::optional<TableCommand> TableAuthority::DecideChange(net::ServerRequest& req
 Result<std::vector<HeldTable>> TableAuthority::VariantsOf(const Id& id) {
   std::vector<HeldTable> variants;
   const TableRecord* record = deps_.records.Find(id);
-  if (record == nullptr) return variants;
-  auto own = DecryptTable(KeyOf(id), record->contents);
+  if (record == nullptr && AwaitedGroups(id).empty()) return variants;
+  auto own = DecryptTable(KeyOf(id), record == nullptr ? proto::ClusterTable() : record->contents);
   if (!own.ok()) return own.status();
   variants.push_back({*std::move(own), {"controllers"}});
   for (const auto& [connection, follower] : followers_[id]) {
@@ -402,9 +458,13 @@ void TableAuthority::Reconcile(net::ServerRequest request) {
       return std::nullopt;
     }
     auto chosen = variants.ok() ? ChooseVariant(*variants, choice) : variants.status();
-    if (chosen.ok()) return TableCommand{*std::move(chosen), choice.id, {}, true};
-    ReplyBadRequest(queued, chosen.status());
-    return std::nullopt;
+    if (!chosen.ok()) {
+      ReplyBadRequest(queued, chosen.status());
+      return std::nullopt;
+    }
+    // The next reset must not wait for a group that is gone.
+    for (const std::string& group : AwaitedGroups(choice.id)) chosen->history.groups.erase(group);
+    return TableCommand{*std::move(chosen), choice.id, {}, true};
   };
   Enqueue({std::move(request), header->id, std::move(decide)});
 }

@@ -6,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -89,12 +88,14 @@ class TableAuthority final {
   void AnswerPolls(const Id& id, Followers& followers);
   void AnswerCommittedChanges();
 
-  // The replica groups that may have a newer copy than `offer`, but have no master that polls.
-  static std::set<std::string> AbsentGroups(const proto::ClusterTable& offer, const Followers& followers);
+  // After a reset, the replica groups that may have newer users than any offer, but whose master has not
+  // polled.
+  std::vector<std::string> AwaitedGroups(const Id& id);
 
   void ProposeNext();
   void AdoptOffer(const Id& id, Followers& followers);
   void SupersedeOffer(const Id& id, Followers& followers);
+  void RecordNewGroups(const Id& id, const Followers& followers);
   void EncryptWithCurrentKey();
   void Enqueue(PendingChange change);
   void ProposeChange(PendingChange change);

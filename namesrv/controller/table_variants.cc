@@ -60,6 +60,8 @@ Result<proto::ClusterTable> ChooseVariant(const std::vector<HeldTable>& variants
   const auto kept = std::ranges::find(variants, choice.keep, RevisionOf);
   if (variants.size() < 2 || kept == variants.end() || choice.shown != TokenOf(variants))
     return Status(StatusCode::kFailedPrecondition, "the differences have changed; run the command again");
+  if (kept->contents.history.head.branch.empty())
+    return Status(StatusCode::kFailedPrecondition, "the controllers were reset; keep a replica group's copy");
   proto::ClusterTable chosen = kept->contents;
   for (const HeldTable& variant : variants) {
     chosen.history.Supersede(variant.contents.history);

@@ -7,6 +7,7 @@
 #include "namesrv/controller/limits.h"
 #include "namesrv/controller/table_records.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
+#include "store/api/store_files.h"
 #include "test/broker/access/access_requests.h"
 #include "test/broker/failover/elected_group_fixture.h"
 
@@ -22,7 +23,11 @@ class ClusterTablesTest : public ControllerModeTest {
   ClusterTablesTest() : ControllerModeTest(store::FlushMode::kSync, WithRecoveryUser(), KeyOnly()) {
     RunSeconds(2);
   }
-  static net::AccessOptions KeyOnly() { return {.cluster_key = Enforced().cluster_key}; }
+  static net::AccessOptions KeyOnly() {
+    net::AccessOptions options{.cluster_key = Enforced().cluster_key};
+    options.recovery_user_json = WithRecoveryUser().recovery_user_json;
+    return options;
+  }
   static net::AccessOptions WithRecoveryUser() {
     net::AccessOptions options = Enforced();
     options.recovery_user_json = R"({"username":"recovery","password":"recovery-s3cret"})";
@@ -46,6 +51,15 @@ class ClusterTablesTest : public ControllerModeTest {
     node.options_for_next_start().enable_controller_mode = true;
     node.Start();
     RunSeconds(5);
+  }
+  // Leaves the marker of `mqstore restore`.
+  void RestoreBackup(Broker& node) {
+    RestoreDisk(node, backup_);
+    sim::SimEnv env{world_.scheduler, world_.network, node.host(), world_.log};
+    ASSERT_TRUE(WriteFileAtomically(env.files(), RestoredMarkerOf(node), "").ok());
+  }
+  static std::string RestoredMarkerOf(Broker& node) {
+    return store::PathOf(node.options().store_path_root_dir, store::StoreFile::kRestored);
   }
   void ResetController() {
     RestoreDisk(controller_, sim::SimDisk(0));
@@ -98,14 +112,15 @@ class ClusterTablesTest : public ControllerModeTest {
   }
   proto::TableVariants Variants() {
     return Decoded<proto::TableVariants>(
-        Call(at_controller_, As("admin", proto::MakeRequest(Code::kReconcileClusterTable, users_))));
+        Call(at_controller_, As("recovery", proto::MakeRequest(Code::kReconcileClusterTable, users_))));
   }
   proto::ReconcileTableRequestHeader ChoiceOf(size_t variant) {
     const proto::TableVariants shown = Variants();
     return {.id = users_, .keep = shown.variants.at(variant).revision, .shown = shown.token};
   }
   int Choose(const proto::ReconcileTableRequestHeader& choice) {
-    return Call(at_controller_, As("admin", proto::MakeRequest(Code::kReconcileClusterTable, choice))).code;
+    return Call(at_controller_, As("recovery", proto::MakeRequest(Code::kReconcileClusterTable, choice)))
+        .code;
   }
 
   const proto::ClusterTableId users_{"sim", "users"};
@@ -280,7 +295,7 @@ TEST_F(ClusterTablesTest, RestoredControllerOrBroker_DoesNotUndoChanges) {
   }
 }
 
-TEST_F(ClusterTablesTest, ChangesAfterAResetWithoutTheNewestCopy_AreAConflict) {
+TEST_F(ClusterTablesTest, ResetWhileAGroupIsDown_NeedsAChoice_AndLaterChangesAreAConflict) {
   Broker& other = AddGroup("b1");
   Change(other, PutUser("alice"));
   for (size_t i = 0; i < 3; ++i) world_.network.Block(controller_.host().ip, brokers_[i]->host().ip);
@@ -292,12 +307,60 @@ TEST_F(ClusterTablesTest, ChangesAfterAResetWithoutTheNewestCopy_AreAConflict) {
   for (size_t i = 0; i < 3; ++i) brokers_[i]->Start();
   ResetController();
   Broker& added = AddGroup("b2");
+  EXPECT_EQ(LogIn(added, "alice"), proto::ResponseCode::kServiceNotAvailable);
+  ASSERT_EQ(Choose(ChoiceOf(1)), 0);
+  RunSeconds(2);
   for (const char* user : {"bob", "carol"}) Change(added, PutUser(user));
   other.Start();
   RunSeconds(4);
   EXPECT_EQ(Everywhere(), "admin | admin alice bob carol");
   ASSERT_EQ(Choose(ChoiceOf(1)), 0);
   EXPECT_EQ(Everywhere(), "admin");
+}
+
+TEST_F(ClusterTablesTest, ResetWhileTheNewestCopyIsUnreachable_WaitsForIt) {
+  Broker& master = Master();
+  Change(master, PutUser("alice"));
+  Broker& newest = AddGroup("b1");
+  for (size_t i = 0; i < 3; ++i) CutOff(*brokers_[i]);
+  Change(newest, DeleteUser("alice"));
+  Kill(controller_);
+  RunSeconds(6);
+  world_.network.RemoveAllFaults();
+  CutOff(newest);
+  ResetController();
+  ASSERT_EQ(Contents(master), "admin alice");
+  EXPECT_EQ(LogIn(AddGroup("b2"), "alice"), proto::ResponseCode::kServiceNotAvailable);
+  EXPECT_NE(Try(master, PutUser("bob")).remark.find("b1"), std::string::npos);
+  world_.network.RemoveAllFaults();
+  RunSeconds(10);
+  EXPECT_EQ(Everywhere(), "admin");
+}
+
+TEST_F(ClusterTablesTest, BackupFromBeforeTheConversion_DoesNotBringBackAUser) {
+  Broker& other = AddStaticGroup("b1", {PutUser("alice"), PutQuota("T")});
+  backup_.CloneFrom(other.host().disk);
+  for (const proto::Command& change : {DeleteUser("alice"), PutQuota("U")}) Change(other, change);
+  ConvertToControllers(other);
+  RestoreBackup(other);
+  RunSeconds(5);
+  ASSERT_EQ(
+      CallForCode(at_controller_, Code::kCleanBrokerData,
+                  proto::CleanControllerBrokerDataRequestHeader{.cluster_name = "sim", .broker_name = "b1"}),
+      0);
+  other.Start();
+  RunSeconds(6);
+  EXPECT_EQ(Everywhere(), "admin T U");
+  EXPECT_EQ(std::ranges::count(other.host().disk.Files(), RestoredMarkerOf(other)), 0);
+}
+
+TEST_F(ClusterTablesTest, Takeover_RestoredGroupThatNeverSharedTheUsers_KeepsItsOwn) {
+  Change(Master(), PutUser("bob"));
+  Broker& other = AddStaticGroup("b1", {PutUser("alice")});
+  backup_.CloneFrom(other.host().disk);
+  RestoreBackup(other);
+  ConvertToControllers(other);
+  EXPECT_EQ(Everywhere(), "admin alice | admin bob");
 }
 
 TEST_F(ClusterTablesTest, Takeover_GroupsThatAgree_NeedNoChoice) {
