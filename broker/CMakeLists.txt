@@ -129,6 +129,7 @@ orbitmq_module(NAME broker
     requests/retry_router.cc
     requests/send_handler.cc
     routing/route_publisher.cc
+    routing/remote_consumers.cc
     routing/topic_routes.cc
     service/master_services.cc
     service/retention_hold.cc

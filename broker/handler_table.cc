@@ -327,14 +327,23 @@ Handlers::Handlers(const Dependencies& p)
       query(p.options, p.store),
       reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats,
              p.limits[Limit::kUnconfirmedReplies]}),
-      topic_admin({p.env, p.identity, p.topics, p.offsets, p.clients, p.store, p.stats, p.parked_requests,
+      topic_admin({p.env,
+                   p.identity,
+                   p.topics,
+                   p.offsets,
+                   p.clients,
+                   p.store,
+                   p.stats,
+                   p.parked_requests,
                    p.draining_queues,
                    [&replica = p.replica] {
                      if (replica.role.role_view().state() != RoleView::State::kSlave) return false;
                      replica.SyncTablesNow();
                      return true;
                    },
-                   p.groups, p.replica.deps.worker,
+                   p.groups,
+                   p.replica.deps.worker,
+                   {p.replica.deps.loop, p.identity, p.replica.resolver, *p.replica.rpc},
                    p.durable_state == nullptr ? nullptr : &p.durable_state->topic_commands,
                    p.durable_state == nullptr ? nullptr : &p.durable_state->ack_gate}),
       group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats, topic_admin}),

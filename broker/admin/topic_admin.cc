@@ -131,11 +131,38 @@ Result<bool> TopicAdmin::SetStartOffsets(const proto::TopicConfig& config, std::
 
 void TopicAdmin::PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerRequest request,
                                net::RequestHandler update) {
+  std::vector<std::string> unknown;  // New topics whose consumers the sender has not looked up.
   for (const proto::TopicConfig& config : topics.topic_config_list) {
     if (Status checked = CheckTopicConfig(config); !checked.ok()) {
       return ReplyError(request, ResponseCode::kInvalidParameter, std::string(checked.text()));
     }
+    const std::string& name = config.topic_name;
+    if (!topics.orbitmq_consumers.contains(name) && !IsRetryTopic(name) && deps_.topics.Find(name) == nullptr)
+      unknown.push_back(name);
   }
+  if (unknown.empty() || deps_.ack_gate == nullptr)
+    return StoreStartOffsets(std::move(topics), std::move(request), std::move(update));
+  auto resume = [this, all = std::move(topics), waiting = std::move(request),
+                 then = std::move(update)](Result<proto::TopicConsumers> found) mutable {
+    if (!found.ok()) {
+      return ReplyError(waiting, ResponseCode::kSystemError,
+                        StrCat("cannot list the topic's consumer groups at the other replica groups, so they "
+                               "might skip messages here; retry later: ",
+                               found.status().text()));
+    }
+    all.orbitmq_consumers.merge(*found);
+    // This broker may have been deposed in the meantime.
+    deps_.ack_gate->Admit(
+        std::move(waiting), AckRule::kFenced, deps_.admin,
+        [this, complete = std::move(all), last = std::move(then)](net::ServerRequest admitted) mutable {
+          StoreStartOffsets(std::move(complete), std::move(admitted), std::move(last));
+        });
+  };
+  remote_consumers_.Find(std::move(unknown), std::move(resume));
+}
+
+void TopicAdmin::StoreStartOffsets(proto::TopicsWithConsumers topics, net::ServerRequest request,
+                                   net::RequestHandler update) {
   bool has_offsets = false;
   for (const proto::TopicConfig& config : topics.topic_config_list) {
     const Result<bool> set =

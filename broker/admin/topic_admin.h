@@ -15,6 +15,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/routing/remote_consumers.h"
 #include "broker/stats/broker_stats.h"
 #include "remoting/protocol/bodies/topics/topic_consumers.h"
 #include "remoting/rpc/rpc_server.h"
@@ -41,11 +42,12 @@ class TopicAdmin final {
     UniqueFunction<bool()> sync_if_slave;
     const GroupTable& groups;
     Executor& admin;
+    RemoteConsumers::Dependencies cluster;
     // Both are null without a controller.
     TopicCommands* topic_commands = nullptr;
     AckGate* ack_gate = nullptr;
   };
-  explicit TopicAdmin(Dependencies deps) : deps_(std::move(deps)) {}
+  explicit TopicAdmin(Dependencies deps) : deps_(std::move(deps)), remote_consumers_(deps_.cluster) {}
 
   void Update(net::ServerRequest request);
   void UpdateList(net::ServerRequest request);
@@ -80,6 +82,9 @@ class TopicAdmin final {
   // failover can no longer lose these offsets, or else responds with an error.
   void PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerRequest request,
                      net::RequestHandler update);
+  // The second half of PrepareUpdate, once `topics` names all consumers.
+  void StoreStartOffsets(proto::TopicsWithConsumers topics, net::ServerRequest request,
+                         net::RequestHandler update);
   // Delete or purge the queues of a topic; in controller mode, on all replicas. Threads: any.
   void DeleteQueues(const std::string& topic, Completion<Done> done);
   void PurgeQueues(const std::string& topic, Completion<Done> done);
@@ -99,6 +104,7 @@ class TopicAdmin final {
   void DeleteUnusedQueues(std::vector<std::string> unused, net::ServerRequest request);
 
   Dependencies deps_;
+  RemoteConsumers remote_consumers_;
 };
 
 }  // namespace orbitmq::broker

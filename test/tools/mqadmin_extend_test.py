@@ -6,6 +6,7 @@ usage: mqadmin_extend_test.py BIN_DIR [CASE...]
 """
 
 import json
+import signal
 import sys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
@@ -157,7 +158,10 @@ def bad_or_incomplete_input_changes_nothing(fixture):
     rejects("broker-c", "listed,%RETRY%push", "creates its own")
     rejects("broker-c", "listed,", "separated by commas")
     rejects("broker-x", "listed", "has no replica group")
+    fixture.processes["broker-b"].send_signal(signal.SIGSTOP)
+    stalled = fixture.call("updateTopic", "-b", fixture.addresses["broker-c"], "-t", "listed")
     fixture.processes["broker-b"].kill()
+    assert stalled.returncode != 0 and "might skip messages" in stalled.stderr, stalled
     rejects("broker-c", "listed", "nothing was changed")
     assert "listed" not in fixture.table("broker-c", "topics")["topicConfigTable"]
 

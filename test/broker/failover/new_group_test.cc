@@ -45,10 +45,12 @@ class NewGroupTest : public ControllerModeTest {
     for (size_t i = 0; i < 3; ++i) world_.network.Block(from.host().ip, brokers_[i]->host().ip);
   }
   int SetQueues(int32_t count, const proto::TopicConsumers& consumers = {}) {
+    return SetQueuesAt(Master(), count, consumers);
+  }
+  int SetQueuesAt(sim::BrokerNode& at, int32_t count, const proto::TopicConsumers& consumers = {}) {
     const proto::TopicsWithConsumers body{
         consumers, {{.read_queue_nums = count, .topic_name = "T", .write_queue_nums = count}}};
-    return Call(Master().address(),
-                net::BareRequest(Code::kUpdateAndCreateTopicList, proto::EncodeBody(body)))
+    return Call(at.address(), net::BareRequest(Code::kUpdateAndCreateTopicList, proto::EncodeBody(body)))
         .code;
   }
   proto::QueueOffsetMap Offsets(const std::string& key) {
@@ -155,6 +157,20 @@ TEST_F(NewGroupTest, TopicGrows_KnownGroupsGetStartOffsetsOnlyInAddedQueues) {
   ASSERT_EQ(SetQueues(3, {{"T", {"H"}}}), 0);
   EXPECT_EQ(Offsets("T@G"), (proto::QueueOffsetMap{{0, 2}, {2, 0}}));
   EXPECT_EQ(Offsets("T@H"), (proto::QueueOffsetMap{{0, 0}, {1, 0}, {2, 0}}));
+}
+
+// Apache's tools send such requests.
+TEST_F(NewGroupTest, RequestNamesNoGroups_TheBrokerAsksTheTopicsOtherReplicaGroups) {
+  sim::BrokerNode& source = Join("b1");
+  RunSeconds(4);
+  ASSERT_EQ(SetQueuesAt(source, 1, {{"T", {"G"}}}), 0);
+  RunSeconds(1);
+  BlockOldGroup(source);
+  EXPECT_EQ(SetQueues(2), proto::ResponseCode::kSystemError);
+  world_.network.RemoveAllFaults();
+  RunSeconds(10);
+  ASSERT_EQ(SetQueues(2), 0);
+  EXPECT_EQ(Offsets("T@G"), (proto::QueueOffsetMap{{0, 0}, {1, 0}}));
 }
 
 TEST(GroupSettingsTest, Merge_KeepsTheFirstConfigurationThatIsNotTheDefault) {

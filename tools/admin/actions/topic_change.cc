@@ -185,26 +185,19 @@ Result<std::set<std::string>> ClusteringGroupsAt(Cluster& cluster, const std::ve
   return groups;
 }
 
-std::set<std::string> ClusteringGroupsOf(Cluster& cluster, const std::string& topic) {
-  if (cluster.admin().name_servers().empty()) return {};
+Result<std::set<std::string>> ClusteringGroupsOf(Cluster& cluster, const std::string& topic,
+                                                 const std::vector<Endpoint>& targets) {
+  const std::set<std::string> none;
+  if (cluster.admin().name_servers().empty()) return none;
   const auto route = cluster.Route(topic);
-  if (route.status().code() == StatusCode::kNotFound) return {};
-  Status failure = route.status();
-  std::set<std::string> groups;
-  for (const Endpoint& broker : route.ok() ? BrokersOfRoute(*route) : std::vector<Endpoint>()) {
-    auto found = ClusteringGroupsAt(cluster, {broker}, topic);
-    if (found.ok()) {
-      groups.merge(*found);
-    } else {
-      failure = found.status();
-    }
-  }
-  if (!failure.ok()) {
-    cluster.observer().Warn(
-        StrCat("cannot list all groups of topic ", topic,
-               ", so some may start in its new queues like new groups: ", failure.text()));
-  }
-  return groups;
+  if (route.status().code() == StatusCode::kNotFound) return none;
+  const std::vector<Endpoint> holders = route.ok() ? BrokersOfRoute(*route) : std::vector<Endpoint>();
+  const auto has_topic = [&](const Endpoint& target) { return std::ranges::count(holders, target) > 0; };
+  if (std::ranges::all_of(targets, has_topic)) return none;
+  auto groups = route.ok() ? ClusteringGroupsAt(cluster, holders, topic) : route.status();
+  if (groups.ok()) return groups;
+  return groups.status().Annotate(
+      StrCat("cannot list the groups of topic ", topic, ", which might skip messages in its new queues"));
 }
 
 Status SetTopicAt(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic,
@@ -226,16 +219,18 @@ Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpo
                                        const TopicUpdate& update) {
   const proto::TopicConfig defaults = NewTopic(update.topic);
   ChangedTopics changed;
-  std::optional<std::set<std::string>> groups;  // Fetched for the first broker that may lack the topic.
+  // Fetched for the first broker that may lack the topic.
+  std::optional<Result<std::set<std::string>>> groups;
   const auto change = [&](const Endpoint& broker) -> Status {
     Result<std::optional<proto::TopicConfig>> known = std::optional<proto::TopicConfig>();
     if (!update.from_defaults) known = cluster.admin().Call(&net::AdminStub::FindTopic, broker, update.topic);
     if (!known.ok()) return known.status();
-    if (!*known && !groups) groups = ClusteringGroupsOf(cluster, update.topic);
+    if (!*known && !groups) groups = ClusteringGroupsOf(cluster, update.topic, brokers);
+    if (!*known && !groups->ok()) return groups->status();
     proto::TopicConfig topic = WithTopicUpdate(update, known->value_or(defaults));
     topic.topic_name = update.topic;
-    const Status set =
-        SetTopicAt(cluster, broker, topic, update.attributes, groups.value_or(std::set<std::string>()));
+    const Status set = SetTopicAt(cluster, broker, topic, update.attributes,
+                                  *known ? std::set<std::string>() : groups->value());
     if (!set.ok()) return set;
     cluster.observer().ReportSuccess(StrCat("create topic to ", broker.ToString(), " success."));
     changed[broker] = topic;

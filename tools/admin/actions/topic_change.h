@@ -45,9 +45,9 @@ Result<proto::TopicConfig> TopicAt(Cluster& cluster, const Endpoint& broker, pro
 // The clustering groups that consume the topic on any of `brokers`. Fails unless all of them respond.
 Result<std::set<std::string>> ClusteringGroupsAt(Cluster& cluster, const std::vector<Endpoint>& brokers,
                                                  const std::string& topic);
-// The same for the brokers in the topic's route. A server that does not respond only causes a warning,
-// because adding a topic to another replica group is a way out of an outage.
-std::set<std::string> ClusteringGroupsOf(Cluster& cluster, const std::string& topic);
+// The same for the brokers in the topic's route. Returns no groups if all `targets` have the topic already.
+Result<std::set<std::string>> ClusteringGroupsOf(Cluster& cluster, const std::string& topic,
+                                                 const std::vector<Endpoint>& targets);
 
 // Creates the topic on `broker`, or replaces its configuration. The broker keeps the topic's attributes and
 // applies `attribute_changes` to them; topic.attributes appears only in the description of a dry run.

@@ -55,7 +55,7 @@ struct ConfigListSpec {
 template <class Body, class Config, class All, class GetAll, class Update>
 Status UpdateFromFile(Session& session, const ConfigListSpec& spec, std::vector<Config> Body::*configs,
                       std::map<std::string, Config> All::*existing, GetAll get_all, Update update,
-                      void (*complete)(Cluster&, Body&) = nullptr) {
+                      Status (*complete)(Cluster&, const std::vector<Endpoint>& targets, Body&) = nullptr) {
   const std::string path = session.args().Text("filename");
   if (!session.env().files().Exists(path)) {
     return {StatusCode::kNotFound, StrCat("the file path ", path, " does not exists")};
@@ -72,7 +72,9 @@ Status UpdateFromFile(Session& session, const ConfigListSpec& spec, std::vector<
   if (!targets.ok()) return targets.status();
   const auto document = proto::JsonDocument::Parse(*text);
   if (!document.ok()) return document.status().Annotate(path);
-  if (complete != nullptr) complete(session.cluster(), *body);
+  if (complete != nullptr) {
+    if (Status completed = complete(session.cluster(), *targets, *body); !completed.ok()) return completed;
+  }
   return session.ApplyToEach(*targets, [&](const Endpoint& broker) -> Status {
     Body wanted = *body;
     if (!session.args().Has("java-defaults")) {

@@ -149,10 +149,8 @@ Status RunUpdateTopicPerm(Session& session) {
   const auto routed = TopicFromRoute(*route, name, broker_name);
   if (!routed.ok()) return routed.status();
   // As in Apache's mqadmin, -c also creates the topic on the masters that lack it.
-  const std::vector<Endpoint> holders = BrokersOfRoute(*route);
-  const auto lacks_topic = [&](const Endpoint& master) { return std::ranges::count(holders, master) == 0; };
-  std::set<std::string> groups;
-  if (std::ranges::any_of(*targets, lacks_topic)) groups = ClusteringGroupsOf(session.cluster(), name);
+  const auto groups = ClusteringGroupsOf(session.cluster(), name, *targets);
+  if (!groups.ok()) return groups.status();
   return session.ApplyToEach(*targets, [&](const Endpoint& broker) -> Status {
     auto topic = session.args().Has("java-defaults") ? routed : TopicAt(session.cluster(), broker, *routed);
     if (!topic.ok()) return topic.status();
@@ -162,7 +160,7 @@ Status RunUpdateTopicPerm(Session& session) {
       session.out().Message("new perm equals to the old one!");
       return {};
     }
-    if (Status set = SetTopicAt(session.cluster(), broker, *topic, {}, groups); !set.ok()) return set;
+    if (Status set = SetTopicAt(session.cluster(), broker, *topic, {}, *groups); !set.ok()) return set;
     session.ReportSuccess(StrCat("update topic perm from ", old_perm, " to ", topic->perm, " in ",
                                  broker.ToString(), " success."));
     if (!broker_name.empty()) session.ReportSuccess(StrCat(TopicConfigText(*topic), "."));
@@ -194,11 +192,15 @@ Status RunUpdateOrderConf(Session& session) {
   return deleted;
 }
 
-void AddTopicConsumers(Cluster& cluster, proto::TopicsWithConsumers& body) {
+Status AddTopicConsumers(Cluster& cluster, const std::vector<Endpoint>& targets,
+                         proto::TopicsWithConsumers& body) {
+  if (cluster.admin().name_servers().empty()) return {};  // An elected master then looks them up.
   for (const proto::TopicConfig& topic : body.topic_config_list) {
-    std::set<std::string> groups = ClusteringGroupsOf(cluster, topic.topic_name);
-    if (!groups.empty()) body.orbitmq_consumers[topic.topic_name] = std::move(groups);
+    auto groups = ClusteringGroupsOf(cluster, topic.topic_name, targets);
+    if (!groups.ok()) return groups.status();
+    body.orbitmq_consumers[topic.topic_name] = *std::move(groups);
   }
+  return {};
 }
 
 Status RunUpdateTopicList(Session& session) {
