@@ -142,7 +142,9 @@ void TopicAdmin::PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerReq
   }
   if (unknown.empty() || deps_.ack_gate == nullptr)
     return StoreStartOffsets(std::move(topics), std::move(request), std::move(update));
-  auto resume = [this, all = std::move(topics), waiting = std::move(request),
+  const MonoTime deadline =
+      deps_.env.clock().Monotonic() + std::chrono::seconds(3);  // The timeout of the tools.
+  auto resume = [this, deadline, all = std::move(topics), waiting = std::move(request),
                  then = std::move(update)](Result<proto::TopicConsumers> found) mutable {
     if (!found.ok()) {
       return ReplyError(waiting, ResponseCode::kSystemError,
@@ -150,6 +152,10 @@ void TopicAdmin::PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerReq
                                "might skip messages here; retry later: ",
                                found.status().text()));
     }
+    // A sender that has timed out may have deleted the topic since.
+    if (deps_.env.clock().Monotonic() > deadline)
+      return ReplyError(waiting, ResponseCode::kSystemError,
+                        "listing the consumer groups took too long; retry with fewer topics");
     all.orbitmq_consumers.merge(*found);
     // This broker may have been deposed in the meantime.
     deps_.ack_gate->Admit(

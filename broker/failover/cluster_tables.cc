@@ -52,6 +52,14 @@ Result<proto::Revision> OutcomeOfChange(const Result<proto::Command>& reply) {
       "this broker and the controllers do not have the same table yet; retry, or run mqadmin doctor");
 }
 
+Async<Done> SaveTablesAndRemoveMarker(const ClusterTables::Dependencies& deps) {
+  const Result<Done> users = co_await Await<Done>([&](auto done) { deps.users.Flush(std::move(done)); });
+  if (!users.ok()) co_return users;
+  const Result<Done> quotas = co_await Await<Done>([&](auto done) { deps.quotas.Flush(std::move(done)); });
+  if (!quotas.ok()) co_return quotas;
+  co_return ToResult(deps.env.files().Remove(deps.restored_marker));
+}
+
 }  // namespace
 
 ClusterTables::ClusterTables(Dependencies deps)
@@ -96,8 +104,10 @@ void ClusterTables::RemoveRestoredMarker() {
   const auto settled = [](const Followed& followed) {
     return followed.table.local() || followed.table.joined();
   };
-  if (restored_ && std::ranges::all_of(followed_, settled))
-    restored_ = !deps_.env.files().Remove(deps_.restored_marker).ok();
+  if (!restored_ || !std::ranges::all_of(followed_, settled)) return;
+  restored_ = false;
+  Spawn(deps_.worker, lifetime_.token(), SaveTablesAndRemoveMarker(deps_),
+        lifetime_.GuardOn(deps_.worker, [this](const Result<Done>& removed) { restored_ = !removed.ok(); }));
 }
 
 void ClusterTables::SetLeader(const Endpoint& leader) {

@@ -57,7 +57,7 @@ class ControllerProcess final : public Controller {
                                  *io_)),
         records_(env.log()),
         supervisor_({env, *rpc_, options_, records_, consensus_}),
-        tables_({env, host_.access.cluster_key, table_records_, consensus_,
+        tables_({env, host_.access.cluster_key, table_records_, records_, consensus_,
                  std::bind_front(&Supervisor::MasterLacksTable, &supervisor_)}),
         consensus_({env, *executor_, *rpc_, options.group, options.self_id, peers,
                     DirectoryOf(options, host_), table_records_, [this] { Work(); }}) {

@@ -36,9 +36,12 @@ bool IsNewSlave(const proto::PollTableRequestHeader& poll) {
   return !poll.broker_name.empty() && !poll.master && !poll.joined;
 }
 
-// Whether the copy is from before its replica group began to share the table.
+// Whether the copy is from before its replica group began to share the table. A group that has left the
+// controllers again has higher numbers, and its changes may be newer.
 bool IsOutdatedBackup(const proto::PollTableRequestHeader& poll, const TableRecord& record) {
-  return poll.restored && !poll.joined && record.contents.history.groups.contains(poll.broker_name);
+  const proto::RevisionHistory& shared = record.contents.history;
+  return poll.restored && !poll.joined && poll.revision.number <= 1 && shared.head.number > 0 &&
+         shared.groups.contains(poll.broker_name);
 }
 
 const std::string& HolderOf(const proto::PollTableRequestHeader& poll) {
@@ -251,7 +254,7 @@ void TableAuthority::ProposeNext() {
   if (consensus.ready() && needs_barrier) ProposeEncoded(GroupRecords::Command({}), {});
 }
 
-// A slave does not count, because it may have been offline for long.
+// Only a master that was elected after the reset counts. Any other replica may have been offline for long.
 std::vector<std::string> TableAuthority::AwaitedGroups(const Id& id) {
   if (id.table != proto::kUsersTable || deps_.records.Find(id) != nullptr) return {};
   const Followers& followers = followers_[id];
@@ -261,6 +264,8 @@ std::vector<std::string> TableAuthority::AwaitedGroups(const Id& id) {
       absent.insert(follower.offer->history.groups.begin(), follower.offer->history.groups.end());
   }
   for (const auto& [connection, follower] : followers) {
+    const GroupRecord* group = deps_.groups.Find(follower.poll.broker_name);
+    if (group == nullptr || group->master == kNoBroker) continue;
     if (follower.poll.master && (follower.offer || follower.poll.revision.number == 0))
       absent.erase(follower.poll.broker_name);
   }
@@ -438,6 +443,13 @@ Result<std::vector<HeldTable>> TableAuthority::VariantsOf(const Id& id) {
   if (!own.ok()) return own.status();
   variants.push_back({*std::move(own), {"controllers"}});
   for (const auto& [connection, follower] : followers_[id]) {
+    const auto supersedes = [&own_revision = follower.poll.revision](const auto& other) {
+      const auto& offer = other.second.offer;
+      return offer && offer->history.head.number > own_revision.number &&
+             offer->history.Includes(own_revision);
+    };
+    // A lagging replica's copy must not pass for that of its group.
+    if (follower.offer && std::ranges::any_of(followers_[id], supersedes)) continue;
     auto variant = std::ranges::find(variants, follower.poll.revision,
                                      [](const HeldTable& held) { return held.contents.history.head; });
     if (variant == variants.end() && follower.offer)

@@ -33,6 +33,7 @@ class TableAuthority final {
     Env& env;
     const std::optional<net::ClusterKey>& key;
     const TableRecords& records;
+    const GroupRecords& groups;
     Consensus& consensus;
     // Whether the replica group's master cannot follow the table.
     std::function<bool(const std::string& broker_name, std::string_view table)> master_lacks_table;

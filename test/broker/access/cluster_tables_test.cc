@@ -61,10 +61,22 @@ class ClusterTablesTest : public ControllerModeTest {
   static std::string RestoredMarkerOf(Broker& node) {
     return store::PathOf(node.options().store_path_root_dir, store::StoreFile::kRestored);
   }
+  void ForgetGroup(const std::string& group) {
+    RunSeconds(5);
+    ASSERT_EQ(CallForCode(at_controller_, Code::kCleanBrokerData,
+                          proto::CleanControllerBrokerDataRequestHeader{"sim", group}),
+              0);
+  }
   void ResetController() {
     RestoreDisk(controller_, sim::SimDisk(0));
     controller_.Start();
     RunSeconds(6);
+  }
+  void Elect(const std::string& group, BrokerId id = 1) {
+    EXPECT_EQ(CallForCode(at_controller_, Code::kControllerElectMaster,
+                          proto::ElectMasterRequestHeader{"sim", group, id, true}),
+              0);
+    RunSeconds(3);
   }
 
   proto::Command Try(Broker& at, const proto::Command& request) {
@@ -269,6 +281,7 @@ TEST_F(ClusterTablesTest, RestartedController_RestoresTheTablesFromItsSnapshot) 
 
 TEST_F(ClusterTablesTest, ResetControllers_AdoptTheNewestCopy) {
   Broker& master = Master();
+  const BrokerId master_id = *GroupState().master_broker_id;
   Broker& outdated = AddGroup("b1");
   Change(master, PutUser("alice"));
   CutOff(outdated);
@@ -277,6 +290,8 @@ TEST_F(ClusterTablesTest, ResetControllers_AdoptTheNewestCopy) {
   Kill(controller_);
   world_.network.RemoveAllFaults();
   ResetController();
+  Elect("b0", master_id);
+  Elect("b1");
   AddGroup("b2");
   EXPECT_EQ(Everywhere(), "admin bob T");
 }
@@ -321,6 +336,7 @@ TEST_F(ClusterTablesTest, ResetWhileAGroupIsDown_NeedsAChoice_AndLaterChangesAre
 TEST_F(ClusterTablesTest, ResetWhileTheNewestCopyIsUnreachable_WaitsForIt) {
   Broker& master = Master();
   Change(master, PutUser("alice"));
+  const BrokerId master_id = *GroupState().master_broker_id;
   Broker& newest = AddGroup("b1");
   for (size_t i = 0; i < 3; ++i) CutOff(*brokers_[i]);
   Change(newest, DeleteUser("alice"));
@@ -329,11 +345,17 @@ TEST_F(ClusterTablesTest, ResetWhileTheNewestCopyIsUnreachable_WaitsForIt) {
   world_.network.RemoveAllFaults();
   CutOff(newest);
   ResetController();
+  Elect("b0", master_id);
   ASSERT_EQ(Contents(master), "admin alice");
   EXPECT_EQ(LogIn(AddGroup("b2"), "alice"), proto::ResponseCode::kServiceNotAvailable);
   EXPECT_NE(Try(master, PutUser("bob")).remark.find("b1"), std::string::npos);
   world_.network.RemoveAllFaults();
   RunSeconds(10);
+  EXPECT_EQ(Contents(master), "admin alice");  // The master of b1 might have been deposed.
+  const proto::TableVariants shown = Variants();
+  ASSERT_EQ(shown.variants.size(), 2u);
+  EXPECT_EQ(shown.variants[1].holders, std::vector<std::string>{"b1"});
+  Elect("b1");
   EXPECT_EQ(Everywhere(), "admin");
 }
 
@@ -343,15 +365,23 @@ TEST_F(ClusterTablesTest, BackupFromBeforeTheConversion_DoesNotBringBackAUser) {
   for (const proto::Command& change : {DeleteUser("alice"), PutQuota("U")}) Change(other, change);
   ConvertToControllers(other);
   RestoreBackup(other);
-  RunSeconds(5);
-  ASSERT_EQ(
-      CallForCode(at_controller_, Code::kCleanBrokerData,
-                  proto::CleanControllerBrokerDataRequestHeader{.cluster_name = "sim", .broker_name = "b1"}),
-      0);
+  ForgetGroup("b1");
   other.Start();
   RunSeconds(6);
   EXPECT_EQ(Everywhere(), "admin T U");
   EXPECT_EQ(std::ranges::count(other.host().disk.Files(), RestoredMarkerOf(other)), 0);
+}
+
+TEST_F(ClusterTablesTest, BackupRestoredIntoAnUnusedCluster_KeepsItsUsers) {
+  Broker& original = AddStaticGroup("b1", {PutUser("alice")});
+  backup_.CloneFrom(original.host().disk);
+  Kill(original);
+  Broker& fresh = AddGroup("b1");
+  RestoreBackup(fresh);
+  ForgetGroup("b1");
+  fresh.Start();
+  RunSeconds(6);
+  EXPECT_EQ(Everywhere(), "admin alice");
 }
 
 TEST_F(ClusterTablesTest, Takeover_RestoredGroupThatNeverSharedTheUsers_KeepsItsOwn) {
