@@ -168,6 +168,14 @@ bool LeftControllerMode(const ClusterSnapshot& snapshot, const std::string& name
 }
 
 void ExamineControllers(const ClusterSnapshot& snapshot, std::vector<Finding>& findings) {
+  for (const auto& [address, config] : snapshot.controller_configs) {
+    const auto unclean = config.find("enableElectUncleanMaster");
+    if (unclean == config.end() || unclean->second != "true") continue;
+    findings.push_back(
+        {Severity::kWarning, StrCat("controller ", address),
+         "allows unclean elections, which can lose acknowledged messages",
+         StrCat("mqadmin updateControllerConfig -a ", address, " -k ", unclean->first, " -v false")});
+  }
   for (const QuorumSnapshot& quorum : snapshot.quorums) {
     ExamineQuorum(quorum, findings);
     for (const BrokerSnapshot& broker : snapshot.brokers) ExamineControllerAddr(broker, quorum, findings);

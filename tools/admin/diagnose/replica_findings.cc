@@ -178,6 +178,14 @@ void ExamineSettings(const BrokerSnapshot& master, const BrokerSnapshot& slave, 
                 " on the master: ", consequence),
          StrCat("set the same ", key, " in both configuration files and restart the brokers")});
   }
+  constexpr char kMinimum[] = "minInSyncReplicas";
+  if (const int64_t masters = InSyncReplicasMin(master);
+      HasController(master) && NumberOf(slave, kMinimum, masters) != masters) {
+    findings.push_back({Severity::kWarning, LocationOf(slave),
+                        StrCat(kMinimum, " is ", InSyncReplicasMin(slave), " here and ", masters,
+                               " on the master: the durability depends on which is elected"),
+                        "if it was lowered in an emergency, restore it with mqadmin updateBrokerConfig"});
+  }
   constexpr char kFlush[] = "flushDiskType";
   if (ConfigOf(master, kFlush) == "SYNC_FLUSH" && ConfigOf(slave, kFlush) == "ASYNC_FLUSH") {
     findings.push_back(

@@ -152,6 +152,15 @@ TEST(ControllerFindings, NoMaster_IsReportedOnceWithReason) {
   EXPECT_EQ(ControllerFindingsText(snapshot), "E a: no working master: no in-sync replica is alive\n");
 }
 
+TEST(ControllerFindings, EmergencySettingsThatRemain_AreReported) {
+  ClusterSnapshot snapshot = ElectedCluster();
+  snapshot.controller_configs["c:1"]["enableElectUncleanMaster"] = "true";
+  snapshot.brokers[1].config["minInSyncReplicas"] = "2";
+  const std::string text = ControllerFindingsText(snapshot);
+  EXPECT_NE(text.find("W controller c:1: allows unclean elections"), std::string::npos) << text;
+  EXPECT_NE(text.find("minInSyncReplicas is 2 here and 1 on the master"), std::string::npos) << text;
+}
+
 TEST(ControllerFindings, LostSlave_IsAnErrorOnlyBelowMinInSyncReplicas) {
   ClusterSnapshot snapshot = ElectedCluster();
   LoseSlave(snapshot);
