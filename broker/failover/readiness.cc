@@ -117,13 +117,16 @@ void Readiness::ReviewReplication(MonoTime now) {
   // reach. NameServers list a dead master for much longer.
   if (elected_ != nullptr && !address.empty() && !master_.denies_role)
     master_seen_at_ = std::max(master_seen_at_, elected_->leader_seen_at());
+  const Duration detection =
+      elected_ == nullptr ? Millis(0) : context_.deps.options.Get()->controller_heartbeat_timeout;
+  const Duration grace = std::max(kOutOfSyncGrace, 2 * detection);
   const std::string_view reason = WhyNotInSync();
   if (reason.empty() || now - master_seen_at_ > kMasterGoneAfter) out_of_sync_reason_ = {};
   if (reason.empty() || now - master_seen_at_ > kMasterSightingValidity) {
     master_.behind_since.reset();
   } else if (!master_.behind_since) {
     master_.behind_since = now;
-  } else if (now - *master_.behind_since >= kOutOfSyncGrace) {
+  } else if (now - *master_.behind_since >= grace) {
     out_of_sync_reason_ = reason;
   }
   QueryMasterStatus();

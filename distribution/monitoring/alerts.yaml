@@ -34,7 +34,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Sends to {{ $labels.node_id }} are failing: {{ $value | printf \"%.2f\" }} per second."
+          summary: "Sends at {{ $labels.node_id }} are failing: {{ $value | printf \"%.2f\" }} per second."
           runbook: docs/operating/alerts.md#orbitmqsendsfailing
 
       # Only masters report these. The range bridges an election, and max() ignores a deposed master.
