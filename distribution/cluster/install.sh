@@ -26,12 +26,27 @@ put() {
   echo "installed $2/$1"
 }
 
+# certificates FILE: prints each certificate on one line.
+certificates() {
+  awk '/^-----BEGIN/ { text = "" } { text = text $0 } /^-----END/ { print text }' "$1"
+}
+
 [ "$(id -u)" = 0 ] || fail "run this script as root"
 getent group orbitmq >/dev/null || fail "the account orbitmq is missing; install the package orbitmq-server"
 # The stored users are encrypted with the installed key. A rotation keeps it in the file.
 if [ -s /etc/orbitmq/cluster.key ] && ! head -n 1 /etc/orbitmq/cluster.key | grep -qFf - cluster.key; then
   fail "this host has another cluster key; use the current directory of its cluster, or delete" \
     "/etc/orbitmq/cluster.key and the servers' data to start again"
+fi
+# An outdated directory would bring back secrets that a rotation has retired.
+if [ -s /etc/orbitmq/cluster.key ] &&
+  head -n 1 cluster.key | sed 's/^/retired /' | grep -qxFf - /etc/orbitmq/cluster.key; then
+  fail "this host has retired the cluster key of these files; use the current directory of its cluster"
+fi
+if [ -s /etc/orbitmq/ca.pem ] &&
+  ! certificates ca.pem | grep -qxF -e "$(certificates /etc/orbitmq/ca.pem)"; then
+  fail "this host trusts another CA; use the current directory of its cluster, or delete" \
+    "/etc/orbitmq/ca.pem if the host has missed a rotation"
 fi
 
 put ca.pem /etc/orbitmq 644
@@ -54,6 +69,6 @@ done
 systemctl daemon-reload
 if [ $# -gt 0 ]; then
   echo "starting $*"
-  systemctl -q enable "$@"
   systemctl start "$@"
+  systemctl -q enable "$@" # Last, so that a repeated run finishes an interrupted one.
 fi

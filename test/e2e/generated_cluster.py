@@ -144,6 +144,13 @@ def mistakes_change_nothing(sandbox):
     admin.expect_rejection("already has 2", "--groups", 1)
     admin.expect_rejection("not in range", "--groups", 27)
     admin.expect_rejection("option --prometheus", "--prometheus", "monitor")
+    for name in ("all-brokers.conf", "server.conf"):
+        moved = (admin.files / name).rename(admin.home / name)
+        admin.expect_rejection(f"{name} is missing", code=1)
+        moved.rename(admin.files / name)
+    admin.edit("server.conf", "/ca.pem", "/clients.pem")
+    admin.expect_rejection("deploy.sh does not copy")
+    admin.edit("server.conf", "/clients.pem", "/ca.pem")
     admin.edit("all-brokers.conf", "minInSyncReplicas", "listenPort")
     admin.expect_rejection("sets listenPort itself")
     admin.edit("layout.conf", "broker-b=", "broker-b=x,")

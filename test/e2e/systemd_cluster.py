@@ -186,7 +186,13 @@ def certificates_and_keys_are_replaced_without_a_restart(cluster):
     for port in PORTS.values():
         until(lambda: ssl.get_server_certificate((host, port)) == certificate.read_text(),
               what=f"port {port} has the new certificate", interval=0.5)
+    cluster.run("cp", "-a", "cluster", "outdated")
     cluster.rotate_secrets(cluster.deploy)
+    key = cluster.home / f"outdated/hosts/{host}/cluster.key"
+    current = (cluster.files / "cluster.key").read_text()
+    for text, error in ((f"{key.read_text()}accept {current}", "has retired"), (current, "another CA")):
+        key.write_text(text)
+        assert error in cluster.run("sh", "outdated/deploy.sh", host, code=1)
     cluster.expect_service()
     assert cluster.process_ids() == before
 

@@ -171,6 +171,7 @@ Status SaveContext(Session& session, const SecurityDirectory& directory, NewCont
 Status ProvideSharedSecrets(Session& session, SecurityDirectory& directory) {
   // The CA's key is not listed, because it may be kept elsewhere until a certificate is due for renewal.
   constexpr std::pair<std::string_view, std::string_view> kDependents[] = {
+      {"server.conf", "deploy.sh"},
       {"cluster.key", "server.conf"},
       {"admin.credentials", "server.conf"},
       {"ca.pem", "admin.pem"},

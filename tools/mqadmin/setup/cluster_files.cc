@@ -26,6 +26,7 @@ constexpr int kPortsPerGroup = 10;
 
 constexpr char kBrokerOptionsFile[] = "all-brokers.conf";
 constexpr char kNameServerOptionsFile[] = "all-namesrvs.conf";
+constexpr std::string_view kInstalledSecrets[] = {"ca.pem", "cluster.key", "server.key", "server.pem"};
 
 using Settings = std::map<std::string, std::string>;
 
@@ -107,6 +108,9 @@ Result<std::string> ConfigurationOf(const SecurityDirectory& directory, const Cl
                             "; edit those. Contains passwords.\n");
   for (const auto& [key, value] : settings) {
     const bool is_installed = value.starts_with(origin + "/");
+    if (is_installed && std::ranges::count(kInstalledSecrets, FileNameOf(value)) == 0)
+      return UsageError(StrCat(key, ": deploy.sh does not copy ", value,
+                               "; copy it to the hosts yourself, and give its path there"));
     text += RenderSetting(key, is_installed ? StrCat("/etc/orbitmq/", FileNameOf(value)) : value);
   }
   return text;
@@ -182,6 +186,8 @@ Status ProvideClusterFiles(Session& session, SecurityDirectory& directory, const
   Status status = CheckNothingIsObsolete(directory, layout);
   if (status.ok()) status = directory.Update(kLayoutFile, layout.Render());
   for (const char* name : {kBrokerOptionsFile, kNameServerOptionsFile}) {
+    // The defaults could shorten the retention time.
+    if (status.ok()) status = directory.CheckNotLost(name, "deploy.sh");
     if (status.ok() && !directory.Exists(name)) status = directory.Add(name, AssetText(name));
   }
   for (const std::string& host : layout.hosts) {
