@@ -96,13 +96,16 @@ void AddLagGrowth(Cluster& cluster, const std::vector<Endpoint>& brokers, const 
   }
   const auto histories = cluster.admin().CallEach(&net::ConsoleStub::GetHistory, requests);
   for (size_t i = 0; i < histories.size(); ++i) {
+    GroupSnapshot& snapshot = *snapshots.at(requests[i].second.group);
+    snapshot.lag_growth_unknown |= !histories[i].ok();
     if (!histories[i].ok()) continue;
     std::optional<int64_t> earlier, latest;
     for (const proto::HistorySample& sample : histories[i]->samples) {
       if (sample.age_ms >= kEarlierMsMin) earlier = std::max(earlier, sample.lag);
       latest = sample.lag;
     }
-    if (earlier && latest) snapshots.at(requests[i].second.group)->lag_growth += *latest - *earlier;
+    if (earlier && latest) snapshot.lag_growth += *latest - *earlier;
+    snapshot.lag_growth_unknown |= !latest;
   }
 }
 

@@ -58,6 +58,7 @@ struct GroupSnapshot {
   int64_t dead_letters = 0;
   // The lag minus its highest value of 20 to 60 s ago, on the brokers that know both.
   int64_t lag_growth = 0;
+  bool lag_growth_unknown = false;  // It matters, but a broker has no history of the group.
   // Failed messages that the brokers hold until their retry is due. Not included in the lag.
   int64_t scheduled_retries = 0;
   // Filtered subscriptions, such as "Orders: paid || shipped". The lag includes non-matching messages until a

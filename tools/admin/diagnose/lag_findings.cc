@@ -107,15 +107,16 @@ FindingList FindLaggingGroups(Cluster& cluster, const ClusterSnapshot& snapshot)
     if (!groups[i]) continue;
     GroupSnapshot& group = groups[i]->snapshot;
     const bool behind = LagIsGrowing(group) || LagAgeMs(group) > kSlowMs;
-    if (behind || group.unknown.empty()) --unchecked_count;
+    if (behind || (group.unknown.empty() && !group.lag_growth_unknown)) --unchecked_count;
     if (!behind) continue;
     group.disabled_brokers = DisabledBrokers(quiet, names[i]);
     findings.push_back(LagFinding(names[i], group));
   }
   if (unchecked_count > 0) {
-    cluster.observer().ReportIncomplete(StrCat(
-        "the lag of ", Pluralize(unchecked_count, "consumer group"), " is not checked; the check covers the ",
-        kExaminedGroupsMax, " largest lags, and needs all masters and Get on each group and its topics"));
+    cluster.observer().ReportIncomplete(
+        StrCat("the lag of ", Pluralize(unchecked_count, "consumer group"),
+               " is not checked; the check covers the ", kExaminedGroupsMax,
+               " largest lags, and needs the history of all masters, and Get on each group and its topics"));
   }
   return findings;
 }

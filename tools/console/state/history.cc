@@ -66,8 +66,11 @@ void History::SampleBrokers(Cluster& cluster, int64_t now_ms) {
   std::optional<double> in, out, latency;
   std::string denial;
   bool extensions = false;
+  const auto view = cluster.View();
+  bool partial = !view.ok() || !LostBrokers(*view).empty();
   for (const BrokerRuntime& broker : brokers.ok() ? *brokers : std::vector<BrokerRuntime>()) {
     if (broker.status.code() == StatusCode::kPermissionDenied) denial = broker.status.text();
+    partial |= broker.id == 0 && !broker.stats;
     if (!broker.stats) continue;
     extensions = extensions || broker.stats->contains("haRole");
     out = out.value_or(0) + broker.FirstTps("getTransferredTps");
@@ -88,7 +91,8 @@ void History::SampleBrokers(Cluster& cluster, int64_t now_ms) {
                                            .in_per_second = in,
                                            .out_per_second = out,
                                            .store_latency_ms = latency,
-                                           .lag = out ? total_lag_ : std::nullopt})});
+                                           .lag = out ? total_lag_ : std::nullopt,
+                                           .partial = partial})});
 }
 
 void History::SampleTotalLag(Cluster& cluster, int64_t now_ms) {

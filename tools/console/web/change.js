@@ -4,7 +4,7 @@ import {ApiError, request, session} from './api.js';
 import {h, patch, replace} from './dom.js';
 import * as format from './format.js';
 import {form} from './forms.js';
-import {ifPermitted} from './permissions.js';
+import {ifPermitted, isPermitted} from './permissions.js';
 import {pageSignal, query, updateQuery} from './router.js';
 import {codeBlock, copyButton, errorNotice, loading, notice, toast, warningList} from './widgets.js';
 
@@ -203,7 +203,7 @@ export function changeButton(text, change, {style, disabled, label} = {}) {
   const unavailable = change.extension && !session.extensions;
   if (query().change === text && !label && !disabled && !unavailable) {
     updateQuery({change: undefined});
-    queueMicrotask(() => new ChangeDialog(change));
+    isPermitted(change.needs).then((permitted) => permitted && new ChangeDialog(change));
   }
   return ifPermitted(
     change.needs,

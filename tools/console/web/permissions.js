@@ -16,11 +16,22 @@ function apply(element, {actions}) {
 
 async function ask(key, scope, answer) {
   answer.page = pageSignal();
-  const response = await request('GET', '/permissions', scope).catch(() => answer);
+  const response = await request('GET', '/permissions', scope).catch(() => {
+    answer.page = undefined; // The next refresh asks again.
+    return {actions: answer.actions === undefined ? [] : answer.actions};
+  });
   answer.actions = response.actions ?? null;
   for (const element of document.querySelectorAll('[data-needs]')) {
     if (element.dataset.scope === key) apply(element, answer);
   }
+}
+
+/** Resolves to whether the user may take the action, and is still on the same page. */
+export async function isPermitted([action, scope = {}]) {
+  if (!session.user || !action) return true;
+  const page = pageSignal();
+  const {actions} = await request('GET', '/permissions', scope).catch(() => ({actions: []}));
+  return page === pageSignal() && (actions?.includes(action) ?? true);
 }
 
 /**

@@ -159,6 +159,9 @@ std::vector<std::optional<GroupTotals>> SumUpGroups(Cluster& cluster,
     for (size_t i = 0; i < offsets.size(); ++i) {
       const size_t owner = i / brokers.size();
       if (!offsets[i].ok()) fail(owner, offsets[i].status());
+      // A broker answers with an error if no member is online, but a timeout does not mean that.
+      if (offsets[i].ok() && AdminConnection::Unreachable(members[i].status()))
+        fail(owner, members[i].status());
       std::optional<GroupTotals>& sum = totals[owner];
       if (!sum) continue;
       for (const auto& [queue, progress] : offsets[i]->offset_table) {
