@@ -364,6 +364,11 @@ class VanishingCluster {
                        address(), R"("}}},"clusterAddrTable":{"c":["b"]}})"));
       request.Reply(std::move(response));
     });
+    server_->Handle({proto::RequestCode::kGetRouteinfoByTopic}, nullptr, [](net::ServerRequest request) {
+      net::Response response;
+      response.code = proto::ResponseCode::kTopicNotExist;
+      request.Reply(std::move(response));
+    });
     server_->Handle({proto::RequestCode::kUpdateAndCreateTopic}, nullptr,
                     [](net::ServerRequest request) { request.Reply({}); });
     const Status started = server_->Start();
