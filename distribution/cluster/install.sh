@@ -26,6 +26,12 @@ put() {
   echo "installed $2/$1"
 }
 
+# started_before UNIT FILE
+started_before() {
+  started=$(TZ=UTC systemctl show --value -p ExecMainStartTimestamp "$1")
+  [ "$(date -d "$started" +%s)" -lt "$(date -r "$2" +%s)" ]
+}
+
 # certificates FILE: prints each certificate on one line.
 certificates() {
   awk '/^-----BEGIN/ { text = "" } { text = text $0 } /^-----END/ { print text }' "$1"
@@ -48,6 +54,13 @@ if [ -s /etc/orbitmq/ca.pem ] &&
   fail "this host trusts another CA; use the current directory of its cluster, or delete" \
     "/etc/orbitmq/ca.pem if the host has missed a rotation"
 fi
+# With an invalid file on every host, no server could restart.
+for file in *.conf; do
+  program=mqbroker
+  [ "$file" != namesrv.conf ] || program=mqnamesrv
+  "$program" --strict -p -c "$file" >/dev/null ||
+    fail "nothing was installed; correct the option, and run mqadmin initCluster again"
+done
 
 put ca.pem /etc/orbitmq 644
 for file in cluster.key server.key server.pem; do put "$file" /etc/orbitmq 640; done
@@ -57,7 +70,7 @@ for file in *.conf; do
   [ "$file" != namesrv.conf ] || unit=orbitmq-namesrv
   put "$unit.service.d/cluster.conf" /etc/systemd/system 644
   put "$file" /etc/orbitmq 640
-  if "$changed" && systemctl -q is-active "$unit"; then
+  if systemctl -q is-active "$unit" && { "$changed" || started_before "$unit" "/etc/orbitmq/$file"; }; then
     echo "$unit needs a restart to use its new configuration"
   fi
   if ! systemctl -q is-enabled "$unit"; then

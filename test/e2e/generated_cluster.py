@@ -151,6 +151,8 @@ def mistakes_change_nothing(sandbox):
     admin.edit("server.conf", "/ca.pem", "/clients.pem")
     admin.expect_rejection("deploy.sh does not copy")
     admin.edit("server.conf", "/clients.pem", "/ca.pem")
+    admin.edit("all-brokers.conf", "minInSyncReplicas=2", "minInSyncReplicas=3")
+    admin.expect_rejection("less than the number of replicas")
     admin.edit("all-brokers.conf", "minInSyncReplicas", "listenPort")
     admin.expect_rejection("sets listenPort itself")
     admin.edit("layout.conf", "broker-b=", "broker-b=x,")

@@ -99,6 +99,11 @@ Result<std::string> ConfigurationOf(const SecurityDirectory& directory, const Cl
       if (placed.contains(entry.key))
         return UsageError(
             StrCat(entry.origin, ": initCluster sets ", entry.key, " itself; remove this line"));
+      if (!is_namesrv && entry.key == "minInSyncReplicas" &&
+          ParseInt<int64_t>(entry.value) >= std::ssize(layout.groups.at(server.name)))
+        return UsageError(StrCat(entry.origin,
+                                 ": minInSyncReplicas must be less than the number of replicas of ",
+                                 server.name, ", or every restart stops all sends"));
       settings[entry.key] = entry.value;
     }
   }
