@@ -190,7 +190,7 @@ def certificates_and_keys_are_replaced_without_a_restart(cluster):
     cluster.rotate_secrets(cluster.deploy)
     key = cluster.home / f"outdated/hosts/{host}/cluster.key"
     current = (cluster.files / "cluster.key").read_text()
-    for text, error in ((f"{key.read_text()}accept {current}", "has retired"), (current, "another CA")):
+    for text, error in ((f"{key.read_text()}\naccept {current}", "has retired"), (current, "another CA")):
         key.write_text(text)
         assert error in cluster.run("sh", "outdated/deploy.sh", host, code=1)
     cluster.expect_service()

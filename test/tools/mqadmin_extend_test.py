@@ -158,7 +158,7 @@ def bad_or_incomplete_input_changes_nothing(fixture):
     rejects("broker-c", "listed,%RETRY%push", "creates its own")
     rejects("broker-c", "listed,", "separated by commas")
     rejects("broker-x", "listed", "has no replica group")
-    fixture.processes["broker-b"].send_signal(signal.SIGSTOP)
+    fixture.processes["broker-b"].signal(signal.SIGSTOP)
     stalled = fixture.call("updateTopic", "-b", fixture.addresses["broker-c"], "-t", "listed")
     fixture.processes["broker-b"].kill()
     assert stalled.returncode != 0 and "might skip messages" in stalled.stderr, stalled
