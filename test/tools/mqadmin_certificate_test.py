@@ -87,7 +87,8 @@ def metrics_admit_only_listed_addresses_but_probes_are_open(fixture):
 
     assert get("/metrics", "127.0.0.2")[0] == 200
     for path in ("/metrics", "/healthz/../metrics", "/"):
-        assert get(path, "127.0.0.3") == (403, b"Forbidden\n"), path
+        status, body = get(path, "127.0.0.3")
+        assert status == 403 and body.startswith(b"Forbidden: add 127.0.0.3 "), path
     for path in ("/healthz", "/readyz"):
         assert get(path, "127.0.0.3") == (200, b"ok\n"), path
 
