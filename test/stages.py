@@ -57,7 +57,8 @@ SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
     "extended": ("console", "shells", "install", "bare", "interop", "dropin", "bench-smoke", "asan", "fuzz",
                  "races"),
-    "nightly": ("golden", "mixed-groups", "platforms", "clang", "asan-unit", "asan-sim", "injected", "tsan"),
+    "nightly": ("golden", "mixed-groups", "sample-faults", "platforms", "clang", "asan-unit", "asan-sim",
+                "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "election", "services", "pop", "long-fuzz", "clang-tests", "bare-core",
                 "systemd", "kubernetes"),
@@ -71,7 +72,7 @@ PRODUCT_DIRECTORIES = ("bench/", "broker/", "client/", "common/", "example/", "n
                        "store/", "tools/")
 
 # Stages that leave the CPUs mostly idle, because they wait for servers, JVMs and timers.
-IDLE_STAGES = ("e2e", "console", "interop", "dropin", "golden", "mixed-groups")
+IDLE_STAGES = ("e2e", "console", "interop", "dropin", "golden", "mixed-groups", "sample-faults")
 
 
 def build(preset, *targets):
@@ -103,7 +104,8 @@ def stages():
                          ("shells", 1, 5), ("install", 1, 15), ("bare", 1, 35), ("interop", 1, 30),
                          ("dropin", 1, 10), ("bench-smoke", 1, 5))
     result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"), ("races", "races", "tsan"))
-    result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30), ("platforms", 1, 55))
+    result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30), ("sample-faults", 2, 10),
+                         ("platforms", 1, 55))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
     configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
     check_syntax = [sys.executable, "cmake/clang_syntax.py", "build/dev"]

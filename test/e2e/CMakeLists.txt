@@ -18,7 +18,11 @@ orbitmq_script_test(NAME e2e_kill_loop LABEL e2e OWN_NETWORK TIMEOUT 500
 # Full clusters. Members are killed and paused through cluster.sh, or partitioned with network namespaces
 # (requires root).
 foreach(sample IN ITEMS standalone 2m-noslave 2m-2s-async 2m-2s-sync)
-  orbitmq_script_test(NAME e2e_cluster_faults_${sample} LABEL e2e OWN_NETWORK TIMEOUT 500
+  set(stage e2e)
+  if(sample MATCHES "noslave|async")  # They take minutes, and 2m-2s-sync has the same faults.
+    set(stage sample-faults)
+  endif()
+  orbitmq_script_test(NAME e2e_cluster_faults_${sample} LABEL ${stage} OWN_NETWORK TIMEOUT 500
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/cluster_faults.py"
       "${PROJECT_SOURCE_DIR}/distribution/bin/cluster.sh" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
       $<TARGET_FILE:e2e_client> ${sample}
