@@ -46,7 +46,9 @@ def console(build, namesrv):
         def get(path):
             began = time.monotonic()
             with urllib.request.urlopen(f"{url}/api/v1{path}", timeout=120) as response:
-                if warnings := json.load(response)["warnings"]:
+                warnings = json.load(response)["warnings"]
+                # Every group lags here, and the overview says that it examines only the largest lags.
+                if any("largest lags" not in warning for warning in warnings):
                     raise RuntimeError(f"{path}: {warnings}")
             return (time.monotonic() - began) * 1000
 
