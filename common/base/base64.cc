@@ -14,17 +14,16 @@ constexpr std::string_view kUrlDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklm
 }  // namespace
 
 std::string Base64(std::string_view bytes) {
-  std::string out;
-  out.reserve((bytes.size() + 2) / 3 * 4);
-  for (size_t i = 0; i < bytes.size(); i += 3) {
+  std::string out((bytes.size() + 2) / 3 * 4, '=');
+  char* to = out.data();
+  for (size_t i = 0; i < bytes.size(); i += 3, to += 4) {
     const size_t count = std::min<size_t>(3, bytes.size() - i);
-    uint32_t group = 0;
-    for (size_t k = 0; k < 3; ++k) {
-      group = group << 8 | (k < count ? static_cast<uint8_t>(bytes[i + k]) : 0u);
-    }
-    for (size_t k = 0; k < 4; ++k) {
-      out.push_back(k <= count ? kBase64Digits[group >> (18 - 6 * k) & 63] : '=');
-    }
+    const auto byte = [&](size_t k) { return k < count ? static_cast<uint8_t>(bytes[i + k]) : 0u; };
+    const uint32_t group = byte(0) << 16 | byte(1) << 8 | byte(2);
+    to[0] = kBase64Digits[group >> 18];
+    to[1] = kBase64Digits[group >> 12 & 63];
+    if (count > 1) to[2] = kBase64Digits[group >> 6 & 63];
+    if (count > 2) to[3] = kBase64Digits[group & 63];
   }
   return out;
 }

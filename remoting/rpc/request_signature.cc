@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <openssl/crypto.h>
@@ -25,37 +27,51 @@ namespace {
 class HmacSha1 final {
  public:
   explicit HmacSha1(std::string_view key) {
-    std::array<unsigned char, SHA_CBLOCK> block{};
-    if (key.size() > block.size()) {
-      SHA1_Init(&inner_);
-      Update(key);
-      SHA1_Final(block.data(), &inner_);
+    if (key.size() > key_.size()) {
+      SHA1_Init(&context_);
+      SHA1_Update(&context_, key.data(), key.size());
+      SHA1_Final(key_.data(), &context_);
     } else {
-      std::ranges::copy(key, block.begin());
+      std::ranges::copy(key, key_.begin());
     }
-    Start(inner_, block, 0x36);
-    Start(outer_, block, 0x5c);
+    Start(0x36);
   }
 
-  void Update(std::string_view bytes) { SHA1_Update(&inner_, bytes.data(), bytes.size()); }
+  void Update(std::string_view bytes) {
+    const size_t count = bytes.copy(buffer_.data() + buffered_, buffer_.size() - buffered_);
+    buffered_ += count;
+    if (count == bytes.size()) return;
+    Flush();
+    SHA1_Update(&context_, bytes.data() + count, bytes.size() - count);
+  }
 
-  std::string Finish() {
-    std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
-    SHA1_Final(digest.data(), &inner_);
-    SHA1_Update(&outer_, digest.data(), digest.size());
-    SHA1_Final(digest.data(), &outer_);
-    return {digest.begin(), digest.end()};
+  // The result points into this object.
+  std::string_view Finish() {
+    const std::string_view inner = Digest();
+    Start(0x5c);
+    Update(inner);
+    return Digest();
   }
 
  private:
-  static void Start(SHA_CTX& context, std::array<unsigned char, SHA_CBLOCK> block, unsigned char pad) {
-    for (unsigned char& byte : block) byte ^= pad;
-    SHA1_Init(&context);
-    SHA1_Update(&context, block.data(), block.size());
+  void Start(unsigned char pad) {
+    SHA1_Init(&context_);
+    for (size_t i = 0; i < key_.size(); ++i) buffer_[i] = static_cast<char>(key_[i] ^ pad);
+    buffered_ = key_.size();
+  }
+  void Flush() { SHA1_Update(&context_, buffer_.data(), std::exchange(buffered_, 0)); }
+  std::string_view Digest() {
+    Flush();
+    SHA1_Final(digest_.data(), &context_);
+    return {reinterpret_cast<const char*>(digest_.data()), digest_.size()};
   }
 
-  SHA_CTX inner_{};
-  SHA_CTX outer_{};
+  SHA_CTX context_;
+  std::array<unsigned char, SHA_CBLOCK> key_{};
+  std::array<unsigned char, SHA_DIGEST_LENGTH> digest_{};
+  // Collects the short header values, because SHA-1 is faster on several blocks at a time.
+  std::array<char, 8 * SHA_CBLOCK> buffer_;
+  size_t buffered_ = 0;
 };
 #pragma GCC diagnostic pop
 
@@ -75,10 +91,17 @@ bool EqualInConstantTime(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
+// Most keys differ in their first byte, which saves a call to memcmp.
+constexpr auto kKeyPrecedes = [](const proto::ExtEntry& a, const proto::ExtEntry& b) {
+  if (a.first.empty() || b.first.empty() || a.first[0] == b.first[0]) return a.first < b.first;
+  return std::char_traits<char>::lt(a.first[0], b.first[0]);
+};
+
 HmacSha1 HashFields(std::string_view secret_key, std::span<const proto::ExtEntry> sorted, uint32_t omitted) {
   HmacSha1 hmac(secret_key);
   for (const auto& [key, value] : sorted) {
-    if (key != kSignatureField && (UnsignedFieldBit(key) & omitted) == 0) hmac.Update(value);
+    if (key != kSignatureField && (omitted == 0 || (UnsignedFieldBit(key) & omitted) == 0))
+      hmac.Update(value);
   }
   return hmac;
 }
@@ -92,7 +115,7 @@ void SignRequest(proto::Command& request, std::string_view access_key, std::stri
   std::vector<proto::ExtEntry> fields;
   fields.reserve(request.ext.entries().size());
   for (const auto& [key, value] : request.ext.entries()) fields.push_back({key, value});
-  std::ranges::sort(fields, {}, &proto::ExtEntry::first);
+  std::ranges::sort(fields, kKeyPrecedes);
   HmacSha1 hmac = HashFields(secret_key, fields, 0);
   for (const Bytes& piece : request.body) hmac.Update(piece.view());
   request.ext.Set(kSignatureField, Base64(hmac.Finish()));
@@ -107,8 +130,8 @@ bool IsHexSignatureOf(std::string_view text, std::string_view secret_key, std::s
 bool HasValidSignature(const proto::CommandView& request, std::string_view secret_key) {
   const std::string_view claimed = request.Ext(kSignatureField).value_or("");
   std::vector<proto::ExtEntry> fields(request.ext.begin(), request.ext.end());
-  std::ranges::sort(fields, {}, &proto::ExtEntry::first);
-  if (std::ranges::adjacent_find(fields, {}, &proto::ExtEntry::first) != fields.end()) return false;
+  std::ranges::sort(fields, kKeyPrecedes);
+  if (std::ranges::adjacent_find(fields, std::not_fn(kKeyPrecedes)) != fields.end()) return false;
 
   const auto matches = [&](uint32_t omitted) {
     HmacSha1 hmac = HashFields(secret_key, fields, omitted);

@@ -38,6 +38,23 @@ TEST(RequestSignatureTest, HashesOnlySecretsLongerThanABlock) {
   EXPECT_EQ(*SignedRequest(std::string(65, 'k')).ext.Find("Signature"), "A0Ya9pF55DbRv4xlTrP1UjOtZvs=");
 }
 
+// Each signature is the next secret, so the last one, which comes from Python's hmac module, covers all.
+TEST(RequestSignatureTest, FieldsAndBodiesOfAnyLength_AreHashedInKeyOrder) {
+  std::string secret = "secret";
+  for (size_t length = 0; length < 600; ++length) {
+    proto::Command request;
+    request.ext.Set("\xC3\xA9", "2");
+    request.ext.Set("ab", "1");
+    request.ext.Set("a", std::string(length, 'v'));
+    request.ext.Set("", "0");
+    request.body = {Bytes(std::string(length, 'b'))};
+    SignRequest(request, "alice", secret);
+    ASSERT_TRUE(Verifies(request, secret)) << length;
+    secret = *request.ext.Find("Signature");
+  }
+  EXPECT_EQ(secret, "fAfaWvbG98Ln0ndiqD/LDFmiCOs=");
+}
+
 TEST(RequestSignatureTest, CoversSecretFieldsAndBody) {
   proto::Command request;
   request.ext.Set("topic", "T1");
