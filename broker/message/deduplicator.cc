@@ -31,6 +31,8 @@ constexpr Duration kBatchCheckTimeMax = std::chrono::milliseconds(250);
 constexpr Duration kPollInterval = std::chrono::milliseconds(5);
 // What a queued send occupies besides its records, generously rounded up.
 constexpr int64_t kSendOverheadBytes = 2048;
+// Finding the indexed appends reads memory that other threads keep writing, so it is not done for every send.
+constexpr size_t kForgetIndexedEvery = 64;
 
 Status Busy(std::string_view why) {
   return Status(StatusCode::kBusy, StrCat("cannot check the send for duplicates (dedup.window) because ", why,
@@ -49,41 +51,6 @@ uint64_t IdHashOf(std::string_view topic, std::string_view id) {
   return hash(topic) * 31 + hash(id);
 }
 
-// The views point into the draft.
-std::vector<MessageView> MessagesOf(const RecordDraft& draft) {
-  std::vector<MessageView> messages;
-  for (std::string_view rest = draft.bytes; !rest.empty(); rest.remove_prefix(messages.back().total_bytes)) {
-    const auto message = DecodeMessage(rest, BodyCheck::kTrust);
-    ORBITMQ_CHECK(message.ok(), "a draft holds only valid records");
-    messages.push_back(*message);
-  }
-  return messages;
-}
-
-RecordDraft WithoutDuplicates(const RecordDraft& draft, const Deduplicator::Originals& originals) {
-  RecordDraft rest{.bytes = {}, .record_count = 0, .crc = draft.crc};
-  size_t at = 0;
-  auto original = originals.begin();
-  for (const MessageView& message : MessagesOf(draft)) {
-    if (!*original++) {
-      rest.bytes.append(draft.bytes, at, message.total_bytes);
-      ++rest.record_count;
-      rest.offsets_in_properties = draft.offsets_in_properties;
-    }
-    at += message.total_bytes;
-  }
-  return rest;
-}
-
-// Where an earlier attempt to send the message may be, in the order in which the message passes through.
-std::vector<std::string_view> TopicsToSearch(const MessageView& message, std::string_view destination) {
-  const SystemProperties system = ReadSystemProperties(message.properties);
-  if (system.delay_level > 0) return {names::kScheduleTopic, destination};
-  // An earlier attempt went to the timer queue even if the delivery time has passed by now.
-  if (system.timer) return {names::kWheelTimerTopic, destination};
-  return {destination};
-}
-
 // Whether `stored`, which has the id of `message`, is an earlier attempt to send it.
 bool IsEarlierAttempt(const MessageView& stored, const MessageView& message, const Deduplicator::Send& send,
                       const store::MessageStore& store) {
@@ -98,16 +65,41 @@ bool IsEarlierAttempt(const MessageView& stored, const MessageView& message, con
 
 }  // namespace
 
-void Deduplicator::Append(Send send) {
-  const int64_t bytes = std::ssize(send.append.draft.bytes) + kSendOverheadBytes;
-  QueuedSend queued{std::move(send), env_.clock().Monotonic() + kCheckTimeout, bytes};
+void Deduplicator::Append(Send&& send) {
+  const RecordDraft& draft = send.append.draft;
+  const int64_t bytes =
+      std::ssize(draft.bytes) + draft.record_count * int64_t{sizeof(Candidate)} + kSendOverheadBytes;
+  auto queued = std::make_unique<QueuedSend>(
+      QueuedSend{std::move(send), env_.clock().Monotonic() + kCheckTimeout, bytes});
   if (queued_bytes_.fetch_add(bytes, std::memory_order_relaxed) >= limits::kDedupQueueBytesMax)
-    return Reject(queued, Busy("too many sends are waiting for the check"));
+    return Reject(*queued, Busy("too many sends are waiting for the check"));
+  // The caller has the records in its cache, and all topics share the executor, so parse them here.
+  queued->window = proto::DedupWindowOf(queued->send.topic->config);
+  queued->candidates = CandidatesOf(queued->send);
   Enqueue(std::move(queued));
 }
 
-void Deduplicator::Enqueue(QueuedSend queued) {
-  const uint64_t client = queued.send.client;
+std::vector<Deduplicator::Candidate> Deduplicator::CandidatesOf(const Send& send) {
+  std::vector<Candidate> candidates(send.append.draft.record_count);
+  std::string_view rest = send.append.draft.bytes;
+  for (Candidate& candidate : candidates) {
+    const auto message = DecodeMessage(rest, BodyCheck::kTrust);
+    ORBITMQ_CHECK(message.ok(), "a draft holds only valid records");
+    candidate.record = rest.substr(0, message->total_bytes);
+    rest.remove_prefix(candidate.record.size());
+    const SystemProperties system = ReadSystemProperties(message->properties);
+    candidate.id = system.timer ? DedupIdOf(*message) : system.unique_key;
+    candidate.id_hash = IdHashOf(send.topic->config.topic_name, candidate.id);
+    candidate.is_half = message->topic == names::kTransHalfTopic;
+    // An earlier attempt went to the timer queue even if the delivery time has passed by now.
+    if (system.timer) candidate.delay_topic = names::kWheelTimerTopic;
+    if (system.delay_level > 0) candidate.delay_topic = names::kScheduleTopic;
+  }
+  return candidates;
+}
+
+void Deduplicator::Enqueue(QueuedPtr queued) {
+  const uint64_t client = queued->send.client;
   turns_.Post(client, [this, queued = std::move(queued)]() mutable { Check(std::move(queued)); });
 }
 
@@ -116,69 +108,75 @@ void Deduplicator::Reject(QueuedSend& queued, const Status& error) {
   queued.send.done(error, {});
 }
 
-void Deduplicator::Check(QueuedSend queued) {
+void Deduplicator::Check(QueuedPtr queued) {
   CHECK_ON(executor_);
   const MonoTime began = env_.clock().Monotonic();
-  if (began > queued.deadline) return Reject(queued, Busy("key index lookups are slow"));
-  ForgetIndexedAppends();
-  if (unindexed_ids_.size() >= limits::kUnindexedDedupIdsMax)
-    return Reject(queued, Busy("too many messages are waiting to be flushed, replicated or indexed"));
-  const TopicEntry& topic = *queued.send.topic;
-  const std::vector<MessageView> messages = MessagesOf(queued.send.append.draft);
+  if (began > queued->deadline) return Reject(*queued, Busy("key index lookups are slow"));
+  const std::vector<Candidate>& candidates = queued->candidates;
+  const auto full = [this] { return unindexed_ids_.size() >= limits::kUnindexedDedupIdsMax; };
+  if (full() || candidates.size() > 1 || (first_serial_ + unindexed_.size()) % kForgetIndexedEvery == 0)
+    ForgetIndexedAppends();
+  if (full())
+    return Reject(*queued, Busy("too many messages are waiting to be flushed, replicated or indexed"));
+  // The range has no end, because the original may come from a master whose clock is ahead.
+  query_.begin = env_.clock().Wall() - queued->window;
+  query_.end = WallTime::max();
   Originals originals;
-  std::vector<uint64_t> new_id_hashes;
-  for (size_t i = 0; i < messages.size(); ++i) {
+  for (size_t i = 0; i < candidates.size(); ++i) {
     if (i > 0 && env_.clock().Monotonic() - began > kBatchCheckTimeMax)
-      return Reject(queued, Busy("the batch needs too many slow lookups"));
-    const std::string_view id = DedupIdOf(messages[i]);
-    if (id.empty()) continue;
-    const uint64_t hash = IdHashOf(topic.config.topic_name, id);
-    if (const auto unindexed = unindexed_ids_.find(hash); unindexed != unindexed_ids_.end()) {
-      waiting_.emplace(unindexed->second, std::move(queued));
-      return SchedulePoll();
+      return Reject(*queued, Busy("the batch needs too many slow lookups"));
+    const Candidate& candidate = candidates[i];
+    if (candidate.id.empty()) continue;
+    if (unindexed_ids_.contains(candidate.id_hash)) {
+      ForgetIndexedAppends();
+      if (const auto unindexed = unindexed_ids_.find(candidate.id_hash); unindexed != unindexed_ids_.end()) {
+        waiting_.emplace(unindexed->second, std::move(queued));
+        return SchedulePoll();
+      }
     }
-    auto original = FindOriginal(messages[i], queued.send);
-    if (!original.ok()) return Reject(queued, Busy(StrCat("the lookup failed: ", original.status().text())));
-    if (*original) {
-      originals.resize(messages.size());
-      originals[i] = *original;
-      originals[i]->duplicate_bytes = messages[i].total_bytes;
-    } else if (messages[i].topic != names::kTransHalfTopic) {
-      new_id_hashes.push_back(hash);
-    }
+    auto original = FindOriginal(candidate, queued->send);
+    if (!original.ok()) return Reject(*queued, Busy(StrCat("the lookup failed: ", original.status().text())));
+    if (!*original) continue;
+    originals.resize(candidates.size());
+    originals[i] = *original;
+    originals[i]->duplicate_bytes = static_cast<int32_t>(candidate.record.size());
   }
-  queued_bytes_.fetch_sub(queued.charged_bytes, std::memory_order_relaxed);
-  Store(std::move(queued.send), std::move(new_id_hashes), std::move(originals));
+  queued_bytes_.fetch_sub(queued->charged_bytes, std::memory_order_relaxed);
+  Store(std::move(queued), std::move(originals));
 }
 
 // The half topic is never searched: an open half message may still be rolled back, and the transaction
 // service already commits at most one of several attempts.
-Result<std::optional<Deduplicator::Original>> Deduplicator::FindOriginal(const MessageView& message,
+Result<std::optional<Deduplicator::Original>> Deduplicator::FindOriginal(const Candidate& candidate,
                                                                          const Send& send) {
   const std::string& destination = send.topic->config.topic_name;
-  // The range has no end, because the original may come from a master whose clock is ahead.
-  store::QueryRequest query{.topic = {},
-                            .key = std::string(DedupIdOf(message)),
-                            .type = store::KeyType::kUnique,
-                            .begin = env_.clock().Wall() - proto::DedupWindowOf(send.topic->config),
-                            .end = WallTime::max()};
-  query.filter = [&](const MessageView& stored) { return IsEarlierAttempt(stored, message, send, store_); };
-  for (const std::string_view searched : TopicsToSearch(message, destination)) {
-    query.topic = searched;
-    const auto found = store_.Query(query);
+  // Most lookups find nothing, and never need the message.
+  const auto decode = [&] { return *DecodeMessage(candidate.record, BodyCheck::kTrust); };
+  const auto filter = [&](const MessageView& stored) {
+    return IsEarlierAttempt(stored, decode(), send, store_);
+  };
+  query_.key = candidate.id;
+  query_.type = store::KeyType::kUnique;
+  query_.filter = std::cref(filter);
+  // In the order in which a message passes through the topics.
+  for (const std::string_view searched : {candidate.delay_topic, std::string_view(destination)}) {
+    if (searched.empty()) continue;
+    query_.topic = searched;
+    const auto found = store_.Query(query_);
     if (!found.ok()) return found.status();
     const BytesChain& attempts = found->records.partial();
     if (attempts.empty() && !found->records.complete()) return found->records.why_incomplete();
     if (attempts.empty()) continue;
     const auto stored = DecodeMessage(attempts.front().view(), BodyCheck::kTrust);
     if (!stored.ok()) return stored.status();
+    const MessageView message = decode();
     auto original = OriginalOf(*stored, message);
     if (original.ok() && *original && stored->body != message.body && reused_id_log_.Allows(env_.clock())) {
       env_.log().Warn(
           "dropped a message that has the unique id of an earlier message but a different body; "
           "the application must not reuse an id on a topic with dedup.window",
           {{"topic", destination},
-           {"id", Printable(query.key, 64)},
+           {"id", Printable(candidate.id, 64)},
            {"producer", message.born_host.ToString()}});
     }
     return original;
@@ -208,45 +206,62 @@ Result<std::optional<Deduplicator::Original>> Deduplicator::OriginalOf(const Mes
   return describe(half->view);
 }
 
-void Deduplicator::Store(Send send, std::vector<uint64_t> id_hashes, Originals originals) {
-  // If no record is left, the empty append still waits until the originals are durable.
-  if (!originals.empty()) send.append.draft = WithoutDuplicates(send.append.draft, originals);
-  auto indexed_at = std::make_shared<std::atomic<int64_t>>(UnindexedAppend::kInFlight);
-  if (!id_hashes.empty()) {
-    for (const uint64_t hash : id_hashes) unindexed_ids_[hash] = first_serial_ + unindexed_.size();
-    unindexed_.push_back({std::move(id_hashes), store_.replication().generation(), indexed_at});
-  }
-  send.append.done = [indexed_at = std::move(indexed_at), done = std::move(send.done),
-                      originals = std::move(originals)](store::AppendResult result) mutable {
-    if (result.ok() || result.unconfirmed() != nullptr) {
-      indexed_at->store((result.ok() ? *result : result.unconfirmed()->position).log_offsets.back().value +
-                        1);
-    } else {
-      indexed_at->store(result.status().persisted() == Persisted::kNo ? 0 : UnindexedAppend::kEndUnknown);
+void Deduplicator::Store(QueuedPtr queued, Originals originals) {
+  const RecordDraft& draft = queued->send.append.draft;
+  const std::vector<Candidate> candidates = std::move(queued->candidates);
+  size_t id_count = 0;
+  RecordDraft rest{.bytes = {}, .record_count = 0, .crc = draft.crc};
+  for (size_t i = 0; i < candidates.size(); ++i) {
+    if (!originals.empty()) {
+      if (originals[i]) continue;
+      rest.bytes += candidates[i].record;
+      ++rest.record_count;
+      rest.offsets_in_properties = draft.offsets_in_properties;
     }
-    done(std::move(result), std::move(originals));
+    if (candidates[i].id.empty() || candidates[i].is_half) continue;
+    unindexed_ids_[candidates[i].id_hash] = first_serial_ + unindexed_.size();
+    unindexed_hashes_.push_back(candidates[i].id_hash);
+    ++id_count;
+  }
+  store::AppendRequest append = std::move(queued->send.append);
+  // If no record is left, the empty append still waits until the originals are durable.
+  if (!originals.empty()) append.draft = std::move(rest);
+  UnindexedAppend* unindexed = nullptr;  // Stays in the deque for as long as it is kInFlight.
+  if (id_count > 0) {
+    unindexed = &unindexed_.emplace_back();
+    unindexed->id_count = id_count;
+    unindexed->log_generation = store_.replication().generation();
+  }
+  append.done = [unindexed, queued = std::move(queued),
+                 originals = std::move(originals)](store::AppendResult result) mutable {
+    int64_t indexed_at = result.status().persisted() == Persisted::kNo ? 0 : UnindexedAppend::kEndUnknown;
+    if (result.ok() || result.unconfirmed() != nullptr)
+      indexed_at = (result.ok() ? *result : result.unconfirmed()->position).log_offsets.back().value + 1;
+    if (unindexed != nullptr) unindexed->indexed_at.store(indexed_at, std::memory_order_release);
+    queued->send.done(std::move(result), std::move(originals));
   };
-  store_.Append(std::move(send.append));
+  store_.Append(std::move(append));
 }
 
 void Deduplicator::ForgetIndexedAppends() {
   for (; !unindexed_.empty(); unindexed_.pop_front(), ++first_serial_) {
     const UnindexedAppend& oldest = unindexed_.front();
-    if (*oldest.indexed_at == UnindexedAppend::kEndUnknown) {
+    if (oldest.indexed_at == UnindexedAppend::kEndUnknown) {
       // Such failures come in bulk. Resolving them one by one would chase the growing end of the log.
-      for (const UnindexedAppend& append : unindexed_) {
-        if (*append.indexed_at == UnindexedAppend::kEndUnknown)
-          append.indexed_at->store(store_.watermarks().appended.value);
+      for (UnindexedAppend& append : unindexed_) {
+        if (append.indexed_at == UnindexedAppend::kEndUnknown)
+          append.indexed_at.store(store_.watermarks().appended.value);
       }
     }
-    const int64_t indexed_at = *oldest.indexed_at;
+    const int64_t indexed_at = oldest.indexed_at;
     if (indexed_at < 0) return;
     // Only a slave truncates its log, and it indexes all that is left before it accepts sends again.
     if (indexed_at > store_.watermarks().dispatched.value &&
         oldest.log_generation == store_.replication().generation()) {
       return;
     }
-    for (const uint64_t hash : oldest.id_hashes) unindexed_ids_.erase(hash);
+    for (size_t i = 0; i < oldest.id_count; ++i, unindexed_hashes_.pop_front())
+      unindexed_ids_.erase(unindexed_hashes_.front());
   }
 }
 
@@ -261,8 +276,8 @@ void Deduplicator::Poll() {
   const MonoTime now = env_.clock().Monotonic();
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     const auto entry = next++;
-    if (now <= entry->second.deadline) continue;
-    Reject(waiting_.extract(entry).mapped(),
+    if (now <= entry->second->deadline) continue;
+    Reject(*waiting_.extract(entry).mapped(),
            Busy("an earlier attempt is still waiting to be flushed or replicated"));
   }
   while (!waiting_.empty() && waiting_.begin()->first < first_serial_)

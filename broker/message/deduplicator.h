@@ -2,11 +2,13 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -28,6 +30,7 @@ namespace orbitmq::broker {
 // and that are not indexed yet; a send that repeats one of them waits until it is.
 //
 // Threads: Append on any executor; everything else on `executor`, which must be stopped before destruction.
+// The store must have completed all appends by then.
 // Invariants:
 //   1. The sends of one client are appended in call order, except that a repeated send may wait while later
 //      ones proceed. Clients take turns.
@@ -60,29 +63,42 @@ class Deduplicator final {
       : env_(env), executor_(executor), turns_(executor, env.clock()), store_(store) {}
 
   // Never blocks.
-  void Append(Send send);
+  void Append(Send&& send);
 
  private:
+  // One record of a send. The views point into its draft.
+  struct Candidate {
+    std::string_view record;
+    std::string_view id;  // Empty if the message cannot be a duplicate.
+    // The topic in which an earlier attempt may be waiting for its delivery time, or empty.
+    std::string_view delay_topic;
+    uint64_t id_hash = 0;
+    bool is_half = false;
+  };
   struct QueuedSend {
     Send send;
     MonoTime deadline;
     int64_t charged_bytes = 0;  // Its share of queued_bytes_.
+    std::chrono::seconds window{};
+    std::vector<Candidate> candidates{};
   };
+  using QueuedPtr = std::unique_ptr<QueuedSend>;
   // An append whose ids may be missing from the key index.
   struct UnindexedAppend {
     static constexpr int64_t kInFlight = -1;
     static constexpr int64_t kEndUnknown = -2;  // It failed, but its records may be in the log.
-    std::vector<uint64_t> id_hashes;
+    size_t id_count = 0;                        // Its entries in unindexed_hashes_.
     uint64_t log_generation = 0;
     // The value of Watermarks::dispatched from which the ids are indexed. Set by the append's completion.
-    std::shared_ptr<std::atomic<int64_t>> indexed_at;
+    std::atomic<int64_t> indexed_at{kInFlight};
   };
 
-  void Enqueue(QueuedSend queued);
-  void Check(QueuedSend queued);
-  Result<std::optional<Original>> FindOriginal(const MessageView& message, const Send& send);
+  static std::vector<Candidate> CandidatesOf(const Send& send);
+  void Enqueue(QueuedPtr queued);
+  void Check(QueuedPtr queued);
+  Result<std::optional<Original>> FindOriginal(const Candidate& candidate, const Send& send);
   Result<std::optional<Original>> OriginalOf(const MessageView& stored, const MessageView& message);
-  void Store(Send send, std::vector<uint64_t> id_hashes, Originals originals);
+  void Store(QueuedPtr queued, Originals originals);
   void Reject(QueuedSend& queued, const Status& error);
   void ForgetIndexedAppends();
   void SchedulePoll();
@@ -94,10 +110,12 @@ class Deduplicator final {
   store::MessageStore& store_;
   std::atomic<int64_t> queued_bytes_{0};   // Of the sends that are posted or waiting.
   std::deque<UnindexedAppend> unindexed_;  // In append order.
+  std::deque<uint64_t> unindexed_hashes_;  // The ids of unindexed_, in the same order.
   uint64_t first_serial_ = 0;              // The serial number of unindexed_.front().
   // From the hash of a topic and id to the serial number of its append. A collision only causes a wait.
   std::unordered_map<uint64_t, uint64_t> unindexed_ids_;
-  std::multimap<uint64_t, QueuedSend> waiting_;  // By the serial number of the append that each waits for.
+  std::multimap<uint64_t, QueuedPtr> waiting_;  // By the serial number of the append that each waits for.
+  store::QueryRequest query_;  // Valid only during a lookup. Reused, so that its strings keep their memory.
   bool poll_scheduled_ = false;
   Timer poll_timer_;  // Runs while sends are waiting.
   LogThrottle reused_id_log_;
