@@ -53,10 +53,12 @@ bool ParkedRequests::FilterMayMatch(uint64_t id, const store::Arrival& arrival, 
 std::vector<uint64_t> ParkedRequests::FindMatching(const store::Arrival& arrival) {
   std::vector<uint64_t> ids;
   const auto topic = conditions_.find(arrival.queue.topic);
-  if (topic == conditions_.end()) return ids;
-  const auto queue = topic->second.find(arrival.queue.queue_id);
-  if (queue == topic->second.end()) return ids;
-  const std::set<WakeCondition>& conditions = queue->second;
+  if (topic == conditions_.end() || !topic->second.contains(arrival.queue.queue_id)) {
+    unwatched_queue_ = arrival.queue;
+    unwatched_at_id_ = next_id_;
+    return ids;
+  }
+  const std::set<WakeCondition>& conditions = topic->second[arrival.queue.queue_id];
   if (arrival.batch) {
     for (const auto& [tag, offset, id] : conditions) {
       if (offset <= arrival.queue_offset.value) ids.push_back(id);
@@ -136,6 +138,9 @@ Status ParkedRequests::Park(Wait wait, WakeUp wake, UniqueFunction<bool()> messa
 }
 
 void ParkedRequests::Arrived(const store::Arrival& arrival) {
+  // The first record of a batch usually wakes all requests, so the others need no lock. A request that gets
+  // its id after this test finds the message in Park's re-check.
+  if (unwatched_at_id_ == next_id_ && unwatched_queue_ == arrival.queue) return;
   Nodes ready;
   {
     MutexLock lock(mutex_);

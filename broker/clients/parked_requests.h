@@ -25,8 +25,8 @@ namespace orbitmq::broker {
 
 // Long polling: holds requests that found no message until one arrives.
 //
-// Threads: any; one leaf lock. Wake-ups run on one of the `workers`, where connections take turns, and never
-// inside a call to this class. Invariants:
+// Threads: any, but Arrived on only one; one leaf lock. Wake-ups run on one of the `workers`, where
+// connections take turns, and never inside a call to this class. Invariants:
 //   1. No lost wake-ups: a request is registered first and then re-checks its queue, so either the arrival
 //      finds the request or the re-check finds the message.
 //   2. Every parked request is woken exactly once: by a matching arrival, its deadline, WakeTopic,
@@ -118,7 +118,10 @@ class ParkedRequests final {
   std::set<std::pair<MonoTime, uint64_t>> deadlines_ ORBITMQ_GUARDED_BY(mutex_);
   // {connection id, hash of the group, request id}.
   std::set<std::tuple<uint64_t, size_t, uint64_t>> by_member_ ORBITMQ_GUARDED_BY(mutex_);
-  uint64_t next_id_ ORBITMQ_GUARDED_BY(mutex_) = 1;
+  std::atomic<uint64_t> next_id_{1};  // Incremented under mutex_.
+  // A queue on which no request waits as long as next_id_ has this value. Owned by the caller of Arrived.
+  QueueKey unwatched_queue_;
+  uint64_t unwatched_at_id_ = 0;
   bool shut_down_ ORBITMQ_GUARDED_BY(mutex_) = false;
   std::atomic<uint64_t> topic_change_count_{0};  // Incremented under mutex_.
   MonoTime timer_deadline_ ORBITMQ_GUARDED_BY(mutex_) = kNever;

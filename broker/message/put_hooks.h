@@ -59,11 +59,17 @@ inline constexpr PutHook kSendHooks[] = {RejectBadLightQueues, RouteTransaction,
                                          RejectBadTimer,       RejectBadDelayLevel, RouteTimer,
                                          RouteDelayed};
 // For a batch, and then for each of its messages. The entire batch goes to one queue, so these hooks reject
-// any property that would route a single message elsewhere.
+// any property that would route a single message elsewhere. They must not modify the message.
 inline constexpr PutHook kBatchHooks[] = {RejectTransaction, RejectInnerBatch, RejectTimer,
                                           RejectBadDelayLevel, RejectDelayedBatch};
 inline constexpr PutHook kBatchEntryHooks[] = {RejectDelayedEntry, RejectTransaction,   RejectInnerBatch,
                                                RejectTimer,        RejectBadDelayLevel, RejectBadLightQueues};
+// Whether a message has a property that kBatchEntryHooks read. All other messages of a batch would get the
+// same result, so the hooks see only the first of them.
+constexpr bool NeedsOwnCheck(const SystemProperties& system) {
+  return system.delay_level != 0 || system.timer || system.prepared || system.inner_batch ||
+         system.light_queues;
+}
 // For a message that a consumer sends back. The broker has already accepted it once, so no hook rejects it.
 inline constexpr PutHook kSendBackHooks[] = {RouteDelayed};
 // For the copy of a half message that its producer has committed.

@@ -20,7 +20,7 @@ SystemProperties ReadSystemProperties(std::string_view properties) {
   PropertyCursor cursor(properties);
   while (const auto entry = cursor.Next()) {
     // Switch on the first letter to skip most comparisons; few properties are system properties.
-    switch (const std::string_view name = entry->name; name.front()) {
+    switch (const std::string_view& name = entry->name; name.front()) {
       case 'U':
         if (name == property::kUniqueKey) found.unique_key = entry->value;
         break;
@@ -87,7 +87,7 @@ void SetTransactionOwner(PutMessage& message, std::string_view user) {
   if (!user.empty()) AppendProperty(message.properties, kTransactionOwnerProperty, user);
 }
 
-Status EncodeMessage(const PutMessage& message, RecordDraft& draft) {
+RecordFields RecordFieldsOf(const PutMessage& message) {
   RecordFields fields;
   fields.topic = message.topic;
   fields.queue_id = message.queue_id;
@@ -100,8 +100,12 @@ Status EncodeMessage(const PutMessage& message, RecordDraft& draft) {
   fields.prepared_transaction_offset = message.prepared_transaction_offset;
   fields.body = message.body;
   fields.properties = message.properties;
+  return fields;
+}
+
+Status EncodeMessage(const PutMessage& message, RecordDraft& draft) {
   draft.offsets_in_properties |= message.system.light_queues || message.system.inner_batch;
-  return AppendRecord(fields, draft);
+  return AppendRecord(RecordFieldsOf(message), draft);
 }
 
 Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at) {

@@ -68,6 +68,8 @@ inline constexpr std::string_view kTransactionOwnerProperty = "ORBITMQ_OWNER";
 // Replaces what the client has put into that property. Does nothing unless `message` is a half message.
 void SetTransactionOwner(PutMessage& message, std::string_view user);
 
+// The result points into `message`.
+RecordFields RecordFieldsOf(const PutMessage& message);
 // Appends the message's record to the draft. Errors: those of AppendRecord.
 Status EncodeMessage(const PutMessage& message, RecordDraft& draft);
 

@@ -42,12 +42,38 @@ PutRejection TooLongRejection(int32_t body_bytes_max) {
           body_bytes_max, "B, msg properties length limit 32KB.")};
 }
 
-// A light message queue can reference only an entire record, not a message inside an inner batch.
-bool FitInnerBatch(std::span<const BatchEntry> entries) {
-  return std::ssize(entries) <= store::kInnerBatchMessagesMax &&
-         std::ranges::none_of(entries, [](const BatchEntry& entry) {
-           return FindProperty(entry.properties, property::kInnerMultiDispatch).has_value();
-         });
+// An upper bound of the size of the entries as separate records.
+size_t RecordBytesMax(std::span<const BatchEntry> entries, const PutMessage& batch) {
+  const int32_t flags = (batch.born_host.ipv6 ? sys_flag::kBornHostV6 : 0) |
+                        (batch.store_host.ipv6 ? sys_flag::kStoreHostV6 : 0);
+  size_t bytes =
+      entries.size() * RecordBytes(RecordMagic::kV2, flags, 0, batch.topic.size(), 1 + kRecordCrcBytes);
+  for (const BatchEntry& entry : entries) bytes += entry.body.size() + entry.properties.size();
+  return bytes;
+}
+
+// The comma-separated offset ids of a send's records, in which a duplicate has the id of its original.
+std::string OffsetIdsOf(const HostAddress& store_host, const store::LogOffsets& stored,
+                        const Deduplicator::Originals& originals) {
+  const size_t count = std::max(stored.size(), originals.size());
+  std::string id = EncodeOffsetMessageId({store_host, stored.empty() ? LogOffset{} : stored[0]});
+  if (count == 1 && originals.empty()) return id;
+  std::string ids;
+  ids.reserve(count * (id.size() + 1));
+  for (size_t i = 0, next = 0; i < count; ++i) {
+    if (i > 0) ids += ',';
+    if (!originals.empty() && originals[i]) {
+      ids += EncodeOffsetMessageId({originals[i]->store_host, originals[i]->log_offset});
+      continue;
+    }
+    // An id ends with its log offset in hexadecimal, so only the last digits differ from the first id.
+    ids += id;
+    auto digit = ids.rbegin();
+    for (int64_t offset = stored[next++].value, first = stored[0].value; offset != first;
+         offset >>= 4, first >>= 4)
+      *digit++ = "0123456789ABCDEF"[offset & 15];
+  }
+  return ids;
 }
 
 // Apache's send statuses. Clients treat them as successes with a warning, and read the whole reply.
@@ -420,29 +446,49 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Holder
   auto entries = DecodeBatch(message.body, limits::kBatchEntriesMax);
   if (!entries.ok()) return Rejection(ResponseCode::kMessageIllegal, std::string(entries.status().text()));
   if (entries->empty()) return Rejection(ResponseCode::kMessageIllegal, "the batch is empty");
-  const int32_t body_bytes_max = pending.options->max_message_size;
-  std::optional<PutMessage> inner;
   // Clients that do not assign a batch id expect one id per message in the response.
-  if (pending.has_client_key && proto::IsBatchTopic(pending.topic->config) && FitInnerBatch(*entries))
-    inner = message;
+  bool inner = pending.has_client_key && proto::IsBatchTopic(pending.topic->config) &&
+               std::ssize(*entries) <= store::kInnerBatchMessagesMax;
+  bool has_broker_only = false;
+  bool shared_check_done = false;
+  PutMessage single = message;
   for (const BatchEntry& entry : *entries) {
-    message.flag = entry.flag;
-    message.body = entry.body;
-    message.properties = entry.properties;
-    message.system = ReadSystemProperties(entry.properties);
-    if (auto rejection = RunPutHooks(kBatchEntryHooks, message, deps_.put)) return rejection;
-    if (auto rejection = Admit(message, producer)) return rejection;
-    if (inner) continue;
-    // All other properties are stored unchanged, as Apache's broker does.
-    if (message.system.has_broker_only) RemoveProperty(message.properties, property::kCrc32);
-    if (!EncodeMessage(message, draft).ok()) return TooLongRejection(body_bytes_max);
+    const SystemProperties system = ReadSystemProperties(entry.properties);
+    has_broker_only |= system.has_broker_only;
+    if (!NeedsOwnCheck(system) && std::exchange(shared_check_done, true)) continue;
+    single.flag = entry.flag;
+    single.body = entry.body;
+    single.properties = entry.properties;
+    single.system = system;
+    if (auto rejection = RunPutHooks(kBatchEntryHooks, single, deps_.put)) return rejection;
+    if (auto rejection = Admit(single, producer)) return rejection;
+    draft.offsets_in_properties |= system.light_queues;
+    // A light message queue can reference only an entire record, not a message inside an inner batch.
+    if (FindProperty(entry.properties, property::kInnerMultiDispatch)) inner = false;
   }
-  if (!inner) return std::nullopt;
-  pending.inner_count = entries->size();
-  inner->sys_flag |= sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
-  inner->system.inner_batch = true;
-  AppendProperty(inner->properties, property::kInnerNum, StrCat(entries->size()));
-  if (!EncodeMessage(*inner, draft).ok()) return TooLongRejection(body_bytes_max);
+  const int32_t body_bytes_max = pending.options->max_message_size;
+  if (inner) {
+    pending.inner_count = entries->size();
+    message.sys_flag |= sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
+    message.system.inner_batch = true;
+    AppendProperty(message.properties, property::kInnerNum, StrCat(entries->size()));
+    if (!EncodeMessage(message, draft).ok()) return TooLongRejection(body_bytes_max);
+    return std::nullopt;
+  }
+  draft.bytes.reserve(RecordBytesMax(*entries, message));
+  RecordFields fields = RecordFieldsOf(message);
+  std::string without_crc;
+  for (const BatchEntry& entry : *entries) {
+    fields.flag = entry.flag;
+    fields.body = entry.body;
+    fields.properties = entry.properties;
+    // All other properties are stored unchanged, as Apache's broker does.
+    if (has_broker_only) {
+      RemoveProperty(without_crc.assign(entry.properties), property::kCrc32);
+      fields.properties = without_crc;
+    }
+    if (!AppendRecord(fields, draft).ok()) return TooLongRejection(body_bytes_max);
+  }
   return std::nullopt;
 }
 
@@ -502,17 +548,7 @@ void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendRe
     deps_.stats.RecordPut(*pending.topic, pending.stored, deps_.env.clock().Monotonic() - pending.began);
   }
   proto::SendMessageResponseHeader header;
-  for (size_t i = 0, next_stored = 0; i < records; ++i) {
-    std::string id =
-        !originals.empty() && originals[i]
-            ? EncodeOffsetMessageId({originals[i]->store_host, originals[i]->log_offset})
-            : EncodeOffsetMessageId({deps_.identity.store_host, receipt.log_offsets[next_stored++]});
-    if (header.msg_id.empty()) {
-      header.msg_id = std::move(id);
-    } else {
-      header.msg_id.append(1, ',').append(id);
-    }
-  }
+  header.msg_id = OffsetIdsOf(deps_.identity.store_host, receipt.log_offsets, originals);
   header.queue_id = pending.queue_id;
   header.queue_offset = receipt.queue_offset.value;
   if (!originals.empty() && originals.front()) {

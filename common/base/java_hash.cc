@@ -3,6 +3,7 @@
 
 #include <cstring>
 
+#include "common/base/bytes.h"
 #include "common/base/utf8.h"
 
 namespace orbitmq {
@@ -20,10 +21,13 @@ bool IsAscii(const char* eight) {
 uint32_t HashEightBytes(uint32_t hash, const char* eight) {
   constexpr uint32_t k2 = 31u * 31u;
   constexpr uint32_t k4 = k2 * k2;
-  const auto at = [eight](int i) { return static_cast<uint32_t>(static_cast<unsigned char>(eight[i])); };
-  const uint32_t first = (at(0) * 31 + at(1)) * k2 + at(2) * 31 + at(3);
-  const uint32_t second = (at(4) * 31 + at(5)) * k2 + at(6) * 31 + at(7);
-  return hash * (k4 * k4) + first * k4 + second;
+  constexpr uint64_t kLowBytes = 0x00FF00FF00FF00FF;
+  constexpr uint64_t kLowPairs = 0x0000FFFF0000FFFF;
+  // The hash of two characters fits in their 16 bits of the word, and that of four in their 32 bits.
+  const auto word = LoadBigEndian<uint64_t>(eight);
+  const uint64_t pairs = (word >> 8 & kLowBytes) * 31 + (word & kLowBytes);
+  const uint64_t halves = (pairs >> 16 & kLowPairs) * k2 + (pairs & kLowPairs);
+  return hash * (k4 * k4) + static_cast<uint32_t>(halves >> 32) * k4 + static_cast<uint32_t>(halves);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
 #include <cstring>
 
 #include "common/base/bytes.h"
@@ -72,7 +73,11 @@ std::string_view PropertiesOf(const char* record, size_t total, int32_t sys_flag
   return {record + at + 2, total - at - 2};
 }
 
-// Stored temporarily in place of the CRC digits. PatchRecord combines it with the CRC of the fixed fields.
+// Up to this size, one pass over the finished record is cheaper than combining two CRCs.
+constexpr size_t kSmallRecordBytesMax = 512;
+
+// Stored temporarily in place of the CRC digits of a larger record. PatchRecord combines it with the CRC of
+// the fixed fields.
 struct CrcOfRest {
   uint32_t crc = 0;    // The CRC of all bytes between the fixed fields and the property.
   uint32_t shift = 0;  // Crc32ShiftOf the length of those bytes.
@@ -80,13 +85,18 @@ struct CrcOfRest {
 static_assert(sizeof(CrcOfRest) <= kCrcDigits);
 
 void PutDigits(char* to, uint32_t crc) {
-  for (size_t i = 0; i < kCrcDigits; ++i) {
-    to[i] = static_cast<char>('0' + crc % 10);
-    crc /= 10;
-  }
+  static constexpr auto kPairs = [] {
+    std::array<std::array<char, 2>, 100> pairs{};
+    for (size_t i = 0; i < pairs.size(); ++i)
+      pairs[i] = {static_cast<char>('0' + i % 10), static_cast<char>('0' + i / 10)};
+    return pairs;
+  }();
+  for (size_t i = 0; i < kCrcDigits; i += 2, crc /= 100) std::memcpy(to + i, kPairs[crc % 100].data(), 2);
 }
 
-Status Corrupt(std::string_view what, std::string_view field, int64_t value) {
+// Without the attribute, GCC assumes that a decoder rarely passes all its checks, and optimizes the rest for
+// size.
+[[gnu::cold]] Status Corrupt(std::string_view what, std::string_view field, int64_t value) {
   return {StatusCode::kCorrupt, StrCat(what, ": ", field, " is ", value)};
 }
 
@@ -104,7 +114,8 @@ class Cursor final {
     to_ += count;
   }
   void PutHost(const HostAddress& host) {
-    PutBytes(host.bytes.data(), host.ipv6 ? 16 : 4);
+    PutBytes(host.bytes.data(), 4);  // Copies of a constant size are inlined.
+    if (host.ipv6) PutBytes(host.bytes.data() + 4, 12);
     Put<int32_t>(host.port);
   }
 
@@ -122,14 +133,12 @@ class Fields final {
     from_ += sizeof(T);
     return value;
   }
-  HostAddress TakeHost(bool ipv6) {
-    HostAddress host;
+  void TakeHost(bool ipv6, HostAddress& host) {
     host.ipv6 = ipv6;
-    const size_t bytes = ipv6 ? 16 : 4;
-    std::memcpy(host.bytes.data(), from_, bytes);
-    from_ += bytes;
+    std::memcpy(host.bytes.data(), from_, 4);
+    if (ipv6) std::memcpy(host.bytes.data() + 4, from_ + 4, 12);
+    from_ += ipv6 ? 16 : 4;
     host.port = Take<int32_t>();
-    return host;
   }
 
  private:
@@ -146,11 +155,46 @@ void ReadFixed(const char* record, int32_t sys_flag, MessageView& view) {
   view.log_offset = {fields.Take<int64_t>()};
   view.sys_flag = fields.Take<int32_t>();
   view.born_time = FromEpochMillis(fields.Take<int64_t>());
-  view.born_host = fields.TakeHost((sys_flag & sys_flag::kBornHostV6) != 0);
+  fields.TakeHost((sys_flag & sys_flag::kBornHostV6) != 0, view.born_host);
   view.store_time = FromEpochMillis(fields.Take<int64_t>());
-  view.store_host = fields.TakeHost((sys_flag & sys_flag::kStoreHostV6) != 0);
+  fields.TakeHost((sys_flag & sys_flag::kStoreHostV6) != 0, view.store_host);
   view.reconsume_times = fields.Take<int32_t>();
   view.prepared_transaction_offset = fields.Take<int64_t>();
+}
+
+Status DecodeRecord(std::string_view bytes, BodyCheck check, MessageView& view) {
+  const auto peek = PeekRecord(bytes);
+  if (!peek) return peek.status();
+  view.total_bytes = peek->total_bytes;
+  view.magic = static_cast<RecordMagic>(peek->magic);
+  if (!peek->IsMessage()) return Corrupt("record", "magic", peek->magic);
+  if (view.total_bytes < 0 || static_cast<size_t>(view.total_bytes) > bytes.size()) {
+    return Corrupt("record", "total size", view.total_bytes);
+  }
+  // Bound all further reads by the record's own size.
+  const std::string_view record = bytes.substr(0, static_cast<size_t>(view.total_bytes));
+  const bool has_flags = record.size() >= kSysFlagAt + 4;
+  const auto sys_flag = has_flags ? LoadBigEndian<int32_t>(record.data() + kSysFlagAt) : 0;
+  const size_t prefix = PrefixBytes(sys_flag);
+  if (!has_flags || record.size() < prefix) return Corrupt("record", "total size", view.total_bytes);
+  ReadFixed(record.data(), sys_flag, view);
+  ByteReader reader(record.substr(prefix - 4));
+  const auto body_bytes = reader.Read<int32_t>();
+  view.body = reader.ReadBytes(body_bytes);
+  if (!reader.ok()) return Corrupt("record", "body length", body_bytes);
+  const int32_t topic_bytes = view.magic == RecordMagic::kV1 ? reader.Read<int8_t>() : reader.Read<int16_t>();
+  if (!reader.ok() || topic_bytes <= 0) return Corrupt("record", "topic length", topic_bytes);
+  view.topic = reader.ReadBytes(topic_bytes);
+  if (!reader.ok()) return Corrupt("record", "topic length", topic_bytes);
+  const auto properties_bytes = reader.Read<int16_t>();
+  view.properties = reader.ReadBytes(properties_bytes);
+  if (!reader.ok()) return Corrupt("record", "properties length", properties_bytes);
+  if (reader.remaining() != 0) return Corrupt("record", "total size", view.total_bytes);
+  // Java does not check the CRC of an empty body either.
+  if (check == BodyCheck::kVerifyCrc && !view.body.empty() && BodyCrc(view.body) != view.body_crc) {
+    return Corrupt("record", "body CRC", view.body_crc);
+  }
+  return {};
 }
 
 }  // namespace
@@ -211,38 +255,10 @@ std::string FillerHeader(int64_t total_bytes) {
 }
 
 Result<MessageView> DecodeMessage(std::string_view bytes, BodyCheck check) {
-  const auto peek = PeekRecord(bytes);
-  if (!peek) return peek.status();
-  MessageView view;
-  view.total_bytes = peek->total_bytes;
-  view.magic = static_cast<RecordMagic>(peek->magic);
-  if (!peek->IsMessage()) return Corrupt("record", "magic", peek->magic);
-  if (view.total_bytes < 0 || static_cast<size_t>(view.total_bytes) > bytes.size()) {
-    return Corrupt("record", "total size", view.total_bytes);
-  }
-  // Bound all further reads by the record's own size.
-  const std::string_view record = bytes.substr(0, static_cast<size_t>(view.total_bytes));
-  const bool has_flags = record.size() >= kSysFlagAt + 4;
-  const auto sys_flag = has_flags ? LoadBigEndian<int32_t>(record.data() + kSysFlagAt) : 0;
-  const size_t prefix = PrefixBytes(sys_flag);
-  if (!has_flags || record.size() < prefix) return Corrupt("record", "total size", view.total_bytes);
-  ReadFixed(record.data(), sys_flag, view);
-  ByteReader reader(record.substr(prefix - 4));
-  const auto body_bytes = reader.Read<int32_t>();
-  view.body = reader.ReadBytes(body_bytes);
-  if (!reader.ok()) return Corrupt("record", "body length", body_bytes);
-  const int32_t topic_bytes = view.magic == RecordMagic::kV1 ? reader.Read<int8_t>() : reader.Read<int16_t>();
-  if (!reader.ok() || topic_bytes <= 0) return Corrupt("record", "topic length", topic_bytes);
-  view.topic = reader.ReadBytes(topic_bytes);
-  if (!reader.ok()) return Corrupt("record", "topic length", topic_bytes);
-  const auto properties_bytes = reader.Read<int16_t>();
-  view.properties = reader.ReadBytes(properties_bytes);
-  if (!reader.ok()) return Corrupt("record", "properties length", properties_bytes);
-  if (reader.remaining() != 0) return Corrupt("record", "total size", view.total_bytes);
-  // Java does not check the CRC of an empty body either.
-  if (check == BodyCheck::kVerifyCrc && !view.body.empty() && BodyCrc(view.body) != view.body_crc) {
-    return Corrupt("record", "body CRC", view.body_crc);
-  }
+  // Decodes in place, because copying a view that has just been written costs more than decoding it.
+  static constexpr MessageView kEmpty{};
+  Result<MessageView> view = kEmpty;
+  if (Status s = DecodeRecord(bytes, check, *view); !s.ok()) view = std::move(s);
   return view;
 }
 
@@ -304,11 +320,12 @@ Status AppendRecord(const RecordFields& fields, RecordDraft& draft) {
   out.PutBytes(fields.properties.data(), fields.properties.size());
   if (crc_bytes > 0) {
     if (crc_bytes > kRecordCrcBytes) out.Put<uint8_t>(kPropertyEnd);
-    const size_t prefix = PrefixBytes(flags);
-    const size_t body_end = at + prefix + fields.body.size();
-    const size_t end = at + total - kRecordCrcBytes;
-    const std::string_view rest = std::string_view(draft.bytes).substr(body_end, end - body_end);
-    const CrcOfRest of_rest{.crc = Crc32(rest, body_crc), .shift = Crc32ShiftOf(end - at - prefix)};
+    CrcOfRest of_rest;
+    if (total > kSmallRecordBytesMax) {
+      const size_t body_end = at + PrefixBytes(flags) + fields.body.size();
+      const std::string_view rest(draft.bytes.data() + body_end, at + total - kRecordCrcBytes - body_end);
+      of_rest = {.crc = Crc32(rest, body_crc), .shift = Crc32ShiftOf(fields.body.size() + rest.size())};
+    }
     out.PutBytes(kCrcName.data(), kCrcName.size());
     out.PutBytes(&of_rest, sizeof(of_rest));
     out.PutBytes("00", kCrcDigits - sizeof(of_rest));
@@ -326,8 +343,9 @@ void PatchRecord(char* record, const RecordPlacement& placement, RecordCrc crc) 
   if (crc == RecordCrc::kNone) return;
   const auto total = static_cast<size_t>(LoadBigEndian<int32_t>(record));
   if (!EndsInCrc(PropertiesOf(record, total, flags))) return;
-  CrcOfRest rest;
   char* const digits = record + total - kCrcDigits - 1;
+  if (total <= kSmallRecordBytesMax) return PutDigits(digits, BodyCrc({record, total - kRecordCrcBytes}));
+  CrcOfRest rest;
   std::memcpy(&rest, digits, sizeof(rest));
   const uint32_t of_prefix = Crc32({record, PrefixBytes(flags)});
   PutDigits(digits, Crc32Combine(of_prefix, rest.shift, rest.crc) & kCrcMask);
@@ -387,6 +405,8 @@ Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entrie
     entry.properties = reader.ReadBytes(properties_bytes);
     if (!reader.ok()) return corrupt("properties length", properties_bytes);
     if (reader.remaining() != 0) return corrupt("total size", total);
+    // The messages of a batch tend to have similar sizes.
+    if (entries.empty()) entries.reserve(std::min(entries_max, body.size() / static_cast<size_t>(total)));
     entries.push_back(entry);
     body.remove_prefix(static_cast<size_t>(total));
   }

@@ -74,6 +74,11 @@ inline const char* FindByte(const char* at, const char* end, char wanted) {
   for (; static_cast<size_t>(end - at) >= ByteBlock::kBytes; at += ByteBlock::kBytes) {
     if (const uint32_t found = ByteBlock(at).Equal(wanted)) return at + std::countr_zero(found);
   }
+  if (end - at >= 8) {  // Two halves that may overlap.
+    const uint32_t found = ByteBlock(at, end - 8).Equal(wanted);
+    const int first = std::countr_zero(found | 1u << 16);
+    return first < 8 ? at + first : end - (16 - first);
+  }
   while (at != end && *at != wanted) ++at;
   return at;
 }

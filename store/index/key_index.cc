@@ -52,6 +52,19 @@ IndexedProperties IndexedPropertiesOf(std::string_view properties) {
   return indexed;
 }
 
+constexpr std::string_view kTagKeyPrefix = "T#";
+
+// `kind` is empty or kTagKeyPrefix. Runs for every stored message, so it allocates only for very long keys.
+int32_t HashOfKey(std::string_view topic, std::string_view kind, std::string_view key) {
+  char text[256];
+  if (topic.size() + 1 + kind.size() + key.size() > sizeof(text))
+    return IndexKeyHash(StrCat(topic, "#", kind, key));
+  char* end = std::copy(topic.begin(), topic.end(), text);
+  *end++ = '#';
+  end = std::copy(kind.begin(), kind.end(), end);
+  return IndexKeyHash({text, std::copy(key.begin(), key.end(), end)});
+}
+
 }  // namespace
 
 KeyIndex::KeyIndex(FileSystem& files, Clock& clock, Logger& log, const StoreOptions& options)
@@ -108,8 +121,7 @@ Result<std::shared_ptr<IndexFile>> KeyIndex::WritableFile() {
   return *created;
 }
 
-Status KeyIndex::PutKey(std::string_view key_text, const MessageView& record) {
-  const int32_t hash = IndexKeyHash(key_text);
+Status KeyIndex::PutKey(int32_t hash, const MessageView& record) {
   while (active_ == nullptr || !active_->Put(hash, record.log_offset, record.store_time)) {
     auto file = WritableFile();
     if (!file.ok()) return file.status();
@@ -129,11 +141,7 @@ Status KeyIndex::Put(const MessageView& record) {
       --present;
       return {};
     }
-    key_text_.assign(record.topic);
-    key_text_ += '#';
-    key_text_ += kind;
-    key_text_ += key;
-    return PutKey(key_text_, record);
+    return PutKey(HashOfKey(record.topic, kind, key), record);
   };
   const IndexedProperties indexed = IndexedPropertiesOf(record.properties);
   if (!indexed.unique_key.empty()) {
@@ -148,7 +156,7 @@ Status KeyIndex::Put(const MessageView& record) {
     rest.remove_prefix(std::min(end_of_key + 1, rest.size()));
   }
   if (!indexed.tag.empty()) {
-    if (Status s = put("T#", indexed.tag); !s.ok()) return s;
+    if (Status s = put(kTagKeyPrefix, indexed.tag); !s.ok()) return s;
   }
   return {};
 }
@@ -192,8 +200,8 @@ void KeyIndex::RemoveBelow(LogOffset log_min) {
 Result<IndexHeader> KeyIndex::Find(const QueryRequest& request, IndexFile::Visitor visit) const {
   const auto current = all();
   if (current->empty()) return IndexHeader{};
-  const std::string_view kind = request.type == KeyType::kTag ? "T#" : "";
-  const IndexFile::Query query{.hash = IndexKeyHash(StrCat(request.topic, "#", kind, request.key)),
+  const std::string_view kind = request.type == KeyType::kTag ? kTagKeyPrefix : "";
+  const IndexFile::Query query{.hash = HashOfKey(request.topic, kind, request.key),
                                .begin_ms = ToEpochMillis(request.begin),
                                .end_ms = ToEpochMillis(request.end)};
   // Every file is considered, because the clock may have been set back between two of them.

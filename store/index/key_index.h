@@ -67,7 +67,7 @@ class KeyIndex final {
   using Files = std::vector<std::shared_ptr<IndexFile>>;
   std::shared_ptr<const Files> all() const;
   void Publish(Files files);
-  Status PutKey(std::string_view key_text, const MessageView& record);
+  Status PutKey(int32_t hash, const MessageView& record);
   void FindNewestRecord();
   Result<std::shared_ptr<IndexFile>> WritableFile();
   Status DropFrom(size_t first);
@@ -79,7 +79,6 @@ class KeyIndex final {
   const IndexShape shape_;
   const bool enabled_;
   std::shared_ptr<IndexFile> active_;  // The file that received the last key; null if Put must look it up.
-  std::string key_text_;
   // The record of the newest entry, and how many entries it has so far. Some may be missing, because the next
   // file could not be created or was lost in a crash.
   int64_t newest_record_ = -1;

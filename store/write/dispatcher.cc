@@ -218,7 +218,7 @@ Status Dispatcher::DispatchOne(const MessageView& record) {
   last_ = {record.log_offset, record.store_time};
   if (!deps_.on_arrival) return {};
   const auto announce = [&](std::string_view topic, QueueId id, QueueOffset first) {
-    arrival_key_.topic.assign(topic);
+    if (arrival_key_.topic != topic) arrival_key_.topic.assign(topic);
     arrival_key_.queue_id = id;
     deps_.on_arrival({.queue = arrival_key_,
                       .queue_offset = first + (result->message_count - 1),

@@ -77,6 +77,17 @@ TEST_F(ParkedRequestsTest, Arrival_WakesRequestsWithMatchingFilter) {
   EXPECT_EQ(parked_->size(), 0u);
 }
 
+TEST_F(ParkedRequestsTest, Arrival_AfterOthersThatFoundNoRequest_Wakes) {
+  const Woken other_queue = Park(WaitOn(1));
+  Arrive({"T", 0});
+  Arrive({"T", 1});
+  EXPECT_EQ(*other_queue, Reason::kArrived);
+  Arrive({"T", 0});
+  const Woken later = Park(WaitOn(0));
+  Arrive({"T", 0});
+  EXPECT_EQ(*later, Reason::kArrived);
+}
+
 TEST_F(ParkedRequestsTest, Arrival_BeforeTheOffset_DoesNotWake) {
   Wait later = WaitOn(0);
   later.offset = 1;

@@ -239,6 +239,39 @@ TEST_F(SendHandlerTest, RecordCrc_OfAnotherMessage_IsRemovedFromEverySend) {
   }
 }
 
+TEST_F(SendHandlerTest, Batch_ManyMessages_EachIdNamesItsRecord) {
+  Start();
+  ASSERT_EQ(Send({.topic = "Other"}).code, ResponseCode::kSuccess);
+  std::string body;
+  for (size_t i = 1; i <= 30; ++i) AppendBatchEntry({0, std::string(i * i, 'x'), ""}, body);
+  const auto header = HeaderOf(Send({.body = body, .batch = true}));
+  const auto ids = Split(header.msg_id, ',');
+  const auto messages = PullAll("T");
+  ASSERT_EQ(ids.size(), 30u);
+  ASSERT_EQ(messages.size(), 30u);
+  const HostAddress host = DecodeOffsetMessageId(ids[0])->store_host;
+  for (size_t i = 0; i < ids.size(); ++i)
+    EXPECT_EQ(ids[i], EncodeOffsetMessageId({host, LogOffset{messages[i].log_offset}}));
+}
+
+TEST_F(SendHandlerTest, Batch_IllegalMessageAfterLegalOnes_RejectsAll) {
+  BrokerOptions options = Options();
+  options.enable_lmq = options.enable_multi_dispatch = true;
+  Start(options);
+  for (const std::string_view properties :
+       {"DELAY\0013", "DELAY\001soon", "TIMER_DELAY_SEC\0011", "TRAN_MSG\001true", "INNER_NUM\0012",
+        "INNER_MULTI_DISPATCH\001bad"}) {
+    std::string body;
+    AppendBatchEntry({0, "a", ""}, body);
+    AppendBatchEntry({0, "b", "TIMER_OTHER\0011"}, body);
+    AppendBatchEntry({0, "c", properties}, body);
+    const int32_t code =
+        properties.starts_with("TRAN") ? ResponseCode::kNoPermission : ResponseCode::kMessageIllegal;
+    EXPECT_EQ(Send({.body = body, .batch = true}).code, code) << properties;
+  }
+  EXPECT_EQ(HeaderOf(Send({.topic = "T"})).queue_offset, 0);
+}
+
 TEST_F(SendHandlerTest, Batch_BadBodies_AreMessageIllegal) {
   Start();
   std::string good;

@@ -207,6 +207,17 @@ TEST(RecordCrc, Digits_MatchSpec) {
   EXPECT_EQ(CheckRecordCrc(record, *view), RecordCrcCheck::kMatches);
 }
 
+TEST(RecordCrc, SmallAndLargeRecords_HaveValidCrcAtEverySize) {
+  for (std::string body; body.size() < 1024; body += 'x') {
+    RecordFields fields = HiFields();
+    fields.body = body;
+    const std::string record = EncodeAt(fields, {{5}, {1000}, FromEpochMillis(1)}, RecordCrc::kWhole);
+    const auto view = DecodeMessage(record, BodyCheck::kVerifyCrc);
+    ASSERT_TRUE(view.ok()) << body.size();
+    ASSERT_EQ(CheckRecordCrc(record, *view), RecordCrcCheck::kMatches) << body.size();
+  }
+}
+
 TEST(RecordCrc, EveryChangedByteIsFound) {
   const std::string record =
       EncodeAt(HiFields(), {{5}, {1000}, FromEpochMillis(1700000000001)}, RecordCrc::kWhole);

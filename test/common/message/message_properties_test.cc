@@ -33,6 +33,15 @@ TEST(Properties, EmptyNamesAndValues_AreLostAsInJava) {
   EXPECT_EQ(PropertiesToMap(""), PropertyMap());
 }
 
+TEST(Properties, Separators_AreFoundAtEveryPosition) {
+  for (std::string name = "n"; name.size() < 40; name += 'n') {
+    for (std::string value = "v"; value.size() < 40; value += 'v') {
+      for (const char* end : {"", "\x02", "\x02ignored"})
+        ASSERT_EQ(PropertiesToMap(name + '\x01' + value + end), (PropertyMap{{name, value}}));
+    }
+  }
+}
+
 TEST(Properties, SecondNameSeparator_BelongsToTheValue) {
   EXPECT_EQ(PropertiesToMap("a\x01"
                             "b\x01"

@@ -35,6 +35,16 @@ class KeyQueryTest : public StoreTest {
 };
 
 // "Aa" and "BB" have the same Java hash, as do strings that differ only in those substrings.
+TEST_F(KeyQueryTest, LongKeysAndTags_AreFound) {
+  Open();
+  for (std::string key(250, 'k'); key.size() < 260; key += 'k') {
+    Append({.topic = "T", .body = key, .tags = key, .keys = key});
+    WaitForDispatch();
+    EXPECT_EQ(Query({.topic = "T", .key = key}), std::vector{key});
+    EXPECT_EQ(Query({.topic = "T", .key = key, .type = KeyType::kTag}), std::vector{key});
+  }
+}
+
 TEST_F(KeyQueryTest, HashCollision_ReturnsOnlyRequestedTopicAndKey) {
   Open();
   for (int i = 0; i < 40; ++i) Append({.topic = "TBB", .body = StrCat("other topic ", i), .keys = "K"});
