@@ -36,9 +36,14 @@ OffsetRange ConsumeQueue::unit_range() const {
   return {{min_}, {max_}};
 }
 
-QueueOffset ConsumeQueue::first_offset_since_open() const {
+QueueOffset ConsumeQueue::FirstRecentOffset(LogOffset log_end) const {
   const MutexLock lock(mutex_);
-  return {first_offset_since_open_};
+  return {FirstRecentAt(log_end.value)};
+}
+
+int64_t ConsumeQueue::FirstRecentAt(int64_t log_end) const {
+  const int64_t spans = (log_end >> files_.span_bits) - (end_log_offset_ >> files_.span_bits);
+  return spans <= 0 ? first_recent_ : spans == 1 ? first_in_span_ : INT64_MAX;
 }
 
 QueueBounds ConsumeQueue::bounds() const {
@@ -64,7 +69,12 @@ void ConsumeQueue::Add(const BatchUnit& record) {
   ORBITMQ_DCHECK(min_ <= max_ && std::ssize(tail()) == (max_ - written_) * files_.unit_bytes,
                  "the tail holds exactly the units that are not in the files");
   const QueueUnit& unit = record.unit;
-  end_log_offset_ = unit.log_offset.value + unit.record_bytes;
+  const int64_t end = unit.log_offset.value + unit.record_bytes;
+  if (end >> files_.span_bits != end_log_offset_ >> files_.span_bits) {
+    first_recent_ = std::min(FirstRecentAt(end), record.first.value);
+    first_in_span_ = record.first.value;
+  }
+  end_log_offset_ = end;
   if (batch_offsets_ != nullptr) {
     if (min_ == max_) batch_offsets_->min = record.first;
     batch_offsets_->max = record.end();
@@ -113,7 +123,7 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record) {
   }
   const MutexLock lock(mutex_);
   removed_ = needs_clearing_ = false;
-  min_ = max_ = written_ = first_offset_since_open_ = 0;
+  min_ = max_ = written_ = first_recent_ = first_in_span_ = 0;
   tail().clear();
   Add(record);
   return result;
@@ -288,7 +298,7 @@ Status ConsumeQueue::Restore(const QueueBounds& bounds) {
 
 void ConsumeQueue::MarkOpened() {
   const MutexLock lock(mutex_);
-  first_offset_since_open_ = batch_offsets_ != nullptr ? batch_offsets_->max.value : max_;
+  first_recent_ = first_in_span_ = batch_offsets_ != nullptr ? batch_offsets_->max.value : max_;
 }
 
 Status ConsumeQueue::TruncateAbove(LogOffset log_end) {
@@ -321,7 +331,7 @@ Status ConsumeQueue::TruncateAbove(LogOffset log_end) {
   const MutexLock lock(mutex_);
   max_ = keep.value;
   min_ = std::min(min_, max_);
-  first_offset_since_open_ = std::min(first_offset_since_open_, end->value);
+  first_recent_ = first_in_span_ = std::min(first_recent_, end->value);
   if (batch_offsets_ != nullptr) *batch_offsets_ = {std::min(batch_offsets_->min, *end), *end};
   end_log_offset_ = end_log_offset;
   written_ = std::min(written_, max_);

@@ -84,8 +84,9 @@ class ConsumeQueue final {
   Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
   QueueOffset NextFileBegin(QueueOffset at) const;
 
-  // The first offset written by this process. Units from there on are most likely in the page cache.
-  QueueOffset first_offset_since_open() const;
+  // The first offset that this process wrote in the last two spans of the log (QueueFiles::span_bits), or
+  // INT64_MAX. Units from there on are most likely in the page cache. Reads no file.
+  QueueOffset FirstRecentOffset(LogOffset log_end) const;
 
   // Writes the tail to the files. On failure it stays in memory for a retry.
   Status WriteOut(UnsyncedFiles& unsynced);
@@ -112,7 +113,7 @@ class ConsumeQueue final {
   // loss may have left holes there.
   Status Load(LogOffset synced_below);
   Status Restore(const QueueBounds& bounds);
-  // Marks the current units as written by an earlier process; see first_offset_since_open().
+  // Marks the current units as written by an earlier process; see FirstRecentOffset.
   void MarkOpened();
   // Drops units of records at or above `log_end`.
   Status TruncateAbove(LogOffset log_end);
@@ -139,6 +140,7 @@ class ConsumeQueue final {
   Result<QueueOffset> OffsetOfUnit(int64_t number) const;
   Status LoadBatchOffsetRange();
   void Add(const BatchUnit& record) ORBITMQ_REQUIRES(mutex_);
+  int64_t FirstRecentAt(int64_t log_end) const ORBITMQ_REQUIRES(mutex_);
   bool MarkBoundsDirty() ORBITMQ_REQUIRES(mutex_);
   std::string& tail() ORBITMQ_REQUIRES(mutex_);
 
@@ -152,7 +154,9 @@ class ConsumeQueue final {
   int64_t min_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t max_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t written_ ORBITMQ_GUARDED_BY(mutex_) = 0;
-  int64_t first_offset_since_open_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  // The first offsets that this process wrote in the span of end_log_offset_, and since the span before it.
+  int64_t first_in_span_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  int64_t first_recent_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t end_log_offset_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   std::unique_ptr<std::string> tail_ ORBITMQ_GUARDED_BY(mutex_);  // Null when empty.
   // The file containing unit `written_` still needs fillers.

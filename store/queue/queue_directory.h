@@ -22,6 +22,8 @@ struct QueueFiles {
   Logger& log;
   std::string root;  // <store>/consumequeue or batchconsumequeue
   int64_t file_units = 0;
+  // The log is divided into spans of 2^span_bits bytes; see ConsumeQueue::FirstRecentOffset.
+  int span_bits = 0;
   int64_t unit_bytes = kUnitBytes;
   // Striped locks, selected by queue number. A lock per queue would account for a third of an idle queue's
   // memory.

@@ -2,6 +2,7 @@
 #include "store/queue/queue_table.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "common/base/strings.h"
 #include "store/api/store_files.h"
@@ -22,13 +23,23 @@ bool IsDirectoryName(std::string_view topic) {
          topic.find('/') == std::string_view::npos && topic.find('\0') == std::string_view::npos;
 }
 
+// A span is at least as long as the part of the log that is read from memory.
+int SpanBitsOf(const StoreOptions& options) {
+  return std::countr_zero(std::bit_ceil(static_cast<uint64_t>(options.reference_bytes)));
+}
+
 }  // namespace
 
 QueueTable::QueueTable(FileSystem& files, Logger& log, const StoreOptions& options)
     : cache_(files, kOpenQueueFilesMax),
-      ordinary_files_{cache_, log, PathOf(options.root, StoreFile::kConsumeQueues), options.queue_file_units},
-      batch_files_{cache_, log, PathOf(options.root, StoreFile::kBatchConsumeQueues),
-                   options.batch_queue_file_units, kBatchUnitBytes},
+      ordinary_files_{cache_, log, PathOf(options.root, StoreFile::kConsumeQueues), options.queue_file_units,
+                      SpanBitsOf(options)},
+      batch_files_{cache_,
+                   log,
+                   PathOf(options.root, StoreFile::kBatchConsumeQueues),
+                   options.batch_queue_file_units,
+                   SpanBitsOf(options),
+                   kBatchUnitBytes},
       has_batch_queues_(files.Exists(batch_files_.root)),
       is_batch_topic_(options.is_batch_topic) {}
 

@@ -162,8 +162,9 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
     slice.status = ReadStatus::kOffsetOverflowBadly;
     slice.next_begin = range.max;
   } else {
-    // Data written by an earlier process may not be in memory, including the units in the queue file.
-    if (params.mode == ReadMode::kMemory && from < queue->first_offset_since_open()) return std::nullopt;
+    // Old data and that of an earlier process may not be in memory, including the units in the queue file.
+    if (params.mode == ReadMode::kMemory && from < queue->FirstRecentOffset(deps_.commit_log.appended()))
+      return std::nullopt;
     const bool filtered = params.filter != nullptr;
     const auto count = static_cast<size_t>(std::max(1, params.limits.messages_max));
     const auto read = queue->TryRead(from, filtered ? std::max(kUnitsExaminedMax, count) : count);

@@ -206,6 +206,19 @@ TEST_F(InMemoryTest, QuietQueue_LastMessageIsNotInMemory) {
   EXPECT_FALSE(ReadFromMemory(0).has_value());
 }
 
+TEST_F(InMemoryTest, OldBacklog_MissesWithoutReadingTheQueueFile) {
+  options.reference_bytes = 20'000;
+  Open();
+  for (const char* topic : {"T", "busy"}) {
+    for (int i = 0; i < 500; ++i) Append({.topic = topic, .body = std::string(200, 'x')});
+    WaitForDispatch();
+    disk().FailReads(true);  // A failed read of the file would return a slice.
+    EXPECT_FALSE(ReadFromMemory(0).has_value()) << topic;
+    disk().FailReads(false);
+    EXPECT_TRUE(store().ReadInMemory({topic, 0}, {460}, {}, nullptr).has_value()) << topic;
+  }
+}
+
 TEST_F(InMemoryTest, RecordsFromBeforeRestart_MissWithoutDiskRead) {
   Open();
   AppendMany(5, {});
