@@ -102,6 +102,7 @@ orbitmq_module(NAME broker
     quota/quota_ledger.cc
     quota/request_throttle.cc
     pop/pop_polls.cc
+    pop/pop_reads.cc
     pop/pop_requests.cc
     pop/pop_retries.cc
     pop/pop_search.cc
@@ -132,6 +133,7 @@ orbitmq_module(NAME broker
     routing/remote_consumers.cc
     routing/topic_routes.cc
     service/master_services.cc
+    service/read_pool.cc
     service/retention_hold.cc
     standby/remote_escape_appender.cc
     standby/pull_redirector.cc

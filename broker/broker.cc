@@ -43,12 +43,6 @@ constexpr Duration kRoleChangePollInterval = std::chrono::milliseconds(10);
 // How long a stopping broker waits for its slaves to fetch the end of the log.
 constexpr Duration kSlaveCatchUpTimeout = std::chrono::seconds(3);
 
-std::vector<Executor*> PointersTo(const std::vector<std::unique_ptr<Executor>>& executors) {
-  std::vector<Executor*> pointers;
-  for (const auto& executor : executors) pointers.push_back(executor.get());
-  return pointers;
-}
-
 // The metrics endpoint and what it serves. The pointers are null unless the endpoint is configured.
 struct Monitoring {
   std::string_view WhyNotReady() {
@@ -118,6 +112,7 @@ class BrokerProcess final : public Broker {
   RoleView
       role_view_;  // Not in replica_, because the store's listener reads it until the store is destroyed.
   BrokerExecutors executors_;
+  ReadPool read_pool_{PointersTo(executors_.read)};
   net::SecretReloader certificates_{env_, *executors_.disk, options_.Get()->access};
   // Null if there is nothing to check or audit. Outlives every member that can hold a request.
   std::unique_ptr<AccessControl> access_;
@@ -165,6 +160,7 @@ BrokerProcess::~BrokerProcess() {
   grpc_.reset();
   server_.reset();
   for (auto& executor : executors_.read) executor->Stop();
+  read_pool_.Stop();
   executors_.housekeeping->Stop();
   executors_.admin->Stop();
   executors_.dedup->Stop();
@@ -222,8 +218,8 @@ Status BrokerProcess::Open() {
   if (election_files_ != nullptr) {
     if (Status s = election_files_->CheckLogEnd(store_->watermarks().appended); !s.ok()) return s;
   }
-  if (Status loaded =
-          tables_.Load({env_, *executors_.disk, options_, identity_, *clients_, *stats_, *limits_});
+  if (Status loaded = tables_.Load(
+          {env_, *executors_.disk, options_, identity_, *clients_, *stats_, *limits_, read_pool_});
       !loaded.ok()) {
     return loaded;
   }
@@ -291,7 +287,8 @@ void BrokerProcess::CreateHandlers(std::vector<ConfigEntry> overrides) {
                               .access = access_.get(),
                               .housekeeping = *executors_.housekeeping,
                               .dedup_executor = *executors_.dedup,
-                              .readers = PointersTo(executors_.read),
+                              .assignment_executor = *executors_.read.front(),
+                              .read_pool = read_pool_,
                               .offsets_lowered = offsets_lowered_,
                               .option_overrides = std::move(overrides)};
   ChooseRolePolicy(deps);

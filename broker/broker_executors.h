@@ -14,7 +14,7 @@ namespace orbitmq::broker {
 
 // The executors owned by the broker. docs/internals/threading/executors.md lists what runs on each.
 struct BrokerExecutors {
-  static constexpr size_t kReadCount = 2;
+  static constexpr size_t kReadCount = 3;
 
   BrokerExecutors(Env& env, int32_t io_count) {
     for (int32_t i = 0; i < std::max(1, io_count); ++i) {
@@ -36,5 +36,11 @@ struct BrokerExecutors {
   std::unique_ptr<Executor> admin;
   std::unique_ptr<Executor> dedup;
 };
+
+inline std::vector<Executor*> PointersTo(const std::vector<std::unique_ptr<Executor>>& executors) {
+  std::vector<Executor*> pointers;
+  for (const auto& executor : executors) pointers.push_back(executor.get());
+  return pointers;
+}
 
 }  // namespace orbitmq::broker

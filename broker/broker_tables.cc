@@ -141,7 +141,7 @@ Status BrokerTables::Load(const Dependencies& deps) {
   topics_loaded_.store(true);
   offsets->SetFollower(options->broker_role == BrokerRole::kSlave);
   auto loaded_services = LoadServices({deps.env, deps.disk, deps.options, deps.identity, *topics, *groups,
-                                       *offsets, deps.clients, deps.stats, deps.limits});
+                                       *offsets, deps.clients, deps.stats, deps.limits, deps.read_pool});
   if (!loaded_services.ok()) return loaded_services.status();
   services = *std::move(loaded_services);
   return {};

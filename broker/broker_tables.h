@@ -31,6 +31,7 @@ struct BrokerTables final {
     const ClientTable& clients;
     BrokerStats& stats;
     LimitRegistry& limits;
+    ReadPool& read_pool;
   };
   // Checks that the broker can serve the data directory, and creates config/ in a new one. Call it before
   // opening the store: the store creates the first segment, and a log without config/ means that the tables

@@ -310,7 +310,7 @@ constexpr auto kRejectedCodes = [] {
 
 Handlers::Handlers(const Dependencies& p)
     : put(PutContextOf(p.options, p.env.clock())),
-      reads(p.env.clock(), p.options, p.store, p.readers, p.limits[Limit::kQueuedRequests]),
+      reads(p.options, p.store, p.read_pool, p.limits[Limit::kQueuedRequests]),
       send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.store, p.stats, p.limits, put,
             p.dedup_executor}),
       pull({p.env, p.options, p.topics, p.groups, p.clients, p.offsets, reads, p.parked_requests, p.store,
@@ -323,7 +323,7 @@ Handlers::Handlers(const Dependencies& p)
                },
                p.parked_requests, p.housekeeping}),
       retry({p.env, p.options, p.identity, p.topics, p.groups, p.offsets, p.store, p.stats, put}),
-      assignment({p.options, p.groups.modes(), p.clients, p.replica.routes, *p.readers.back()}),
+      assignment({p.options, p.groups.modes(), p.clients, p.replica.routes, p.assignment_executor}),
       query(p.options, p.store),
       reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats,
              p.limits[Limit::kUnconfirmedReplies]}),

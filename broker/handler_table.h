@@ -65,7 +65,8 @@ struct Handlers final {
     const AccessControl* access;  // Null if there is nothing to check.
     Executor& housekeeping;
     Executor& dedup_executor;
-    std::vector<Executor*> readers;               // The executors of QueueReads.
+    Executor& assignment_executor;
+    ReadPool& read_pool;
     size_t offsets_lowered = 0;                   // See BrokerAdmin::Dependencies.
     std::vector<ConfigEntry> option_overrides{};  // See Broker::Start.
     SplitBrainDetector* split_brain = nullptr;    // Null with a controller.

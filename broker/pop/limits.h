@@ -9,6 +9,9 @@ namespace orbitmq::limits {
 
 // Total size of the replies waiting for a journal write. Exceeding it delays further requests.
 inline constexpr size_t kPopRepliesBytesMax = size_t{64} << 20;
+// How many groups may hold records from the disk for a reply, and how many for retry copies. Each holds about
+// one reply's worth. Further groups wait for their turn.
+inline constexpr size_t kPopReadingGroupsMax = 16;
 // How many expired deliveries still accept a late ack, newest first. Older ones are redelivered regardless.
 inline constexpr size_t kPopLateAcksMax = 100'000;
 // Exceeding either of these returns INVALID_PARAMETER.

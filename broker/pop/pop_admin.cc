@@ -11,12 +11,13 @@
 
 #include "common/message/message_id.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
 namespace {
 
 bool IsHeld(const InFlightMessage& message) {
-  return message.due != kNever && message.copy_target == PopCopyTarget::kNone;
+  return message.due != kNever && message.copy_target == PopCopyTarget::kNone && !message.awaits_disk;
 }
 
 void EndInvisibleTime(PopTracker& tracker, PopQueue& queue, PopQueue::Message message, MonoTime now) {
@@ -109,11 +110,6 @@ class DeliveryLister final {
                                      .topic = key.topic};
     if (message.consumer != nullptr) delivery.address = message.consumer->address();
     delivery.client_id = ClientIdOf(message);
-    // The unique id would cost a read of each record, during which all pops would wait.
-    if (const auto units = context_.store.ReadUnits(key, QueueOffset{offset}, 1); !units.empty()) {
-      delivery.offset_msg_id =
-          EncodeOffsetMessageId({context_.service.identity.store_host, units[0].log_offset});
-    }
     return delivery;
   }
 
@@ -126,11 +122,29 @@ class DeliveryLister final {
 
 }  // namespace
 
-proto::InFlightDeliveryList ListDeliveries(const PopContext& context, const PopTracker& tracker,
-                                           const proto::GetInFlightRequestHeader& query) {
+void ListDeliveries(const PopContext& context, const PopTracker& tracker,
+                    const proto::GetInFlightRequestHeader& query, net::ServerRequest request) {
   DeliveryLister lister(context, query);
   for (const auto& [id, queue] : tracker.queues()) lister.AddQueue(queue);
-  return std::move(lister).Oldest();
+  proto::InFlightDeliveryList list = std::move(lister).Oldest();
+  constexpr int64_t kDeliveriesPerQueuedRequest = 64;
+  auto slot = context.service.limits[Limit::kQueuedRequests].Reserve(
+      request.holder(), 1 + std::ssize(list.messages) / kDeliveriesPerQueuedRequest);
+  if (!slot.ok()) return request.Reply(net::BusyResponse(slot.status()));
+  const uint64_t peer = request.peer()->id();
+  auto add_ids = [context, list = std::move(list), slot = *std::move(slot),
+                  request = std::move(request)]() mutable {
+    // The unique id would cost a read of each record.
+    for (proto::InFlightDelivery& delivery : list.messages) {
+      const auto units =
+          context.store.ReadUnits({delivery.topic, delivery.queue_id}, QueueOffset{delivery.offset}, 1);
+      if (units.empty()) continue;
+      delivery.offset_msg_id =
+          EncodeOffsetMessageId({context.service.identity.store_host, units[0].log_offset});
+    }
+    ReplyBody(request, proto::EncodeBody(list));
+  };
+  context.service.read_pool.Post(query.consumer_group, peer, std::move(add_ids));
 }
 
 proto::ReleasedDeliveries ReleaseDeliveries(PopTracker& tracker, const PopRelease& release, MonoTime now) {

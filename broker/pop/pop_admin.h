@@ -9,9 +9,9 @@
 // both functions skip them. Threads: the pop service's executor.
 namespace orbitmq::broker {
 
-// Returns the oldest deliveries that match. Reads their consume queue entries, so it may block.
-proto::InFlightDeliveryList ListDeliveries(const PopContext& context, const PopTracker& tracker,
-                                           const proto::GetInFlightRequestHeader& query);
+// Replies with the oldest deliveries that match, once the read pool has looked up their message ids.
+void ListDeliveries(const PopContext& context, const PopTracker& tracker,
+                    const proto::GetInFlightRequestHeader& query, net::ServerRequest request);
 
 // Ends the invisible time of the deliveries now, without counting a retry. An ordered queue stays blocked
 // while any of its messages is in flight, so all of them are released together.

@@ -68,6 +68,13 @@ Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const
   return error.ok() ? failure(StatusCode::kIoError, " cannot be read") : error;
 }
 
+std::optional<Result<StoredMessage>> ReadMessageInMemory(store::MessageStore& store, const QueueKey& queue,
+                                                         int64_t offset) {
+  auto slice = store.ReadInMemory(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
+  if (!slice || slice->offsets.empty() || slice->offsets[0].value != offset) return std::nullopt;
+  return StoredMessageOf(std::move(slice->records[0]));
+}
+
 PopJournal::~PopJournal() { FailWaiters({StatusCode::kUnavailable, "this broker is no longer the master"}); }
 
 QueueKey PopJournal::Queue() { return {std::string(names::kPopJournalTopic), 0}; }

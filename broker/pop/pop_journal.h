@@ -116,5 +116,8 @@ class PopJournal final {
 // The message at a queue offset. Errors: those of ReadMessage. Blocks.
 Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const QueueKey& queue,
                                                int64_t offset);
+// The same without blocking. Returns nullopt if only ReadMessageAtQueueOffset can provide the result.
+std::optional<Result<StoredMessage>> ReadMessageInMemory(store::MessageStore& store, const QueueKey& queue,
+                                                         int64_t offset);
 
 }  // namespace orbitmq::broker

@@ -71,8 +71,8 @@ PopPolls::PopPolls(const Dependencies& deps)
 
 void PopPolls::Serve(net::ServerRequest request, PopPoll poll) {
   if (!poll.lease_holder.empty() && !poll.attempt_id.empty()) CompleteEarlierAttempt(poll);
-  ParkedPoll parked{std::move(request), std::move(poll)};
-  if (TryServe(parked) == Outcome::kEmpty) Park(std::move(parked));
+  ParkedPoll parked{std::move(request), std::move(poll), ++last_id_};
+  if (TryServe(parked) != Outcome::kReplied) Park(std::move(parked));
 }
 
 // The pop of a cancelled gRPC call stays parked. It would later take over the messages of its repetition.
@@ -89,6 +89,58 @@ void PopPolls::CompleteEarlierAttempt(const PopPoll& repeated) {
 }
 
 PopPolls::Outcome PopPolls::TryServe(ParkedPoll& parked) {
+  if (parked.disk_ticket != 0) return Outcome::kAwaitsDisk;
+  parked.seed = random_.Next();
+  PopReads reads(deps_.store);
+  const Outcome outcome = Search(parked, reads);
+  if (outcome != Outcome::kAwaitsDisk) return outcome;
+  parked.throttled = nullptr;
+  parked.disk_ticket = ++last_disk_ticket_;
+  disk_turns_.Add(parked.poll.group, {parked.disk_ticket, parked.id});
+  deadlines_.erase({parked.poll.deadline, parked.id});
+  return outcome;
+}
+
+void PopPolls::RunDiskTurns() {
+  if (ready_turns_.empty() && !disk_turns_.CanBegin()) return;
+  const Clock& clock = deps_.service.env.clock();
+  const MonoTime until = clock.Monotonic() + kPollTimeSlice;
+  while (!deps_.journal.congested() && clock.Monotonic() < until) {
+    if (disk_turns_.CanBegin()) {
+      const std::string group = disk_turns_.Begin();
+      ready_turns_.push_back({group, disk_turns_.Take(group)->second, PopReads(deps_.store)});
+    }
+    if (ready_turns_.empty()) return;
+    Continue(std::move(ready_turns_.front()));
+    ready_turns_.pop_front();
+  }
+}
+
+void PopPolls::Continue(DiskTurn turn) {
+  const std::string group = turn.group;
+  const auto found = parked_polls_.find(turn.poll_id);
+  if (found == parked_polls_.end()) return disk_turns_.End(group);
+  ParkedPoll& parked = found->second;
+  const Outcome outcome = Search(parked, turn.reads);
+  if (outcome == Outcome::kAwaitsDisk) {
+    auto resume = lifetime_.GuardOn(deps_.service.executor, [this](DiskTurn fetched) {
+      ready_turns_.push_back(std::move(fetched));
+      deps_.step_task.Signal();
+    });
+    auto fetch = [turn = std::move(turn), resume = std::move(resume)]() mutable {
+      turn.reads.Fetch();
+      resume(std::move(turn));
+    };
+    return deps_.service.read_pool.Post(group, parked.request.peer()->id(), std::move(fetch));
+  }
+  disk_turns_.End(group);
+  if (outcome == Outcome::kReplied) return Unpark(parked.id);
+  parked.disk_ticket = 0;
+  deadlines_.emplace(parked.poll.deadline, parked.id);
+  if (parked.throttled != nullptr) throttled_.insert(parked.id);
+}
+
+PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
   const PopPoll& poll = parked.poll;
   // Messages that cannot reach the client would be made invisible for nothing.
   if (parked.request.peer()->closed() || parked.request.command().oneway()) {
@@ -106,11 +158,13 @@ PopPolls::Outcome PopPolls::TryServe(ParkedPoll& parked) {
     return Outcome::kReplied;
   }
   const PopContext& context = deps_;
-  PopSearchResult found =
-      SearchQueues({context, deps_.tracker, deps_.counters, poll, *topic, random_.Next(), parked.request});
+  PopSearchResult found = SearchQueues(
+      {context, deps_.tracker, deps_.counters, poll, *topic, parked.seed, parked.request, reads});
   if (poll.kind == PopPoll::Kind::kPeek) found.header.pop_time = 0;
   if (found.messages_available) {
     ReplyHeader(parked.request, proto::NotificationResponseHeader{.has_msg = true});
+  } else if (reads.missed()) {
+    return Outcome::kAwaitsDisk;
   } else if (const size_t bytes = found.bytes; bytes > 0) {
     auto undelivered = lifetime_.GuardOn(deps_.service.executor,
                                          [this, delivered = std::move(found.delivered)](int64_t pop_ms) {
@@ -158,6 +212,10 @@ void PopPolls::Park(ParkedPoll parked) {
       static_cast<int64_t>(1 + parked.poll.filter_bytes / limits::kFilterBytesPerParkedRequest);
   auto reservation = deps_.service.limits[Limit::kParkedRequests].Reserve(parked.request.holder(), weight);
   if (!reservation.ok()) {
+    disk_turns_.Remove(parked.poll.group, {parked.disk_ticket, parked.id});
+    // The empty response to a peek would claim that there are no messages.
+    if (parked.poll.kind == PopPoll::Kind::kPeek)
+      return parked.request.Reply(net::BusyResponse(reservation.status()));
     return ReplyEmptyPoll(parked.request, parked.poll,
                           {.limit_reason = std::string(reservation.status().text())});
   }
@@ -169,10 +227,11 @@ void PopPolls::Park(ParkedPoll parked) {
     for (const std::string& topic : WatchedTopicsOf(parked.poll)) deps_.arrivals.Watch(topic, subscription);
     Wake(subscription);
   }
-  ids.insert(++last_id_);
-  if (parked.throttled != nullptr) throttled_.insert(last_id_);
-  deadlines_.emplace(parked.poll.deadline, last_id_);
-  parked_polls_.emplace(last_id_, std::move(parked));
+  const uint64_t id = parked.id;
+  ids.insert(id);
+  if (parked.throttled != nullptr) throttled_.insert(id);
+  if (parked.disk_ticket == 0) deadlines_.emplace(parked.poll.deadline, id);
+  parked_polls_.emplace(id, std::move(parked));
 }
 
 void PopPolls::Unpark(uint64_t id) {
@@ -180,6 +239,7 @@ void PopPolls::Unpark(uint64_t id) {
   const PopPoll& poll = node.mapped().poll;
   deadlines_.erase({poll.deadline, id});
   throttled_.erase(id);
+  disk_turns_.Remove(poll.group, {node.mapped().disk_ticket, id});
   skipped_.erase({node.mapped().skipped_at, id});
   const auto ids = by_subscription_.find({poll.group, poll.topic});
   ids->second.erase(id);
@@ -207,7 +267,9 @@ bool PopPolls::RetryPolls(const PopSubscription& subscription, Round& round, Mon
     round.next_id = id;
     if (deps_.journal.congested()) return false;
     if (std::exchange(tried, true) && deps_.service.env.clock().Monotonic() >= until) return false;
-    if (TryServe(parked) == Outcome::kEmpty) {
+    const Outcome outcome = TryServe(parked);
+    if (outcome == Outcome::kAwaitsDisk) continue;
+    if (outcome == Outcome::kEmpty) {
       if (parked.throttled != nullptr) {
         throttled_.insert(id);
       } else if (parked.poll.kind == PopPoll::Kind::kPop) {
@@ -271,6 +333,7 @@ void PopPolls::RetryThrottled() {
 }
 
 void PopPolls::Step() {
+  RunDiskTurns();
   RetryThrottled();
   RetrySkipped();
   woken_subscriptions_.merge(deps_.arrivals.TakeSubscriptions());
@@ -284,14 +347,15 @@ void PopPolls::Step() {
   for (int i = 0; i < kTimeoutsPerStep && !deadlines_.empty() && !deps_.journal.congested(); ++i) {
     const auto [deadline, id] = *deadlines_.begin();
     if (deadline > now) return;
-    TryServe(parked_polls_.find(id)->second);
-    Unpark(id);
+    if (TryServe(parked_polls_.find(id)->second) != Outcome::kAwaitsDisk) Unpark(id);
     if (deps_.service.env.clock().Monotonic() - now >= kPollTimeSlice) return;
   }
 }
 
 MonoTime PopPolls::next_due() const {
-  if (deadlines_.empty() || deps_.journal.congested()) return kNever;
+  if (deps_.journal.congested()) return kNever;
+  if (!ready_turns_.empty() || disk_turns_.CanBegin()) return MonoTime{};
+  if (deadlines_.empty()) return kNever;
   if (!woken_subscriptions_.empty() || !round_order_.empty()) return MonoTime{};
   const MonoTime retry = skipped_.empty() ? kNever : skipped_.begin()->first + kNotificationHeadStart;
   return std::min(retry, deadlines_.begin()->first);
@@ -300,7 +364,11 @@ MonoTime PopPolls::next_due() const {
 void PopPolls::CompleteAll() {
   while (!parked_polls_.empty()) {
     auto& [id, parked] = *parked_polls_.begin();
-    ReplyEmptyPoll(parked.request, parked.poll, {});
+    if (parked.disk_ticket != 0) {
+      ReplyPopUnavailable(parked.request, {StatusCode::kUnavailable, "this broker is no longer the master"});
+    } else {
+      ReplyEmptyPoll(parked.request, parked.poll, {});
+    }
     Unpark(id);
   }
 }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/pop/group_turns.h"
 #include "broker/pop/pop_search.h"
 #include "common/base/mutex.h"
 #include "common/base/random.h"
@@ -47,6 +48,7 @@ class PopArrivals final {
 //   1. Messages are sent only after the journal has recorded them as in flight.
 //   2. No wake-up is lost: the first parked poll searches again after its topics are registered.
 //   3. The pop that has waited longest is served first.
+//   4. A poll that needs the disk is parked without a deadline, and only its DiskTurn searches for it.
 class PopPolls final {
  public:
   struct Dependencies : PopContext {
@@ -62,11 +64,12 @@ class PopPolls final {
   // Makes the next Step retry this subscription's polls.
   void Wake(PopSubscription subscription) { woken_subscriptions_.insert(std::move(subscription)); }
   void WakeAll();
-  // Serves polls that were woken or have timed out. Runs for a few milliseconds at most.
+  // Serves polls that were woken, have timed out or have their disk read. Runs for a few milliseconds at
+  // most.
   void Step();
   // When Step next has work. kNever if it has none or the journal is congested.
   MonoTime next_due() const;
-  // Completes all parked polls with an empty response.
+  // Completes all parked polls with an empty response, or with an error if they await the disk.
   void CompleteAll();
   void CompleteAllOf(std::string_view user);
   // Completes the polls that a kStopPolls or kRelease from `sender` ends.
@@ -77,9 +80,18 @@ class PopPolls final {
   struct ParkedPoll {
     net::ServerRequest request;
     PopPoll poll;
+    uint64_t id = 0;
     SharedLimit::Reservation reservation{};
     std::shared_ptr<PopConsumer> throttled{};  // The consumer, if its window was full at the last search.
     MonoTime skipped_at = kNever;  // Set while another poll with `wake_one` has been notified instead.
+    uint64_t seed = 0;         // PopSearch::random. A search that is repeated after a miss keeps its order.
+    uint64_t disk_ticket = 0;  // Its position among the polls that await the disk, or 0.
+  };
+  // A group's turn to read for one poll. It moves between this executor and the read pool.
+  struct DiskTurn {
+    std::string group;
+    uint64_t poll_id = 0;
+    PopReads reads;
   };
   // One pass over the parked polls of a subscription. It may span several steps.
   struct Round {
@@ -93,8 +105,11 @@ class PopPolls final {
     bool notified = false;  // A poll with `wake_one` has been answered.
   };
   using Rounds = std::map<PopSubscription, Round>;
-  enum class Outcome : uint8_t { kReplied, kEmpty };
+  enum class Outcome : uint8_t { kReplied, kEmpty, kAwaitsDisk };
   Outcome TryServe(ParkedPoll& parked);
+  Outcome Search(ParkedPoll& parked, PopReads& reads);
+  void RunDiskTurns();
+  void Continue(DiskTurn turn);
   void ExemptUndelivered(const std::vector<std::pair<uint64_t, OffsetRun>>& delivered, int64_t pop_ms);
   void RetryThrottled();
   void Park(ParkedPoll parked);
@@ -116,7 +131,10 @@ class PopPolls final {
   std::set<std::pair<MonoTime, uint64_t>> skipped_;
   std::set<PopSubscription> woken_subscriptions_;
   Rounds rounds_;
-  std::deque<Rounds::iterator> round_order_;  // Round-robin order; holds each round once.
+  std::deque<Rounds::iterator> round_order_;              // Round-robin order; holds each round once.
+  GroupTurns<std::pair<uint64_t, uint64_t>> disk_turns_;  // Tickets and poll ids.
+  uint64_t last_disk_ticket_ = 0;
+  std::deque<DiskTurn> ready_turns_;  // Those that are not in the read pool.
   Lifetime lifetime_;
 };
 

@@ -16,6 +16,8 @@ namespace orbitmq::broker {
 namespace {
 
 constexpr int kExpiriesPerStep = 256;
+constexpr size_t kExpiriesPerDiskTurn = 32;
+constexpr size_t kExpiryBytesPerDiskTurn = 512 << 10;
 constexpr size_t kCopyingBytesMax = 4 << 20;
 // How far past its journaled offset recovery searches for a copy. More copies than fit in kCopyingBytesMax.
 constexpr int64_t kCopySearchMax = 100'000;
@@ -72,6 +74,21 @@ void AddRetryProperties(PutMessage& copy, const PopQueue& queue, const MessageVi
   if (message.copy_target != PopCopyTarget::kDeadLetters) return;
   add(property::kRetryTopic, proto::PoppedTopic(queue.queue.topic, queue.group));
   add(property::kOriginMessageId, EncodeOffsetMessageId({original.store_host, original.log_offset}));
+}
+
+// The first queue offset from `from` on whose record is at or above `end` in the log. Blocks.
+int64_t FirstOffsetNotBelow(store::QueueReader& reader, const QueueKey& queue, int64_t from, LogOffset end) {
+  int64_t to = reader.Range(queue).value_or(store::OffsetRange{}).max.value;
+  // The result is usually `from`, so the binary search starts there.
+  for (int64_t at = from; from < to; at = from + (to - from) / 2) {
+    const auto units = reader.ReadUnits(queue, QueueOffset{at}, 1);
+    if (units.empty() || units[0].log_offset < end) {
+      from = at + 1;
+    } else {
+      to = at;
+    }
+  }
+  return from;
 }
 
 }  // namespace
@@ -172,19 +189,70 @@ void PopRetries::Remove(PopQueue& queue, OffsetRun offsets) {
   if (queue.ordered) deps_.on_ordered_queue_unblocked(queue);
 }
 
+bool PopRetries::waits_for_log() const {
+  return copying_bytes_ >= kCopyingBytesMax || !deps_.journal.status().ok() || deps_.journal.congested();
+}
+
 MonoTime PopRetries::next_due() const {
-  const bool waits =
-      copying_bytes_ >= kCopyingBytesMax || !deps_.journal.status().ok() || deps_.journal.congested();
-  return waits ? kNever : deps_.tracker.next_due();
+  if (waits_for_log()) return kNever;
+  return fetched_turns_.empty() ? deps_.tracker.next_due() : MonoTime{};
+}
+
+// An ack, a renewal or an offset reset ends the wait.
+bool PopRetries::AwaitsDisk(const PopMessageRef& ref) {
+  const InFlightMessage* message = deps_.tracker.Find(ref);
+  return message != nullptr && message->awaits_disk;
+}
+
+void PopRetries::BeginDiskTurn() {
+  const std::string group = disk_turns_.Begin();
+  DiskTurn turn{group};
+  while (turn.reads.size() < kExpiriesPerDiskTurn) {
+    const auto ref = disk_turns_.Take(group);
+    if (!ref) break;
+    if (AwaitsDisk(*ref)) turn.reads.push_back({*ref, deps_.tracker.Find(ref->queue)->queue});
+  }
+  auto resume = lifetime_.GuardOn(deps_.service.executor, [this](DiskTurn fetched) {
+    fetched_turns_.push_back(std::move(fetched));
+    deps_.step_task.Signal();
+  });
+  auto fetch = [&store = deps_.store, turn = std::move(turn), resume = std::move(resume)]() mutable {
+    size_t bytes = 0;
+    for (DiskRead& read : turn.reads) {
+      const auto& original =
+          read.original.emplace(ReadMessageAtQueueOffset(store, read.queue, read.ref.offset));
+      if (original.ok() && (bytes += original->record.size()) >= kExpiryBytesPerDiskTurn) break;
+    }
+    resume(std::move(turn));
+  };
+  deps_.service.read_pool.Post(group, 0, std::move(fetch));
+}
+
+void PopRetries::EndDiskTurn(DiskTurn turn, std::vector<Copy>& copies) {
+  disk_turns_.End(turn.group);
+  for (DiskRead& read : turn.reads) {
+    if (!AwaitsDisk(read.ref)) continue;
+    PopQueue& queue = *deps_.tracker.Find(read.ref.queue);
+    // A copy must not bring back a message that was purged or has expired since the read.
+    const auto range = deps_.store.Range(read.queue);
+    const bool removed = !range || read.ref.offset < range->min.value;
+    if (removed && read.original && read.original->ok()) read.original.reset();
+    if (auto copy = ExpireOne(queue, read.ref.offset, std::move(read.original)))
+      copies.push_back(*std::move(copy));
+  }
 }
 
 void PopRetries::Expire() {
   const MonoTime now = deps_.service.env.clock().Monotonic();
   std::vector<Copy> batch;
-  for (int i = 0; i < kExpiriesPerStep && next_due() <= now; ++i) {
+  for (; !fetched_turns_.empty() && !waits_for_log(); fetched_turns_.pop_front())
+    EndDiskTurn(std::move(fetched_turns_.front()), batch);
+  for (int i = 0; i < kExpiriesPerStep && !waits_for_log() && deps_.tracker.next_due() <= now; ++i) {
     const PopMessageRef ref = deps_.tracker.first_due();
-    if (auto copy = ExpireOne(*deps_.tracker.Find(ref.queue), ref.offset)) batch.push_back(*std::move(copy));
+    if (auto copy = ExpireOne(*deps_.tracker.Find(ref.queue), ref.offset, std::nullopt))
+      batch.push_back(*std::move(copy));
   }
+  while (disk_turns_.CanBegin()) BeginDiskTurn();
   if (batch.empty()) return;
   auto append = lifetime_.GuardOn(
       deps_.service.executor,
@@ -208,7 +276,7 @@ int32_t PopRetries::DoubtfulRetriesMax(const PopQueue& queue) const {
   return std::min(RetriesMax(queue) / 2, kDoubtfulRetriesMax);
 }
 
-std::optional<PopRetries::Copy> PopRetries::ExpireOne(PopQueue& queue, int64_t offset) {
+std::optional<PopRetries::Copy> PopRetries::ExpireOne(PopQueue& queue, int64_t offset, Original original) {
   const PopMessageRef ref{queue.id, offset};
   InFlightMessage message = *deps_.tracker.Find(ref);
   if (message.invisible_until() > deps_.service.env.clock().Monotonic()) {
@@ -231,7 +299,30 @@ std::optional<PopRetries::Copy> PopRetries::ExpireOne(PopQueue& queue, int64_t o
     deps_.on_ordered_queue_unblocked(queue);
     return std::nullopt;
   }
-  auto append = BuildCopy(queue, offset, message);
+  return BeginCopy(ref, std::move(message), std::move(original));
+}
+
+std::optional<PopRetries::Copy> PopRetries::BeginCopy(const PopMessageRef& ref, InFlightMessage message,
+                                                      Original original) {
+  PopQueue& queue = *deps_.tracker.Find(ref.queue);
+  const int64_t offset = ref.offset;
+  // Without this check, journal entries for copies that then fail would use up a full disk's reserve.
+  if (const Status writable = deps_.store.writable(); !writable.ok() && !in_expiring_segment_.contains(ref)) {
+    OnCopyFailed(ref, {StatusCode::kUnavailable, writable.text()});
+    return std::nullopt;
+  }
+  if (!original) original = ReadMessageInMemory(deps_.store, queue.queue, offset);
+  if (!original) {
+    // With kNever, an ordered pop would deliver it again.
+    message.ExpireAt(deps_.service.env.clock().Monotonic());
+    message.first_due = kNever;
+    message.awaits_disk = true;
+    deps_.tracker.PutUnlogged(queue, offset, message);
+    disk_turns_.Add(queue.group, ref);
+    return std::nullopt;
+  }
+  auto append = original->ok() ? BuildCopy(queue, offset, (*original)->view, message)
+                               : Result<store::AppendRequest>(original->status());
   if (!append.ok()) {
     OnCopyFailed(ref, append.status());
     return std::nullopt;
@@ -253,16 +344,9 @@ void PopRetries::ExemptLaterMessages(PopQueue& queue) {
 
 // Also stores the copy's destination in `message`.
 Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_t offset,
-                                                   InFlightMessage& message) {
-  const bool segment_expiring = in_expiring_segment_.contains({queue.id, offset});
-  // Without this check, journal entries for copies that then fail would use up a full disk's reserve.
-  if (const Status writable = deps_.store.writable(); !writable.ok() && !segment_expiring) {
-    return Status(StatusCode::kUnavailable, writable.text());
-  }
-  const auto original = ReadMessageAtQueueOffset(deps_.store, queue.queue, offset);
-  if (!original.ok()) return original.status();
+                                                   const MessageView& original, InFlightMessage& message) {
   const auto options = deps_.service.options.Get();
-  const int64_t retries = int64_t{std::max(0, original->view.reconsume_times)} + message.redeliveries;
+  const int64_t retries = int64_t{std::max(0, original.reconsume_times)} + message.redeliveries;
   message.copy_target = RetryTargetOf(queue, *options);
   const bool in_backlog =
       message.consumer != nullptr && message.consumer->IsStillInLocalQueue({message.batch, offset});
@@ -278,17 +362,18 @@ Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_
   }
   message.copy_offset_min = deps_.store.Range(target).value_or(store::OffsetRange{}).max.value;
 
-  PutMessage copy = CopyStoredMessage(original->view, target);
+  PutMessage copy = CopyStoredMessage(original, target);
   copy.store_host = deps_.service.identity.store_host;
   copy.reconsume_times =
       static_cast<int32_t>(std::min<int64_t>(retries + (message.skip_retry_count ? 0 : 1), INT32_MAX));
-  AddRetryProperties(copy, queue, original->view, offset, message);
+  AddRetryProperties(copy, queue, original, offset, message);
   auto append = MakeAppend(std::move(copy), RecordCrcOf(*options));
   if (!append.ok()) return append;
   // The committed offset will pass the original and is flushed and replicated separately, so the copy must be
   // durable first.
   if (options->broker_role != BrokerRole::kSyncMaster) append->durability = store::Durability::kFlushed;
-  if (segment_expiring) append->disk_budget = store::DiskBudget::kIncludeReserve;
+  if (in_expiring_segment_.contains({queue.id, offset}))
+    append->disk_budget = store::DiskBudget::kIncludeReserve;
   return append;
 }
 
@@ -364,6 +449,7 @@ void PopRetries::ScheduleRetry(const PopMessageRef& ref, Duration after) {
   if (found == nullptr) return;
   InFlightMessage message = *found;
   message.copy_target = PopCopyTarget::kNone;
+  message.awaits_disk = false;
   message.due = deps_.service.env.clock().Monotonic() + after;
   deps_.tracker.PutUnlogged(*deps_.tracker.Find(ref.queue), ref.offset, message);
 }
@@ -383,17 +469,36 @@ void PopRetries::OnCopyFailed(const PopMessageRef& ref, const Status& error) {
   Remove(*queue, ref.offset);
 }
 
-bool PopRetries::NeedsLogBelow(LogOffset end) {
-  if (std::exchange(expiring_end_, end) != end) {
-    for (const auto& [id, queue] : deps_.tracker.queues()) {
-      if (queue.ordered) continue;  // A copy would be out of order.
-      for (auto item = queue.FirstAtOrAfter(0); item; item = queue.FirstAtOrAfter(item->offset + 1)) {
-        const auto units = deps_.store.ReadUnits(queue.queue, QueueOffset{item->offset}, 1);
-        if (!units.empty() && units[0].log_offset >= end) break;
-        in_expiring_segment_.insert({id, item->offset});
-      }
-    }
+void PopRetries::FindMessagesBelow(LogOffset end) {
+  // For each queue, its oldest message in flight, and after the search its first one that is not below `end`.
+  using Bounds = std::vector<std::pair<QueueKey, PopMessageRef>>;
+  Bounds bounds;
+  for (const auto& [id, queue] : deps_.tracker.queues()) {
+    // The copy of an ordered message would be out of order.
+    if (!queue.ordered) bounds.emplace_back(queue.queue, PopMessageRef{id, queue.oldest()});
   }
+  finding_expiring_ = true;
+  auto resume = lifetime_.GuardOn(deps_.service.executor, [this](const Bounds& found) {
+    finding_expiring_ = false;
+    for (const auto& [key, bound] : found) {
+      const PopQueue* queue = deps_.tracker.Find(bound.queue);
+      if (queue == nullptr) continue;
+      for (auto item = queue->FirstAtOrAfter(0); item && item->offset < bound.offset;
+           item = queue->FirstAtOrAfter(item->offset + 1))
+        in_expiring_segment_.insert({queue->id, item->offset});
+    }
+  });
+  auto search = [&store = deps_.store, end, bounds = std::move(bounds),
+                 resume = std::move(resume)]() mutable {
+    for (auto& [key, bound] : bounds) bound.offset = FirstOffsetNotBelow(store, key, bound.offset, end);
+    resume(std::move(bounds));
+  };
+  deps_.service.read_pool.Post({}, 0, std::move(search));
+}
+
+bool PopRetries::NeedsLogBelow(LogOffset end) {
+  if (!finding_expiring_ && std::exchange(expiring_end_, end) != end) FindMessagesBelow(end);
+  if (finding_expiring_) return true;
   const MonoTime now = deps_.service.env.clock().Monotonic();
   std::erase_if(in_expiring_segment_, [this](const PopMessageRef& ref) {
     return deps_.tracker.Find(ref) == nullptr || deps_.tracker.Find(ref.queue)->ordered;

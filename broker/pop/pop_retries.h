@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/message/pop_origin.h"
+#include "broker/pop/group_turns.h"
 #include "broker/pop/pop_tracker.h"
 #include "common/env/log_throttle.h"
 #include "common/metrics/metrics.h"
@@ -55,13 +56,13 @@ class PopRetries final {
   // cancels its copy instead. Returns the offsets that are being copied; the caller must retry those later.
   std::vector<int64_t> Ack(PopQueue& queue, std::span<const int64_t> offsets, int64_t handle_ms);
 
-  // Processes a bounded number of expired messages. Blocks.
+  // Processes a bounded number of expired messages. The read pool reads those that are not in memory.
   void Expire();
   // When Expire next has work. kNever if it has none or is waiting for the log.
   MonoTime next_due() const;
 
-  // Whether in-flight messages need the log below `end`. The first call for a given `end` expires those
-  // messages immediately, because an early redelivery is better than a lost message.
+  // Whether in-flight messages need the log below `end`. Returns true until the read pool has found those
+  // messages. They then expire immediately, because an early redelivery is better than a lost message.
   bool NeedsLogBelow(LogOffset end);
 
  private:
@@ -74,9 +75,27 @@ class PopRetries final {
     InFlightMessage delivery;
     PopMessageRef copy;
   };
-  std::optional<Copy> ExpireOne(PopQueue& queue, int64_t offset);
+  using Original = std::optional<Result<StoredMessage>>;  // nullopt until it has been read.
+  struct DiskRead {
+    PopMessageRef ref;
+    QueueKey queue;
+    Original original{};
+  };
+  // The expired messages that a group reads in one turn.
+  struct DiskTurn {
+    std::string group;
+    std::vector<DiskRead> reads{};
+  };
+  bool waits_for_log() const;
+  bool AwaitsDisk(const PopMessageRef& ref);
+  void BeginDiskTurn();
+  void EndDiskTurn(DiskTurn turn, std::vector<Copy>& copies);
+  void FindMessagesBelow(LogOffset end);
+  std::optional<Copy> ExpireOne(PopQueue& queue, int64_t offset, Original original);
+  std::optional<Copy> BeginCopy(const PopMessageRef& ref, InFlightMessage message, Original original);
   void ExemptLaterMessages(PopQueue& queue);
-  Result<store::AppendRequest> BuildCopy(const PopQueue& queue, int64_t offset, InFlightMessage& message);
+  Result<store::AppendRequest> BuildCopy(const PopQueue& queue, int64_t offset, const MessageView& original,
+                                         InFlightMessage& message);
   Status PrepareTopic(const PopQueue& queue, const InFlightMessage& message);
   void RestoreRetryQueues();
   int32_t RetriesMax(const PopQueue& queue) const;
@@ -95,7 +114,10 @@ class PopRetries final {
   bool has_unsaved_topics_ = false;  // Some destination topics may not be saved in topics.json yet.
   std::map<PopMessageRef, LateAckTarget> late_ack_targets_;
   std::deque<PopMessageRef> late_ack_order_;
+  GroupTurns<PopMessageRef> disk_turns_;
+  std::deque<DiskTurn> fetched_turns_;
   LogOffset expiring_end_;
+  bool finding_expiring_ = false;                // FindMessagesBelow is in progress.
   std::set<PopMessageRef> in_expiring_segment_;  // Messages whose segment is about to be deleted.
   LogThrottle error_log_throttle_;
   Lifetime lifetime_;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -25,6 +26,7 @@ constexpr int kEmptyReadsMax = 16;
 // pop.
 constexpr int64_t kNotificationScanMax = 64;
 
+// First selects the messages, and delivers them only if no read has missed.
 class Searcher final {
  public:
   explicit Searcher(const PopSearch& search) : search_(search), poll_(search.poll), random_(search.random) {
@@ -66,10 +68,22 @@ class Searcher final {
     if (!retries_first) search_retries();
     if (poll_.kind != PopPoll::Kind::kPeek)
       search_.service.offsets.RecordPopRequest(poll_.group, poll_.topic);
+    if (search_.reads.missed()) return {.messages_available = result_.messages_available};
+    result_.stopped_early |= search_.reads.exhausted();
+    result_.records.reserve(selected_count_);
+    for (Selection& selection : selections_) Deliver(selection);
     return std::move(result_);
   }
 
  private:
+  // What a pop takes from one queue.
+  struct Selection {
+    PopQueue& queue;
+    int64_t next = 0;                                   // The new PopQueue::next.
+    std::vector<std::pair<int64_t, Bytes>> messages{};  // Offsets and records.
+    size_t redelivered = 0;  // This many of the first messages are already in flight.
+  };
+
   bool Percent(int32_t probability) { return random_.Chance(static_cast<uint64_t>(probability), 100); }
 
   bool ChoosesPriorityOrder() {
@@ -128,15 +142,31 @@ class Searcher final {
     PopQueue* queue = *found;
     if (IsOrderedQueueBlocked(*queue)) return;
     if (!poll_.ordered) search_.tracker.SetOrder(*queue, std::nullopt);
-    proto::PoppedQueue popped{.source = proto::PopSourceOf(key.topic), .queue_id = key.queue_id};
-    const size_t bytes_before = result_.bytes;
-    if (!poll_.ordered || Redeliver(*queue, popped)) DeliverNew(*queue, range, popped);
-    result_.header.rest_num += std::max<int64_t>(0, range.max.value - queue->next);
-    if (popped.offsets.empty()) return;
-    result_.delivered.emplace_back(queue->id, OffsetRun{popped.offsets.front(), popped.offsets.back() + 1});
+    Selection selection{*queue, queue->next};
+    if (!poll_.ordered || SelectInFlight(selection)) SelectNew(selection, range);
+    result_.header.rest_num += std::max<int64_t>(0, range.max.value - selection.next);
+    const bool empty = selection.messages.empty();
     // A read may end early, for example on cold storage. Lower priorities must not fill the rest of the
     // reply.
-    if (by_priority_ && queue->next < range.max.value) reply_closed_ = true;
+    if (by_priority_ && !empty && selection.next < range.max.value) reply_closed_ = true;
+    if (!empty || selection.next > queue->next) selections_.push_back(std::move(selection));
+  }
+
+  void Deliver(Selection& selection) {
+    PopQueue& queue = selection.queue;
+    const QueueKey& key = queue.queue;
+    proto::PoppedQueue popped{.source = proto::PopSourceOf(key.topic), .queue_id = key.queue_id};
+    popped.offsets.reserve(selection.messages.size());
+    const size_t bytes_before = result_.bytes;
+    Redeliver(selection, popped);
+    for (auto& [offset, record] : std::span(selection.messages).subspan(selection.redelivered))
+      AddToReply(queue, offset, 0, std::move(record), popped);
+    const auto delivered = std::span(popped.offsets).subspan(selection.redelivered);
+    if (!delivered.empty() && !poll_.ordered) new_delivery_.batch = new_delivery_.consumer->NextBatch();
+    search_.tracker.Put(queue, delivered, new_delivery_);
+    search_.tracker.Advance(queue, selection.next);
+    if (popped.offsets.empty()) return;
+    result_.delivered.emplace_back(queue.id, OffsetRun{popped.offsets.front(), popped.offsets.back() + 1});
     proto::AddPoppedQueue(result_.header, popped);
     const bool retry = key.topic != poll_.topic;
     search_.service.stats.RecordGet(key.topic, poll_.group,
@@ -171,26 +201,27 @@ class Searcher final {
   }
 
   size_t RemainingCount() const {
-    if (reply_closed_ || result_.bytes >= kPopReplyBytes) return 0;
-    return messages_max_ - result_.records.size();
+    if (reply_closed_ || selected_bytes_ >= kPopReplyBytes) return 0;
+    return messages_max_ - selected_count_;
   }
 
-  store::QueueSlice Read(const QueueKey& key, int64_t offset, size_t count) const {
+  std::optional<store::QueueSlice> Read(const PopReads::Position& from, size_t count) const {
     const auto options = search_.service.options.Get();
     const auto bytes = static_cast<int32_t>(kPopReplyBytes);
-    return search_.store.Read(key, QueueOffset{offset},
-                              {.messages_max = static_cast<int32_t>(count),
-                               .bytes_max_hot = std::min(bytes, options->max_transfer_bytes_in_memory),
-                               .bytes_max_cold = std::min(bytes, options->max_transfer_bytes_in_disk),
-                               .messages_max_cold = options->max_transfer_count_in_disk},
-                              poll_.filter.get());
+    return search_.reads.Slice(from,
+                               {.messages_max = static_cast<int32_t>(count),
+                                .bytes_max_hot = std::min(bytes, options->max_transfer_bytes_in_memory),
+                                .bytes_max_cold = std::min(bytes, options->max_transfer_bytes_in_disk),
+                                .messages_max_cold = options->max_transfer_count_in_disk},
+                               poll_.filter);
   }
 
   // Also returns true if checking is too expensive. The resulting pop then advances the group.
-  bool MayMatch(const QueueKey& key, int64_t from) {
+  bool MayMatch(const PopReads::Position& from, QueueOffset end) {
     if (empty_reads_++ >= kEmptyReadsMax) return true;
-    const store::QueueSlice slice = Read(key, from, 1);
-    return slice.record_count > 0 || (slice.next_begin.value > from && slice.next_begin < slice.max);
+    const auto slice = Read(from, 1);
+    if (!slice) return false;
+    return slice->record_count > 0 || (slice->next_begin.value > from.offset && slice->next_begin < end);
   }
 
   // Serves peeks and notifications, which put nothing in flight.
@@ -199,61 +230,82 @@ class Searcher final {
     if (result_.messages_available || (queue != nullptr && IsOrderedQueueBlocked(*queue))) return;
     const int64_t next =
         queue != nullptr ? queue->next : search_.service.offsets.Query(offset_key).value_or(0);
-    const int64_t from = std::max(next, range.min.value);
-    const int64_t rest = std::max<int64_t>(0, range.max.value - from);
+    const PopReads::Position from{key, queue != nullptr ? queue->id : 0, std::max(next, range.min.value)};
+    const int64_t rest = std::max<int64_t>(0, range.max.value - from.offset);
     if (poll_.kind == PopPoll::Kind::kNotification) {
       const bool redelivers = poll_.ordered && queue != nullptr && !queue->in_flight.empty();
       result_.messages_available =
           redelivers ||
-          (rest > 0 && (poll_.filter == nullptr || rest > kNotificationScanMax || MayMatch(key, from)));
+          (rest > 0 && (poll_.filter == nullptr || rest > kNotificationScanMax || MayMatch(from, range.max)));
       return;
     }
     result_.header.rest_num += rest;
     if (rest == 0 || RemainingCount() == 0) return;
-    for (Bytes& record : Read(key, from, RemainingCount()).records) Add(std::move(record));
-  }
-
-  void DeliverNew(PopQueue& queue, const store::OffsetRange& range, proto::PoppedQueue& popped) {
-    const size_t redelivered = popped.offsets.size();
-    while (queue.next < range.max.value && RemainingCount() > 0 && popped.offsets.size() == redelivered) {
-      const Result<size_t> capacity = search_.tracker.RemainingCapacity(queue, search_.request.holder().user);
-      if (!capacity.ok()) {
-        result_.limit_reason = capacity.status().text();
-        return;
-      }
-      result_.stopped_early = empty_reads_ >= kEmptyReadsMax;
-      if (result_.stopped_early) return;
-      store::QueueSlice slice = Read(queue.queue, queue.next, std::min(*capacity, RemainingCount()));
-      if (slice.next_begin.value <= queue.next) return;
-      popped.offsets.reserve(slice.offsets.size());
-      result_.records.reserve(static_cast<size_t>(poll_.messages_max));
-      for (size_t i = 0; i < slice.offsets.size(); ++i) {
-        const int64_t offset = slice.offsets[i].value;
-        if (!queue.cancelled_copies.contains(offset))
-          AddToReply(queue, offset, 0, std::move(slice.records[i]), popped);
-      }
-      const auto delivered = std::span(popped.offsets).subspan(redelivered);
-      if (!delivered.empty() && !poll_.ordered) new_delivery_.batch = new_delivery_.consumer->NextBatch();
-      search_.tracker.Put(queue, delivered, new_delivery_);
-      search_.tracker.Advance(queue, slice.next_begin.value);
-      if (delivered.empty()) ++empty_reads_;
+    auto slice = Read(from, RemainingCount());
+    if (!slice) return;
+    for (Bytes& record : slice->records) {
+      Count(record);
+      Add(std::move(record));
     }
   }
 
-  // Redelivers an ordered queue's in-flight messages, which must precede newer ones. Returns whether new
+  void Count(const Bytes& record) {
+    ++selected_count_;
+    selected_bytes_ += record.size();
+  }
+
+  void SelectNew(Selection& selection, const store::OffsetRange& range) {
+    const PopQueue& queue = selection.queue;
+    while (selection.next < range.max.value && RemainingCount() > 0) {
+      const Result<size_t> capacity = search_.tracker.RemainingCapacity(queue, search_.request.holder().user);
+      if (!capacity.ok()) result_.limit_reason = capacity.status().text();
+      if (!capacity.ok() || *capacity <= selected_new_count_) return;
+      result_.stopped_early = empty_reads_ >= kEmptyReadsMax;
+      if (result_.stopped_early) return;
+      auto slice = Read({queue.queue, queue.id, selection.next},
+                        std::min(*capacity - selected_new_count_, RemainingCount()));
+      if (!slice || slice->next_begin.value <= selection.next) return;
+      selection.next = slice->next_begin.value;
+      selection.messages.reserve(selection.redelivered + slice->offsets.size());
+      for (size_t i = 0; i < slice->offsets.size(); ++i) {
+        const int64_t offset = slice->offsets[i].value;
+        if (queue.cancelled_copies.contains(offset)) continue;
+        Count(slice->records[i]);
+        ++selected_new_count_;
+        selection.messages.emplace_back(offset, std::move(slice->records[i]));
+      }
+      if (selection.messages.size() > selection.redelivered) return;
+      ++empty_reads_;
+    }
+  }
+
+  // Selects an ordered queue's in-flight messages, which must precede newer ones. Returns whether new
   // messages may fill the rest of the batch. A repeated pop gets exactly the messages of its first attempt.
-  bool Redeliver(PopQueue& queue, proto::PoppedQueue& popped) {
-    const bool repeated = IsRepeatedAttempt(queue);
+  bool SelectInFlight(Selection& selection) {
+    PopQueue& queue = selection.queue;
     for (auto item = queue.FirstAtOrAfter(0); item; item = queue.FirstAtOrAfter(item->offset + 1)) {
       if (RemainingCount() == 0) return false;
-      const auto& [offset, before] = *item;
-      auto message = ReadMessageAtQueueOffset(search_.store, queue.queue, offset);
+      auto read = search_.reads.Message({queue.queue, queue.id, item->offset});
+      if (!read) return false;
+      Result<StoredMessage>& message = *read;
       if (!message.ok()) {
         if (!IsPermanentReadError(message.status())) return false;
         search_.counters.lost.Add();
-        search_.tracker.Remove(queue, offset);
+        search_.tracker.Remove(queue, item->offset);
         continue;
       }
+      Count(message->record);
+      ++selection.redelivered;
+      selection.messages.emplace_back(item->offset, std::move(message->record));
+    }
+    return !IsRepeatedAttempt(queue) || queue.in_flight.empty();
+  }
+
+  void Redeliver(Selection& selection, proto::PoppedQueue& popped) {
+    PopQueue& queue = selection.queue;
+    const bool repeated = IsRepeatedAttempt(queue);
+    for (auto& [offset, record] : std::span(selection.messages).first(selection.redelivered)) {
+      const InFlightMessage before = queue.FindRun(offset)->message;
       const bool leased = !poll_.lease_holder.empty();
       // The endpoint of a cancelled call may still return the message, so its handle must not match again.
       if (leased && result_.records.empty() && before.pop_ms >= new_delivery_.pop_ms)
@@ -262,12 +314,11 @@ class Searcher final {
       const bool new_attempt = !repeated || (leased && before.due == kNever);
       const bool counts_as_retry = new_attempt && !before.skip_retry_count && before.redeliveries < INT32_MAX;
       const int32_t redeliveries = before.redeliveries + (counts_as_retry ? 1 : 0);
-      AddToReply(queue, offset, redeliveries, std::move(message->record), popped);
+      AddToReply(queue, offset, redeliveries, std::move(record), popped);
       InFlightMessage redelivery = new_delivery_;
       redelivery.redeliveries = redeliveries;
       search_.tracker.Put(queue, offset, redelivery);
     }
-    return !repeated || queue.in_flight.empty();
   }
 
   // Adds a message to the reply. The caller must add it to the tracker.
@@ -328,6 +379,10 @@ class Searcher final {
   size_t messages_max_ = static_cast<size_t>(poll_.messages_max);
   bool by_priority_ = false;
   bool reply_closed_ = false;
+  std::vector<Selection> selections_;
+  size_t selected_count_ = 0;
+  size_t selected_new_count_ = 0;  // Those that are not in flight yet.
+  size_t selected_bytes_ = 0;
   PopSearchResult result_;
   InFlightMessage new_delivery_;
   int empty_reads_ = 0;

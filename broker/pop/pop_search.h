@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/pop/pop_reads.h"
 #include "broker/pop/pop_requests.h"
 #include "broker/pop/pop_retries.h"
 #include "broker/pop/pop_tracker.h"
@@ -35,9 +36,11 @@ struct PopSearch : PopContext {
   const TopicEntry& topic;
   uint64_t random;  // Seeds the choice of the order in which the queues are read.
   const net::ServerRequest& request;
+  PopReads& reads;
 };
 
-// A pop adds the messages it finds to the tracker; peeks and notifications do not. Blocks.
+// A pop adds the messages it finds to the tracker; peeks and notifications do not. If a read misses, the
+// search returns no messages and puts none in flight.
 PopSearchResult SearchQueues(const PopSearch& search);
 
 // The retry topics that a request may read in addition to its topic: always both the V1 and the V2 name.

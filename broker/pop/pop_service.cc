@@ -31,7 +31,7 @@ constexpr int32_t kPopCodes[] = {RequestCode::kPopMessage,
                                  RequestCode::kReleaseInFlightMessages,
                                  RequestCode::kUpdateLease};
 constexpr int kPopJobsPerStep = 1024;
-// Reads may block on the disk. After this long, yield to expiries and the journal.
+// Searches can be expensive. After this long, yield to expiries and the journal.
 constexpr Millis kPopJobTimeSlice{5};
 constexpr Millis kDispatchPollInterval{2};
 constexpr Millis kPopRecoveryRetryDelay{1000};
@@ -382,8 +382,7 @@ void PopService::RunJob(Job job) {
   if (const auto* renewal = std::get_if<PopRenewal>(&job.operation))
     return Renew(std::move(job.request), *renewal);
   if (const auto* query = std::get_if<proto::GetInFlightRequestHeader>(&job.operation)) {
-    return ReplyBody(job.request,
-                     proto::EncodeBody(ListDeliveries({deps_, *store_, step_task_}, term_->tracker, *query)));
+    return ListDeliveries({deps_, *store_, step_task_}, term_->tracker, *query, std::move(job.request));
   }
   if (const auto* release = std::get_if<PopRelease>(&job.operation)) {
     std::string body =

@@ -31,6 +31,7 @@ namespace orbitmq::broker {
 //   1. A request succeeds only after the journal holds all state that the reply depends on, so only a broker
 //      that can write its log serves pop.
 //   2. The service does no work on a broker that has never served a pop.
+//   3. While it serves requests, its executor never waits for the disk (decision 0172).
 class PopService final : public MasterService {
  public:
   static Result<std::unique_ptr<PopService>> Load(Dependencies deps) {

@@ -223,7 +223,7 @@ void PopTracker::CountForConsumer(const InFlightMessage& message, int64_t change
 
 void PopTracker::IndexRun(PopQueue& queue, const InFlightRun& run) {
   queue.in_flight.emplace_hint(queue.in_flight.end(), run.offsets.end, run);
-  if (run.message.due == kNever) return;
+  if (run.message.due == kNever || run.message.awaits_disk) return;
   due_.emplace_hint(due_.end(), run.message.due, PopMessageRef{queue.id, run.offsets.end});
 }
 

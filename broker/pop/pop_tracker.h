@@ -52,6 +52,8 @@ struct InFlightMessage {
   int32_t redeliveries = 0;       // Ordered queues only: the number of earlier deliveries.
   bool skip_retry_count = false;  // The next delivery does not count as a retry.
   bool inherited = false;         // It was in flight when its master stopped, so its ack may have been lost.
+  // It has expired, but is not due again until its record has been read from the disk. Not journaled.
+  bool awaits_disk = false;
   PopCopyTarget copy_target = PopCopyTarget::kNone;
   int64_t copy_offset_min = 0;  // A lower bound for the queue offset of the copy, if one has been appended.
   // For a delivery by an earlier master or process it has only the user, and is null if there is none.
@@ -69,6 +71,7 @@ struct InFlightMessage {
   void ExpireAt(MonoTime time) {
     due = time;
     lease = {};
+    awaits_disk = false;
   }
   // Who holds this delivery, and the retry topics and offsets that it causes.
   Holder holder() const { return consumer == nullptr ? kPrivileged : Holder{.user = consumer->user()}; }

@@ -242,8 +242,9 @@ void PullHandler::Read(PullJob job) {
     return RespondOrPark(std::move(job), *std::move(slice));
   QueueRead read = job.read;
   const Holder holder = job.request.holder();
+  const std::string group = job.group;
   deps_.reads.ReadFromDisk(
-      std::move(read), holder, [this, job = std::move(job)](Result<store::QueueSlice> slice) mutable {
+      std::move(read), group, holder, [this, job = std::move(job)](Result<store::QueueSlice> slice) mutable {
         if (slice.ok()) return RespondOrPark(std::move(job), *std::move(slice));
         Reject(job.request, {ResponseCode::kSystemBusy, net::BusyResponse(slice.status()).remark, {}});
       });

@@ -5,27 +5,20 @@
 
 namespace orbitmq::broker {
 
-QueueReads::QueueReads(const Clock& clock, const SnapshotCell<BrokerOptions>& options,
-                       store::QueueReader& queues, const std::vector<Executor*>& readers,
-                       SharedLimit& queued_limit)
-    : options_(options), queues_(queues), queued_limit_(queued_limit) {
-  for (Executor* reader : readers) readers_.emplace_back(*reader, clock);
-}
-
 std::optional<store::QueueSlice> QueueReads::TryReadInMemory(const QueueRead& read) const {
   return queues_.ReadInMemory(read.queue, QueueOffset{read.offset}, LimitsOf(read), read.filter.get());
 }
 
-void QueueReads::ReadFromDisk(QueueRead read, Holder holder, Completion<store::QueueSlice> done) {
+void QueueReads::ReadFromDisk(QueueRead read, const std::string& group, Holder holder,
+                              Completion<store::QueueSlice> done) {
   auto slot = queued_limit_.Reserve(holder);
   if (!slot.ok()) return done(slot.status());
-  FairQueue& reader = readers_[QueueKeyHash()(read.queue) % readers_.size()];
   const uint64_t peer = read.peer;
-  reader.Post(peer,
-              [this, read = std::move(read), slot = *std::move(slot), done = std::move(done)]() mutable {
-                slot.Release();
-                done(queues_.Read(read.queue, QueueOffset{read.offset}, LimitsOf(read), read.filter.get()));
-              });
+  pool_.Post(group, peer,
+             [this, read = std::move(read), slot = *std::move(slot), done = std::move(done)]() mutable {
+               slot.Release();
+               done(queues_.Read(read.queue, QueueOffset{read.offset}, LimitsOf(read), read.filter.get()));
+             });
 }
 
 store::ReadLimits QueueReads::LimitsOf(const QueueRead& read) const {

@@ -3,13 +3,13 @@
 
 #include <cstdint>
 #include <optional>
-#include <vector>
+#include <string>
 
 #include "broker/config/broker_options.h"
+#include "broker/service/read_pool.h"
 #include "common/base/completion.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
-#include "common/env/fair_queue.h"
 #include "common/filter/message_filter.h"
 #include "common/limits/shared_limit.h"
 #include "store/api/message_store.h"
@@ -33,23 +33,24 @@ struct QueueRead {
 // Threads: any. The broker options limit the number of bytes per read.
 class QueueReads final {
  public:
-  // Requires at least one reader executor, all of which may block. `queues` and the readers must outlive this
-  // object.
-  QueueReads(const Clock& clock, const SnapshotCell<BrokerOptions>& options, store::QueueReader& queues,
-             const std::vector<Executor*>& readers, SharedLimit& queued_limit);
+  // The arguments must outlive this object.
+  QueueReads(const SnapshotCell<BrokerOptions>& options, store::QueueReader& queues, ReadPool& pool,
+             SharedLimit& queued_limit)
+      : options_(options), queues_(queues), pool_(pool), queued_limit_(queued_limit) {}
 
   // Never blocks. Returns nullopt if the messages may not be in memory, or the filter is expensive.
   std::optional<store::QueueSlice> TryReadInMemory(const QueueRead& read) const;
-  // Reads on an executor that may block, where connections take turns, and calls `done` there. If the limit
+  // Reads on an executor that may block, where groups take turns, and calls `done` there. If the limit
   // rejects `holder`, calls `done` inline with that error.
-  void ReadFromDisk(QueueRead read, Holder holder, Completion<store::QueueSlice> done);
+  void ReadFromDisk(QueueRead read, const std::string& group, Holder holder,
+                    Completion<store::QueueSlice> done);
 
  private:
   store::ReadLimits LimitsOf(const QueueRead& read) const;
 
   const SnapshotCell<BrokerOptions>& options_;
   store::QueueReader& queues_;
-  std::vector<FairQueue> readers_;
+  ReadPool& pool_;
   SharedLimit& queued_limit_;
 };
 

@@ -17,6 +17,7 @@
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/service/master_term.h"
+#include "broker/service/read_pool.h"
 #include "broker/service/retention_hold.h"
 #include "broker/stats/broker_stats.h"
 #include "common/base/completion.h"
@@ -56,6 +57,7 @@ class MasterService {
     const ClientTable& clients;
     BrokerStats& stats;
     LimitRegistry& limits;
+    ReadPool& read_pool;
   };
   // The dependencies of one service.
   struct Dependencies : Broker {

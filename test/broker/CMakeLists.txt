@@ -79,6 +79,7 @@ orbitmq_test(NAME broker_features_test
     pop/pop_redelivery_test.cc
     pop/pop_priority_test.cc
     pop/pop_window_test.cc
+    pop/pop_slow_disk_test.cc
   DEPS broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME access_test
   SRCS

@@ -32,6 +32,21 @@ class GrpcConsumerTest : public GrpcFixture {
   std::unique_ptr<App> app_;
 };
 
+TEST_F(GrpcConsumerTest, ReceiveAndAck_AnotherGroupWaitsForTheDisk_AreServed) {
+  ASSERT_EQ(app_->Ack(SendAndReceive()), Code::kOk);
+  Stop();
+  Start(WithGrpc());
+  Run(seconds(2));
+  app_ = NewApp();
+  pb::ReceiveMessageRequest backlog = ReceiveRequest();
+  backlog.group = Named("Backlog");
+  broker_host_.disk.SlowReads(std::chrono::hours(1));
+  app_->Begin("ReceiveMessage", pb::Encode(backlog));
+  Run(seconds(1));
+  broker_host_.disk.SlowReads({});
+  EXPECT_EQ(app_->Ack(SendAndReceive()), Code::kOk);
+}
+
 TEST_F(GrpcConsumerTest, Receive_MessageOfARemotingProducer_HasAllAttributes) {
   ASSERT_EQ(
       Send({.properties = "TAGS\1tag\2KEYS\1k1 k2\2UNIQ_KEY\1ID\2__SHARDINGKEY\1g\2latin1\1caf\xe9\2"}).code,

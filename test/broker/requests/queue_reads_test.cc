@@ -46,9 +46,8 @@ class QueueReadsTest : public BrokerFixture {
     StartProcess();
     reader_ = broker_env_->NewExecutor({"reader", ExecutorKind::kMayBlock});
     queues_ = std::make_unique<HalfInMemory>(*reader_);
-    reads_ =
-        std::make_unique<QueueReads>(broker_env_->clock(), options_, *queues_,
-                                     std::vector<Executor*>{reader_.get()}, limits_[Limit::kQueuedRequests]);
+    pool_ = std::make_unique<ReadPool>(std::vector<Executor*>{reader_.get()});
+    reads_ = std::make_unique<QueueReads>(options_, *queues_, *pool_, limits_[Limit::kQueuedRequests]);
   }
   static QueueRead From(int64_t offset) { return {.queue = {"T", 0}, .offset = offset, .messages_max = 5}; }
 
@@ -56,6 +55,7 @@ class QueueReadsTest : public BrokerFixture {
   LimitRegistry limits_{LimitScope::kBroker};
   std::unique_ptr<Executor> reader_;
   std::unique_ptr<HalfInMemory> queues_;
+  std::unique_ptr<ReadPool> pool_;
   std::unique_ptr<QueueReads> reads_;
 };
 
@@ -77,7 +77,7 @@ TEST_F(QueueReadsTest, InMemory_ReturnsCachedMessages_WithinTheCurrentLimits) {
 
 TEST_F(QueueReadsTest, FromDisk_RunsOnTheBlockingExecutor) {
   std::optional<QueueOffset> next;
-  reads_->ReadFromDisk(From(2), {"client"}, [&next](Result<store::QueueSlice> slice) {
+  reads_->ReadFromDisk(From(2), "G", {"client"}, [&next](Result<store::QueueSlice> slice) {
     ASSERT_TRUE(slice.ok()) << slice.status().ToString();
     next = slice->next_begin;
   });
@@ -90,15 +90,15 @@ TEST_F(QueueReadsTest, FromDisk_TooManyPending_IsBusyUntilTheyComplete) {
   int32_t read = 0;
   const auto count = [&read](const Result<store::QueueSlice>& slice) { read += slice.ok() ? 1 : 0; };
   limits_[Limit::kQueuedRequests].set_capacity(100);
-  for (int32_t i = 0; i < 90; ++i) reads_->ReadFromDisk(From(0), {"greedy"}, count);
+  for (int32_t i = 0; i < 90; ++i) reads_->ReadFromDisk(From(0), "G", {"greedy"}, count);
   Status rejected;
   const auto keep = [&rejected](const Result<store::QueueSlice>& slice) { rejected = slice.status(); };
-  reads_->ReadFromDisk(From(0), {"greedy"}, keep);
+  reads_->ReadFromDisk(From(0), "G", {"greedy"}, keep);
   EXPECT_EQ(rejected.code(), StatusCode::kResourceExhausted);
-  reads_->ReadFromDisk(From(0), {"newcomer"}, count);
+  reads_->ReadFromDisk(From(0), "G", {"newcomer"}, count);
   Run(milliseconds(100));
   EXPECT_EQ(read, 91);
-  reads_->ReadFromDisk(From(0), {"greedy"}, count);
+  reads_->ReadFromDisk(From(0), "G", {"greedy"}, count);
   Run(milliseconds(1));
   EXPECT_EQ(read, 92);
 }
