@@ -359,7 +359,7 @@ Status BrokerProcess::StartGrpcEndpoint() {
       {env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_, *stats_, replica_->routes,
        *replica_->rpc, replica_->deps.tls, *server_, access_.get(), KindOfRequest,
        [this] { return role_view_.isolated(); },
-       [this] { return role_view_.awaits_controllers() || tables_.users->lacks_copy(); }},
+       [this] { return role_view_.awaits_controllers() || tables_.users->unusable(); }},
       PointersTo(executors_.io));
   if (endpoint.ok()) grpc_ = *std::move(endpoint);
   return endpoint.status();

@@ -343,7 +343,8 @@ Handlers::Handlers(const Dependencies& p)
                    },
                    p.groups,
                    p.replica.deps.worker,
-                   {p.replica.deps.loop, p.identity, p.replica.resolver, *p.replica.rpc},
+                   {p.replica.deps.loop, p.identity, p.replica.resolver, *p.replica.rpc,
+                    [&tables = p.replica.cluster_tables] { return tables.ReplicaGroups(); }},
                    p.durable_state == nullptr ? nullptr : &p.durable_state->topic_commands,
                    p.durable_state == nullptr ? nullptr : &p.durable_state->ack_gate}),
       group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats, topic_admin}),
@@ -372,6 +373,7 @@ Handlers::Handlers(const Dependencies& p)
 void Handlers::Sweep() {
   broker_admin.ClearDiscardedLogEnd();
   console_admin.Sample();
+  topic_admin.ResolveUnknownGroups();
 }
 
 std::span<const HandlerRow> HandlerTable() { return kRows; }

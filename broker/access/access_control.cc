@@ -190,7 +190,7 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
   const net::Peer& peer = *request.peer();
   Status status;
   if (NeedsSignature(kind, peer)) {
-    const bool lacks_users = options_.enforced() && users_.lacks_copy();
+    const bool lacks_users = options_.enforced() && users_.unusable();
     status = Authenticate(request, principal);
     // Clients retry this code on another broker, but give up after a denial.
     if (!status.ok() && lacks_users) {

@@ -76,11 +76,13 @@ void TopicAdmin::ReplyWhenDurable(net::ServerRequest request) {
   });
 }
 
+bool TopicAdmin::IsBroadcasting(std::string_view group, std::string_view topic) const {
+  return deps_.clients.View(group, topic).message_model == proto::MessageModel::kBroadcasting;
+}
+
 std::set<std::string> TopicAdmin::ClusteringGroupsOf(const std::string& topic) const {
   std::set<std::string> groups = deps_.clients.GroupsOfTopic(topic);
-  std::erase_if(groups, [&](const std::string& group) {
-    return deps_.clients.View(group, topic).message_model == proto::MessageModel::kBroadcasting;
-  });
+  std::erase_if(groups, [&](const std::string& group) { return IsBroadcasting(group, topic); });
   groups.merge(deps_.offsets.GroupsOf(topic));
   std::erase_if(groups, IsPredefinedGroup);
   return groups;
@@ -89,13 +91,16 @@ std::set<std::string> TopicAdmin::ClusteringGroupsOf(const std::string& topic) c
 // The sender has a right only on the topic. An offset makes its group an owner of %RETRY%<group>_<topic>, so
 // an ordinary user must not create one that locks another group out of a retry topic of the same name.
 bool TopicAdmin::MayNameConsumer(const OffsetKey& key, Holder sender) const {
-  if (sender.user.empty()) return true;
+  if (sender.user.empty() || key.group == names::kUnknownGroups) return true;
+  return deps_.groups.Find(key.group) != nullptr && !HasAmbiguousRetryTopic(key);
+}
+
+bool TopicAdmin::HasAmbiguousRetryTopic(const OffsetKey& key) const {
   const std::string name = StrCat(key.group, "_", key.topic);
-  if (deps_.groups.Find(key.group) == nullptr || deps_.groups.Find(name) != nullptr) return false;
   for (size_t at = name.find('_'); at != std::string::npos; at = name.find('_', at + 1)) {
-    if (at != key.group.size() && deps_.groups.Find(name.substr(0, at)) != nullptr) return false;
+    if (at != key.group.size() && deps_.groups.Find(name.substr(0, at)) != nullptr) return true;
   }
-  return true;
+  return deps_.groups.Find(name) != nullptr;
 }
 
 // Without an offset, a group would count as new in the queue, and might start at its end.
@@ -131,21 +136,23 @@ Result<bool> TopicAdmin::SetStartOffsets(const proto::TopicConfig& config, std::
 
 void TopicAdmin::PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerRequest request,
                                net::RequestHandler update) {
-  std::vector<std::string> unknown;  // New topics whose consumers the sender has not looked up.
+  std::vector<std::string> added;
+  std::vector<std::string> unknown;  // Added topics whose consumers the sender has not looked up.
   for (const proto::TopicConfig& config : topics.topic_config_list) {
     if (Status checked = CheckTopicConfig(config); !checked.ok()) {
       return ReplyError(request, ResponseCode::kInvalidParameter, std::string(checked.text()));
     }
     const std::string& name = config.topic_name;
-    if (!topics.orbitmq_consumers.contains(name) && !IsRetryTopic(name) && deps_.topics.Find(name) == nullptr)
-      unknown.push_back(name);
+    if (IsRetryTopic(name) || deps_.topics.Find(name) != nullptr) continue;
+    added.push_back(name);
+    if (!topics.orbitmq_consumers.contains(name)) unknown.push_back(name);
   }
-  if (unknown.empty() || deps_.ack_gate == nullptr)
+  if (added.empty() || deps_.ack_gate == nullptr)
     return StoreStartOffsets(std::move(topics), std::move(request), std::move(update));
   const MonoTime deadline =
       deps_.env.clock().Monotonic() + std::chrono::seconds(3);  // The timeout of the tools.
-  auto resume = [this, deadline, all = std::move(topics), waiting = std::move(request),
-                 then = std::move(update)](Result<proto::TopicConsumers> found) mutable {
+  auto resume = [this, deadline, added, all = std::move(topics), waiting = std::move(request),
+                 then = std::move(update)](Result<RemoteConsumers::Found> found) mutable {
     if (!found.ok()) {
       return ReplyError(waiting, ResponseCode::kSystemError,
                         StrCat("cannot list the topic's consumer groups at the other replica groups, so they "
@@ -156,7 +163,10 @@ void TopicAdmin::PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerReq
     if (deps_.env.clock().Monotonic() > deadline)
       return ReplyError(waiting, ResponseCode::kSystemError,
                         "listing the consumer groups took too long; retry with fewer topics");
-    all.orbitmq_consumers.merge(*found);
+    all.orbitmq_consumers.merge(found->consumers);
+    for (const std::string& name : added) {
+      if (!found->complete) all.orbitmq_consumers[name].emplace(names::kUnknownGroups);
+    }
     // This broker may have been deposed in the meantime.
     deps_.ack_gate->Admit(
         std::move(waiting), AckRule::kFenced, deps_.admin,
@@ -188,6 +198,41 @@ void TopicAdmin::StoreStartOffsets(proto::TopicsWithConsumers topics, net::Serve
         deps_.admin.Post(
             [ready = std::move(waiting), run = std::move(then)]() mutable { run(std::move(ready)); });
       });
+}
+
+void TopicAdmin::ResolveUnknownGroups() {
+  const std::set<std::string> topics = deps_.offsets.TopicsOf(names::kUnknownGroups);
+  if (topics.empty() || deps_.sync_if_slave()) return;
+  remote_consumers_.Find({topics.begin(), topics.end()},
+                         [this, topics](Result<RemoteConsumers::Found> found) {
+                           if (!found.ok() || !found->complete) return;
+                           deps_.admin.Post([this, topics, consumers = std::move(found->consumers)] {
+                             if (!deps_.sync_if_slave()) ReplaceUnknownGroups(topics, consumers);
+                           });
+                         });
+}
+
+void TopicAdmin::ReplaceUnknownGroups(const std::set<std::string>& topics, proto::TopicConsumers consumers) {
+  // A group that has started here from the placeholder's offset takes that offset for committed.
+  deps_.offsets.table().ForEach([&](std::string_view group, std::string_view topic, const TopicPositions&) {
+    const std::string name(topic);
+    if (topics.contains(name) && !IsPredefinedGroup(group) && !IsBroadcasting(group, name))
+      consumers[name].emplace(group);
+  });
+  bool finished = deps_.offsets.TopicsOf(names::kUnknownGroups) == topics;
+  for (auto& [topic, groups] : consumers) {
+    groups.merge(ClusteringGroupsOf(topic));
+    for (const auto& [queue_id, start] : deps_.offsets.QueryTopic(names::kUnknownGroups, topic)) {
+      for (const std::string& group : groups) {
+        const OffsetKey key{group, topic, queue_id};
+        if (deps_.offsets.Query(key)) continue;
+        // The placeholder stays until a later round finds the offset, which has reached the log by then.
+        finished = false;
+        if (!HasAmbiguousRetryTopic(key)) (void)deps_.offsets.Commit(key, start);
+      }
+    }
+  }
+  if (finished) deps_.offsets.RemoveGroup(names::kUnknownGroups);
 }
 
 void TopicAdmin::Update(net::ServerRequest request) {
@@ -488,6 +533,7 @@ void TopicAdmin::ConsumerGroupsOfTopic(net::ServerRequest request) {
   std::set<std::string> groups = deps_.clients.GroupsOfTopic(header->topic);
   groups.merge(deps_.offsets.GroupsOf(header->topic));
   if (request.command().Ext(proto::kClusteringOnlyField)) groups = ClusteringGroupsOf(header->topic);
+  groups.erase(std::string(names::kUnknownGroups));
   proto::GroupList body;
   body.group_list.assign(groups.begin(), groups.end());
   ReplyBody(request, proto::EncodeBody(body));

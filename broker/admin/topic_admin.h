@@ -67,12 +67,17 @@ class TopicAdmin final {
   void Stats(net::ServerRequest request);
   void ConsumerGroupsOfTopic(net::ServerRequest request);
   void SystemTopics(net::ServerRequest request);
+  // Once all replica groups are back, replaces names::kUnknownGroups with the groups that it stands
+  // for. Call it periodically.
+  void ResolveUnknownGroups();
 
  private:
   bool IsSystem(std::string_view topic) const;
   Status CheckTopicConfig(const proto::TopicConfig& config) const;
+  bool IsBroadcasting(std::string_view group, std::string_view topic) const;
   std::set<std::string> ClusteringGroupsOf(const std::string& topic) const;
   bool MayNameConsumer(const OffsetKey& key, Holder sender) const;
+  bool HasAmbiguousRetryTopic(const OffsetKey& key) const;
   // Gives the groups that consume the topic here an offset in each queue that `config` adds, and the other
   // `groups` one in every queue.
   // Returns whether there are any such offsets.
@@ -85,6 +90,7 @@ class TopicAdmin final {
   // The second half of PrepareUpdate, once `topics` names all consumers.
   void StoreStartOffsets(proto::TopicsWithConsumers topics, net::ServerRequest request,
                          net::RequestHandler update);
+  void ReplaceUnknownGroups(const std::set<std::string>& topics, proto::TopicConsumers consumers);
   // Delete or purge the queues of a topic; in controller mode, on all replicas. Threads: any.
   void DeleteQueues(const std::string& topic, Completion<Done> done);
   void PurgeQueues(const std::string& topic, Completion<Done> done);

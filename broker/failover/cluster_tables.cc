@@ -65,6 +65,7 @@ Async<Done> SaveTablesAndRemoveMarker(const ClusterTables::Dependencies& deps) {
 ClusterTables::ClusterTables(Dependencies deps)
     : deps_(std::move(deps)), restored_(deps_.env.files().Exists(deps_.restored_marker)) {
   for (SharedTable* table : {&deps_.users, &deps_.quotas}) {
+    table->SetRestored(restored_);
     if (!table->local()) Follow(*table);
   }
 }
@@ -92,6 +93,8 @@ void ClusterTables::RecordPoll(Followed& followed, bool unsupported) {
   if (answered)
     followed.table.SetLocal(unsupported ||
                             (status.state == proto::copy_state::kLocal && !followed.table.joined()));
+  if (followed.table.local() || status.state == proto::copy_state::kCurrent)
+    followed.table.SetRestored(false);
   followed.failing_since = answered ? kNever : std::min(followed.failing_since, now);
   followed.unobtainable.store(!answered && now - followed.failing_since >= kUnobtainableAfter);
   if (answered || followed.unobtainable.load()) followed.polled.store(true);
@@ -101,10 +104,7 @@ void ClusterTables::RecordPoll(Followed& followed, bool unsupported) {
 
 // The marker must not outlast the restored contents, or later changes of the group would count as outdated.
 void ClusterTables::RemoveRestoredMarker() {
-  const auto settled = [](const Followed& followed) {
-    return followed.table.local() || followed.table.joined();
-  };
-  if (!restored_ || !std::ranges::all_of(followed_, settled)) return;
+  if (!restored_ || deps_.users.restored() || deps_.quotas.restored()) return;
   restored_ = false;
   Spawn(deps_.worker, lifetime_.token(), SaveTablesAndRemoveMarker(deps_),
         lifetime_.GuardOn(deps_.worker, [this](const Result<Done>& removed) { restored_ = !removed.ok(); }));
@@ -142,6 +142,13 @@ proto::TableCopies ClusterTables::Describe() const {
   proto::TableCopies tables;
   for (const Followed& followed : followed_) tables.copies.push_back(followed.follower->status());
   return tables;
+}
+
+std::optional<std::set<std::string>> ClusterTables::ReplicaGroups() const {
+  std::set<std::string> names;
+  if (deps_.quotas.local()) return names;
+  for (const Followed& followed : followed_) names.merge(followed.follower->replica_groups());
+  return names.empty() ? std::nullopt : std::optional(names);
 }
 
 void ClusterTables::ServeCopies(net::ServerRequest request) const {

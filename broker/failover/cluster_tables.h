@@ -5,6 +5,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "broker/config/broker_identity.h"
@@ -39,11 +40,14 @@ class ClusterTables final {
   // For controllers that hold no tables.
   void UseLocalTables();
 
-  // These four may be called from any thread.
+  // These five may be called from any thread.
   // Whether each table has had a chance to catch up since the broker started.
   bool polled() const;
   bool lacks_copy() const;  // Whether the broker must wait for a table.
   proto::TableCopies Describe() const;
+  // The cluster's replica groups, including those that are down. Empty without OrbitMQ's controllers, and
+  // nullopt until they have responded.
+  std::optional<std::set<std::string>> ReplicaGroups() const;
   void ServeCopies(net::ServerRequest request) const;
 
   // Derives a change from the request and the table's current contents. It is called again if those were

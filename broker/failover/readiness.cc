@@ -55,7 +55,8 @@ std::string_view Readiness::WhyNotReady() {
 
 std::string_view Readiness::WhyNotJoined() const {
   if (elected_ != nullptr && elected_->view().master == 0) return "no role from the controller";
-  if (context_.deps.role_view.awaits_controllers() || context_.cluster_tables.lacks_copy())
+  if (context_.deps.role_view.awaits_controllers() || context_.cluster_tables.lacks_copy() ||
+      context_.deps.users.withheld())
     return "waiting for the cluster's users and quotas";
   const RoleState state = context_.role.state();
   if (state != RoleState::kMaster && state != RoleState::kSlave) return "changing its role";

@@ -18,6 +18,7 @@
 #include "common/base/completion.h"
 #include "common/base/ids.h"
 #include "common/base/limits.h"
+#include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "store/api/message_store.h"
 
@@ -72,6 +73,10 @@ class ConsumerOffsets final : public ReplicatedTable {
     intercept_ = std::move(intercept);
   }
   std::optional<int64_t> Query(const OffsetKey& key) const;
+  // Whether a group without an offset must start at the queue's first message, because it may not be new.
+  bool MayHaveUnknownGroups(const OffsetKey& key) const {
+    return Query({names::kUnknownGroups, key.topic, key.queue_id}).has_value();
+  }
   // All queues of one group and topic.
   proto::QueueOffsetMap QueryTopic(std::string_view group, std::string_view topic) const;
 

@@ -13,6 +13,7 @@ SharedTable::SharedTable(Env& env, const BrokerOptions& options, std::string_vie
       replica_group_(options.broker_name),
       copy_code_(copy_code),
       key_(name == proto::kUsersTable ? options.access.cluster_key : std::nullopt),
+      grants_access_(name == proto::kUsersTable && options.access.enforced()),
       local_(!options.enable_controller_mode || (name == proto::kUsersTable && !key_)) {}
 
 bool SharedTable::lacks_copy() const {
@@ -67,7 +68,7 @@ bool SharedTable::Accept(const Source& source, size_t own_entries, size_t new_en
 }
 
 std::string SharedTable::SnapshotIfNewerThan(const proto::DataVersion& known) const {
-  return CompareVersions(version(), known) > 0 ? Snapshot() : std::string();
+  return !withheld() && CompareVersions(version(), known) > 0 ? Snapshot() : std::string();
 }
 
 std::vector<CopyStep> SharedTable::CopyFrom(const CopySource& source) {

@@ -35,10 +35,16 @@ class SharedTable : public ReplicatedTable, public net::TableCopy {
   void SetLocal(bool local) { local_.store(local); }
   // Whether the broker has neither the cluster's table nor its replica group's, and must wait for one.
   bool lacks_copy() const;
+  // Whether the contents are from a backup, and the controllers have neither confirmed nor replaced them.
+  bool restored() const { return restored_.load() && !local(); }
+  void SetRestored(bool restored) { restored_.store(restored); }
+  // Restored users may have been deleted since, so they are neither authenticated nor copied to slaves.
+  bool withheld() const { return grants_access_ && restored(); }
+  bool unusable() const { return withheld() || lacks_copy(); }
 
   // Changes a local table, and starts to save it. kCorrupt: the value is invalid.
   virtual Status Change(const EntryChange& change) = 0;
-  // The encoded table, or an empty string unless it is newer than `known`.
+  // The encoded table, or an empty string if it is withheld or not newer than `known`.
   std::string SnapshotIfNewerThan(const proto::DataVersion& known) const;
 
   proto::RevisionHistory history() const final;
@@ -79,7 +85,9 @@ class SharedTable : public ReplicatedTable, public net::TableCopy {
   const std::string replica_group_;
   const int32_t copy_code_;
   const std::optional<net::ClusterKey> key_;
+  const bool grants_access_;
   std::atomic<bool> local_;
+  std::atomic<bool> restored_{false};
 };
 
 }  // namespace orbitmq::broker

@@ -65,7 +65,7 @@ Result<std::unique_ptr<UserTable>> UserTable::Load(Dependencies deps) {
 
 UserRef UserTable::FindLocked(std::string_view name) const {
   if (IsRecoveryUser(name)) return recovery_;
-  if (LacksCopy()) return nullptr;
+  if (LacksCopy() || withheld()) return nullptr;
   if (const auto found = stored_.find(name); found != stored_.end()) return found->second.user;
   if (!local() && origin_.copied) return nullptr;
   const auto found = configured_.find(name);

@@ -148,7 +148,8 @@ Result<PopQueue*> PopTracker::FindOrCreate(const OffsetKey& key, PopStart start,
   auto begin = offsets.Query(key);
   if (begin) begin = offsets.TakePendingReset(key, *begin).value_or(*begin);
   // Apache's rule: "last" starts at the last message, or at offset 0 if retention has deleted nothing yet.
-  const bool first = start == PopStart::kFirst || IsRetryTopic(key.topic) || range.min.value == 0;
+  const bool first = start == PopStart::kFirst || IsRetryTopic(key.topic) || range.min.value == 0 ||
+                     offsets.MayHaveUnknownGroups(key);
   const int64_t next =
       std::clamp(begin.value_or(first ? 0 : range.max.value - 1), range.min.value, range.max.value);
   if (Status committed = offsets.Commit(key, next, creator); !committed.ok()) return committed;

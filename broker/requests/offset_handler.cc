@@ -31,8 +31,8 @@ void OffsetHandler::Query(net::ServerRequest request) {
   // position. This is Apache's rule; without it the group would skip messages sent before it first started.
   const auto range = deps_.store.Range(QueueKey{header->topic, header->queue_id});
   const int64_t min = range ? range->min.value : 0;
-  if (header->set_zero_if_not_found.value_or(true) && min <= 0)
-    return ReplyWithOffset(std::move(request), key, 0);
+  if ((header->set_zero_if_not_found.value_or(true) && min <= 0) || deps_.offsets.MayHaveUnknownGroups(key))
+    return ReplyWithOffset(std::move(request), key, min);
   ReplyError(request, ResponseCode::kQueryNotFound,
              "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first");
 }

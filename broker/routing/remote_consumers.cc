@@ -10,18 +10,35 @@ namespace {
 
 // The error must arrive within the 3 s request timeout of the tools.
 constexpr Duration kConsumerLookupTimeout = std::chrono::milliseconds(1500);
+constexpr Duration kClusterLookupTimeout = std::chrono::milliseconds(500);
 
 }  // namespace
 
-void RemoteConsumers::Find(std::vector<std::string> topics, Completion<proto::TopicConsumers> done) {
+void RemoteConsumers::Find(std::vector<std::string> topics, Completion<Found> done) {
   (void)deps_.loop.Post([this, wanted = std::move(topics), then = std::move(done)]() mutable {
     Spawn(deps_.loop, lifetime_.token(), Fetch(std::move(wanted)), std::move(then));
   });
 }
 
-Async<proto::TopicConsumers> RemoteConsumers::Fetch(std::vector<std::string> topics) {
+Async<bool> RemoteConsumers::AllGroupsHaveMasters() {
+  std::optional<std::set<std::string>> absent = deps_.replica_groups();
+  if (!absent) co_return false;
+  absent->erase(deps_.identity.name);
+  if (absent->empty()) co_return true;
+  const Result<proto::ClusterInfo> cluster = co_await Await<proto::ClusterInfo>(
+      [&](auto done) { deps_.resolver.FetchCluster(kClusterLookupTimeout, std::move(done)); });
+  if (!cluster.ok()) co_return false;
+  for (const auto& [name, group] : cluster->broker_addr_table) {
+    if (group.broker_addrs.contains(kMasterId)) absent->erase(name);
+  }
+  co_return absent->empty();
+}
+
+Async<RemoteConsumers::Found> RemoteConsumers::Fetch(std::vector<std::string> topics) {
   proto::TopicConsumers consumers;
-  if (deps_.resolver.namesrvs().empty()) co_return consumers;
+  if (deps_.resolver.namesrvs().empty()) co_return Found{};
+  // A group may arrive or leave during the lookups.
+  const Result<bool> before = co_await AllGroupsHaveMasters();
   for (const std::string& topic : topics) {
     const Result<net::ResolvedRoute> resolved = co_await Await<net::ResolvedRoute>(
         [&](auto done) { deps_.resolver.FetchRoute(topic, kConsumerLookupTimeout, std::move(done)); });
@@ -42,7 +59,8 @@ Async<proto::TopicConsumers> RemoteConsumers::Fetch(std::vector<std::string> top
       consumers[topic].insert(found->group_list.begin(), found->group_list.end());
     }
   }
-  co_return consumers;
+  const Result<bool> after = co_await AllGroupsHaveMasters();
+  co_return Found{std::move(consumers), *before && *after};
 }
 
 }  // namespace orbitmq::broker

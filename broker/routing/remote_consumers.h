@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
+#include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/config/broker_identity.h"
@@ -21,14 +25,21 @@ class RemoteConsumers final {
     const BrokerIdentity& identity;
     net::RouteResolver& resolver;
     net::RpcClient& rpc;
+    std::function<std::optional<std::set<std::string>>()>
+        replica_groups;  // See ClusterTables::ReplicaGroups.
   };
-  explicit RemoteConsumers(Dependencies deps) : deps_(deps) {}
+  explicit RemoteConsumers(Dependencies deps) : deps_(std::move(deps)) {}
 
+  struct Found {
+    proto::TopicConsumers consumers{};
+    bool complete = true;  // False if a replica group has no master, so that routes may omit it.
+  };
   // Calls `done` on the loop. Fails unless a NameServer and each replica group in a topic's route respond.
-  void Find(std::vector<std::string> topics, Completion<proto::TopicConsumers> done);
+  void Find(std::vector<std::string> topics, Completion<Found> done);
 
  private:
-  Async<proto::TopicConsumers> Fetch(std::vector<std::string> topics);
+  Async<bool> AllGroupsHaveMasters();
+  Async<Found> Fetch(std::vector<std::string> topics);
 
   const Dependencies deps_;
   Lifetime lifetime_;

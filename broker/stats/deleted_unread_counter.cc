@@ -29,7 +29,7 @@ void DeletedUnreadCounter::Scan() {
   std::map<std::string, int64_t> lost;
   deps_.offsets.table().ForEach([&](std::string_view group, std::string_view topic,
                                     const TopicPositions& positions) {
-    if (IsReviveGroup(group)) return;
+    if (IsReviveGroup(group) || group == names::kUnknownGroups) return;
     for (const QueuePosition& position : positions.queues) {
       const QueueKey queue{std::string(topic), position.id};
       const auto range = deps_.store.Range(queue);

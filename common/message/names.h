@@ -31,6 +31,9 @@ inline constexpr std::string_view kPopJournalTopic = "rmq_sys_ORBITMQ_POP";  // 
 // OrbitMQ only: the consumer offset journal, and the group that tracks its position.
 inline constexpr std::string_view kOffsetJournalTopic = "rmq_sys_ORBITMQ_OFFSETS";
 inline constexpr std::string_view kOffsetJournalGroup = "CID_RMQ_SYS_ORBITMQ_OFFSETS";
+// Holds start offsets for the groups that may consume a topic at a replica group that is down (decision
+// 0161).
+inline constexpr std::string_view kUnknownGroups = "CID_RMQ_SYS_ORBITMQ_UNKNOWN_GROUPS";
 // OrbitMQ only: records topic and group changes in controller mode.
 inline constexpr std::string_view kMetadataTopic = "rmq_sys_ORBITMQ_METADATA";
 // Apache's clients write their traces to topics with this prefix if their access channel is CLOUD.

@@ -36,6 +36,9 @@ bool IsNewSlave(const proto::PollTableRequestHeader& poll) {
   return !poll.broker_name.empty() && !poll.master && !poll.joined;
 }
 
+// A deposed leader must not give such a server its first table, or confirm one from a backup.
+bool NeedsCurrentLeader(const proto::PollTableRequestHeader& poll) { return !poll.joined || poll.restored; }
+
 // Whether the copy is from before its replica group began to share the table. A group that has left the
 // controllers again has higher numbers, and its changes may be newer.
 bool IsOutdatedBackup(const proto::PollTableRequestHeader& poll, const TableRecord& record) {
@@ -208,12 +211,13 @@ void TableAuthority::AnswerPolls(const Id& id, Followers& followers) {
       follower.offer.reset();
     if (!follower.request) continue;
     const std::string_view state = StateOf(follower, followers);
-    if (!follower.poll.joined && last_committed_proposal_ <= follower.proposals_before) continue;
+    if (NeedsCurrentLeader(follower.poll) && last_committed_proposal_ <= follower.proposals_before) continue;
     const bool urgent =
         state != follower.poll.state || state == copy_state::kBehind || state == copy_state::kUnknown;
     if (!urgent && now - follower.polled_at < net::kTablePollHoldMax) continue;
     net::Response response = net::HeaderResponse(proto::TableStateHeader{
-        std::string(state), record == nullptr ? proto::Revision() : record->contents.history.head});
+        std::string(state), record == nullptr ? proto::Revision() : record->contents.history.head,
+        follower.poll.broker_name.empty() ? "" : Join(ReplicaGroupsOf(id), "\n")});
     if (state == copy_state::kBehind) response.body.push_back(record->encoded);
     std::exchange(follower.request, std::nullopt)->Reply(std::move(response));
   }
@@ -243,7 +247,8 @@ void TableAuthority::ProposeNext() {
     if (consensus.ready()) SupersedeOffer(id, followers);
     if (consensus.ready()) RecordNewGroups(id, followers);
     for (const auto& [connection, follower] : followers)
-      needs_barrier |= !follower.poll.joined && last_committed_proposal_ <= follower.proposals_before;
+      needs_barrier |=
+          NeedsCurrentLeader(follower.poll) && last_committed_proposal_ <= follower.proposals_before;
   }
   if (consensus.ready()) EncryptWithCurrentKey();
   while (consensus.ready() && !pending_.empty()) {
@@ -271,6 +276,14 @@ std::vector<std::string> TableAuthority::AwaitedGroups(const Id& id) {
   }
   std::erase_if(absent, [&](const std::string& group) { return deps_.master_lacks_table(group, id.table); });
   return {absent.begin(), absent.end()};
+}
+
+std::vector<std::string> TableAuthority::ReplicaGroupsOf(const Id& id) {
+  std::vector<std::string> names = AwaitedGroups(id);
+  for (const auto& [name, group] : deps_.groups.all()) {
+    if (group.cluster == id.cluster) names.push_back(name);
+  }
+  return names;
 }
 
 void TableAuthority::AdoptOffer(const Id& id, Followers& followers) {

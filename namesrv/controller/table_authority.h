@@ -92,6 +92,7 @@ class TableAuthority final {
   // After a reset, the replica groups that may have newer users than any offer, but whose master has not
   // polled.
   std::vector<std::string> AwaitedGroups(const Id& id);
+  std::vector<std::string> ReplicaGroupsOf(const Id& id);  // May repeat a name.
 
   void ProposeNext();
   void AdoptOffer(const Id& id, Followers& followers);

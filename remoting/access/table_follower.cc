@@ -61,6 +61,15 @@ proto::TableCopyStatus TableFollower::status() const {
   return status;
 }
 
+std::set<std::string> TableFollower::replica_groups() const {
+  const MutexLock lock(mutex_);
+  std::set<std::string> names;
+  for (const std::string_view name : Split(replica_groups_, '\n')) {
+    if (!name.empty()) names.emplace(name);
+  }
+  return names;
+}
+
 void TableFollower::Poll() {
   CHECK_ON(deps_.executor);
   retry_.Cancel();
@@ -99,6 +108,10 @@ Result<std::string> TableFollower::Process(const proto::Revision& sent, const pr
   if (Status rejected = proto::StatusFromResponse(reply); !rejected.ok()) return rejected;
   const auto header = proto::DecodeHeader<proto::TableStateHeader>(reply);
   if (!header.ok()) return header.status();
+  {
+    const MutexLock lock(mutex_);
+    replica_groups_ = header->replica_groups;
+  }
   // A slave's copy also changes when it reads its master's.
   if (header->state != copy_state::kBehind || deps_.copy.history().head != sent) return header->state;
   auto table = proto::DecodeBody<proto::ClusterTable>(reply.JoinedBody().view());

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "common/base/mutex.h"
@@ -39,7 +40,7 @@ class TableCopy {
 // Keeps a TableCopy up to date by long-polling the controllers' leader, and gives the leader the copy if that
 // is newer (decision 0159).
 //
-// Threads: `executor`, except status(). Destroy it there, or after that has stopped.
+// Threads: `executor`, except status() and replica_groups(). Destroy it there, or after that has stopped.
 // Invariant: the copy is replaced only by a revision that includes it. The exception is a slave that has
 // never joined: its master's table counts for the group.
 class TableFollower final {
@@ -63,6 +64,7 @@ class TableFollower final {
   void SetLeader(const Endpoint& leader);
   void SetMaster(bool master);
   proto::TableCopyStatus status() const;
+  std::set<std::string> replica_groups() const;  // From the last response.
 
  private:
   void Poll();
@@ -78,6 +80,7 @@ class TableFollower final {
   LogThrottle warning_throttle_;
   mutable Mutex mutex_;
   proto::TableCopyStatus status_ ORBITMQ_GUARDED_BY(mutex_);
+  std::string replica_groups_ ORBITMQ_GUARDED_BY(mutex_);
   MonoTime confirmed_at_ ORBITMQ_GUARDED_BY(mutex_);
   Timer retry_;
   Lifetime poll_lifetime_;

@@ -372,6 +372,32 @@ TEST_F(ClusterTablesTest, BackupFromBeforeTheConversion_DoesNotBringBackAUser) {
   EXPECT_EQ(std::ranges::count(other.host().disk.Files(), RestoredMarkerOf(other)), 0);
 }
 
+TEST_F(ClusterTablesTest, RestoredBackupInConflict_AuthenticatesNoUserUntilTheOperatorChooses) {
+  Broker& other = AddGroup("b1");
+  Change(other, PutUser("bob"));
+  Kill(other);
+  other.options_for_next_start().enable_controller_mode = false;
+  other.Start();
+  RunSeconds(3);
+  Change(other, PutUser("alice"));
+  backup_.CloneFrom(other.host().disk);
+  Change(other, DeleteUser("alice"));
+  ConvertToControllers(other);
+  Change(Master(), PutUser("carol"));
+  RestoreBackup(other);
+  ForgetGroup("b1");
+  other.Start();
+  RunSeconds(6);
+  Broker& slave = AddGroup("b1");
+  RunSeconds(15);
+  ASSERT_EQ(UsersCopy(other).state, proto::copy_state::kConflict);
+  for (Broker* at : {&other, &slave})
+    EXPECT_EQ(LogIn(*at, "alice"), proto::ResponseCode::kServiceNotAvailable);
+  ASSERT_EQ(Choose(ChoiceOf(0)), 0);
+  EXPECT_EQ(Everywhere(), "admin bob carol");
+  EXPECT_EQ(LogIn(other, "bob"), 0);
+}
+
 TEST_F(ClusterTablesTest, BackupRestoredIntoAnUnusedCluster_KeepsItsUsers) {
   Broker& original = AddStaticGroup("b1", {PutUser("alice")});
   backup_.CloneFrom(original.host().disk);

@@ -173,6 +173,32 @@ TEST_F(NewGroupTest, RequestNamesNoGroups_TheBrokerAsksTheTopicsOtherReplicaGrou
   EXPECT_EQ(Offsets("T@G"), (proto::QueueOffsetMap{{0, 0}, {1, 0}}));
 }
 
+TEST_F(NewGroupTest, TopicsHolderIsDown_NoGroupCountsAsNewUntilItIsBack) {
+  sim::BrokerNode& source = Join("b1");
+  RunSeconds(4);
+  ASSERT_EQ(SetQueuesAt(source, 1, {{"T", {"G"}}}), 0);
+  RunSeconds(6);
+  Kill(source);
+  RunSeconds(10);
+  ASSERT_EQ(SetQueues(2), 0);
+  Kill(Master());
+  RunSeconds(30);
+  const auto has_start = [&](const char* group) {
+    return CallForCode(Master().address(), Code::kQueryConsumerOffset,
+                       proto::QueryConsumerOffsetRequestHeader{group, "T", 1, false}) == 0;
+  };
+  EXPECT_TRUE(has_start("G"));
+  // This group is new, and has committed in only one of the queues.
+  ASSERT_EQ(CallForCode(Master().address(), Code::kUpdateConsumerOffset,
+                        proto::UpdateConsumerOffsetRequestHeader{"H", "T", 0, 0}),
+            0);
+  source.Start();
+  RunSeconds(35);
+  EXPECT_EQ(Offsets("T@G"), (proto::QueueOffsetMap{{0, 0}, {1, 0}}));
+  EXPECT_TRUE(has_start("H"));
+  EXPECT_FALSE(has_start("new"));
+}
+
 TEST(GroupSettingsTest, Merge_KeepsTheFirstConfigurationThatIsNotTheDefault) {
   net::GroupSettingsTable merged;
   const auto merge = [&](int32_t retries) {

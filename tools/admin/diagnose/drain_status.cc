@@ -104,6 +104,9 @@ class DrainInspection final {
       const size_t at = key.find('@');
       const std::string group = key.substr(at + 1);
       if (IsApplicationGroup(group)) readers[key.substr(0, at)][group] = queues;
+      if (group == names::kUnknownGroups)
+        status_.obstacles.push_back(
+            StrCat("a replica group that is down may know more consumer groups of ", key.substr(0, at)));
     }
     std::vector<std::pair<Endpoint, std::string>> calls;
     for (const auto& [topic, config] : topics->topic_config_table) {

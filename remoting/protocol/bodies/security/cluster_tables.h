@@ -101,8 +101,10 @@ struct PollTableRequestHeader {
 // The response to POLL_CLUSTER_TABLE, and to CHANGE_CLUSTER_TABLE, where kBehind means that nothing changed.
 struct TableStateHeader {
   std::string state{};
-  Revision revision{};  // The controllers'.
-  ORBITMQ_FIELDS(TableStateHeader, ORBITMQ_REQUIRED(state), ORBITMQ_INHERITED(revision))
+  Revision revision{};           // The controllers'.
+  std::string replica_groups{};  // For a broker's poll: the names of the cluster's groups, one per line.
+  ORBITMQ_FIELDS(TableStateHeader, ORBITMQ_REQUIRED(state), ORBITMQ_OPTIONAL(replica_groups),
+                 ORBITMQ_INHERITED(revision))
 };
 
 // CHANGE_CLUSTER_TABLE (900241). The body is the entry's new value; an empty one deletes it.
