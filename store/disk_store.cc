@@ -90,7 +90,7 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
                   queues_, index_, topic_expiry_, write_state_, options_, [this] { write_path_.Signal(); },
                   [this] { return write_path_.role(); }},
                  std::move(retention_rules)),
-      reader_({env.clock(), env.log(), commit_log_, queues_, index_, options_}),
+      reader_({env.clock(), env.log(), commit_log_, queues_, index_}),
       replication_({env, executors_, commit_log_, write_path_, dispatcher_, queues_, topics_, checkpointer_,
                     crc_ranges_, retention_, write_state_, options_}),
       checkpointer_({env.files(), env.clock(), env.log(), *executors_.dispatch, *executors_.disk, commit_log_,

@@ -232,36 +232,38 @@ void AddAssignment(Rows& rows) {
 }
 
 void AddStandby(Rows& rows) {
-  rows.insert(rows.end(), {BoolOption<&B::slave_read_enable>(
-                               "slaveReadEnable", Reload::kYes,
-                               "Whether the master redirects consumers that are far behind to the slave "
-                               "configured for their group, and whether a slave serves pulls while the "
-                               "master is up. A slave always serves pulls when there is no master."),
-                           IntOption<&B::access_message_in_memory_max_ratio>(
-                               "accessMessageInMemoryMaxRatio", {1, 100}, Reload::kYes,
-                               "Consumer lag in log bytes, as a percentage of physical memory, above which a "
-                               "consumer counts as far behind (see slaveReadEnable)."),
-                           BoolOption<&B::offset_check_in_slave>(
-                               "offsetCheckInSlave", Reload::kYes,
-                               "Whether a slave corrects consumer offsets that are outside its queue's "
-                               "range. If false, such a consumer waits for the master."),
-                           BoolOption<&B::enable_slave_acting_master>(
-                               "enableSlaveActingMaster", Reload::kNo,
-                               "Whether the slave with the lowest ID acts as master, and delivers delayed "
-                               "messages, while the master is down. Set it on all brokers of the replica "
-                               "group, and set supportActingMaster on the NameServers."),
-                           BoolOption<&B::enable_remote_escape>(
-                               "enableRemoteEscape", Reload::kYes,
-                               "Whether an acting master delivers due messages through the masters of other "
-                               "replica groups. If false, they wait until the master returns."),
-                           MillisOption<&B::broker_heartbeat_interval>(
-                               "brokerHeartbeatInterval", {100, 60'000}, Reload::kNo,
-                               "With enableSlaveActingMaster, the interval between heartbeats to the "
-                               "NameServers, in milliseconds."),
-                           MillisOption<&B::broker_not_active_timeout>(
-                               "brokerNotActiveTimeoutMillis", {1000, 600'000}, Reload::kNo,
-                               "With enableSlaveActingMaster, the time without a heartbeat after which the "
-                               "NameServers remove this broker, in milliseconds.")});
+  rows.insert(rows.end(),
+              {BoolOption<&B::slave_read_enable>(
+                   "slaveReadEnable", Reload::kYes,
+                   "Whether the master redirects consumers that are far behind to the slave "
+                   "configured for their group, and whether a slave serves pulls while the "
+                   "master is up. A slave always serves pulls when there is no master."),
+               IntOption<&B::access_message_in_memory_max_ratio>(
+                   "accessMessageInMemoryMaxRatio", {1, 100}, Reload::kYes,
+                   "Consumer lag in log bytes, as a percentage of physical memory, above which a "
+                   "consumer counts as far behind: its messages count as old (see "
+                   "maxTransferCountOnMessageInDisk), and it may be sent to a slave (see slaveReadEnable)."),
+               BoolOption<&B::offset_check_in_slave>(
+                   "offsetCheckInSlave", Reload::kYes,
+                   "Whether a slave corrects consumer offsets that are outside its queue's "
+                   "range. If false, such a consumer waits for the master."),
+               BoolOption<&B::enable_slave_acting_master>(
+                   "enableSlaveActingMaster", Reload::kNo,
+                   "Whether the slave with the lowest ID acts as master, and delivers delayed "
+                   "messages, while the master is down. Set it on all brokers of the replica "
+                   "group, and set supportActingMaster on the NameServers."),
+               BoolOption<&B::enable_remote_escape>(
+                   "enableRemoteEscape", Reload::kYes,
+                   "Whether an acting master delivers due messages through the masters of other "
+                   "replica groups. If false, they wait until the master returns."),
+               MillisOption<&B::broker_heartbeat_interval>(
+                   "brokerHeartbeatInterval", {100, 60'000}, Reload::kNo,
+                   "With enableSlaveActingMaster, the interval between heartbeats to the "
+                   "NameServers, in milliseconds."),
+               MillisOption<&B::broker_not_active_timeout>(
+                   "brokerNotActiveTimeoutMillis", {1000, 600'000}, Reload::kNo,
+                   "With enableSlaveActingMaster, the time without a heartbeat after which the "
+                   "NameServers remove this broker, in milliseconds.")});
 }
 
 void AddTopics(Rows& rows) {

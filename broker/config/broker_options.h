@@ -228,6 +228,9 @@ store::AckPolicy ToAckPolicy(const BrokerOptions& options);
 // kInvalidArgument error names the key.
 Result<store::RetentionRules> ToRetentionRules(const BrokerOptions& options);
 
+// The size of the log tail that is assumed to be in memory. As in Apache, it is a share of physical memory.
+int64_t HotBytesOf(const BrokerOptions& options);
+
 store::StoreOptions ToStoreOptions(const BrokerOptions& options);
 
 // The directory that holds the commit log segments.

@@ -166,6 +166,10 @@ Result<store::RetentionRules> ToRetentionRules(const BrokerOptions& options) {
                                .disk_ratio_max = options.disk_max_used_space_ratio / 100.0};
 }
 
+int64_t HotBytesOf(const BrokerOptions& options) {
+  return options.machine_memory_bytes / 100 * options.access_message_in_memory_max_ratio;
+}
+
 store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store::StoreOptions store;
   store.root = options.store_path_root_dir;

@@ -42,6 +42,23 @@ bool SplitsBatches(const proto::CommandView& request) {
          (request.language == proto::Language::kJava || request.language == proto::Language::kCpp);
 }
 
+// The records of a batch are adjacent in the log. The connection would copy small pieces, but not their
+// union.
+BytesChain JoinAdjacent(BytesChain records) {
+  size_t joined = 0;
+  for (size_t first = 0, next = 0; first < records.size(); first = next) {
+    const Bytes& start = records[first];
+    size_t bytes = 0;
+    while (next < records.size() && records[next].owner() == start.owner() &&
+           records[next].data() == start.data() + bytes)
+      bytes += records[next++].size();
+    records[joined++] =
+        next == first + 1 ? std::move(records[first]) : Bytes(start.owner(), {start.data(), bytes});
+  }
+  records.resize(joined);
+  return records;
+}
+
 std::string_view StatusName(ReadStatus status) {
   switch (status) {
     case ReadStatus::kFound:
@@ -126,6 +143,9 @@ void PullHandler::Handle(net::ServerRequest request) {
               .is_tag_filter = IsTagExpression(header.expression_type),
               .sub_version = header.sub_version.value_or(0)};
   job.read.whole_batches = SplitsBatches(job.request.command());
+  if (header.orbitmq_sized_by_bytes.value_or(false))
+    job.read.nearby_messages_max =
+        std::min(header.max_msg_nums, static_cast<int32_t>(limits::kPullMessagesMax));
   job.read.peer = job.request.peer()->id();
   auto rejection = ValidateAndRefresh(job);
   if (!rejection && job.has_inline_filter) {
@@ -308,7 +328,7 @@ PullHandler::Decision PullHandler::DecideResponse(const PullJob& job, const Brok
     const PullAdvice advice = AdvisePull(options, group ? *group : kEmptyView,
                                          {.found = decision.code == ResponseCode::kSuccess,
                                           .bytes_behind = BytesBehind(job.read.queue, slice),
-                                          .bytes_behind_max = MemoryBytesMax(options),
+                                          .bytes_behind_max = HotBytesOf(options),
                                           .default_broker = job.default_broker,
                                           .broker_when_slow = job.broker_when_slow});
     decision.suggested_broker = advice.broker;
@@ -366,10 +386,6 @@ int64_t PullHandler::BytesBehind(const QueueKey& queue, const store::QueueSlice&
   return units.empty() ? 0 : deps_.queues.watermarks().appended - units[0].log_offset;
 }
 
-int64_t PullHandler::MemoryBytesMax(const BrokerOptions& options) {
-  return options.machine_memory_bytes / 100 * options.access_message_in_memory_max_ratio;
-}
-
 void PullHandler::Wake(PullJob job, ParkedRequests::Reason reason) {
   if (job.request.peer()->closed()) return job.request.Abandon();
   // Check again, as Apache does: the topic may have been deleted, a permission revoked, or the group's
@@ -405,7 +421,8 @@ void PullHandler::Respond(PullJob job, store::QueueSlice slice, const Decision& 
   std::string remark(StatusName(slice.status));
   if (decision.not_parked.code() == StatusCode::kResourceExhausted)
     StrAppend(remark, "; ", decision.not_parked.text());
-  net::ReplyTyped(job.request, decision.code, header, std::move(remark), std::move(slice.records));
+  net::ReplyTyped(job.request, decision.code, header, std::move(remark),
+                  JoinAdjacent(std::move(slice.records)));
 }
 
 void PullHandler::RespondWithReset(PullJob job, int64_t offset) {

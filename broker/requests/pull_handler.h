@@ -101,7 +101,6 @@ class PullHandler final {
   };
   Decision DecideResponse(const PullJob& job, const BrokerOptions& options, store::QueueSlice& slice) const;
   void Respond(PullJob job, store::QueueSlice slice, const Decision& decision);
-  static int64_t MemoryBytesMax(const BrokerOptions& options);
   int64_t BytesBehind(const QueueKey& queue, const store::QueueSlice& slice) const;
   void RespondWithReset(PullJob job, int64_t offset);
   MonoTime WaitUntil(const Header& header, const BrokerOptions& options) const;

@@ -160,6 +160,11 @@ struct ReadLimits {
   bool whole_batches = false;
   // Stop before the first unconfirmed record. If that leaves the result empty, the caller should retry.
   bool confirmed_only = false;
+  // Raises both count limits up to this number, as far as the records are so close together in the log that
+  // reading them costs no more than reading the usual number of scattered ones. The byte limits still apply.
+  int32_t nearby_messages_max = 0;
+  // Records within this distance of the log's end count as in memory (accessMessageInMemoryMaxRatio).
+  int64_t hot_bytes = int64_t{1} << 30;
 };
 
 // The outcome of a queue read. Names and next offsets match Apache's GetMessageStatus.

@@ -58,8 +58,6 @@ struct StoreOptions {
   bool delete_unexpired = true;     // cleanFileForciblyEnable: allows the deletion above disk_ratio_force
   // Delete no segment before TopicRetention::Start, and none for its age before ConfirmTimes.
   bool await_topic_retention = false;
-  // Records within this distance of the log's end count as in memory (accessMessageInMemoryMaxRatio).
-  int64_t hot_bytes = int64_t{1} << 30;
   // Records within this distance of the log's end are returned by reference, without a copy. They were just
   // written, so they are in the page cache.
   int64_t reference_bytes = int64_t{256} << 20;

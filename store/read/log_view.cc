@@ -9,7 +9,7 @@ namespace orbitmq::store {
 namespace {
 
 constexpr int64_t kWindowBytesMax = int64_t{128} << 10;
-// A cold pull reads at most this many records, so the hints cover the same number.
+// Most cold pulls read at most this many records, so the hints cover the same number.
 constexpr size_t kUnitsHinted = 32;
 constexpr auto kPrefetchedBytes = static_cast<int64_t>(kRecordHeadBytes);
 
@@ -63,11 +63,12 @@ Result<Bytes> LogView::Read(std::span<const QueueUnit> units) {
   }
   const bool referenced = recent_ == RecentRecords::kReferenced && log_.CanReadByReference(at, appended_);
   if (referenced) return ReadByReference(*segment, units, segment->end());
-  if (!hinted_) {
-    SendHints(units);
+  if (!hinted_) SendHints(units);
+  if (interleaved_) {
     const auto end = InterleavedEnd(units, std::min(segment->end(), appended_));
     if (end && segment->Resident(at, static_cast<size_t>(*end - at)))
       return ReadByReference(*segment, units, *end);
+    interleaved_ = false;
   }
   return ReadByCopy(*segment, units);
 }

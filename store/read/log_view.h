@@ -53,6 +53,7 @@ class LogView final {
   const size_t reader_;
   const MonoTime now_;
   bool hinted_ = false;
+  bool interleaved_ = true;  // All old records so far were interleaved with others, and in the page cache.
   // The range pinned or copied by the last read. It often contains the next record.
   LogOffset window_begin_;
   Bytes window_;

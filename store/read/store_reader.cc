@@ -39,6 +39,30 @@ Status QueryLimitError(std::string_view limit) {
 // consumer filters it.
 bool IsExtAddress(int64_t tags_code) { return tags_code < std::numeric_limits<int32_t>::min(); }
 
+// How many of `units` cover no more of the log than `scattered` records can, and at least that number.
+int32_t NearbyCount(std::span<const QueueUnit> units, int32_t scattered) {
+  int64_t bytes_left = (scattered - 1) * kNeighbourBytes;
+  size_t count = 1;
+  for (; count < units.size(); ++count) {
+    bytes_left -=
+        std::clamp<int64_t>(units[count].log_offset - units[count - 1].log_offset, 0, kNeighbourBytes);
+    if (bytes_left < 0) break;
+  }
+  return std::max(scattered, static_cast<int32_t>(count));
+}
+
+// Applies ReadLimits::nearby_messages_max. The raised limits hold only for the units that remain in `units`.
+ReadLimits RaiseForNearbyRecords(ReadLimits limits, std::span<const QueueUnit>& units) {
+  if (limits.nearby_messages_max <= limits.messages_max) return limits;
+  const auto candidates =
+      units.first(std::min(units.size(), static_cast<size_t>(limits.nearby_messages_max)));
+  const int32_t count = NearbyCount(candidates, limits.messages_max);
+  if (count > limits.messages_max) units = units.first(static_cast<size_t>(count));
+  limits.messages_max = count;
+  limits.messages_max_cold = NearbyCount(candidates, limits.messages_max_cold);
+  return limits;
+}
+
 // Reads the record of units.front() and checks that it matches the unit.
 Result<Bytes> RecordOf(std::span<const QueueUnit> units, LogView& view) {
   const QueueUnit& unit = units.front();
@@ -166,28 +190,32 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
     if (params.mode == ReadMode::kMemory && from < queue->FirstRecentOffset(deps_.commit_log.appended()))
       return std::nullopt;
     const bool filtered = params.filter != nullptr;
-    const auto count = static_cast<size_t>(std::max(1, params.limits.messages_max));
+    const auto count =
+        static_cast<size_t>(std::max({1, params.limits.messages_max, params.limits.nearby_messages_max}));
     const auto read = queue->TryRead(from, filtered ? std::max(kUnitsExaminedMax, count) : count);
     if (!read.ok()) {
       slice.status = ReadStatus::kMessageWasRemoving;  // The consumer retries at the same offset.
       return slice;
     }
-    const std::vector<QueueUnit>& units = *read;
+    std::span<const QueueUnit> units = *read;
     if (units.empty()) {
       slice.status = ReadStatus::kOffsetFoundNull;
       slice.next_begin = std::min(queue->NextFileBegin(from), range.max);
       return slice;
     }
+    const ReadLimits raised = RaiseForNearbyRecords(params.limits, units);
     const LogOffset log_end = deps_.commit_log.appended();
     const bool reads_all = filtered && (params.filter->codes() == nullptr || queue->batched());
-    const size_t touched = reads_all ? units.size() : std::min(count, units.size());
+    const size_t touched =
+        reads_all ? units.size()
+                  : std::clamp<size_t>(static_cast<size_t>(raised.messages_max), 1, units.size());
     // The other units belong to newer records, so checking the first is enough.
     const bool in_memory = deps_.commit_log.CanReadByReference(units.front().log_offset, log_end) &&
-                           InPageCache(std::span(units).first(touched), log_end);
+                           InPageCache(units.first(touched), log_end);
     if (params.mode == ReadMode::kMemory && !in_memory) return std::nullopt;
     using RecentRecords = LogView::RecentRecords;
     slice.status = ReadStatus::kNoMatchedMessage;
-    Scan scan{.limits = params.limits,
+    Scan scan{.limits = raised,
               .filter = params.filter,
               .log_end = log_end,
               .log_min = deps_.commit_log.min(),
@@ -245,7 +273,7 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return false;
   }
-  const bool cold = scan.log_end - unit.log_offset > deps_.options.hot_bytes;
+  const bool cold = scan.log_end - unit.log_offset > scan.limits.hot_bytes;
   const auto bytes = static_cast<size_t>(std::max(0, unit.record_bytes));
   if (!scan.Fits(bytes, cold)) return false;
   if (scan.filter != nullptr && !IsExtAddress(unit.tags_code) && !scan.filter->MatchesCode(unit.tags_code)) {

@@ -23,7 +23,6 @@ class StoreReader final {
     const CommitLog& commit_log;
     const QueueTable& queues;
     const KeyIndex& index;
-    const StoreOptions& options;
   };
   explicit StoreReader(Dependencies deps) : deps_(deps) {}
 

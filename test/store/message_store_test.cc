@@ -284,14 +284,26 @@ TEST_F(StoreTest, Read_RespectsCountAndByteLimits) {
 }
 
 TEST_F(StoreTest, Read_FarBehindTheEnd_UsesColdLimits) {
-  options.hot_bytes = 1000;
   Open();
   AppendMany(100, {});
   WaitForDispatch();
-  const auto slice = store().Read({"T", 0}, {0}, {}, nullptr);
+  const auto slice = store().Read({"T", 0}, {0}, {.hot_bytes = 1000}, nullptr);
   EXPECT_TRUE(slice.cold);
   EXPECT_EQ(slice.record_count, 8);
-  EXPECT_FALSE(store().Read({"T", 0}, {95}, {}, nullptr).cold);
+  EXPECT_FALSE(store().Read({"T", 0}, {95}, {.hot_bytes = 1000}, nullptr).cold);
+}
+
+TEST_F(StoreTest, Read_NearbyRecords_ExceedTheCountLimitUntilTheyAreScattered) {
+  Open();
+  AppendMany(50, {});
+  AppendMany(700, {.queue_id = 1});
+  AppendMany(50, {});
+  WaitForDispatch();
+  ReadLimits limits{.messages_max = 2, .messages_max_cold = 2, .nearby_messages_max = 99, .hot_bytes = 0};
+  EXPECT_EQ(store().Read({"T", 0}, {0}, limits, nullptr).record_count, 50);
+  EXPECT_EQ(store().Read({"T", 1}, {0}, limits, nullptr).record_count, 99);
+  limits.bytes_max_cold = 1;
+  EXPECT_EQ(store().Read({"T", 1}, {0}, limits, nullptr).record_count, 1);
 }
 
 // Of 20 messages, those at 0, 5, 10 and 15 match.

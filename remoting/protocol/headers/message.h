@@ -79,6 +79,8 @@ struct BasicPullMessageRequestHeader {
   std::optional<int32_t> request_source{};
   Text proxy_froward_client_id{};  // Apache's spelling.
   Text lite_topic{};               // Since 5.5.
+  // An OrbitMQ extension: the client has room for max_msg_nums, even beyond the broker's usual count limits.
+  std::optional<bool> orbitmq_sized_by_bytes{};
   BasicTopicRequestHeader<Text> rpc{};
   ORBITMQ_FIELDS(BasicPullMessageRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_REQUIRED(topic),
                  ORBITMQ_REQUIRED(queue_id), ORBITMQ_REQUIRED(queue_offset), ORBITMQ_REQUIRED(max_msg_nums),
@@ -87,7 +89,7 @@ struct BasicPullMessageRequestHeader {
                  ORBITMQ_OPTIONAL(sub_version), ORBITMQ_OPTIONAL(expression_type),
                  ORBITMQ_OPTIONAL(max_msg_bytes), ORBITMQ_OPTIONAL(request_source),
                  ORBITMQ_OPTIONAL(proxy_froward_client_id), ORBITMQ_OPTIONAL(lite_topic),
-                 ORBITMQ_INHERITED(rpc))
+                 ORBITMQ_OPTIONAL(orbitmq_sized_by_bytes), ORBITMQ_INHERITED(rpc))
 };
 using PullMessageRequestHeader = BasicPullMessageRequestHeader<std::string>;
 using PullMessageRequestHeaderView = BasicPullMessageRequestHeader<std::string_view>;

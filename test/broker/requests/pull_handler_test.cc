@@ -53,6 +53,16 @@ TEST_F(PullHandlerTest, Pull_Outcomes_MatchApacheCodesAndOffsets) {
       << "the commit refers to a longer log";
 }
 
+TEST_F(PullHandlerTest, Pull_SizedByBytes_ExceedsTheCountLimit) {
+  Start();
+  for (int i = 0; i < 60; ++i) ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  Run(milliseconds(200));
+  EXPECT_EQ(Decode(Pull({.max = 50})).size(), 32u);
+  Command sized = PullRequest({.max = 50});
+  sized.ext.Set("orbitmqSizedByBytes", "true");
+  EXPECT_EQ(Decode(caller_->CallAt({kBrokerIp, 10911}, sized)).size(), 50u);
+}
+
 TEST_F(PullHandlerTest, Commit_BeyondTheEnd_IsAcceptedOnlyFromATool) {
   Start();
   for (int i = 0; i < 5; ++i) ASSERT_EQ(Send().code, ResponseCode::kSuccess);
