@@ -23,6 +23,7 @@ orbitmq_module(NAME client
     group/group_member.cc
     group/offset_file.cc
     group/process_queue.cc
+    group/pull_size.cc
     message/outgoing_message.cc
     message/popped_message.cc
     message/received_message.cc

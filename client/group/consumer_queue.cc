@@ -33,7 +33,6 @@ constexpr int64_t kSuspendMillis = 15000;
 // contains the log offset.
 constexpr int kUndecodablePullsMax = 30;
 constexpr size_t kRecordPrefixBytes = 64;
-constexpr int32_t kPullBytesMax = 256 * 1024;
 constexpr Duration kTimestampDefault = std::chrono::minutes(30);
 
 // A reset is the only reason for a broker to reject an offset within the queue's range.
@@ -168,7 +167,7 @@ void ConsumerQueue::RestartWindow(int64_t offset) {
   awaited_pull_.reset();
   timer_.Cancel();
   window_.emplace(offset);
-  next_response_bytes_ = 0;
+  pull_size_.ExpectBacklog(0, 0);
   // As in the Java client: if the first listener call hangs, admin tools can show since when.
   RecordConsumeTime();
 }
@@ -263,7 +262,7 @@ proto::PullMessageRequestHeader ConsumerQueue::PullHeader(const TopicSubscriptio
   }
   header.sub_version = subscription.data.sub_version;
   header.expression_type = subscription.data.expression_type;
-  header.max_msg_bytes = kPullBytesMax;
+  header.max_msg_bytes = PullSize::kResponseBytes;
   header.rpc.bname = queue().broker_name;
   return header;
 }
@@ -313,9 +312,9 @@ void ConsumerQueue::MaybePull() {
     return ScheduleRetry(kErrorDelay);
   }
   auto header = PullHeader(*subscription);
-  // Brokers ignore maxMsgBytes, so only the count can limit the size of the response.
-  requested_count_ = MessagesFitting(owner_.budget().RequestBytesMax(owner_.queue_count()));
-  header.max_msg_nums = requested_count_;
+  const PullSize::Request size = pull_size_.Next(owner_.budget().RequestBytesMax(owner_.queue_count()));
+  header.max_msg_nums = requested_count_ = size.count;
+  if (size.count > PullSize::kUsualCount) header.orbitmq_sized_by_bytes = true;
   header.sys_flag |= pull_flag::kSuspend;
   header.suspend_timeout_millis = kSuspendMillis;
   const int64_t commit = commit_.ToCommit().value_or(0);
@@ -325,7 +324,7 @@ void ConsumerQueue::MaybePull() {
   }
   const std::pair<int64_t, int64_t> pull(header.queue_offset, subscription->data.sub_version);
   awaited_pull_ = pull;
-  UpdateUsage(std::exchange(next_response_bytes_, 0));
+  UpdateUsage(size.expected_bytes);
   timer_.Cancel();
   pull_started_ = instance.Now();
   last_pull_address_ = broker->endpoint;
@@ -399,18 +398,13 @@ void ConsumerQueue::OnEmptyPull(const net::PullReply& reply) {
   ScheduleRetry(kNotParkedDelay);
 }
 
-int32_t ConsumerQueue::MessagesFitting(size_t bytes) const {
-  const auto batch_size = static_cast<size_t>(owner_.options().pull_batch_size);
-  return static_cast<int32_t>(std::clamp<size_t>(bytes / mean_message_bytes_, 1, batch_size));
-}
-
 void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
   ORBITMQ_DCHECK(!dropped() && !awaited_pull_, "only the awaited pull of a live queue delivers");
   const TopicSubscription* subscription = owner_.SubscriptionOf(queue().topic);
   if (subscription == nullptr) return ScheduleRetry(kErrorDelay);
   if (owner_.budget().exhausted() || (paused_ && owner_.budget().half_used())) {
     // The messages are pulled again when there is room, and then their size is known in advance.
-    next_response_bytes_ = reply.body.size();
+    pull_size_.ExpectBacklog(1, reply.body.size());
     return MaybePull();
   }
   const MessageFilter* filter = subscription->filter.get();
@@ -419,10 +413,10 @@ void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
                              : DecodePulled(reply.body, queue(), reply.header.offset_delta.value_or(0));
   size_t bytes = 0;  // Includes filtered messages, because they share the response's buffer.
   for (const ReceivedMessage& message : pulled.messages) bytes += MemoryOf(message);
-  if (!pulled.messages.empty()) mean_message_bytes_ = bytes / pulled.messages.size();
+  pull_size_.RecordResponse(pulled.messages.size(), bytes, reply.body.size());
   // Keeping a response that is too large would take memory from other queues, so pull fewer messages instead.
   // A broker returns an inner batch whole, which a smaller request would not change.
-  const int32_t fitting = MessagesFitting(owner_.budget().ResponseBytesMax(owner_.queue_count()));
+  const int32_t fitting = pull_size_.CountFitting(owner_.budget().ResponseBytesMax(owner_.queue_count()));
   if (fitting < std::ssize(pulled.messages) && fitting < requested_count_) return MaybePull();
   std::vector<ReceivedMessage> fresh;
   int64_t decoded_up_to = window_->next_read_offset();
@@ -436,8 +430,8 @@ void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
   // Messages before an undecodable record are valid. The rest are pulled again rather than skipped.
   window_->AdvanceReadOffset(pulled.status.ok() ? reply.header.next_begin_offset : decoded_up_to);
   window_->ChargeResponse(fresh.size(), bytes);
-  // The next pull returns immediately, so its memory can be set aside for it.
-  if (reply.header.max_offset > window_->next_read_offset()) next_response_bytes_ = bytes;
+  if (reply.header.max_offset > window_->next_read_offset())
+    pull_size_.ExpectBacklog(reply.header.max_offset - window_->next_read_offset(), bytes);
   UpdateUsage(0);
   if (!fresh.empty()) owner_.OnPulled(*this, std::move(fresh));
   if (dropped()) return;

@@ -14,6 +14,7 @@
 #include "client/group/consumer_options.h"
 #include "client/group/fetch_budget.h"
 #include "client/group/process_queue.h"
+#include "client/group/pull_size.h"
 #include "client/runtime/client_instance.h"
 #include "common/filter/message_filter.h"
 #include "common/filter/subscription.h"
@@ -190,8 +191,6 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   void OnUnawaitedReply(int64_t requested_offset, const Result<net::PullReply>& reply);
   void OnOffsetRejected(const net::PullReply& reply);
   void OnEmptyPull(const net::PullReply& reply);
-  // How many messages of the usual size fit into `bytes`: at least one, at most a batch.
-  int32_t MessagesFitting(size_t bytes) const;
   void OnMessagesFound(const net::PullReply& reply);
   void OnPullFailed(const Status& error);
   void OnUndecodable(std::string_view record, const Status& error);
@@ -204,9 +203,8 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   CommitPoint commit_;
   std::optional<int64_t> start_not_before_;
   FetchBudget::Usage usage_;
-  size_t next_response_bytes_ = 0;  // An estimate. 0 unless the broker has reported more messages.
-  size_t mean_message_bytes_ = 1;   // In the last response.
-  int32_t requested_count_ = 0;     // The maxMsgNums of the last pull.
+  PullSize pull_size_{owner_.options()};
+  int32_t requested_count_ = 0;  // The maxMsgNums of the last pull.
   bool paused_ = false;
   bool disowned_ = false;
   bool comparing_offset_ = false;  // The query of CompareStoredOffset is in flight.

@@ -35,19 +35,21 @@ class ReceiptAssigner final {
  private:
   void Fill(ReceivedRep& rep, const proto::PoppedQueue& queue, size_t index) {
     if (!receipt_) {
-      PopReceipt receipt{common_ack_, route_topic_};
+      PopReceipt receipt{common_ack_, route_topic_, *rep.queue};
+      receipt.queue.queue_id = queue.queue_id;
       if (!IsRetryTopic(common_ack_.topic)) receipt.ack.source = queue.source;
       receipt.ack.queue_id = queue.queue_id;
       receipt.ack.start_offset = queue.start_offset;
+      if (receipt.ack.source != proto::PopSource::kTopic)
+        receipt.queue.topic = proto::StoredTopic(queue.source, common_ack_.topic, common_ack_.consumer_group);
       receipt_ = std::make_shared<const PopReceipt>(std::move(receipt));
     }
     rep.receipt = receipt_;
-    rep.queue.queue_id = queue.queue_id;
+    rep.queue = &receipt_->queue;
     rep.queue_offset = queue.offsets[index];
     if (!queue.order_counts.empty() && queue.order_counts[index] > 0)
       rep.reconsume_times = queue.order_counts[index];
     if (receipt_->ack.source == proto::PopSource::kTopic) return;
-    rep.queue.topic = proto::StoredTopic(queue.source, common_ack_.topic, common_ack_.consumer_group);
     rep.topic = proto::PoppedTopic(rep.topic, common_ack_.consumer_group);
   }
 
@@ -85,13 +87,13 @@ ReceivedMessage WithNewReceipt(const ReceivedMessage& message,
   receipt.ack.invisible_ms = reply.invisible_time;
   receipt.ack.revive_queue = reply.revive_qid;
   rep.receipt = std::make_shared<const PopReceipt>(std::move(receipt));
-  return ReceivedRep::Make(std::move(rep));
+  return ReceivedRep::Derive(message, std::move(rep));
 }
 
 ReceivedMessage WithPoppedTopic(const ReceivedMessage& message, std::string_view group) {
   ReceivedRep rep = ReceivedRep::Of(message);
   rep.topic = proto::PoppedTopic(rep.topic, group);
-  return ReceivedRep::Make(std::move(rep));
+  return ReceivedRep::Derive(message, std::move(rep));
 }
 
 PoppedRecords DecodePopped(const net::PopReply& reply, const MessageQueue& from, PopOrigin origin) {

@@ -17,6 +17,7 @@ struct PopReceipt {
   proto::BatchAck ack;  // The offset list is empty.
   // The topic used to look up the broker: the popped topic, or a light queue's parent.
   std::string route_topic;
+  MessageQueue queue{};  // ReceivedRep::queue points here.
 };
 
 // Returns null if the message was not popped.

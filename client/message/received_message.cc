@@ -2,6 +2,7 @@
 #include "orbitmq/received_message.h"
 
 #include <algorithm>
+#include <forward_list>
 #include <utility>
 
 #include "client/message/received_rep.h"
@@ -21,15 +22,65 @@ namespace orbitmq {
 namespace client {
 namespace {
 
-void FillDerivedFields(ReceivedRep& rep) {
-  const std::string_view properties = rep.view.properties;
-  rep.topic = FindProperty(properties, property::kRetryTopic).value_or(rep.view.topic);
-  // When a popped message is sent back after its first delivery attempt, brokers record the pop retry topic
-  // as its origin.
-  if (IsRetryTopic(rep.topic))
-    rep.topic = proto::PoppedTopic(rep.topic, GroupOfRetryOrDlqTopic(rep.view.topic));
-  rep.unique_id = FindProperty(properties, property::kUniqueKey).value_or("");
-  rep.body = rep.view.body;
+// Empty for a reply, which is not a stored record.
+std::string OffsetMessageIdOf(const MessageView& view) {
+  return view.total_bytes == 0 ? std::string() : EncodeOffsetMessageId({view.store_host, view.log_offset});
+}
+
+// Allocates messages in blocks. A block is small enough for the allocator to reuse it without a system call.
+class MessageBlocks final {
+ public:
+  // The views of the messages point into `buffer`, or into memory that `parent` owns.
+  MessageBlocks(Bytes buffer, MessageQueue queue, size_t count, ReceivedMessage parent = {})
+      : source_(std::make_shared<Source>(Source{std::move(buffer), std::move(queue), std::move(parent), {}})),
+        left_(count) {}
+
+  // The caller may change the result until it calls Share.
+  ReceivedRep& Add(const MessageView& view) {
+    if (!block_ || block_->reps.size() == block_->reps.capacity()) {
+      block_ = std::make_shared<Block>(Block{source_, {}});
+      block_->reps.reserve(std::clamp<size_t>(left_, 1, kMessagesPerBlock));
+      left_ -= std::min(left_, kMessagesPerBlock);
+    }
+    ReceivedRep& rep = block_->reps.emplace_back(view);
+    rep.queue = &source_->queue;
+    rep.topic = FindProperty(view.properties, property::kRetryTopic).value_or(view.topic);
+    // When a popped message is sent back after its first delivery attempt, brokers record the pop retry topic
+    // as its origin.
+    if (IsRetryTopic(rep.topic))
+      rep.topic = proto::PoppedTopic(rep.topic, GroupOfRetryOrDlqTopic(view.topic));
+    rep.message_id = FindProperty(view.properties, property::kUniqueKey).value_or("");
+    if (rep.message_id.empty())
+      rep.message_id = source_->substitute_ids.emplace_front(OffsetMessageIdOf(view));
+    return rep;
+  }
+  ReceivedMessage Share() const { return ReceivedRep::Wrap({block_, &block_->reps.back()}); }
+
+ private:
+  static constexpr size_t kMessagesPerBlock = 64;
+  struct Source {
+    Bytes buffer;
+    MessageQueue queue;
+    ReceivedMessage parent;
+    std::forward_list<std::string> substitute_ids;  // For messages that their producer gave no id.
+  };
+  struct Block {
+    std::shared_ptr<const Source> source;
+    std::vector<ReceivedRep> reps;  // Never reallocated.
+  };
+
+  const std::shared_ptr<Source> source_;
+  size_t left_;  // The expected messages for which there is no block yet.
+  std::shared_ptr<Block> block_;
+};
+
+size_t CountRecords(std::string_view records) {
+  size_t count = 0;
+  for (; records.size() >= kRecordHeadBytes; ++count) {
+    records.remove_prefix(
+        std::clamp<size_t>(LoadBigEndian<uint32_t>(records.data()), kRecordHeadBytes, records.size()));
+  }
+  return count;
 }
 
 // Returns a zero address if the text is not "ip:port". A reply is still usable without its hosts.
@@ -41,8 +92,9 @@ HostAddress HostOfReply(std::string_view text) {
 }
 
 // Splits one record of a batch-queue topic into its messages, which have consecutive offsets.
-Status ExpandBatch(const ReceivedRep& outer, std::vector<ReceivedMessage>& out) {
-  Bytes body = outer.bytes;
+Status ExpandBatch(const ReceivedMessage& record, std::vector<ReceivedMessage>& out) {
+  const ReceivedRep& outer = ReceivedRep::Of(record);
+  Bytes body;
   std::string_view entries_text = outer.view.body;
   if ((outer.view.sys_flag & sys_flag::kCompressed) != 0) {
     const auto kind = CompressionOf(outer.view.sys_flag);
@@ -55,16 +107,14 @@ Status ExpandBatch(const ReceivedRep& outer, std::vector<ReceivedMessage>& out) 
   const auto entries = DecodeBatch(entries_text, limits::kBatchEntriesMax);
   if (!entries.ok()) return entries.status();
   int64_t offset = outer.queue_offset;
+  MessageBlocks blocks(std::move(body), {}, entries->size(), record);
   for (const BatchEntry& entry : *entries) {
-    ReceivedRep inner = outer;
-    // Keep both buffers: topic and hosts point into the record, and the entry may point into the decompressed
-    // copy.
-    inner.bytes = body;
-    inner.decompressed_body = outer.bytes;
-    inner.view = AsSingle(outer.view, entry);
+    ReceivedRep& inner = blocks.Add(AsSingle(outer.view, entry));
+    inner.queue = outer.queue;
     inner.queue_offset = offset++;
-    FillDerivedFields(inner);
-    out.push_back(ReceivedRep::Make(std::move(inner)));
+    inner.reconsume_times = outer.reconsume_times;
+    inner.receipt = outer.receipt;
+    out.push_back(blocks.Share());
   }
   return {};
 }
@@ -72,18 +122,22 @@ Status ExpandBatch(const ReceivedRep& outer, std::vector<ReceivedMessage>& out) 
 }  // namespace
 
 const ReceivedRep& ReceivedRep::Of(const ReceivedMessage& message) {
-  static const ReceivedRep empty;
+  static const ReceivedRep empty{MessageView()};
   return message.rep_ ? *message.rep_ : empty;
 }
 
-ReceivedMessage ReceivedRep::Make(ReceivedRep rep) {
-  return ReceivedMessage(std::make_shared<const ReceivedRep>(std::move(rep)));
+ReceivedMessage ReceivedRep::Derive(const ReceivedMessage& original, ReceivedRep changed) {
+  if (!changed.decoded) changed.decoded = original.rep_;
+  return Wrap(std::make_shared<const ReceivedRep>(std::move(changed)));
 }
 
 PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t offset_delta,
                            const std::function<void(ReceivedRep&)>& amend) {
   PulledRecords out;
   std::string_view rest = body.view();
+  const size_t count = CountRecords(rest);
+  MessageBlocks blocks(body, queue, count);
+  out.messages.reserve(count);
   while (!rest.empty()) {
     out.error_position = body.size() - rest.size();
     auto view = DecodeMessage(rest, BodyCheck::kVerifyCrc);
@@ -92,20 +146,14 @@ PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t
       return out;
     }
     rest.remove_prefix(static_cast<size_t>(view->total_bytes));
-    ReceivedRep rep;
-    rep.bytes = body;
-    rep.view = *view;
-    rep.queue = queue;
+    ReceivedRep& rep = blocks.Add(*view);
     rep.queue_offset = view->queue_offset.value + offset_delta;
-    rep.reconsume_times = view->reconsume_times;
-    rep.offset_message_id = EncodeOffsetMessageId({view->store_host, view->log_offset});
-    FillDerivedFields(rep);
     if (amend) amend(rep);
     if (HoldsBatch(*view)) {
-      out.status = ExpandBatch(rep, out.messages);
+      out.status = ExpandBatch(blocks.Share(), out.messages);
       if (!out.status.ok()) return out;
     } else {
-      out.messages.push_back(ReceivedRep::Make(std::move(rep)));
+      out.messages.push_back(blocks.Share());
     }
   }
   return out;
@@ -114,20 +162,21 @@ PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t
 Result<ReceivedMessage> DecodeReply(const proto::CommandView& command) {
   const auto header = proto::DecodeHeader<proto::ReplyMessageRequestHeader>(command);
   if (!header.ok()) return header.status();
-  ReceivedRep rep;
-  rep.bytes = Bytes(StrCat(header->topic, header->properties, command.body));
-  const std::string_view all = rep.bytes.view();
-  rep.view.topic = all.substr(0, header->topic.size());
-  rep.view.properties = all.substr(header->topic.size(), header->properties.size());
-  rep.view.body = all.substr(all.size() - command.body.size());
-  rep.view.flag = header->flag;
-  rep.view.sys_flag = header->sys_flag;
-  rep.view.born_time = FromEpochMillis(header->born_timestamp);
-  rep.view.born_host = HostOfReply(header->born_host);
-  rep.view.store_time = FromEpochMillis(header->store_timestamp);
-  rep.view.store_host = HostOfReply(header->store_host);
-  FillDerivedFields(rep);
-  return ReceivedRep::Make(std::move(rep));
+  MessageView view;
+  const Bytes bytes(StrCat(header->topic, header->properties, command.body));
+  const std::string_view all = bytes.view();
+  view.topic = all.substr(0, header->topic.size());
+  view.properties = all.substr(header->topic.size(), header->properties.size());
+  view.body = all.substr(all.size() - command.body.size());
+  view.flag = header->flag;
+  view.sys_flag = header->sys_flag;
+  view.born_time = FromEpochMillis(header->born_timestamp);
+  view.born_host = HostOfReply(header->born_host);
+  view.store_time = FromEpochMillis(header->store_timestamp);
+  view.store_host = HostOfReply(header->store_host);
+  MessageBlocks blocks(bytes, {}, 1);
+  blocks.Add(view);
+  return blocks.Share();
 }
 
 Result<ReceivedMessage> DecompressReply(const Result<ReceivedMessage>& reply) {
@@ -145,7 +194,7 @@ Result<ReceivedMessage> DecompressReply(const Result<ReceivedMessage>& reply) {
 
 bool IsCompressed(const ReceivedMessage& message) {
   const ReceivedRep& rep = ReceivedRep::Of(message);
-  return (rep.view.sys_flag & sys_flag::kCompressed) != 0 && rep.decompressed_body.empty();
+  return (rep.view.sys_flag & sys_flag::kCompressed) != 0 && !rep.decompressed_body;
 }
 
 Result<ReceivedMessage> DecompressMessage(const ReceivedMessage& message) {
@@ -156,9 +205,9 @@ Result<ReceivedMessage> DecompressMessage(const ReceivedMessage& message) {
   auto plain = Decompress(compressed.view.body, *kind, limits::kMessageBodyBytesMax);
   if (!plain.ok()) return plain.status();
   ReceivedRep rep = compressed;
-  rep.decompressed_body = Bytes(*std::move(plain));
-  rep.body = rep.decompressed_body.view();
-  return ReceivedRep::Make(std::move(rep));
+  rep.decompressed_body = std::make_shared<const std::string>(*std::move(plain));
+  rep.body = *rep.decompressed_body;
+  return ReceivedRep::Derive(message, std::move(rep));
 }
 
 proto::ConsumerSendMsgBackRequestHeader SendBackHeader(const std::string& group,
@@ -185,7 +234,7 @@ size_t MemoryOf(const ReceivedMessage& message) {
 ReceivedMessage WithReconsumeTimes(const ReceivedMessage& message, int32_t reconsume_times) {
   ReceivedRep rep = ReceivedRep::Of(message);
   rep.reconsume_times = reconsume_times;
-  return ReceivedRep::Make(std::move(rep));
+  return ReceivedRep::Derive(message, std::move(rep));
 }
 
 }  // namespace client
@@ -210,14 +259,15 @@ int32_t ReceivedMessage::flag() const { return ReceivedRep::Of(*this).view.flag;
 std::optional<int32_t> ReceivedMessage::priority() const {
   return ParsePriority(Property(kPriorityProperty).value_or(""));
 }
-std::string_view ReceivedMessage::message_id() const {
-  const ReceivedRep& rep = ReceivedRep::Of(*this);
-  return rep.unique_id.empty() ? std::string_view(rep.offset_message_id) : rep.unique_id;
+std::string_view ReceivedMessage::message_id() const { return ReceivedRep::Of(*this).message_id; }
+std::string ReceivedMessage::offset_message_id() const {
+  return client::OffsetMessageIdOf(ReceivedRep::Of(*this).view);
 }
-const std::string& ReceivedMessage::offset_message_id() const {
-  return ReceivedRep::Of(*this).offset_message_id;
+const MessageQueue& ReceivedMessage::queue() const {
+  static const MessageQueue none;
+  const MessageQueue* queue = ReceivedRep::Of(*this).queue;
+  return queue == nullptr ? none : *queue;
 }
-const MessageQueue& ReceivedMessage::queue() const { return ReceivedRep::Of(*this).queue; }
 int64_t ReceivedMessage::queue_offset() const { return ReceivedRep::Of(*this).queue_offset; }
 int64_t ReceivedMessage::log_offset() const { return ReceivedRep::Of(*this).view.log_offset.value; }
 int32_t ReceivedMessage::reconsume_times() const { return ReceivedRep::Of(*this).reconsume_times; }

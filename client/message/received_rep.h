@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/bytes.h"
@@ -22,27 +23,35 @@ struct PopReceipt;
 struct QualifiedMessage {
   ReceivedMessage message;
   std::string stripped_topic;
+  MessageQueue stripped_queue;
 };
 
-// The representation of a ReceivedMessage: the decoded record and the buffer that it points into. Immutable.
+// The representation of a ReceivedMessage: a decoded record. Immutable. Consecutive messages of a response
+// share one allocation, which also owns their buffer and their queue.
 struct ReceivedRep {
-  Bytes bytes;  // Owns the memory that `view` points into.
+  explicit ReceivedRep(const MessageView& record)
+      : view(record), reconsume_times(record.reconsume_times), body(record.body) {}
+
   MessageView view;
-  MessageQueue queue;
+  const MessageQueue* queue = nullptr;  // Null for an empty message.
   int64_t queue_offset = 0;
   int32_t reconsume_times = 0;
   uint64_t generation = 0;  // For manual commits; see CommitPoint::generation.
   std::string_view topic;   // The topic that the message was sent to.
-  std::string_view unique_id;
+  std::string_view message_id;
   std::string_view body;
-  Bytes decompressed_body;  // Owns `body` once it has been decompressed.
-  std::string offset_message_id;
-  std::shared_ptr<const PopReceipt> receipt;          // Null unless the message was popped.
-  std::shared_ptr<const QualifiedMessage> qualified;  // Set by StripNamespace.
+  std::shared_ptr<const std::string> decompressed_body;  // Owns `body`, if set.
+  std::shared_ptr<const PopReceipt> receipt;             // Null unless the message was popped.
+  std::shared_ptr<const QualifiedMessage> qualified;     // Set by StripNamespace.
+  std::shared_ptr<const ReceivedRep> decoded;            // Set by Derive. Keeps the response alive.
 
   // Returns the representation of `message`, or that of an empty message if it was moved from.
   static const ReceivedRep& Of(const ReceivedMessage& message);
-  static ReceivedMessage Make(ReceivedRep rep);
+  static ReceivedMessage Wrap(std::shared_ptr<const ReceivedRep> rep) {
+    return ReceivedMessage(std::move(rep));
+  }
+  // Returns a message for `changed`, a modified copy of Of(original).
+  static ReceivedMessage Derive(const ReceivedMessage& original, ReceivedRep changed);
 };
 
 struct PulledRecords {

@@ -96,7 +96,7 @@ void PopClient::AddToBatch(const ReceivedMessage& message, const AckWaitPtr& wai
   DCHECK_ON(member_.instance().loop());
   const ReceivedRep& rep = ReceivedRep::Of(message);
   if (!proto::FitsBatchAck(rep.receipt->ack.start_offset, rep.queue_offset)) return AckSingle(message, wait);
-  Batch& batch = batches_[rep.queue.broker_name];
+  Batch& batch = batches_[rep.queue->broker_name];
   // Search backwards: the match is almost always the last entry.
   size_t count = batch.receipts.size();
   while (count > 0 && batch.receipts[count - 1] != rep.receipt) --count;

@@ -228,7 +228,7 @@ void PullConsumerCore::OnPulled(const QueuePtr& queue, std::vector<ReceivedMessa
     for (ReceivedMessage& message : messages) {
       ReceivedRep rep = ReceivedRep::Of(message);
       rep.generation = queue->generation();
-      message = ReceivedRep::Make(std::move(rep));
+      message = ReceivedRep::Derive(message, std::move(rep));
     }
   }
   buffer_.Put(queue->queue(), std::move(messages));

@@ -72,10 +72,10 @@ ReceivedMessage StripNamespace(const Namespace& name_space, const ReceivedMessag
   if (name_space.empty()) return message;
   ReceivedRep rep = ReceivedRep::Of(message);
   rep.qualified = std::make_shared<const QualifiedMessage>(
-      QualifiedMessage{message, name_space.Strip(std::string(rep.topic))});
+      QualifiedMessage{message, name_space.Strip(std::string(rep.topic)), name_space.Strip(message.queue())});
   rep.topic = rep.qualified->stripped_topic;
-  rep.queue = name_space.Strip(std::move(rep.queue));
-  return ReceivedRep::Make(std::move(rep));
+  rep.queue = &rep.qualified->stripped_queue;
+  return ReceivedRep::Derive(message, std::move(rep));
 }
 
 void StripNamespace(const Namespace& name_space, std::span<ReceivedMessage> messages) {

@@ -69,14 +69,17 @@ struct PullConsumerOptions {
 
   // Maximum number of messages per pull request. The consumer prefetches in the background, ahead of
   // PullConsumer::Poll(). Range: 1 to 1024.
-  int pull_batch_size = 32;
+  //
+  // A pull exceeds 32 messages only for a backlog, and then stays within 256 KiB, the memory budget and half
+  // of the next two limits. By default, Apache's brokers return at most 32.
+  int pull_batch_size = 1024;
 
   // Per-queue prefetch limit on the number of messages. ClientOptions::memory_bytes_max limits their total
   // size. Range: 1 to 65535.
-  int32_t queue_messages_max = 1000;
+  int32_t queue_messages_max = 2000;
 
   // Per-queue prefetch limit on the distance between the lowest and highest offset. Range: 1 to 65535.
-  int32_t queue_span_max = 2000;
+  int32_t queue_span_max = 4000;
 };
 
 // The result of one PullConsumer::Poll(): messages, a notification, or nothing if the poll timed out.

@@ -86,7 +86,10 @@ struct PushConsumerOptions {
   int consume_batch_size = 1;
 
   // Maximum number of messages per pull request. Range: 1 to 1024.
-  int pull_batch_size = 32;
+  //
+  // A pull exceeds 32 messages only for a backlog, and then stays within 256 KiB, the memory budget and half
+  // of the next two limits. By default, Apache's brokers return at most 32.
+  int pull_batch_size = 1024;
 
   // Flow control: pulling from a queue pauses while it has more unprocessed messages than this.
   // ClientOptions::memory_bytes_max limits their total size. Range: 1 to 65535.

@@ -59,8 +59,8 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   std::string_view message_id() const;
 
   // Returns the broker-assigned id of this stored copy: the broker's address and the log offset, in
-  // upper-case hex.
-  const std::string& offset_message_id() const;
+  // upper-case hex. It is built on every call.
+  std::string offset_message_id() const;
 
   // Returns the queue that stores this copy. For a redelivery, this is a queue of the group's retry topic.
   const MessageQueue& queue() const;

@@ -142,7 +142,9 @@ TEST_F(PopTest, Receive_UndecompressibleBody_BlocksOnlyFifoQueue) {
 TEST_F(PopTest, Decode_CorruptRecordOrOffsetList_KeepsOtherMessages) {
   Send("abc");
   const Messages intact = Receive(StartSimpleConsumer());
-  const std::string_view records = client::ReceivedRep::Of(intact.at(1)).bytes.view();
+  const MessageView& first = client::ReceivedRep::Of(intact.at(0)).view;
+  const std::string_view records(first.properties.end() - first.total_bytes,
+                                 client::ReceivedRep::Of(intact.at(2)).view.properties.end());
   std::string corrupt(records);
   corrupt[static_cast<size_t>(intact[1].body().data() - records.data())] = '!';
   net::PopReply reply{{.start_offset_info = "0 0 0", .msg_offset_info = "0 0 0,1,2"},
@@ -164,11 +166,12 @@ TEST_F(PopTest, Decode_CorruptRecordOrOffsetList_KeepsOtherMessages) {
 TEST_F(PopTest, Ack_OffsetOutsideBitSet_IsSentIndividually) {
   auto& node = StartSimpleConsumer();
   Send("a");
-  client::ReceivedRep rep = client::ReceivedRep::Of(Receive(node).at(0));
+  const ReceivedMessage message = Receive(node).at(0);
+  client::ReceivedRep rep = client::ReceivedRep::Of(message);
   const auto receipt = std::make_shared<client::PopReceipt>(*rep.receipt);
   receipt->ack.start_offset = 1;
   rep.receipt = receipt;
-  EXPECT_TRUE(Ack(node, {client::ReceivedRep::Make(rep)}).ok());
+  EXPECT_TRUE(Ack(node, {client::ReceivedRep::Derive(message, rep)}).ok());
   EXPECT_EQ(Bodies(Receive(node, 1, seconds(4))), "");
 }
 

@@ -419,6 +419,34 @@ TEST_F(PullCoreTest, Poll_BodyDoesNotDecompress_ReportsMessageAsUnreadable) {
   EXPECT_EQ(polled.messages.size(), 1u);
 }
 
+TEST_F(PullCoreTest, Backlog_IsPulledInLargeRequestsUntilTheWindowIsFull) {
+  StoreMany(0, 990);
+  options_.queue_messages_max = 400;
+  std::string counts;
+  a_->fake.Override(RequestCode::kPullMessage, [&](const proto::CommandView& request) {
+    if (request.Ext("queueId") == "0")
+      StrAppend(counts, *request.Ext("maxMsgNums"), request.Ext("orbitmqSizedByBytes") ? "! " : " ");
+    return std::nullopt;
+  });
+  Join();
+  a_->fake.ClearOverrides();
+  EXPECT_EQ(counts, "32 200! 200! ");
+}
+
+TEST(PullSizeTest, Next_ExceedsTheUsualCountOnlyWithMemorySetAside) {
+  PullSize size(SettingsOf(PullConsumerOptions(), nullptr));
+  size.RecordResponse(10, 20'000, 10'240);
+  const auto next = [&](int64_t backlog, size_t room) {
+    if (backlog > 0) size.ExpectBacklog(backlog, 20'000);
+    const PullSize::Request request = size.Next(room);
+    return StrCat(request.count, " ", request.expected_bytes);
+  };
+  EXPECT_EQ(next(9999, 9'000'000), "256 512000");
+  EXPECT_EQ(next(9999, 200'000), "100 200000");
+  EXPECT_EQ(next(50, 9'000'000), "50 100000");
+  EXPECT_EQ(next(0, 9'000'000), "32 0");
+}
+
 // Seeks race with in-flight pulls and commits.
 TEST_F(PullCoreTest, RandomCalls_MatchModelPosition) {
   options_.pull_batch_size = 3;
