@@ -37,12 +37,14 @@ orbitmq_module(NAME client
     producer/async_sends.cc
     producer/batch_collector.cc
     producer/broker_health.cc
+    producer/compact_sends.cc
     producer/message_batch.cc
     producer/ordered_keys.cc
     producer/ordered_sends.cc
     producer/pending_requests.cc
     producer/pending_sends.cc
     producer/producer.cc
+    producer/producer_batching.cc
     producer/producer_core.cc
     producer/producer_options.cc
     producer/queue_query.cc

@@ -20,6 +20,7 @@ namespace orbitmq::client {
 namespace {
 
 constexpr size_t kIdempotencyKeyBytesMax = 128;
+constexpr size_t kUsualPropertiesBytes = 100;  // An id, a tag and a key.
 constexpr int32_t kDelayLevelMax = 18;
 // The end of the year 9999. Catches microsecond or nanosecond timestamps passed as milliseconds.
 constexpr int64_t kDeliverAtMax = 253'402'300'799'999;
@@ -28,15 +29,6 @@ constexpr int64_t kDeliverAfterMax = int64_t{36'525} * 24 * 3600 * 1000;
 
 Status Invalid(std::string_view field, std::string_view problem) {
   return {StatusCode::kInvalidArgument, StrCat("Message::", field, " ", problem)};
-}
-
-Status CheckTopic(const std::string& topic) {
-  const Status valid = CheckTopicName(topic);
-  if (!valid.ok()) return valid.Annotate("Message::topic");
-  if (IsSendForbiddenTopic(topic)) {
-    return Invalid("topic", StrCat("'", topic, "' is reserved by the broker; choose another name"));
-  }
-  return {};
 }
 
 Status CheckTagAndKeys(const Message& message) {
@@ -136,24 +128,6 @@ Result<OutgoingMessage> EncodeWithNewId(Message message, const EncodingRules& ru
   return EncodeMessage(std::move(message), rules, ids);
 }
 
-std::string BuildProperties(const Message& message, std::string_view unique_id) {
-  std::string out;
-  for (const auto& [name, value] : message.properties) AppendProperty(out, name, value);
-  if (!message.keys.empty()) AppendProperty(out, property::kKeys, Join(message.keys, " "));
-  if (!message.tag.empty()) AppendProperty(out, property::kTags, message.tag);
-  if (message.delay_level > 0) AppendProperty(out, property::kDelayTimeLevel, StrCat(message.delay_level));
-  if (message.deliver_at != WallTime{}) {
-    AppendProperty(out, property::kTimerDeliverMs, StrCat(ToEpochMillis(message.deliver_at)));
-  }
-  if (message.deliver_after != Millis(0)) {
-    AppendProperty(out, property::kTimerDelayMs, StrCat(message.deliver_after.count()));
-  }
-  if (message.priority) AppendProperty(out, kPriorityProperty, StrCat(*message.priority));
-  AppendProperty(out, property::kUniqueKey, unique_id);
-  AppendProperty(out, property::kWaitStoreMsgOk, message.wait_store_ok ? "true" : "false");
-  return out;
-}
-
 Status CheckPropertiesSize(const std::string& properties) {
   if (properties.size() <= kPropertiesBytesMax) return {};
   return Invalid("properties", StrCat("total ", properties.size(), " bytes including keys and tag; at most ",
@@ -163,7 +137,7 @@ Status CheckPropertiesSize(const std::string& properties) {
 // Leaves the body unchanged if compression fails or does not make it smaller.
 void CompressBody(const EncodingRules& rules, OutgoingMessage& out) {
   const std::string_view body = out.body.view();
-  if (rules.compression == BodyCompression::kNone || body.size() < rules.compress_bytes_min) return;
+  if (!IsCompressible(body.size(), rules)) return;
   const Compression kind = rules.compression == BodyCompression::kLz4    ? Compression::kLz4
                            : rules.compression == BodyCompression::kZstd ? Compression::kZstd
                                                                          : Compression::kZlib;
@@ -188,9 +162,57 @@ Status CheckBatchMember(const Message& first, const Message& message) {
 
 }  // namespace
 
+void BuildProperties(const Message& message, std::string_view unique_id, std::string& out) {
+  out.clear();
+  out.reserve(kUsualPropertiesBytes);
+  for (const auto& [name, value] : message.properties) AppendProperty(out, name, value);
+  if (!message.keys.empty()) AppendProperty(out, property::kKeys, Join(message.keys, " "));
+  if (!message.tag.empty()) AppendProperty(out, property::kTags, message.tag);
+  if (message.delay_level > 0) AppendProperty(out, property::kDelayTimeLevel, StrCat(message.delay_level));
+  if (message.deliver_at != WallTime{}) {
+    AppendProperty(out, property::kTimerDeliverMs, StrCat(ToEpochMillis(message.deliver_at)));
+  }
+  if (message.deliver_after != Millis(0)) {
+    AppendProperty(out, property::kTimerDelayMs, StrCat(message.deliver_after.count()));
+  }
+  if (message.priority) AppendProperty(out, kPriorityProperty, StrCat(*message.priority));
+  AppendProperty(out, property::kUniqueKey, unique_id);
+  AppendProperty(out, property::kWaitStoreMsgOk, message.wait_store_ok ? "true" : "false");
+}
+
+Message RestoreMessage(std::string topic, const BatchEntry& entry) {
+  Message message{.topic = std::move(topic), .body = std::string(entry.body), .flag = entry.flag};
+  PropertyCursor cursor(entry.properties);
+  while (const auto next = cursor.Next()) {
+    if (next->name == property::kTags) {
+      message.tag = next->value;
+    } else if (next->name == property::kKeys) {
+      for (const std::string_view key : Split(next->value, property::kKeySeparator))
+        message.keys.emplace_back(key);
+    } else if (next->name == property::kWaitStoreMsgOk) {
+      message.wait_store_ok = next->value == "true";
+    } else if (next->name != property::kUniqueKey) {
+      message.properties.emplace(next->name, next->value);
+    }
+  }
+  return message;
+}
+
+Status CheckMessageTopic(const std::string& topic) {
+  const Status valid = CheckTopicName(topic);
+  if (!valid.ok()) return valid.Annotate("Message::topic");
+  if (IsSendForbiddenTopic(topic)) {
+    return Invalid("topic", StrCat("'", topic, "' is reserved by the broker; choose another name"));
+  }
+  return {};
+}
+
 Status CheckMessage(const Message& message, const EncodingRules& rules) {
-  const Status topic = CheckTopic(message.topic);
-  if (!topic.ok()) return topic;
+  const Status topic = CheckMessageTopic(message.topic);
+  return topic.ok() ? CheckMessageContents(message, rules) : topic;
+}
+
+Status CheckMessageContents(const Message& message, const EncodingRules& rules) {
   if (message.body.empty()) return Invalid("body", "is empty; it must have at least one byte");
   if (message.body.size() > rules.message_bytes_max) {
     return Invalid("body", StrCat("has ", message.body.size(), " bytes; at most ", rules.message_bytes_max,
@@ -222,7 +244,7 @@ Result<OutgoingMessage> EncodeSharedMessage(const std::shared_ptr<const Message>
   if (!valid.ok()) return valid;
   OutgoingMessage out;
   out.message_id = *AssignId(message, ids, out);  // Fails only in a batch.
-  out.properties = BuildProperties(message, out.message_id);
+  BuildProperties(message, out.message_id, out.properties);
   const Status size = CheckPropertiesSize(out.properties);
   if (!size.ok()) return size;
   out.topic = message.topic;
@@ -257,6 +279,13 @@ bool MayBeStored(std::span<const Message> messages) {
     const EarlierSend* earlier = EarlierSendOf(message);
     return earlier != nullptr && earlier->may_be_stored;
   });
+}
+
+std::string_view TakeId(std::string_view ids, size_t& position) {
+  const std::string_view rest = ids.substr(position);
+  const size_t comma = rest.find(',');
+  if (comma != std::string_view::npos) position += comma + 1;
+  return rest.substr(0, comma);
 }
 
 void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks,
@@ -325,6 +354,7 @@ Result<OutgoingMessage> EncodeMessages(const std::vector<Message>& messages, con
   out.kind = net::SendKind::kBatch;
   out.topic = messages.front().topic;
   std::string body;
+  std::string properties;
   std::set<std::string_view> idempotency_keys;
   for (size_t i = 0; i < messages.size(); ++i) {
     const Message& message = messages[i];
@@ -335,7 +365,7 @@ Result<OutgoingMessage> EncodeMessages(const std::vector<Message>& messages, con
       valid = Invalid("idempotency_key", "is repeated within the batch");
     const Result<std::string> id = AssignId(message, ids, out);
     if (!id.ok()) return id.status();
-    const std::string properties = BuildProperties(message, *id);
+    BuildProperties(message, *id, properties);
     if (valid.ok()) valid = CheckPropertiesSize(properties);
     if (!valid.ok()) return valid.Annotate(StrCat("message ", i, " of the batch"));
     if (i > 0) out.message_id += ',';

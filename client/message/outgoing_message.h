@@ -41,6 +41,10 @@ enum class SendHooks : uint8_t { kNone, kHaveRun };
 // Sets the tokens of `outcome.messages`. `failure` is null if the send was rejected before it was routed.
 void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks, SendOutcome& outcome);
 
+// Returns the id at `position` in the comma-separated ids of a batch, and advances `position`. The last id
+// repeats, because a batch that is stored as one record has only one.
+std::string_view TakeId(std::string_view ids, size_t& position);
+
 // A message or batch ready to be sent: validated, compressed and assigned an id. Every attempt sends the same
 // content.
 struct OutgoingMessage {
@@ -74,9 +78,21 @@ struct EncodingRules {
 
 // Returns kInvalidArgument with the name of the field and its allowed range.
 Status CheckMessage(const Message& message, const EncodingRules& rules);
+// The two parts of CheckMessage.
+Status CheckMessageTopic(const std::string& topic);
+Status CheckMessageContents(const Message& message, const EncodingRules& rules);
 
 // Whether the message has a delay level or a delivery time.
 bool IsDelayed(const Message& message);
+// Whether `rules` call for compressing a body of this size.
+inline bool IsCompressible(size_t body_bytes, const EncodingRules& rules) {
+  return rules.compression != BodyCompression::kNone && body_bytes >= rules.compress_bytes_min;
+}
+
+// Replaces `out` with the properties of a valid message. They may exceed kPropertiesBytesMax.
+void BuildProperties(const Message& message, std::string_view unique_id, std::string& out);
+// The inverse, for a message without a delay, a priority or an idempotency key.
+Message RestoreMessage(std::string topic, const BatchEntry& entry);
 
 Result<OutgoingMessage> EncodeMessage(Message message, const EncodingRules& rules, UniqueIdGenerator& ids);
 // Like EncodeMessage, but leaves the message intact. The result shares its body unless that is compressed.

@@ -2,6 +2,7 @@
 #include "client/producer/async_budget.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace orbitmq::client {
 namespace {
@@ -19,6 +20,20 @@ constexpr Duration kQueueDelayTargetMax = std::chrono::milliseconds(500);
 
 AsyncBudget::AsyncBudget(size_t count_max, size_t bytes_max, Duration linger)
     : count_max_(count_max), bytes_max_(bytes_max), linger_(linger), window_bytes_(kInitialWindowBytes) {}
+
+void AsyncBudget::Permit::Merge(Permit later) {
+  ORBITMQ_DCHECK(later.budget_ == budget_ && later.pacing_ == pacing_, "only permits of one kind merge");
+  count_ += later.count_;
+  bytes_ += later.bytes_;
+  later.budget_.reset();
+}
+
+AsyncBudget::Permit AsyncBudget::Permit::Split(size_t bytes) {
+  if (count_ == 1) return std::move(*this);
+  --count_;
+  bytes_ -= bytes;
+  return {budget_, bytes, pacing_, std::exchange(bytes_ahead_, bytes_ahead_ + bytes)};
+}
 
 bool AsyncBudget::Fits(size_t bytes, Pacing pacing) const {
   if (pacing == Pacing::kPaced && paced_bytes_ > 0 && paced_bytes_ + bytes > window_bytes_) return false;
@@ -97,12 +112,12 @@ void AsyncBudget::AdjustWindow(const Permit& permit) {
 
 void AsyncBudget::Release(const Permit& permit) {
   const MutexLock lock(mutex_);
-  ORBITMQ_DCHECK(count_ > 0 && bytes_ >= permit.bytes_, "a permit is released once");
+  ORBITMQ_DCHECK(count_ >= permit.count_ && bytes_ >= permit.bytes_, "a permit is released once");
   if (permit.paced()) {
     AdjustWindow(permit);
     paced_bytes_ -= permit.bytes_;
   }
-  --count_;
+  count_ -= permit.count_;
   bytes_ -= permit.bytes_;
   ++progress_count_;
   if (!waiters_.empty() && QuarterOfLimitsFree() && paced_bytes_ <= window_bytes_ - window_bytes_ / 4) {

@@ -27,7 +27,7 @@ class AsyncBudget final : public std::enable_shared_from_this<AsyncBudget> {
   // `linger` is the delay that batching adds to a send on purpose.
   AsyncBudget(size_t count_max, size_t bytes_max, Duration linger = {});
 
-  // The part of the budget held by one send. Released on destruction.
+  // The part of the budget held by one send, or by a batch of sends. Released on destruction.
   class Permit final {
    public:
     Permit(Permit&&) noexcept = default;
@@ -46,12 +46,19 @@ class AsyncBudget final : public std::enable_shared_from_this<AsyncBudget> {
     // Records how the send went. The window is adjusted when the permit is released.
     void RecordResult(const Sample& sample) { sample_ = sample; }
 
+    size_t bytes() const { return bytes_; }
+    // Takes over a later send's permit, which must have the same budget and pacing.
+    void Merge(Permit later);
+    // Gives back the permit of one merged send.
+    Permit Split(size_t bytes);
+
    private:
     friend class AsyncBudget;
     Permit(std::shared_ptr<AsyncBudget> budget, size_t bytes, Pacing pacing, size_t bytes_ahead)
         : budget_(std::move(budget)), bytes_(bytes), pacing_(pacing), bytes_ahead_(bytes_ahead) {}
 
     std::shared_ptr<AsyncBudget> budget_;
+    size_t count_ = 1;
     size_t bytes_ = 0;
     Pacing pacing_;
     size_t bytes_ahead_;  // The paced bytes that were in flight when this send was admitted.

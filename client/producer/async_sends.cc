@@ -34,6 +34,19 @@ void AsyncSend::Deliver() {
   receiver(*std::move(outcome));
 }
 
+Completion<SendResult> CompletionOf(std::shared_ptr<AsyncSend> send,
+                                    std::shared_ptr<CallbackThread> callbacks, const Clock& clock) {
+  // Do not capture the producer: it owns the sender, which owns the completion.
+  return [thread = std::move(callbacks), pending = std::move(send),
+          &clock](Result<SendResult>&& result) mutable {
+    if (pending->permit && pending->permit->paced()) {
+      pending->permit->RecordResult({result.ok(), clock.Monotonic() - pending->began, pending->timeout});
+    }
+    pending->outcome.emplace(std::move(result));
+    thread->Dispatch([completed = std::move(pending)] { completed->Deliver(); });
+  };
+}
+
 AsyncSends::AsyncSends(ClientRuntime& runtime, const ProducerOptions& options,
                        std::shared_ptr<CallbackThread> callbacks, ClientObserver* observer, Rejecter reject)
     : runtime_(runtime),
@@ -103,7 +116,12 @@ Completion<SendResult> AsyncSends::Admit(const std::shared_ptr<AsyncSend>& send,
     callbacks_->RunInline([&send] { send->Deliver(); });
     return {};
   }
-  auto permit = Acquire(observed.messages, timeout, pacing);
+  return AdmitWith(Acquire(observed.messages, timeout, pacing), send, timeout);
+}
+
+Completion<SendResult> AsyncSends::AdmitWith(std::optional<AsyncBudget::Permit> permit,
+                                             const std::shared_ptr<AsyncSend>& send, Duration timeout) {
+  const ClientObserver::OutgoingSend observed{send->messages()};
   const bool admitted = permit.has_value();
   if (auto held = admitted ? std::move(permit) : ReserveForRejection(observed.messages)) {
     send->permit.emplace(*std::move(held));
@@ -112,15 +130,7 @@ Completion<SendResult> AsyncSends::Admit(const std::shared_ptr<AsyncSend>& send,
     send->began = runtime_.env().clock().Monotonic();
     send->timeout = timeout;
   }
-  // Do not capture the producer: it owns the sender, which owns the completion.
-  Completion<SendResult> done = [callbacks = callbacks_, pending = send,
-                                 &clock = runtime_.env().clock()](Result<SendResult> result) mutable {
-    if (pending->permit && pending->permit->paced()) {
-      pending->permit->RecordResult({result.ok(), clock.Monotonic() - pending->began, pending->timeout});
-    }
-    pending->outcome.emplace(std::move(result));
-    callbacks->Dispatch([completed = std::move(pending)] { completed->Deliver(); });
-  };
+  Completion<SendResult> done = CompletionOf(send, callbacks_, runtime_.env().clock());
   if (admitted) return done;
   if (observer_) done = Observe(observed, {}, std::move(done));
   reject_(*send, ExhaustedError(), std::move(done));

@@ -20,7 +20,7 @@ namespace orbitmq::client {
 // One asynchronous send. It owns the messages, so that the encoded send can refer to their bodies and a
 // failed send can return them, without a copy when the send succeeds.
 struct AsyncSend {
-  AsyncSend(Message first, SendCallback receiver)
+  AsyncSend(Message&& first, SendCallback&& receiver)
       : message(std::move(first)), callback(std::move(receiver)) {}
 
   std::span<Message> messages() { return batch ? std::span(*batch) : std::span(&message, 1); }
@@ -39,6 +39,10 @@ struct AsyncSend {
   OrderedKeys::Ticket ticket;  // Null unless the send is ordered.
 };
 
+// Returns the completion that passes a result to the send's callback.
+Completion<SendResult> CompletionOf(std::shared_ptr<AsyncSend> send,
+                                    std::shared_ptr<CallbackThread> callbacks, const Clock& clock);
+
 // Admits a producer's asynchronous sends, and routes their results to hooks and callbacks.
 //
 // Threads: any. Acquire and Admit may block application threads.
@@ -55,8 +59,11 @@ class AsyncSends final {
   // it and returns an empty completion.
   Completion<SendResult> Admit(const std::shared_ptr<AsyncSend>& send, Duration timeout,
                                AsyncBudget::Pacing pacing = AsyncBudget::Pacing::kPaced);
+  // Like Admit, for a caller that has started the callback thread and called Acquire.
+  Completion<SendResult> AdmitWith(std::optional<AsyncBudget::Permit> permit,
+                                   const std::shared_ptr<AsyncSend>& send, Duration timeout);
 
-  // For sends without a SendCallback. Acquire returns nullopt if the send must fail with ExhaustedError.
+  // Returns nullopt if the send must fail with ExhaustedError.
   std::optional<AsyncBudget::Permit> Acquire(std::span<const Message> messages, Duration timeout,
                                              AsyncBudget::Pacing pacing = AsyncBudget::Pacing::kPaced);
   Status ExhaustedError() const;

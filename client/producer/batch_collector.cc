@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/producer/batch_collector.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace orbitmq::client {
 
-BatchCollector::BatchCollector(ClientRuntime& runtime, BatchSettings settings, RouteRequest request_route,
+BatchCollector::BatchCollector(ClientRuntime& runtime, BatchSettings settings,
+                               MessageBatch::CompactContext context, RouteRequest request_route,
                                BatchSink sink)
     : runtime_(runtime),
       settings_(settings),
+      context_(std::move(context)),
       request_route_(std::move(request_route)),
       sink_(std::move(sink)) {}
 
@@ -31,6 +34,34 @@ void BatchCollector::Add(BatchKey key, OutgoingMessage message, BatchedSend send
   topic.unrouted.push_back({std::move(key), std::move(message), std::move(send), now});
 }
 
+bool BatchCollector::TryAdd(const std::string& topic, CompactSend send) {
+  MutexLock lock(mutex_);
+  BatchKey& key = last_key_;
+  if (topic.empty() || topic != key.topic) {
+    if (!CheckMessageTopic(send.message.topic).ok()) return false;
+    key.topic = topic;
+  }
+  key.wait_store_ok = send.message.wait_store_ok;
+  key.timeout = send.timeout;
+  if (send.options.sharding_key.empty()) {
+    key.queue = send.options.queue;
+  } else {
+    const auto keyed = keyed_topics_.find(topic);
+    if (keyed == keyed_topics_.end() || !keyed->second.route) return false;
+    key.sharding_key = send.options.sharding_key;
+    key.SelectQueue(*keyed->second.route);
+  }
+  runtime_.ids().Next(last_id_);
+  BuildProperties(send.message, last_id_, last_properties_);
+  if (last_properties_.size() > kPropertiesBytesMax) return false;
+  send.message_id = last_id_;
+  send.properties = last_properties_;
+  const auto batch = BatchFor(key, MessageBatch::BytesOf(send.entry()), std::nullopt);
+  batch->second.messages->Add(send, context_);
+  if (batch->second.messages->bytes() >= settings_.bytes_max) Send(batch);
+  return true;
+}
+
 void BatchCollector::SetRoute(const std::string& topic, RoutePtr route) {
   if (route && route->hash_ring.empty()) route = nullptr;
   MutexLock lock(mutex_);
@@ -50,17 +81,24 @@ void BatchCollector::BatchUnrouted(KeyedTopic& topic) {
   }
 }
 
+BatchCollector::Batches::iterator BatchCollector::BatchFor(const BatchKey& key, size_t bytes,
+                                                           std::optional<MonoTime> added_at) {
+  if (last_batch_ == batches_.end() || last_batch_->first != key) last_batch_ = batches_.find(key);
+  size_t expected_bytes = 0;
+  if (last_batch_ != batches_.end()) {
+    expected_bytes = last_batch_->second.messages->bytes() + bytes;
+    if (expected_bytes <= settings_.bytes_max) return last_batch_;
+    Send(last_batch_);
+  }
+  const auto batch = batches_.try_emplace(key).first;
+  StartBatch(key, batch->second, added_at ? *added_at : context_.clock.Monotonic());
+  // The successor of a full batch is likely to fill as well.
+  batch->second.messages->Reserve(std::min(expected_bytes, settings_.bytes_max));
+  return batch;
+}
+
 void BatchCollector::AddToBatch(BatchKey key, OutgoingMessage message, BatchedSend send, MonoTime added_at) {
-  const size_t bytes = MessageBatch::BytesOf(message);
-  auto found = batches_.find(key);
-  if (found != batches_.end() && found->second.messages->bytes() + bytes > settings_.bytes_max) {
-    Send(found);
-    found = batches_.end();
-  }
-  if (found == batches_.end()) {
-    found = batches_.try_emplace(key).first;
-    StartBatch(key, found->second, added_at);
-  }
+  const auto found = BatchFor(key, MessageBatch::BytesOf(message), added_at);
   MessageBatch& batch = *found->second.messages;
   batch.Add(std::move(message), std::move(send));
   if (batch.bytes() >= settings_.bytes_max) Send(found);
@@ -101,6 +139,7 @@ void BatchCollector::FlushAll() {
 }
 
 void BatchCollector::Send(Batches::iterator batch) {
+  last_batch_ = batches_.end();
   sink_(std::move(batches_.extract(batch).mapped().messages));
 }
 

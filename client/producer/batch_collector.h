@@ -31,11 +31,16 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
   // Asks the owner to call SetRoute for a topic. Called like a BatchSink.
   using RouteRequest = UniqueFunction<void(const std::string& topic)>;
 
-  BatchCollector(ClientRuntime& runtime, BatchSettings settings, RouteRequest request_route, BatchSink sink);
+  BatchCollector(ClientRuntime& runtime, BatchSettings settings, MessageBatch::CompactContext context,
+                 RouteRequest request_route, BatchSink sink);
 
   // `message` must not be compressed or delayed. A sharding key is replaced with the queue that it selects,
   // once the route is known.
   void Add(BatchKey key, OutgoingMessage message, BatchedSend send);
+  // Encodes a message that has passed CheckMessageContents into its batch. `topic` includes the namespace.
+  // Returns false, and takes nothing from `send`, if the message is invalid or its sharding key would have to
+  // wait for a route.
+  bool TryAdd(const std::string& topic, CompactSend send);
   // Sets the route by which the topic's sharding keys select queues. `route` is null if the lookup failed.
   // Does nothing for a topic whose route was not requested.
   void SetRoute(const std::string& topic, RoutePtr route);
@@ -65,6 +70,10 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
     Timer linger;  // Limits the wait of `unrouted`.
   };
 
+  // Returns the key's batch, which has room for `bytes` or is empty. A new batch lingers from `added_at`, or
+  // else from now.
+  Batches::iterator BatchFor(const BatchKey& key, size_t bytes, std::optional<MonoTime> added_at)
+      ORBITMQ_REQUIRES(mutex_);
   void AddToBatch(BatchKey key, OutgoingMessage message, BatchedSend send, MonoTime added_at)
       ORBITMQ_REQUIRES(mutex_);
   // Moves the waiting messages into batches. Without a route, each sharding key gets its own batch.
@@ -75,12 +84,18 @@ class BatchCollector final : public std::enable_shared_from_this<BatchCollector>
 
   ClientRuntime& runtime_;
   const BatchSettings settings_;
+  const MessageBatch::CompactContext context_;
   Mutex mutex_;
   RouteRequest request_route_ ORBITMQ_GUARDED_BY(mutex_);
   BatchSink sink_ ORBITMQ_GUARDED_BY(mutex_);
   std::map<std::string, KeyedTopic> keyed_topics_ ORBITMQ_GUARDED_BY(mutex_);
   uint64_t next_serial_ ORBITMQ_GUARDED_BY(mutex_) = 1;
   Batches batches_ ORBITMQ_GUARDED_BY(mutex_);
+  Batches::iterator last_batch_ ORBITMQ_GUARDED_BY(mutex_) = batches_.end();  // Usually also the next one.
+  // Those of the last TryAdd, which reuses their memory. The key's topic is valid or empty.
+  BatchKey last_key_ ORBITMQ_GUARDED_BY(mutex_);
+  std::string last_id_ ORBITMQ_GUARDED_BY(mutex_);
+  std::string last_properties_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace orbitmq::client

@@ -6,7 +6,6 @@
 
 #include "client/producer/queue_selector.h"
 #include "client/producer/send_errors.h"
-#include "common/base/strings.h"
 #include "common/message/message_codec.h"
 #include "common/message/message_properties.h"
 
@@ -16,8 +15,8 @@ namespace {
 // An entry's size fields, magic, CRC, flag and properties length.
 constexpr size_t kEntryOverhead = 22;
 
-void AppendEntry(const OutgoingMessage& message, std::string& entries) {
-  AppendBatchEntry({message.flag, message.body.view(), message.properties}, entries);
+BatchEntry EntryOf(const OutgoingMessage& message) {
+  return {message.flag, message.body.view(), message.properties};
 }
 
 }  // namespace
@@ -27,11 +26,53 @@ void BatchKey::SelectQueue(const TopicRoute& route) {
   sharding_key.clear();
 }
 
-size_t MessageBatch::BytesOf(const OutgoingMessage& message) {
-  return kEntryOverhead + message.body.size() + message.properties.size();
+size_t MessageBatch::BytesOf(const BatchEntry& entry) {
+  return kEntryOverhead + entry.body.size() + entry.properties.size();
+}
+
+size_t MessageBatch::BytesOf(const OutgoingMessage& message) { return BytesOf(EntryOf(message)); }
+
+void MessageBatch::AppendEntry(const BatchEntry& entry) {
+  if (entries_.empty() && !members_.empty()) AppendBatchEntry(EntryOf(first_), entries_);
+  AppendBatchEntry(entry, entries_);
+}
+
+void MessageBatch::Add(const CompactSend& send, const CompactContext& context) {
+  if (bytes_ == 0) {
+    first_.topic = key_.topic;
+    first_.waits_for_quota = context.waits_for_quota;
+  }
+  if (!compact_ || !compact_->Accepts(send)) {
+    ExpandCompactSends();
+    compact_ = std::make_unique<CompactSends>(send, context.callbacks, context.clock);
+    compact_begin_ = bytes_;
+    if (bytes_ == 0) compact_->Reserve(entries_.capacity() / BytesOf(send.entry()));
+  }
+  AppendEntry(send.entry());
+  bytes_ = entries_.size();
+  compact_->Add(send);
+}
+
+void MessageBatch::ExpandCompactSends() {
+  const std::unique_ptr<CompactSends> sends = std::move(compact_);
+  if (!sends) return;
+  const std::vector<BatchEntry> entries =
+      *DecodeBatch(encoded_entries().substr(compact_begin_), sends->size());
+  for (const BatchEntry& entry : entries) {
+    CompactSends::Expanded send = sends->ExpandNext(entry);
+    members_.push_back(
+        {{std::move(send.done), std::move(send.sharding_key)}, std::move(send.message_id), send.failure});
+  }
+  if (members_.size() > 1) return;
+  first_.flag = entries.front().flag;
+  first_.body = Bytes::Copy(entries.front().body);
+  first_.properties = entries.front().properties;
+  first_.failure = members_.front().failure;
+  std::string().swap(entries_);
 }
 
 void MessageBatch::Add(OutgoingMessage message, BatchedSend send) {
+  ExpandCompactSends();
   bytes_ += BytesOf(message);
   std::string* const original_body = send.original_body;
   members_.push_back({std::move(send), std::move(message.message_id), message.failure});
@@ -39,8 +80,7 @@ void MessageBatch::Add(OutgoingMessage message, BatchedSend send) {
     first_ = std::move(message);
     return;
   }
-  if (members_.size() == 2) AppendEntry(first_, entries_);
-  AppendEntry(message, entries_);
+  AppendEntry(EntryOf(message));
   // Freeing the body on the thread that allocated it lets the next message reuse the memory while it is still
   // cached.
   if (original_body != nullptr) std::string().swap(*original_body);
@@ -48,7 +88,8 @@ void MessageBatch::Add(OutgoingMessage message, BatchedSend send) {
 
 void MessageBatch::Send(Sender& sender, PendingSends::Token pending) {
   pending_ = std::move(pending);
-  if (members_.size() == 1) {
+  if (size() == 1) {
+    ExpandCompactSends();
     first_.message_id = members_.front().message_id;
     key_.sharding_key = members_.front().send.sharding_key;
     if (!key_.sharding_key.empty()) key_.queue.reset();
@@ -78,7 +119,7 @@ void MessageBatch::Abort(Sender& sender, const Status& error) {
 }
 
 void MessageBatch::OnResult(Sender& sender, Result<SendResult> result) {
-  if (members_.size() == 1) return members_.front().send.done(std::move(result));
+  if (size() == 1) return members_.front().send.done(std::move(result));
   if (result.ok()) return Succeed(*std::move(result));
   const Status& error = result.status();
   const bool stale_route = IsUnknownQueue(error) || IsUnknownTopic(error);
@@ -88,21 +129,23 @@ void MessageBatch::OnResult(Sender& sender, Result<SendResult> result) {
 
 void MessageBatch::Succeed(SendResult result) {
   // The list has an id per message, so it must not be copied with each result.
-  const std::string id_list = std::exchange(result.offset_message_id, {});
-  const std::vector<std::string_view> ids = Split(id_list, ',');
+  std::string id_list = std::exchange(result.offset_message_id, {});
+  size_t next_id = 0;
   result.message_id.clear();
-  for (size_t i = 0; i < members_.size(); ++i) {
+  for (Member& member : members_) {
     SendResult own = result;
-    own.message_id = std::move(members_[i].message_id);
-    own.offset_message_id = ids.size() == members_.size() ? ids[i] : id_list;
-    own.queue_offset += static_cast<int64_t>(i);
-    members_[i].send.done(std::move(own));
+    own.message_id = std::move(member.message_id);
+    own.offset_message_id = TakeId(id_list, next_id);
+    member.send.done(std::move(own));
+    ++result.queue_offset;
   }
+  if (!compact_) return;
+  result.offset_message_id = std::move(id_list.erase(0, next_id));
+  CompactSends::Succeed(std::move(compact_), std::move(result));
 }
 
 std::vector<BatchEntry> MessageBatch::RestoreBodies() {
-  std::vector<BatchEntry> entries =
-      *DecodeBatch(entries_.empty() ? first_.body.view() : entries_, members_.size());
+  std::vector<BatchEntry> entries = *DecodeBatch(encoded_entries(), members_.size());
   for (size_t i = 1; i < members_.size(); ++i) {
     if (std::string* body = members_[i].send.original_body) *body = entries[i].body;
   }
@@ -110,6 +153,7 @@ std::vector<BatchEntry> MessageBatch::RestoreBodies() {
 }
 
 void MessageBatch::Fail(const Status& error) {
+  ExpandCompactSends();
   if (members_.size() > 1) RestoreBodies();
   for (Member& member : members_) {
     if (failure_ && member.failure != nullptr)
@@ -119,6 +163,7 @@ void MessageBatch::Fail(const Status& error) {
 }
 
 void MessageBatch::SendEachKey(Sender& sender, const Status& error) {
+  ExpandCompactSends();
   const std::vector<BatchEntry> entries = RestoreBodies();
   std::map<std::string, std::shared_ptr<MessageBatch>> parts;
   for (size_t i = 0; i < members_.size(); ++i) {

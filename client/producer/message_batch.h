@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/message/outgoing_message.h"
+#include "client/producer/compact_sends.h"
 #include "client/producer/sender.h"
 #include "client/runtime/route_cache.h"
 
@@ -52,11 +53,22 @@ struct BatchedSend {
 class MessageBatch final : public std::enable_shared_from_this<MessageBatch> {
  public:
   MessageBatch(BatchKey key, MonoTime deadline) : key_(std::move(key)), deadline_(deadline) {}
+  // Cancels the sends that have not completed.
+  ~MessageBatch() { ExpandCompactSends(); }
 
+  static size_t BytesOf(const BatchEntry& entry);
   static size_t BytesOf(const OutgoingMessage& message);
   size_t bytes() const { return bytes_; }
   // A message that is compressed, delayed or itself a batch must remain the only one.
   void Add(OutgoingMessage message, BatchedSend send);
+  // The properties of a producer that its compact sends depend on.
+  struct CompactContext {
+    std::shared_ptr<CallbackThread> callbacks;
+    const Clock& clock;
+    bool waits_for_quota = false;  // See OutgoingMessage.
+  };
+  void Add(const CompactSend& send, const CompactContext& context);
+  void Reserve(size_t bytes) { entries_.reserve(bytes); }
   // Call one of these, once. A single message is sent as it is.
   void Send(Sender& sender, PendingSends::Token pending = {});
   void Fail(const Status& error);
@@ -70,6 +82,11 @@ class MessageBatch final : public std::enable_shared_from_this<MessageBatch> {
     std::shared_ptr<const FailedSend>* failure = nullptr;
   };
 
+  size_t size() const { return members_.size() + (compact_ ? compact_->size() : 0); }
+  std::string_view encoded_entries() const { return entries_.empty() ? first_.body.view() : entries_; }
+  void AppendEntry(const BatchEntry& entry);
+  // Makes members of the compact sends. Only a batch of several messages that succeeds can do without this.
+  void ExpandCompactSends();
   void OnResult(Sender& sender, Result<SendResult> result);
   void Succeed(SendResult result);
   // Returns the entries, in the order of members_.
@@ -79,6 +96,8 @@ class MessageBatch final : public std::enable_shared_from_this<MessageBatch> {
   BatchKey key_;
   const MonoTime deadline_;
   std::vector<Member> members_;
+  std::unique_ptr<CompactSends> compact_;  // The sends that follow `members_`, if any.
+  size_t compact_begin_ = 0;               // The position of their first entry.
   OutgoingMessage first_;
   std::string entries_;  // Empty while the batch contains only `first_`.
   size_t bytes_ = 0;

@@ -22,9 +22,6 @@ namespace orbitmq::client {
 namespace {
 
 constexpr Duration kUnregisterTimeout = std::chrono::seconds(1);
-Status ProducerClosedError() {
-  return Status(StatusCode::kFailedPrecondition, "the producer is shut down").WithPersisted(Persisted::kNo);
-}
 
 Status NotStored(const Status& status) { return status.WithPersisted(Persisted::kNo); }
 
@@ -63,29 +60,7 @@ Result<std::shared_ptr<ProducerCore>> ProducerCore::Start(const std::shared_ptr<
   if (!instance.ok()) return instance.status();
   auto core = std::shared_ptr<ProducerCore>(
       new ProducerCore(runtime, *std::move(instance), std::move(options), std::move(on_check)));
-  if (core->options_.batch_linger > Millis(0)) {
-    const BatchSettings batches{core->options_.batch_linger, core->options_.batch_bytes_max};
-    const auto find_queues = [weak = core->weak_from_this(),
-                              &loop = runtime->loop()](const std::string& topic) {
-      loop.Post([weak, topic] {
-        const auto self = weak.lock();
-        if (!self || self->phase_ != Phase::kRunning) return;
-        self->instance_->Lookup({topic, self->options_.default_topic_queue_count},
-                                [weak, topic](const auto&) {
-                                  if (const auto locked = weak.lock()) locked->ShareRouteWithCollector(topic);
-                                });
-      });
-    };
-    core->collector_ = std::make_shared<BatchCollector>(
-        *runtime, batches, find_queues, [weak = core->weak_from_this()](std::shared_ptr<MessageBatch> batch) {
-          const auto self = weak.lock();
-          if (!self) return batch->Fail(SendCancelledError());
-          self->runtime_->loop().Post([self, batch = std::move(batch)]() mutable {
-            if (self->phase_ != Phase::kRunning) return batch->Fail(ProducerClosedError());
-            std::exchange(batch, {})->Send(*self->sender_, self->pending_sends_.Add());
-          });
-        });
-  }
+  if (core->options_.batch_linger > Millis(0)) core->StartCollector();
   runtime->loop().Post([core] { core->StartOnLoop(); });
   return core;
 }
@@ -299,21 +274,6 @@ void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendCall&& call) 
   Dispatch(*std::move(outgoing), *std::move(target), nullptr, std::move(call));
 }
 
-bool ProducerCore::CanBatch(const Message& message, const SendOptions& options) const {
-  // Brokers ignore the priorities of the messages in a batch.
-  return collector_ && !IsDelayed(message) && !message.priority && !options.selector &&
-         !IsRetryTopic(message.topic) && message.body.size() < options_.batch_bytes_max &&
-         TimeoutOf(options) > options_.batch_linger;
-}
-
-void ProducerCore::FlushBatches(const std::string& topic) {
-  if (collector_) collector_->Flush(topic);
-}
-
-void ProducerCore::ShareRouteWithCollector(const std::string& topic) {
-  if (collector_) collector_->SetRoute(topic, instance_->routes().Find(topic));
-}
-
 std::optional<ProducerCore::SendCall> ProducerCore::Admit(const std::shared_ptr<AsyncSend>& send,
                                                           SendOptions&& options) {
   send->ticket = TicketOf(send->messages(), options);
@@ -322,9 +282,19 @@ std::optional<ProducerCore::SendCall> ProducerCore::Admit(const std::shared_ptr<
   return SendCall{SendMode::kAsync, std::move(options), std::move(done), {}, send->ticket, &send->failure};
 }
 
-void ProducerCore::SendAsync(Message message, SendOptions options, SendCallback callback) {
+void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallback&& callback) {
+  if (!CanBeCompact(message, options) || !callbacks_->Start().ok()) {
+    const auto send = std::make_shared<AsyncSend>(std::move(message), std::move(callback));
+    if (auto call = Admit(send, std::move(options))) (void)Submit({send, &send->message}, *std::move(call));
+    return;
+  }
+  auto permit = async_.Acquire({&message, 1}, TimeoutOf(options));
+  if (permit && TryAddCompact(message, options, callback, *permit)) return;
   const auto send = std::make_shared<AsyncSend>(std::move(message), std::move(callback));
-  if (auto call = Admit(send, std::move(options))) (void)Submit({send, &send->message}, *std::move(call));
+  if (auto done = async_.AdmitWith(std::move(permit), send, TimeoutOf(options))) {
+    (void)Submit({send, &send->message},
+                 {SendMode::kAsync, std::move(options), std::move(done), {}, {}, &send->failure});
+  }
 }
 
 void ProducerCore::SendBatchAsync(std::vector<Message> messages, SendOptions options, SendCallback callback) {

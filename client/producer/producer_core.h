@@ -49,7 +49,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
                 SelectorThread selector_thread = {});
 
   // The asynchronous sends of Producer. With WhenFull::kWait, they block until there is capacity.
-  void SendAsync(Message message, SendOptions options, SendCallback callback);
+  void SendAsync(Message&& message, SendOptions&& options, SendCallback&& callback);
   void SendBatchAsync(std::vector<Message> messages, SendOptions options, SendCallback callback);
   void RequestAsync(Message message, SendOptions options, ReplyCallback callback);
   void ReplyAsync(const ReceivedMessage& request, Message reply, SendCallback callback);
@@ -124,6 +124,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
     bool half = false;
   };
 
+  void StartCollector();
   void StartOnLoop();
   Duration TimeoutOf(const SendOptions& options) const;
   Status CheckOpen() const;
@@ -144,8 +145,15 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   void RejectUnadmitted(const AsyncSend& send, const Status& error, Completion<SendResult> done);
   Result<SendTarget> TargetOf(SendOptions& options, const Message* message,
                               SelectorThread selector_thread) const;
+  // The next five methods and StartCollector are in producer_batching.cc.
   // Whether the message is eligible for automatic batching.
   bool CanBatch(const Message& message, const SendOptions& options) const;
+  // Whether a send needs nothing that CompactSends lacks.
+  bool CanBeCompact(const Message& message, const SendOptions& options) const;
+  // Adds such a send to its batch. Returns false if it needs an AsyncSend after all, for example to be
+  // rejected.
+  bool TryAddCompact(const Message& message, SendOptions& options, SendCallback& callback,
+                     AsyncBudget::Permit& permit);
   // Tells the batch collector which queues the topic's sharding keys select. Runs on the loop.
   void ShareRouteWithCollector(const std::string& topic);
   // Flushes the topic's pending batches, so that an unbatched message cannot overtake them.

@@ -71,4 +71,8 @@ inline bool SuggestsStaleRoute(const Status& error) {
          code == StatusCode::kTimeout || error.wire_code() == proto::ResponseCode::kSystemError;
 }
 
+inline Status ProducerClosedError() {
+  return Status(StatusCode::kFailedPrecondition, "the producer is shut down").WithPersisted(Persisted::kNo);
+}
+
 }  // namespace orbitmq::client

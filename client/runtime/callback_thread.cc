@@ -69,7 +69,7 @@ void CallbackThread::Add(Item item) {
       thread = thread_.get();
     }
   }
-  if (thread == nullptr) return RunInline(std::move(item.task));
+  if (thread == nullptr) return RunLogged(*log_, item);
   if (thread->Post([this] { RunQueued(); })) return;
   // Posting fails only in the simulator, when it has killed the process.
   std::vector<Item> items;
@@ -77,15 +77,22 @@ void CallbackThread::Add(Item item) {
     const MutexLock lock(mutex_);
     items.swap(queued_);
   }
-  for (Item& queued : items) RunInline(std::move(queued.task));
+  for (Item& queued : items) RunLogged(*log_, queued);
   EndWork(items.size());
 }
 
-void CallbackThread::RunLogged(ClientLog& log, Task& task) {
-  // Destroy the task before returning: the application may be waiting for its captures to be released.
-  Task running = std::move(task);
-  const Status call_status = RunUserCode(running);
-  if (!call_status.ok()) log.Error("callback threw an exception", {{"error", call_status.text()}});
+void CallbackThread::RunInline(Task callback) const {
+  Item item{std::move(callback)};
+  RunLogged(*log_, item);
+}
+
+void CallbackThread::RunLogged(ClientLog& log, Item& item) {
+  while (item.calls > 0) {
+    // Destroy the task after its last call: the application may be waiting for its captures to be released.
+    Task last = --item.calls == 0 ? std::move(item.task) : Task();
+    const Status call_status = RunUserCode(last ? last : item.task);
+    if (!call_status.ok()) log.Error("callback threw an exception", {{"error", call_status.text()}});
+  }
 }
 
 void CallbackThread::RunQueued() {
@@ -94,12 +101,12 @@ void CallbackThread::RunQueued() {
     running_.swap(queued_);
   }
   const auto run = [this] {
-    while (next_running_ < running_.size()) {
-      Item& item = running_[next_running_++];
+    for (; next_running_ < running_.size(); ++next_running_) {
+      Item& item = running_[next_running_];
       if (item.is_callback && application_executor_) {
-        for_executor_.push_back(std::move(item.task));
+        for_executor_.push_back(std::move(item));
       } else {
-        RunLogged(*log_, item.task);
+        RunLogged(*log_, item);
       }
     }
     if (!for_executor_.empty()) SubmitToExecutor(std::exchange(for_executor_, {}));
@@ -110,22 +117,22 @@ void CallbackThread::RunQueued() {
   EndWork(std::exchange(next_running_, 0));
 }
 
-void CallbackThread::SubmitToExecutor(std::vector<Task> callbacks) {
+void CallbackThread::SubmitToExecutor(std::vector<Item> callbacks) {
   // The job may outlive this object.
   std::function<void()> job = [owner = static_cast<const void*>(this), weak = weak_from_this(), log = log_,
-                               shared = std::make_shared<std::vector<Task>>(std::move(callbacks))] {
-    std::vector<Task> tasks = std::exchange(*shared, {});
+                               shared = std::make_shared<std::vector<Item>>(std::move(callbacks))] {
+    std::vector<Item> items = std::exchange(*shared, {});
     const auto run = [&] {
-      for (Task& task : tasks) RunLogged(*log, task);
+      for (Item& item : items) RunLogged(*log, item);
     };
     const auto requeue_the_rest = [&] {
       const auto self = weak.lock();
-      for (Task& task : tasks) {
-        if (!task) continue;
+      for (Item& item : items) {
+        if (item.calls == 0) continue;
         if (self) {
-          self->Dispatch(std::move(task));
+          self->Add(std::move(item));
         } else {
-          RunLogged(*log, task);
+          RunLogged(*log, item);
         }
       }
     };

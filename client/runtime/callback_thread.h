@@ -30,8 +30,9 @@ class CallbackThread final : public std::enable_shared_from_this<CallbackThread>
   Status Start();
 
   // The next two methods require a successful Start. After Stop, they run the task on the calling thread.
-  // Runs an application callback on the thread or on the application's executor.
-  void Dispatch(Task callback) { Add({std::move(callback), true}); }
+  // Runs an application callback on the thread or on the application's executor. Each of the `calls` (at
+  // least 1) is a callback of its own: if it throws or exits the thread, the others still run.
+  void Dispatch(Task callback, size_t calls = 1) { Add({std::move(callback), true, calls}); }
   // Runs a task on the thread itself. The task may block or call application code.
   void Post(Task task) { Add({std::move(task), false}); }
 
@@ -46,7 +47,7 @@ class CallbackThread final : public std::enable_shared_from_this<CallbackThread>
   Completion<T> Bind(Function<void(Result<T>)> callback, Function<void(Result<T>&)> prepare = {});
 
   // Runs an application callback on the calling thread.
-  void RunInline(Task callback) const { RunLogged(*log_, callback); }
+  void RunInline(Task callback) const;
 
   // Whether the caller is the thread.
   bool Current() const;
@@ -65,16 +66,17 @@ class CallbackThread final : public std::enable_shared_from_this<CallbackThread>
   struct Item {
     Task task;
     bool is_callback = false;
+    size_t calls = 1;  // Those that have not started.
   };
 
-  static void RunLogged(ClientLog& log, Task& task);
+  static void RunLogged(ClientLog& log, Item& item);
   Status BeginCall();
   void EndWork(size_t count);
   void Add(Item item);
   // Returns false if the work is unfinished after `timeout`.
   bool StopIfIdle(Duration timeout);
   void RunQueued();
-  void SubmitToExecutor(std::vector<Task> callbacks);
+  void SubmitToExecutor(std::vector<Item> callbacks);
 
   Env& env_;
   const std::optional<SignalMask> signal_mask_;
@@ -93,7 +95,7 @@ class CallbackThread final : public std::enable_shared_from_this<CallbackThread>
   // Owned by the thread. These are members so that the work continues if a callback exits the thread.
   std::vector<Item> running_;
   size_t next_running_ = 0;
-  std::vector<Task> for_executor_;
+  std::vector<Item> for_executor_;
 
   // Declared last so that it stops before the members it uses are destroyed.
   std::unique_ptr<Executor> thread_ ORBITMQ_GUARDED_BY(mutex_);

@@ -115,6 +115,7 @@ UniqueIdGenerator::UniqueIdGenerator(const UniqueIdOptions& options, Random rand
 }
 
 int64_t UniqueIdGenerator::MonthStart(int64_t now_ms) {
+  if (now_ms < next_month_ms_) return month_start_ms_;
   const MutexLock lock(mutex_);
   // As in Java, the month never moves backwards, even if the clock steps back across a month boundary.
   if (now_ms >= next_month_ms_) {
@@ -128,6 +129,12 @@ int64_t UniqueIdGenerator::MonthStart(int64_t now_ms) {
 }
 
 std::string UniqueIdGenerator::Next() {
+  std::string id;
+  Next(id);
+  return id;
+}
+
+void UniqueIdGenerator::Next(std::string& id) {
   const int64_t now_ms = clock_.WallMillis();
   int64_t since = now_ms - MonthStart(now_ms);
   // Absorb small NTP corrections. After a larger backward step the value wraps, as in Java.
@@ -135,11 +142,9 @@ std::string UniqueIdGenerator::Next() {
   char tail[6];
   StoreBigEndian<uint32_t>(tail, static_cast<uint32_t>(since));
   StoreBigEndian<uint16_t>(tail + 4, counter_.fetch_add(1, std::memory_order_relaxed));
-  std::string id;
   id.reserve(prefix_.size() + 2 * sizeof(tail));
-  id.append(prefix_);
+  id = prefix_;
   AppendHex(id, {tail, sizeof(tail)});
-  return id;
 }
 
 }  // namespace orbitmq

@@ -57,6 +57,8 @@ class UniqueIdGenerator final {
   UniqueIdGenerator(const UniqueIdGenerator&) = delete;
   UniqueIdGenerator& operator=(const UniqueIdGenerator&) = delete;
   std::string Next();
+  // Like Next, but reuses the memory of `id`.
+  void Next(std::string& id);
 
  private:
   int64_t MonthStart(int64_t now_ms);
@@ -64,9 +66,9 @@ class UniqueIdGenerator final {
   const Clock& clock_;
   std::string prefix_;  // The hex digits of ip, pid and salt.
   std::atomic<uint16_t> counter_{0};
-  Mutex mutex_;
-  int64_t month_start_ms_ ORBITMQ_GUARDED_BY(mutex_) = 0;
-  int64_t next_month_ms_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  Mutex mutex_;  // Held to change the next two members, in this order.
+  std::atomic<int64_t> month_start_ms_{0};
+  std::atomic<int64_t> next_month_ms_{0};
 };
 
 }  // namespace orbitmq

@@ -110,7 +110,7 @@ struct ProducerOptions {
   bool latency_fault_avoidance = false;
 
   // Maximum number of asynchronous and one-way sends in flight. At least 1. An asynchronous send counts until
-  // its callback starts. See `when_full`.
+  // its callback, or the first callback of its automatic batch, starts. See `when_full`.
   size_t async_count_max = 65536;
 
   // How long the destructor waits for pending sends before cancelling them. Range: 0 to 1 day.
@@ -186,7 +186,10 @@ struct SendOutcome : Result<SendResult> {
 };
 
 // Receives the result of an asynchronous send. May be move-only. See Producer::SendAsync().
-using SendCallback = Function<void(SendOutcome outcome)>;
+//
+// The callback may move from `outcome`, or take it by value. One that only reads it is cheaper, because the
+// messages of an automatic batch then reuse its strings.
+using SendCallback = Function<void(SendOutcome&& outcome)>;
 
 // Receives the reply to an asynchronous request, or an error. May be move-only. See Producer::RequestAsync().
 using ReplyCallback = Function<void(Result<ReceivedMessage> reply)>;

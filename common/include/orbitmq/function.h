@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstring>
 #include <functional>
 #include <memory>
 #include <new>
@@ -45,10 +46,10 @@ class Function<R(Args...)> final {
   // Copy constructor.
   Function(const Function&) = default;
   // Move constructor. Leaves `other` empty.
-  Function(Function&& other) noexcept { Swap(other); }
+  Function(Function&& other) noexcept { Take(other); }
   // Copy and move assignment.
   Function& operator=(Function other) noexcept {
-    Swap(other);
+    Take(other);
     return *this;
   }
 
@@ -76,10 +77,10 @@ class Function<R(Args...)> final {
     return static_cast<R>(std::invoke(*static_cast<F*>(callable), std::forward<Args>(args)...));
   }
 
-  void Swap(Function& other) noexcept {
-    std::swap(call_, other.call_);
+  void Take(Function& other) noexcept {
+    call_ = std::exchange(other.call_, nullptr);
     shared_.swap(other.shared_);
-    std::swap(inline_, other.inline_);
+    std::memcpy(inline_, other.inline_, kInlineBytes);
   }
 
   R (*call_)(void*, Args&&...) = nullptr;

@@ -135,12 +135,12 @@ TEST_F(BatchingTest, SendAsync_UnbatchableMessage_KeepsOrder) {
 TEST_F(BatchingTest, SendAsync_InvalidMessage_DoesNotFailTheBatch) {
   StartBatching();
   const auto before = SendAsync(NewMessage("good"));
-  const auto bad = SendAsync(NewMessage(""));
+  const std::vector invalid = {SendAsync(NewMessage("")), SendAsync(NewMessage("x", "no spaces")),
+                               SendAsync({.topic = kTopic, .body = "x", .tag = std::string(40'000, 't')})};
   const auto after = SendAsync(NewMessage("good too"));
   Run(milliseconds(30));
   ExpectAllOk({before, after});
-  ASSERT_TRUE(bad->done());
-  EXPECT_EQ(bad->status().code(), StatusCode::kInvalidArgument);
+  for (const auto& bad : invalid) EXPECT_EQ(bad->results.at(0).status().code(), StatusCode::kInvalidArgument);
 }
 
 TEST_F(BatchingTest, SendAsync_BatchFails_FailsEveryMessage) {
@@ -172,6 +172,63 @@ TEST_F(BatchingTest, SendAsync_BatchFails_ReturnsEveryBody) {
   Run(milliseconds(30));
   EXPECT_EQ(Batches(), 1u);
   EXPECT_EQ(returned, bodies);
+}
+
+TEST_F(BatchingTest, SendAsync_BatchFails_RestoresEveryFieldAndFreesItsCapacity) {
+  ProducerOptions options = Batching();
+  options.async_count_max = 3;
+  StartBatching(options);
+  a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView&) {
+    return FakeReply(ResponseCode::kMessageIllegal, "no batches here");
+  });
+  const Message message{.topic = kTopic,
+                        .body = "x",
+                        .tag = "t",
+                        .keys = {"b", "a"},
+                        .properties = {{"p", "1"}, {"q", "2"}},
+                        .flag = 7,
+                        .wait_store_ok = false};
+  std::vector<Message> returned;
+  for (int i = 0; i < 3; ++i) {
+    producer_->SendAsync(Message(message), {},
+                         [&](const SendOutcome& outcome) { returned.push_back(outcome.messages.at(0)); });
+  }
+  EXPECT_EQ(Send(message).status().code(), StatusCode::kBusy);
+  Run(milliseconds(30));
+  ASSERT_EQ(returned, std::vector(3, message));
+  EXPECT_EQ(producer_->Statistics().memory_bytes, 0u);
+
+  // Resent messages keep their ids, and their place among new ones.
+  a_->fake.ClearOverrides();
+  const std::vector sends = {SendAsync(message), SendAsync(returned[1]), SendAsync(message)};
+  Run(milliseconds(30));
+  ExpectAllOk(sends);
+  EXPECT_EQ(Batches(), 2u);
+  EXPECT_EQ(sends[1]->results.at(0)->message_id, EarlierSendOf(returned[1])->message_id);
+  for (size_t i = 1; i < sends.size(); ++i)
+    EXPECT_EQ(sends[i]->results.at(0)->queue_offset, sends[i - 1]->results.at(0)->queue_offset + 1);
+  EXPECT_EQ(producer_->Statistics().memory_bytes, 0u);
+}
+
+TEST_F(BatchingTest, SendAsync_CallbackSpoilsItsOutcomeAndThrows_OthersAreUnaffected) {
+  StartBatching();
+  a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView&) {
+    auto reply = FakeReply(ResponseCode::kSuccess, "");
+    proto::EncodeHeader(proto::SendMessageResponseHeader{.msg_id = "A,B,C,D", .queue_offset = 10}, reply.ext);
+    return reply;
+  });
+  std::string seen;
+  producer_->SendAsync(NewMessage("x"), {}, {});
+  for (int i = 0; i < 3; ++i) {
+    producer_->SendAsync(NewMessage("x"), {}, [&seen, i](SendOutcome&& outcome) {
+      const SendResult taken = *std::move(outcome);
+      StrAppend(seen, taken.queue.topic, taken.queue_offset, taken.offset_message_id, " ");
+      if (i == 1) outcome = SendOutcome(Status(StatusCode::kInternal, "spoilt"));
+      throw std::string("no");
+    });
+  }
+  Run(milliseconds(30));
+  EXPECT_EQ(seen, "T11B T12C T13D ");
 }
 
 TEST_F(BatchingTest, Shutdown_PendingBatch_IsSent) {

@@ -28,7 +28,7 @@ class ExactlyOnceTest : public ServedClientTest, public testing::WithParamInterf
   }
   void Post(const Message& message) { Post(message, {.sharding_key = message.body.substr(0, 1)}); }
   void Post(const Message& message, SendOptions options) {
-    producer_->SendAsync(message, std::move(options),
+    producer_->SendAsync(Message(message), std::move(options),
                          [this](SendOutcome outcome) { outcomes_.push_back(std::move(outcome)); });
   }
   void PostAll(std::string_view bodies) {
@@ -118,9 +118,10 @@ TEST_P(OrderedProducerTest, HandedBackMessages_AreNotChangedByHooksAgain_AndReme
   Open();
   const std::vector<Message> failed = FailWithoutResponse("a1 a2");
   const SendOptions key{.sharding_key = "a"};
-  for (const auto& blocked :
-       {Await<SendResult>([&](auto done) { producer_->Send(failed.at(0), key, done); }),
-        Await<SendResult>([&](auto done) { producer_->SendAsync(failed.at(0), key, done); })}) {
+  for (const auto& blocked : {Await<SendResult>([&](auto done) { producer_->Send(failed.at(0), key, done); }),
+                              Await<SendResult>([&](auto done) {
+                                producer_->SendAsync(Message(failed.at(0)), SendOptions(key), done);
+                              })}) {
     EXPECT_EQ(blocked.status().persisted(), Persisted::kMaybe);
   }
   ASSERT_TRUE(producer_->ResumeKey("D", "a").ok());
