@@ -123,12 +123,6 @@ Async<Done> ClientSession::Terminate(std::string group) {
 }
 
 Async<std::vector<Status>> ClientSession::RunAll(std::vector<Async<Done>> tasks) {
-  // Most clients acknowledge one message per call, which needs no chain of its own.
-  if (tasks.size() == 1) {
-    Async<Done> only = std::move(tasks.front());
-    const Result<Done> result = co_await only;
-    co_return std::vector<Status>(1, result.status());
-  }
   // The results are complete when the last task has released this object.
   struct Results {
     ~Results() { done(std::move(statuses)); }

@@ -142,14 +142,6 @@ Async<TopicMaster> ClusterView::FindMaster(std::string topic, std::string broker
                       " has no master that serves topic ", topic);
 }
 
-const TopicMaster* ClusterView::FindCachedMaster(const std::string& topic,
-                                                 const std::string& broker_name) const {
-  const TopicLayout* layout = topics_.FindFresh(topic);
-  if (layout == nullptr || !layout->exists) return nullptr;
-  const auto found = std::ranges::find(layout->masters, broker_name, &TopicMaster::name);
-  return found == layout->masters.end() ? nullptr : &*found;
-}
-
 Async<std::vector<TopicMaster>> ClusterView::MastersOf(std::set<std::string> topics) {
   std::vector<TopicMaster> masters;
   for (const std::string& topic : topics) {

@@ -69,8 +69,6 @@ class ClusterView final {
   Async<TopicLayoutRef> FindTopic(std::string topic);
   // The same, and HA_NOT_AVAILABLE if that replica group has no master for the topic.
   Async<TopicMaster> FindMaster(std::string topic, std::string broker_name);
-  // The result of FindMaster if it is known without a lookup, or null. Valid until the current task ends.
-  const TopicMaster* FindCachedMaster(const std::string& topic, const std::string& broker_name) const;
   // Skips topics without a route. This broker comes first if it is among the masters. Never fails.
   Async<std::vector<TopicMaster>> MastersOf(std::set<std::string> topics);
   // A group that does not exist has the default settings. Another broker may create it for this query.

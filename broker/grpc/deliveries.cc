@@ -64,10 +64,7 @@ Result<Delivery> ParseReceiptHandle(std::string_view text, Delivery delivery, in
 
 Async<proto::Command> CallMasterOf(ClientSession& session, const Delivery& delivery, proto::Command request,
                                    Duration timeout) {
-  const TopicMaster* master = session.cluster().FindCachedMaster(delivery.topic, delivery.broker_name);
-  auto call = master != nullptr
-                  ? session.Call(delivery.topic, *master, std::move(request), timeout)
-                  : session.CallByName(delivery.topic, delivery.broker_name, std::move(request), timeout);
+  auto call = session.CallByName(delivery.topic, delivery.broker_name, std::move(request), timeout);
   Result<proto::Command> reply = co_await call;
   if (reply.ok()) co_return reply;
   const Status& error = reply.status();

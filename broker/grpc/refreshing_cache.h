@@ -55,13 +55,6 @@ class RefreshingCache final {
     if (!entry.fetching && (outdated || age > kRefreshAge)) Refresh(key, entry);
   }
 
-  // Returns the value if Find would neither wait nor start a refresh, and otherwise null.
-  const T* FindFresh(const std::string& key) const {
-    const auto found = entries_.find(key);
-    if (found == entries_.end() || found->second.suspect) return nullptr;
-    return clock_.Monotonic() - found->second.fetched_at > kRefreshAge ? nullptr : found->second.value.get();
-  }
-
   // Returns the cached value, however old, or null.
   Value Peek(const std::string& key) const {
     const auto found = entries_.find(key);

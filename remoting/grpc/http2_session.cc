@@ -284,9 +284,8 @@ size_t Http2Session::memory_bytes() const {
 }
 
 Http2Session::Stream* Http2Session::Find(int32_t stream_id) {
-  if (last_found_ != nullptr && last_found_->id == stream_id) return last_found_;
   const auto found = streams_.find(stream_id);
-  return last_found_ = found == streams_.end() ? nullptr : found->second.get();
+  return found == streams_.end() ? nullptr : found->second.get();
 }
 
 void Http2Session::OnInput(std::string_view input) {
@@ -493,7 +492,6 @@ void Http2Session::OnDrained() {
 }
 
 void Http2Session::Close(Stream& stream) {
-  last_found_ = nullptr;
   ReleaseInput(stream);
   SetUnsentBytes(stream, 0);
   if (const auto call = stream.call.lock()) call->closed_.store(true, std::memory_order_release);

@@ -76,7 +76,6 @@ class Http2Session final : public ProtocolSession, public std::enable_shared_fro
   size_t library_bytes_ = 0;  // Allocated by `session_`.
   nghttp2_session* session_ = nullptr;
   std::map<int32_t, std::unique_ptr<Stream>> streams_;
-  Stream* last_found_ = nullptr;       // Each header and frame of a call looks up its stream.
   std::vector<int32_t> received_on_;   // The streams on which the current input has delivered something.
   std::vector<GrpcRequest> requests_;  // Completed by the current input.
   const std::shared_ptr<ResponseBacklog> backlog_;

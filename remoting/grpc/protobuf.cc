@@ -207,9 +207,7 @@ int64_t ClampedMillis(int64_t seconds, int32_t nanos) {
 
 template <class T>
 std::string Encode(const T& message) {
-  constexpr size_t kUsualBytes = 240;  // Enough for the response to a send or an acknowledgement.
   std::string buffer;
-  buffer.reserve(kUsualBytes);
   protozero::pbf_writer out(buffer);
   FieldWriter fields(out, buffer);
   T::Fields(message, fields);

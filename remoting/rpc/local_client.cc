@@ -6,10 +6,8 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "common/base/check.h"
-#include "common/base/mutex.h"
 #include "remoting/protocol/command_codec.h"
 #include "remoting/protocol/limits.h"
 
@@ -23,25 +21,25 @@ class LocalClient::Pipe final : public std::enable_shared_from_this<Pipe> {
   Pipe(const Clock& clock, Executor& executor, size_t queued_bytes_max, LocalClientOptions options)
       : io(executor), clock_(clock), queued_bytes_max_(queued_bytes_max), options_(std::move(options)) {}
 
-  struct Outgoing {
-    proto::Command command;
-    Duration timeout{};  // This and `done` are for two-way requests.
-    Completion<proto::Command> done{};
-  };
-  // Commands that are queued together reach the server together, so that it wakes its other threads once.
-  // Threads: any.
-  void Enqueue(Outgoing outgoing) {
-    {
-      const MutexLock lock(mutex_);
-      outbox_.push_back(std::move(outgoing));
-      if (outbox_.size() > 1) return;
-    }
-    // If `io` has stopped, the completion cancels the calls.
-    Completion<Done> submit = [pipe = shared_from_this()](const Result<Done>& running) {
-      std::vector<Outgoing> all = pipe->TakeOutbox();
-      if (running.ok()) pipe->SubmitAll(std::move(all));
-    };
-    io.Post([submit = std::move(submit)]() mutable { submit(Done{}); });
+  void Call(proto::Command request, Duration timeout, Completion<proto::Command> done) {
+    const Opaque opaque = request.opaque = last_opaque_ = last_opaque_ == INT32_MAX ? 1 : last_opaque_ + 1;
+    request.flag = 0;
+    if (const Status queued = Submit(request); !queued.ok()) return done(queued);
+    const MonoTime deadline = clock_.Monotonic() + timeout;
+    calls_.insert_or_assign(opaque, PendingCall{std::move(done), deadline});
+    ExpireAt(deadline);
+  }
+
+  // Responses are delivered in a later task, so the caller can register its pending call after submitting.
+  Status Submit(const proto::Command& command) {
+    CHECK_ON(io);
+    if (server_ == nullptr) return {StatusCode::kUnavailable, "the in-process connection is closed"};
+    if (input_.size() > queued_bytes_max_) return {StatusCode::kBusy, "too many requests are queued"};
+    const auto frame = proto::EncodeFrame(command, proto::SerializeType::kBinary);
+    if (!frame.ok()) return frame.status();
+    for (const Bytes& piece : *frame) input_.append(piece.view());
+    DeliverToServer();
+    return {};
   }
 
   void Close() {
@@ -55,43 +53,6 @@ class LocalClient::Pipe final : public std::enable_shared_from_this<Pipe> {
     Completion<proto::Command> done;
     MonoTime deadline;
   };
-
-  std::vector<Outgoing> TakeOutbox() {
-    const MutexLock lock(mutex_);
-    return std::exchange(outbox_, {});
-  }
-
-  void SubmitAll(std::vector<Outgoing> all) {
-    CHECK_ON(io);
-    const MonoTime now = clock_.Monotonic();
-    for (auto& [command, timeout, done] : all) {
-      if (command.oneway() || command.response()) {
-        (void)Submit(command);
-        continue;
-      }
-      command.opaque = last_opaque_ = last_opaque_ == INT32_MAX ? 1 : last_opaque_ + 1;
-      if (const Status queued = Submit(command); !queued.ok()) {
-        done(queued);
-        continue;
-      }
-      calls_.insert_or_assign(calls_.end(), command.opaque, PendingCall{std::move(done), now + timeout});
-      ExpireAt(now + timeout);
-    }
-    DeliverToServer();
-  }
-
-  // Responses are delivered in a later task, so the caller can register its pending call after submitting.
-  Status Submit(proto::Command& command) {
-    constexpr size_t kDeliveryBytes = 64 << 10;
-    if (server_ == nullptr) return {StatusCode::kUnavailable, "the in-process connection is closed"};
-    if (input_.size() > queued_bytes_max_) return {StatusCode::kBusy, "too many requests are queued"};
-    const auto head = proto::EncodeFrameHead(command, proto::SerializeType::kBinary);
-    if (!head.ok()) return head.status();
-    input_.append(*head);
-    for (const Bytes& piece : std::exchange(command.body, {})) input_.append(piece.view());
-    if (input_.size() > std::min(kDeliveryBytes, queued_bytes_max_)) DeliverToServer();
-    return {};
-  }
 
   // All calls share one timer, because a cancelled timer keeps its memory until it is due.
   void ExpireAt(MonoTime deadline) {
@@ -151,8 +112,6 @@ class LocalClient::Pipe final : public std::enable_shared_from_this<Pipe> {
   const Clock& clock_;
   const size_t queued_bytes_max_;
   LocalClientOptions options_;
-  Mutex mutex_;
-  std::vector<Outgoing> outbox_ ORBITMQ_GUARDED_BY(mutex_);
   ConnectionEvents* server_ = nullptr;  // Null once the connection is closed.
   bool paused_ = false;
   std::string input_;  // Frames that the server has not consumed yet.
@@ -211,19 +170,20 @@ LocalClient::~LocalClient() {
 }
 
 void LocalClient::Call(proto::Command request, Duration timeout, Completion<proto::Command> done) {
-  request.flag = 0;
-  pipe_->Enqueue({std::move(request), timeout, std::move(done)});
+  pipe_->io.Post([pipe = pipe_, request = std::move(request), timeout, done = std::move(done)]() mutable {
+    pipe->Call(std::move(request), timeout, std::move(done));
+  });
 }
 
 void LocalClient::Oneway(proto::Command request) {
   request.flag = proto::kFlagOneway;
-  pipe_->Enqueue({std::move(request)});
+  pipe_->io.Post([pipe = pipe_, request = std::move(request)] { (void)pipe->Submit(request); });
 }
 
 void LocalClient::Respond(Opaque opaque, proto::Command response) {
   response.flag = proto::kFlagResponse;
   response.opaque = opaque;
-  pipe_->Enqueue({std::move(response)});
+  pipe_->io.Post([pipe = pipe_, response = std::move(response)] { (void)pipe->Submit(response); });
 }
 
 }  // namespace orbitmq::net
