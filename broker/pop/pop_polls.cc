@@ -17,6 +17,8 @@ constexpr int kTimeoutsPerStep = 256;
 constexpr Millis kPollTimeSlice{5};
 // The time that a notified consumer has to pop, before the others of its group are notified too.
 constexpr Millis kNotificationHeadStart{50};
+// How long after its poll time a pop may still deliver. This is the shortest usual request timeout.
+constexpr Millis kDiskWaitGrace{3000};
 
 void ReplyEmptyPoll(net::ServerRequest& request, const PopPoll& poll, PopSearchResult found) {
   const bool full = !found.limit_reason.empty();
@@ -70,12 +72,13 @@ PopPolls::PopPolls(const Dependencies& deps)
     : deps_(deps), random_(deps.service.env.NewRandom("broker-pop")) {}
 
 void PopPolls::Serve(net::ServerRequest request, PopPoll poll) {
-  if (!poll.lease_holder.empty() && !poll.attempt_id.empty()) CompleteEarlierAttempt(poll);
+  if (!poll.attempt_id.empty()) CompleteEarlierAttempt(poll);
   ParkedPoll parked{std::move(request), std::move(poll), ++last_id_};
   if (TryServe(parked) != Outcome::kReplied) Park(std::move(parked));
 }
 
-// The pop of a cancelled gRPC call stays parked. It would later take over the messages of its repetition.
+// The pop of a cancelled gRPC call stays parked, as does one that awaits the disk. It would later take over
+// the messages of its repetition.
 void PopPolls::CompleteEarlierAttempt(const PopPoll& repeated) {
   const auto ids = by_subscription_.find({repeated.group, repeated.topic});
   if (ids == by_subscription_.end()) return;
@@ -83,6 +86,7 @@ void PopPolls::CompleteEarlierAttempt(const PopPoll& repeated) {
     ParkedPoll& parked = parked_polls_.find(id)->second;
     if (parked.poll.attempt_id != repeated.attempt_id || parked.poll.lease_holder != repeated.lease_holder)
       continue;
+    if (repeated.lease_holder.empty() && parked.disk_ticket == 0) continue;
     ReplyEmptyPoll(parked.request, parked.poll, {});
     return Unpark(id);
   }
@@ -121,6 +125,13 @@ void PopPolls::Continue(DiskTurn turn) {
   const auto found = parked_polls_.find(turn.poll_id);
   if (found == parked_polls_.end()) return disk_turns_.End(group);
   ParkedPoll& parked = found->second;
+  // Messages for a client that has timed out would use up their retries unseen.
+  if (parked.poll.kind == PopPoll::Kind::kPop &&
+      deps_.service.env.clock().Monotonic() - kDiskWaitGrace > parked.poll.deadline) {
+    ReplyEmptyPoll(parked.request, parked.poll, {.limit_reason = "the broker's disk is too slow; retry"});
+    disk_turns_.End(group);
+    return Unpark(parked.id);
+  }
   const Outcome outcome = Search(parked, turn.reads);
   if (outcome == Outcome::kAwaitsDisk) {
     auto resume = lifetime_.GuardOn(deps_.service.executor, [this](DiskTurn fetched) {

@@ -212,7 +212,8 @@ class Searcher final {
                                {.messages_max = static_cast<int32_t>(count),
                                 .bytes_max_hot = std::min(bytes, options->max_transfer_bytes_in_memory),
                                 .bytes_max_cold = std::min(bytes, options->max_transfer_bytes_in_disk),
-                                .messages_max_cold = options->max_transfer_count_in_disk},
+                                .messages_max_cold = options->max_transfer_count_in_disk,
+                                .hot_bytes = HotBytesOf(*options)},
                                poll_.filter);
   }
 

@@ -146,6 +146,15 @@ TEST_F(PopSlowDiskTest, PollsWithoutWaitTime_WaitForTheDisk) {
   EXPECT_EQ(PopAsText(), "") << "the invisible time starts after the read";
 }
 
+TEST_F(PopSlowDiskTest, ReadOutlastsTheClientsTimeout_PopTakesNothing) {
+  StartCold("ab");
+  StallReads(seconds(4));
+  const Pending late = CallAsync(PopRequest({}));
+  Run(seconds(5));
+  EXPECT_EQ(late->value().code, ResponseCode::kPollingFull);
+  EXPECT_EQ(PopAsText(), "a0 b0");
+}
+
 TEST_F(PopSlowDiskTest, ConcurrentPops_GetDistinctMessagesInArrivalOrder) {
   StartCold("abc");
   const std::vector pops{StartStalledPop({.max = 2}), StartStalledPop(), StartStalledPop()};
