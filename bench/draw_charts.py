@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Redraws the charts in docs/images from the main table of docs/reference/performance.md.
+"""Redraws the charts in docs/images from the tables of the performance pages.
 
-Run it after updating that table. It needs the Debian package python3-matplotlib.
+    bench/draw_charts.py [FILE_NAME...]   default: all charts
+
+Run it after updating a table. It needs the Debian package python3-matplotlib.
 """
 
 import pathlib
@@ -17,30 +19,45 @@ except ImportError:
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/reference/performance.md"
-BROKERS = {"OrbitMQ": "#1f6feb", "Apache": "#8c959f"}
+KAFKA_PAGE = ROOT / "docs/reference/kafka-performance.md"
+COLOURS = {"OrbitMQ": "#1f6feb", "OrbitMQ, batch topic": "#79b8ff", "Apache": "#8c959f", "Kafka": "#8c959f"}
 # File name -> the rows that it shows, by the beginning of their first cell.
 CHARTS = {
     "summary.svg": ["Send, async flush (", "Send, sync flush (", "Pull (", "Send p99 at 20,000",
                     "Memory under load"],
     "throughput.svg": ["Send, async flush (", "Send, sync flush (", "Transactions (", "Pull (",
                        "Pop, one ack per message (", "Pop, one ack per batch ("],
+    "kafka.svg": ["Sending 100 B, batched (", "Sending 1 KiB, batched (", "Sending 1 KiB, unbatched (",
+                  "Reading 100 B, batched (", "Reading 1 KiB, batched ("],
 }
 CELL = r" ([\d,.]+) \(([\d,.]+) - ([\d,.]+)\) \|"
 
 
 def read_table():
-    """Row title -> [(median, min, max) as text, for each broker]."""
+    """Row title -> {broker: (median, min, max) as text}."""
     rows = re.findall(rf"(?m)^\| ([^|]+) \|{CELL}{CELL}", PAGE.read_text())
-    return {row[0]: [row[1:4], row[4:7]] for row in rows}
+    return {row[0]: {"OrbitMQ": row[1:4], "Apache": row[4:7]} for row in rows}
+
+
+def read_kafka_tables():
+    """Like read_table(). These tables have a row for each broker, and name a workload only in its first."""
+    table = {}
+    for heading, section in re.findall(r"(?s)## (Sending|Reading)\n(.*?)(?=\n#)", KAFKA_PAGE.read_text()):
+        for workload, broker, *rate in re.findall(rf"(?m)^\| ([^|]*) \| ([^|]+) \|{CELL}", section):
+            if workload:
+                results = table[f"{heading} {workload} (messages/s)"] = {}
+            if broker in COLOURS:
+                results[broker] = rate
+    return table
 
 
 def draw(name, rows):
     """One panel per row, each with its own scale. The whiskers show the range of the runs."""
-    figure = Figure(figsize=(8, 0.8 * len(rows)), layout="constrained")
+    figure = Figure(figsize=(8, 0.4 * sum(len(results) for _, results in rows)), layout="constrained")
     for axes, (title, results) in zip(figure.subplots(len(rows)), rows):
-        numbers = [[float(text.replace(",", "")) for text in result] for result in results]
-        for (broker, colour), (median, low, high), texts in zip(BROKERS.items(), numbers, results):
-            axes.barh(broker, median, color=colour, xerr=[[median - low], [high - median]],
+        numbers = [[float(text.replace(",", "")) for text in result] for result in results.values()]
+        for (broker, texts), (median, low, high) in zip(results.items(), numbers):
+            axes.barh(broker, median, color=COLOURS[broker], xerr=[[median - low], [high - median]],
                       error_kw={"linewidth": 0.8, "capsize": 2})
             axes.annotate(texts[0], (high, broker), xytext=(6, 0), textcoords="offset points", va="center")
         better = "higher" if "/s)" in title else "lower"
@@ -55,8 +72,10 @@ def draw(name, rows):
 def main():
     # Keep text as text, and make the output reproducible.
     matplotlib.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "orbitmq"})
-    table = read_table()
-    for name, prefixes in CHARTS.items():
+    table = read_table() | read_kafka_tables()
+    for name in sys.argv[1:] or CHARTS:
+        if not (prefixes := CHARTS.get(name)):
+            sys.exit(f"error: unknown chart {name}; choose from {', '.join(CHARTS)}")
         rows = [next((row for row in table.items() if row[0].startswith(prefix)), None)
                 for prefix in prefixes]
         if None in rows:

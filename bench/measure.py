@@ -10,6 +10,7 @@ not checked: a smoke run fails only if a process fails or reports no results.
 """
 
 import argparse
+import collections
 import contextlib
 import json
 import os
@@ -65,13 +66,18 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def thread_cpu_seconds(pid):
-    """The CPU time of the live threads, with nanosecond resolution."""
-    total = 0
+def cpu_seconds_by_thread(pid):
+    """The CPU time of the live threads, summed by thread name, with nanosecond resolution."""
+    seconds = collections.Counter()
     for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
         with contextlib.suppress(OSError):
-            total += int((task / "schedstat").read_text().split()[0])
-    return total / 1e9
+            name = (task / "comm").read_text().strip()
+            seconds[name] += int((task / "schedstat").read_text().split()[0]) / 1e9
+    return seconds
+
+
+def thread_cpu_seconds(pid):
+    return cpu_seconds_by_thread(pid).total()
 
 
 class Metrics:

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Downloads and builds the Apache servers and clients that the interop and golden tests run. Skips everything
 # that is up to date.
-#   peers.sh [DIRECTORY]   default: $ORBITMQ_PEERS, or build/peers in the repository
+#   peers.sh [DIRECTORY]       default: $ORBITMQ_PEERS, or build/peers in the repository
+#   peers.sh DIRECTORY kafka   only kafka/ and kafka-load/, which bench/compare_kafka runs and no test needs
 # Requires JDK 17, Maven, Go >= 1.24, pip and Node.js >= 18 with npm, and access to Maven Central, the Go
 # module proxy, PyPI and the npm registry. Creates java-5.5.0/, java-4.9.7/, server-4.9.7/, proxy/ and grpc/
 # (official jars), java-peer/ (classes built from java/src), loopback.so, go-peer, python/
@@ -23,11 +24,15 @@ fail() {
   exit 1
 }
 
-for tool in java javac mvn go cc node npm flock sha256sum; do
-  command -v "$tool" >/dev/null ||
-    fail "$tool is missing; Debian 12: apt-get install openjdk-17-jdk-headless maven golang-go gcc npm"
-done
-python3 -c "import pip" || fail "pip is missing; Debian 12: apt-get install python3-pip"
+require() {
+  local tool
+  for tool in "$@"; do
+    command -v "$tool" >/dev/null ||
+      fail "$tool is missing; Debian 12: apt-get install openjdk-17-jdk-headless maven golang-go gcc npm"
+  done
+}
+
+require java javac mvn flock sha256sum
 
 # Two test suites may run this script concurrently.
 exec 9>"$target/.lock"
@@ -70,6 +75,20 @@ jars() {
     "$plugin:copy-dependencies" "-DoutputDirectory=$target/$name"
   stamped "$name"
 }
+
+if [ $# -gt 1 ]; then
+  [ "$2" = kafka ] || fail "the second argument must be kafka, not $2"
+  jars kafka ../../bench/kafka 4.4.0 -Dkafka.version=4.4.0
+  if ! stamp kafka-load "$here/../../bench/kafka/KafkaLoad.java"; then
+    javac -proc:none --release 17 -cp "$target/kafka/*" -d "$target/kafka-load" \
+      "$here/../../bench/kafka/KafkaLoad.java"
+    stamped kafka-load
+  fi
+  exit
+fi
+
+require go cc node npm
+python3 -c "import pip" || fail "pip is missing; Debian 12: apt-get install python3-pip"
 
 jars java-5.5.0 java 5.5.0 -P servers
 jars java-4.9.7 java 4.9.7

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+// OrbitMQ's load generator for bench/compare_kafka, which times the commands. Keep KafkaLoad.java equivalent.
+//
+// It reads one command per line, and prints "done" followed by the results. Any error ends the process.
+//
+//   producer TOPIC BODY_BYTES LINGER_MS BATCH_BYTES IN_FLIGHT
+//                    Starts a producer and sends one message to each queue. LINGER_MS and BATCH_BYTES are 0
+//                    to disable batching. IN_FLIGHT is 0 for the client's default limit.
+//   send MS          Sends asynchronously for this long, and awaits the results. Prints the count.
+//   latency MS       Sends one message at a time. Prints the count, and the p50 and p99 in nanoseconds.
+//   consumer GROUP   Starts a consumer for the last producer's topic. It fetches nothing yet.
+//   read COUNT       Reads at least this many messages from the beginning. Prints the count.
+//   close            Stops the producer and the consumer.
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <iostream>
+#include <optional>
+#include <random>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "orbitmq/producer.h"
+#include "orbitmq/pull_consumer.h"
+
+namespace orbitmq::bench {
+namespace {
+
+using SteadyClock = std::chrono::steady_clock;
+
+constexpr Millis kSendTimeout{30'000};
+constexpr size_t kPollMessagesMax = 500;  // The default of Kafka's max.poll.records.
+
+[[noreturn]] void Exit(const std::string& problem) {
+  std::cerr << "error: " << problem << '\n';
+  std::_Exit(1);
+}
+
+void Require(const Status& status) {
+  if (!status.ok()) Exit(status.ToString());
+}
+
+void RequireSent(const Result<SendResult>& result) {
+  if (!result.ok()) Require(result.status());
+}
+
+template <typename T>
+T Take(Result<T> result) {
+  if (!result.ok()) Require(result.status());
+  return std::move(result).value();
+}
+
+template <typename T>
+T NextArgument() {
+  T value{};
+  if (!(std::cin >> value)) Exit("an argument of the command is missing or invalid");
+  return value;
+}
+
+class Load final {
+ public:
+  explicit Load(ClientOptions client) : client_(std::move(client)) {}
+
+  std::string Run(const std::string& command) {
+    if (command == "send" && producer_) return Send(Millis(NextArgument<int64_t>()));
+    if (command == "latency" && producer_) return Latency(Millis(NextArgument<int64_t>()));
+    if (command == "read" && consumer_) return Read(NextArgument<size_t>());
+    if (command == "producer") {
+      StartProducer();
+    } else if (command == "consumer") {
+      StartConsumer();
+    } else if (command == "close") {
+      producer_.reset();
+      consumer_.reset();
+    } else {
+      Exit("the command is unknown, or its client has not been started: " + command);
+    }
+    return "";
+  }
+
+ private:
+  void StartProducer() {
+    message_.topic = NextArgument<std::string>();
+    message_.body.resize(NextArgument<size_t>());
+    std::minstd_rand generator;
+    for (char& byte : message_.body) byte = static_cast<char>(generator());
+    ProducerOptions options;
+    options.client = client_;
+    options.group = "load";
+    options.send_timeout = kSendTimeout;
+    options.when_full = WhenFull::kWait;
+    options.batch_linger = Millis(NextArgument<int64_t>());
+    if (const auto bytes = NextArgument<size_t>(); bytes > 0) options.batch_bytes_max = bytes;
+    if (const auto count = NextArgument<size_t>(); count > 0) options.async_count_max = count;
+    producer_.emplace(Take(Producer::Start(options)));
+    for (const MessageQueue& queue : Take(producer_->PublishQueues(message_.topic))) {
+      SendOptions target;
+      target.queue = queue;
+      producer_->SendAsync(message_, std::move(target), &RequireSent);
+    }
+    Require(producer_->Flush(kSendTimeout));
+  }
+
+  std::string Send(Millis duration) {
+    size_t count = 0;
+    for (const auto end = SteadyClock::now() + duration; SteadyClock::now() < end;) {
+      for (int i = 0; i < 100; ++i, ++count) producer_->SendAsync(message_, {}, &RequireSent);
+    }
+    Require(producer_->Flush(kSendTimeout));
+    return std::to_string(count);
+  }
+
+  std::string Latency(Millis duration) {
+    std::vector<std::chrono::nanoseconds> times;
+    const auto end = SteadyClock::now() + duration;
+    do {
+      const auto start = SteadyClock::now();
+      RequireSent(producer_->Send(message_));
+      times.push_back(SteadyClock::now() - start);
+    } while (SteadyClock::now() < end);
+    std::sort(times.begin(), times.end());
+    return std::to_string(times.size()) + " " + std::to_string(times[times.size() / 2].count()) + " " +
+           std::to_string(times[times.size() * 99 / 100].count());
+  }
+
+  void StartConsumer() {
+    PullConsumerOptions options;
+    options.client = client_;
+    options.group = NextArgument<std::string>();
+    options.consume_from = ConsumeFrom::kFirstOffset;
+    consumer_.emplace(Take(PullConsumer::Start(options)));
+    queues_ = Take(consumer_->Queues(message_.topic));
+  }
+
+  std::string Read(size_t count) {
+    Require(consumer_->Assign(queues_));
+    size_t bytes = 0;
+    while (bytes < count * message_.body.size()) {
+      const PollResult polled = Take(consumer_->Poll(Millis(1000), kPollMessagesMax));
+      for (const ReceivedMessage& message : polled.messages) bytes += message.body().size();
+    }
+    return std::to_string(bytes / message_.body.size());
+  }
+
+  const ClientOptions client_;
+  Message message_;
+  std::vector<MessageQueue> queues_;
+  std::optional<Producer> producer_;
+  std::optional<PullConsumer> consumer_;
+};
+
+}  // namespace
+}  // namespace orbitmq::bench
+
+int main(int argc, char** argv) {
+  if (argc < 2 || argc > 3) {
+    std::cerr << "usage: sdk_load NAMESRV [CA_FILE]; bench/compare_kafka runs this program\n";
+    return 2;
+  }
+  orbitmq::ClientOptions client;
+  client.namesrv_addr = argv[1];
+  if (argc == 3) client.tls = {.enabled = true, .trusted_ca_path = argv[2]};
+  orbitmq::bench::Load load(std::move(client));
+  for (std::string command; std::cin >> command;) {
+    const std::string results = load.Run(command);
+    std::cout << "done " << results << std::endl;
+  }
+  return 0;
+}
