@@ -108,7 +108,7 @@ class ServedClientTest : public broker::BrokerFixture {
     return message;
   }
   Result<SendResult> Produce(ProducerCore& producer, const Message& message) {
-    return Await<SendResult>([&](auto done) { producer.SendAsync(message, {}, done); });
+    return Await<SendResult>([&](auto done) { producer.SendAsync(Message(message), {}, done); });
   }
 
   broker::NamesrvProcess namesrv_{scheduler_, network_, log_, "10.0.0.9"};

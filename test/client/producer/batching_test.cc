@@ -7,6 +7,7 @@
 
 #include "client/producer/async_budget.h"
 #include "client/producer/queue_selector.h"
+#include "common/base/strings.h"
 #include "common/message/message_properties.h"
 #include "remoting/protocol/codes.h"
 #include "test/client/sim_client_fixture.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The pull consumer in virtual time, with a fake broker.
 #include "client/pull/pull_consumer_core.h"
+#include "common/base/strings.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/codes.h"
 #include "test/client/push/consumer_fixture.h"

@@ -256,7 +256,7 @@ TEST_F(ObservabilityTest, Trace_OfASendCompletedDuringTheShutdown_IsWritten) {
   ProducerCore& producer = StartClient<ProducerCore>(ProducerConfig("p", WithTracing()));
   Message message = NewMessage("hello");
   message.keys = {"k1", "k2"};
-  const auto sent = StartCall<SendResult>([&](auto done) { producer.SendAsync(message, {}, done); });
+  const auto sent = StartCall<SendResult>([&](auto done) { producer.SendAsync(Message(message), {}, done); });
   EXPECT_TRUE(ShutdownClient(producer).ok());
   const std::string id = WaitForResult(sent).value().message_id;
   EXPECT_EQ(Records("Pub", {2, 3, 4, 5, 6, 7, 8, 9, 11, 13}),
