@@ -52,6 +52,18 @@ class ClusterTablesTest : public ControllerModeTest {
     node.Start();
     RunSeconds(5);
   }
+  void LeaveControllers(Broker& node) {
+    Kill(node);
+    ForgetGroup(node.options().broker_name);
+    for (const std::string& path : node.host().disk.Files()) {
+      if (!path.starts_with("/broker/epochFile") && !path.starts_with("/broker/brokerIdentity")) continue;
+      sim::SimEnv env{world_.scheduler, world_.network, node.host(), world_.log};
+      ASSERT_TRUE(env.files().Remove(path).ok());
+    }
+    node.options_for_next_start().enable_controller_mode = false;
+    node.Start();
+    RunSeconds(3);
+  }
   // Leaves the marker of `mqstore restore`.
   void RestoreBackup(Broker& node) {
     RestoreDisk(node, backup_);
@@ -375,10 +387,7 @@ TEST_F(ClusterTablesTest, BackupFromBeforeTheConversion_DoesNotBringBackAUser) {
 TEST_F(ClusterTablesTest, RestoredBackupInConflict_AuthenticatesNoUserUntilTheOperatorChooses) {
   Broker& other = AddGroup("b1");
   Change(other, PutUser("bob"));
-  Kill(other);
-  other.options_for_next_start().enable_controller_mode = false;
-  other.Start();
-  RunSeconds(3);
+  LeaveControllers(other);
   Change(other, PutUser("alice"));
   backup_.CloneFrom(other.host().disk);
   Change(other, DeleteUser("alice"));
@@ -410,13 +419,14 @@ TEST_F(ClusterTablesTest, BackupRestoredIntoAnUnusedCluster_KeepsItsUsers) {
   EXPECT_EQ(Everywhere(), "admin alice");
 }
 
-TEST_F(ClusterTablesTest, Takeover_RestoredGroupThatNeverSharedTheUsers_KeepsItsOwn) {
+TEST_F(ClusterTablesTest, Takeover_RestoredGroupThatNeverSharedTheUsers_CanKeepItsOwn) {
   Change(Master(), PutUser("bob"));
   Broker& other = AddStaticGroup("b1", {PutUser("alice")});
   backup_.CloneFrom(other.host().disk);
   RestoreBackup(other);
   ConvertToControllers(other);
-  EXPECT_EQ(Everywhere(), "admin alice | admin bob");
+  ASSERT_EQ(Choose(ChoiceOf(1)), 0);
+  EXPECT_EQ(Everywhere(), "admin alice");
 }
 
 TEST_F(ClusterTablesTest, Takeover_GroupsThatAgree_NeedNoChoice) {

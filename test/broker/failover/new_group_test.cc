@@ -189,6 +189,7 @@ TEST_F(NewGroupTest, TopicsHolderIsDown_NoGroupCountsAsNewUntilItIsBack) {
   };
   EXPECT_TRUE(has_start("G"));
   // This group is new, and has committed in only one of the queues.
+  CreateGroup(Master(), "H");
   ASSERT_EQ(CallForCode(Master().address(), Code::kUpdateConsumerOffset,
                         proto::UpdateConsumerOffsetRequestHeader{"H", "T", 0, 0}),
             0);
