@@ -44,7 +44,6 @@ orbitmq_module(NAME client
     producer/pending_requests.cc
     producer/pending_sends.cc
     producer/producer.cc
-    producer/producer_batching.cc
     producer/producer_core.cc
     producer/producer_options.cc
     producer/queue_query.cc

@@ -84,8 +84,9 @@ Status CheckMessageContents(const Message& message, const EncodingRules& rules);
 
 // Whether the message has a delay level or a delivery time.
 bool IsDelayed(const Message& message);
-// Whether `rules` call for compressing a body of this size.
-inline bool IsCompressible(size_t body_bytes, const EncodingRules& rules) {
+// Whether EncodingRules or ProducerOptions call for compressing a body of this size.
+template <class Rules>
+bool IsCompressible(size_t body_bytes, const Rules& rules) {
   return rules.compression != BodyCompression::kNone && body_bytes >= rules.compress_bytes_min;
 }
 

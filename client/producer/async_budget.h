@@ -49,7 +49,7 @@ class AsyncBudget final : public std::enable_shared_from_this<AsyncBudget> {
     size_t bytes() const { return bytes_; }
     // Takes over a later send's permit, which must have the same budget and pacing.
     void Merge(Permit later);
-    // Gives back the permit of one merged send.
+    // Splits off the permit of one merged send.
     Permit Split(size_t bytes);
 
    private:

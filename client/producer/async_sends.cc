@@ -65,8 +65,7 @@ size_t AsyncSends::MemoryOf(std::span<const Message> messages) const {
   for (const Message& message : messages) {
     // The message is kept in addition to its encoded form, which shares the body unless it is batched or
     // compressed.
-    const bool compressed =
-        options_.compression != BodyCompression::kNone && message.body.size() >= options_.compress_bytes_min;
+    const bool compressed = IsCompressible(message.body.size(), options_);
     size_t properties = message.tag.size() + 2 * message.idempotency_key.size();
     for (const std::string& key : message.keys) properties += key.size() + sizeof(key);
     for (const auto& entry : message.properties)

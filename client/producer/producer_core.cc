@@ -65,6 +65,31 @@ Result<std::shared_ptr<ProducerCore>> ProducerCore::Start(const std::shared_ptr<
   return core;
 }
 
+void ProducerCore::StartCollector() {
+  const MessageBatch::CompactContext context{callbacks_, runtime_->env().clock(),
+                                             options_.when_full == WhenFull::kWait};
+  const BatchSettings batches{options_.batch_linger, options_.batch_bytes_max};
+  const auto find_queues = [weak = weak_from_this(), &loop = runtime_->loop()](const std::string& topic) {
+    loop.Post([weak, topic] {
+      const auto self = weak.lock();
+      if (!self || self->phase_ != Phase::kRunning) return;
+      self->instance_->Lookup({topic, self->options_.default_topic_queue_count}, [weak, topic](const auto&) {
+        if (const auto locked = weak.lock()) locked->ShareRouteWithCollector(topic);
+      });
+    });
+  };
+  collector_ = std::make_shared<BatchCollector>(
+      *runtime_, batches, context, find_queues,
+      [weak = weak_from_this()](std::shared_ptr<MessageBatch> batch) {
+        const auto self = weak.lock();
+        if (!self) return batch->Fail(SendCancelledError());
+        self->runtime_->loop().Post([self, batch = std::move(batch)]() mutable {
+          if (self->phase_ != Phase::kRunning) return batch->Fail(ProducerClosedError());
+          std::exchange(batch, {})->Send(*self->sender_, self->pending_sends_.Add());
+        });
+      });
+}
+
 void ProducerCore::StartOnLoop() {
   SenderSettings settings;
   settings.group = options_.group;
@@ -203,7 +228,8 @@ Status ProducerCore::Submit(const std::shared_ptr<Message>& message, SendCall&& 
     return error;
   };
   if (const Status open = CheckOpen(); !open.ok()) return reject(open);
-  const bool lingers = call.mode == SendMode::kAsync && !call.half && CanBatch(*message, call.options);
+  const bool lingers =
+      call.mode == SendMode::kAsync && !call.half && CanBatch(*message, call.options, options_);
   auto target = TargetOf(call.options, message.get(), std::move(call.selector_thread));
   if (!target.ok()) return reject(target.status());
   if (const Status order = CheckOrderable(call.ticket, *target, message->topic); !order.ok())
@@ -229,7 +255,7 @@ void ProducerCore::Dispatch(OutgoingMessage&& outgoing, SendTarget&& target, Mes
   outgoing.failure = call.failure;
   const Duration timeout = TimeoutOf(call.options);
   if (batchable == nullptr && !call.ticket) {
-    FlushBatches(outgoing.topic);
+    if (collector_) collector_->Flush(outgoing.topic);
     return Enqueue(std::move(outgoing), std::move(target), timeout, std::move(call.done));
   }
   BatchKey key{outgoing.topic, std::move(target.queue), target.sharding_key,
@@ -274,6 +300,21 @@ void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendCall&& call) 
   Dispatch(*std::move(outgoing), *std::move(target), nullptr, std::move(call));
 }
 
+bool ProducerCore::TryAddCompact(const Message& message, SendOptions& options, SendCallback& callback,
+                                 AsyncBudget::Permit& permit) {
+  if (!CheckOpen().ok() || !CheckSendOptions(options, &message).ok() ||
+      !CheckMessageContents(message, rules_).ok())
+    return false;
+  const CompactSend send{message, options, TimeoutOf(options), callback, permit};
+  if (name_space_.empty()) return collector_->TryAdd(message.topic, send);
+  if (options.queue) options.queue = name_space_.Qualify(*std::move(options.queue));
+  return collector_->TryAdd(name_space_.Qualify(message.topic), send);
+}
+
+void ProducerCore::ShareRouteWithCollector(const std::string& topic) {
+  if (collector_) collector_->SetRoute(topic, instance_->routes().Find(topic));
+}
+
 std::optional<ProducerCore::SendCall> ProducerCore::Admit(const std::shared_ptr<AsyncSend>& send,
                                                           SendOptions&& options) {
   send->ticket = TicketOf(send->messages(), options);
@@ -283,7 +324,7 @@ std::optional<ProducerCore::SendCall> ProducerCore::Admit(const std::shared_ptr<
 }
 
 void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallback&& callback) {
-  if (!CanBeCompact(message, options) || !callbacks_->Start().ok()) {
+  if (observer_ || !CanBeCompact(message, options, options_) || !callbacks_->Start().ok()) {
     const auto send = std::make_shared<AsyncSend>(std::move(message), std::move(callback));
     if (auto call = Admit(send, std::move(options))) (void)Submit({send, &send->message}, *std::move(call));
     return;
@@ -381,7 +422,7 @@ void ProducerCore::Request(Message message, SendOptions options, Completion<Rece
   auto outgoing = EncodeRequest(std::move(message), {client_id(), timeout}, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(outgoing.status().WithPersisted(Persisted::kNo));
   outgoing->topic = name_space_.Qualify(std::move(outgoing->topic));
-  FlushBatches(outgoing->topic);
+  if (collector_) collector_->Flush(outgoing->topic);
   runtime_->loop().Post([self = shared_from_this(), request = *std::move(outgoing), to = *std::move(target),
                          timeout, observed = std::move(observed), done = std::move(done)]() mutable {
     const MonoTime deadline = self->instance_->Now() + timeout;

@@ -145,19 +145,12 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   void RejectUnadmitted(const AsyncSend& send, const Status& error, Completion<SendResult> done);
   Result<SendTarget> TargetOf(SendOptions& options, const Message* message,
                               SelectorThread selector_thread) const;
-  // The next five methods and StartCollector are in producer_batching.cc.
-  // Whether the message is eligible for automatic batching.
-  bool CanBatch(const Message& message, const SendOptions& options) const;
-  // Whether a send needs nothing that CompactSends lacks.
-  bool CanBeCompact(const Message& message, const SendOptions& options) const;
-  // Adds such a send to its batch. Returns false if it needs an AsyncSend after all, for example to be
-  // rejected.
+  // Adds a send that CanBeCompact to its batch. Returns false if it needs an AsyncSend after all, for example
+  // to be rejected.
   bool TryAddCompact(const Message& message, SendOptions& options, SendCallback& callback,
                      AsyncBudget::Permit& permit);
   // Tells the batch collector which queues the topic's sharding keys select. Runs on the loop.
   void ShareRouteWithCollector(const std::string& topic);
-  // Flushes the topic's pending batches, so that an unbatched message cannot overtake them.
-  void FlushBatches(const std::string& topic);
   void Enqueue(OutgoingMessage message, SendTarget target, Duration timeout, Completion<SendResult> done);
   void EnqueueOrdered(OrderedSends::Entry entry);
   void BeginDrain(Duration drain);

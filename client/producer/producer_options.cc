@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "client/message/outgoing_message.h"
 #include "client/runtime/option_ranges.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
@@ -62,6 +63,18 @@ Status CheckSendOptions(const SendOptions& options, const Message* message) {
     return {StatusCode::kInvalidArgument, "SendOptions::timeout is negative"};
   }
   return {};
+}
+
+bool CanBatch(const Message& message, const SendOptions& options, const ProducerOptions& producer) {
+  // Brokers ignore the priorities of the messages in a batch.
+  return producer.batch_linger > Millis(0) && !IsDelayed(message) && !message.priority && !options.selector &&
+         !IsRetryTopic(message.topic) && message.body.size() < producer.batch_bytes_max &&
+         (options.timeout <= Millis(0) || options.timeout > producer.batch_linger);
+}
+
+bool CanBeCompact(const Message& message, const SendOptions& options, const ProducerOptions& producer) {
+  return CanBatch(message, options, producer) && !producer.ordered && !message.resend_token.rep &&
+         message.idempotency_key.empty() && !IsCompressible(message.body.size(), producer);
 }
 
 }  // namespace orbitmq::client

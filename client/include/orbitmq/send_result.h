@@ -17,7 +17,8 @@ enum class SendStatus : uint8_t {
   kSlaveNotAvailable,  // Synchronous replication is configured, but no slave is connected and in sync.
 };
 
-// The result of a successful send.
+// The result of a successful send. "Batch" means one from Producer::SendBatch(). The messages of an automatic
+// batch have their own results, but in a topic of type `BatchCQ` they share `offset_message_id`.
 struct SendResult {
   // Whether the message was stored with the configured durability.
   SendStatus status = SendStatus::kOk;
