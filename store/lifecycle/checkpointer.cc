@@ -113,22 +113,23 @@ void Checkpointer::CaptureAgain() {
   });
 }
 
-// Syncs the entire file system if very many files are unsynced. Returns true if no file remains to be synced.
-Result<bool> Checkpointer::TrySyncFileSystem() {
+// Syncs the entire file system of a tree of queues, if very many files are unsynced. Each tree may
+// be missing, or a link to another disk.
+Status Checkpointer::TrySyncFileSystem(StoreFile tree) {
   auto& [files, directories] = capture_->unsynced;
-  if (files.size() + directories.size() < kSyncAllFilesMin) return false;
-  const Status s = deps_.files.SyncAll(deps_.queues.root());
-  if (s.code() == StatusCode::kNotSupported) return false;
-  if (!s.ok()) return s;
-  for (auto it = files.begin(); it != files.end(); it = files.erase(it)) {
-    if (!deps_.files.Exists(*it)) {
-      // Keep only this file, so that SyncNextFiles finds it missing and captures again.
-      files.erase(std::next(it), files.end());
-      return false;
-    }
-  }
-  directories.clear();
-  return true;
+  if (files.size() + directories.size() < kSyncAllFilesMin) return {};
+  const std::string root = PathOf(deps_.options.root, tree);
+  const auto in_tree = [&root](const std::string& path) { return path.starts_with(root); };
+  if (std::ranges::none_of(files, in_tree)) return {};
+  const Status s = deps_.files.SyncAll(root);
+  if (!s.ok()) return s.code() == StatusCode::kNotSupported ? Status() : s;
+  std::erase_if(directories, in_tree);
+  // Keep one deleted file, so that SyncNextFiles finds it missing and captures again.
+  bool kept_one = false;
+  std::erase_if(files, [&](const std::string& path) {
+    return in_tree(path) && (deps_.files.Exists(path) || std::exchange(kept_one, true));
+  });
+  return {};
 }
 
 void Checkpointer::SyncNextFiles() {
@@ -138,8 +139,8 @@ void Checkpointer::SyncNextFiles() {
     return;
   }
   auto& [files, directories] = capture_->unsynced;
-  auto synced_all = TrySyncFileSystem();
-  Status status = synced_all.status();
+  Status status = TrySyncFileSystem(StoreFile::kConsumeQueues);
+  if (status.ok()) status = TrySyncFileSystem(StoreFile::kBatchConsumeQueues);
   for (int i = 0; status.ok() && i < kFilesPerStep && !files.empty(); ++i) {
     status = SyncFile(*files.begin());
     if (status.code() == StatusCode::kNotFound) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "store/api/store_files.h"
 #include "store/lifecycle/checkpoint.h"
 #include "store/write/dispatcher.h"
 #include "store/write/flusher.h"
@@ -64,7 +65,7 @@ class Checkpointer final {
   void WriteOutTails(bool full, size_t steps);
   void CaptureBounds(bool full);
   void SyncNextFiles();
-  Result<bool> TrySyncFileSystem();
+  Status TrySyncFileSystem(StoreFile tree);
   Status SyncFile(const std::string& path);
   void CaptureAgain();
   Status Save();

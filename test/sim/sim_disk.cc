@@ -366,6 +366,9 @@ class SimFileSystem final : public FileSystem {
     disk_.Notify(SimDisk::Operation::Kind::kSyncNames, directory);
     return {};
   }
+  Status SyncAll(const std::string& path) override {
+    return Exists(path) ? FileSystem::SyncAll(path) : Status(StatusCode::kNotFound, "open " + path);
+  }
   Result<DiskSpace> Space(const std::string& path) override { return disk_.SpaceOf(Normalize(path)); }
   Result<std::unique_ptr<FileLock>> Lock(const std::string& raw) override {
     const std::string path = Normalize(raw);

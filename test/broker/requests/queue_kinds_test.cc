@@ -113,6 +113,17 @@ class QueueKindsTest : public BrokerFixture {
   std::map<std::string, Bodies> model_;
 };
 
+TEST_F(QueueKindsTest, Checkpoint_ManyBatchQueuesAndNoOrdinaryOne_KeepsTheStoreWorking) {
+  constexpr int32_t kQueues = 1024;
+  Start(Small());
+  ASSERT_EQ(CreateTopic("B", kQueues, 6, "+queue.type=BatchCQ").code, ResponseCode::kSuccess);
+  for (int32_t id = 0; id < kQueues; ++id) caller_->Oneway(SendRequest({.topic = "B", .queue_id = id}));
+  Run(std::chrono::seconds(15));
+  ASSERT_TRUE(PathExists(broker_host_, StrCat("batchconsumequeue/B/", kQueues - 1)));
+  ASSERT_FALSE(PathExists(broker_host_, "consumequeue"));
+  EXPECT_EQ(Send({.topic = "B"}).code, ResponseCode::kSuccess);
+}
+
 TEST_F(QueueKindsTest, Lmq_MessageEntersEveryListedQueue_AndWakesTheirPulls) {
   StartWithBatchTopic();
   const auto waiting = caller_->CallAsync(PullRequest({.topic = "%LMQ%b", .wait = seconds(15)}), seconds(20));
