@@ -271,6 +271,10 @@ void PullHandler::Read(PullJob job) {
 }
 
 void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
+  // Pulls of thousands of queues may all have been admitted before the first of them found messages.
+  if (slice.record_count > 0 && job.request.peer()->congested())
+    return Reject(job.request,
+                  {ResponseCode::kFlowControl, "the consumer has not read earlier responses", {}});
   if (slice.status == ReadStatus::kMessageWasRemoving && slice.next_begin.value == job.read.offset) {
     // This is a new master with too few replicas. An error makes the client back off instead of spinning.
     if (const store::Watermarks watermarks = deps_.queues.watermarks();

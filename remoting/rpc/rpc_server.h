@@ -50,6 +50,9 @@ class Peer {
   // uses of the shared limits.
   virtual std::string_view user() const { return {}; }
   virtual bool closed() const = 0;
+  // Whether so much output is unsent that the server has stopped reading this peer's requests. If large
+  // responses to earlier requests follow regardless, it closes the connection.
+  virtual bool congested() const { return false; }
   // Sends a request to the peer. `done` runs on the connection's io executor with the peer's response,
   // kTimeout, or kUnavailable when the connection is closed.
   virtual void Call(proto::Command request, Duration timeout, Completion<proto::Command> done) = 0;

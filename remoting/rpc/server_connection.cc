@@ -283,6 +283,8 @@ void ServerConnection::TrackUnsentOutput() {
   backlog_.TrackUnsentOutput(unsent);
 }
 
+bool ServerConnection::congested() const { return unsent_bytes() > core_->options.connection_bytes_max; }
+
 size_t ServerConnection::backlog_bytes() const {
   if (closed()) return 0;
   return std::max(unread_bytes_.load(std::memory_order_relaxed),

@@ -47,6 +47,7 @@ class ServerConnection final : public Peer,
   const HostAddress& remote_host() const override { return remote_host_; }
   const Endpoint& local() const override { return local_; }
   std::string_view certificate_name() const override { return identity_.certificate_name; }
+  bool congested() const override;
   bool exposed() const override {
     return !origin_.in_process && !identity_.encrypted && !IsWithinHost(local_, remote_);
   }

@@ -1,5 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pulls and long polling.
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
@@ -129,6 +135,23 @@ TEST_F(PendingResetTest, TwoPullsWaitAtTheNewOffset_BothReceiveIt) {
 TEST_F(PendingResetTest, ApplicationKeepsItsOwnOffsets_IsNotBlockedForever) {
   for (int i = 0; i < 5; ++i) EXPECT_EQ(Pull({.offset = 1}).remark, "OFFSET_RESET");
   EXPECT_EQ(Pull({.offset = 1}).remark, "FOUND");
+}
+
+TEST_F(PullHandlerTest, Pull_ResponsesExceedTheConnectionLimit_AreThrottledInsteadOfDropped) {
+  BrokerOptions options = Options();
+  options.mapped_file_size_commit_log = 8 << 20;
+  options.max_message_size = 2 << 20;
+  Start(options);
+  ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  std::vector<std::shared_ptr<std::optional<proto::Command>>> replies;
+  for (int i = 0; i < 120; ++i)
+    replies.push_back(caller_->CallAsync(PullRequest({.offset = 1, .wait = seconds(9)}), seconds(60)));
+  Run(seconds(1));
+  ASSERT_EQ(Send({.body = std::string(1 << 20, 'x')}).code, ResponseCode::kSuccess);
+  Run(seconds(20));
+  std::set<int32_t> codes;
+  for (const auto& reply : replies) codes.insert(reply->value().code);
+  EXPECT_EQ(codes, (std::set<int32_t>{ResponseCode::kSuccess, ResponseCode::kFlowControl}));
 }
 
 TEST_F(PullHandlerTest, Pull_ColdReadOnASlowDisk_DoesNotBlockOtherRequests) {
