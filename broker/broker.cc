@@ -25,6 +25,7 @@
 #include "broker/handler_table.h"
 #include "broker/limit_probes.h"
 #include "broker/metadata/saves.h"
+#include "broker/monitoring.h"
 #include "broker/replication/ha_service.h"
 #include "broker/request_dispatcher.h"
 #include "broker/stats/deleted_unread_counter.h"
@@ -32,6 +33,7 @@
 #include "common/env/async.h"
 #include "remoting/access/secret_reloader.h"
 #include "store/api/store_files.h"
+#include "store/api/unsupported_content.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -42,21 +44,6 @@ constexpr Duration kUnregisterTimeout = std::chrono::seconds(2);
 constexpr Duration kRoleChangePollInterval = std::chrono::milliseconds(10);
 // How long a stopping broker waits for its slaves to fetch the end of the log.
 constexpr Duration kSlaveCatchUpTimeout = std::chrono::seconds(3);
-
-// The metrics endpoint and what it serves. The pointers are null unless the endpoint is configured.
-struct Monitoring {
-  std::string_view WhyNotReady() {
-    return started.load() ? readiness->WhyNotReady() : "recovering the store";
-  }
-  std::optional<std::string> Scrape() {
-    return started.load() ? std::optional(metrics->Scrape()) : std::nullopt;
-  }
-
-  std::unique_ptr<BrokerMetrics> metrics;
-  std::unique_ptr<Readiness> readiness;
-  std::atomic<bool> started{false};  // The server starts before the two members above exist.
-  std::unique_ptr<net::HttpServer> server;
-};
 
 // The composition root: creates the broker's components, wires them together, and shuts them down in
 // dependency order.
@@ -223,6 +210,10 @@ Status BrokerProcess::Open() {
       !loaded.ok()) {
     return loaded;
   }
+  // An outdated broker no longer learns what it must retain.
+  store_->AddDeletionListener([&level = *tables_.format_level](store::ExpiringSegment segment) {
+    if (!level.outdated()) segment.release();
+  });
   auto promotion_time = PromotionTime::Load(
       {env_, *executors_.disk, store::PathOf(options->store_path_root_dir, store::StoreFile::kLeaderClaim)});
   if (!promotion_time.ok()) return promotion_time.status();
@@ -252,8 +243,9 @@ void BrokerProcess::ChooseRolePolicy(Handlers::Dependencies& handlers) {
     replica_->policy = std::move(policy);
     return;
   }
-  durable_state_ = std::make_unique<DurableState>(DurableState::Dependencies{
-      env_, loop(), *executors_.admin, options_, identity_, *store_, tables_.all, *tables_.offsets});
+  durable_state_ = std::make_unique<DurableState>(
+      DurableState::Dependencies{env_, loop(), *executors_.admin, options_, identity_, *store_, tables_.all,
+                                 *tables_.offsets, *tables_.format_level});
   auto policy = std::make_unique<ElectedRole>(*replica_, *election_files_, *durable_state_, *tables_.groups);
   handlers.durable_state = durable_state_.get();
   handlers.elected_role = policy.get();
@@ -358,7 +350,7 @@ Status BrokerProcess::StartGrpcEndpoint() {
   auto endpoint = grpc::GrpcEndpoint::Start(
       {env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_, *stats_, replica_->routes,
        *replica_->rpc, replica_->deps.tls, *server_, access_.get(), KindOfRequest,
-       [this] { return role_view_.isolated(); },
+       [this] { return role_view_.isolated() || tables_.format_level->outdated(); },
        [this] { return role_view_.awaits_controllers() || tables_.users->unusable(); }},
       PointersTo(executors_.io));
   if (endpoint.ok()) grpc_ = *std::move(endpoint);
@@ -385,7 +377,8 @@ void BrokerProcess::StartMonitoring() {
   monitoring_.metrics = std::make_unique<BrokerMetrics>(BrokerMetrics::Dependencies{
       env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_, *tables_.offsets,
       *parked_requests_, *stats_, *store_, *deleted_unread_, *tables_.services, *ha_, *limits_,
-      *tables_.quota_ledger, replica_->cluster_tables, [this] { return server_->connection_count(); }});
+      *tables_.quota_ledger, replica_->cluster_tables, *tables_.format_level,
+      [this] { return server_->connection_count(); }});
   monitoring_.readiness =
       std::make_unique<Readiness>(*replica_, dynamic_cast<const ElectedRole*>(replica_->policy.get()));
   loop().Post([this] {
@@ -405,8 +398,9 @@ Status BrokerProcess::StartReplication() {
       then(ToResult(ClampProgressToLog(*tables_.offsets, *tables_.services, *store_).status()));
     });
   };
-  ha_ = std::make_unique<HaService>(HaService::Dependencies{env_, options_, *store_, clamp_progress,
-                                                            *std::move(tls), election_files_.get()});
+  ha_ = std::make_unique<HaService>(HaService::Dependencies{env_, options_, *store_, *tables_.format_level,
+                                                            clamp_progress, *std::move(tls),
+                                                            election_files_.get()});
   int32_t port = options->ha_listen_port;
   if (port == 0 && options->listen_port != 0) port = options->listen_port + 1;
   if (Status s = ha_->Start(options->bind_address, static_cast<uint16_t>(port)); !s.ok()) return s;
@@ -455,7 +449,8 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
                                                                   .ha = *ha_,
                                                                   .parked_requests = *parked_requests_,
                                                                   .role_view = role_view_,
-                                                                  .stats = *stats_});
+                                                                  .stats = *stats_,
+                                                                  .format_level = *tables_.format_level});
   CreateHandlers(std::move(overrides));
   listeners_ready_.store(true);
   tables_.topics->OnChange([this] {
@@ -580,6 +575,9 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
 
 Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options,
                                               std::vector<ConfigEntry> overrides) {
+  const Status supported =
+      store::CheckFormatLevel(env.files(), options.store_path_root_dir, env.identity().release);
+  if (!supported.ok()) return supported;
   const Status restored =
       RestoreChangedOptions(env, OptionFilesOf(options), BindBrokerOptions(options), overrides);
   if (!restored.ok()) return restored;

@@ -111,7 +111,8 @@ Status BrokerTables::Load(const Dependencies& deps) {
   using store::StoreFile;
   const auto options = deps.options.Get();
   const auto path = [&](StoreFile file) { return store::PathOf(options->store_path_root_dir, file); };
-  Status status;
+  format_level = std::make_unique<FormatLevel>(deps.env, path(StoreFile::kFormatLevel));
+  Status status = format_level->Load();
   const auto add = [&]<class Table>(std::unique_ptr<Table>& member, std::optional<QueueId> log_queue,
                                     typename Table::Dependencies table_deps) {
     if (!status.ok()) return;

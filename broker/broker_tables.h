@@ -15,6 +15,7 @@
 #include "broker/service/master_services.h"
 #include "common/base/completion.h"
 #include "common/env/env.h"
+#include "common/env/format_level.h"
 #include "common/limits/limit_registry.h"
 
 namespace orbitmq::broker {
@@ -43,6 +44,8 @@ struct BrokerTables final {
   Status Load(const Dependencies& deps);
   // Writes all tables. Errors are combined into one status.
   void Save(Completion<Done> done);
+
+  std::unique_ptr<FormatLevel> format_level{};
 
   std::unique_ptr<TopicTable> topics{};
   std::unique_ptr<GroupTable> groups{};

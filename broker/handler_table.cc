@@ -258,6 +258,9 @@ constexpr std::array kRows = {
     ROW(kReportGrpcUse, NamedOnly(kSubOrPub), kTopicAndConsumerGroup, kAdmin, kAnyRole, kReadOnly,
         broker_admin, ReportGrpcUse),
     ROW(kGetTableCopies, kGet, kNoSubjects, kInline, kAnyRole, kReadOnly, cluster_tables, ServeCopies),
+    ROW(kGetServerVersion, NamedOnly(kGet), kNoSubjects, kInline, kAnyRole, kReadOnly, ha_admin, GetVersion),
+    ROW(kRaiseFormatLevel, SuperUser(kUpdate), kNoSubjects, kAdmin, kAnyRole, kExempt, ha_admin,
+        RaiseFormatLevel),
 };
 #undef STATS_ROW
 #undef ROW
@@ -357,7 +360,7 @@ Handlers::Handlers(const Dependencies& p)
       relay({p.env, p.identity, p.topics, p.groups, p.clients, p.store}),
       dead_letters({p.env.clock(), p.options, p.identity, p.topics, p.groups, p.offsets, p.clients, p.store}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
-                p.split_brain, p.elected_role}),
+                p.replica.deps.format_level, p.split_brain, p.elected_role}),
       user_admin({p.env.clock(), p.env.files(), p.options, p.users, p.replica.cluster_tables}),
       quota_admin({p.env.log(), p.options, p.quotas, p.quota_ledger, p.replica.cluster_tables}),
       console_admin(

@@ -28,6 +28,7 @@
 #include "remoting/transport/real_env.h"
 #include "remoting/transport/unauthenticated_peers.h"
 #include "store/api/store_files.h"
+#include "store/api/unsupported_content.h"
 
 DEFINE_string(c, "", "configuration file; an Apache broker.conf works unchanged");
 DEFINE_string(n, "", "NameServer addresses as host:port, separated by ';' (overrides namesrvAddr)");
@@ -378,6 +379,9 @@ int Run() {
         "(or namesrvAddr), or start one in this process with --standalone");
   }
   process::BlockSignals();
+  // Broker::Start checks this too, but only after an embedded NameServer has opened its files.
+  const Status supported = store::CheckFormatLevel(*files, config->options.store_path_root_dir);
+  if (!supported.ok()) return Fail(supported);
   const Status usable = CheckDataDirectory(*files, config->options.store_path_root_dir);
   if (!usable.ok()) return Fail(usable);
   auto log = process::OpenLog(*files, FLAGS_log, FLAGS_log_level);

@@ -8,7 +8,10 @@
 #include "broker/quota/request_throttle.h"
 #include "broker/standby/standby_rules.h"
 #include "common/base/injected_bug.h"
+#include "common/base/reason.h"
+#include "common/base/strings.h"
 #include "remoting/access/access_options.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
@@ -23,7 +26,20 @@ constexpr std::array kDiagnosticCodes = {proto::RequestCode::kGetBrokerRuntimeIn
                                          proto::RequestCode::kDescribeBrokerConfig,
                                          proto::RequestCode::kGetUnsavedConfig,
                                          proto::RequestCode::kGetLimits,
-                                         proto::RequestCode::kGetTableCopies};
+                                         proto::RequestCode::kGetTableCopies,
+                                         proto::RequestCode::kGetServerVersion};
+
+Status CheckFormatLevels(const FormatLevel& own, const proto::CommandView& request) {
+  if (own.outdated() && std::ranges::count(kDiagnosticCodes, request.code) == 0)
+    return {StatusCode::kUnavailable, own.why_outdated()};
+  if (own.active() == kBaseFormatLevel || !request.Ext(proto::kReplicaCopyField)) return {};
+  // A table can overtake the replication stream, which announces the level.
+  const auto sender = proto::DecodeHeader<proto::SenderLevelsHeader>(request);
+  if (!sender.ok() || sender->format_level >= own.active()) return sender.status();
+  return Status(StatusCode::kUnavailable, StrCat("the replica group has format level ", own.active(),
+                                                 ", which the requesting broker lacks"))
+      .WithReason(sender->format_level_max < own.active() ? Reason::kReleaseTooOld : Reason::kNone);
+}
 
 }  // namespace
 
@@ -39,6 +55,8 @@ bool RequestDispatcher::IsServedWhileIsolated(const HandlerRow& row, const net::
 }
 
 void RequestDispatcher::Dispatch(const HandlerRow& row, Executor* executor, net::ServerRequest request) {
+  if (const Status s = CheckFormatLevels(replica_.deps.format_level, request.command()); !s.ok())
+    return ReplyError(request, proto::ResponseCode::kServiceNotAvailable, std::string(s.text()), s.reason());
   if ((role_view_.isolated() || role_view_.awaits_controllers()) &&
       !IsServedWhileIsolated(row, request.principal().get()) && !BugInjected(Bug::kServeWhileIsolated)) {
     return Reject(row, request,

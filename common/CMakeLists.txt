@@ -10,6 +10,7 @@ orbitmq_module(
     base/md5.cc
     base/memory_budget.cc
     base/reason.cc
+    base/release.cc
     base/status.cc
     base/strings.cc
     base/terminal_text.cc
@@ -26,6 +27,7 @@ orbitmq_module(
     env/posix_paths.cc
     env/coalesced_task.cc
     env/file_with_backup.cc
+    env/format_level.cc
     env/exhausted_resource.cc
     env/fair_queue.cc
     env/wake_batch.cc
@@ -49,3 +51,4 @@ orbitmq_module(
     metrics/exposition.cc
     metrics/metrics.cc
   LIBS ZLIB::ZLIB PkgConfig::ORBITMQ_LZ4 PkgConfig::ORBITMQ_ZSTD PkgConfig::ORBITMQ_DEFLATE)
+target_compile_definitions(orbitmq_common PRIVATE ORBITMQ_RELEASE="${PROJECT_VERSION}")

@@ -15,7 +15,9 @@
 #include "remoting/access/cluster_access.h"
 #include "remoting/access/secret_reloader.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/rpc/format_levels.h"
 #include "remoting/rpc/limits_reply.h"
+#include "remoting/rpc/replies.h"
 #include "remoting/rpc/rpc_server.h"
 #include "remoting/transport/port_check.h"
 
@@ -93,14 +95,7 @@ class NamesrvProcess final : public Namesrv {
     }
     if (Status s = StartController(*options); !s.ok()) return s;
     server_ = net::RpcServer::New(env_, std::move(server), std::move(io));
-    routes_.AddTo(*server_);
-    configs_.AddTo(*server_);
-    server_->Handle({proto::RequestCode::kGetLimits, net::Action::kGet}, disk_executor_.get(),
-                    [this](net::ServerRequest request) {
-                      request.Reply(net::LimitsResponse(*limits_, request.command()));
-                    });
-    server_->Handle({proto::RequestCode::kGetTableCopies, net::Action::kGet}, nullptr,
-                    [this](net::ServerRequest request) { access_->ServeCopies(std::move(request)); });
+    AddHandlers();
     if (Status s = server_->Start(); !s.ok()) return s;
     access_->Start();
     local_ = server_->local_endpoints().front();
@@ -138,6 +133,21 @@ class NamesrvProcess final : public Namesrv {
   }
 
  private:
+  void AddHandlers() {
+    routes_.AddTo(*server_);
+    configs_.AddTo(*server_);
+    server_->Handle({proto::RequestCode::kGetLimits, net::Action::kGet}, disk_executor_.get(),
+                    [this](net::ServerRequest request) {
+                      request.Reply(net::LimitsResponse(*limits_, request.command()));
+                    });
+    server_->Handle({proto::RequestCode::kGetTableCopies, net::Action::kGet}, nullptr,
+                    [this](net::ServerRequest request) { access_->ServeCopies(std::move(request)); });
+    server_->Handle({proto::RequestCode::kGetServerVersion, net::Action::kGet}, nullptr,
+                    [this](net::ServerRequest request) {
+                      ReplyHeader(request, net::VersionOf(env_.identity().release));
+                    });
+  }
+
   Status OpenAccess(const NamesrvOptions& options) {
     auto controllers = ControllersOf(options);
     if (!controllers.ok()) return controllers.status();
@@ -200,6 +210,7 @@ class NamesrvProcess final : public Namesrv {
     scrape.Sample({}, static_cast<int64_t>(server_->connection_count()));
     options_.Get()->access.certificates->AddMetrics(scrape, {});
     limits_->AddMetrics(scrape, {});
+    net::AddReleaseMetrics(env_.identity().release, scrape);
     net::AddTableCopyMetrics(access_->DescribeCopies(), scrape);
     return controller_ == nullptr ? scrape.Take() : scrape.Take() + controller_->Metrics();
   }

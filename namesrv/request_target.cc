@@ -22,6 +22,7 @@ net::RequestTarget TargetOf(const RouteSnapshot& routes, const proto::CommandVie
     case proto::RequestCode::kGetNamesrvConfig:
     case proto::RequestCode::kGetUnsavedConfig:
     case proto::RequestCode::kGetLimits:
+    case proto::RequestCode::kGetServerVersion:
     // These two return a part of the public list of brokers.
     case proto::RequestCode::kGetBrokerMemberGroup:
     case proto::RequestCode::kGetSystemTopicListFromNs:

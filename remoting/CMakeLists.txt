@@ -25,6 +25,7 @@ orbitmq_module(NAME remoting
     http/metrics_server.cc
     http/process_metrics.cc
     rpc/client_link.cc
+    rpc/format_levels.cc
     rpc/limits_reply.cc
     rpc/unsaved_config_reply.cc
     rpc/local_client.cc

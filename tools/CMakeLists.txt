@@ -42,6 +42,7 @@ orbitmq_module(NAME admin COLD
     admin/actions/offset_reset.cc
     admin/actions/order_conf.cc
     admin/actions/quotas.cc
+    admin/actions/raise_format_level.cc
     admin/actions/redelivery.cc
     admin/actions/sending.cc
     admin/actions/switch_master.cc
@@ -68,6 +69,7 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/replica_findings.cc
     admin/diagnose/retention_findings.cc
     admin/diagnose/secret_findings.cc
+    admin/diagnose/server_versions.cc
     admin/diagnose/stop_check.cc
     admin/diagnose/stop_rules.cc
     admin/diagnose/timer_findings.cc
@@ -128,6 +130,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/cluster/doctor.cc
     mqadmin/cluster/export.cc
     mqadmin/cluster/export_metrics.cc
+    mqadmin/cluster/format_level.cc
     mqadmin/cluster/health.cc
     mqadmin/cluster/limits.cc
     mqadmin/cluster/namesrv.cc

@@ -10,6 +10,7 @@
 #include "common/message/names.h"
 #include "remoting/access/secrets_report.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/rpc/format_levels.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -60,6 +61,8 @@ std::string BrokerMetrics::Scrape() {
   deps_.services.AddMetrics(scrape, Labels({}));
   deps_.limits.AddMetrics(scrape, Labels({}));
   deps_.quotas.AddMetrics(scrape, Labels({}));
+  net::AddReleaseMetrics(deps_.format_level.release(), scrape, Labels({}));
+  net::AddActiveLevelMetric(deps_.format_level, scrape, Labels({}));
   net::AddTableCopyMetrics(deps_.cluster_tables.Describe(), scrape, Labels({}));
   scrape.Family(
       "rocketmq_metrics_omitted_series", Type::kGauge,

@@ -48,6 +48,7 @@ class BrokerMetrics final {
     const LimitRegistry& limits;
     const QuotaLedger& quotas;
     const ClusterTables& cluster_tables;
+    const FormatLevel& format_level;
     UniqueFunction<size_t()> connections;
   };
   explicit BrokerMetrics(Dependencies deps) : deps_(std::move(deps)) {}

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "remoting/protocol/headers/headers.h"
+#include "remoting/rpc/format_levels.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
@@ -87,6 +88,22 @@ void HaAdmin::ExchangeHaInfo(net::ServerRequest request) {
     reply.master_flush_offset = deps_.store.watermarks().flushed.value;
   }
   ReplyHeader(request, reply);
+}
+
+void HaAdmin::GetVersion(net::ServerRequest request) {
+  ReplyHeader(request, net::VersionOf(deps_.format_level));
+}
+
+void HaAdmin::RaiseFormatLevel(net::ServerRequest request) {
+  const auto header = HeaderOrReply<proto::RaiseFormatLevelRequestHeader>(request);
+  if (!header) return;
+  if (deps_.elected_role != nullptr || deps_.role_view.state() != RoleView::State::kMaster) {
+    return ReplyError(request, proto::ResponseCode::kSystemError,
+                      "this broker takes its format level from its controllers or its master");
+  }
+  const Status raised = deps_.format_level.Raise("the request", header->level);
+  if (!raised.ok()) return ReplyBadRequest(request, raised);
+  ReplyOk(request);
 }
 
 void HaAdmin::GetEpochs(net::ServerRequest request) {

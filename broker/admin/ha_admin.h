@@ -17,7 +17,8 @@ proto::HAConnectionRuntimeInfo ConnectionInfo(const HaReplica& replica);
 
 // Handles requests about replication: GET_BROKER_HA_STATUS (907) and EXCHANGE_BROKER_HA_INFO (906), with
 // which a slave queries its master's addresses; in controller mode also GET_BROKER_EPOCH_CACHE (1007) and
-// NOTIFY_BROKER_ROLE_CHANGED (1008). Threads: any.
+// NOTIFY_BROKER_ROLE_CHANGED (1008). Also GET_SERVER_VERSION (900249) and RAISE_FORMAT_LEVEL (900250).
+// Threads: any; RaiseFormatLevel blocks.
 class HaAdmin final {
  public:
   struct Dependencies {
@@ -27,6 +28,7 @@ class HaAdmin final {
     const RoleView& role_view;
     store::MessageStore& store;
     const PromotionTime& promotion_time;
+    FormatLevel& format_level;
     SplitBrainDetector* split_brain = nullptr;  // Null with a controller.
     ElectedRole* elected_role = nullptr;        // Null without a controller.
   };
@@ -36,6 +38,8 @@ class HaAdmin final {
   void ExchangeHaInfo(net::ServerRequest request);
   void GetEpochs(net::ServerRequest request);
   void OnRoleChanged(net::ServerRequest request);
+  void GetVersion(net::ServerRequest request);
+  void RaiseFormatLevel(net::ServerRequest request);
 
  private:
   Dependencies deps_;

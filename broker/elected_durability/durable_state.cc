@@ -7,7 +7,8 @@ namespace orbitmq::broker {
 
 DurableState::DurableState(const Dependencies& deps)
     : journal({deps.env, deps.loop, deps.options, deps.identity, deps.offsets, deps.store}),
-      metadata({deps.env, deps.loop, deps.worker, deps.options, deps.identity, deps.store, deps.tables}),
+      metadata({deps.env, deps.loop, deps.worker, deps.options, deps.identity, deps.store, deps.tables,
+                deps.format_level}),
       topic_commands({deps.env, deps.loop, deps.options, deps.identity, deps.store}),
       ack_gate(deps.store, metadata, journal) {}
 

@@ -22,6 +22,7 @@ struct DurableState final {
     store::MessageStore& store;
     const TableList& tables;
     ConsumerOffsets& offsets;
+    FormatLevel& format_level;
   };
   explicit DurableState(const Dependencies& deps);
 

@@ -116,6 +116,8 @@ Result<int64_t> MetadataLog::Apply(const TableRow& row, int64_t from) {
     if (!record.ok() && !IsPermanentReadError(record.status())) return record.status();
     Status status = record.status();
     if (record.ok()) {
+      const int32_t level = store::FormatLevelOf(record->message.record.view());
+      if (Status s = deps_.format_level.Follow("a metadata record", level); !s.ok()) return s;
       const MessageView& view = record->message.view;
       newest_state_version_ = std::max(newest_state_version_, record->version.first);
       status = row.table.Apply(FindProperty(view.properties, property::kTags).value_or(""), view.body);
@@ -209,6 +211,8 @@ void MetadataLog::Append(const PendingChange& pending, store::AppendCompletion d
   AppendProperty(properties, property::kTags, change.operation);
   AppendProperty(properties, kVersionProperty,
                  StrCat(change.version.state_version, ".", change.version.counter));
+  if (const int32_t level = deps_.format_level.active(); level > kBaseFormatLevel)
+    AppendProperty(properties, store::kFormatLevelProperty, StrCat(level));
   auto append = MakeSystemAppend(
       {std::string(names::kMetadataTopic), pending.queue_id}, change.body, std::move(properties),
       {deps_.env.clock().Wall(), deps_.identity.store_host, RecordCrcOf(*deps_.options.Get())});

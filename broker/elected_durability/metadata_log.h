@@ -11,6 +11,7 @@
 #include "broker/metadata/replicated_table.h"
 #include "common/base/mutex.h"
 #include "common/env/coalesced_task.h"
+#include "common/env/format_level.h"
 #include "common/env/lifetime.h"
 #include "store/api/message_store.h"
 
@@ -35,6 +36,7 @@ class MetadataLog final {
     const BrokerIdentity& identity;
     store::MessageStore& store;
     const TableList& tables;
+    FormatLevel& format_level;
   };
   explicit MetadataLog(Dependencies deps);
 
@@ -70,7 +72,8 @@ class MetadataLog final {
   void CompleteWaiters(const Status& status);
   Status ApplyNewRecords();
   // Applies the table's records that are newer than its snapshot, starting at queue offset `from`. Returns
-  // the offset at which to resume. Skips corrupt records, but stops at a transient read error.
+  // the offset at which to resume. Skips corrupt records, but stops at a transient read error and at a format
+  // level that this release lacks.
   Result<int64_t> Apply(const TableRow& row, int64_t from);
 
   Dependencies deps_;

@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "common/base/limits.h"
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/headers/headers.h"
+#include "remoting/rpc/format_levels.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::broker {
@@ -45,12 +47,14 @@ bool MeansUnknownBroker(int code) {
 ControllerLink::ControllerLink(Dependencies deps)
     : deps_(std::move(deps)),
       loop_(deps_.env.NewExecutor({"bk-vote", ExecutorKind::kIo})),
-      rpc_(net::RpcClient::New(deps_.env,
-                               {.connect_timeout = kControllerConnectTimeout,
-                                .backoff_max = kControllerBackOffMax,
-                                .tls = deps_.tls,
-                                .sign = net::ServerSignerOf(deps_.options.Get()->access)},
-                               *loop_)),
+      rpc_(net::RpcClient::New(
+          deps_.env,
+          {.connect_timeout = kControllerConnectTimeout,
+           .backoff_max = kControllerBackOffMax,
+           .tls = deps_.tls,
+           .sign = net::WithSenderLevels(deps_.env.identity().release, &deps_.format_level,
+                                         net::ServerSignerOf(deps_.options.Get()->access))},
+          *loop_)),
       stage_(deps_.files.loaded_id() == 0 ? Stage::kNeedsId : Stage::kNeedsRegistration),
       id_(deps_.files.loaded_id()),
       check_code_nonce_(StrCat(deps_.env.NewRandom("check code").Below(INT64_MAX))),
@@ -224,6 +228,8 @@ void ControllerLink::OnPollResponse(size_t index, const Result<proto::Command>& 
   Controller& controller = controllers_[index];
   controller.poll_in_flight = false;
   controller.last_poll_status = StatusOf(reply);
+  if (controller.last_poll_status.reason() == Reason::kReleaseTooOld)
+    deps_.format_level.MarkOutdated(proto::RemarkOf(controller.last_poll_status));
   const MonoTime now = deps_.env.clock().Monotonic();
   if (controller.last_poll_status.ok() || MeansUnknownBroker(controller.last_poll_status.wire_code())) {
     if (std::exchange(leader_, index) != index) deps_.on_leader(controller.endpoint);
@@ -241,6 +247,7 @@ void ControllerLink::UpdateView(const proto::Command& reply) {
     return WarnThrottled("cannot decode the controller's response",
                          header.ok() ? in_sync.status() : header.status());
   }
+  FollowFormatLevel(header->format_level.value_or(kBaseFormatLevel));
   apache_controllers_ = !header->hand_over.has_value();
   ControllerView view{id_,
                       header->master_broker_id.value_or(0),
@@ -260,6 +267,18 @@ void ControllerLink::UpdateView(const proto::Command& reply) {
   if (view == view_ || (view.own_id == view_.own_id && version_of(view) < version_of(view_))) return;
   view_ = std::move(view);
   deps_.on_view(view_);
+}
+
+// After a failure, the next poll tries again.
+void ControllerLink::FollowFormatLevel(int32_t level) {
+  if (level <= deps_.format_level.active() || std::exchange(saving_level_, true)) return;
+  auto on_saved = lifetime_.GuardOn(*loop_, [this](const Status& saved) {
+    saving_level_ = false;
+    if (!saved.ok()) WarnThrottled("cannot take the format level of the controllers", saved);
+  });
+  deps_.disk.Post([&own = deps_.format_level, level, on_saved = std::move(on_saved)]() mutable {
+    on_saved(own.Follow("the controller", level));
+  });
 }
 
 void ControllerLink::Propose(int32_t epoch, proto::SyncStateSet proposed,

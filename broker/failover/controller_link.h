@@ -12,6 +12,7 @@
 #include "broker/config/broker_options.h"
 #include "broker/replication/election_files.h"
 #include "common/env/coalesced_task.h"
+#include "common/env/format_level.h"
 #include "common/env/lifetime.h"
 #include "common/env/log_throttle.h"
 #include "remoting/protocol/bodies/cluster/controller.h"
@@ -60,6 +61,7 @@ class ControllerLink final {
     const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     ElectionFiles& files;
+    FormatLevel& format_level;
     std::shared_ptr<net::TlsContext> tls;
     std::function<HeartbeatState()> state;
     std::function<void(const ControllerView&)> on_view;
@@ -101,6 +103,7 @@ class ControllerLink final {
   void PollController(size_t index);
   void OnPollResponse(size_t index, const Result<proto::Command>& reply);
   void UpdateView(const proto::Command& reply);
+  void FollowFormatLevel(int32_t level);
   void WarnThrottled(std::string_view what, const Status& why);
   // Sends a request to the leader, unless one is in flight. `then` receives a successful reply or an error.
   template <class F>
@@ -124,6 +127,7 @@ class ControllerLink final {
   std::optional<MonoTime> id_in_use_since_;
   bool leader_call_in_flight_ = false;
   bool running_ = false;
+  bool saving_level_ = false;
   ControllerView view_;
   MonoTime started_at_;
   MonoTime next_heartbeat_;

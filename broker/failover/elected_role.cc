@@ -40,7 +40,7 @@ ElectedRole::ElectedRole(ReplicaContext& context, ElectionFiles& files, DurableS
       initial_groups_(context, groups, durable.metadata),
       resigned_epoch_(files.history()->last()),
       loop_alive_at_(deps_.env.clock().Monotonic()),
-      link_({deps_.env, deps_.disk, deps_.options, deps_.identity, files, deps_.tls,
+      link_({deps_.env, deps_.disk, deps_.options, deps_.identity, files, deps_.format_level, deps_.tls,
              [this] { return BuildHeartbeatState(); },
              [this](const ControllerView& view) { deps_.loop.Post([this, view] { UpdateView(view); }); },
              [this](const Endpoint& leader) {
@@ -60,6 +60,12 @@ void ElectedRole::Start(Task registered) {
 }
 
 void ElectedRole::Tick() {
+  if (deps_.format_level.outdated()) {
+    // Controllers elect even an unfit broker if there is no other, so it must appear dead to them.
+    LeaveReplicaGroup();
+    deps_.parked_requests.RedirectToMaster();
+    return Reconcile();
+  }
   const MonoTime now = deps_.env.clock().Monotonic();
   loop_alive_at_.store(now);
   CheckIsolation(now);
@@ -145,7 +151,8 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
       !role_.stopping()) {
     deps_.env.log().Warn("this broker is unfit to be master", {{"reason", details.ineligible_reason}});
   }
-  if (role_.stopping()) details.ineligible_reason = proto::kIneligibleShuttingDown;
+  if (role_.stopping() || deps_.format_level.outdated())
+    details.ineligible_reason = proto::kIneligibleShuttingDown;
   if (options->min_in_sync_explicit || options->min_in_sync_replicas > 1) {
     details.min_in_sync_replicas = options->min_in_sync_replicas;
   }
@@ -214,6 +221,10 @@ bool ElectedRole::IsElected() const {
 void ElectedRole::Reconcile() {
   CHECK_ON(deps_.loop);
   if (role_.changing() || role_.stopping() || view_.own_id == 0) return;
+  if (deps_.format_level.outdated()) {
+    if (leading_epoch_ != 0) StartRoleChange("slave", StepDown());
+    return;
+  }
   if (leading_epoch_ != 0) {
     if (view_.epoch != leading_epoch_ || view_.own_id != elected_as_id_ || !IsElected() || view_.hand_over) {
       StartRoleChange("slave", StepDown());

@@ -27,6 +27,7 @@ namespace orbitmq::broker {
 //      With access control, the controllers do not count for a slave whose group has a master.
 //      A restart does not help: it serves no client until it has reached the leader.
 //   5. A master opens to clients only once it has users and quotas.
+//   6. A broker whose release lacks the format level of its cluster neither leads nor follows.
 //
 // Threads: see RolePolicy.
 class ElectedRole final : public RolePolicy {

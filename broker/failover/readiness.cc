@@ -42,6 +42,7 @@ void Readiness::Poll() {
 std::string_view Readiness::WhyNotReady() {
   CHECK_ON(context_.deps.loop);
   if (context_.role.stopping()) return "shutting down";
+  if (context_.deps.format_level.outdated()) return "too old for the format level of its cluster";
   // These masters reject both sends and pulls.
   const RoleState state = context_.role.state();
   if (state == RoleState::kStarting) return "checking whether it may be the master";

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "remoting/rpc/format_levels.h"
 #include "store/api/store_files.h"
 
 namespace orbitmq::broker {
@@ -23,12 +24,14 @@ Duration ConnectTimeoutOf(const BrokerOptions& options) {
 ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
     : deps(std::move(dependencies)),
       role(deps),
-      rpc(net::RpcClient::New(deps.env,
-                              {.connect_timeout = ConnectTimeoutOf(*deps.options.Get()),
-                               .backoff_max = kNameserverBackOffMax,
-                               .tls = deps.tls,
-                               .sign = net::ServerSignerOf(deps.options.Get()->access)},
-                              deps.loop)),
+      rpc(net::RpcClient::New(
+          deps.env,
+          {.connect_timeout = ConnectTimeoutOf(*deps.options.Get()),
+           .backoff_max = kNameserverBackOffMax,
+           .tls = deps.tls,
+           .sign = net::WithSenderLevels(deps.env.identity().release, &deps.format_level,
+                                         net::ServerSignerOf(deps.options.Get()->access))},
+          deps.loop)),
       resolver({deps.env, deps.loop, *rpc, deps.nameservers}),
       replicas({deps.env, deps.loop, deps.options, deps.identity, *rpc, resolver}),
       routes({deps.env, deps.loop, resolver}),

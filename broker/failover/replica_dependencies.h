@@ -37,6 +37,7 @@ struct ReplicaDependencies {
   ParkedRequests& parked_requests;
   RoleView& role_view;
   BrokerStats& stats;
+  FormatLevel& format_level;
 };
 
 }  // namespace orbitmq::broker

@@ -63,6 +63,14 @@ void StaticRole::Stop() {
   slave_table_fetch_.Stop();
 }
 
+void StaticRole::MayRegister(const Endpoint& nameserver, Completion<Done> done) {
+  if (!deps_.format_level.outdated())
+    return split_brain_.CheckBeforeRegistration(nameserver, std::move(done));
+  done(Rejected(deps_.format_level.why_outdated(), Reason::kNone));
+  // Otherwise the NameServers could choose this broker as the acting master.
+  context_.publisher.Unregister(kPeerRequestTimeout, [](const Result<Done>&) {});
+}
+
 // --- role changes requested by an operator
 
 void StaticRole::ChangeRole(BrokerRole role, BrokerId id, Completion<Done> done) {
@@ -98,6 +106,7 @@ Async<Done> StaticRole::PerformChange(BrokerRole role, BrokerId id) {
 }
 
 Status StaticRole::CheckChange(BrokerRole role) const {
+  if (deps_.format_level.outdated()) return Rejected(deps_.format_level.why_outdated(), Reason::kNone);
   const bool awaits_operator = role_.role_view().awaits_operator();
   if (!role_entered_ && !awaits_operator)
     return Rejected("the broker is still starting; retry shortly", Reason::kRoleBusy);
@@ -338,7 +347,7 @@ void StaticRole::CompareLogs(std::vector<Endpoint> slaves, Completion<Done> read
   role_.BlockLeadership(RoleState::kStarting);
   log_check_.Check(slaves, role_lifetime_.Guard([this, slaves, ready = std::move(ready)](
                                                     StartupLogCheck::Outcome outcome) mutable {
-    if (stopped_) return;
+    if (stopped_ || deps_.format_level.outdated()) return;
     if (outcome == StartupLogCheck::Outcome::kWaitForOperator) {
       role_.BlockLeadership(RoleState::kUndecided);
       return ProbeAgain(std::move(ready));
@@ -367,6 +376,10 @@ void StaticRole::MergeFromSlaves(std::vector<Endpoint> slaves, Completion<Done> 
   }
   auto on_fetched = [this, slave, rest = std::move(slaves), ready = std::move(ready)](
                         const Status& status, std::string_view table) mutable {
+    if (status.reason() == Reason::kReleaseTooOld) {
+      deps_.format_level.MarkOutdated(proto::RemarkOf(status));
+      return ready(Rejected(proto::RemarkOf(status), Reason::kNone));
+    }
     if (!status.ok()) {
       deps_.env.log().Warn("cannot recover tables from a slave",
                            {{"slave", slave.ToString()}, {"table", table}, {"error", status.ToString()}});
@@ -414,7 +427,7 @@ void StaticRole::OnReplicaGroupChanged(const ReplicaView& before, const ReplicaV
 
 void StaticRole::ActAsMasterIfDown() {
   CHECK_ON(deps_.loop);
-  if (stopped_ || !following() || probing_ || deps_.services.active() ||
+  if (stopped_ || !following() || probing_ || deps_.services.active() || deps_.format_level.outdated() ||
       !deps_.options.Get()->enable_slave_acting_master)
     return;
   if (last_master_.port == 0) return role_.ActAsMaster();

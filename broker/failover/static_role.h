@@ -38,9 +38,7 @@ class StaticRole final : public RolePolicy {
   StaticRole(ReplicaContext& context, PromotionTime& promotion_time);
 
   void Start(Task registered) override;
-  void MayRegister(const Endpoint& nameserver, Completion<Done> done) override {
-    split_brain_.CheckBeforeRegistration(nameserver, std::move(done));
-  }
+  void MayRegister(const Endpoint& nameserver, Completion<Done> done) override;
   void ChangeRole(BrokerRole role, BrokerId id, Completion<Done> done) override;
   bool operator_change_pending() const override { return role_.changing(); }
   void Stop() override;

@@ -246,6 +246,7 @@ size_t EpochHandshake::ConsumeFrame(std::string_view input) {
     if (stream_.phase == Phase::kVerifyingRecord) VerifyRecord();
     return body.size();
   }
+  if (const auto level = DecodeLevelFrame(input)) return session_.OnSourceLevel(*level) ? kHaHeaderBytes : 0;
   auto decoded = DecodeMasterFrame(input);
   if (!decoded.ok()) session_.Fail(decoded.status().text());
   if (!decoded.ok() || !decoded->has_value()) return 0;

@@ -57,6 +57,27 @@ inline std::optional<HaHeader> DecodeHaHeader(std::string_view bytes) {
   return plausible ? std::optional(header) : std::nullopt;
 }
 
+// An OrbitMQ extension of both protocols, which is never sent at the base level. It has kHaHeaderBytes.
+// Format: docs/internals/store-format/format-levels.md "Level frame".
+inline constexpr uint32_t kLevelFrameMagic = 0xFF4F4D51;
+inline std::string EncodeLevelFrame(int32_t level) {
+  // Apache's slaves take this for the size of a chunk, which they can never buffer and so never store.
+  constexpr int32_t kOversized = 1 << 30;
+  std::string out;
+  ByteWriter writer(out);
+  writer.Write(kLevelFrameMagic);
+  writer.Write(level);
+  writer.Write(kOversized);
+  return out;
+}
+
+// Returns nullopt unless `bytes` begins with a complete level frame.
+inline std::optional<int32_t> DecodeLevelFrame(std::string_view bytes) {
+  if (bytes.size() < kHaHeaderBytes || LoadBigEndian<uint32_t>(bytes.data()) != kLevelFrameMagic)
+    return std::nullopt;
+  return LoadBigEndian<int32_t>(bytes.data() + sizeof(kLevelFrameMagic));
+}
+
 // The newest complete report in `bytes`, or nullopt. It supersedes all older reports.
 inline std::optional<LogOffset> NewestHaReport(std::string_view bytes) {
   const size_t count = bytes.size() / kHaReportBytes;

@@ -40,6 +40,7 @@ struct HaMaster::Session final : ConnectionEvents {
   bool closing = false;
   bool reading = false;       // The reader executor is reading a chunk of the log.
   bool ack_required = false;  // See RequireAckIfCaughtUp.
+  int32_t announced_level = kBaseFormatLevel;
   LogOffset requested_offset;
   LogOffset next;
   LogChunker chunker;
@@ -254,8 +255,8 @@ void HaMaster::OnHandshake(Session& session, const SlaveHandshake& handshake) {
     if (other->handshake && other->handshake->id == handshake.id) Close(*other, "the slave reconnected");
   }
   session.handshake = handshake;
-  session.connection->Write(
-      {Bytes(EncodeEpochFrame(MasterHandshake{deps_.store.watermarks().appended, term_->history()}))});
+  Write(session,
+        {Bytes(EncodeEpochFrame(MasterHandshake{deps_.store.watermarks().appended, term_->history()}))});
 }
 
 // The slave has truncated its log to the common history, so it has everything below `offset`.
@@ -385,8 +386,15 @@ void HaMaster::Send(Session& session, const Chunk& chunk, const Bytes& read) {
   session.next += static_cast<int64_t>(count);
   session.rate_bytes += static_cast<int64_t>(count);
   session.last_sent = deps_.env.clock().Monotonic();
-  session.connection->Write(std::move(chain));
+  Write(session, std::move(chain));
   BusyPollBriefly();
+}
+
+void HaMaster::Write(Session& session, BytesChain frame) {
+  const int32_t level = deps_.format_level.active();
+  if (std::exchange(session.announced_level, level) != level)
+    frame.insert(frame.begin(), Bytes(EncodeLevelFrame(level)));
+  session.connection->Write(std::move(frame));
 }
 
 // The slave's acknowledgement, or the waiting producer's next message, is expected shortly. If producers do
@@ -399,7 +407,7 @@ void HaMaster::SendHeartbeat(Session& session) {
   BytesChain chain;
   chain.emplace_back(term_ ? term_->FrameHeader(session.next, 0) : EncodeHaHeader({session.next, 0}));
   session.last_sent = deps_.env.clock().Monotonic();
-  session.connection->Write(std::move(chain));
+  Write(session, std::move(chain));
 }
 
 void HaMaster::Close(Session& session, std::string_view why) {

@@ -16,6 +16,7 @@
 #include "common/base/mutex.h"
 #include "common/env/coalesced_task.h"
 #include "common/env/env.h"
+#include "common/env/format_level.h"
 #include "common/env/lifetime.h"
 #include "common/env/log_throttle.h"
 #include "store/api/message_store.h"
@@ -52,6 +53,7 @@ class HaMaster final {
     Executor& reader;  // May block: reads log data that is not in memory.
     store::MessageStore& store;
     const SnapshotCell<BrokerOptions>& options;
+    const FormatLevel& format_level;
   };
   explicit HaMaster(Dependencies deps);
   ~HaMaster();
@@ -102,6 +104,8 @@ class HaMaster final {
   Chunk NextChunk(const Session& session) const;
   void ReadCold(Session& session, const Chunk& chunk);
   void Send(Session& session, const Chunk& chunk, const Bytes& read);
+  // Every frame goes through here, so a slave learns of a format level before it gets anything of that level.
+  void Write(Session& session, BytesChain frame);
   void BusyPollBriefly();
   void SendHeartbeat(Session& session);
   void Close(Session& session, std::string_view why);

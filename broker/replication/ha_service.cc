@@ -33,9 +33,9 @@ HaService::HaService(Dependencies deps)
       network_(net::NewMemberNetwork(deps_.env, *tls_network_, deps_.options.Get()->access)),
       loop_(deps_.env.NewExecutor({"bk-ha", ExecutorKind::kIo})),
       reader_(deps_.env.NewExecutor({"bk-ha-read", ExecutorKind::kMayBlock})),
-      master_(std::make_unique<HaMaster>(
-          HaMaster::Dependencies{deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options})),
-      session_({deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options,
+      master_(std::make_unique<HaMaster>(HaMaster::Dependencies{
+          deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options, deps_.format_level})),
+      session_({deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options, deps_.format_level,
                 std::move(deps_.clamp_progress)}),
       role_(deps_.store.replication().role()) {
   if (deps_.files != nullptr) {

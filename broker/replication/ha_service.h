@@ -35,6 +35,7 @@ class HaService final {
     Env& env;
     const SnapshotCell<BrokerOptions>& options;
     store::MessageStore& store;
+    FormatLevel& format_level;
     // Runs ClampProgressToLog. Called on bk-ha.
     UniqueFunction<void(Completion<Done>)> clamp_progress;
     net::TlsPolicy tls{};            // For connections between brokers.

@@ -302,6 +302,10 @@ void OffsetHandshake::Pump() {
 bool OffsetHandshake::ConsumeHeader() {
   const std::string_view rest = stream_.input();
   if (rest.size() < kHaHeaderBytes) return false;
+  if (const auto level = DecodeLevelFrame(rest)) {
+    stream_.inbox_at += kHaHeaderBytes;
+    return session_.OnSourceLevel(*level);
+  }
   const auto header = DecodeHaHeader(rest);
   if (!header) {
     session_.Fail(

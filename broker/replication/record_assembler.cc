@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/replication/record_assembler.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
+#include "store/api/topic_command.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -41,7 +43,10 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
       return Status(StatusCode::kCorrupt, StrCat("the record that the master sent at log offset ",
                                                  offset.value, " contains a different offset"));
     }
-    if (!filler) chunk.last_record = offset;
+    if (!filler) {
+      chunk.last_record = offset;
+      format_level = std::max(format_level, store::FormatLevelOf(bytes.substr(at, record_bytes)));
+    }
     at += record_bytes;
   }
   if (at == 0) return std::optional<store::ReplicaChunk>();

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "common/base/ids.h"
+#include "common/base/release.h"
 #include "store/api/replicated_log.h"
 
 namespace orbitmq::broker {
@@ -18,8 +19,9 @@ inline constexpr int64_t kReplicaBufferLowWatermark = int64_t{4} << 20;
 // Buffers the log bytes that a slave has received but not yet passed to the store. A master may split its
 // stream at any byte, while the store accepts only complete records. Performs no I/O.
 struct RecordAssembler {
-  LogOffset begin;      // Everything below has been passed to the store.
-  std::string pending;  // Starts at `begin`.
+  LogOffset begin;                          // Everything below has been passed to the store.
+  std::string pending;                      // Starts at `begin`.
+  int32_t format_level = kBaseFormatLevel;  // The highest among the records that were taken.
 
   // Removes and returns up to about 1 MiB of complete records from one segment; nullopt if no record is
   // complete yet. kCorrupt: the bytes are not a valid record for this offset.

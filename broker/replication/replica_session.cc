@@ -44,6 +44,7 @@ void ReplicaSession::Stop() {
 
 void ReplicaSession::Connect() {
   ORBITMQ_CHECK(!connected() && !connecting_ && !truncating_, "a session has one connection at a time");
+  if (deps_.format_level.outdated()) return;
   const Handshake::Settings settings = handshake_->settings();
   if (bytes_in_store_queue_ > 0 || !handshake_->MayConnect()) return Reconnect(settings.backoff_min);
   if (!handshake_->MayAppend()) return Dial();
@@ -78,7 +79,8 @@ void ReplicaSession::Reconnect(Duration delay) {
   CHECK_ON(deps_.loop);
   connection_lifetime_.Renew();
   retry_.Cancel();
-  connecting_ = paused_ = false;
+  connecting_ = paused_ = logs_match_ = false;
+  source_level_ = kBaseFormatLevel;
   // Destroyed later, because the connection may be the caller.
   if (connected()) deps_.loop.Post([old = std::move(connection_)] { (void)old; });
   handshake_->OnDisconnected();
@@ -118,12 +120,24 @@ void ReplicaSession::ReportOffset(LogOffset offset, std::string frame) {
   Send(std::move(frame));
 }
 
+bool ReplicaSession::OnSourceLevel(int32_t level) {
+  source_level_ = std::max(source_level_, level);
+  if (level <= deps_.format_level.release().level_max) return true;
+  Fail(TakeSourceLevel().text(), Failure::kRejected);
+  return false;
+}
+
+Status ReplicaSession::TakeSourceLevel() {
+  return deps_.format_level.Follow("the replica group", source_level_);
+}
+
 void ReplicaSession::StoreRecords() {
   const int64_t file_bytes = deps_.options.Get()->mapped_file_size_commit_log;
   while (connected()) {
     auto chunk = records_.TakeCompleteRecords(file_bytes);
     if (!chunk.ok()) return Fail(chunk.status().text(), Failure::kRejected);
-    if (!chunk->has_value()) return;
+    if (!chunk->has_value() || !OnSourceLevel(records_.format_level)) return;
+    if (const Status taken = TakeSourceLevel(); !taken.ok()) return Fail(taken.text(), Failure::kRejected);
     Append(**std::move(chunk));
   }
 }
@@ -225,6 +239,7 @@ void ReplicaSession::Tick() {
   const MonoTime now = deps_.env.clock().Monotonic();
   tick_ = deps_.loop.PostAt(now + kSessionTickEvery, [this] { Tick(); });
   handshake_->OnTick(now);
+  if (logs_match_) (void)TakeSourceLevel();  // StoreRecords reports a failure.
   const WallTime wall = deps_.env.clock().Wall();
   const int64_t discarded_log_end = deps_.options.Get()->discarded_log_end;
   const MutexLock lock(mutex_);
@@ -241,6 +256,8 @@ void ReplicaSession::Tick() {
 }
 
 void ReplicaSession::SetState(HaSlaveState state, bool overlap_matches, std::string activity) {
+  logs_match_ = overlap_matches;
+  if (logs_match_) (void)TakeSourceLevel();  // The tables are copied next.
   const MutexLock lock(mutex_);
   status_.state = state;
   status_.overlap_matches = overlap_matches;

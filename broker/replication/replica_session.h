@@ -12,6 +12,7 @@
 #include "common/base/mutex.h"
 #include "common/env/coalesced_task.h"
 #include "common/env/env.h"
+#include "common/env/format_level.h"
 #include "common/env/lifetime.h"
 #include "store/api/message_store.h"
 
@@ -36,6 +37,7 @@ class ReplicaSession final : private ConnectionEvents {
     Executor& reader;  // May block.
     store::MessageStore& store;
     const SnapshotCell<BrokerOptions>& options;
+    FormatLevel& format_level;
     // Runs ClampProgressToLog. Called on the loop.
     UniqueFunction<void(Completion<Done>)> clamp_progress;
   };
@@ -113,6 +115,8 @@ class ReplicaSession final : private ConnectionEvents {
   void ReportOffset(LogOffset offset, std::string frame);
   // Restarts the read timeout after a period of inactivity that this side caused.
   void ResetLastRead() { last_read_ = deps_.env.clock().Monotonic(); }
+  // Handles a level frame. Closes the connection and returns false if this release lacks the level.
+  bool OnSourceLevel(int32_t level);
   // Appends the complete records in records(). May close the connection.
   void StoreRecords();
   // Runs `work` on the reader, then `then` with its result on the loop, unless the connection has ended.
@@ -145,6 +149,8 @@ class ReplicaSession final : private ConnectionEvents {
   void Dial();
   void OnConnectResult(Result<std::unique_ptr<Connection>> connection);
   void Append(store::ReplicaChunk chunk);
+  // Saves the level of the source, which waits for the disk. Call it only if the two logs belong together.
+  Status TakeSourceLevel();
   void Throttle();
   Completion<Done> BeginTruncation();
   void OnTruncated(const Status& status);
@@ -156,6 +162,7 @@ class ReplicaSession final : private ConnectionEvents {
   std::unique_ptr<Connection> connection_;
   bool connecting_ = false;
   bool paused_ = false;
+  bool logs_match_ = false;
   bool truncating_ = false;
   Lifetime connection_lifetime_;  // Guards the current connection or connection attempt.
   Duration backoff_{0};
@@ -164,6 +171,7 @@ class ReplicaSession final : private ConnectionEvents {
   MonoTime last_read_;
   MonoTime last_write_;
   LogOffset reported_;
+  int32_t source_level_ = kBaseFormatLevel;  // Of the current connection.
   RecordAssembler records_;
   int64_t bytes_in_store_queue_ = 0;
   LogOffset discarding_log_end_;  // The end of the log that DiscardLog is discarding; otherwise 0.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::broker {
@@ -37,6 +38,7 @@ void TableFetch::Fetch(size_t index) {
 }
 
 void TableFetch::Call(size_t index, proto::Command request) {
+  request.ext.Set(proto::kReplicaCopyField, "true");
   deps_.rpc.Call(from_, std::move(request), deps_.timeout,
                  fetch_lifetime_.Guard([this, index](Result<proto::Command> reply) {
                    if (reply.ok()) return Apply(index, *std::move(reply));

@@ -198,6 +198,12 @@ Result<std::vector<std::string>> AdminClient::ListGroups() {
   });
 }
 
+Result<std::map<std::string, BrokerVersion>> AdminClient::BrokerVersions() {
+  const client::AdminRequest request{.action = "read the brokers' versions"};
+  return RunAdminRequest(context_, core_.get(), request,
+                         [](auto& operation, const auto&) { return client::VersionsOfMasters(operation); });
+}
+
 Result<std::map<MessageQueue, OffsetRange>> AdminClient::Offsets(const std::string& topic) {
   const client::AdminRequest request{.action = "read the offsets of", .topic = topic};
   return RunAdminRequest(context_, core_.get(), request, [](auto& operation, const auto& names) {

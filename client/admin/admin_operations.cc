@@ -225,6 +225,15 @@ Result<std::set<std::string>> ListGroups(ClusterOperation& operation) {
   return groups;
 }
 
+Result<std::map<std::string, BrokerVersion>> VersionsOfMasters(ClusterOperation& operation) {
+  std::map<std::string, BrokerVersion> versions;
+  for (const auto& [name, version] : operation.Call(operation.healthy(), &AdminStub::GetVersion))
+    versions[name] = {version.release, version.format_level, version.format_level_min,
+                      version.format_level_max};
+  if (Status fetched = operation.status(); !fetched.ok()) return fetched;
+  return versions;
+}
+
 Result<std::map<MessageQueue, OffsetRange>> StoredOffsets(ClusterOperation& operation,
                                                           const std::string& topic) {
   const auto responses = TopicStats(operation, topic);

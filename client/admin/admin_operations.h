@@ -22,6 +22,8 @@ Status CreateGroup(ClusterOperation& operation, const std::string& group);
 Status DeleteGroup(ClusterOperation& operation, const std::string& group);
 Result<std::set<std::string>> ListGroups(ClusterOperation& operation);
 
+Result<std::map<std::string, BrokerVersion>> VersionsOfMasters(ClusterOperation& operation);
+
 Result<std::map<MessageQueue, OffsetRange>> StoredOffsets(ClusterOperation& operation,
                                                           const std::string& topic);
 

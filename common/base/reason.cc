@@ -21,6 +21,7 @@ constexpr std::pair<Reason, std::string_view> kReasonNames[] = {
     {Reason::kClosedInHandshake, "CLOSED_IN_HANDSHAKE"},
     {Reason::kNoController, "NO_CONTROLLER"},
     {Reason::kPlaintextCredentials, "PLAINTEXT_CREDENTIALS"},
+    {Reason::kReleaseTooOld, "RELEASE_TOO_OLD"},
 };
 
 }  // namespace

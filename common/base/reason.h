@@ -29,6 +29,7 @@ enum class Reason : uint8_t {
   kNoController,          // No controller could be reached.
   kQuotaExceeded,         // A quota of a topic, consumer group, user or address is exhausted.
   kPlaintextCredentials,  // A client did not send a signed request, because the connection has no TLS.
+  kReleaseTooOld,         // The sender's release does not support the format level of the cluster.
 };
 
 // For example "DISK_FULL"; empty for kNone.

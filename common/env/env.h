@@ -11,6 +11,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/random.h"
+#include "common/base/release.h"
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
 #include "common/env/log.h"
@@ -27,6 +28,7 @@ struct ProcessIdentity {
   std::vector<std::string>
       bridge_ips{};       // The IPv4 addresses of Docker's bridges (the interfaces docker* and br-*).
   std::string boot_id{};  // Changes on every reboot. Empty if unavailable.
+  Release release = ThisRelease();
 };
 
 // The sole interface to the operating system. Production uses one RealEnv (remoting/transport/real_env.h).

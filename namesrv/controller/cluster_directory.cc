@@ -56,6 +56,7 @@ net::RequestTarget ClusterDirectory::TargetOf(const proto::CommandView& request)
     case proto::RequestCode::kGetControllerConfig:
     case proto::RequestCode::kGetUnsavedConfig:
     case proto::RequestCode::kGetLimits:
+    case proto::RequestCode::kGetServerVersion:
     case proto::RequestCode::kGetTableCopies:
       return {kAnyCluster};
     case proto::RequestCode::kControllerElectMaster:
@@ -70,6 +71,7 @@ net::RequestTarget ClusterDirectory::TargetOf(const proto::CommandView& request)
     case proto::RequestCode::kReconcileClusterTable:
       return {kClusters, {std::string(request.Ext("cluster").value_or(""))}};
     case proto::RequestCode::kUpdateControllerConfig:
+    case proto::RequestCode::kRaiseFormatLevel:
       return {kClusters};
     default:
       return {kServers};

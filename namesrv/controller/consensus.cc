@@ -43,6 +43,7 @@ Status Consensus::Open() {
                                          "; give each controller its own controllerStorePath"));
   }
   lock_ = *std::move(lock);
+  if (Status s = deps_.format_level.Load(); !s.ok()) return s;
   auto loaded = LoadRaftState(files, deps_.directory);
   if (!loaded.ok()) return loaded.status();
   const std::string owner = StrCat(deps_.group, "/", deps_.name);
@@ -62,9 +63,10 @@ Status Consensus::Open() {
 }
 
 Status Consensus::StartEngine(RaftState state) {
-  auto send = [this](const std::string& to, const RaftMessage& message) {
+  auto send = [this](const std::string& to, RaftMessage message) {
     const auto peer = peers_.find(to);
     if (peer == peers_.end()) return;
+    message.format_level = static_cast<uint8_t>(deps_.format_level.active());
     // Raft retransmits lost messages.
     (void)deps_.rpc.Oneway(peer->second.endpoint,
                            net::BareRequest(proto::RequestCode::kControllerRaft, EncodeRaftMessage(message)));
@@ -102,6 +104,13 @@ void Consensus::Tick() {
 }
 
 void Consensus::Receive(RaftMessage message) {
+  if (message.to != engine_->state().self) return;
+  if (const Status raised = deps_.format_level.Raise("another controller", message.format_level);
+      !raised.ok()) {
+    if (problem_throttle_.Allows(deps_.env.clock()))
+      deps_.env.log().Error("ignoring Raft messages", {{"reason", raised.text()}});
+    return;
+  }
   engine_->Receive(std::move(message));
   ProcessEngineState();
 }
@@ -155,7 +164,20 @@ Hello Consensus::hello() const {
           PeersText(deps_.peers),
           static_cast<int64_t>(state.self),
           static_cast<int64_t>(state.founder),
-          static_cast<int64_t>(state.last_index())};
+          static_cast<int64_t>(state.last_index()),
+          deps_.format_level.active(),
+          deps_.format_level.release().level_max};
+}
+
+std::vector<std::string> Consensus::PeersWithout(int32_t level) const {
+  std::vector<std::string> found;
+  for (const auto& [name, peer] : peers_) {
+    if (peer.last_hello && peer.last_hello->format_level_max >= level) continue;
+    found.push_back(!peer.conflict.empty() ? peer.conflict
+                                           : StrCat("controller ", name,
+                                                    peer.last_hello ? " is too old" : " is not responding"));
+  }
+  return found;
 }
 
 void Consensus::ProbePeer(const std::string& name) {
@@ -206,6 +228,10 @@ std::string Consensus::FindConflict(const std::string& name, const Hello& hello)
     return StrCat(who, " has controllerDLegerPeers=", Printable(hello.peers, 1024),
                   ", but this controller has ", own.peers);
   }
+  if (hello.format_level > own.format_level_max)
+    return std::string(deps_.format_level.release().CheckLevel(who, hello.format_level).text());
+  if (hello.format_level_max < own.format_level)
+    return StrCat(who, " is too old for format level ", own.format_level, "; upgrade it");
   if (hello.id <= 0 || hello.id == own.id) return StrCat(who, " has an invalid or duplicate member id");
   if (hello.founder != 0 && own.founder != 0 && hello.founder != own.founder) {
     return StrCat(who,
@@ -221,9 +247,9 @@ void Consensus::FinishFirstProbeRound() {
   if (!on_first_probes_done_) return;
   for (const auto& [name, peer] : peers_) {
     if (!peer.conflict.empty() && engine_->state().founder == 0) {
-      return on_first_probes_done_(Status(
-          StatusCode::kInvalidArgument,
-          StrCat("controllerDLegerPeers: ", peer.conflict, ". Make the controllers' options consistent")));
+      return on_first_probes_done_(Status(StatusCode::kInvalidArgument,
+                                          StrCat("controllerDLegerPeers: ", peer.conflict,
+                                                 ". Make the controllers' options and releases consistent")));
     }
   }
   if (std::ranges::all_of(peers_, [](const auto& peer) { return peer.second.probed_once; }))

@@ -5,7 +5,9 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "common/env/format_level.h"
 #include "common/env/lifetime.h"
 #include "common/env/log_throttle.h"
 #include "namesrv/controller/controller_options.h"
@@ -23,8 +25,11 @@ struct Hello {
   int64_t id = 0;
   int64_t founder = 0;
   int64_t last_index = 0;  // The last index of its Raft log.
+  int32_t format_level = kBaseFormatLevel;
+  int32_t format_level_max = kBaseFormatLevel;
   ORBITMQ_FIELDS(Hello, ORBITMQ_REQUIRED(group), ORBITMQ_REQUIRED(name), ORBITMQ_REQUIRED(peers),
-                 ORBITMQ_REQUIRED(id), ORBITMQ_REQUIRED(founder), ORBITMQ_REQUIRED(last_index))
+                 ORBITMQ_REQUIRED(id), ORBITMQ_REQUIRED(founder), ORBITMQ_REQUIRED(last_index),
+                 ORBITMQ_OPTIONAL(format_level), ORBITMQ_OPTIONAL(format_level_max))
 };
 
 // Forms and maintains one Raft group from the controllers in controllerDLegerPeers. The controllers probe
@@ -50,6 +55,7 @@ class Consensus final {
     std::string name;
     Peers peers;
     std::string directory;
+    FormatLevel& format_level;  // Loaded by Open.
     RaftEngine::StateMachine& machine;
     // Called after anything that may have changed leads() or ready(), and at least every tick.
     Task on_progress;
@@ -77,6 +83,8 @@ class Consensus final {
   void Propose(std::string_view command, Completion<Done> done);
 
   proto::GetMetaDataResponseHeader Describe() const;
+  // Describes each other controller that did not report support for `level` in its last probe.
+  std::vector<std::string> PeersWithout(int32_t level) const;
 
  private:
   struct Peer {

@@ -12,6 +12,7 @@
 #include "namesrv/controller/table_authority.h"
 #include "remoting/access/secret_reloader.h"
 #include "remoting/access/security_warnings.h"
+#include "remoting/rpc/format_levels.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/unsaved_config_reply.h"
@@ -37,6 +38,16 @@ OptionFiles OptionFilesOf(const ControllerOptions& options, const ControllerHost
   return {host.config_file, DirectoryOf(options, host) + "/changed_controller_options.properties"};
 }
 
+std::string LevelPathOf(const ControllerOptions& options, const ControllerHost& host) {
+  return DirectoryOf(options, host) + "/format_level";
+}
+
+// Tools also send CONTROLLER_GET_REPLICA_INFO, but without a broker id.
+bool IsSentByServer(const net::RequestKind& kind, const proto::CommandView& request) {
+  return kind.scope == net::Scope::kServer ||
+         (kind.code == RequestCode::kControllerGetReplicaInfo && request.Ext("brokerId"));
+}
+
 // Wires the components together.
 class ControllerProcess final : public Controller {
  public:
@@ -46,6 +57,7 @@ class ControllerProcess final : public Controller {
         options_(options),
         host_(std::move(host)),
         local_{host_.bind_address, peers.at(options.self_id).port},
+        format_level_(env, LevelPathOf(options, host_)),
         limits_(std::make_shared<LimitRegistry>(LimitScope::kServer, host_.limits)),
         io_(env.NewExecutor({"ctl-io", ExecutorKind::kIo})),
         executor_(env.NewExecutor({"ctl-raft", ExecutorKind::kMayBlock})),
@@ -53,14 +65,15 @@ class ControllerProcess final : public Controller {
                                  {.connect_timeout = kPeerConnectTimeout,
                                   .backoff_max = kReconnectPauseMax,
                                   .tls = outgoing,
-                                  .sign = net::ServerSignerOf(host_.access)},
+                                  .sign = net::WithSenderLevels(env.identity().release, &format_level_,
+                                                                net::ServerSignerOf(host_.access))},
                                  *io_)),
         records_(env.log()),
-        supervisor_({env, *rpc_, options_, records_, consensus_}),
+        supervisor_({env, *rpc_, options_, records_, consensus_, format_level_}),
         tables_({env, host_.access.cluster_key, table_records_, records_, consensus_,
                  std::bind_front(&Supervisor::MasterLacksTable, &supervisor_)}),
         consensus_({env, *executor_, *rpc_, options.group, options.self_id, peers,
-                    DirectoryOf(options, host_), table_records_, [this] { Work(); }}) {
+                    DirectoryOf(options, host_), format_level_, table_records_, [this] { Work(); }}) {
     certificates_.Watch(std::move(outgoing));
   }
 
@@ -107,6 +120,7 @@ class ControllerProcess final : public Controller {
                                   Exposition scrape;
                                   supervisor_.AddMetrics(scrape);
                                   limits_->AddMetrics(scrape, {});
+                                  net::AddReleaseMetrics(format_level_.release(), scrape);
                                   host_.access.certificates->AddMetrics(scrape, {});
                                   net::AddTableCopyMetrics(access().DescribeCopies(), scrape);
                                   return scrape.Take();
@@ -151,9 +165,11 @@ class ControllerProcess final : public Controller {
     };
     const auto add = [this](const net::RequestKind& kind, auto& part, auto method,
                             net::Scheduling scheduling = net::Scheduling::kFair) {
-      server_->Handle(
-          kind, executor_.get(),
-          [&part, method](net::ServerRequest request) { (part.*method)(std::move(request)); }, scheduling);
+      auto handle = [this, kind, &part, method](net::ServerRequest request) {
+        if (IsSentByServer(kind, request.command()) && !supervisor_.CheckLevelsOrReject(request)) return;
+        (part.*method)(std::move(request));
+      };
+      server_->Handle(kind, executor_.get(), std::move(handle), scheduling);
     };
     add(from_server(RequestCode::kBrokerHeartbeat, kUpdate), supervisor_, &Supervisor::Heartbeat, kUrgent);
     add(from_server(RequestCode::kControllerAlterSyncStateSet, kUpdate), supervisor_, &Supervisor::AlterSet);
@@ -180,6 +196,9 @@ class ControllerProcess final : public Controller {
         &TableAuthority::Reconcile);
     add(from_server(RequestCode::kPollClusterList, kGet), directory_, &ClusterDirectory::Poll);
     add({RequestCode::kGetTableCopies, kGet}, access(), &net::ClusterAccess::ServeCopies);
+    add({RequestCode::kGetServerVersion, kGet}, *this, &ControllerProcess::GetVersion);
+    add({RequestCode::kRaiseFormatLevel, kUpdate, {}, net::Scope::kSuperUser}, supervisor_,
+        &Supervisor::RaiseFormatLevel);
     server_->OnPeerClosed([this](const std::shared_ptr<net::Peer>& peer) {
       executor_->Post([this, connection = peer->id()] { supervisor_.PeerClosed(connection); });
     });
@@ -201,6 +220,7 @@ class ControllerProcess final : public Controller {
   void GetLimits(net::ServerRequest request) {
     request.Reply(net::LimitsResponse(*limits_, request.command()));
   }
+  void GetVersion(net::ServerRequest request) { ReplyHeader(request, net::VersionOf(format_level_)); }
   void HandleHello(net::ServerRequest request) { ReplyHeader(request, consensus_.hello()); }
 
   void HandleRaftMessage(net::ServerRequest request) {
@@ -265,6 +285,7 @@ class ControllerProcess final : public Controller {
   SnapshotCell<std::string> metrics_;
   MonoTime next_metrics_;
   std::atomic<bool> listening_{false};
+  FormatLevel format_level_;
   const std::shared_ptr<LimitRegistry> limits_;
   std::unique_ptr<Executor> io_;
   std::unique_ptr<Executor> executor_;
@@ -300,6 +321,8 @@ const OptionTable<ControllerHost>& ControllerHostTable() {
 
 Result<std::unique_ptr<Controller>> Controller::Start(Env& env, ControllerOptions options,
                                                       ControllerHost host) {
+  const auto level = ReadFormatLevel(env.files(), LevelPathOf(options, host), env.identity().release);
+  if (!level.ok()) return level.status().Annotate("controller");
   const OptionBinding tables[] = {ControllerOptionTable().Bind(options)};
   const Status restored = RestoreChangedOptions(env, OptionFilesOf(options, host), tables, host.overrides);
   if (!restored.ok()) return restored;

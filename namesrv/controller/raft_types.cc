@@ -167,7 +167,7 @@ RaftMessage FitIntoFrame(RaftMessage message) {
 
 std::string EncodeRaftMessage(const RaftMessage& message) {
   RaftWriter out;
-  out.Number(kRaftFormat);
+  out.Number(message.format_level);
   out.Number(static_cast<uint8_t>(message.kind));
   for (const uint64_t number : {message.founder, message.from, message.to, message.term, message.log_index,
                                 message.log_term, message.commit_index, message.rejected_index}) {
@@ -184,7 +184,7 @@ std::string EncodeRaftMessage(const RaftMessage& message) {
 Result<RaftMessage> DecodeRaftMessage(std::string_view bytes) {
   RaftReader in(bytes);
   RaftMessage message;
-  in.Byte(kRaftFormat, kRaftFormat);
+  message.format_level = in.Byte(kBaseFormatLevel, UINT8_MAX);
   message.kind = static_cast<RaftMessage::Kind>(in.Byte(1, 5));
   for (MemberId* id : {&message.founder, &message.from, &message.to}) {
     *id = in.Id();
@@ -217,7 +217,7 @@ Result<std::optional<RaftState>> LoadRaftState(FileSystem& files, const std::str
       StatusCode::kCorrupt,
       StrCat(
           path,
-          " is corrupt or from a newer version. Do not restore an older copy, which would lack recent votes. "
+          " is corrupt. Do not restore an older copy, which would lack recent votes. "
           "Remove the file: a majority of the other controllers then adds this controller as a new member"));
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/release.h"
 #include "common/env/file_system.h"
 #include "orbitmq/result.h"
 
@@ -79,7 +80,8 @@ struct RaftMessage {
   bool pre_vote = false;        // kVote, kVoteResult.
   bool granted = false;         // kVoteResult.
   std::vector<RaftEntry> entries;
-  RaftSnapshot snapshot;  // kSnapshot.
+  RaftSnapshot snapshot;                    // kSnapshot.
+  uint8_t format_level = kBaseFormatLevel;  // The sender's, which covers the commands in the message.
   friend bool operator==(const RaftMessage&, const RaftMessage&) = default;
 };
 

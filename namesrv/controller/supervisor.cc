@@ -7,6 +7,7 @@
 #include "namesrv/controller/limits.h"
 #include "remoting/access/cluster_access.h"
 #include "remoting/protocol/bodies/security/cluster_tables.h"
+#include "remoting/rpc/format_levels.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::controller {
@@ -296,6 +297,32 @@ bool Supervisor::CheckLeaderOrReject(net::ServerRequest& request) {
 void Supervisor::PeerClosed(uint64_t connection) {
   heartbeats_.Advance(deps_.env.clock().Monotonic());
   heartbeats_.Closed(connection);
+  user_pollers_.erase(connection);
+}
+
+bool Supervisor::CheckLevelsOrReject(net::ServerRequest& request) {
+  const auto sender = HeaderOrReply<proto::SenderLevelsHeader>(request);
+  if (!sender) return false;
+  const FormatLevel& own = deps_.format_level;
+  if (sender->format_level_max < own.active()) {
+    // The reason stops the sender, so a stray controller must not give it.
+    ReplyError(request, ResponseCode::kControllerInvalidRequest,
+               StrCat("the controllers have format level ", own.active(),
+                      ", but this server supports at most level ", sender->format_level_max,
+                      "; install a newer release of OrbitMQ"),
+               deps_.consensus.leads() ? Reason::kReleaseTooOld : Reason::kNone);
+    return false;
+  }
+  if (sender->format_level > own.release().level_max) {
+    ReplyError(request, ResponseCode::kControllerInvalidRequest,
+               StrCat("the controller runs OrbitMQ ", own.release().name, ", which lacks format level ",
+                      sender->format_level, "; upgrade the controller"));
+    return false;
+  }
+  if (const net::Peer& peer = *request.peer();
+      request.command().code == proto::RequestCode::kPollClusterList && !peer.closed())
+    user_pollers_[peer.id()] = {peer.remote().host, sender->format_level_max, deps_.env.clock().Monotonic()};
+  return true;
 }
 
 void Supervisor::Heartbeat(net::ServerRequest request) {
@@ -380,6 +407,7 @@ void Supervisor::ReplicaInfo(net::ServerRequest request) {
   reply.hand_over = planned != handovers_.end() && planned->second.epoch == record->epoch;
   reply.unclean_epoch = record->unclean_epoch;
   reply.had_three_in_sync = record->had_three_in_sync;
+  reply.format_level = deps_.format_level.active();
   ReplyHeader(request, reply, EncodeInSyncSet(*record));
 }
 
@@ -464,6 +492,35 @@ void Supervisor::CleanBrokers(net::ServerRequest request) {
        }});
 }
 
+void Supervisor::RaiseFormatLevel(net::ServerRequest request) {
+  const auto header = HeaderOrReply<proto::RaiseFormatLevelRequestHeader>(request);
+  if (!header || !CheckLeaderOrReject(request)) return;
+  if (header->level <= deps_.format_level.active()) return ReplyOk(request);
+  std::vector<std::string> obstacles = deps_.consensus.PeersWithout(header->level);
+  for (const auto& [name, record] : deps_.records.all()) {
+    const GroupHeartbeats heartbeats = heartbeats_.Of(record);
+    for (const auto& [id, replica] : record.replicas) {
+      const auto last = heartbeats.find(id);
+      const bool alive = last != heartbeats.end() && last->second.alive();
+      if (alive && last->second.state.format_level_max.value_or(kBaseFormatLevel) >= header->level) continue;
+      obstacles.push_back(StrCat("broker ", id, " of ", name, " at ", replica.address,
+                                 alive ? " is too old" : " is not alive"));
+    }
+  }
+  for (const auto& [connection, poller] : user_pollers_) {
+    const bool running = deps_.env.clock().Monotonic() - poller.seen_at < 3 * net::kTablePollHoldMax;
+    if (running && poller.format_level_max < header->level)
+      obstacles.push_back(StrCat("a NameServer or controller at ", poller.host, " is too old"));
+  }
+  if (!obstacles.empty()) {
+    return ReplyError(request, ResponseCode::kControllerInvalidRequest,
+                      StrCat("the format level was not raised: ", Join(obstacles, "; ")));
+  }
+  const Status raised = deps_.format_level.Raise("the request", header->level);
+  if (!raised.ok()) return ReplyBadRequest(request, raised);
+  ReplyOk(request);
+}
+
 bool Supervisor::MasterLacksTable(const std::string& name, std::string_view table) const {
   const GroupRecord* record = deps_.records.Find(name);
   return record != nullptr && WithGroupState(*record, [table](const GroupState& group) {
@@ -475,6 +532,7 @@ bool Supervisor::MasterLacksTable(const std::string& name, std::string_view tabl
 
 void Supervisor::AddMetrics(Exposition& scrape) const {
   using Type = Exposition::Type;
+  net::AddActiveLevelMetric(deps_.format_level, scrape);
   const bool leads = deps_.consensus.leads();
   scrape.Family("rocketmq_controller_leader", Type::kGauge,
                 "1 if this controller is the leader of the controller group, otherwise 0.");

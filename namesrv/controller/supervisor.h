@@ -31,12 +31,16 @@ class Supervisor final {
     const SnapshotCell<ControllerOptions>& options;
     const GroupRecords& records;
     Consensus& consensus;
+    FormatLevel& format_level;
   };
   explicit Supervisor(Dependencies deps) : deps_(deps), heartbeats_(deps_.records) {}
 
   // Must be called whenever the consensus has made progress.
   void Work();
   void PeerClosed(uint64_t connection);
+  // Call it for each request of another server. Rejects the request and returns false if either side is too
+  // old for the other's format level.
+  bool CheckLevelsOrReject(net::ServerRequest& request);
 
   void Heartbeat(net::ServerRequest request);
   void NextId(net::ServerRequest request);
@@ -47,6 +51,8 @@ class Supervisor final {
   void AlterSet(net::ServerRequest request);
   void ElectMaster(net::ServerRequest request);
   void CleanBrokers(net::ServerRequest request);
+  // The other controllers take the level from the next Raft message, and the brokers from their next poll.
+  void RaiseFormatLevel(net::ServerRequest request);
 
   // Whether the group's master is Apache's, or lacks the cluster key that the table needs.
   bool MasterLacksTable(const std::string& name, std::string_view table) const;
@@ -115,6 +121,13 @@ class Supervisor final {
   };
   std::deque<DelayedNotification> delayed_notifications_;
   std::map<std::string, std::string> masterless_reasons_;  // The last logged reason, by group.
+  // A server that copies the users. This is how the controllers know of NameServers.
+  struct UserPoller {
+    std::string host;
+    int32_t format_level_max = kBaseFormatLevel;
+    MonoTime seen_at;
+  };
+  std::map<uint64_t, UserPoller> user_pollers_;  // By connection.
   MonoTime next_scan_;
   int64_t election_count_ = 0;
   std::map<std::string, int64_t> failover_counts_;  // Unplanned elections, by group.

@@ -145,7 +145,8 @@ std::optional<Response> ClusterAccess::Check(const TargetOf& target_of, const Re
 // As on a broker, no dry run, whitelist or trusted address gives access to the users.
 bool ClusterAccess::ConcernsUsers(const RequestKind& kind, const proto::CommandView& request) const {
   return kind.scope == Scope::kSuperUser && options_.cluster_key &&
-         request.Ext("table") != proto::kQuotasTable;
+         !(kind.code == proto::RequestCode::kReconcileClusterTable &&
+           request.Ext("table") == proto::kQuotasTable);
 }
 
 Status ClusterAccess::Admit(const TargetOf& target_of, const RequestKind& kind, const ServerRequest& request,

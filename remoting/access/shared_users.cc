@@ -5,10 +5,12 @@
 #include <chrono>
 #include <utility>
 
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "remoting/access/limits.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
+#include "remoting/rpc/format_levels.h"
 
 namespace orbitmq::net {
 namespace {
@@ -78,7 +80,8 @@ SharedUsers::SharedUsers(Env& env, const AccessOptions& options, Source source)
                           {.connect_timeout = kControllerConnectTimeout,
                            .backoff_max = kListPollRetryDelay,
                            .tls = std::move(source.tls),
-                           .sign = [this](proto::Command& request) { key_.Sign(request); }},
+                           .sign = WithSenderLevels(env.identity().release, nullptr,
+                                                    [this](proto::Command& request) { key_.Sign(request); })},
                           *executor_)),
       leader_seen_at_(env.clock().Monotonic()) {
   for (const Endpoint& address : source.controllers) controllers_.push_back({address});
@@ -146,7 +149,12 @@ void SharedUsers::Follow(const Controller& leader) {
 
 void SharedUsers::Publish() {
   View next{.list = list_};
-  for (const auto& [cluster, copy] : copies_) next.clusters[cluster] = {&copy->follower(), copy->users()};
+  // Unlike an outage, this does not pass, so the copies would keep revoked users valid for good.
+  const bool too_old = std::ranges::any_of(controllers_, [](const Controller& controller) {
+    return controller.response && controller.response->status().reason() == Reason::kReleaseTooOld;
+  });
+  for (const auto& [cluster, copy] : copies_)
+    next.clusters[cluster] = {&copy->follower(), too_old ? nullptr : copy->users()};
   view_.Set(std::move(next));
   if (started_up_ || AwaitsCopies()) return;
   started_up_ = true;

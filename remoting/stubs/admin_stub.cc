@@ -290,6 +290,22 @@ void AdminStub::GetRuntimeStats(const Endpoint& to, Duration timeout, Completion
   Invoke(rpc_, to, BareRequest(RequestCode::kGetBrokerRuntimeInfo), timeout, std::move(done));
 }
 
+void AdminStub::GetVersion(const Endpoint& to, Duration timeout,
+                           Completion<proto::ServerVersionHeader> done) {
+  using Version = proto::ServerVersionHeader;
+  rpc_.Call(to, BareRequest(RequestCode::kGetServerVersion), timeout,
+            ExpectHeader<Version>([done = std::move(done)](Result<Version> version) mutable {
+              if (version.status().wire_code() == proto::ResponseCode::kRequestCodeNotSupported)
+                return done(Version());
+              done(std::move(version));
+            }));
+}
+
+void AdminStub::RaiseFormatLevel(const Endpoint& to, int32_t level, Duration timeout, Completion<Done> done) {
+  Invoke(rpc_, to, MakeRequest(RequestCode::kRaiseFormatLevel, proto::RaiseFormatLevelRequestHeader{level}),
+         timeout, std::move(done));
+}
+
 void AdminStub::GetLimits(const Endpoint& to, Duration timeout, Completion<proto::LimitList> done) {
   Invoke(rpc_, to, BareRequest(RequestCode::kGetLimits), timeout, std::move(done));
 }

@@ -10,6 +10,7 @@
 #include "common/base/completion.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/controller.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/cluster/stats_bodies.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
@@ -129,6 +130,10 @@ class AdminStub final {
 
   // ---- broker
   void GetRuntimeStats(const Endpoint& to, Duration timeout, Completion<proto::KVTable> done);
+  // Works with brokers, NameServers and controllers. Apache's servers yield the default value.
+  void GetVersion(const Endpoint& to, Duration timeout, Completion<proto::ServerVersionHeader> done);
+  // `to` is the controllers' leader, or a master without controllers.
+  void RaiseFormatLevel(const Endpoint& to, int32_t level, Duration timeout, Completion<Done> done);
   // Works with brokers, NameServers and controllers. Apache's servers do not support it.
   void GetLimits(const Endpoint& to, Duration timeout, Completion<proto::LimitList> done);
   // Also reports what `user` holds.

@@ -51,6 +51,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kTimerMetrics, "config/timermetrics", kKeep, kBeforeLog, kReplace, kNone},
 
     {kOrbitmqDirectory, "orbitmq/", kKeep, kBeforeLog, kReplace, kNone},
+    {kFormatLevel, "orbitmq/format_level", kKeep, kUnchanged, kReplace, kNone},
     {kExactCheckpoint, "orbitmq/checkpoint", kDiscard, kCheckpoint, kReplace, kAgainstLog},
     // The padding that a repair writes has no record CRC.
     {kRecordCrcRanges, "orbitmq/record_crc", kDiscardIfLogChanged, kUnchanged, kReplace, kAgainstLog},

@@ -43,6 +43,7 @@ enum class StoreFile : uint8_t {
   kTimerMetrics,
 
   kOrbitmqDirectory,
+  kFormatLevel,
   kExactCheckpoint,
   kRecordCrcRanges,
   kDeletedTopics,

@@ -3,7 +3,9 @@
 
 #include <vector>
 
+#include "common/base/release.h"
 #include "common/base/strings.h"
+#include "common/message/message_properties.h"
 
 namespace orbitmq::store {
 
@@ -30,6 +32,15 @@ std::string TopicCommand::Encode() const {
   std::vector<std::string> pairs;
   for (const auto& [name, floor] : floors) pairs.push_back(StrCat(name, " ", floor.value));
   return StrCat(text, "expire ", Join(pairs, " "));
+}
+
+int32_t FormatLevelOf(std::string_view record) {
+  const auto view = DecodeMessage(record, BodyCheck::kTrust);
+  if (!view.ok() || view->topic != names::kMetadataTopic || !WrittenByBroker(*view)) return kBaseFormatLevel;
+  const auto level = ParseInt<int32_t>(FindProperty(view->properties, kFormatLevelProperty).value_or(""));
+  const bool intact = level && DecodeMessage(record, BodyCheck::kVerifyCrc).ok() &&
+                      CheckRecordCrc(record, *view) != RecordCrcCheck::kDiffers;
+  return intact ? *level : kBaseFormatLevel;
 }
 
 std::optional<TopicCommand> TopicCommandOf(const MessageView& record) {

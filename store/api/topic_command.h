@@ -45,6 +45,12 @@ inline bool IsTopicCommandQueue(std::string_view topic, QueueId queue_id) {
 // OrbitMQ's system topics, and such records must have no effect.
 inline bool WrittenByBroker(const MessageView& record) { return record.born_host == record.store_host; }
 
+// The property in which a record of names::kMetadataTopic states its format level, unless that is 1.
+inline constexpr std::string_view kFormatLevelProperty = "ORBITMQ_FORMAT_LEVEL";
+// The level of an intact metadata record, and kBaseFormatLevel for anything else. Cheap enough to call for
+// every record.
+int32_t FormatLevelOf(std::string_view record);
+
 // nullopt if the record is not a command.
 std::optional<TopicCommand> TopicCommandOf(const MessageView& record);
 // Like TopicCommandOf, but only for Phase::kCommit. Cheap enough to call for every record.

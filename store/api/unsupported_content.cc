@@ -6,6 +6,7 @@
 
 #include "common/base/limits.h"
 #include "common/base/strings.h"
+#include "common/env/format_level.h"
 
 namespace orbitmq::store {
 namespace {
@@ -75,6 +76,10 @@ Result<std::vector<UnsupportedContent>> FindUnsupportedContent(FileSystem& files
       found.push_back({file, StrCat("OrbitMQ cannot serve ", topics), std::string(remedy)});
   }
   return found;
+}
+
+Status CheckFormatLevel(FileSystem& files, std::string_view root, const Release& release) {
+  return ReadFormatLevel(files, PathOf(root, StoreFile::kFormatLevel), release).status();
 }
 
 }  // namespace orbitmq::store

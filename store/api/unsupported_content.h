@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/release.h"
 #include "common/env/file_system.h"
 #include "orbitmq/result.h"
 #include "store/api/store_files.h"
@@ -27,5 +28,9 @@ using DescribeTopics = std::string (*)(std::string_view json);
 // needs no lock. Errors: those of the file system. Blocks.
 Result<std::vector<UnsupportedContent>> FindUnsupportedContent(FileSystem& files, std::string_view root,
                                                                DescribeTopics describe);
+
+// Fails like ReadFormatLevel (common/env/format_level.h). Call it before anything else reads or changes the
+// directory. Blocks.
+Status CheckFormatLevel(FileSystem& files, std::string_view root, const Release& release = ThisRelease());
 
 }  // namespace orbitmq::store

@@ -9,6 +9,7 @@
 #include "common/filter/subscription.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
@@ -198,6 +199,8 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kConsoleLogin, Sample<proto::ConsoleLoginRequestHeader>},
     {Code::kGetLimits, SampleWithoutHeader},
     {Code::kGetTableCopies, SampleWithoutHeader},
+    {Code::kGetServerVersion, SampleWithoutHeader},
+    {Code::kRaiseFormatLevel, Sample<proto::RaiseFormatLevelRequestHeader>},
     {Code::kGetUnsavedConfig, SampleWithoutHeader},
     {Code::kDescribeBrokerConfig, SampleWithoutHeader},
     {Code::kGetAuditLog, SampleWithoutHeader},

@@ -49,6 +49,7 @@ BROKER_SUBJECTS = [
      "[sS]torePath|^mappe|maxMessageSize|Index|HashSlot|QueryMax|waitTimeMillsInSendQueue"),
 ]
 METRIC_SUBJECTS = [
+    ("Versions", "build_|format_"),
     ("NameServer", "namesrv_"), ("Controller", "controller_"), ("Replication", "ha_"),
     ("Storage", "stor(e|age)_"), ("Pop", "pop_"), ("Delayed and timer messages", "tim(er|ing)_|delay_"),
     ("Transactions", "half_|commit_|rollback_|finish_|discarded_"),
@@ -207,7 +208,7 @@ def mqadmin_page(mqadmin):
 def metrics_page():
     """Reads the sources, because no single running server exposes all metrics."""
     sections = {heading: [] for heading, _ in reversed(METRIC_SUBJECTS)}
-    modules = ("broker", "namesrv", "common/limits", "remoting/access", "remoting/http")
+    modules = ("broker", "namesrv", "common/limits", "remoting/access", "remoting/http", "remoting/rpc")
     for path in sorted(path for module in modules for path in ROOT.glob(f"{module}/**/*.cc")):
         source = path.read_text()
         found = METRIC.findall(source)

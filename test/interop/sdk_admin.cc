@@ -37,6 +37,13 @@ Status CallAdmin(const Command& command, AdminClient& admin) {
   if (call == "ResetToTime")
     return PrintReset(command,
                       admin.ResetToTime(group, topic, FromEpochMillis(command.Number("time_ms", 0))));
+  if (call == "BrokerVersions") {
+    const auto versions = admin.BrokerVersions();
+    if (!versions.ok()) return versions.status();
+    for (const auto& [name, version] : *versions)
+      command.Print("row", {{"value", "level " + std::to_string(version.format_level)}});
+    return {};
+  }
   if (call != "Progress") return {StatusCode::kNotSupported, "unknown call " + call};
   const auto progress = admin.Progress(group, topic);
   if (!progress.ok()) return progress.status();

@@ -56,6 +56,8 @@ class Scenario:
         check(TOPIC in topics and GROUP in groups, 'the new names are not listed', (topics, groups))
         internal = [name for name in topics + groups if 'SYS' in name.upper() or 'DefaultCluster' in name]
         check(not internal, 'internal names are listed', internal)
+        levels = self.call('BrokerVersions')
+        check(set(levels) == {'level 1'}, 'wrong format levels', levels)
 
     def reset_stopped(self):
         self.send(2, 2)

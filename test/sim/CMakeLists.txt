@@ -58,6 +58,7 @@ orbitmq_program(NAME orbitmq_sim_run
     groups/retention_load.cc
     users/application_load.cc
     users/grant_checker.cc
+    users/upgrade_simulation.cc
     users/user_load.cc
     users/user_simulation.cc
   DEPS grpc_client sim_nodes sim broker client namesrv store stubs remoting protocol common)
@@ -152,6 +153,8 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_users LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --users --more-seeds ${user_seeds})
+orbitmq_script_test(NAME sim_upgrade LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --upgrade --seeds ${group_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run

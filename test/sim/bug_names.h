@@ -21,7 +21,8 @@ enum class Scenario : uint8_t {
   kSecured,
   kGroups,
   kLeases,
-  kUsers
+  kUsers,
+  kUpgrade
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.

@@ -47,6 +47,7 @@ SimEnv::SimEnv(Scheduler& scheduler, SimNetwork& network, SimHost& host, SimLog&
       logger_(scheduler, log, host.name + "#" + std::to_string(++host.incarnations)) {
   identity_.host_name = host.name;
   identity_.ip = host.ip;
+  identity_.release = host.release;
   identity_.pid = host.incarnations;
   identity_.boot_id = std::to_string(host.boot_count);
   disk_view_ =

@@ -26,6 +26,7 @@ class SimHost final {
   SimDisk disk;
   int64_t incarnations = 0;
   int64_t boot_count = 0;
+  Release release = ThisRelease();  // Of the next process.
 };
 
 // The most recent log lines of all processes, for the report of a failed seed.

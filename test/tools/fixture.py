@@ -31,6 +31,15 @@ class Fixture:
         self.start_namesrv()
         self.start_broker()
 
+    def secure(self):
+        """Creates secrets for mqadmin, and for the servers that are given `options`."""
+        self.run("initSecurity", "--dir", "security", "--no-context")
+        security = self.workdir / "security"
+        self.options = ("-c", security / "server.conf")
+        user, password = (line.split("=")[1] for line in (security / "admin.credentials").read_text().split())
+        self.environment.update(MQADMIN_TLS_CA=str(security / "ca.pem"),
+                                ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password)
+
     def start_namesrv(self, more="", flags=()):
         settings = [f"kvConfigPath={self.workdir}/kvConfig.json{more}"]
         _, self.namesrv = self.sandbox.namesrv(settings=settings, arguments=flags)

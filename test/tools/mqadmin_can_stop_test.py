@@ -20,12 +20,7 @@ class SecuredCluster(Fixture):
     """Three NameServers with embedded controllers, a group of three brokers, and a group of one."""
 
     def start(self):
-        self.run("initSecurity", "--dir", "security", "--no-context")
-        security = self.workdir / "security"
-        self.options = ("-c", security / "server.conf")
-        user, password = (line.split("=")[1] for line in (security / "admin.credentials").read_text().split())
-        self.environment.update(MQADMIN_TLS_CA=str(security / "ca.pem"),
-                                ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password)
+        self.secure()
         port = free_ports(3)
         self.controllers = [f"127.0.0.1:{port + index}" for index in range(3)]
         peers = ";".join(f"n{index}-{address}" for index, address in enumerate(self.controllers))

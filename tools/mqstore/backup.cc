@@ -15,6 +15,7 @@
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
 #include "store/api/store_files.h"
+#include "store/api/unsupported_content.h"
 #include "store/lifecycle/checkpoint.h"
 #include "store/log/segment_file.h"
 
@@ -232,6 +233,7 @@ Result<std::string> BackupRun::ReadEventMarks() {
   if (files_.Exists(store::PathOf(options_.root, store::StoreFile::kRestoreIncomplete))) {
     return StoreChangedError("a restore into the store is incomplete");
   }
+  if (Status s = store::CheckFormatLevel(files_, options_.root); !s.ok()) return s;
   std::string marks;
   for (const store::StoreFileRule& rule : store::StoreFileRules()) {
     if (rule.backup != InBackup::kUnchanged && rule.backup != InBackup::kOmitButWatch) continue;
@@ -508,6 +510,7 @@ Status CheckSameSource(Logger& log, const BackupManifest& previous, const Backup
 
 Result<BackupResult> BackUpStore(Env& env, const BackupOptions& options) {
   FileSystem& files = env.files();
+  if (Status s = store::CheckFormatLevel(files, options.root); !s.ok()) return s;
   const std::string checkpoint = store::PathOf(options.root, store::StoreFile::kApacheCheckpoint);
   if (!files.Exists(checkpoint) && !files.Exists(checkpoint + ".bak")) {
     return Status(StatusCode::kNotFound,

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/env/format_level.h"
 #include "store/api/store_files.h"
+#include "store/api/unsupported_content.h"
 #include "store/log/segment_file.h"
 
 namespace orbitmq::tools {
@@ -26,6 +28,13 @@ Status RemoveRestoredTree(FileSystem& files, const std::string& path) {
     if (Status s = RemoveRestoredTree(files, StrCat(path, "/", entry.name)); !s.ok()) return s;
   }
   return files.Remove(path);
+}
+
+Status CheckLevelOfBackup(BackupDirectory& backups, const BackupManifest& manifest) {
+  const auto file = manifest.files.find(std::string(store::RelativePath(store::StoreFile::kFormatLevel)));
+  if (file == manifest.files.end() || file->second.extents.empty()) return {};
+  const auto text = backups.ReadChunk(file->second.extents.front());
+  return text.ok() ? DecodeFormatLevel(*text, ThisRelease(), "the backup").status() : text.status();
 }
 
 }  // namespace
@@ -48,6 +57,10 @@ Result<std::unique_ptr<StoreRestore>> StoreRestore::Plan(Env& env, RestoreOption
   }
   auto manifest = (*backups)->Load(options.id);
   if (!manifest.ok()) return manifest.status();
+  if (Status s = CheckLevelOfBackup(**backups, *manifest); !s.ok()) return s;
+  // A damaged store can be replaced, but this release does not know which files belong to a newer one.
+  if (Status s = store::CheckFormatLevel(env.files(), options.root); s.code() == StatusCode::kNotSupported)
+    return s.Annotate("restore into an empty directory instead");
   if (manifest->separate_log && options.commit_log_dir.empty()) {
     // Otherwise the broker would combine the restored queues with the log that is still in that directory.
     return Status(

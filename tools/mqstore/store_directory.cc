@@ -10,6 +10,7 @@
 #include "common/message/delay_levels.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "store/api/store_files.h"
+#include "store/api/unsupported_content.h"
 #include "store/index/index_file.h"
 #include "store/lifecycle/checkpoint.h"
 #include "store/log/segment_file.h"
@@ -186,6 +187,7 @@ Result<std::unique_ptr<StoreDirectory>> StoreDirectory::Open(FileSystem& files, 
   if (!files.Exists(options.root)) {
     return Status(StatusCode::kNotFound, StrCat(options.root, ": no such directory"));
   }
+  if (Status s = store::CheckFormatLevel(files, options.root); !s.ok()) return s;
   if (!files.Exists(options.commit_log_dir)) {
     return Status(StatusCode::kNotFound,
                   StrCat(options.root,

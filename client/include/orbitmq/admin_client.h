@@ -72,6 +72,15 @@ struct GroupProgress {
   int64_t lag = 0;                                 // The sum of the lag in all queues.
 };
 
+// The version of a broker. A feature that needs a format level is available once `format_level` has reached
+// it. All three levels are 1 for Apache's brokers.
+struct BrokerVersion {
+  std::string release{};         // The version of OrbitMQ, such as "0.1.0". Empty for Apache's brokers.
+  int32_t format_level = 1;      // The active format level, which only an operator raises.
+  int32_t format_level_min = 1;  // The lowest level that the release supports.
+  int32_t format_level_max = 1;  // The highest level that the release supports.
+};
+
 // Manages the topics, consumer groups and offsets of one cluster. Movable, not copyable.
 //
 //     AdminClient admin = AdminClient::Start(options).value();
@@ -172,6 +181,9 @@ class ORBITMQ_EXPORT AdminClient final {
   // to the end if there is none. The offsets can move in either direction.
   Result<std::map<MessageQueue, int64_t>> ResetToTime(const std::string& group, const std::string& topic,
                                                       Timestamp time);
+
+  // Returns the version of each replica group's master, by `brokerName`. Any authenticated user may call it.
+  Result<std::map<std::string, BrokerVersion>> BrokerVersions();
 
  private:
   AdminClient(std::shared_ptr<client::ProcessContext> context, std::shared_ptr<client::AdminCore> core);

@@ -15,6 +15,10 @@
 namespace orbitmq::broker::access {
 namespace {
 
+bool IsForEveryUser(int32_t code) {
+  return code == RequestCode::kConsoleLogin || code == RequestCode::kGetServerVersion;
+}
+
 class BypassTest : public AccessFixture {
  protected:
   void SetUp() override {
@@ -44,7 +48,7 @@ class BypassTest : public AccessFixture {
     attempts[3] = As("admin", request);
     attempts[3].ext.Set("added", "later");
     for (const char* user : {"unknown", "disabled"}) attempts.push_back(As(user, request));
-    if (kind.code == RequestCode::kConsoleLogin) return attempts;  // Every user may log in.
+    if (IsForEveryUser(kind.code)) return attempts;
     for (const char* user : {"without_rights", "other_resource", "other_address"})
       attempts.push_back(As(user, request));
     const bool reads = (kind.accepted_actions() & net::SetOf(net::Action::kGet)) != 0;
@@ -102,7 +106,7 @@ TEST_F(BypassTest, EveryRequest_NeedsExactlyTheRightsOnWhatItNames) {
     const net::SampleRequest sample = SampleOf(kind);
     const proto::Command as_admin = caller_->Call(sample.command);
     EXPECT_TRUE(as_admin.code != -1 && !IsDenial(as_admin)) << as_admin.remark;
-    if (kind.scope == net::Scope::kSuperUser || kind.code == RequestCode::kConsoleLogin) continue;
+    if (kind.scope == net::Scope::kSuperUser || IsForEveryUser(kind.code)) continue;
     const std::string action = net::ActionsText(net::SetOf(kind.action));
     AclEntries needed;
     for (const std::string& topic : sample.expected.topics) needed.push_back(Allow("Topic:" + topic, action));

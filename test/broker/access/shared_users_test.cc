@@ -233,7 +233,8 @@ TEST_F(SharedUsersTest, SuperUser_HasRightsOnlyInTheirCluster) {
                              Code::kGetNamesrvConfig,
                              Code::kGetUnsavedConfig,
                              Code::kGetLimits,
-                             Code::kGetTableCopies};
+                             Code::kGetTableCopies,
+                             Code::kGetServerVersion};
   EXPECT_EQ(AllowedCodes(kAlice, kNamesrv, "B"), codes);
   codes.insert({Code::kGetTopicsByCluster, Code::kWipeWritePermOfBroker, Code::kAddWritePermOfBroker,
                 Code::kDeleteTopicInNamesrv, Code::kGetKvConfig, Code::kPutKvConfig, Code::kDeleteKvConfig});
@@ -246,7 +247,8 @@ TEST_F(SharedUsersTest, SuperUser_HasRightsOnlyInTheirCluster) {
            Code::kGetControllerConfig,
            Code::kGetUnsavedConfig,
            Code::kGetLimits,
-           Code::kGetTableCopies};
+           Code::kGetTableCopies,
+           Code::kGetServerVersion};
   EXPECT_EQ(AllowedCodes(kAlice, Leader(), "B"), codes);
   codes.insert({Code::kControllerElectMaster, Code::kControllerGetReplicaInfo, Code::kCleanBrokerData,
                 Code::kReconcileClusterTable});

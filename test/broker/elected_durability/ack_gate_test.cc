@@ -289,7 +289,8 @@ TEST_F(AckGateTest, ExemptRequests_AreOnlyTheDocumentedOnes) {
                 Code::kLockBatchMq, Code::kUnlockBatchMq, Code::kCleanExpiredConsumequeue,
                 Code::kConsumeMessageDirectly, Code::kSendReplyMessage, Code::kSendReplyMessageV2,
                 Code::kDeleteExpiredCommitlog, Code::kGetSubscriptiongroupConfig, Code::kLitePullMessage,
-                Code::kExchangeBrokerHaInfo, Code::kNotifyBrokerRoleChanged, Code::kReleaseUserLimits}));
+                Code::kExchangeBrokerHaInfo, Code::kNotifyBrokerRoleChanged, Code::kReleaseUserLimits,
+                Code::kRaiseFormatLevel}));
 }
 
 // With minInSyncReplicas=1 the master keeps appending, so the request waits for the whole timeout.

@@ -19,6 +19,7 @@
 #include "orbitmq/producer.h"
 #include "orbitmq/pull_consumer.h"
 #include "orbitmq/testing.h"
+#include "orbitmq/version.h"
 #include "test/common/temp_directory.h"
 
 namespace orbitmq {
@@ -213,6 +214,7 @@ TEST_F(AdminClientTest, BrokerFails_ErrorNamesIt_AndARepeatCompletesTheChange) {
   ASSERT_TRUE(b.Kill().ok());
   EXPECT_FALSE(admin.Offsets("Orders").ok());
   EXPECT_FALSE(admin.ListGroups().ok());
+  EXPECT_FALSE(admin.BrokerVersions().ok());
   const Status deleted = admin.DeleteTopic("Orders");
   EXPECT_TRUE(FailsWith(deleted, StatusCode::kUnavailable, "(succeeded on a): b: "));
   EXPECT_TRUE(deleted.retriable());
@@ -344,6 +346,7 @@ TEST_F(AdminRightsTest, AdminClient_NeedsRightsOnlyOnTheNamesOfACall) {
   ASSERT_EQ(Admin().CreateGroup("other").ToString(), kOk);
   EXPECT_EQ(team.CreateGroup("other").code(), StatusCode::kPermissionDenied);
   EXPECT_EQ(team.ListGroups().status().code(), StatusCode::kPermissionDenied);
+  EXPECT_EQ(team.BrokerVersions().value().begin()->second.release, LibraryVersion());
   // Dead letters that exist have rights of their own.
   ASSERT_EQ(team.CreateGroup("team-g").ToString(), kOk);
   ASSERT_EQ(Admin().CreateTopic("%DLQ%team-g").ToString(), kOk);

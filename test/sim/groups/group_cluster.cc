@@ -236,6 +236,14 @@ void GroupCluster::Report(std::string_view checker, std::string text) {
   if (!failed()) world_.history.findings.Add(checker, std::move(text));
 }
 
+void InstallFile(Node& server, const std::string& path, const std::string& text) {
+  const auto view = server.host().disk.NewView([](int64_t) {});
+  FileSystem& files = SimDisk::FilesOf(*view);
+  ORBITMQ_CHECK(CreateDirectoriesDurably(files, path.substr(0, path.rfind('/'))).ok() &&
+                    WriteFileAtomically(files, path, text).ok(),
+                "cannot write a file");
+}
+
 proto::Command SendToFirstQueue(const std::string& topic, std::string body, std::string properties) {
   proto::SendMessageRequestHeader header;
   header.producer_group = "P";

@@ -140,6 +140,9 @@ class GroupCluster final {
   Lifetime lifetime_;
 };
 
+// Durably writes a file to the server's disk.
+void InstallFile(Node& server, const std::string& path, const std::string& text);
+
 // Builds a raw send request for queue 0 of the topic.
 proto::Command SendToFirstQueue(const std::string& topic, std::string body, std::string properties = {});
 

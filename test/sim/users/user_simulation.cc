@@ -94,14 +94,7 @@ class UserRun final {
   Node& AnyNamesrv() { return random().Chance(1, 2) ? *leader_ : *AnyOf(cluster_.namesrvs()); }
   Node& AnyServer() { return random().Chance(1, 2) ? AnyNamesrv() : AnyBroker(); }
 
-  static void Write(Node& server, const std::string& path, const std::string& text) {
-    const auto view = server.host().disk.NewView([](int64_t) {});
-    FileSystem& files = SimDisk::FilesOf(*view);
-    ORBITMQ_CHECK(CreateDirectoriesDurably(files, path.substr(0, path.rfind('/'))).ok() &&
-                      WriteFileAtomically(files, path, text).ok(),
-                  "cannot write a file");
-  }
-  void WriteKeys(Node& server) { Write(server, kKeyPath, net::RenderKeyFile(keys_)); }
+  void WriteKeys(Node& server) { InstallFile(server, kKeyPath, net::RenderKeyFile(keys_)); }
   void Install(Node& server) {
     servers_.push_back(&server);
     WriteKeys(server);
@@ -278,7 +271,7 @@ class UserRun final {
   void RestoreTables() {
     Crash(*restorable_);
     checker_.ExcuseOldCopy(*restorable_);
-    for (const auto& [path, text] : backup_) Write(*restorable_, path, text);
+    for (const auto& [path, text] : backup_) InstallFile(*restorable_, path, text);
   }
 
   void RestartFromOldFiles() {

@@ -15,6 +15,7 @@
 #include "tools/admin/diagnose/lag_findings.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/retention_findings.h"
+#include "tools/admin/diagnose/server_versions.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
 #include "tools/admin/query/cluster/controller_search.h"
 #include "tools/admin/query/cluster/properties_view.h"
@@ -318,6 +319,8 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   ProbeTopics(cluster, snapshot.brokers);
   snapshot.lagging_groups = FindLaggingGroups(cluster, snapshot);
   ProbeExtensions(cluster, snapshot);
+  snapshot.versions = ListServers(snapshot);
+  FetchVersions(cluster, snapshot.versions);
   ProbeAccess(cluster, snapshot);
   ProbeTopicRetention(cluster, snapshot);
   const Status routes = FetchRoutes(cluster, snapshot.routes);

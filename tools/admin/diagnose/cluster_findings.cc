@@ -13,6 +13,7 @@
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/replica_health.h"
 #include "tools/admin/diagnose/secret_findings.h"
+#include "tools/admin/diagnose/server_versions.h"
 #include "tools/admin/diagnose/timer_findings.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
@@ -134,7 +135,7 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
 }
 
 void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
-  std::map<std::string, std::string> versions;  // Maps each version to one broker that runs it.
+  std::map<std::string, std::string> versions;  // Maps each protocol version to one broker that runs it.
   for (const BrokerSnapshot& broker : snapshot.brokers) {
     if (broker.probe_status.code() == StatusCode::kPermissionDenied) {
       Error(findings, LocationOf(broker),
@@ -152,6 +153,7 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
           "need externalAddress and the NameServer's externalListenPort");
       continue;
     }
+
     versions.emplace(ValueOf(broker.runtime, "brokerVersionDesc"), LocationOf(broker));
     ExamineDisk(broker, findings);
     for (Finding& finding : ExamineTimers(ParseTimerStats(broker.runtime), LocationOf(broker))) {
@@ -418,6 +420,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   FindingList findings;
   ExamineNameServers(snapshot, findings);
   ExamineBrokers(snapshot, findings);
+  ExamineVersions(snapshot.versions, findings);
   ExamineGroups(snapshot, findings);
   ExamineControllers(snapshot, findings);
   ExamineLost(snapshot, findings);

@@ -11,6 +11,7 @@
 #include "common/base/ids.h"
 #include "orbitmq/status.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
 #include "tools/admin/query/cluster/controller_state.h"
@@ -75,6 +76,15 @@ struct QuorumSnapshot {
   std::map<std::string, proto::ReplicasInfo> groups{};  // By broker name.
 };
 
+struct ServerVersion {
+  enum class Kind : uint8_t { kNameServer, kController, kBroker };
+  Kind kind = Kind::kBroker;
+  std::string name{};  // Of the controller or the replica group.
+  std::string address{};
+  Status status{};  // Why `reported` is unknown.
+  proto::ServerVersionHeader reported{};
+};
+
 struct ClusterSnapshot {
   std::vector<NameServerSnapshot> name_servers{};
   std::vector<BrokerSnapshot> brokers{};
@@ -93,6 +103,7 @@ struct ClusterSnapshot {
   std::vector<Finding> lagging_groups{};
   // Replicas that were registered earlier, for a caller that watches the cluster: broker names by address.
   std::map<std::string, std::string> seen_replicas{};
+  std::vector<ServerVersion> versions{};
 };
 
 // Runs all checks. Findings are sorted by descending severity, then by location.

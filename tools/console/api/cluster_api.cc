@@ -10,6 +10,7 @@
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/diagnose/replica_health.h"
+#include "tools/admin/diagnose/server_versions.h"
 #include "tools/admin/query/security/access_queries.h"
 #include "tools/console/api/api_call.h"
 
@@ -92,7 +93,8 @@ ApiResult LoadOverview(ApiCall& call) {
                        {"controllers", ControllersToJson(*snapshot)},
                        {"replicaGroups", Json::ArrayOf(AssessReplicas(*snapshot), ReplicaGroupToJson)},
                        {"disks", DisksToJson(*snapshot)},
-                       {"limits", LimitsToJson(*snapshot)}};
+                       {"limits", LimitsToJson(*snapshot)},
+                       {"versions", Json::ArrayOf(snapshot->versions)}};
 }
 
 ApiResult GetOverview(ApiCall& call) {

@@ -70,7 +70,7 @@ paths:
   /overview:
     get:
       tags: [Cluster]
-      summary: Show the findings of mqadmin doctor, the topology, the disks and the limits
+      summary: Show the findings of mqadmin doctor, the topology, the disks, the limits and the versions
       responses:
         '200':
           description: OK
@@ -80,7 +80,7 @@ paths:
                 type: object
                 additionalProperties: false
                 required: [checkedMs, findings, nameServers, controllers, replicaGroups, disks, limits,
-                  warnings]
+                  versions, warnings]
                 properties:
                   checkedMs: {type: integer}
                   findings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
@@ -88,6 +88,7 @@ paths:
                   controllers: {type: array, items: {$ref: '#/components/schemas/Controller'}}
                   replicaGroups: {type: array, items: {$ref: '#/components/schemas/ReplicaGroup'}}
                   disks: {type: array, items: {$ref: '#/components/schemas/Disk'}}
+                  versions: {type: array, items: {$ref: '#/components/schemas/ServerVersion'}}
                   limits: {type: array, items: {$ref: '#/components/schemas/Limit'}}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
@@ -1450,6 +1451,19 @@ components:
         where: {type: string}
         finding: {type: string}
         remedy: {type: string}
+    ServerVersion:
+      type: object
+      additionalProperties: false
+      required: [kind, name, address, release, formatLevel, formatLevelMin, formatLevelMax, problem]
+      properties:
+        kind: {type: string, enum: [namesrv, controller, broker]}
+        name: {type: [string, 'null']}
+        address: {type: string}
+        release: {type: [string, 'null'], description: Null for Apache's servers and without a response.}
+        formatLevel: {type: [integer, 'null'], description: The active level. NameServers have none.}
+        formatLevelMin: {type: [integer, 'null']}
+        formatLevelMax: {type: [integer, 'null']}
+        problem: {type: [string, 'null']}
     NameServer:
       type: object
       additionalProperties: false

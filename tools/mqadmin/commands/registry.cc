@@ -22,7 +22,7 @@ const std::vector<const CommandSpec*>& AllCommands() {
           ExportCommands(),        ExportMetricsCommands(), NamesrvCommands(),      InitSecurityCommands(),
           RotateSecretsCommands(), UserCommands(),          AclCommands(),          ExplainAccessCommands(),
           ImportAclCommands(),     ReconcileCommands(),     RedeliveryCommands(),   DrainCommands(),
-          ConsoleCommands(),       InitClusterCommands(),   MetaCommands()}) {
+          ConsoleCommands(),       InitClusterCommands(),   FormatLevelCommands(),  MetaCommands()}) {
       for (const CommandSpec& command : table) joined.push_back(&command);
     }
     // A category can span several tables, but its heading must appear only once.

@@ -23,6 +23,7 @@ std::span<const CommandSpec> ReconcileCommands();
 std::span<const CommandSpec> ExplainAccessCommands();
 std::span<const CommandSpec> ExportCommands();
 std::span<const CommandSpec> ExportMetricsCommands();
+std::span<const CommandSpec> FormatLevelCommands();
 std::span<const CommandSpec> GroupChangeCommands();
 std::span<const CommandSpec> GroupCommands();
 std::span<const CommandSpec> HealthCommands();

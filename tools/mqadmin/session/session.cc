@@ -138,13 +138,14 @@ Status Session::WritePrivateFile(const std::string& base, const std::string& pat
   return env().files().WritePrivateFile(base, path, content);
 }
 
+bool Session::interactive() const {
+  return process().input_is_terminal && (process().errors_are_terminal || process().output_is_terminal);
+}
+
 Status Session::Confirm(std::string_view what) {
-  const ProcessEnvironment& process = deps_.process;
-  const bool interactive =
-      process.input_is_terminal && (process.errors_are_terminal || process.output_is_terminal);
-  if (args().Has("yes") || dry_run() || !interactive) return {};
+  if (args().Has("yes") || dry_run() || !interactive()) return {};
   const std::string question = StrCat("This will ", what, ". Continue? [y/N] ");
-  if (process.errors_are_terminal) {
+  if (process().errors_are_terminal) {
     deps_.errors << TerminalSafe(question) << std::flush;
   } else {
     out().Prompt(question);

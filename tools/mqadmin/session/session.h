@@ -135,6 +135,7 @@ class Session final : public AdminObserver {
   // terminal. The prompt goes to standard error, or to standard output if standard error is not a terminal.
   // Returns kCancelled if the user declines. `what` completes the sentence "This will ...".
   Status Confirm(std::string_view what);
+  bool interactive() const;  // Whether Confirm can prompt.
 
   // Runs `once`. With --interval (in seconds), repeats it until it fails.
   Status Repeat(Status (*once)(Session& session));

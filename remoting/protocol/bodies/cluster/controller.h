@@ -80,10 +80,12 @@ struct ElectedMasterHeader {
   std::optional<int32_t> unclean_epoch{};
   // OrbitMQ extension, in every response to 1004: the group has had three replicas in sync simultaneously.
   std::optional<bool> had_three_in_sync{};
+  // OrbitMQ extension, in every response to 1004: the format level of the controllers.
+  std::optional<int32_t> format_level{};
   ORBITMQ_FIELDS(ElectedMasterHeader, ORBITMQ_OPTIONAL(master_broker_id), ORBITMQ_OPTIONAL(master_address),
                  ORBITMQ_OPTIONAL(master_epoch), ORBITMQ_OPTIONAL(sync_state_set_epoch),
                  ORBITMQ_OPTIONAL(hand_over), ORBITMQ_OPTIONAL(unclean_epoch),
-                 ORBITMQ_OPTIONAL(had_three_in_sync))
+                 ORBITMQ_OPTIONAL(had_three_in_sync), ORBITMQ_OPTIONAL(format_level))
 };
 
 // CONTROLLER_REGISTER_BROKER (1003).
@@ -243,11 +245,13 @@ struct BrokerStatusHeader {
   // The broker's minInSyncReplicas; absent if it is the default.
   std::optional<int32_t> min_in_sync_replicas{};
   bool has_cluster_key = false;
+  std::optional<int32_t> format_level_max{};  // From the SenderLevelsHeader.
   ORBITMQ_FIELDS(BrokerStatusHeader, ORBITMQ_OPTIONAL(resigned_epoch), ORBITMQ_OPTIONAL(ineligible_reason),
                  ORBITMQ_OPTIONAL(possibly_behind), ORBITMQ_OPTIONAL(lost_power), ORBITMQ_OPTIONAL(log_begin),
                  ORBITMQ_OPTIONAL(lacks_below), ORBITMQ_OPTIONAL(retained_from),
                  ORBITMQ_OPTIONAL(master_contact_age_millis), ORBITMQ_OPTIONAL(activity),
-                 ORBITMQ_OPTIONAL(min_in_sync_replicas), ORBITMQ_OPTIONAL(has_cluster_key))
+                 ORBITMQ_OPTIONAL(min_in_sync_replicas), ORBITMQ_OPTIONAL(has_cluster_key),
+                 ORBITMQ_OPTIONAL(format_level_max))
 };
 inline constexpr int64_t kMasterLost = INT32_MAX;
 // A value of `ineligible_reason` that the controller matches: the broker is shutting down and would not

@@ -8,10 +8,12 @@ import {live, liveInTwoParts} from '../live.js';
 import {ifPermitted} from '../permissions.js';
 import {remedy} from '../remedy.js';
 import {get} from '../router.js';
+import {column, table} from '../tables.js';
 import {badge, bar, card, empty, link, mono, muted, notice} from '../widgets.js';
 import {topology} from './topology.js';
 
 const TONES = {error: 'bad', warning: 'warning', hint: 'info'};
+const SERVER_KINDS = {namesrv: 'NameServer', controller: 'Controller', broker: 'Broker'};
 const FINDINGS_SHOWN = 5;
 const LIMITS_SHOWN = 4;
 
@@ -143,6 +145,18 @@ function limits({limits: all}) {
   );
 }
 
+function versions({versions: servers}) {
+  const ifKnown = (text) => (server) => (server.formatLevelMax === null ? muted('–') : text(server));
+  const columns = [
+    column('Server', ({kind, name}) => [SERVER_KINDS[kind], ' ', muted(name ?? '')]),
+    column('Address', ({address}) => mono(address)),
+    column('Release', ifKnown(({release}) => release ?? 'Apache RocketMQ')),
+    column('Supported levels', ifKnown((server) => `${server.formatLevelMin} to ${server.formatLevelMax}`)),
+    column('Format level', ({formatLevel}) => (formatLevel === null ? muted('–') : String(formatLevel))),
+  ];
+  return card('Versions', table('Versions', columns, servers));
+}
+
 export function overviewPage() {
   // Without the right, every broker would appear as a finding.
   const permissions = session.user && get('/permissions').catch(() => null);
@@ -160,6 +174,7 @@ export function overviewPage() {
     (overview) => [
       card('Topology', topology(overview)),
       h('div.grid.two', {}, disks(overview), limits(overview)),
+      versions(overview),
     ],
   );
   const history = ifPermitted(['viewCluster'], h('div', {}, live(historyLoader('/history'), charts)));
