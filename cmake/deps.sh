@@ -36,7 +36,7 @@ ORBITMQ_TEST_LIBRARIES=(libgtest-dev)
 # ca-certificates: Maven Central, the Go module proxy, PyPI and the npm registry use TLS.
 ORBITMQ_EXTENDED_LIBRARIES=(
   libclang-rt-dev libsqlite3-dev libasio-dev ca-certificates python3-yaml python3-jsonschema
-  python3-selenium
+  python3-selenium python3-clang
 )
 # Each of these packages has a system service of the same name, which the tests do not use.
 ORBITMQ_EXTENDED_SERVERS=(nginx haproxy)
