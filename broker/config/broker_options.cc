@@ -300,7 +300,7 @@ void AddTopics(Rows& rows) {
            "With enableRetryTopicV2, whether pop still reads %RETRY%group_topic. That name is ambiguous and "
            "may belong to another group."),
        IntOption<&B::pop_in_flight_per_group_max>(
-           "popInFlightPerGroupMax", {1, 1'000'000}, Reload::kYes,
+           "maxPopInFlightPerGroup", {1, 1'000'000}, Reload::kYes,
            "Maximum number of popped but unacknowledged messages per group. A group at the limit receives no "
            "further messages."),
        IntOption<&B::pop_from_retry_probability>(

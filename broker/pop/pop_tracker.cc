@@ -299,7 +299,7 @@ Result<size_t> PopTracker::RemainingCapacity(const PopQueue& queue, std::string_
   if (demand.held >= group_max) {
     return Status(StatusCode::kResourceExhausted,
                   StrCat("too many in-flight messages; acknowledge some first. The limit is ", group_max,
-                         " per group (popInFlightPerGroupMax)"));
+                         " per group (maxPopInFlightPerGroup)"));
   }
   SharedLimit& limit = context_.service.limits[Limit::kPopInFlight];
   if (Status admitted = limit.Check(demand); !admitted.ok()) return admitted;
