@@ -123,11 +123,11 @@ void BrokerMetrics::AddTraffic(Exposition& scrape) const {
   scrape.Family("rocketmq_broker_put_failed_total", Type::kCounter,
                 "Total number of sends that failed to be stored.");
   scrape.Sample(Labels({}), deps_.stats.totals().put_failed);
-  scrape.Family("rocketmq_broker_put_latency_us", Type::kSummary,
+  scrape.Family("rocketmq_broker_put_latency_microseconds", Type::kSummary,
                 "Time from receiving a send request to responding, in microseconds.");
   scrape.Sample(Labels({}), deps_.stats.put_us());
   scrape.Family(
-      "rocketmq_broker_recent_put_latency_ms", Type::kGauge,
+      "rocketmq_broker_recent_put_latency_milliseconds", Type::kGauge,
       "Percentiles of the send latency over the last 30 to 60 seconds, in milliseconds; 0 without sends.");
   for (const auto& [percentile, quantile] : {std::pair("50", 0.5), {"99", 0.99}, {"99.9", 0.999}})
     scrape.Sample(Labels({{"percentile", percentile}}), deps_.stats.RecentPutMillis(quantile));
@@ -224,7 +224,7 @@ void BrokerMetrics::AddCommitLog(Exposition& scrape) {
              stats.append_rejected);
   add_metric("rocketmq_store_segment_waits_total", Type::kCounter,
              "Total number of times the commit log writer waited for a new segment.", stats.segment_waits);
-  add_metric("rocketmq_store_flush_total", Type::kCounter, "Total number of commit log flushes.",
+  add_metric("rocketmq_store_flushes_total", Type::kCounter, "Total number of commit log flushes.",
              stats.flush_count);
   add_metric("rocketmq_store_segments", Type::kGauge, "Number of commit log segments.", stats.segment_count);
   add_metric("rocketmq_store_disk_used_ratio", Type::kGauge,
@@ -232,9 +232,9 @@ void BrokerMetrics::AddCommitLog(Exposition& scrape) {
   add_metric("rocketmq_store_root_disk_used_ratio", Type::kGauge,
              "Used fraction (0 to 1) of the disk that holds the consume queues, key index and metadata.",
              stats.root_disk_used_ratio);
-  add_metric("rocketmq_store_append_max_us", Type::kGauge,
+  add_metric("rocketmq_store_append_max_microseconds", Type::kGauge,
              "Duration of the slowest commit log write, in microseconds.", stats.append_us_max);
-  scrape.Family("rocketmq_store_stage_us", Type::kSummary,
+  scrape.Family("rocketmq_store_stage_microseconds", Type::kSummary,
                 "Time spent in each stage of storing messages, in microseconds: writing a batch, flushing it "
                 "(SYNC_FLUSH), waiting for a new segment (disk), and waiting for the consume queues and key "
                 "index to catch up (dispatch).");
@@ -270,10 +270,10 @@ void BrokerMetrics::AddReplication(Exposition& scrape) const {
     scrape.Sample(Labels({}), status.slave.resync_count);
     return;
   }
-  scrape.Family("rocketmq_ha_in_sync_brokers", Type::kGauge,
+  scrape.Family("rocketmq_ha_in_sync_replicas", Type::kGauge,
                 "Number of in-sync replicas, including the master.");
   scrape.Sample(Labels({}), int64_t{status.in_sync_count});
-  scrape.Family("rocketmq_ha_required_brokers", Type::kGauge,
+  scrape.Family("rocketmq_ha_required_replicas", Type::kGauge,
                 "Number of in-sync replicas, including the master, that a send needs in order to succeed.");
   scrape.Sample(Labels({}), ReplicasRequiredForSends(ToAckPolicy(*deps_.options.Get())));
   scrape.Family("rocketmq_ha_replicated_offset", Type::kGauge,
@@ -294,7 +294,7 @@ void BrokerMetrics::AddReplication(Exposition& scrape) const {
   per_replica("rocketmq_ha_replica_lag_bytes",
               "Bytes between the slave's acknowledged offset and the end of the master's log.",
               [](const HaReplica& replica) { return replica.lag_bytes; });
-  per_replica("rocketmq_ha_replica_lag_ms",
+  per_replica("rocketmq_ha_replica_lag_milliseconds",
               "Replication lag of the slave, in milliseconds; 0 if it has the master's entire log.",
               [](const HaReplica& replica) { return replica.lag_ms; });
   per_replica("rocketmq_ha_replica_in_sync",

@@ -30,7 +30,7 @@ groups:
       - alert: OrbitMQSendsFailing
         expr: >
           sum by (cluster, node_id) (rate(rocketmq_broker_send_failures_total[1m]))
-          > 0.1 * sum by (cluster, node_id) (rate(rocketmq_broker_put_latency_us_count[1m]))
+          > 0.1 * sum by (cluster, node_id) (rate(rocketmq_broker_put_latency_microseconds_count[1m]))
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -41,8 +41,8 @@ groups:
       - alert: OrbitMQTooFewInSyncReplicas
         expr: >
           max by (cluster, node_id) (
-            last_over_time(rocketmq_ha_in_sync_brokers[30s])
-            - last_over_time(rocketmq_ha_required_brokers[30s])) < 0
+            last_over_time(rocketmq_ha_in_sync_replicas[30s])
+            - last_over_time(rocketmq_ha_required_replicas[30s])) < 0
         for: 45s
         labels: {severity: critical}
         annotations:
@@ -70,7 +70,8 @@ groups:
           count by (cluster, broker_name) (
             rocketmq_controller_in_sync_replicas < rocketmq_controller_replicas
             or label_replace(
-              rocketmq_ha_slave_state{state="following"} == 0 or rocketmq_ha_replica_lag_ms / 1000 > 1 * 60,
+              rocketmq_ha_slave_state{state="following"} == 0
+                or rocketmq_ha_replica_lag_milliseconds / 1000 > 1 * 60,
               "broker_name", "$1", "node_id", "(.*)"))
         for: 5m
         labels: {severity: warning}
@@ -136,12 +137,12 @@ groups:
 
   - name: orbitmq-applications
     rules:
-      # Slaves report lag too. Only masters report rocketmq_ha_in_sync_brokers.
+      # Slaves report lag too. Only masters report rocketmq_ha_in_sync_replicas.
       - alert: OrbitMQConsumerLagGrowing
         expr: >
           rocketmq_consumer_lag_messages{is_system="false"} > rocketmq_consumer_lag_messages offset 10m
           and rocketmq_consumer_lag_latency_milliseconds / 1000 > 5 * 60
-          and on (job, instance) rocketmq_ha_in_sync_brokers
+          and on (job, instance) rocketmq_ha_in_sync_replicas
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -94,10 +94,10 @@ TEST_F(BrokerMetricsTest, Scrape_ValuesMatchTheWorkload) {
       << page;
   EXPECT_EQ(Value(page, Series("rocketmq_store_writable")), "1");
   EXPECT_EQ(Value(page, Series("rocketmq_store_failed")), "0");
-  EXPECT_EQ(Value(page, Series("rocketmq_broker_put_latency_us_count")), "5");
+  EXPECT_EQ(Value(page, Series("rocketmq_broker_put_latency_microseconds_count")), "5");
   EXPECT_EQ(Value(page, Series("rocketmq_broker_permission")), "6");
-  EXPECT_GT(std::stoi(Value(page, Series("rocketmq_store_stage_us_count", "stage=\"write\""))), 0);
-  EXPECT_EQ(Value(page, Series("rocketmq_store_stage_us_count", "stage=\"dispatch\"")), "0");
+  EXPECT_GT(std::stoi(Value(page, Series("rocketmq_store_stage_microseconds_count", "stage=\"write\""))), 0);
+  EXPECT_EQ(Value(page, Series("rocketmq_store_stage_microseconds_count", "stage=\"dispatch\"")), "0");
   EXPECT_EQ(Value(page, Series("rocketmq_storage_dispatch_behind_bytes",
                                "storage_type=\"local\",storage_medium=\"disk\"")),
             "0");
@@ -130,7 +130,7 @@ TEST_F(BrokerMetricsTest, Replication_MasterReportsEachSlave_SlaveReportsItself)
   constexpr char kSlaveIp[] = "10.0.0.2";
   BrokerOptions options = WithExporter();
   Start(options);
-  EXPECT_EQ(Value(Get(), Series("rocketmq_ha_in_sync_brokers")), "1");
+  EXPECT_EQ(Value(Get(), Series("rocketmq_ha_in_sync_replicas")), "1");
   sim::SimHost host("b0-slave", kSlaveIp, 2, {});
   sim::SimEnv env(scheduler_, network_, host, log_);
   options.broker_ip1 = kSlaveIp;
@@ -143,14 +143,14 @@ TEST_F(BrokerMetricsTest, Replication_MasterReportsEachSlave_SlaveReportsItself)
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
   Run(seconds(1));
   const std::string page = Get();
-  EXPECT_EQ(Value(page, Series("rocketmq_ha_in_sync_brokers")), "2");
+  EXPECT_EQ(Value(page, Series("rocketmq_ha_in_sync_replicas")), "2");
   const std::string end = Value(page, Series("rocketmq_store_watermark_offset", "watermark=\"appended\""));
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replicated_offset")), end);
-  EXPECT_EQ(Value(page, Series("rocketmq_ha_required_brokers")), "1");
+  EXPECT_EQ(Value(page, Series("rocketmq_ha_required_replicas")), "1");
   const std::string replica = "replica=\"10.0.0.2\"";
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_acked_offset", replica)), end);
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_lag_bytes", replica)), "0");
-  EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_lag_ms", replica)), "0");
+  EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_lag_milliseconds", replica)), "0");
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_in_sync", replica)), "1");
   const std::string slave_page = Get("/metrics", 5557, kSlaveIp);
   EXPECT_EQ(
@@ -297,7 +297,7 @@ TEST_F(BrokerMetricsTest, SendFailures_CountUnconfirmedSends_ButNotAClientsMista
   EXPECT_EQ(Value(Get(), Series("rocketmq_broker_send_failures_total")), "0");
   ASSERT_EQ(Send().code, ResponseCode::kSlaveNotAvailable);
   EXPECT_EQ(Value(Get(), Series("rocketmq_broker_send_failures_total")), "1");
-  EXPECT_EQ(Value(Get(), Series("rocketmq_ha_required_brokers")), "2");
+  EXPECT_EQ(Value(Get(), Series("rocketmq_ha_required_replicas")), "2");
 }
 
 TEST_F(BrokerMetricsTest, RecentLatency_ForgetsOldSends) {
@@ -305,7 +305,7 @@ TEST_F(BrokerMetricsTest, RecentLatency_ForgetsOldSends) {
   options.flush_disk_type = store::FlushMode::kSync;
   Start(options);
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
-  const std::string series = Series("rocketmq_broker_recent_put_latency_ms", "percentile=\"99\"");
+  const std::string series = Series("rocketmq_broker_recent_put_latency_milliseconds", "percentile=\"99\"");
   EXPECT_GT(std::stod(Value(Get(), series)), 0);
   Run(seconds(65));
   EXPECT_EQ(std::stod(Value(Get(), series)), 0);

@@ -88,8 +88,8 @@ TEST_F(ReadinessTest, SlaveThatTheMinimumKeepsInTheSet_IsUnready_AndSendsCountAs
   ASSERT_EQ(GroupState().in_sync_replicas.size(), 2u);
   sim::BrokerNode& slave = At(Slave().broker_address);
   ExpectUnreadyFor(3, {&slave});
-  EXPECT_EQ(Metric(Master(), "ha_in_sync_brokers"), 1);
-  EXPECT_EQ(Metric(Master(), "ha_required_brokers"), 2);
+  EXPECT_EQ(Metric(Master(), "ha_in_sync_replicas"), 1);
+  EXPECT_EQ(Metric(Master(), "ha_required_replicas"), 2);
   ASSERT_EQ(Send(slave, 2), 0);
   EXPECT_EQ(Metric(Master(), "broker_send_failures_total"), 2);
   EXPECT_EQ(Metric(slave, "broker_send_failures_total"), 0) << "a forwarded send counts once";
