@@ -281,7 +281,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
         (
             "POST",
             "/transactions/end",
-            {"broker": plain.broker, "id": transaction["messageId"], "outcome": "commit"},
+            {"broker": plain.broker, "id": transaction["msgId"], "outcome": "commit"},
         ),
         ("PUT", f"/brokers/{plain.broker}/settings/fileReservedTime", {"value": "5"}),
         ("POST", "/replica-groups/a/drain", {"wait": True}),
@@ -294,7 +294,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
     assert first_item(api, "/groups/shipping/dead-letters")["resentTimestamp"] is None
     assert api.get(f"/brokers/{plain.broker}/settings", q="fileReservedTime", changed="true")["items"] == []
     assert (
-        transaction["messageId"] in str(api.get("/transactions"))
+        transaction["msgId"] in str(api.get("/transactions"))
         and timer in api.get("/topics/reminders/timers")["items"]
     )
 
@@ -302,7 +302,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
 def timer_leads_only_to_its_own_message(plain, _):
     timer = first_item(plain.api, "/topics/reminders/timers")
     path = f"/topics/reminders/pending/a/{timer['commitLogOffset']}"
-    assert plain.api.get(path, id=timer["messageId"])["properties"]["KEYS"] == timer["keys"]
+    assert plain.api.get(path, id=timer["msgId"])["properties"]["KEYS"] == timer["keys"]
     plain.api.get(path, 404, id="another")
 
 

@@ -328,7 +328,7 @@ def transactions_are_committed_and_rolled_back(site):
         def oldest():
             transaction = site.first("transactions", "transactions")
             assert transaction["ageMs"] >= 2000, transaction
-            return transaction["messageId"]
+            return transaction["msgId"]
 
         message_id = eventually(oldest)
         browser.click(message_id)

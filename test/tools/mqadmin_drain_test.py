@@ -83,7 +83,7 @@ def timers_are_listed_by_due_time(fixture):
         ("first", ("--deliver-after", "2h")), ("near", ("--deliver-after", "5m")))}
     fixture.until(lambda: len(fixture.pending()) == 4)
     fixture.before = fixture.pending()
-    assert [(row["keys"], row["tags"], row["recallHandle"]) for row in fixture.before] == [
+    assert [(row["keys"], row["tag"], row["recallHandle"]) for row in fixture.before] == [
         (key, "tag", fixture.handles[key]) for key in ("near", "first", "second", "far")], fixture.before
     page = fixture.json("timers", "-t", "orders", "--list", "--from", TOMORROW, "--max", 1)
     assert [row["keys"] for row in page["items"]] == ["second"] and page["incomplete"], page
@@ -129,7 +129,7 @@ def interrupted_move_is_resumed_without_duplicates(fixture):
     after = fixture.pending()
     assert [row["brokerName"] for row in after] == ["broker-a", "broker-b", "broker-b", "broker-a"], after
     for old, new in zip(fixture.before, after):
-        assert all(old[name] == new[name] for name in ("dueMs", "messageId", "tags", "keys")), (old, new)
+        assert all(old[name] == new[name] for name in ("dueMs", "msgId", "tag", "keys")), (old, new)
 
 
 @case

@@ -165,7 +165,7 @@ def why_counts_simple_consumer_acks(fixture):
         args = [str(fixture.binaries.parent / "test-bin/group_member"), fixture.namesrv, topic, group]
         with subprocess.Popen(args, stdin=subprocess.PIPE) as member:
             fixture.until(lambda: fixture.call("why", group).returncode == 0)
-            fixture.until(lambda: fixture.json("why", group)["okTps"] > 0)
+            fixture.until(lambda: fixture.json("why", group)["okPerSecond"] > 0)
             member.communicate(b"\n", timeout=TIMEOUT)
 
 

@@ -405,7 +405,8 @@ def why_diagnoses_group(fixture):
         report = fixture.json("why", "lagger")
         owned = [queue for queue in report["queues"] if queue["topic"] == topic]
         assert report["state"] == "healthy" and report["diagnosis"] == "healthy: no lag", report
-        assert len(owned) == 2 and all("@" in queue["owner"] and queue["lastPull"] for queue in owned), report
+        assert len(owned) == 2, report
+        assert all("@" in queue["owner"] and queue["lastPullMs"] for queue in owned), report
         out = fixture.run("consume", "-t", topic, "-g", "lagger", "-e", code=1).stderr
         assert "group lagger has 1 member online" in out, out
     finally:

@@ -318,8 +318,8 @@ Json::Members ToJson(const GroupQueue& progress) {
           {"lag", progress.lag},
           {"inFlight", progress.in_flight},
           {"oldestAgeMs", progress.lag > 0 ? progress.waited_ms : Json()},
-          {"lastCommit", Json::Time(progress.last_commit_ms)},
-          {"lastPull", Json::Time(progress.last_pull_ms)},
+          {"lastCommitMs", Json::Time(progress.last_commit_ms)},
+          {"lastPullMs", Json::Time(progress.last_pull_ms)},
           {"popped", progress.popped},
           {"owner", Json::TextOrNull(progress.owner)}};
 }

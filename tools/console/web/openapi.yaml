@@ -628,8 +628,8 @@ paths:
                 type: object
                 additionalProperties: false
                 required: [group, state, diagnosis, remedy, throttledBy, filters, members, lag, ready,
-                  inFlight, retries, scheduledRetries, deadLetters, deletedUnread, okTps, failedTps,
-                  lastPull, lastCommit, slowestQueue, queues, connections, warnings]
+                  inFlight, retries, scheduledRetries, deadLetters, deletedUnread, okPerSecond,
+                  failedPerSecond, lastPullMs, lastCommitMs, slowestQueue, queues, connections, warnings]
                 properties:
                   group: {type: string}
                   state: {type: string}
@@ -645,10 +645,10 @@ paths:
                   scheduledRetries: {type: integer, description: Retries that are not due yet.}
                   deadLetters: {type: integer}
                   deletedUnread: {type: integer}
-                  okTps: {type: number}
-                  failedTps: {type: number}
-                  lastPull: {type: [integer, 'null']}
-                  lastCommit: {type: [integer, 'null']}
+                  okPerSecond: {type: number}
+                  failedPerSecond: {type: number}
+                  lastPullMs: {type: [integer, 'null']}
+                  lastCommitMs: {type: [integer, 'null']}
                   slowestQueue: {type: [string, 'null']}
                   uncommitted: {type: integer, description: Open transactions in the topics of the group.}
                   timersPending: {type: integer}
@@ -1706,7 +1706,7 @@ components:
     GroupQueue:
       type: object
       additionalProperties: false
-      required: [topic, brokerName, queueId, maxOffset, lag, inFlight, oldestAgeMs, lastCommit, lastPull,
+      required: [topic, brokerName, queueId, maxOffset, lag, inFlight, oldestAgeMs, lastCommitMs, lastPullMs,
         popped, owner]
       properties:
         topic: {type: string}
@@ -1716,8 +1716,8 @@ components:
         lag: {type: integer}
         inFlight: {type: integer}
         oldestAgeMs: {type: [integer, 'null']}
-        lastCommit: {type: [integer, 'null']}
-        lastPull: {type: [integer, 'null']}
+        lastCommitMs: {type: [integer, 'null']}
+        lastPullMs: {type: [integer, 'null']}
         popped: {type: boolean}
         owner: {type: [string, 'null']}
     Member:
@@ -1850,21 +1850,21 @@ components:
     Timer:
       type: object
       additionalProperties: false
-      required: [messageId, dueMs, brokerName, tags, keys, recallHandle, commitLogOffset]
+      required: [msgId, dueMs, brokerName, tag, keys, recallHandle, commitLogOffset]
       properties:
-        messageId: {type: string}
+        msgId: {type: string}
         dueMs: {type: integer}
         brokerName: {type: string}
-        tags: {type: string}
+        tag: {type: string}
         keys: {type: string}
         recallHandle: {type: string}
         commitLogOffset: {type: integer}
     Transaction:
       type: object
       additionalProperties: false
-      required: [messageId, broker, topic, producerGroup, keys, ageMs, checks, lastResponse, commitLogOffset]
+      required: [msgId, broker, topic, producerGroup, keys, ageMs, checks, lastResponse, commitLogOffset]
       properties:
-        messageId: {type: string}
+        msgId: {type: string}
         broker: {type: string}
         topic: {type: string}
         producerGroup: {type: string}

@@ -11,10 +11,10 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr TableFormat kConsumeStats = {
-    "queues", "%-64s  %-64s  %-32s  %-4s  %-20s  %-20s  %-20s  %s%n",
-    "%-64s  %-64s  %-32s  %-4s  %-20s  %-20s  %-20s  %s%n",
-    "#Topic|#Group|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer Offset|#Diff=lag|#LastTime"};
+constexpr TableFormat kConsumeStats = {"queues", "%-64s  %-64s  %-32s  %-4s  %-20s  %-20s  %-20s  %s%n",
+                                       "%-64s  %-64s  %-32s  %-4s  %-20s  %-20s  %-20s  %s%n",
+                                       "#Topic|#Group|#Broker Name|#QID=queueId|#Broker "
+                                       "Offset=maxOffset|#Consumer Offset|#Diff=lag|#LastTime=lastTimeMs"};
 
 // Keeps the first failure for the caller, and prints the others as warnings.
 void RecordFailure(Session& session, const Status& failure, Status& first) {

@@ -21,11 +21,12 @@ constexpr TableFormat kQueues = {
     "queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s%s%n",
     "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %s%n",
     "#Topic|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer Offset|#Diff=lag|#Inflight=inFlight|"
-    "#LastTime"};
-constexpr TableFormat kOwnedQueues = {"queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s%s%n",
-                                      "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s %s%n",
-                                      "#Topic|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer "
-                                      "Offset|#Client IP|#Diff=lag|#Inflight=inFlight|#LastTime"};
+    "#LastTime=lastTimeMs"};
+constexpr TableFormat kOwnedQueues = {
+    "queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s%s%n",
+    "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s %s%n",
+    "#Topic|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer "
+    "Offset|#Client IP=clientIp|#Diff=lag|#Inflight=inFlight|#LastTime=lastTimeMs"};
 constexpr TableFormat kGroups = {
     "groups", "%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s%n", "%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s%n",
     "#Group=name|#Count=members|#Version|#Type|#Model|#TPS=outPerSecond|#Diff Total=lag"};

@@ -49,7 +49,7 @@ Status CheckGroups(Session& session) {
   }
   Output& out = session.out();
   const int64_t now_ms = session.env().clock().WallMillis();
-  out.JsonField("time", now_ms);
+  out.JsonField("timeMs", now_ms);
   out.JsonField("groupCount", groups->size());
   out.JsonField("lag", total_lag);
   out.JsonField("unhealthy", unhealthy);

@@ -16,10 +16,10 @@ constexpr char kSentFormat[] = "%-32s  %-4s  %-20s    %s%n";
 constexpr TableFormat kSent = {"sent", kSentFormat, kSentFormat,
                                "#Broker Name|#QID=queueId|#Send Result|#MsgId"};
 constexpr TableFormat kTimed = {"sent", kSentFormat, kSentFormat,
-                                "#Broker Name|#QID=queueId|#Send Result|#RT"};
+                                "#Broker Name|#QID=queueId|#Send Result|#RT=rtMs"};
 constexpr TableFormat kRoundTrips = {"brokers", "%-24s  %-24s  %-4s  %-8s  %-8s%n",
                                      "%-24s  %-24s  %-8s  %-16s  %-16s%n",
-                                     "#Cluster Name|#Broker Name|#RT|#successCount|#failCount"};
+                                     "#Cluster Name=cluster|#Broker Name|#RT=rtMs|#successCount|#failCount"};
 
 // Accumulates send latencies. The first send is excluded from the mean, because it opens the connection.
 struct Timing {
@@ -139,7 +139,7 @@ Status RunCheckMsgSendRt(Session& session) {
     session.out().Row(kTimed, {queue.queue.broker_name, queue.queue.queue_id, sent.ok(), ms});
   }
   const Cell mean = Cell::Fixed(timing.MeanMs(), 2);
-  session.out().Field("averageRt", mean, StrCat("Avg RT: ", mean.text));
+  session.out().Field("averageRtMs", mean, StrCat("Avg RT: ", mean.text));
   if (timing.failed == 0) return {};
   return {StatusCode::kInternal, StrCat(timing.failed, " of ", amount, " sends failed")};
 }

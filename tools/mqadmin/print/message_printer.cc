@@ -46,8 +46,8 @@ Status ShowTracks(Session& session, const ShownMessage& message) {
   for (const MessageTrack& track : tracks.ok() ? *tracks : std::vector<MessageTrack>()) {
     session.out().Line(StrCat("MessageTrack [consumerGroup=", track.group, ", trackType=", track.type,
                               ", exceptionDesc=", track.failure, "]"));
-    list.push_back(Json::Object(
-        {{"consumerGroup", track.group}, {"trackType", track.type}, {"exceptionDesc", track.failure}}));
+    list.push_back(
+        Json::Object({{"group", track.group}, {"trackType", track.type}, {"exceptionDesc", track.failure}}));
   }
   session.out().Append("found",
                        Json::Object({{"message", MessageJson(message)}, {"tracks", Json::Array(list)}}));

@@ -112,7 +112,7 @@ void PrintElection(Session& session, const proto::ElectMasterRequestHeader& requ
   const int32_t epoch = master.master_epoch.value_or(0);
   const int32_t set_epoch = master.sync_state_set_epoch.value_or(0);
   Output& out = session.out();
-  out.Field("clusterName", cluster, StrCat("\n#ClusterName\t", cluster));
+  out.Field("cluster", cluster, StrCat("\n#ClusterName\t", cluster));
   out.Field("brokerName", request.broker_name, StrCat("#BrokerName\t", request.broker_name));
   out.JsonField("masterBrokerId", master.master_broker_id.value_or(request.broker_id));
   out.Field("masterAddress", master.master_address, StrCat("#BrokerMasterAddr\t", master.master_address));

@@ -12,7 +12,8 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr char kTopFormat[] = "%-40s %-40s %12s %12s %14s%n";
-constexpr TableFormat kBusiest = {"busiest", kTopFormat, kTopFormat, "#Topic|#Group|#InTPS|#OutTPS|#Lag"};
+constexpr TableFormat kBusiest = {"busiest", kTopFormat, kTopFormat,
+                                  "#Topic|#Group|#InTPS=inPerSecond|#OutTPS=outPerSecond|#Lag"};
 
 struct BusyRow {
   std::string topic;

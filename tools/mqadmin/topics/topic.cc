@@ -17,10 +17,11 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr TableFormat kTopicsByCluster = {"topics", "%-20s  %-48s  %-48s%n", "%-20s  %-64s  %-64s%n",
-                                          "#Cluster Name|#Topic|#Consumer Group"};
+                                          "#Cluster Name=cluster|#Topic|#Consumer Group=group"};
 constexpr char kRouteFormat[] = "%-45s %-32s %-50s %-10s %-11s %-5s%n";
-constexpr TableFormat kRoute = {"brokers", kRouteFormat, kRouteFormat,
-                                "#ClusterName|#BrokerName|#BrokerAddrs|#ReadQueue|#WriteQueue|#Perm"};
+constexpr TableFormat kRoute = {
+    "brokers", kRouteFormat, kRouteFormat,
+    "#ClusterName=cluster|#BrokerName|#BrokerAddrs|#ReadQueue=readQueues|#WriteQueue=writeQueues|#Perm"};
 constexpr TableFormat kTopicQueues = {"queues", "%-32s  %-4s  %-20s  %-20s    %s%n",
                                       "%-32s  %-4s  %-20s  %-20s    %s%n",
                                       "#Broker Name|#QID|#Min Offset|#Max Offset|#Last Updated"};

@@ -64,9 +64,9 @@ Result<PendingTimerList> ListPendingTimers(Cluster& cluster, const PendingTimerQ
 }
 
 Json::Members ToJson(const PendingTimerList::Entry& entry) {
-  return {{"dueMs", entry.timer.due_ms},     {"brokerName", entry.broker_name},
-          {"messageId", entry.timer.msg_id}, {"tags", entry.timer.tags},
-          {"keys", entry.timer.keys},        {"recallHandle", entry.timer.recall_handle}};
+  return {{"dueMs", entry.timer.due_ms}, {"brokerName", entry.broker_name},
+          {"msgId", entry.timer.msg_id}, {"tag", entry.timer.tags},
+          {"keys", entry.timer.keys},    {"recallHandle", entry.timer.recall_handle}};
 }
 
 }  // namespace orbitmq::tools

@@ -10,10 +10,10 @@ import {get, query} from '../router.js';
 import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
 import {card, clipped, empty, link, muted, since, topicLink} from '../widgets.js';
 
-const messageLink = ({topic, broker, commitLogOffset, messageId}) =>
+const messageLink = ({topic, broker, commitLogOffset, msgId}) =>
   link(
-    url`/topics/${topic}/pending/${broker}/${commitLogOffset}?id=${messageId}`,
-    h('code.clipped', {}, messageId || 'No id'),
+    url`/topics/${topic}/pending/${broker}/${commitLogOffset}?id=${msgId}`,
+    h('code.clipped', {}, msgId || 'No id'),
   );
 
 export function timerTopicsPage() {
@@ -35,8 +35,8 @@ export function timerTopicsPage() {
 
 export function timersPage({topic}) {
   const path = url`/topics/${topic}/timers`;
-  const recall = ({messageId, recallHandle}) =>
-    rowButton('Recall', messageId, {
+  const recall = ({msgId, recallHandle}) =>
+    rowButton('Recall', msgId, {
       title: 'Recall this message',
       needs: ['recall', {topic}],
       action: 'Recall',
@@ -52,7 +52,7 @@ export function timersPage({topic}) {
       [
         column('Due', ({dueMs}) => h('span.nowrap', {}, format.time(dueMs), ' ', muted(since(dueMs)))),
         column('Message id', (timer) => messageLink({...timer, topic, broker: timer.brokerName})),
-        column('Tag', ({tags}) => clipped(tags)),
+        column('Tag', ({tag}) => clipped(tag)),
         column('Keys', ({keys}) => clipped(keys)),
         column('Replica group', ({brokerName}) => brokerName),
         actionColumn(recall),
@@ -78,21 +78,21 @@ export function timersPage({topic}) {
 }
 
 export function transactionsPage() {
-  const end = ({messageId, broker, topic}, outcome, text, done) =>
-    rowButton(text, messageId, {
+  const end = ({msgId, broker, topic}, outcome, text, done) =>
+    rowButton(text, msgId, {
       title: `${text} this transaction`,
       needs: ['endTransaction', {topic}],
       action: text,
       done,
       danger: outcome === 'rollback',
-      request: () => ['POST', '/transactions/end', {broker, id: messageId, outcome}],
+      request: () => ['POST', '/transactions/end', {broker, id: msgId, outcome}],
     });
   return page(
     {title: 'Transactions', description: 'Messages whose producer has neither committed nor rolled back.'},
     pagedList({
       label: 'Open transactions',
       path: '/transactions',
-      key: ({broker, messageId}) => `${broker}/${messageId}`,
+      key: ({broker, msgId}) => `${broker}/${msgId}`,
       defaults: {sort: 'ageMs', order: 'desc'},
       whenEmpty: empty('No open transactions'),
       columns: [
