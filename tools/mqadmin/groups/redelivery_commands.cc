@@ -153,7 +153,8 @@ Status ConfirmAndResend(Session& session, const ResendPlan& plan) {
   out.JsonLine(Json::Object(ToJson(totals)));
   if (totals.interrupted) return InterruptedError();
   if (totals.failed == 0 || !session.server_failure().ok()) return {};
-  return {StatusCode::kUnknown, "some dead letters were not resent; fix the cause and run the command again"};
+  return {StatusCode::kFailedPrecondition,
+          "some dead letters were not resent; fix the cause and run the command again"};
 }
 
 Status RunResendDeadLetters(Session& session) {

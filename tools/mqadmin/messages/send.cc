@@ -16,7 +16,7 @@ constexpr char kSentFormat[] = "%-32s  %-4s  %-20s    %s%n";
 constexpr TableFormat kSent = {"sent", kSentFormat, kSentFormat,
                                "#Broker Name|#QID=queueId|#Send Result|#MsgId"};
 constexpr TableFormat kTimed = {"sent", kSentFormat, kSentFormat,
-                                "#Broker Name|#QID=queueId|#Send Result|#RT=rtMs"};
+                                "#Broker Name|#QID=queueId|#Send Result=succeeded|#RT=rtMs"};
 constexpr TableFormat kRoundTrips = {"brokers", "%-24s  %-24s  %-4s  %-8s  %-8s%n",
                                      "%-24s  %-24s  %-8s  %-16s  %-16s%n",
                                      "#Cluster Name=cluster|#Broker Name|#RT=rtMs|#successCount|#failCount"};
