@@ -15,7 +15,7 @@
 namespace orbitmq {
 
 // Decodes the file that is named `path` in errors. kNotSupported: `release` lacks the level. kCorrupt: the
-// file is damaged. Both errors include the remedy.
+// text is invalid. Both errors include the remedy.
 Result<int32_t> DecodeFormatLevel(std::string_view text, const Release& release, std::string_view path);
 // Reads and decodes the file, and changes nothing. A missing file means kBaseFormatLevel. Blocks.
 Result<int32_t> ReadFormatLevel(FileSystem& files, const std::string& path, const Release& release);

@@ -58,7 +58,7 @@ Result<std::unique_ptr<StoreRestore>> StoreRestore::Plan(Env& env, RestoreOption
   auto manifest = (*backups)->Load(options.id);
   if (!manifest.ok()) return manifest.status();
   if (Status s = CheckLevelOfBackup(**backups, *manifest); !s.ok()) return s;
-  // A damaged store can be replaced, but this release does not know which files belong to a newer one.
+  // A corrupt store can be replaced, but this release does not know which files belong to a newer one.
   if (Status s = store::CheckFormatLevel(env.files(), options.root); s.code() == StatusCode::kNotSupported)
     return s.Annotate("restore into an empty directory instead");
   if (manifest->separate_log && options.commit_log_dir.empty()) {
