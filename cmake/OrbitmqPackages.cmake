@@ -3,7 +3,7 @@
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME orbitmq)
 set(CPACK_PACKAGE_VENDOR "OrbitMQ")
-set(CPACK_PACKAGE_CONTACT "OrbitMQ developers <orbitmq@example.org>")
+set(CPACK_PACKAGE_CONTACT "OrbitMQ developers" CACHE STRING "The packages' maintainer, as NAME <ADDRESS>")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_COMPONENTS_ALL server tools client dev rocketmq)
