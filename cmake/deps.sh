@@ -7,8 +7,9 @@
 . "$(dirname "${BASH_SOURCE[0]}")/progress.sh"
 
 # Package sets: "build" for the servers, tools and SDK; "test" adds the core test suite; "all" adds the
-# other suites; "docs" adds the documentation site to "build"; "release" adds the tarball's tools to "build";
-# "arm64" adds the cross compiler and the emulator to "release"; "platforms" adds other compilers to "all".
+# other suites; "docs" adds the documentation site to "build"; "tarball" adds the tarball's tools to "build";
+# "arm64" adds the cross compiler and the emulator to "tarball"; "release" adds the other artifacts' tools to
+# "arm64"; "platforms" adds other compilers to "all".
 # Tools are listed as "command package". A tool is present if the command is in PATH, however it was
 # installed.
 ORBITMQ_BUILD_TOOLS=(
@@ -25,8 +26,9 @@ ORBITMQ_EXTENDED_TOOLS=(
   "pip3 python3-pip" "buildah buildah" "chromium chromium" "chromedriver chromium-driver"
   "node nodejs" "npm npm"
 )
-ORBITMQ_RELEASE_TOOLS=("patchelf patchelf")
+ORBITMQ_TARBALL_TOOLS=("patchelf patchelf")
 ORBITMQ_ARM64_TOOLS=("aarch64-linux-gnu-g++ g++-aarch64-linux-gnu" "qemu-aarch64 qemu-user")
+ORBITMQ_RELEASE_TOOLS=("openssl openssl" "buildah buildah" "dpkg-shlibdeps dpkg-dev" "file file")
 # Libraries are checked by package name.
 ORBITMQ_BUILD_LIBRARIES=(
   libevent-dev rapidjson-dev libssl-dev zlib1g-dev liblz4-dev libzstd-dev libdeflate-dev libgflags-dev
@@ -53,17 +55,19 @@ orbitmq_package_set() {
   local tools=("${ORBITMQ_BUILD_TOOLS[@]}") libraries=("${ORBITMQ_BUILD_LIBRARIES[@]}")
   if [ "$1" = docs ]; then
     libraries+=("${ORBITMQ_DOCS_PACKAGES[@]}")
-  elif [ "$1" = release ]; then
-    tools+=("${ORBITMQ_RELEASE_TOOLS[@]}")
+  elif [ "$1" = tarball ]; then
+    tools+=("${ORBITMQ_TARBALL_TOOLS[@]}")
   elif [ "$1" = arm64 ]; then
-    tools+=("${ORBITMQ_RELEASE_TOOLS[@]}" "${ORBITMQ_ARM64_TOOLS[@]}")
+    tools+=("${ORBITMQ_TARBALL_TOOLS[@]}" "${ORBITMQ_ARM64_TOOLS[@]}")
+  elif [ "$1" = release ]; then
+    tools+=("${ORBITMQ_TARBALL_TOOLS[@]}" "${ORBITMQ_ARM64_TOOLS[@]}" "${ORBITMQ_RELEASE_TOOLS[@]}")
   elif [ "$1" != build ]; then
     tools+=("${ORBITMQ_TEST_TOOLS[@]}")
     libraries+=("${ORBITMQ_TEST_LIBRARIES[@]}")
   fi
   [ "$1" != platforms ] || libraries+=("${ORBITMQ_PLATFORM_PACKAGES[@]}")
   if [ "$1" = all ] || [ "$1" = platforms ]; then
-    tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_RELEASE_TOOLS[@]}")
+    tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_TARBALL_TOOLS[@]}")
     libraries+=("${ORBITMQ_EXTENDED_LIBRARIES[@]}" "${ORBITMQ_EXTENDED_SERVERS[@]}")
   fi
   printf '%s\n' "${tools[@]}" "${libraries[@]}"

@@ -61,7 +61,7 @@ SUITES = {
                 "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "election", "services", "pop", "long-fuzz", "clang-tests", "bare-core",
-                "systemd", "kubernetes"),
+                "reproducible", "systemd", "kubernetes"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
 KIND_OF_CASES = {"lint": "lint checks",
@@ -126,6 +126,7 @@ def stages():
                         tree=None))
     in_bare_debian = Command(["test/install/bare_debian.sh", "--core-suite", "build"], 90 * MINUTE)
     result.append(Stage("bare-core", [in_bare_debian], tree=None))
+    result.append(Stage("reproducible", [Command(["test/install/reproducible.sh"], 150 * MINUTE)], tree=None))
     under_systemd = [sys.executable, "test/e2e/systemd_cluster.py", "build/release/bin",
                      "build/release/test-bin/e2e_client", "build/systemd"]
     result.append(Stage("systemd", [Command(under_systemd, 30 * MINUTE)]))

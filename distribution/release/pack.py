@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Packs a finished build into the release tarball and the build context of the container image.
+"""Packs a finished build into the release tarball, the SBOM and the build context of the container image.
 
-Compiles nothing. Prints the tarball's path. Decision 0132 explains the layout.
+Compiles nothing. Prints the tarball's path. Decision 0132 explains the layout. With SOURCE_DATE_EPOCH set,
+the same build always gives the same tarball and SBOM.
 """
 
 import argparse
-import hashlib
+import gzip
 import os
 import pathlib
 import re
@@ -15,6 +16,9 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import time
+
+import sbom
 
 # By ELF machine number: Debian's name for the architecture, its library directory, and the dynamic loader.
 ARCHITECTURES = {62: ("amd64", "x86_64-linux-gnu", "lib64/ld-linux-x86-64.so.2"),
@@ -23,8 +27,8 @@ PROGRAMS = ("mqadmin", "mqbroker", "mqcontroller", "mqnamesrv", "mqperf", "mqsto
 # A process must have one C++ runtime, so these keep their names, and only the programs use the bundled copy.
 CXX_RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
 DOCUMENTS = "share/doc/OrbitMQ"
-# Libraries that are compiled into the programs, and whose licences must ship with them too.
-HEADER_ONLY_PACKAGES = {"libprotozero-dev", "rapidjson-dev"}
+# Header-only, static and embedded libraries, which the programs' ELF dependencies do not reveal.
+COMPILED_IN = {"libjs-chart.js", "libprotozero-dev", "rapidjson-dev"}
 IMAGE_FILES = {
     "etc/passwd": "root:x:0:0::/:/sbin/nologin\norbitmq:x:10001:10001::/var/lib/orbitmq:/sbin/nologin\n",
     "etc/group": "root:x:0:\norbitmq:x:10001:\n",
@@ -54,10 +58,14 @@ def copy(source, target):
     shutil.copy(source, target)
 
 
+def cache_value(build, name):
+    return re.search(rf"^{name}:\w+=(.*)$", (build / "CMakeCache.txt").read_text(), re.M).group(1)
+
+
 class Sysroot:
     """The Debian system, or unpacked packages, that the build was linked against."""
 
-    def __init__(self, root, triplet):
+    def __init__(self, root, architecture, triplet):
         self.root, self.directory = root, root / "usr/lib" / triplet
         self.owners = {}
         pattern = re.compile(rf"^(?:/usr)?/lib/{triplet}/([^/\n]+)$", re.M)
@@ -66,7 +74,8 @@ class Sysroot:
                 self.owners[name] = listing.stem.split(":")[0]
         status = (root / "var/lib/dpkg/status").read_text(errors="replace")
         records = [dict(re.findall(r"^(\w+): (.*)$", text, re.M)) for text in status.split("\n\n")]
-        self.packages = {record.get("Package"): record for record in records}
+        self.packages = {record["Package"]: record for record in records
+                         if record.get("Architecture") in (architecture, "all")}
 
     def owner(self, soname):
         if soname not in self.owners:
@@ -86,7 +95,7 @@ class Sysroot:
 
     def write_licences(self, sonames, target):
         lines = []
-        for package in sorted({self.owner(soname) for soname in sonames} | HEADER_ONLY_PACKAGES):
+        for package in sorted({self.owner(soname) for soname in sonames} | COMPILED_IN):
             copy(self.root / "usr/share/doc" / package / "copyright", target / package / "copyright")
             record = self.packages[package]
             lines.append(f"{package}\t{record['Version']}\t{record.get('Source', package)}\n")
@@ -108,7 +117,10 @@ def install(build, prefix):
 
 
 def bundle(prefix, sysroot):
-    """Copies all libraries except glibc into the installation, and makes its ELF files load those copies."""
+    """Copies all libraries except glibc into the installation, and makes its ELF files load those copies.
+
+    Returns their original names.
+    """
     run_paths = {prefix / "bin" / name: "$ORIGIN/../lib/orbitmq:$ORIGIN/../lib/orbitmq/runtime"
                  for name in PROGRAMS}
     run_paths.update({path: "$ORIGIN:$ORIGIN/orbitmq" for path in prefix.glob("lib/*.so*")
@@ -129,9 +141,10 @@ def bundle(prefix, sysroot):
             run("patchelf", *renames, path)
         run("patchelf", "--set-rpath", run_path, path)
     sysroot.write_licences(sonames, prefix / DOCUMENTS / "third-party")
+    return sonames
 
 
-def write_image_context(prefix, sysroot, loader, context):
+def write_image_context(prefix, sysroot, bundled, loader, context):
     """Writes the programs, their libraries and glibc, as distribution/container/Dockerfile expects them."""
     shutil.rmtree(context, ignore_errors=True)
     root = context / "rootfs"
@@ -139,8 +152,6 @@ def write_image_context(prefix, sysroot, loader, context):
         copy(prefix / "bin" / name, root / "usr/bin" / name)
     shutil.copytree(prefix / "lib/orbitmq", root / "usr/lib/orbitmq")
     copy(prefix / DOCUMENTS / "LICENSE", root / "usr" / DOCUMENTS / "LICENSE")
-    originals = {bundled_name(name): name for name in sysroot.owners}
-    bundled = [originals[path.name] for path in prefix.glob("lib/orbitmq/**/*.so*")]
     glibc = {name for path in [*root.glob("usr/bin/*"), *root.glob("usr/lib/**/*.so*")]
              for name in needed(path) if sysroot.owners.get(name) == "libc6"}
     for name in glibc - {os.path.basename(loader)}:
@@ -154,15 +165,29 @@ def write_image_context(prefix, sysroot, loader, context):
         (root / name).write_text(text)
 
 
-def write_tarball(prefix, tarball):
-    def owned_by_root(entry):
+def write_tarball(prefix, tarball, timestamp):
+    def normalized(entry):
         entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "root", "root"
+        entry.mode = 0o755 if entry.mode & 0o100 else 0o644
+        entry.mtime = timestamp
         return entry
 
-    with tarfile.open(tarball, "w:gz", compresslevel=6) as archive:
-        archive.add(prefix, tarball.name.removesuffix(".tar.gz"), filter=owned_by_root)
-    digest = hashlib.sha256(tarball.read_bytes()).hexdigest()
-    tarball.with_name(tarball.name + ".sha256").write_text(f"{digest}  {tarball.name}\n")
+    # tarfile sorts each directory, but its own gzip header would contain the current time.
+    with gzip.GzipFile(tarball, "wb", compresslevel=6, mtime=0) as compressed:
+        with tarfile.open(fileobj=compressed, mode="w") as archive:
+            archive.add(prefix, tarball.name.removesuffix(".tar.gz"), filter=normalized)
+
+
+def sbom_components(build, sysroot, bundled):
+    everywhere = ("tarball", "image", "deb")
+    artifacts = {sysroot.owner(soname): ("tarball", "image") for soname in bundled}
+    artifacts |= {"libc6": ("image",)} | dict.fromkeys(COMPILED_IN, everywhere)
+    script = pathlib.Path(cache_value(build, "ORBITMQ_CHART_JS"))
+    scripts = sbom.script_libraries(script, everywhere)
+    if not scripts:
+        sys.exit(f"error: {script} has no licence banner for the SBOM; build with Debian's libjs-chart.js")
+    packages = [sbom.debian_library(sysroot.packages[name], artifacts[name]) for name in sorted(artifacts)]
+    return packages + scripts
 
 
 def main():
@@ -173,6 +198,10 @@ def main():
     args = parser.parse_args()
     if not shutil.which("patchelf"):
         sys.exit("error: patchelf is missing; run: apt-get install patchelf")
+    epoch = os.environ.get("SOURCE_DATE_EPOCH")
+    if epoch and not epoch.isdecimal():
+        sys.exit(f"error: SOURCE_DATE_EPOCH must be a number of seconds since 1970, not '{epoch}'")
+    timestamp = int(epoch or time.time())
     # The image's user must be able to read everything.
     os.umask(0o022)
     args.output.mkdir(parents=True, exist_ok=True)
@@ -184,13 +213,15 @@ def main():
         if machine not in ARCHITECTURES:
             sys.exit("error: only amd64 and arm64 builds can be packed")
         architecture, triplet, loader = ARCHITECTURES[machine]
-        sysroot = Sysroot(args.sysroot, triplet)
-        bundle(prefix, sysroot)
-        version = re.search(r"^CMAKE_PROJECT_VERSION:\w+=(.*)$",
-                            (args.build / "CMakeCache.txt").read_text(), re.M).group(1)
-        tarball = args.output / f"orbitmq-{version}-linux-{architecture}.tar.gz"
-        write_tarball(prefix, tarball)
-        write_image_context(prefix, sysroot, loader, args.output / f"image-{architecture}")
+        sysroot = Sysroot(args.sysroot, architecture, triplet)
+        bundled = bundle(prefix, sysroot)
+        version = cache_value(args.build, "CMAKE_PROJECT_VERSION")
+        name = f"orbitmq-{version}-linux-{architecture}"
+        tarball = args.output / f"{name}.tar.gz"
+        write_tarball(prefix, tarball, timestamp)
+        components = sbom_components(args.build, sysroot, bundled)
+        (args.output / f"{name}.cdx.json").write_text(sbom.document(version, timestamp, components))
+        write_image_context(prefix, sysroot, bundled, loader, args.output / f"image-{architecture}")
     print(tarball)
 
 

@@ -12,7 +12,8 @@ set -euo pipefail
 architecture=$1
 root=$2
 packages=("${ORBITMQ_BUILD_LIBRARIES[@]}" libc6-dev libstdc++6)
-[ "$(cat "$root/.complete" 2>/dev/null)" != "${packages[*]}" ] || exit 0
+fields=(Package Version Source Architecture)
+[ "$(cat "$root/.complete" 2>/dev/null)" != "${packages[*]} ${fields[*]}" ] || exit 0
 
 state=$root/.apt
 database=$root/var/lib/dpkg
@@ -33,7 +34,7 @@ private_apt install --download-only --no-install-recommends "${packages[@]}"
 for package in "$state"/archives/*.deb; do
   dpkg-deb --fsys-tarfile "$package" | tar -xv --keep-directory-symlink --no-same-owner -C "$root" |
     sed 's/^\.//' >"$database/info/$(dpkg-deb -f "$package" Package).list"
-  { dpkg-deb -f "$package" Package Version Source && echo; } >>"$database/status"
+  { dpkg-deb -f "$package" "${fields[@]}" && echo; } >>"$database/status"
 done
 
 # An absolute link would lead to the host's files.
@@ -41,4 +42,4 @@ find "$root/usr" -type l -lname '/*' | while read -r link; do
   ln -sfnr "$root$(readlink "$link")" "$link"
 done
 rm -rf "$state"
-echo "${packages[*]}" >"$root/.complete"
+echo "${packages[*]} ${fields[*]}" >"$root/.complete"

@@ -54,9 +54,9 @@ def run(*command, timeout=240, **options):
     return result.stdout
 
 
-def expect_failure(message, *command):
+def expect_failure(message, *command, **options):
     result = subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=240,
-                            check=False)
+                            check=False, **options)
     assert result.returncode != 0 and message in result.stderr, (message, command, result.stderr)
 
 
@@ -105,22 +105,29 @@ def in_background(function, *args):
     threading.Thread(target=function, args=args, daemon=True).start()
 
 
+def pack(build, output, **options):
+    """Returns the tarball's path."""
+    environment = os.environ | {"SOURCE_DATE_EPOCH": "1700000000"}
+    printed = run(DISTRIBUTION / "release/pack.py", build, output, env=environment, **options)
+    return pathlib.Path(printed.strip())
+
+
 class Image:
-    """Packs a build into the tarball, and builds the image from it."""
+    """Packs a build into the tarball and the image's archive, and loads that archive."""
 
     def __init__(self, build, scratch):
-        self.tarball = run(DISTRIBUTION / "release/pack.py", build, scratch / "dist").strip()
-        self.tag = "orbitmq:" + pathlib.Path(self.tarball).name.split("-")[1]
-        context = next(scratch.glob("dist/image-*"))
+        self.tarball = pack(build, scratch / "dist")
+        _, version, _, architecture = self.tarball.name.removesuffix(".tar.gz").split("-")
+        self.tag, archive = f"orbitmq:{version}", scratch / "image.tar"
+        run(DISTRIBUTION / "release/image.sh", scratch / f"dist/image-{architecture}", architecture, version,
+            archive)
         self.buildah = ["buildah", "--storage-driver", "vfs", "--root", scratch / "storage", "--runroot",
                         scratch / "run"]
-        # The OCI format has no health checks.
-        run(*self.buildah, "bud", "--isolation", "chroot", "--format", "docker", "-t", "orbitmq", "-f",
-            DISTRIBUTION / "container/Dockerfile", context)
-        self.config = json.loads(run(*self.buildah, "inspect", "orbitmq"))["Docker"]["config"]
+        run(*self.buildah, "pull", f"docker-archive:{archive}")
+        self.config = json.loads(run(*self.buildah, "inspect", self.tag))["Docker"]["config"]
         self.environment = dict(entry.split("=", 1) for entry in self.config["Env"])
         self.health_check = self.config["Healthcheck"]["Test"][1:]
-        self.container = run(*self.buildah, "from", "--pull-never", "orbitmq").strip()
+        self.container = run(*self.buildah, "from", "--pull-never", self.tag).strip()
         self.root = pathlib.Path(run(*self.buildah, "mount", self.container).strip())
         # An engine creates these mount points.
         for name in ("proc", "dev"):

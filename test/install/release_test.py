@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Tests the release tarball, the container image, the Compose files and the Helm chart.
+"""Tests the release tarball, its SBOM and signature, the image, the Compose files and the Helm chart.
 
 usage: release_test.py BUILD_DIR [CASE...]    Needs root. The last line is `N passed, N failed`.
 """
@@ -23,7 +23,7 @@ sys.path.insert(1, f"{sys.path[0]}/..")
 
 import chart
 from containers import (DISTRIBUTION, HOST, WAIT_SECONDS, Container, Image, Network, PublishedPort, Spec,
-                        check_console_login, expect_failure, fetch, own_namespaces, run)
+                        check_console_login, expect_failure, fetch, own_namespaces, pack, run)
 from harness import case, run_in_order, until
 from pods import Pod, contents
 
@@ -33,9 +33,9 @@ GLIBC = ("libc.so.6", "libm.so.6", "libpthread.so.0")
 
 class Fixture:
     def __init__(self, build, scratch):
-        self.scratch, self.wheels = scratch, build / "schemas"
+        self.build, self.scratch, self.wheels = build, scratch, build / "schemas"
         self.image = Image(build, scratch)
-        run("sha256sum", "-c", self.image.tarball + ".sha256", cwd=scratch / "dist")
+        self.sbom, = scratch.glob("dist/*.cdx.json")
         self.jail = scratch / "jail"
         self.prefix = self.jail / "opt/orbitmq"
         self.prefix.mkdir(parents=True)
@@ -147,16 +147,103 @@ def tarball_needs_only_glibc(fixture):
         run("umount", fixture.jail / "proc")
 
 
+def debian_versions(libraries):
+    """Returns the version of each Debian package that these files were copied from."""
+    directory = "lib/" + run("g++", "-print-multiarch").strip()
+    # One search is much faster than one for each file.
+    owners = {line.rpartition(directory + "/")[2]: line.partition(": ")[0]
+              for line in run("dpkg-query", "-S", f"*/{directory}/*.so*").splitlines()}
+    packages = {owners[path.name.replace("-orbitmq", "")] for path in libraries}
+    lines = run("dpkg-query", "-W", "-f", "${Package} ${Version}\n", *packages).splitlines()
+    return dict(line.split() for line in lines)
+
+
 @case
 def bundled_libraries_have_licences(fixture):
     for prefix, extra in ((fixture.prefix, []), (fixture.image.root / "usr", ["libc6"])):
         documents = prefix / "share/doc/OrbitMQ/third-party"
         packages = [line.split()[0] for line in (documents / "packages.txt").read_text().splitlines()[1:]]
-        for library in prefix.glob("lib/orbitmq/**/*.so*"):
-            owner = run("dpkg-query", "-S", "*-linux-gnu/" + library.name.replace("-orbitmq", ""))
-            assert owner.split(":")[0] in packages, library
+        assert set(debian_versions(prefix.glob("lib/orbitmq/**/*.so*"))) <= set(packages)
         for package in [*packages, *extra]:
             assert (documents / package / "copyright").stat().st_size > 0
+
+
+@case
+def sbom_lists_every_bundled_library(fixture):
+    components = {entry["name"]: entry for entry in json.loads(fixture.sbom.read_text())["components"]}
+    assert all("expression" in entry["licenses"][0] for entry in components.values()), "extend sbom.LICENCES"
+    for artifact, files in (("tarball", fixture.prefix.glob("lib/orbitmq/**/*.so*")),
+                            ("image", fixture.image.root.glob("**/*.so*"))):
+        for package, version in debian_versions(files).items():
+            assert components[package]["version"] == version
+            assert artifact in [entry["value"] for entry in components[package]["properties"]], package
+    # Header-only and static libraries leave no file, but lint requires every library to be in this list.
+    libraries = run("bash", "-c", '. cmake/deps.sh && echo "${ORBITMQ_BUILD_LIBRARIES[@]}"',
+                    cwd=DISTRIBUTION.parent).split()
+    listed = re.findall(r"upstream=([\w.-]+)", fixture.sbom.read_text())
+    missing = set(run("dpkg-query", "-W", "-f", "${source:Package}\n", *libraries).split()) - set(listed)
+    assert not missing, f"add the packages of {missing} to pack.COMPILED_IN"
+    banners = re.findall(r"/\*!\n \* (\S+) v(\S+)", (fixture.prefix / "bin/mqadmin").read_text("latin-1"))
+    assert banners and all(components[name.lower()]["version"] == version for name, version in banners)
+
+
+@case
+def packing_again_gives_the_same_files(fixture):
+    output = fixture.scratch / "another-directory"
+    output.mkdir()
+    output.chmod(0o2700)  # New directories inherit the set-group-ID bit.
+    pack(fixture.build, output, umask=0o077)
+    for path in (fixture.image.tarball, fixture.sbom):
+        run("cmp", path, output / path.name)
+
+
+def new_key(private, public):
+    run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-aes256", "-pass",
+        "pass:secret", "-out", private)
+    run("openssl", "pkey", "-in", private, "-passin", "pass:secret", "-pubout", "-out", public)
+
+
+@case
+def documented_verification_detects_tampering(fixture):
+    page = (DISTRIBUTION.parent / "docs/getting-started/install.md").read_text()
+    verify = ("sh", "-c", "exec >&2\n" + re.search(r"```sh\n(openssl dgst .*?)```", page, re.S)[1])
+    release = fixture.scratch / "signed"
+    release.mkdir()
+    tarball, _ = (shutil.copy(path, release) for path in (fixture.image.tarball, fixture.sbom))
+    options = {"cwd": release,
+               "env": os.environ | {"HOME": str(fixture.scratch), "ORBITMQ_KEY_PASSPHRASE": "secret"}}
+    for name in ("orbitmq-release", "attacker"):
+        new_key(fixture.scratch / f"{name}.key", fixture.scratch / f"{name}.pub")
+    run(DISTRIBUTION / "release/sign.sh", "../orbitmq-release.key", release, **options)
+    run(*verify, **options)
+    names = (release / "SHA256SUMS").read_text().split()[1::2]
+    assert names == [fixture.sbom.name, fixture.image.tarball.name], names
+
+    os.truncate(tarball, 1000)
+    expect_failure(".tar.gz: FAILED", *verify, **options)
+    (release / "SHA256SUMS").write_text(run("sha256sum", *names, **options))
+    expect_failure("Verification failure", *verify, **options)
+    run(DISTRIBUTION / "release/sign.sh", "../attacker.key", release, **options)
+    expect_failure("Verification failure", *verify, **options)
+
+
+@case
+def release_rejects_a_bad_key_or_tag_before_building(fixture):
+    encrypted, public = fixture.scratch / "encrypted.key", fixture.scratch / "public.key"
+    new_key(encrypted, public)
+    script, tag = DISTRIBUTION / "release.sh", fixture.image.tag.replace("orbitmq:", "v")
+    expect_failure("pass --key FILE", script)
+    expect_failure(f"use the tag {tag}", script, "--key", encrypted, "--tag", tag + "0")
+    for key in (encrypted, public, fixture.scratch / "missing.key"):
+        expect_failure("cannot sign with", script, "--key", key, "--tag", tag)
+
+
+@case
+def packaged_chart_contains_the_linked_alert_rules(fixture):
+    run("helm", "package", chart.CHART, "--destination", fixture.scratch)
+    package = fixture.scratch / (fixture.image.tag.replace(":", "-") + ".tgz")
+    rules = run("tar", "-xzOf", package, "orbitmq/alerts.yaml")
+    assert rules == (DISTRIBUTION / "monitoring/alerts.yaml").read_text()
 
 
 @case

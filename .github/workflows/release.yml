@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+# docs/internals/releasing.md lists the secrets that this workflow needs.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  artifacts:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    environment: release
+    container:
+      # The oldest supported Debian, because the artifacts need its glibc or a newer one.
+      image: debian:12
+      # Buildah mounts and chroots.
+      options: --privileged
+    steps:
+      - name: Install git, and update the libraries that will be bundled
+        run: |
+          apt-get -q update
+          apt-get -q upgrade -y
+          apt-get -q install -y --no-install-recommends ca-certificates git
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - name: Install Helm
+        run: CGO_ENABLED=0 GOBIN=/usr/local/bin go install helm.sh/helm/v3/cmd/helm@v3.19.0
+      - name: Build and sign
+        env:
+          SIGNING_KEY: ${{ secrets.RELEASE_SIGNING_KEY }}
+          ORBITMQ_KEY_PASSPHRASE: ${{ secrets.RELEASE_KEY_PASSPHRASE }}
+          CONTACT: ${{ vars.RELEASE_CONTACT }}
+        run: |
+          key=$(mktemp)
+          trap 'rm -f "$key"' EXIT
+          printf '%s\n' "${SIGNING_KEY:?set the secret RELEASE_SIGNING_KEY}" >"$key"
+          unset SIGNING_KEY
+          distribution/release.sh --key "$key" --tag "$GITHUB_REF_NAME" \
+            ${CONTACT:+"-DCPACK_PACKAGE_CONTACT=$CONTACT"}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: orbitmq-${{ github.ref_name }}
+          path: build/dist/release
+          if-no-files-found: error

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Describes the third-party code in one architecture's artifacts as a CycloneDX 1.5 document."""
+
+import json
+import platform
+import re
+import time
+import urllib.parse
+import uuid
+
+# The main licence of each library, by Debian source package without a version suffix. Debian's copyright
+# files do not use SPDX names, and they also cover programs that are not bundled.
+LICENCES = {
+    "fmtlib": "MIT", "gcc": "GPL-3.0-or-later WITH GCC-exception-3.1", "gflags": "BSD-3-Clause",
+    "glibc": "LGPL-2.1-or-later", "libdeflate": "MIT", "libevent": "BSD-3-Clause", "libuv1": "MIT",
+    "libzstd": "BSD-3-Clause OR GPL-2.0-only", "lz4": "BSD-2-Clause", "mimalloc": "MIT", "nghttp2": "MIT",
+    "node-chart.js": "MIT", "openssl": "Apache-2.0", "protozero": "BSD-2-Clause AND Apache-2.0",
+    "raft": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "rapidjson": "MIT", "spdlog": "MIT",
+    "xxhash": "BSD-2-Clause", "yaml-cpp": "MIT", "zlib": "Zlib",
+}
+BANNER = re.compile(r"/\*!\s+\* (\S+) v(\d\S*)\s.*?Released under the (\S+) License", re.S)
+
+
+def library(name, version, purl, licence, artifacts):
+    return {"type": "library", "bom-ref": purl, "name": name, "version": version, "purl": purl,
+            "licenses": [licence],
+            "properties": [{"name": "orbitmq:included-in", "value": artifact} for artifact in artifacts]}
+
+
+def debian_library(record, artifacts):
+    """Returns the component for a record of dpkg's status file."""
+    name, version = record["Package"], record["Version"]
+    # Security advisories name the source package. The field is "NAME" or "NAME (VERSION)".
+    source = re.findall(r"[^ ()]+", record.get("Source", name))
+    system = platform.freedesktop_os_release()
+    qualifiers = urllib.parse.urlencode({"arch": record["Architecture"],
+                                         "distro": f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}",
+                                         "upstream": "@".join(source)})
+    purl = f"pkg:deb/{system['ID']}/{urllib.parse.quote(name)}@{urllib.parse.quote(version, ':')}"
+    expression = LICENCES.get(re.sub(r"-\d+$", "", source[0]))
+    unlisted = {"license": {"name": f"See third-party/{name}/copyright"}}
+    return library(name, version, f"{purl}?{qualifiers}",
+                   {"expression": expression} if expression else unlisted, artifacts)
+
+
+def script_libraries(script, artifacts):
+    """Returns a component for each library in a JavaScript bundle, which keeps their licence banners."""
+    return [library(name.lower(), version, f"pkg:npm/{urllib.parse.quote(name.lower())}@{version}",
+                    {"expression": licence}, artifacts)
+            for name, version, licence in BANNER.findall(script.read_text("utf-8"))]
+
+
+def document(version, timestamp, components):
+    body = {
+        "metadata": {"timestamp": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(timestamp)),
+                     "component": {"type": "application", "bom-ref": "orbitmq", "name": "orbitmq",
+                                   "version": version, "licenses": [{"expression": "Apache-2.0"}]}},
+        "components": components,
+        "dependencies": [{"ref": "orbitmq", "dependsOn": [entry["bom-ref"] for entry in components]}],
+    }
+    # A random serial number would make each build differ.
+    serial = uuid.uuid5(uuid.NAMESPACE_OID, json.dumps(body))
+    header = {"bomFormat": "CycloneDX", "specVersion": "1.5", "serialNumber": serial.urn, "version": 1}
+    return json.dumps(header | body, indent=2) + "\n"
