@@ -25,7 +25,8 @@ dpkg_in_root() {
 install_all() {
   mkdir -p "$root/var/lib/dpkg/updates" "$root/var/lib/dpkg/info"
   : >"$root/var/lib/dpkg/status"
-  dpkg_in_root --log="$scratch/dpkg.log" -i "$scratch"/debs/*.deb
+  dpkg_in_root --log="$scratch/dpkg.log" -i "$scratch"/debs/*.deb || return 1
+  grep -q "code from libprotozero-dev" "$root/usr/share/doc/orbitmq-server/copyright"
 }
 
 # Every declared dependency must be installed on this machine, where the binaries are known to run.
