@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Writes data/RELEASE.tar.xz with the programs of a release, for release_data.py. Requires root.
+
+usage: write_release_data.py BIN_DIR
+"""
+
+import contextlib
+import json
+import pathlib
+import socket
+import sys
+import tarfile
+import time
+
+sys.path[1:1] = [f"{sys.path[0]}/..", f"{sys.path[0]}/../tools"]
+
+from harness import check, isolate
+from harness.network import execute, ip
+from release_cluster import ADMIN, BROKER_NAME, PASSWORD, PORTS, SOON_SECONDS, ReleaseCluster, address
+from release_features import DELAY_LEVELS, DISTANT_DAYS, FEATURES
+
+# A backup records its host and directory, so the script uses neutral ones in private namespaces.
+HOST, ROOT = "example", pathlib.Path("/var/opt")
+COMMON = f"""bindAddress=127.0.0.1
+authenticationEnabled=true
+authorizationEnabled=true
+clusterKeyFile=conf/cluster.key
+initAuthenticationUser={json.dumps({"username": ADMIN, "password": PASSWORD})}
+"""
+BROKER = f"""brokerName={BROKER_NAME}
+brokerIP1=127.0.0.1
+flushDiskType=SYNC_FLUSH
+autoCreateTopicEnable=false
+traceTopicEnable=true
+messageDelayLevel={DELAY_LEVELS}
+timerMaxDelaySec={DISTANT_DAYS * 86400}
+fileReservedTime={DISTANT_DAYS * 24}
+cleanFileForciblyEnable=false
+maxMessageSize=8192
+mappedFileSizeCommitLog=81920
+mappedFileSizeConsumeQueue=600
+mapperFileSizeBatchConsumeQueue=460
+mappedFileSizeTimerLog=4096
+maxHashSlotNum=32
+maxIndexNum=100
+"""
+
+
+def configure(directory, namesrvs, brokers, features):
+    """Writes the files in conf/. Several brokers get a controller in each NameServer."""
+    namesrv, broker = "", f"{BROKER}namesrvAddr={';'.join(map(address, namesrvs))}\n"
+    if "LightQueues" in features:
+        broker += "enableLmq=true\nenableMultiDispatch=true\n"
+    if len(brokers) > 1:
+        peers = ";".join(f"{name}-{address(name, 2)}" for name in namesrvs)
+        namesrv = (f"enableControllerInNamesrv=true\ncontrollerDLegerPeers={peers}\ncontrollerDLegerGroup=g\n"
+                   "controllerDLegerSelfId={name}\ncontrollerStorePath={name}/controller\n")
+        controllers = ";".join(address(name, 2) for name in namesrvs)
+        broker += f"enableControllerMode=true\ncontrollerAddr={controllers}\nminInSyncReplicas=2\n"
+    conf = directory / "conf"
+    conf.mkdir(parents=True)
+    (conf / "cluster.key").write_text("this-cluster-key-is-public-and-only-for-tests\n")
+    for names, text in ((namesrvs, namesrv + "kvConfigPath={name}/kvConfig.json\n"),
+                        (brokers, broker + "storePathRootDir={name}\n")):
+        for name in names:
+            (conf / f"{name}.conf").write_text(f"listenPort={PORTS[name]}\n{COMMON}{text.format(name=name)}")
+    for path in conf.iterdir():
+        path.chmod(0o600)
+    # As under systemd, the servers must then save changed options in their data directories.
+    execute("mount", "--bind", "-o", "ro", conf, conf)
+
+
+def write(binaries, directory, namesrvs, brokers, features):
+    configure(directory, namesrvs, brokers, features)
+    with contextlib.closing(ReleaseCluster(binaries, directory)) as cluster:
+        cluster.start()
+        level = min(server["formatLevelMax"] for server in cluster.json("formatLevel")["servers"])
+        cluster.run("raiseFormatLevel", "--level", level, "--yes")
+        began = time.monotonic()
+        facts = {name: feature.write(cluster) for name, feature in FEATURES.items() if name in features}
+        cluster.stop()
+        check(time.monotonic() - began < SOON_SECONDS, "pending messages became due; use an idle machine")
+        if directory.name == "single":
+            cluster.mqstore("backup", brokers[0], "backup")
+    (directory / "features.json").write_text(json.dumps(facts, indent=2) + "\n")
+
+
+def main():
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    binaries = pathlib.Path(sys.argv[1]).resolve()
+    release = json.loads(execute(binaries / "mqadmin", "--version", "--json"))["version"]
+    target = pathlib.Path(sys.path[0], "data", f"{release}.tar.xz")
+    if target.exists():
+        sys.exit(f"error: {target} exists; delete it only if {release} has not been released")
+    isolate("--net", "--mount", "--uts")
+    ip("link", "set", "lo", "up")
+    socket.sethostname(HOST)
+    execute("mount", "-t", "tmpfs", "tmpfs", ROOT)
+    # Replicas and controllers can replace a file that a release fails to read. A single broker cannot.
+    write(binaries, ROOT / "single", ["n0"], ["b0"], set(FEATURES) - {"Elections", "LightQueues"})
+    # With light queues, a broker keeps all committed offsets in a different file.
+    write(binaries, ROOT / "light", ["n0"], ["b0"], {"LightQueues"})
+    write(binaries, ROOT / "replicated", ["n0", "n1", "n2"], ["b0", "b1"], set(FEATURES))
+    with tarfile.open(target, "x:xz", format=tarfile.GNU_FORMAT) as archive:
+        for directory in sorted(ROOT.iterdir()):
+            archive.add(directory, directory.name)
+    print(f"wrote {target} ({target.stat().st_size} bytes); test it after {SOON_SECONDS} seconds")
+
+
+if __name__ == "__main__":
+    main()
