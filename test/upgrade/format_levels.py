@@ -73,8 +73,8 @@ class UpgradedCluster(Fixture):
         self.until(lambda: self.call("produce", "-t", "T", input="\n".join(bodies)).returncode == 0)
         self.sent |= bodies
 
-    def mqstore(self, *args):
-        return subprocess.run([self.old / "mqstore", *args], capture_output=True, text=True, timeout=TIMEOUT,
+    def mqstore(self, release, *args):
+        return subprocess.run([release / "mqstore", *args], capture_output=True, text=True, timeout=TIMEOUT,
                               check=False, cwd=self.workdir)
 
 
@@ -101,7 +101,7 @@ def rolled_back_servers_prevent_the_raise(cluster):
     cluster.send()
     assert "different releases" in cluster.run("doctor").stdout
     assert cluster.run(*RAISE, "--yes", code=1).stderr.count("supports at most level 1") == 2
-    assert cluster.mqstore("backup", "s1", "backups").returncode == 0
+    assert cluster.mqstore(cluster.old, "backup", "s1", "backups").returncode == 0
 
 
 @case
@@ -127,11 +127,14 @@ def raise_needs_a_confirmed_list_and_can_be_repeated(cluster):
 
 
 @case
-def old_slave_with_an_empty_disk_is_reported(cluster):
+def old_replicas_with_empty_disks_are_reported(cluster):
     cluster.processes["s1"].stop()
     cluster.launch(cluster.old, "s1", "empty").wait_for("too old for its cluster")
     health = ("health", "--ready", cluster.address("s1", 2))
     cluster.until(lambda: "too old" in cluster.call(*health).stderr)
+    cluster.processes["a1"].stop()
+    cluster.launch(cluster.old, "a1", "also-empty")
+    cluster.until(lambda: "the controllers have format level 2" in cluster.call("formatLevel").stderr)
 
 
 @case
@@ -141,14 +144,15 @@ def old_programs_leave_a_raised_directory_alone(cluster):
                 for path in (cluster.workdir / name).rglob("*")}
 
     cluster.sandbox.close()
+    assert cluster.mqstore(cluster.next, "backup", "s1", "raised").returncode == 0
     before = files()
     for name in ("n", "s1"):
         process = cluster.launch(cluster.old, name)
         process.wait_for("has format level 2")
         assert process.wait() != 0
     for args in (("verify", "s1"), ("repair", "s1"), ("backup", "s1", "backups"),
-                 ("restore", "backups", "s1")):
-        result = cluster.mqstore(*args)
+                 ("restore", "backups", "s1"), ("restore", "raised", "new")):
+        result = cluster.mqstore(cluster.old, *args)
         assert result.returncode != 0 and "has format level 2" in result.stderr, result
     assert files() == before
 

@@ -60,7 +60,7 @@ Result<std::unique_ptr<StoreRestore>> StoreRestore::Plan(Env& env, RestoreOption
   if (Status s = CheckLevelOfBackup(**backups, *manifest); !s.ok()) return s;
   // A corrupt store can be replaced, but this release does not know which files belong to a newer one.
   if (Status s = store::CheckFormatLevel(env.files(), options.root); s.code() == StatusCode::kNotSupported)
-    return s.Annotate("restore into an empty directory instead");
+    return Status(s.code(), StrCat(s.text(), ", or restore into an empty directory"));
   if (manifest->separate_log && options.commit_log_dir.empty()) {
     // Otherwise the broker would combine the restored queues with the log that is still in that directory.
     return Status(

@@ -18,7 +18,7 @@ namespace {
 using sim::kNextRelease;
 using sim::kOldRelease;
 
-std::string RecordOfLevelTwo(QueueId queue, LogOffset at, int32_t born_port = 0) {
+std::string RecordOfLevelTwo(QueueId queue, LogOffset at, int32_t born_port = 10911) {
   std::string properties;
   AppendProperty(properties, "ORBITMQ_VERSION", "99.1");
   AppendProperty(properties, store::kFormatLevelProperty, "2");
@@ -26,6 +26,7 @@ std::string RecordOfLevelTwo(QueueId queue, LogOffset at, int32_t born_port = 0)
   fields.topic = names::kMetadataTopic;
   fields.queue_id = queue;
   fields.born_host.port = born_port;
+  fields.store_host.port = 10911;
   fields.body = "from the future";
   fields.properties = properties;
   RecordDraft draft;
@@ -112,16 +113,17 @@ class FormatLevelTest : public ControllerModeTest {
     }
     return files;
   }
-  // Kills all brokers, and extends the master's log without raising its level.
+  // Leaves all brokers down, and extends the master's log without raising its level.
   void PlantRecordOfLevelTwo(QueueId queue) {
     Replica& master = Master();
     const int64_t end = LogEnd(master);
-    for (auto& broker : brokers_) Kill(*broker);
+    KillAll();
     sim::SimEnv env{world_.scheduler, world_.network, master.host(), world_.log};
     const auto segment = env.files().Open("/broker/commitlog/00000000000000000000", OpenMode::kCreate);
     const std::string record = RecordOfLevelTwo(queue, {end});
     const std::string_view pieces[] = {record};
     ASSERT_TRUE((*segment)->WriteAt(end, pieces).ok());
+    controller_.Start();
     RunSeconds(3);
   }
 };
@@ -141,6 +143,16 @@ TEST_F(FormatLevelTest, Raise_AReplicaIsOldOrDown_ChangesNothing) {
   EXPECT_EQ(LevelOf(Master()), 1);
 }
 
+TEST_F(FormatLevelTest, Raise_AnOldNameServerPollsTheUsers_WaitsUntilItIsGone) {
+  UpgradeAll();
+  ASSERT_EQ(Call(at_controller_, net::BareRequest(Code::kPollClusterList)).code, 0);
+  EXPECT_TRUE(TryRaise(at_controller_).remark.ends_with("at 10.0.9.9 is too old"));
+  RunSeconds(7);
+  Raise(at_controller_);
+  EXPECT_EQ(proto::ReasonOf(Call(at_controller_, net::BareRequest(Code::kPollClusterList))),
+            Reason::kReleaseTooOld);
+}
+
 TEST_F(FormatLevelTest, Raise_ReachesNewReplicasAndGroups_AndSurvivesPowerLoss) {
   UpgradeAll();
   Raise(at_controller_);
@@ -152,9 +164,13 @@ TEST_F(FormatLevelTest, Raise_ReachesNewReplicasAndGroups_AndSurvivesPowerLoss) 
   for (auto& broker : brokers_) broker->Kill(sim::SimEnv::Loss::kPower);
   for (auto& broker : brokers_) {
     broker->Start();
+    probe_.CloseConnection(broker->address());
+    RunSeconds(1);
     EXPECT_EQ(LevelOf(*broker), 2) << broker->name();
   }
   controller_.Start();
+  probe_.CloseConnection(at_controller_);
+  RunSeconds(1);
   EXPECT_EQ(VersionAt(at_controller_).format_level, 2);
 }
 

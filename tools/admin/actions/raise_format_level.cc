@@ -16,6 +16,21 @@ namespace {
 constexpr Duration kLevelSpreadTimeout = std::chrono::seconds(30);
 constexpr Duration kLevelPollInterval = std::chrono::milliseconds(200);
 
+// A broker that is too old appears to be down, because it registers nowhere.
+void FindOutdatedBrokers(Cluster& cluster, ClusterSnapshot& snapshot) {
+  std::vector<ServerVersion> unregistered;
+  for (const ServerVersion& server : snapshot.versions) {
+    if (server.kind == ServerVersion::Kind::kBroker && !server.status.ok() &&
+        std::ranges::count(snapshot.brokers, server.address, &BrokerSnapshot::address) == 0)
+      unregistered.push_back({server.kind, server.name, server.address});
+  }
+  FetchVersions(cluster, unregistered);
+  for (const ServerVersion& server : unregistered) {
+    if (!server.reported.problem.empty())
+      *std::ranges::find(snapshot.versions, server.address, &ServerVersion::address) = server;
+  }
+}
+
 std::string WhyLevelIsImpossible(const ServerVersion& server, int32_t level) {
   if (std::string problem = VersionProblemOf(server); !problem.empty()) return problem;
   const proto::ServerVersionHeader& version = server.reported;
@@ -63,6 +78,7 @@ Result<ClusterSnapshot> CollectVersions(Cluster& cluster) {
   if (!snapshot.ok()) return snapshot;
   snapshot->versions = ListServers(*snapshot);
   FetchVersions(cluster, snapshot->versions);
+  FindOutdatedBrokers(cluster, *snapshot);
   return snapshot;
 }
 
@@ -118,7 +134,7 @@ Status RaiseFormatLevel(Cluster& cluster, LevelRaisePlan& plan) {
   // The controllers come first, because they may still object.
   for (const auto* servers : {&plan.controller_leaders, &plan.static_masters}) {
     for (const Endpoint& server : *servers) {
-      const auto raised = cluster.Change(StrCat("raise the format level to ", plan.level),
+      const auto raised = cluster.Change(StrCat("start the raise to format level ", plan.level),
                                          &net::AdminStub::RaiseFormatLevel, server, plan.level);
       if (!raised.ok()) return raised.status();
     }

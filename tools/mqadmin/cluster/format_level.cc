@@ -44,10 +44,12 @@ Status RunFormatLevel(Session& session) {
 }
 
 Status ConfirmLevelRaise(Session& session, const LevelRaisePlan& plan) {
-  if (!plan.static_masters.empty() && !session.args().Has("yes")) {
-    session.Warn(
-        "without controllers, a broker that is down may be missing from this list; check that it is "
-        "complete");
+  if (session.args().Has("yes")) return {};
+  if (session.interactive() && !session.dry_run()) {
+    for (const ServerVersion& server : plan.servers) session.ReportStep(LocationOf(server));
+  }
+  if (!plan.static_masters.empty()) {
+    session.Warn("without controllers, a broker that is down may be missing; check the list of servers");
     if (!session.interactive() && !session.dry_run())
       return UsageError("confirm the list of servers with --yes");
   }
@@ -56,25 +58,18 @@ Status ConfirmLevelRaise(Session& session, const LevelRaisePlan& plan) {
 }
 
 Status ApplyLevelRaise(Session& session, LevelRaisePlan& plan) {
-  for (const std::string& obstacle : plan.obstacles) session.Warn(obstacle);
+  for (size_t i = 1; i < plan.obstacles.size(); ++i) session.Warn(plan.obstacles[i]);
   session.out().JsonField("obstacles", Json::ArrayOf(plan.obstacles));
   if (!plan.obstacles.empty()) {
-    return {StatusCode::kFailedPrecondition,
-            StrCat("nothing was changed; every server must be running, and able to use format level ",
-                   plan.level)};
+    return {StatusCode::kFailedPrecondition, StrCat("nothing was changed: ", plan.obstacles.front())};
   }
-  if (!plan.Pending().empty()) {
-    if (Status confirmed = ConfirmLevelRaise(session, plan); !confirmed.ok()) return confirmed;
-    const Status raised = RaiseFormatLevel(session.cluster(), plan);
-    session.ClearProgress();
-    if (!raised.ok()) {
-      session.Warn(
-          "check with mqadmin formatLevel whether any server has the level; repeat the command to finish");
-      return raised;
-    }
-  }
-  session.ReportSuccess(StrCat("all brokers and controllers have format level ", plan.level));
-  return {};
+  if (plan.Pending().empty()) return {};
+  if (Status confirmed = ConfirmLevelRaise(session, plan); !confirmed.ok()) return confirmed;
+  const Status raised = RaiseFormatLevel(session.cluster(), plan);
+  session.ClearProgress();
+  if (!raised.ok())
+    session.Warn("if any server has the new level, repeat the command instead of rolling back");
+  return raised;
 }
 
 Status RunRaiseFormatLevel(Session& session) {
@@ -83,10 +78,9 @@ Status RunRaiseFormatLevel(Session& session) {
   const auto snapshot = CollectVersions(session.cluster());
   if (!snapshot.ok()) return snapshot.status();
   LevelRaisePlan plan = PlanLevelRaise(*snapshot, level);
-  // A person confirms the list, whereas a script wants the outcome.
-  if (!session.out().json()) PrintVersions(session.out(), plan.servers);
   const Status status = ApplyLevelRaise(session, plan);
-  if (session.out().json()) PrintVersions(session.out(), plan.servers);
+  if (status.code() != StatusCode::kCancelled) PrintVersions(session.out(), plan.servers);
+  if (status.ok()) session.ReportSuccess(StrCat("all brokers and controllers have format level ", level));
   return status;
 }
 
