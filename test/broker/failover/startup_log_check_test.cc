@@ -30,7 +30,8 @@ class StartupLogCheckTest : public RoleChangeTest {
   }
   void LosePowerAfterTwentyMore() {
     for (int i = 0; i < 20; ++i) ASSERT_EQ(SendAt(kMaster), ResponseCode::kSuccess);
-    Crash(sim::SimEnv::Loss::kPower);
+    Crash();
+    broker_host_.disk.Crash(sim::SimDisk::CrashMode::kNothing);
     sent_ += 20;
   }
   static BrokerOptions MasterWithAnEmptyDisk(const std::string& root = "/replaced") {
