@@ -37,6 +37,10 @@ Result<LogOffset> EndOfNonZeroBytes(const SegmentFile& segment, LogOffset from, 
     const size_t last = std::string_view(buffer).substr(0, count).find_last_not_of('\0');
     if (last != std::string_view::npos) end = at + static_cast<int64_t>(last) + 1;
     at += static_cast<int64_t>(count);
+    if (at == to) break;
+    const Result<LogOffset> data = segment.SkipHole(at);
+    if (!data.ok()) return data;
+    at = *data;
   }
   return end;
 }

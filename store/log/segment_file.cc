@@ -96,6 +96,12 @@ void SegmentFile::Unmap() {
   mapping.swap(mapping_);
 }
 
+Result<LogOffset> SegmentFile::SkipHole(LogOffset at) const {
+  const auto data = file_->SeekData(static_cast<uint64_t>(at - begin_));
+  if (!data.ok()) return data.status();
+  return data->has_value() ? begin_ + static_cast<int64_t>(**data) : end();
+}
+
 Status SegmentFile::ClearFrom(LogOffset at) {
   if (Status s = file_->Truncate(static_cast<uint64_t>(at - begin_)); !s.ok()) return s;
   if (Status s = file_->Truncate(static_cast<uint64_t>(bytes_)); !s.ok()) return s;

@@ -47,6 +47,8 @@ class SegmentFile final {
   }
   // Fills `out` completely or fails. [at, at + out.size()) must be within this segment.
   Status Read(LogOffset at, std::span<char> out) const;
+  // The first offset from `at` on that is not in a hole of the sparse file, or end().
+  Result<LogOffset> SkipHole(LogOffset at) const;
   // The bytes [at, at + count) by reference, without a copy.
   Result<Bytes> Pin(LogOffset at, size_t count);
   // Whether those bytes are in the page cache now.
