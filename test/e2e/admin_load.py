@@ -112,19 +112,25 @@ class Tables:
 class AdminLoad:
     """Applies changes on background threads from start() to stop(). Call its methods on one thread."""
 
-    def __init__(self, mqadmin, group, slowdown):
+    _numbers = itertools.count()  # Shared, so that successive loads use different names.
+
+    def __init__(self, mqadmin, group, slowdown, workdir, only_group):
+        self.only_group = only_group
         self.mqadmin, self.group, self.slowdown = mqadmin, group, slowdown
         self.acknowledged = []  # The (time, kind) of each change.
         self.violations = []
         self._lock = threading.Lock()  # Guards the three collections of subjects.
         self._unverified, self._finished = [], []
         self._ready = collections.defaultdict(list)  # (Family, index of the next change) to subjects.
-        self._numbers = itertools.count()
         self._stopping = threading.Event()
         self._pool = concurrent.futures.ThreadPoolExecutor(IN_FLIGHT_MAX)
         self._futures = []
         self._scheduler = threading.Thread(target=self._schedule, daemon=True)
-        self._log_path = f"{group.sandbox.workdir}/mqadmin.log"
+        self._log_path = f"{workdir}/mqadmin.log"
+
+    def target(self):
+        """Returns mqadmin's option that selects the replica group, by its cluster if it is the only one."""
+        return f"-c {CLUSTER}" if self.only_group else f"-b {self.group.master.broker}"
 
     def run(self, command):
         """Runs mqadmin; returns its exit code. Thread-safe."""
@@ -169,7 +175,7 @@ class AdminLoad:
                     subject = ready.pop(0) if ready else Subject(family, next(self._numbers))
                 self._futures.append(self._pool.submit(self._change, subject))
                 if (family, index) == stages[0]:
-                    switch = f"setConsumeMode -c {CLUSTER} -g switching -t {GROUP_TOPIC} -m {next(modes)}"
+                    switch = f"setConsumeMode {self.target()} -g switching -t {GROUP_TOPIC} -m {next(modes)}"
                     self._futures.append(self._pool.submit(self.run, switch))
             if self._stopping.wait(CHANGE_INTERVAL * self.slowdown):
                 return
@@ -184,7 +190,7 @@ class AdminLoad:
         change = LIFE_CYCLES[subject.family][subject.done_count]
         # During a fault, this is still the old master. Most changes go straight to it.
         master = self.group.master.broker
-        target = f"-b {master}" if (subject.number + subject.done_count) % 3 else f"-c {CLUSTER}"
+        target = f"-b {master}" if (subject.number + subject.done_count) % 3 else self.target()
         if change.command:
             outcome = self.run(change.command.format(name=subject.name, target=target, master=master))
         else:

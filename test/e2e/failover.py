@@ -66,8 +66,8 @@ DEFAULT_FAILOVERS_PER_KIND = 2
 EXIT_BAD_CONFIGURATION = 2
 
 
-def elect(mqadmin, machine, controllers):
-    args = [mqadmin, "electMaster", "-a", controllers, "-bn", NAME, "-b", machine.broker]
+def elect(mqadmin, machine, controllers, name=NAME):
+    args = [mqadmin, "electMaster", "-a", controllers, "-bn", name, "-b", machine.broker]
     result = subprocess.run(args, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL,
                             timeout=TIMEOUT)
     assert result.returncode == 0, result

@@ -11,7 +11,6 @@ import feature_checker
 from admin_load import CLUSTER, LIFE_CYCLES, AdminLoad, Tables
 from feature_checker import CONSUMERS, DEAD_LETTERS, DEDUPLICATED, LEDGER, PRODUCERS, History, Stored
 from harness import TIMEOUT, attempts, eventually, wire
-from harness.cluster import NAME
 
 QUEUE_COUNT = 2  # As in feature_clients.cc.
 GRPC_PORT = 8081  # Each broker has a network namespace of its own.
@@ -26,36 +25,39 @@ Period = collections.namedtuple("Period", "fault began gaps")
 
 
 class FeatureLoad:
-    """Runs from construction until finish() or close(). `slowdown` divides the rate of operations."""
+    """Runs from construction until finish() or close(). `slowdown` divides the rate of operations.
 
-    def __init__(self, group, mqadmin, slowdown=1):
+    The clients run in `sandbox`, by default the group's. `only_group` says that the cluster has no other."""
+
+    def __init__(self, group, mqadmin, slowdown=1, sandbox=None, user="app", only_group=True):
+        sandbox = sandbox or group.sandbox
         self.group = group
         self.history = History()
         self.periods = [Period(NO_FAULT, 0, {})]
         self.violations = None  # Known after finish().
         self.tolerated = []
-        self.admin = AdminLoad(mqadmin, group, slowdown)
-        commands = [f"updateTopic -c {CLUSTER} -t {topic} -r {QUEUE_COUNT} -w {QUEUE_COUNT}"
+        self.admin = AdminLoad(mqadmin, group, slowdown, sandbox.workdir, only_group)
+        commands = [f"updateTopic {self.admin.target()} -t {topic} -r {QUEUE_COUNT} -w {QUEUE_COUNT}"
                     + (" -a +dedup.window=3600" if topic in (DEDUPLICATED, LEDGER) else "")
                     for topic in PRODUCERS]
-        commands.append(f"setConsumeMode -c {CLUSTER} -g push-pop -t plain -m POP")
+        commands.append(f"setConsumeMode {self.admin.target()} -g push-pop -t plain -m POP")
         environment, credentials = [], []
         if group.secured:
             # The applications are a normal user, who exists only in the replicated user table.
-            commands += [f"createUser -c {CLUSTER} -u app -p app-password",
-                         f"createAcl -c {CLUSTER} -s User:app -r Topic:*,Group:* -a Pub,Sub,Get -d Allow"]
-            environment = ["ORBITMQ_ACCESS_KEY=app", "ORBITMQ_SECRET_KEY=app-password"]
-            credentials = ["app", "app-password"]
+            commands += [f"createUser -c {CLUSTER} -u {user} -p app-password",
+                         f"createAcl -c {CLUSTER} -s User:{user} -r Topic:*,Group:* -a Pub,Sub,Get -d Allow"]
+            environment = [f"ORBITMQ_ACCESS_KEY={user}", "ORBITMQ_SECRET_KEY=app-password"]
+            credentials = [user, "app-password"]
         for command in commands:
             eventually(lambda command=command: self._require(command))
-        journal, grpc_journal = (f"{group.sandbox.workdir}/{name}.journal" for name in ("features", "grpc"))
+        journal, grpc_journal = (f"{sandbox.workdir}/{name}.journal" for name in ("features", "grpc"))
         self._read_to = {journal: 0, grpc_journal: 0}
         self._repeated_to = [0] * QUEUE_COUNT  # The queue offsets up to which sends have been repeated.
-        self.clients = group.sandbox.client("features", environment, namesrv=group.namesrv, slowdown=slowdown,
-                                            file=journal, log=f"{group.sandbox.workdir}/clients.log")
+        self.clients = sandbox.client("features", environment, namesrv=group.namesrv, slowdown=slowdown,
+                                      file=journal, log=f"{sandbox.workdir}/clients.log")
         endpoints = ";".join(f"{machine.broker_name}:{GRPC_PORT}" for machine in group.machines)
-        grpc_clients = group.sandbox.start(pathlib.Path(group.sandbox.client_program).with_name("grpc_load"),
-                                           grpc_journal, NAME, endpoints, *credentials)
+        grpc_clients = sandbox.start(pathlib.Path(sandbox.client_program).with_name("grpc_load"),
+                                     grpc_journal, group.name, endpoints, *credentials)
         self.processes = (self.clients, grpc_clients)
         for process in self.processes:
             process.wait_for("^started")
@@ -136,11 +138,21 @@ class FeatureLoad:
 
     def finish(self):
         """Stops the producers, waits for pending retries, timers and checks, and asserts no violations."""
+        self.stop_producers()
+        self.verify()
+        self.stop_consumers()
+        assert not self.violations, f"{len(self.violations)} violations; the report below lists them"
+        self._check_all_kinds_acknowledged()
+
+    def stop_producers(self):
         self.begin_period(NO_FAULT)
         self.admin.stop()
         for process in self.processes:
             print(file=process.stdin, flush=True)
             process.wait_for("^stopped")
+
+    def verify(self):
+        """Sets `violations`. The producers must have stopped."""
         for _ in attempts(TIMEOUT, 1):
             # The journal is read first: the store then has everything that the journal says it should.
             self._catch_up()
@@ -151,20 +163,20 @@ class FeatureLoad:
                 break
         self.admin.verify(everything=True)
         self.violations = sorted(found + self.admin.violations)
+
+    def stop_consumers(self):
         for process in self.processes:
             process.stdin.close()
             assert process.wait() == 0, f"the clients failed to shut down: {process.drain()[-8:]}"
-        assert not self.violations, f"{len(self.violations)} violations; the report below lists them"
-        self._check_all_kinds_acknowledged()
 
-    def await_all_kinds(self):
+    def await_all_kinds(self, interval=0.025):
         """Waits until every kind of operation has been acknowledged. Needs a healthy group."""
         def check():
             self._catch_up()
             self.admin.verify()
             self._check_all_kinds_acknowledged()
 
-        eventually(check)
+        eventually(check, interval=interval)
 
     def _check_all_kinds_acknowledged(self):
         idle = [kind for kind, times in feature_checker.acknowledged(self.history).items() if not times]

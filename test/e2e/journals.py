@@ -70,9 +70,9 @@ class Scan:
         for broker, address in brokers.items():
             with wire.Connection(address, trust=trust) as connection:
                 for queue in range(QUEUES):
-                    self._read(connection, (broker, queue))
+                    self.read(connection, (broker, queue))
 
-    def _read(self, connection, queue):
+    def read(self, connection, queue):
         reply = connection.call(QUEUE_OFFSET_MAX, {"topic": self.topic, "queueId": queue[1]})
         assert reply.code == 0, f"queue {queue}: code {reply.code}, {reply.remark}"
         end = int(reply.ext["offset"])

@@ -95,9 +95,9 @@ USER_FAULTS = {**{kind: at_master(kind) for kind in ("kill", "stop", "partition"
 class UserTrial:
     """The cluster under load. The applications are a normal user, and this script a created super user."""
 
-    def __init__(self, sandbox, mqadmin, rate):
+    def __init__(self, sandbox, mqadmin, rate, broker_settings=SMALL_STORE, tls=False):
         self.mqadmin = mqadmin
-        self.first = Group(sandbox, broker_settings=SMALL_STORE, secured=True)
+        self.first = Group(sandbox, broker_settings=broker_settings, secured=True, tls=tls)
         self.groups = [self.first, self.first.start_sibling(1)]
         self.key_file = pathlib.Path(sandbox.workdir, "cluster.key")
         self.keys = self.key_file.read_text(encoding="ascii"), [], []

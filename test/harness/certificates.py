@@ -4,7 +4,7 @@
 import os
 import subprocess
 
-# The certificates that the CA signs: name -> subjectAltName.
+# The certificates that the CA signs: name -> subjectAltName. "other" names a different host.
 SIGNED = {
     'server': 'IP:127.0.0.1,DNS:localhost',
     'other': 'DNS:elsewhere.invalid',
@@ -12,8 +12,8 @@ SIGNED = {
 }
 
 
-def make_certificates(directory, days=90):
-    """Writes ca.pem, and NAME.pem and NAME.key for each entry of SIGNED. "other" names a different host."""
+def make_certificates(directory, days=90, signed=SIGNED):
+    """Writes ca.pem, and NAME.pem and NAME.key for each entry of `signed`."""
     os.makedirs(directory)
 
     def openssl(*arguments):
@@ -32,7 +32,7 @@ def make_certificates(directory, days=90):
     request = ['req', '-newkey', 'rsa:2048', '-nodes']
     openssl(*request, '-x509', '-keyout', 'ca.key', '-out', 'ca.pem', '-days', '90',
             '-subj', '/CN=OrbitMQ CA')
-    for name, names in SIGNED.items():
+    for name, names in signed.items():
         with open(os.path.join(directory, name + '.ext'), 'w') as file:
             file.write('subjectAltName=%s\n' % names)
         openssl(*request, '-keyout', name + '.key', '-out', name + '.csr', '-subj', '/CN=' + name)

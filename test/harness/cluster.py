@@ -15,8 +15,10 @@ import os
 import pathlib
 import re
 import socket
+import ssl
 
 from . import replicas, wire
+from .certificates import make_certificates
 from .network import BROKER_PORT, NAMESRV_PORT, NETWORK, Host, execute, make_hub
 from .waiting import eventually
 
@@ -39,15 +41,27 @@ def act_as(user, password):
     os.environ.update(ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password, MQADMIN_ALLOW_PLAINTEXT="true")
 
 
-def enable_access_control(directory):
+def enable_tls(directory):
+    """Returns the servers' options. From now on, this process and mqadmin connect with TLS."""
+    addresses = ",".join(f"IP:{NETWORK}.{number}" for number in range(11, 30))
+    make_certificates(directory, signed={"server": addresses})
+    ca = os.environ["MQADMIN_TLS_CA"] = f"{directory}/ca.pem"
+    wire.default_trust = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    wire.default_trust.load_verify_locations(ca)
+    return (f"tls.server.mode=enforcing\ntls.test.mode.enable=false\n"
+            f"tls.server.certPath={directory}/server.pem\ntls.server.keyPath={directory}/server.key\n"
+            f"tls.client.authServer=true\ntls.client.trustCertPath={ca}\n")
+
+
+def enable_access_control(directory, tls=False):
     """Returns the servers' arguments. From now on, this process and its children act as the super user."""
     key, conf = pathlib.Path(directory, "cluster.key"), pathlib.Path(directory, "access.conf")
     key.write_text(os.urandom(32).hex(), encoding="ascii")
     user, password = "root", os.urandom(8).hex()
     act_as(user, password)
     conf.write_text(f"authenticationEnabled=true\nauthorizationEnabled=true\nclusterKeyFile={key}\n"
-                    f"initAuthenticationUser={json.dumps({'username': user, 'password': password})}\n",
-                    encoding="ascii")
+                    f"initAuthenticationUser={json.dumps({'username': user, 'password': password})}\n"
+                    + (enable_tls(f"{directory}/tls") if tls else ""), encoding="ascii")
     return ["-c", conf]
 
 
@@ -89,10 +103,12 @@ class Machine:
 class Group:
     """The running machines. `master` and `epoch` are the values last seen by await_healthy()."""
 
-    def __init__(self, sandbox, named=False, broker_settings=(), secured=False):
+    def __init__(self, sandbox, named=False, broker_settings=(), secured=False, tls=False):
+        assert not tls or secured and not named, "TLS needs `secured`, and its certificate has no host names"
+        self._poll_interval = 0.5 if tls else 0.025  # Each query costs a handshake.
         self.sandbox, self.named, self.broker_settings = sandbox, named, broker_settings
         self.name, self.secured = NAME, secured
-        self._access_arguments = enable_access_control(sandbox.workdir) if secured else []
+        self._access_arguments = enable_access_control(sandbox.workdir, tls) if secured else []
         make_hub()
         self.machines = [Machine(sandbox, index, named) for index in range(3)]
         self._spare_addresses = itertools.cycle(f"{NETWORK}.{number}" for number in range(100, 250))
@@ -196,11 +212,12 @@ class Group:
             known = self.others(victim)[0].registered_brokers(self.name)
             assert known.get(0, victim.broker) != victim.broker, f"no new master: {known}"
 
-        eventually(check)
+        eventually(check, interval=self._poll_interval)
 
     def await_healthy(self, epoch_min=1):
         """Waits until the controllers, the master and the NameServers agree that all brokers are in sync."""
-        self.master, self.epoch = eventually(lambda: self._check_healthy(epoch_min))
+        self.master, self.epoch = eventually(lambda: self._check_healthy(epoch_min),
+                                             interval=self._poll_interval)
 
     def _check_healthy(self, epoch_min):
         record = self.record()

@@ -18,6 +18,7 @@ LANGUAGES = {'JAVA': 0, 'CPP': 1, 'DOTNET': 2, 'PYTHON': 3}
 MAGIC_V1, MAGIC_V2, MAGIC_BLANK = 0xDAA320A7, 0xDAA320AB, 0xCBD43194
 _opaque = itertools.count(1)
 credentials = None  # An (access key, secret key) pair with which this process signs unsigned requests.
+default_trust = None  # The SSLContext of the connections that are not given one.
 
 
 class Frame:
@@ -120,7 +121,7 @@ class Connection:
         """`trust`: an SSLContext, for servers that enforce TLS."""
         host, port = address.rsplit(':', 1)
         self._socket = socket.create_connection((host.strip('[]'), int(port)), timeout)
-        if trust:
+        if trust := trust or default_trust:
             self._socket = trust.wrap_socket(self._socket, server_hostname=host.strip('[]'))
         self._rest = b''
         self.pushed = []
