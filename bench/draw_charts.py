@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Redraws the charts in docs/images from the tables of the performance pages.
 
-    bench/draw_charts.py [FILE_NAME...]   default: all charts
+    bench/draw_charts.py [FILE_NAME...]           default: all charts
+    bench/draw_charts.py --soak SAMPLES IMAGE...  plot the samples.csv of a soak campaign, as SVG or PNG
 
 Run it after updating a table. It needs the Debian package python3-matplotlib.
 """
 
+import csv
 import pathlib
 import re
 import sys
@@ -30,6 +32,9 @@ CHARTS = {
     "kafka.svg": ["Sending 100 B, batched (", "Sending 1 KiB, batched (", "Sending 1 KiB, unbatched (",
                   "Reading 100 B, batched (", "Reading 1 KiB, batched ("],
 }
+SOAK_PANELS = {"memory_mib": "Memory without mapped files (MiB)", "descriptors": "File descriptors",
+               "threads": "Threads", "files": "Files and directories", "disk_mib": "Disk space (MiB)",
+               "deleted_mib": "Log deleted by retention (MiB)"}
 CELL = r" ([\d,.]+) \(([\d,.]+) - ([\d,.]+)\) \|"
 
 
@@ -65,13 +70,45 @@ def draw(name, rows):
         axes.set(xlim=(0, 1.14 * max(high for _, _, high in numbers)), xticks=[], frame_on=False)
         axes.invert_yaxis()
         axes.tick_params(length=0)
-    no_metadata = dict.fromkeys(("Creator", "Date", "Format", "Type"))
-    figure.savefig(ROOT / "docs/images" / name, metadata=no_metadata)
+    save(figure, ROOT / "docs/images" / name)
+
+
+def draw_soak(samples_path, images):
+    """One panel per resource, with a line for each process. Those that were restarted are faint."""
+    processes = {}
+    with open(samples_path, encoding="ascii") as file:
+        for row in csv.DictReader(file):
+            processes.setdefault(row["process"], []).append(row)
+    palette = [*matplotlib.colormaps["tab10"].colors, "black"]
+    figure = Figure(figsize=(11, 8), layout="constrained")
+    panels = figure.subplots(3, 2, sharex=True)
+    for axes, (column, title) in zip(panels.flat, SOAK_PANELS.items()):
+        for index, (name, rows) in enumerate(processes.items()):
+            restarted = rows[0]["pid"] != rows[-1]["pid"]
+            axes.plot([float(row["seconds"]) / 60 for row in rows],
+                      [float(row[column] or "nan") for row in rows], color=palette[index % len(palette)],
+                      linewidth=0.9, alpha=0.3 if restarted else 1, label=name + " (restarted)" * restarted)
+        axes.set_title(title, loc="left", fontsize=10, fontweight="bold", pad=3)
+        axes.set_ylim(0, 1.05 * axes.get_ylim()[1])
+    for axes in panels[-1]:
+        axes.set_xlabel("Minutes")
+    panels[0, 1].legend(loc="upper left", bbox_to_anchor=(1, 1), frameon=False, fontsize=9)
+    for image in images:
+        save(figure, image)
+
+
+def save(figure, path):
+    figure.savefig(path, metadata=dict.fromkeys(("Creator", "Date", "Format", "Type")))
 
 
 def main():
     # Keep text as text, and make the output reproducible.
     matplotlib.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "orbitmq"})
+    if sys.argv[1:2] == ["--soak"]:
+        if len(sys.argv) < 4 or not pathlib.Path(sys.argv[2]).is_file():
+            sys.exit("error: --soak needs the samples.csv of a soak campaign, followed by the image to write")
+        draw_soak(sys.argv[2], sys.argv[3:])
+        return
     table = read_table() | read_kafka_tables()
     for name in sys.argv[1:] or CHARTS:
         if not (prefixes := CHARTS.get(name)):

@@ -9,6 +9,7 @@
 # Package sets: "build" for the servers, tools and SDK; "test" adds the core test suite; "all" adds the
 # other suites; "docs" adds the documentation site to "build"; "release" adds the tarball's tools to "build";
 # "arm64" adds the cross compiler and the emulator to "release"; "platforms" adds other compilers to "all".
+# "soak" adds the soak campaign's tools to "test".
 # Tools are listed as "command package". A tool is present if the command is in PATH, however it was
 # installed.
 ORBITMQ_BUILD_TOOLS=(
@@ -41,6 +42,7 @@ ORBITMQ_EXTENDED_LIBRARIES=(
 # Each of these packages has a system service of the same name, which the tests do not use.
 ORBITMQ_EXTENDED_SERVERS=(nginx haproxy)
 ORBITMQ_PLATFORM_PACKAGES=(g++-11 clang-16 libc++-16-dev libc++abi-16-dev make perl bzip2 xz-utils)
+ORBITMQ_SOAK_PACKAGES=(haproxy python3-matplotlib)
 ORBITMQ_DOCS_PACKAGES=(mkdocs mkdocs-material doxygen)
 
 # Go may be installed in its default location without being in PATH.
@@ -61,6 +63,7 @@ orbitmq_package_set() {
     tools+=("${ORBITMQ_TEST_TOOLS[@]}")
     libraries+=("${ORBITMQ_TEST_LIBRARIES[@]}")
   fi
+  [ "$1" != soak ] || libraries+=("${ORBITMQ_SOAK_PACKAGES[@]}")
   [ "$1" != platforms ] || libraries+=("${ORBITMQ_PLATFORM_PACKAGES[@]}")
   if [ "$1" = all ] || [ "$1" = platforms ]; then
     tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_RELEASE_TOOLS[@]}")

@@ -9,6 +9,7 @@
 #   test/campaign.sh failover [COUNT]       all features under all kinds of fault; needs root (200)
 #   test/campaign.sh secured [COUNT]        the same with access control; then changing users and keys (200)
 #   test/campaign.sh election [COUNT]       time to replace a failed master; needs root (500)
+#   test/campaign.sh soak [MINUTES]         leaks and losses in a secured cluster; needs root (90)
 #   test/campaign.sh fuzz [SECONDS]         run each libFuzzer target under ASan and UBSan (300)
 #   test/campaign.sh services [OPERATIONS]  transactions, delays and timers against a model (1000000)
 #   test/campaign.sh pop [OPERATIONS]       pops, acks and expiries against a model (1000000)
@@ -20,7 +21,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 usage() {
-  sed -n '3,18s/^# \{0,1\}//p' "$0"
+  sed -n '3,19s/^# \{0,1\}//p' "$0"
   exit 2
 }
 
@@ -74,6 +75,14 @@ case $command in
     build mqnamesrv mqbroker e2e_client mqadmin
     exec python3 test/e2e/failover.py "$tree/bin/mqnamesrv" "$tree/bin/mqbroker" \
       "$tree/test-bin/e2e_client" "$tree/bin/mqadmin" --failovers "${number:-500}"
+    ;;
+  soak)
+    # shellcheck source=cmake/deps.sh
+    . cmake/deps.sh
+    orbitmq_install_packages soak
+    build mqnamesrv mqbroker e2e_client mqadmin
+    exec python3 test/e2e/soak.py "$tree" "build/soak/$(date +%Y%m%d-%H%M%S)" --minutes "${number:-90}" \
+      --seed "$seed"
     ;;
   services)
     build broker_test

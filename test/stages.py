@@ -60,7 +60,7 @@ SUITES = {
     "nightly": ("golden", "mixed-groups", "sample-faults", "platforms", "clang", "asan-unit", "asan-sim",
                 "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
-                "secured", "election", "services", "pop", "long-fuzz", "clang-tests", "bare-core",
+                "secured", "election", "soak", "services", "pop", "long-fuzz", "clang-tests", "bare-core",
                 "systemd", "kubernetes"),
 }
 # How the summary classifies the cases of stages that are not functional tests.

@@ -66,6 +66,10 @@ orbitmq_script_test(NAME e2e_generated_cluster LABEL e2e OWN_NETWORK TIMEOUT 300
 orbitmq_script_test(NAME e2e_feature_checker LABEL e2e PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/feature_checker_test.py")
 
+# Tests the soak campaign's verdict on synthetic samples.
+orbitmq_script_test(NAME e2e_soak_growth LABEL e2e PARALLEL
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/soak_growth_test.py")
+
 # Controller-elected masters are killed, paused and partitioned (network namespaces; requires root).
 orbitmq_script_test(NAME e2e_failover LABEL e2e OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/failover.py" $<TARGET_FILE:mqnamesrv>
