@@ -88,6 +88,10 @@ def start_tunnel(sandbox):
 
 
 class TunnelledLoad(FeatureLoad):
+    def stalled_after(self, since, timeout):
+        """The constructor waits here too, and it cannot be retried."""
+        return super().stalled_after(since, max(timeout, STEP_TIMEOUT))
+
     def _is_tolerated(self, violation):
         """A sender cannot withdraw a failed send that the tunnel has accepted, whatever the fault."""
         return violation.kind == feature_checker.LATE_SEND
@@ -405,6 +409,8 @@ def parse_arguments():
 def main():
     arguments = parse_arguments()
     isolate("--net", "--mount")
+    # If other work starves the tunnel, its handshakes outlast the clients' timeouts and no client connects.
+    os.nice(-10)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # So that the servers are stopped.
     workdir, report = arguments.output / "cluster", Report()
     workdir.mkdir(parents=True)
