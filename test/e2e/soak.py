@@ -40,6 +40,7 @@ STEP_TIMEOUT = 180  # Seconds. A loss is permanent, so a long wait hides none.
 GROWTH_MINUTES_MIN = 60  # The warm-up must outlast the brokers' 15-minute caches.
 RATE, SLOWDOWN = 5, 5  # Of the permanent producer, and of the feature clients.
 FAULTS_PER_ROUND = 2
+REST_SECONDS = 25  # After each round. The growth verdict compares these troughs.
 # A round writes far less than is retained, so retention takes no message before it has been checked.
 RETAINED_MIB, FILLER_MIB = 12, 4
 FILLER_BODY = bytes(4096)  # Large messages would add steps of several MiB to the brokers' heaps.
@@ -209,6 +210,7 @@ class Soak(UserTrial):
         self.advance_logs()
         shutil.rmtree(clients.workdir)
         self.sandbox.started = [process for process in self.sandbox.started if process.running()]
+        time.sleep(REST_SECONDS)
 
     def run_features(self, load, kinds):
         with contextlib.closing(load):

@@ -19,7 +19,8 @@ MIB = 1 << 20
 SAMPLE_COUNT = 1000  # Per process and run.
 SAMPLES_PER_THIRD_MIN = 10
 # Resource to the rise that counts as noise: the larger of an amount and a fraction of the earlier level.
-ALLOWANCES = {"memory_mib": (2, 0.1), "descriptors": (4, 0.1), "threads": (1, 0), "files": (10, 0.1),
+# A controller gains about eight descriptors when it becomes the leader.
+ALLOWANCES = {"memory_mib": (2, 0.1), "descriptors": (10, 0.1), "threads": (1, 0), "files": (10, 0.1),
               "disk_mib": (4, 0)}
 # The audit log and the backups of truncated log tails grow by design, up to limits that no soak reaches.
 UNCOUNTED = re.compile(r"/(audit|orbitmq/cut)(/|$)")
