@@ -21,12 +21,7 @@ class TakeoverFixture(Fixture):
     """A secured NameServer and controller, and two single brokers that do not use the controller yet."""
 
     def start(self):
-        self.run("initSecurity", "--dir", "security", "--no-context")
-        security = self.workdir / "security"
-        self.options = ("-c", security / "server.conf")
-        user, password = (line.split("=")[1] for line in (security / "admin.credentials").read_text().split())
-        self.environment.update(MQADMIN_TLS_CA=str(security / "ca.pem"),
-                                ORBITMQ_ACCESS_KEY=user, ORBITMQ_SECRET_KEY=password)
+        self.secure()
         self.controller = f"127.0.0.1:{free_ports(1)}"
         self.controller_process = self.sandbox.start(
             self.binaries / "mqcontroller", *self.options,
