@@ -134,7 +134,9 @@ def old_replicas_with_empty_disks_are_reported(cluster):
     cluster.until(lambda: "too old" in cluster.call(*health).stderr)
     cluster.processes["a1"].stop()
     cluster.launch(cluster.old, "a1", "also-empty")
-    cluster.until(lambda: "the controllers have format level 2" in cluster.call("formatLevel").stderr)
+    cluster.until(lambda: "running, but has not joined" in cluster.call("formatLevel").stderr)
+    as_recovery = ("formatLevel", "--credentials", "security/recovery.credentials")
+    cluster.until(lambda: "the controllers have format level 2" in cluster.call(*as_recovery).stderr)
 
 
 @case

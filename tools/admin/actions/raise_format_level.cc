@@ -26,8 +26,12 @@ void FindOutdatedBrokers(Cluster& cluster, ClusterSnapshot& snapshot) {
   }
   FetchVersions(cluster, unregistered);
   for (const ServerVersion& server : unregistered) {
-    if (!server.reported.problem.empty())
-      *std::ranges::find(snapshot.versions, server.address, &ServerVersion::address) = server;
+    ServerVersion& listed = *std::ranges::find(snapshot.versions, server.address, &ServerVersion::address);
+    if (!server.reported.problem.empty()) listed = server;
+    // Without the cluster's users, it accepts only the recovery account.
+    if (server.status.wire_code() > 0)
+      listed.status = {StatusCode::kFailedPrecondition,
+                       "the broker is running, but has not joined; see its log"};
   }
 }
 
