@@ -241,7 +241,6 @@ void BrokerAdmin::AddIdentity(Table& table) const {
   // Also true for an acting master.
   table["brokerActive"] = deps_.services.active() ? "true" : "false";
   table["brokerVersionDesc"] = "V5_5_0";
-  table["orbitmqRelease"] = deps_.env.identity().release.name;
   table["brokerVersion"] = StrCat(proto::kProtocolVersion);
   table["startAcceptSendRequestTimeStamp"] =
       StrCat(deps_.options.Get()->start_accept_send_request_time_stamp);
