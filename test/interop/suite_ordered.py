@@ -153,12 +153,15 @@ def global_order(context, kind, name):
     result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     check(result.returncode == 0, 'cannot create the topic', result)
     with wire.Connection(pair.broker) as broker, wire.Connection(pair.namesrv) as namesrv:
+
+        def await_queues(count):
+            wanted = b'"writeQueueNums":%d' % count
+            until(lambda: wanted in namesrv.call(105, {'topic': topic}).body, 60, 'the route is up to date')
+
+        # Apache's broker registers asynchronously, so a second change could overtake the first.
+        await_queues(1)
         check(wire.create_topic(broker, topic, 4, order='true').code == 0, 'cannot add queues to the topic')
-        until(
-            lambda: b'"writeQueueNums":4' in namesrv.call(105, {'topic': topic}).body,
-            60,
-            'the topic has a route',
-        )
+        await_queues(4)
     where = {'namesrv': pair.namesrv, 'group': topic, 'topic': topic}
     context.peer(JAVA if name == 'sdk' else 'sdk').run('send', **where, count=COUNT, prefix='m')
     job = context.peer(name).begin('consume', **where, ordered='on', expect=COUNT, timeout_ms=90000)

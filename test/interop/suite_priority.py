@@ -114,7 +114,13 @@ class Topic:
         return ''.join(record['body'].decode() for record in wire.parse_records(reply.body)[0])
 
     def pop_singly(self, count):
-        return ''.join(self.pop(1) for _ in range(count))
+        popped = ''
+        for _ in range(count):
+            popped += self.pop(1)
+            # Apache's broker skips a queue that is still locked, and nothing shows when it is free.
+            if self.pair.kind == 'apache':
+                time.sleep(0.05)
+        return popped
 
     def expire(self, digits):
         """Sends and pops these messages, and waits until they are in the retry topic."""
