@@ -9,7 +9,6 @@ from .logs import first_difference
 from .waiting import TIMEOUT, until
 
 GET_BROKER_HA_STATUS = 907
-LOG_FILE_BYTES = 1 << 30  # The default mappedFileSizeCommitLog, which the samples do not change.
 
 
 def status(address):
@@ -53,6 +52,7 @@ def assert_equal_logs(stores, end):
     """Asserts that the logs of two stopped brokers are identical up to offset `end`."""
     assert end > 0, "the log is empty"
     logs = [os.path.join(store, "commitlog") for store in stores]
-    offset = first_difference(logs, 0, end, LOG_FILE_BYTES)
+    segment_bytes = os.path.getsize(f"{logs[0]}/{0:020}")
+    offset = first_difference(logs, 0, end, segment_bytes)
     assert offset is None, f"{logs[0]} and {logs[1]} differ at byte {offset} of {end}"
     print(f"        {end} log bytes are identical on master and slave", flush=True)
