@@ -30,7 +30,9 @@ import unite_sources  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 GCC_ONLY = {"-Wshadow=local", "-Wno-restrict", "-Wno-maybe-uninitialized", "-Wno-subobject-linkage"}
-ADDED = ["-Werror", "-Xclang", "-fmodules-local-submodule-visibility"]
+# Two submodules that include the same OpenSSL header each get a copy of its static functions.
+ADDED = ["-Werror", "-Xclang", "-fmodules-local-submodule-visibility",
+         "-Wno-modules-ambiguous-internal-linkage"]
 # Not treated as submodules: tables that are included repeatedly, and headers that are not self-contained.
 TEXTUAL = re.compile(r"\.def$|^spdlog/")
 # C headers that lack extern "C" and are included inside an extern "C" block.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/base64.h"
+#include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 

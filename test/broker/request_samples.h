@@ -8,6 +8,7 @@
 
 #include "common/filter/subscription.h"
 #include "remoting/protocol/bodies/body_codec.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"

@@ -10,6 +10,7 @@
 
 #include <gtest/gtest.h>
 
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/rpc/proxy_protocol.h"
 #include "test/grpc/grpc_fixture.h"
 #include "test/grpc/http2_frames.h"

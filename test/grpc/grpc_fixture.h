@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/message/message_properties.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "remoting/stubs/stub_call.h"

@@ -10,6 +10,7 @@
 #include "common/base/strings.h"
 #include "namesrv/controller/controller.h"
 #include "namesrv/namesrv.h"
+#include "remoting/access/limits.h"
 #include "remoting/protocol/headers/headers.h"
 #include "test/broker/access/access_requests.h"
 #include "test/broker/broker_fixture.h"
@@ -24,7 +25,6 @@ using std::chrono::seconds;
 constexpr int32_t kNoPermission = proto::ResponseCode::kNoPermission;
 constexpr int32_t kEveryRequestCode[] = {
 #define ORBITMQ_REQUEST_CODE(name, value) value,
-#include "remoting/access/limits.h"
 #include "remoting/protocol/codes.def"
 };
 

@@ -2,6 +2,7 @@
 // How UPDATE_BROKER_CONFIG updates the broker's configuration file (decision 0026).
 #include <algorithm>
 
+#include "common/base/strings.h"
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
 #include "remoting/protocol/bodies/cluster/unsaved_config.h"
 #include "test/broker/broker_fixture.h"

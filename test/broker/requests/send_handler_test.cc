@@ -2,6 +2,7 @@
 // Send requests: response codes, remarks and the stored messages.
 #include "broker/requests/send_handler.h"
 #include "common/base/reason.h"
+#include "common/base/strings.h"
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "remoting/protocol/bodies/security/quota_bodies.h"
+#include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "test/sim/groups/dedup_load.h"
 

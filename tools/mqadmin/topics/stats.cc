@@ -5,6 +5,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
+#include "remoting/protocol/codes.h"
 #include "tools/admin/query/topics/traffic.h"
 #include "tools/mqadmin/session/session.h"
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "common/base/strings.h"
 #include "tools/admin/diagnose/group_collector.h"
 #include "tools/admin/diagnose/group_diagnosis.h"
 #include "tools/admin/text/running_info_text.h"

@@ -8,6 +8,7 @@
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/client/admin_connection.h"
 #include "tools/admin/client/usage_error.h"
 #include "tools/admin/diagnose/master_switch.h"
 
