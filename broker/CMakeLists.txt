@@ -34,6 +34,7 @@ orbitmq_module(NAME broker
     admin/group_admin.cc
     admin/grpc_warnings.cc
     admin/ha_admin.cc
+    admin/metric_sweeper.cc
     admin/offset_admin.cc
     admin/resend_history.cc
     admin/quota_admin.cc
@@ -143,6 +144,7 @@ orbitmq_module(NAME broker
     standby/standby_sync.cc
     standby/table_fetch.cc
     stats/broker_stats.cc
+    stats/deleted_names.cc
     stats/deleted_unread_counter.cc
     timer/timer_checkpoint.cc
     timer/timer_delivery.cc

@@ -370,12 +370,14 @@ Handlers::Handlers(const Dependencies& p)
              return IsServed(question.code) &&
                     (access == nullptr || access->Permits(request.principal().get(), question));
            }}),
+      metric_sweeper({p.env.clock(), p.topics, p.groups, p.stats, p.deleted_unread, p.services}),
       cluster_tables(p.replica.cluster_tables),
       services(p.services) {}
 
 void Handlers::Sweep() {
   broker_admin.ClearDiscardedLogEnd();
   console_admin.Sample();
+  metric_sweeper.Poll();
   topic_admin.ResolveUnknownGroups();
 }
 

@@ -12,6 +12,7 @@
 #include "broker/admin/dead_letter_admin.h"
 #include "broker/admin/group_admin.h"
 #include "broker/admin/ha_admin.h"
+#include "broker/admin/metric_sweeper.h"
 #include "broker/admin/offset_admin.h"
 #include "broker/admin/quota_admin.h"
 #include "broker/admin/topic_admin.h"
@@ -98,6 +99,7 @@ struct Handlers final {
   UserAdmin user_admin;
   QuotaAdmin quota_admin;
   ConsoleAdmin console_admin;
+  MetricSweeper metric_sweeper;
   ClusterTables& cluster_tables;
   MasterServices& services;  // Each master service handles its own requests.
 };

@@ -149,6 +149,10 @@ void MasterServices::AddMetrics(Exposition& scrape, const MetricLabels& node) co
   for (const Entry& entry : services_) entry.service->AddMetrics(scrape, node);
 }
 
+void MasterServices::RemoveMetrics(DeletedNames& deleted) {
+  for (const Entry& entry : services_) entry.service->RemoveMetrics(deleted);
+}
+
 Result<size_t> ClampProgressToLog(ConsumerOffsets& offsets, MasterServices& services,
                                   store::MessageStore& store) {
   // The services come first, because they keep part of their progress in consumer offsets.

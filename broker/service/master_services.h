@@ -118,6 +118,8 @@ class MasterService {
   virtual std::map<std::string, std::string> RuntimeInfo() const = 0;
   // Adds the service's metrics to a /metrics scrape. Every series starts with the labels in `node`.
   virtual void AddMetrics(Exposition& /*scrape*/, const MetricLabels& /*node*/) const {}
+  // Forgets the metrics of deleted topics and groups.
+  virtual void RemoveMetrics(DeletedNames& /*deleted*/) {}
 };
 
 // Calls `then` on the service's executor, possibly inline, once the key index covers the current end of the
@@ -165,6 +167,7 @@ class MasterServices final {
   }
   std::map<std::string, std::string> RuntimeInfo() const;
   void AddMetrics(Exposition& scrape, const MetricLabels& node) const;
+  void RemoveMetrics(DeletedNames& deleted);
 
  private:
   struct Entry {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/message/limits.h"
 #include "common/message/names.h"
 #include "remoting/protocol/json/json.h"
 
@@ -18,6 +19,13 @@ constexpr Duration kHour = std::chrono::hours(1);
 constexpr Duration kDay = std::chrono::hours(24);
 
 double Seconds(Duration span) { return std::chrono::duration<double>(span).count(); }
+
+// Light message queues and groups are too numerous for individual statistics, so they are aggregated. The
+// original topic of a retry is a message property, which a client can make very long.
+std::string TrafficKey(std::string_view topic, std::string_view group) {
+  return StrCat(IsLightQueue(topic) ? names::kLmqPrefix : topic.substr(0, limits::kRetryTopicBytesMax), '@',
+                IsLightQueue(group) ? names::kLmqPrefix : group);
+}
 
 }  // namespace
 
@@ -75,19 +83,13 @@ std::map<std::string, std::shared_ptr<const TopicIngress>> BrokerStats::IngressB
 
 void BrokerStats::RecordGet(std::string_view topic, std::string_view group, const Delivered& delivered) {
   const int64_t messages = delivered.messages;
-  // Light message queues and groups are too numerous for individual statistics, so aggregate them.
-  if (IsLightQueue(topic)) topic = names::kLmqPrefix;
-  if (IsLightQueue(group)) group = names::kLmqPrefix;
   delivered_.Add(static_cast<uint64_t>(messages));
   get_found_.Add();
   transferred_.Add(static_cast<uint64_t>(messages));
   GroupTraffic traffic = TrafficOf(topic, group);
   traffic.messages->Count(messages);
   traffic.bytes->Count(delivered.bytes);
-  if (delivered.kind == DeliveryKind::kPopRetry) {
-    const std::string_view requested = delivered.requested_topic;
-    traffic = TrafficOf(IsLightQueue(requested) ? names::kLmqPrefix : requested, group);
-  }
+  if (delivered.kind == DeliveryKind::kPopRetry) traffic = TrafficOf(delivered.requested_topic, group);
   GroupEgress::PerKind& counters = traffic.egress->kinds[static_cast<size_t>(delivered.kind)];
   counters.messages.Add(static_cast<uint64_t>(messages));
   counters.bytes.Add(static_cast<uint64_t>(delivered.bytes));
@@ -96,7 +98,7 @@ void BrokerStats::RecordGet(std::string_view topic, std::string_view group, cons
 }
 
 BrokerStats::GroupTraffic BrokerStats::TrafficOf(std::string_view topic, std::string_view group) {
-  std::string key = StrCat(topic, '@', group);
+  std::string key = TrafficKey(topic, group);
   {
     MutexLock lock(mutex_);
     if (const auto found = groups_.find(key); found != groups_.end()) return found->second;
@@ -116,11 +118,11 @@ std::map<std::string, std::shared_ptr<const GroupEgress>> BrokerStats::EgressByK
 }
 
 void BrokerStats::RecordSendBack(std::string_view topic, std::string_view group) {
-  Count("SNDBCK_PUT_NUMS", StrCat(topic, '@', group), 1);
+  Count("SNDBCK_PUT_NUMS", TrafficKey(topic, group), 1);
 }
 
 void BrokerStats::RecordDeadLetter(std::string_view topic, std::string_view group) {
-  Count("DLQ_PUT_NUMS", StrCat(topic, '@', group), 1);
+  Count("DLQ_PUT_NUMS", TrafficKey(topic, group), 1);
 }
 
 void BrokerStats::Count(std::string_view name, std::string_view key, int64_t value) {
@@ -336,6 +338,19 @@ void BrokerStats::RemoveGroup(std::string_view group) {
   MutexLock lock(mutex_);
   std::erase_if(items_, [&](const auto& entry) { return entry.first.ends_with(ending); });
   std::erase_if(groups_, [&](const auto& entry) { return entry.first.ends_with(ending); });
+}
+
+void BrokerStats::RemoveDeleted(DeletedNames& deleted) {
+  const auto gone = [&](std::string_view key) { return key != kOtherKey && deleted.Contains(key); };
+  MutexLock lock(mutex_);
+  std::erase_if(groups_, [&](const auto& entry) { return gone(entry.first); });
+  // A counter with another owner is the cluster's, or that of a topic that was created during the sweep.
+  std::erase_if(ingress_,
+                [&](const auto& entry) { return gone(entry.first) && entry.second.use_count() == 1; });
+  std::erase_if(items_, [&](const auto& entry) {
+    const std::string_view name = entry.first;
+    return gone(name.substr(name.find('/') + 1)) && entry.second.use_count() == 1;
+  });
 }
 
 }  // namespace orbitmq::broker

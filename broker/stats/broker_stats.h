@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/metadata/topic_table.h"
+#include "broker/stats/deleted_names.h"
 #include "common/base/clock.h"
 #include "common/metrics/metrics.h"
 #include "remoting/protocol/bodies/cluster/stats_bodies.h"
@@ -145,6 +146,7 @@ class BrokerStats final {
   double GroupGetPerSecond(std::string_view topic, std::string_view group) const;
   void RemoveTopic(std::string_view topic);
   void RemoveGroup(std::string_view group);
+  void RemoveDeleted(DeletedNames& deleted);
 
  private:
   struct RateSample {

@@ -83,4 +83,12 @@ std::map<std::string, int64_t> DeletedUnreadCounter::Totals() const {
   return totals_;
 }
 
+void DeletedUnreadCounter::RemoveDeleted(DeletedNames& deleted) {
+  const MutexLock lock(mutex_);
+  std::erase_if(totals_, [&](const auto& entry) {
+    // No table lists light queues or their groups, and a loss must not be forgotten while they exist.
+    return entry.first.find(names::kLmqPrefix) == std::string::npos && deleted.Contains(entry.first);
+  });
+}
+
 }  // namespace orbitmq::broker

@@ -7,6 +7,7 @@
 
 #include "broker/config/broker_options.h"
 #include "broker/metadata/consumer_offsets.h"
+#include "broker/stats/deleted_names.h"
 #include "common/base/mutex.h"
 #include "common/env/env.h"
 #include "store/api/message_store.h"
@@ -31,6 +32,7 @@ class DeletedUnreadCounter final {
   void Scan();
   // Totals since startup, by "topic@group". Groups that lost nothing are omitted.
   std::map<std::string, int64_t> Totals() const;
+  void RemoveDeleted(DeletedNames& deleted);
 
  private:
   enum class Cause : bool { kTopicExpiry, kSegmentDeletion };

@@ -2,6 +2,7 @@
 #include "broker/timer/timer_metrics.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/base/java_hash.h"
@@ -83,6 +84,14 @@ void TimerMetrics::Sample(const DueBuckets& due_buckets) {
   sampled_at_ = now;
   enqueue_rate_ = {0, static_cast<double>(enqueue_rate_.count) / seconds};
   dequeue_rate_ = {0, static_cast<double>(dequeue_rate_.count) / seconds};
+}
+
+void TimerMetrics::RemoveDeleted(DeletedNames& deleted) {
+  MutexLock lock(mutex_);
+  for (auto topic = topics_.begin(); topic != topics_.end();) {
+    const bool gone = PendingOf(topic->second) == 0 && deleted.Contains(topic->second.name);
+    topic = gone ? topics_.erase(topic) : std::next(topic);
+  }
 }
 
 bool TimerMetrics::delivery_enabled() const {

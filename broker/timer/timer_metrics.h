@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/stats/deleted_names.h"
 #include "broker/timer/timer_progress.h"
 #include "common/base/mutex.h"
 #include "common/env/env.h"
@@ -47,6 +48,7 @@ class TimerMetrics final {
   void SetState(const State& state);
   // Call every few seconds. Rates are computed between consecutive calls.
   void Sample(const DueBuckets& due_buckets);
+  void RemoveDeleted(DeletedNames& deleted);  // Keeps the topics with pending messages.
 
   // The latest counts, even if this broker has stopped delivering.
   proto::TimerMetricsSerializeWrapper ByTopic() const;

@@ -62,6 +62,7 @@ class Timers final : public MasterService {
   void AddMetrics(Exposition& scrape, const MetricLabels& node) const override {
     metrics_.AddTo(scrape, node);
   }
+  void RemoveMetrics(DeletedNames& deleted) override { metrics_.RemoveDeleted(deleted); }
 
  private:
   using Role = TimerDelivery::Role;

@@ -25,6 +25,13 @@ void TransactionMetrics::RecordEnded(const std::string& topic, End end, int64_t 
   counts.latency.Record(seconds);
 }
 
+void TransactionMetrics::RemoveDeleted(DeletedNames& deleted) {
+  MutexLock lock(mutex_);
+  std::erase_if(topics_, [&](const auto& entry) {
+    return entry.second.open == 0 && entry.second.discarded == 0 && deleted.Contains(entry.first);
+  });
+}
+
 int64_t TransactionMetrics::Sum(int64_t TopicMetrics::*field) const {
   MutexLock lock(mutex_);
   int64_t sum = 0;

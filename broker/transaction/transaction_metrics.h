@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "broker/stats/deleted_names.h"
 #include "common/base/mutex.h"
 #include "common/metrics/exposition.h"
 #include "common/metrics/metrics.h"
@@ -24,6 +25,8 @@ class TransactionMetrics final {
   int64_t without_producer() const { return without_producer_.load(std::memory_order_relaxed); }
   void RecordOpened(const std::string& topic);
   void RecordEnded(const std::string& topic, End end, int64_t seconds);
+  // Keeps the topics with open or discarded transactions, so that the totals below do not change.
+  void RemoveDeleted(DeletedNames& deleted);
 
   int64_t open() const { return Sum(&TopicMetrics::open); }
   int64_t discarded() const { return Sum(&TopicMetrics::discarded); }  // Since startup.

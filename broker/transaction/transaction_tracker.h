@@ -47,6 +47,7 @@ class TransactionTracker final {
   store::MessageStore& store() const { return *store_; }
   store::LogAppender& copies() const { return *copies_; }
   const TransactionMetrics& metrics() const { return metrics_; }  // Threads: any.
+  TransactionMetrics& metrics() { return metrics_; }
   // Whether an acting master ended the transaction, in which case this log does not record the outcome.
   bool EndedElsewhere(LogOffset half) const { return ended_elsewhere_.contains(half.value); }
   // The time before a transaction's first check, if its producer requested `seconds`.

@@ -41,6 +41,7 @@ class Transactions final : public MasterService {
   size_t MergeFromSlave(int32_t code, const proto::Command& reply) override;
   std::map<std::string, std::string> RuntimeInfo() const override;
   void AddMetrics(Exposition& scrape, const MetricLabels& node) const override;
+  void RemoveMetrics(DeletedNames& deleted) override { tracker_.metrics().RemoveDeleted(deleted); }
 
  private:
   void TryRecover();

@@ -4,6 +4,7 @@
 #include "common/base/strings.h"
 #include "test/broker/broker_fixture.h"
 #include "test/broker/namesrv_process.h"
+#include "test/broker/transaction/half_message.h"
 #include "test/sim/raw_client.h"
 
 namespace orbitmq::broker {
@@ -222,6 +223,42 @@ TEST_F(BrokerMetricsTest, DeletedTopic_SeriesAreRemoved) {
   header.topic = "T";
   ASSERT_EQ(caller_->Call(proto::RequestCode::kDeleteTopicInBroker, header).code, ResponseCode::kSuccess);
   EXPECT_EQ(Get().find("topic=\"T\""), std::string::npos);
+}
+
+TEST_F(BrokerMetricsTest, DeletedTopic_SeriesOfTimersTransactionsAndLossesAreRemoved) {
+  BrokerOptions options = WithExporter();
+  options.mapped_file_size_commit_log = 128 * 1024;
+  options.max_message_size = 32 * 1024;
+  options.retention_bytes = 256 * 1024;
+  Start(options);
+  ASSERT_EQ(Send({.properties = "TIMER_DELAY_SEC\0012\002"}).code, ResponseCode::kSuccess);
+  const HalfMessage half = HalfMessageOf("key", Send(HalfArguments("key")));
+  ASSERT_EQ(caller_->Call(proto::RequestCode::kEndTransaction, EndHeader(half, kCommit)).code,
+            ResponseCode::kSuccess);
+  Run(seconds(5));
+  ASSERT_EQ(Pull().code, ResponseCode::kSuccess);
+  ASSERT_EQ(CommitOffset("T", 0).code, ResponseCode::kSuccess);
+  for (int i = 0; i < 50; ++i)
+    ASSERT_EQ(Send({.topic = "Filler", .body = std::string(10'000, 'x')}).code, ResponseCode::kSuccess);
+  const auto series_after_ten_minutes = [&] {
+    Run(seconds(600));
+    const std::string page = Get();
+    std::string series;
+    for (const std::string_view line : Split(page, '\n')) {
+      if (line.find("topic=\"T\"") != line.npos) StrAppend(series, line, '\n');
+    }
+    return series;
+  };
+  const std::string kept = series_after_ten_minutes();
+  for (const char* name : {"timer_dequeue_total", "commit_messages_total", "deleted_unread_messages_total",
+                           "messages_out_total"})
+    EXPECT_NE(kept.find(name), kept.npos) << name;
+
+  ASSERT_EQ(
+      caller_->Call(proto::RequestCode::kDeleteTopicInBroker, proto::DeleteTopicRequestHeader{.topic = "T"})
+          .code,
+      ResponseCode::kSuccess);
+  EXPECT_EQ(series_after_ten_minutes(), "");
 }
 
 TEST_F(BrokerMetricsTest, SeriesOverTheLimit_KeepsTheLargestAndTheTotals) {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
 
 #include <gtest/gtest.h>
 
@@ -26,6 +29,16 @@ TEST(BrokerStats, PutLatency_CoversOnlyTheLastMinute) {
   EXPECT_NEAR(run(36, 2), 2, 0.1);
   EXPECT_EQ(run(61, 0), 0);
   EXPECT_EQ(stats.put_us().count(), 71u);
+}
+
+TEST(BrokerStats, DeadLetters_NamesThatClientsChoose_AreBounded) {
+  FakeClock clock;
+  BrokerStats stats(clock, "cluster");
+  stats.RecordDeadLetter("%LMQ%a", "%LMQ%x");
+  stats.RecordDeadLetter("%LMQ%b", "%LMQ%y");
+  stats.RecordDeadLetter(std::string(30'000, 't'), "G");
+  const std::map<std::string, int64_t> expected{{"%LMQ%@%LMQ%", 2}, {std::string(255, 't') + "@G", 1}};
+  EXPECT_EQ(stats.TotalsByKey("DLQ_PUT_NUMS"), expected);
 }
 
 }  // namespace

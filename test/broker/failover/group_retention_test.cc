@@ -48,6 +48,31 @@ TEST_F(GroupRetentionTest, SlaveMissedARaisedReserveTime_HidesNothing) {
   ExpectQueueStartEverywhere(0);
 }
 
+TEST_F(GroupRetentionTest, FormerMaster_ForgetsTheStatisticsOfADeletedTopic) {
+  sim::BrokerNode& former = Master();
+  const auto has = [&](const char* name, const char* key) {
+    return CallForCode(former.address(), Code::kViewBrokerStatsData,
+                       proto::ViewBrokerStatsDataRequestHeader{name, key}) == 0;
+  };
+  ASSERT_EQ(Send(former, 1) + Send(former, 1, "other"), 2);
+  RunSeconds(1);
+  ASSERT_EQ(Pull(former, 0).code, 0);
+  CutOff(former);
+  RunSeconds(5);
+  world_.network.RemoveAllFaults();
+  RunSeconds(5);
+  ASSERT_NE(&Master(), &former);
+  ASSERT_TRUE(has("TOPIC_PUT_NUMS", "T") && has("GROUP_GET_NUMS", "T@G"));
+
+  ASSERT_EQ(CallForCode(Master().address(), Code::kDeleteTopicInBroker,
+                        proto::DeleteTopicRequestHeader{.topic = "T"}),
+            0);
+  RunSeconds(600);
+  EXPECT_FALSE(has("TOPIC_PUT_NUMS", "T"));
+  EXPECT_FALSE(has("GROUP_GET_NUMS", "T@G"));
+  EXPECT_TRUE(has("TOPIC_PUT_NUMS", "other"));
+}
+
 TEST_F(GroupRetentionTest, ReserveTime_OnlyTheMastersClockCounts) {
   SetReserveHours(1);
   ASSERT_EQ(Send(Master(), 5), 5);
