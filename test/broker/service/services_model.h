@@ -51,6 +51,10 @@ struct ModelMessage {
     if (copies < copies_max || lost_from - seen_at < persisted_after) ++copies_max;
   }
 
+  void RewindDelayLevels() {
+    if (wait == Wait::kLevel) ++copies_max;
+  }
+
   // Records a delivery. Returns a description of the violation, or an empty string if there is none.
   std::string RecordDelivery(WallTime stored, MonoTime now) {
     seen_at = now;

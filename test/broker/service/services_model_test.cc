@@ -23,6 +23,7 @@ using std::chrono::hours;
 constexpr int kOperationsPerSeed = 250;
 constexpr Millis kFarthestTimer = hours(5 * 24);
 constexpr Millis kOverdueAfter = seconds(1);
+constexpr Millis kTableSyncInterval = seconds(5);
 
 // One run with a single broker or a master and a slave, from the first start until no message is pending. Any
 // twelve consecutive seeds cover all combinations of topology, segment expiry and roll window.
@@ -164,6 +165,7 @@ class ServicesScenario final : public ModelCluster<RoleChangeTest> {
 
   void InjectFault() {
     const uint64_t draw = random_.Below(has_slave_ ? 10 : 6);
+    if (scheduler_.now() - stable_since_ > kTableSyncInterval) slave_may_have_rewound_ = false;
     if (draw < 2) return StepClock();
     StartOperations();
     if (draw < 3) {
@@ -175,6 +177,9 @@ class ServicesScenario final : public ModelCluster<RoleChangeTest> {
       KillAt(follower_);
       StartAt(follower_);
     } else {
+      if (slave_may_have_rewound_) {
+        for (auto& [key, sent] : sent_) sent.RewindDelayLevels();
+      }
       random_.Chance(1, 2) ? SwitchMaster() : LoseMaster();
     }
     AwaitMaster();
@@ -215,6 +220,7 @@ class ServicesScenario final : public ModelCluster<RoleChangeTest> {
     Promote();
     network_.RemoveAllFaults();
     StartAt(follower_);
+    slave_may_have_rewound_ = true;
   }
 
   void StepClock() {
@@ -465,6 +471,8 @@ class ServicesScenario final : public ModelCluster<RoleChangeTest> {
   std::shared_ptr<std::vector<Command>> checks_;
   MonoTime next_heartbeat_{};
   MonoTime stable_since_{};
+  // A former master that truncates its log rewinds its delay offsets until it has copied its successor's.
+  bool slave_may_have_rewound_ = false;
   std::map<std::string, ModelMessage> sent_;
   int64_t next_offset_ = 0;
 };
