@@ -6,6 +6,7 @@
 
 #include "namesrv/controller/limits.h"
 #include "namesrv/controller/table_records.h"
+#include "remoting/protocol/bodies/cluster/broker_inspection.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "store/api/store_files.h"
 #include "test/broker/access/access_requests.h"

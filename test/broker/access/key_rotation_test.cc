@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "remoting/stubs/stub_call.h"
 #include "test/broker/access/access_fixture.h"
 
 namespace orbitmq::broker::access {
