@@ -219,9 +219,7 @@ TEST_F(BrokerMetricsTest, DeletedTopic_SeriesAreRemoved) {
   Start(WithExporter());
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
   EXPECT_NE(Get().find("topic=\"T\""), std::string::npos);
-  proto::DeleteTopicRequestHeader header;
-  header.topic = "T";
-  ASSERT_EQ(caller_->Call(proto::RequestCode::kDeleteTopicInBroker, header).code, ResponseCode::kSuccess);
+  ASSERT_EQ(DeleteTopic("T").code, ResponseCode::kSuccess);
   EXPECT_EQ(Get().find("topic=\"T\""), std::string::npos);
 }
 
@@ -254,10 +252,7 @@ TEST_F(BrokerMetricsTest, DeletedTopic_SeriesOfTimersTransactionsAndLossesAreRem
                            "messages_out_total"})
     EXPECT_NE(kept.find(name), kept.npos) << name;
 
-  ASSERT_EQ(
-      caller_->Call(proto::RequestCode::kDeleteTopicInBroker, proto::DeleteTopicRequestHeader{.topic = "T"})
-          .code,
-      ResponseCode::kSuccess);
+  ASSERT_EQ(DeleteTopic("T").code, ResponseCode::kSuccess);
   EXPECT_EQ(series_after_ten_minutes(), "");
 }
 
