@@ -349,6 +349,10 @@ void BrokerStats::RemoveDeleted(DeletedNames& deleted) {
                 [&](const auto& entry) { return gone(entry.first) && entry.second.use_count() == 1; });
   std::erase_if(items_, [&](const auto& entry) {
     const std::string_view name = entry.first;
+    // The original topic of a dead letter may exist only in another replica group, and an alert watches
+    // this counter, so it stays until it has not changed for an hour.
+    const StatsItem& item = *entry.second;
+    if (name.starts_with("DLQ_PUT_NUMS/") && item.snapshots.front().calls != item.calls.load()) return false;
     return gone(name.substr(name.find('/') + 1)) && entry.second.use_count() == 1;
   });
 }

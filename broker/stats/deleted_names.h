@@ -21,8 +21,8 @@ class DeletedNames final {
   void Sweep(const TopicTable& topics, const GroupTable& groups, const std::function<void()>& remove);
 
   // `key` is "topic" or "topic@group". Returns true if one of the names is missing, and the previous sweep
-  // found the same. The delay lets monitoring see the counters of a name that this broker never had, such
-  // as the original topic of a dead letter. Takes no lock, so the caller may hold one.
+  // found the same. The delay lets monitoring see the final values. Takes no lock, so the caller may hold
+  // one.
   bool Contains(std::string_view key);
 
  private:

@@ -256,6 +256,24 @@ TEST_F(BrokerMetricsTest, DeletedTopic_SeriesOfTimersTransactionsAndLossesAreRem
   EXPECT_EQ(series_after_ten_minutes(), "");
 }
 
+TEST_F(BrokerMetricsTest, DeadLettersOfAnotherBrokersTopic_AreCountedUntilIdleForAnHour) {
+  Start(WithExporter());
+  const std::string series = Series("rocketmq_send_to_dlq_messages_total",
+                                    "topic=\"Elsewhere\",consumer_group=\"G\",is_system=\"false\"");
+  const SendArguments exhausted{.topic = "%RETRY%G",
+                                .properties = "RETRY_TOPIC\001Elsewhere\002",
+                                .reconsume_times = 3,
+                                .max_reconsume_times = 1};
+  for (const char* count : {"1", "2"}) {
+    ASSERT_EQ(Send(exhausted).code, ResponseCode::kSuccess);
+    EXPECT_EQ(Value(Get(), series), count);
+    Run(seconds(3000));
+    EXPECT_EQ(Value(Get(), series), count);
+  }
+  Run(seconds(1200));
+  EXPECT_EQ(Value(Get(), series), "none");
+}
+
 TEST_F(BrokerMetricsTest, SeriesOverTheLimit_KeepsTheLargestAndTheTotals) {
   BrokerOptions options = WithExporter();
   options.metrics.series_max = 4;
