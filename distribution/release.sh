@@ -99,6 +99,17 @@ build_tarball() {
   distribution/release/smoke_test.sh "$scratch/$1/bin" "$scratch/$1/data" "${emulator[@]}"
 }
 
+# The amd64 artifacts bundle this machine's libraries, which their users cannot update.
+check_library_updates() {
+  local updates libraries outdated
+  orbitmq_retry 3 apt-get -qq update --error-on=any ||
+    fail "cannot look for library updates; run as root, and check apt's sources"
+  updates=$(apt-get --simulate --ignore-hold dist-upgrade | awk '$1 == "Inst" { print $2 }')
+  libraries=$(apt-cache depends --recurse --important "${ORBITMQ_BUILD_LIBRARIES[@]}" | grep -E '^z?lib')
+  outdated=$(comm -12 <(sort <<<"$updates") <(sort <<<"$libraries") | xargs)
+  [ -z "$outdated" ] || fail "the release would bundle outdated libraries; run: apt-get install $outdated"
+}
+
 # Finds the problems that would otherwise appear only after the long builds.
 check_release() {
   local field changes chart=distribution/helm/orbitmq/Chart.yaml trial=$scratch/trial
@@ -109,6 +120,7 @@ check_release() {
   done
   command -v openssl >/dev/null || orbitmq_install_packages release
   distribution/release/sign.sh "$key"
+  check_library_updates
   [ "$host" = amd64 ] || fail "a release is built on amd64; on this machine, use --tarball-only"
   command -v helm >/dev/null || fail "helm is not in PATH; install Helm 3 or 4, which Debian does not package"
   if [ -e .git ]; then
@@ -139,6 +151,8 @@ set_source_date
 rm -rf build/dist/release
 staged=$scratch/release
 helm package distribution/helm/orbitmq --destination "$staged"
+# An updated library's files keep their old times, so an incremental build could miss them.
+rm -rf "$(build_directory amd64)" "$(build_directory arm64)"
 configure amd64
 configure arm64
 for architecture in amd64 arm64; do

@@ -239,6 +239,21 @@ def release_rejects_a_bad_key_or_tag_before_building(fixture):
 
 
 @case
+def release_rejects_outdated_libraries(fixture):
+    directory = fixture.scratch / "outdated"
+    directory.mkdir()
+    new_key(directory / "key", directory / "public")
+    updates = "Inst zlib1g [1] (2 Debian [amd64])\nInst vim [1] (2 Debian [amd64])"
+    # The failing Buildah stops the script if the check does not.
+    for name, command in (("apt-get", f"echo '{updates}'"), ("buildah", "false")):
+        (directory / name).write_text(f"#!/bin/sh\n{command}\n")
+        (directory / name).chmod(0o755)
+    variables = {"PATH": f"{directory}:{os.environ['PATH']}", "ORBITMQ_KEY_PASSPHRASE": "secret"}
+    expect_failure("run: apt-get install zlib1g\n", DISTRIBUTION / "release.sh", "--key", directory / "key",
+                   env=os.environ | variables)
+
+
+@case
 def packaged_chart_contains_the_linked_alert_rules(fixture):
     run("helm", "package", chart.CHART, "--destination", fixture.scratch)
     package = fixture.scratch / (fixture.image.tag.replace(":", "-") + ".tgz")
