@@ -21,19 +21,23 @@ endfunction()
 orbitmq_package(server orbitmq-server
   "message broker and NameServer that speak RocketMQ's remoting protocol")
 orbitmq_package(tools orbitmq-tools "tools for operators of OrbitMQ and other RocketMQ brokers")
-orbitmq_package(client liborbitmq "client library for RocketMQ brokers")
+# Named after the soname, so that installing the next minor release leaves existing applications working.
+orbitmq_package(client liborbitmq${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
+  "client library for RocketMQ brokers")
 orbitmq_package(dev liborbitmq-dev "headers of liborbitmq, and a broker for unit tests")
 orbitmq_package(rocketmq liborbitmq-rocketmq "librocketmq and its headers, for C, C++ and Python clients")
 # liborbitmq_testing has no dependencies beyond those of liborbitmq.
 set(CPACK_DEBIAN_DEV_PACKAGE_SHLIBDEPS OFF)
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "liborbitmq (= ${PROJECT_VERSION})")
+set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "${CPACK_DEBIAN_CLIENT_PACKAGE_NAME} (= ${PROJECT_VERSION})")
 # Needed to run unit tests and to link liborbitmq.a.
 set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS
   "orbitmq-server, libssl-dev, zlib1g-dev, libevent-dev, liblz4-dev, libzstd-dev, libdeflate-dev")
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_CLIENT_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_ROCKETMQ_PACKAGE_SECTION libs)
-set(CPACK_DEBIAN_CLIENT_PACKAGE_GENERATE_SHLIBS ON)
+# CPack has no per-component form of these two.
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(maintainer "${PROJECT_SOURCE_DIR}/distribution/debian")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
   "${maintainer}/postinst;${maintainer}/prerm;${maintainer}/postrm")

@@ -17,3 +17,5 @@ foreach(component IN LISTS CPACK_COMPONENTS_ALL)
   set(documents "${CPACK_TEMPORARY_DIRECTORY}/${component}/usr/share/doc")
   file(WRITE "${documents}/${CPACK_DEBIAN_${key}_PACKAGE_NAME}/copyright" "${text}")
 endforeach()
+# The library packages of two releases would conflict on the licence in this directory.
+file(REMOVE_RECURSE "${CPACK_TEMPORARY_DIRECTORY}/client/usr/share/doc/OrbitMQ")

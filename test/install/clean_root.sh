@@ -60,7 +60,7 @@ store_is_intact() {
 }
 
 purge_removes_everything() {
-  inside "$root" apt-get purge -y orbitmq-server orbitmq-tools liborbitmq{,-dev,-rocketmq} || return 1
+  inside "$root" apt-get purge -y orbitmq-server orbitmq-tools 'liborbitmq*' || return 1
   [ -z "$(find "$root/usr" "$root/etc" -name '*orbitmq*')" ]
 }
 

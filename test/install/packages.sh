@@ -31,18 +31,24 @@ install_all() {
 
 # Every declared dependency must be installed on this machine, where the binaries are known to run.
 dependencies_are_installed() {
-  local package name
+  local package
   for package in "$scratch"/debs/*.deb; do
-    for name in $(dpkg-deb -f "$package" Depends | tr ',' '\n' | sed 's/[ (|].*//;/^$/d' | sort -u); do
-      case "$name" in liborbitmq*) continue ;; esac
-      [ "$(dpkg-query -W -f='${db:Status-Status}' "$name" 2>/dev/null)" = installed ] ||
-        { echo "$package needs $name"; return 1; }
-    done
+    [[ $package == */liborbitmq-dev_* ]] ||
+      dpkg-checkbuilddeps -I -d "$(dpkg-deb -f "$package" Depends)" /dev/null || return 1
   done
   dpkg-deb -f "$scratch"/debs/orbitmq-server_*.deb Depends | grep -q libevent || return 1
   dpkg-deb -f "$scratch"/debs/orbitmq-server_*.deb Depends | grep -q libraft || return 1
   dpkg-deb -f "$scratch"/debs/orbitmq-tools_*.deb Depends | grep -q libyaml-cpp || return 1
-  ! dpkg-deb -f "$scratch"/debs/liborbitmq_*.deb Depends | grep -e libraft -e libyaml-cpp
+  ! dpkg-deb -f "$scratch"/debs/liborbitmq[0-9]*.deb Depends | grep -e libraft -e libyaml-cpp
+}
+
+library_can_coexist_with_other_releases() {
+  local abi package
+  abi=$(readlink "$root/usr/lib/liborbitmq.so" | sed 's/^liborbitmq\.so\.//')
+  package=$(echo "$scratch/debs/liborbitmq${abi}_"*.deb)
+  dpkg-deb -I "$package" shlibs | grep -F "liborbitmq $abi liborbitmq$abi (>= " || return 1
+  dpkg-deb -f "$scratch"/debs/liborbitmq-dev_*.deb Depends | grep -F "liborbitmq$abi (= " || return 1
+  ! dpkg-deb --fsys-tarfile "$package" | tar -t | grep -v '/$' | grep -vF "$abi"
 }
 
 has_files() {
@@ -65,9 +71,12 @@ configuration_is_preserved() {
   [ "$(cat "$root/etc/orbitmq/broker-a.conf")" = "brokerName=mine" ]
 }
 
-removes_everything() {
-  dpkg_in_root --log="$scratch/dpkg.log" --purge orbitmq-server orbitmq-tools liborbitmq{,-dev,-rocketmq}
-  [ -z "$(find "$root/usr" "$root/etc" -type f 2>/dev/null)" ]
+purge_keeps_only_the_operators_files() {
+  local packages key=$root/etc/orbitmq/cluster.key
+  echo secret >"$key"
+  mapfile -t packages < <(dpkg_in_root --get-selections | cut -f1)
+  dpkg_in_root --log="$scratch/dpkg.log" --purge "${packages[@]}" || return 1
+  [ "$(find "$root/usr" "$root/etc" -type f 2>/dev/null)" = "$key" ]
 }
 
 # systemd_calls SCRIPT ARG...: prints the systemd commands that a maintainer script of the server package
@@ -175,6 +184,7 @@ check "tools" has_files usr/bin/mqadmin usr/bin/mqstore usr/bin/mqperf usr/share
   usr/share/bash-completion/completions/mqadmin usr/share/orbitmq/bin/mqadmin
 check "library and headers" has_files usr/lib/liborbitmq.so usr/include/orbitmq/producer.h \
   usr/lib/pkgconfig/orbitmq-client.pc
+check "the library can coexist with other releases" library_can_coexist_with_other_releases
 check "C API" has_files usr/lib/librocketmq.so usr/include/rocketmq/CProducer.h \
   usr/lib/pkgconfig/rocketmq.pc usr/lib/librocketmq.a usr/include/rocketmq/DefaultMQProducer.h
 check "configuration of the package" "$root/usr/bin/mqbroker" -c "$root/etc/orbitmq/broker-a.conf" -m
@@ -191,5 +201,5 @@ check "scripts without systemd" scripts_work_without_systemd
 check "reloading" reloading_needs_no_package
 check "units" units_are_valid
 check "units are hardened" units_are_hardened
-check "purge" removes_everything
+check "purge" purge_keeps_only_the_operators_files
 finish
