@@ -111,9 +111,8 @@ def install(build, prefix):
             sys.exit(f"error: first run: cmake --build {build} --target server tools sdk rocketmq")
     if not (prefix / "lib/liborbitmq.so").exists():
         sys.exit(f"error: configure {build} with -DCMAKE_INSTALL_LIBDIR=lib")
-    # The units start the programs in /usr/bin.
-    shutil.rmtree(prefix / "lib/systemd")
-    shutil.rmtree(prefix / "lib/sysusers.d")
+    for path in pathlib.Path(__file__).resolve().parent.parent.glob("container/compose*.yaml"):
+        copy(path, prefix / "share/orbitmq/container" / path.name)
 
 
 def bundle(prefix, sysroot):

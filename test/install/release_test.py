@@ -125,6 +125,13 @@ class Client:
 
 
 @case
+def tarball_has_the_documented_directories(fixture):
+    page = (DISTRIBUTION.parent / "docs/operating/tarball.md").read_text()
+    names = re.findall(r"(?m)^\| `([^`]+)`", page.partition("## Install it")[2])
+    assert names and all(any((fixture.prefix / name).iterdir()) for name in names), names
+
+
+@case
 def tarball_needs_only_glibc(fixture):
     loader = run("patchelf", "--print-interpreter", fixture.prefix / "bin/mqbroker").strip()
     directory = pathlib.Path(run("g++", "-print-file-name=libc.so.6").strip()).resolve().parent
