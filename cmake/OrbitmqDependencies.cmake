@@ -22,6 +22,7 @@ find_package(gflags REQUIRED)
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft)
 pkg_check_modules(YAML_CPP REQUIRED IMPORTED_TARGET yaml-cpp)
 pkg_check_modules(ORBITMQ_LIBEVENT_OPENSSL REQUIRED IMPORTED_TARGET libevent_openssl)
+pkg_check_modules(ORBITMQ_JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 pkg_check_modules(ORBITMQ_NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_path(ORBITMQ_PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED
   DOC "The directory that contains the protozero headers (libprotozero-dev)")
@@ -31,9 +32,4 @@ find_file(ORBITMQ_CHART_JS NAMES chart.min.js chart.umd.js PATHS /usr/share/java
 if(NOT ORBITMQ_CHART_JS)
   message(FATAL_ERROR "The web console needs Chart.js. Install libjs-chart.js, or set ORBITMQ_CHART_JS to "
     "the path of its UMD build.")
-endif()
-# Do not pass a version: mimalloc's package config would accept only that major version.
-find_package(mimalloc REQUIRED)
-if(mimalloc_VERSION VERSION_LESS 2)
-  message(FATAL_ERROR "mimalloc 2 or 3 is needed, not ${mimalloc_VERSION}")
 endif()

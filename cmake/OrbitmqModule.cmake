@@ -300,12 +300,12 @@ function(orbitmq_test_program)
   set_target_properties(${P_NAME} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin")
 endfunction()
 
-# Links the servers' allocator (decision 0022). Sanitizers provide their own.
+# Links the servers' allocator (decision 0177). Sanitizers provide their own.
 function(orbitmq_server_allocator target)
   if(NOT ORBITMQ_SANITIZE)
-    # mimalloc only overrides malloc; no code references its symbols.
+    # jemalloc only overrides malloc; no code references its symbols.
     target_link_options(${target} PRIVATE -Wl,--no-as-needed)
-    target_link_libraries(${target} PRIVATE mimalloc)
+    target_link_libraries(${target} PRIVATE PkgConfig::ORBITMQ_JEMALLOC)
   endif()
 endfunction()
 

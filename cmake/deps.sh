@@ -32,7 +32,7 @@ ORBITMQ_RELEASE_TOOLS=("openssl openssl" "buildah buildah" "dpkg-shlibdeps dpkg-
 # Libraries are checked by package name.
 ORBITMQ_BUILD_LIBRARIES=(
   libevent-dev rapidjson-dev libssl-dev zlib1g-dev liblz4-dev libzstd-dev libdeflate-dev libgflags-dev
-  libspdlog-dev libmimalloc-dev libraft-dev libyaml-cpp-dev libjs-chart.js libnghttp2-dev libprotozero-dev
+  libspdlog-dev libjemalloc-dev libraft-dev libyaml-cpp-dev libjs-chart.js libnghttp2-dev libprotozero-dev
 )
 ORBITMQ_TEST_LIBRARIES=(libgtest-dev)
 # ca-certificates: Maven Central, the Go module proxy, PyPI and the npm registry use TLS.

@@ -13,6 +13,12 @@
 #include "common/process/flags.h"
 #include "common/process/service_notify.h"
 
+// jemalloc reads its options from this symbol. Without a background thread, it returns free memory to the
+// system only during later allocations, so an idle server would stay at its peak size (decision 0177).
+extern "C" {
+[[gnu::visibility("default")]] const char* malloc_conf = "background_thread:true,max_background_threads:1";
+}
+
 namespace orbitmq::process {
 namespace {
 

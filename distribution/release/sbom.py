@@ -12,8 +12,8 @@ import uuid
 # files do not use SPDX names, and they also cover programs that are not bundled.
 LICENCES = {
     "fmtlib": "MIT", "gcc": "GPL-3.0-or-later WITH GCC-exception-3.1", "gflags": "BSD-3-Clause",
-    "glibc": "LGPL-2.1-or-later", "libdeflate": "MIT", "libevent": "BSD-3-Clause", "libuv1": "MIT",
-    "libzstd": "BSD-3-Clause OR GPL-2.0-only", "lz4": "BSD-2-Clause", "mimalloc": "MIT", "nghttp2": "MIT",
+    "glibc": "LGPL-2.1-or-later", "jemalloc": "BSD-2-Clause", "libdeflate": "MIT", "libevent": "BSD-3-Clause",
+    "libuv1": "MIT", "libzstd": "BSD-3-Clause OR GPL-2.0-only", "lz4": "BSD-2-Clause", "nghttp2": "MIT",
     "node-chart.js": "MIT", "openssl": "Apache-2.0", "protozero": "BSD-2-Clause AND Apache-2.0",
     "raft": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "rapidjson": "MIT", "spdlog": "MIT",
     "xxhash": "BSD-2-Clause", "yaml-cpp": "MIT", "zlib": "Zlib",

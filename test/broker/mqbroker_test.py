@@ -19,7 +19,7 @@ import threading
 
 sys.path.insert(1, f'{sys.path[0]}/..')
 
-from harness import CASES, Sandbox, case, run_cases, until
+from harness import CASES, Sandbox, case, run_cases, until, wire
 
 BROKER, NAMESRV, CONTROLLER, MQADMIN = sys.argv[1:5]
 WAIT = 60
@@ -534,6 +534,26 @@ def tables_not_saved(sandbox, directory):
     with open(directory + '/a/config', 'w', encoding='utf-8'):
         pass
     assert broker.stop() == 1, 'losing offsets at shutdown must cause a non-zero exit code'
+
+
+@case
+def memory_is_returned_after_a_burst(sandbox, directory):
+    def used_mib():
+        with open(f'/proc/{broker.pid}/status', encoding='ascii') as status:
+            return int(re.search(r'RssAnon:\s*(\d+)', status.read())[1]) >> 10
+
+    # Huge pages would round the memory of each thread up to 2 MiB.
+    broker = start(sandbox, directory + '/a', env=os.environ | {'MALLOC_CONF': 'thp:never'})
+    before = used_mib()
+    frame, _ = wire.encode(30, {'topic': 'T', 'queueId': 0}, bytes(400_000))
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(socket.create_connection(('127.0.0.1', broker.port), WAIT))
+                   for _ in range(100)]
+        for client in clients:
+            client.sendall(frame[:-1])
+        until(lambda: used_mib() > before + 30, WAIT, 'the broker buffers the incomplete requests')
+    until(lambda: used_mib() < before + 8, WAIT, 'the idle broker returns the memory')
+    assert broker.stop() == 0
 
 
 @case

@@ -23,7 +23,7 @@ configure() {
 
 # The parent project checks variables and target names itself.
 configures_alone() {
-  configure "$1" "-DMECHANISM=$1" -DCMAKE_DISABLE_FIND_PACKAGE_{gflags,mimalloc,spdlog,GTest,Python3}=ON ||
+  configure "$1" "-DMECHANISM=$1" -DCMAKE_DISABLE_FIND_PACKAGE_{gflags,spdlog,GTest,Python3}=ON ||
     return 1
   ! grep '^RAFT_' "$scratch/$1/CMakeCache.txt"
 }
