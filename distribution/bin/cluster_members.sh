@@ -255,7 +255,7 @@ launch() {
   # descriptors.
   setsid "${words[@]}" >"$dir/$1/out" 2>&1 </dev/null 7>&- 8>&- &
   pid=$!
-  process[$1]="$pid $(start_time "$pid")"
+  process[$1]="$pid $(start_time "$pid" || true)"  # It may have exited already; await_boot reports why.
   newest=
   disown  # Suppress bash's job termination message.
   mv -f "$dir/$1/last-pid" "$dir/$1/pid" 2>/dev/null || true
@@ -270,7 +270,7 @@ launch() {
 # shellcheck disable=SC2317 # Called from a trap.
 kill_launched() {
   local member
-  [ -z "$newest" ] || [ "${!:-}" = "$newest_before" ] || process[$newest]="$! $(start_time "$!")"
+  [ -z "$newest" ] || [ "${!:-}" = "$newest_before" ] || process[$newest]="$! $(start_time "$!" || true)"
   for member in "${launched[@]}"; do signal_member "$member" KILL; done
   [ "${#launched[@]}" -eq 0 ] || await_exit 10 "${launched[@]}" || true
 }

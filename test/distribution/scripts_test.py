@@ -334,7 +334,11 @@ def ports_in_use_are_replaced(site):
                                        "echo 'mqbroker: listen: the port is in use by another process' >&2\n"
                                        f"exit 1; fi\nexec '{site.bin}/mqbroker' \"$@\"\n")
     (programs / "mqbroker").chmod(0o755)
-    output = site.run("cluster.sh", "start", "standalone", environment={"ORBITMQ_BIN": str(programs)}).stderr
+    # As on a busy machine, the first server exits before the script has read its start time.
+    delay = site.workdir / "delay.sh"
+    delay.write_text('read() { [ "${FUNCNAME[2]:-}" != launch ] || sleep 0.5; builtin read "$@"; }\n')
+    output = site.run("cluster.sh", "start", "standalone",
+                      environment={"ORBITMQ_BIN": str(programs), "BASH_ENV": str(delay)}).stderr
     assert marker.exists() and "is now in use by another process; using " in output, output
     status = site.cluster("status", "standalone")
     assert status["running"] and status["members"][0]["address"] != second, (status, second)
