@@ -25,7 +25,7 @@ configure() {
 configures_alone() {
   configure "$1" "-DMECHANISM=$1" -DCMAKE_DISABLE_FIND_PACKAGE_{gflags,spdlog,GTest,Python3}=ON ||
     return 1
-  ! grep '^RAFT_' "$scratch/$1/CMakeCache.txt"
+  ! grep -E '^(RAFT|ORBITMQ_JEMALLOC)_' "$scratch/$1/CMakeCache.txt"
 }
 
 builds_only_the_sdk() {

@@ -70,7 +70,7 @@ sdk_builds_alone() {
   done
   cmake -G Ninja -S "$scratch/sdk" -B "$scratch/sdk/build" -DORBITMQ_SDK_ONLY=ON \
     -DCMAKE_DISABLE_FIND_PACKAGE_{gflags,spdlog,GTest,Python3}=ON || return 1
-  ! grep '^RAFT_' "$scratch/sdk/build/CMakeCache.txt" || return 1
+  ! grep -E '^(RAFT|ORBITMQ_JEMALLOC)_' "$scratch/sdk/build/CMakeCache.txt" || return 1
   ninja -C "$scratch/sdk/build" -t commands all | grep ' -c ' | sort >"$scratch/all" || return 1
   ninja -C "$scratch/sdk/build" -t commands sdk | grep ' -c ' | sort | cmp - "$scratch/all"
 }
