@@ -538,21 +538,17 @@ def tables_not_saved(sandbox, directory):
 
 @case
 def memory_is_returned_after_a_burst(sandbox, directory):
-    def used_mib():
-        with open(f'/proc/{broker.pid}/status', encoding='ascii') as status:
-            return int(re.search(r'RssAnon:\s*(\d+)', status.read())[1]) >> 10
-
     # Huge pages would round the memory of each thread up to 2 MiB.
     broker = start(sandbox, directory + '/a', env=os.environ | {'MALLOC_CONF': 'thp:never'})
-    before = used_mib()
+    before = broker.resident_mib()
     frame, _ = wire.encode(30, {'topic': 'T', 'queueId': 0}, bytes(400_000))
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(socket.create_connection(('127.0.0.1', broker.port), WAIT))
                    for _ in range(100)]
         for client in clients:
             client.sendall(frame[:-1])
-        until(lambda: used_mib() > before + 30, WAIT, 'the broker buffers the incomplete requests')
-    until(lambda: used_mib() < before + 8, WAIT, 'the idle broker returns the memory')
+        until(lambda: broker.resident_mib() > before + 30, WAIT, 'the broker buffers the incomplete requests')
+    until(lambda: broker.resident_mib() < before + 8, WAIT, 'the idle broker returns the memory')
     assert broker.stop() == 0
 
 

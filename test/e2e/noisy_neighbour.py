@@ -13,7 +13,6 @@ import concurrent.futures
 import contextlib
 import itertools
 import json
-import pathlib
 import re
 import resource
 import subprocess
@@ -102,8 +101,7 @@ class Site(Sandbox):
             finally:
                 done.set()
             result.result()
-        status = pathlib.Path(f"/proc/{self.server.pid}/status").read_text()
-        used_mib = int(re.search(r"RssAnon:\s+(\d+)", status).group(1)) >> 10
+        used_mib = self.server.resident_mib()
         assert used_mib <= memory_mib, f"the broker uses {used_mib} MiB"
 
     def expect_reported(self, limit, option, largest):

@@ -64,10 +64,6 @@ class Secured:
         return run("mqadmin", *args, "-n", f"{self.host}:{self.namesrv}", "--credentials", self.credentials,
                    *(("--tls-ca", self.files / "ca.pem") if tls else ()), code=code)
 
-    def resident_mib(self):
-        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(re.search(r"RssAnon:\s*(\d+)", status).group(1)) >> 10
-
     def expect_served(self):
         with wire.Connection(f"{HOST}:{self.broker}", TIMEOUT, self.trust) as client:
             assert client.call(GET_BROKER_RUNTIME_INFO, timeout=TIMEOUT).code == 0
@@ -107,13 +103,13 @@ def strangers_on_all_ports_hold_bounded_memory(sandbox):
     attacks += [(server.broker, frame), (server.namesrv, frame), (server.grpc, open_streams(300)),
                 (server.replication, b"\0"), (server.metrics, b"GET /" + b"x" * 4000)]
     server.expect_served()
-    before = server.resident_mib()
+    before = server.process.resident_mib()
     with contextlib.ExitStack() as stack:
         for number in range(1000):
             for port, data in attacks:
                 attack(stack, port, data)
             if number % 100 == 99:
-                held = server.resident_mib() - before
+                held = server.process.resident_mib() - before
                 assert held <= UNAUTHENTICATED_MIB_MAX, f"{held} MiB after {number} rounds"
                 eventually(server.expect_served)  # On a busy machine, a handshake can miss its deadline.
 

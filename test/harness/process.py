@@ -106,6 +106,11 @@ class Process:
     def running(self):
         return self.child.poll() is None
 
+    def resident_mib(self):
+        """Returns the resident memory without mapped files, rounded down."""
+        with open(f"/proc/{self.pid}/status", encoding="utf-8") as status:
+            return int(re.search(r"RssAnon:\s*(\d+)", status.read())[1]) >> 10
+
     def signal(self, number):
         """Does nothing if the process has exited."""
         self.child.send_signal(number)
