@@ -26,6 +26,7 @@
 #                      that mqadmin initSecurity creates in DIR/security. The cluster then stays secured.
 #   --credentials FILE Query the members as this super user (default: DIR/security/recovery.credentials, then
 #                      admin.credentials there, then ORBITMQ_ACCESS_KEY and ORBITMQ_SECRET_KEY).
+#   --version          Print the version of the broker that this script starts.
 #
 # States other than running and stopped:
 #   no route    The broker is running, but a NameServer does not list it.
@@ -163,7 +164,7 @@ read_credentials() {
 
 # parse_args ARGUMENT...
 parse_args() {
-  local word
+  local word broker
   while [ "$#" -gt 0 ]; do
     word=$1
     shift
@@ -171,6 +172,10 @@ parse_args() {
       -h | --help)
         sed -n '3,/^set /{/^set /d;s/^# \{0,1\}//p}' "$script"
         exit 0
+        ;;
+      --version)
+        broker=$(orbitmq_program mqbroker)
+        exec "$broker" --version
         ;;
       --json) json=1 ;;
       --secure) secure=1 ;;

@@ -206,6 +206,7 @@ def usage_errors(site):
             (["start", "2m-noslave", "--dir", "a,b"], ["comma"])):
         site.fails(*args, code=2, messages=messages)
     assert "start|status|stop" in site.run("cluster.sh", "--help").stdout
+    assert site.run("cluster.sh", "--version").stdout.startswith("mqbroker OrbitMQ ")
     site.fails("stop", "2m-noslave", messages=["no cluster has been started", "--dir"])
     site.fails("status", "2m-noslave", messages=["no cluster has been started"])
     (site.workdir / "full").mkdir()
