@@ -108,7 +108,9 @@ class Cluster:
         eventually(lambda: self.mqadmin("updateTopic", "-c", "DefaultCluster", "-t", "T"))
         self.start_slave()
         eventually(lambda: self.set_password("createUser", "old-password"))
-        self.mqadmin("grant", "-c", "DefaultCluster", "-u", "shop", "--producer", "-t", "T")
+        # A case revokes U to force a reconnect. That closes only connections that were used with the right.
+        for topic in ("T", "U"):
+            self.mqadmin("grant", "-c", "DefaultCluster", "-u", "shop", "--producer", "-t", topic)
         self.sender = Sender(self, "old-password")
         run(BIN / "mqstore", "backup", self.master.home / "data", self.root / "backups")
 
@@ -211,10 +213,17 @@ def finished_rotation_leaves_only_the_new_secrets(cluster):
 
 
 def client_reconnects_with_the_new_ca(cluster):
-    cluster.mqadmin("grant", "-c", "DefaultCluster", "-u", "shop", "--producer", "-t", "U")
-    cluster.master.process.skip_lines()
+    # Retiring the CA closed all connections between the servers, which may have caused a failover.
+    brokers = (cluster.master.process, cluster.slave.process)
+
+    def disconnected():
+        lines = [line for broker in brokers for line in iter(lambda: broker.next_line(0), None)]
+        assert any("closing the connections of a user" in line for line in lines), lines
+
+    for broker in brokers:
+        broker.skip_lines()
     cluster.mqadmin("deleteAcl", "-c", "DefaultCluster", "-s", "User:shop", "-r", "Topic:U")
-    cluster.master.process.wait_for("closing the connections of a user")
+    eventually(disconnected)
     cluster.sender.expect_progress()
     cluster.sender.finish()
 
