@@ -15,8 +15,10 @@
 
 // jemalloc reads its options from this symbol. Without a background thread, it returns free memory to the
 // system only during later allocations, so an idle server would stay at its peak size (decision 0177).
+// Transparent huge pages, which many distributions enable, would round each arena up to a multiple of 2 MiB.
 extern "C" {
-[[gnu::visibility("default")]] const char* malloc_conf = "background_thread:true,max_background_threads:1";
+[[gnu::visibility("default")]] const char* malloc_conf =
+    "background_thread:true,max_background_threads:1,thp:never";
 }
 
 namespace orbitmq::process {

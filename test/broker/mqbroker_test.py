@@ -538,8 +538,8 @@ def tables_not_saved(sandbox, directory):
 
 @case
 def memory_is_returned_after_a_burst(sandbox, directory):
-    # Huge pages would round the memory of each thread up to 2 MiB.
-    broker = start(sandbox, directory + '/a', env=os.environ | {'MALLOC_CONF': 'thp:never'})
+    # jemalloc prints its options at exit, so the test does not depend on this host's use of huge pages.
+    broker = start(sandbox, directory + '/a', env=os.environ | {'MALLOC_CONF': 'stats_print:true'})
     before = broker.resident_mib()
     frame, _ = wire.encode(30, {'topic': 'T', 'queueId': 0}, bytes(400_000))
     with contextlib.ExitStack() as stack:
@@ -550,6 +550,7 @@ def memory_is_returned_after_a_burst(sandbox, directory):
         until(lambda: broker.resident_mib() > before + 30, WAIT, 'the broker buffers the incomplete requests')
     until(lambda: broker.resident_mib() < before + 8, WAIT, 'the idle broker returns the memory')
     assert broker.stop() == 0
+    broker.wait_for('opt.thp: "(never|not supported)"')
 
 
 @case
