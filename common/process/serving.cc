@@ -9,6 +9,7 @@
 #include <map>
 
 #include "common/base/limits.h"
+#include "common/base/release.h"
 #include "common/base/strings.h"
 #include "common/process/flags.h"
 #include "common/process/service_notify.h"
@@ -197,6 +198,7 @@ Result<std::unique_ptr<FileLogger>> OpenLog(FileSystem& files, const std::string
 }
 
 void WaitForStop(FileLogger& log) {
+  log.Info("server is ready", {{"release", ThisRelease().name}});
   NotifyServiceManager("READY=1");
   for (;;) {
     const auto signal = WaitForSignal(std::chrono::hours(24));

@@ -554,6 +554,11 @@ def memory_is_returned_after_a_burst(sandbox, directory):
 
 
 @case
+def log_names_the_release(sandbox, directory):
+    start(sandbox, directory + '/a').wait_for(r'server is ready release=\d+\.\d+\.\d+$')
+
+
+@case
 def killed(sandbox, directory):
     broker = start(sandbox, directory + '/a')
     broker.kill()
