@@ -50,13 +50,19 @@ class Traces(Part):
         consumer = peer.begin('consume', **where, timeout_ms=120000)
         # Java's consumer enables tracing at the end of start(), and does not trace earlier deliveries.
         consumer.until(lambda job: job.of('assigned'), 40, 'startup')
-        sent = self._event(peer.run('send', **where, prefix='key'), 'sent')
+        # Java's producer does not wait for its asynchronous trace records when it shuts down.
+        stay = {'stay': 'on'} if name == JAVA else {}
+        producer = peer.begin('send', **where, **stay, prefix='key')
+        sent = producer.until(lambda job: job.of('sent'), 40, 'the send').of('sent')[0]
         stored = trace or DEFAULT_TOPIC
         until(
             lambda: len(self._written(stored)) == 3,
             40,
             lambda: 'there are 3 trace records: %s' % self._written(stored),
         )
+        if stay:
+            producer.stop()
+        producer.wait(40)
         consumer.stop()
         self._shown(trace, sent['msgId'], [['Pub', 'G-' + topic], ['Sub', 'G-' + topic]])
         return sent

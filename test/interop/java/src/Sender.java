@@ -18,6 +18,7 @@ import org.apache.rocketmq.common.message.Message;
  * [priority=] [user= password=]
  *
  * <p>mode=steady sends until "stop", and prints "sent" or "failed" with each completion time (at_ms).
+ * With stay=on, the producer does not shut down until "stop".
  *
  * <p>recall namesrv= group= topic= handle=
  *
@@ -53,6 +54,9 @@ final class Sender {
                 Output.event(command.id, "recalled", "msgId", id);
             } else {
                 send(producer);
+            }
+            if (command.has("stay")) {
+                command.stopped.await();
             }
         } finally {
             producer.shutdown();
