@@ -40,7 +40,9 @@ CELL = r" ([\d,.]+) \(([\d,.]+) - ([\d,.]+)\) \|"
 
 def read_table():
     """Row title -> {broker: (median, min, max) as text}."""
-    rows = re.findall(rf"(?m)^\| ([^|]+) \|{CELL}{CELL}", PAGE.read_text())
+    # The comparison with NATS has rows with the same titles.
+    section = re.search(r"(?s)## Compared with Apache RocketMQ\n(.*?)\n#", PAGE.read_text())[1]
+    rows = re.findall(rf"(?m)^\| ([^|]+) \|{CELL}{CELL}", section)
     return {row[0]: {"OrbitMQ": row[1:4], "Apache": row[4:7]} for row in rows}
 
 
