@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The servers and tools, without a shell. distribution/release.sh writes the build context:
-#   docker build -f distribution/container/Dockerfile -t orbitmq:0.1.0 build/dist/image-amd64
+#   docker build -f distribution/container/Dockerfile -t orbitmq:0.2.0 build/dist/image-amd64
 FROM scratch
 LABEL org.opencontainers.image.title="OrbitMQ"
 COPY rootfs/ /

@@ -4,7 +4,7 @@
 name: orbitmq-replicas
 
 x-server: &server
-  image: ${ORBITMQ_IMAGE:-orbitmq:0.1.0}
+  image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
   read_only: true
   cap_drop: [ALL]
   restart: unless-stopped

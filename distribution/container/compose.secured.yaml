@@ -28,7 +28,7 @@ x-broker: &broker
     ORBITMQ_SET_FLUSH_DISK_TYPE: SYNC_FLUSH
 
 x-tool: &tool
-  image: ${ORBITMQ_IMAGE:-orbitmq:0.1.0}
+  image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
   read_only: true
   cap_drop: [ALL]
   # The image's health check is for servers.

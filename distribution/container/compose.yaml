@@ -7,7 +7,7 @@ name: orbitmq
 
 services:
   broker:
-    image: ${ORBITMQ_IMAGE:-orbitmq:0.1.0}
+    image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
     environment:
       ORBITMQ_SET_BROKER_IP1: ${ORBITMQ_HOST:-127.0.0.1}
       ORBITMQ_SET_ADVERTISED_PORT: ${ORBITMQ_BROKER_PORT:-10911}
