@@ -164,7 +164,7 @@ read_credentials() {
 
 # parse_args ARGUMENT...
 parse_args() {
-  local word broker
+  local word
   while [ "$#" -gt 0 ]; do
     word=$1
     shift
@@ -173,10 +173,7 @@ parse_args() {
         sed -n '3,/^set /{/^set /d;s/^# \{0,1\}//p}' "$script"
         exit 0
         ;;
-      --version)
-        broker=$(orbitmq_program mqbroker)
-        exec "$broker" --version
-        ;;
+      --version) exec "$orbitmq_home/bin/mqbroker" --version ;;
       --json) json=1 ;;
       --secure) secure=1 ;;
       --dir | --timeout | --credentials)
