@@ -33,6 +33,7 @@ ORBITMQ_RELEASE_TOOLS=("openssl openssl" "buildah buildah" "dpkg-shlibdeps dpkg-
 ORBITMQ_BUILD_LIBRARIES=(
   libevent-dev rapidjson-dev libssl-dev zlib1g-dev liblz4-dev libzstd-dev libdeflate-dev libgflags-dev
   libspdlog-dev libjemalloc-dev libraft-dev libyaml-cpp-dev libjs-chart.js libnghttp2-dev libprotozero-dev
+  libcurl4-openssl-dev
 )
 ORBITMQ_TEST_LIBRARIES=(libgtest-dev)
 # ca-certificates: Maven Central, the Go module proxy, PyPI and the npm registry use TLS.

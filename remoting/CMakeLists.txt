@@ -65,4 +65,5 @@ orbitmq_module(NAME remoting
 add_subdirectory(stubs)
 if(NOT ORBITMQ_SDK_ONLY)
   add_subdirectory(grpc)
+  add_subdirectory(s3)
 endif()

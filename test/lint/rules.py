@@ -515,6 +515,7 @@ PUBLIC_HOSTS = (
     "apache.org", "debian.org", "github.com", "golang.org", "w3.org", "spdx.org", "keepachangelog.com",
     "semver.org", "ietf.org", "rfc-editor.org", "cmake.org", "gnu.org", "llvm.org", "maven.org",
     "example", "example.com", "example.org", "example.net", "invalid", "localhost",
+    "169.254.169.254", "169.254.170.2",  # The link-local services that provide S3 credentials.
 )
 
 
