@@ -37,3 +37,8 @@ orbitmq_test(NAME remoting_test
     transport/unauthenticated_peers_test.cc
   DEPS stubs remoting
   LABEL unit asan tsan)
+
+orbitmq_test(NAME s3_test
+  SRCS s3/s3_protocol_test.cc s3/s3_store_test.cc
+  DEPS s3 remoting temp_directory
+  LABEL unit tsan)
