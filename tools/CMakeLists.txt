@@ -8,9 +8,11 @@ target_include_directories(orbitmq_tools_json SYSTEM PRIVATE
 orbitmq_module(NAME mqstore_parts
   SRCS
     mqstore/backup.cc
+    mqstore/backup_bucket.cc
     mqstore/backup_commands.cc
     mqstore/backup_directory.cc
     mqstore/backup_manifest.cc
+    mqstore/backup_medium.cc
     mqstore/config_check.cc
     mqstore/dump.cc
     mqstore/findings.cc
@@ -23,7 +25,7 @@ orbitmq_module(NAME mqstore_parts
     mqstore/restore.cc
     mqstore/store_directory.cc
     mqstore/verify.cc
-  DEPS tools_json store protocol common
+  DEPS tools_json store s3 protocol common
   LIBS OpenSSL::Crypto)
 orbitmq_program(NAME mqstore
   SRCS mqstore/main.cc

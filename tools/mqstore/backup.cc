@@ -121,7 +121,10 @@ class BackupRun final {
 };
 
 Status BackupRun::StoreExtent(const BackupExtent& extent, std::string_view bytes) {
-  if (!options_.rewrite_chunks && backups_.HasChunk(extent)) return {};
+  if (!options_.rewrite_chunks) {
+    const auto present = backups_.HasChunk(extent);
+    if (!present.ok() || *present) return present.status();
+  }
   written_bytes_ += extent.bytes;
   return backups_.WriteChunk(extent, bytes);
 }
@@ -522,14 +525,22 @@ Result<BackupResult> BackUpStore(Env& env, const BackupOptions& options) {
         StatusCode::kNotFound,
         StrCat(options.root, " has no commitlog directory; pass storePathCommitLog as --commit-log"));
   }
-  auto backups = BackupDirectory::Open(files, options.backups, BackupDirectory::Use::kCreate);
+  auto backups = BackupDirectory::Open(env, {options.backups, options.take_over}, BackupUse::kCreate);
   if (!backups.ok()) return backups.status();
   const auto ids = (*backups)->Ids();
   if (!ids.ok()) return ids.status();
   BackupManifest previous;
-  // An unreadable manifest must not prevent a new backup.
+  // An unreadable manifest must not prevent a new backup, but a failed request must not skip the check of its
+  // source.
   for (auto id = ids->rbegin(); id != ids->rend() && previous.files.empty(); ++id) {
-    if (auto loaded = (*backups)->Load(*id); loaded.ok()) previous = *std::move(loaded);
+    auto loaded = (*backups)->Load(*id);
+    const StatusCode code = loaded.status().code();
+    if (loaded.ok()) {
+      previous = *std::move(loaded);
+    } else if (IsBucketAddress(options.backups) && code != StatusCode::kCorrupt &&
+               code != StatusCode::kNotSupported) {
+      return loaded.status();
+    }
   }
   const std::string& path = options.absolute_root.empty() ? options.root : options.absolute_root;
   const BackupManifest source{

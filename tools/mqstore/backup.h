@@ -12,9 +12,10 @@ namespace orbitmq::tools {
 struct BackupOptions {
   std::string root{};            // storePathRootDir
   std::string commit_log_dir{};  // storePathCommitLog; empty = root/commitlog
-  std::string backups{};         // The backup directory, which is created if necessary.
+  std::string backups{};         // An s3:// address, or a directory, which is created if necessary.
   std::string absolute_root{};   // Recorded in the manifest; empty = root.
   bool rewrite_chunks = false;   // Also writes the chunks that exist, which repairs corrupt ones.
+  bool take_over = false;        // See BackupBucketOptions.
   BackupProgress progress = [](std::string_view, int64_t, int64_t) {};
 };
 

@@ -100,6 +100,7 @@ Status TakeBackupCommand(Env& env, const BackupCommand& command) {
                                         .backups = command.directories[1],
                                         .absolute_root = resolved ? absolute_root : "",
                                         .rewrite_chunks = command.full,
+                                        .take_over = command.take_over,
                                         .progress = bars.Callback()});
   bars.Clear();
   if (!result.ok()) return result.status();
@@ -149,8 +150,8 @@ Status RestoreBackupCommand(Env& env, const BackupCommand& command) {
 // Implements list-backups and verify-backups, which differ in whether they read the chunks.
 Status InspectBackupsCommand(Env& env, const BackupCommand& command) {
   const bool verify = command.name == "verify-backups";
-  auto backups = BackupDirectory::Open(env.files(), command.directories[0],
-                                       verify ? BackupDirectory::Use::kRead : BackupDirectory::Use::kList);
+  auto backups =
+      BackupDirectory::Open(env, {command.directories[0]}, verify ? BackupUse::kRead : BackupUse::kList);
   if (!backups.ok()) return backups.status();
   auto ids = (*backups)->Ids();
   if (!ids.ok()) return ids.status();
@@ -183,7 +184,8 @@ Status InspectBackupsCommand(Env& env, const BackupCommand& command) {
 
 Status PruneBackupsCommand(Env& env, const BackupCommand& command) {
   if (command.keep < 1) return BackupUsageError("prune-backups needs --keep N, where N is at least 1");
-  auto backups = BackupDirectory::Open(env.files(), command.directories[0], BackupDirectory::Use::kModify);
+  auto backups = BackupDirectory::Open(env, {command.directories[0], command.take_over},
+                                       command.dry_run ? BackupUse::kRead : BackupUse::kModify);
   if (!backups.ok()) return backups.status();
   const auto plan = (*backups)->PlanPrune(command.keep);
   if (!plan.ok()) return plan.status();
@@ -224,6 +226,12 @@ Status RunBackupCommand(Env& env, const BackupCommand& command) {
   }
   for (const std::string& directory : command.directories) {
     if (directory.empty()) return BackupUsageError("a directory name is empty");
+  }
+  if ((takes || restores) && IsBucketAddress(command.directories[takes ? 0 : 1])) {
+    return BackupUsageError(StrCat("DIR must be a local directory; expected ", command.name, " ", expected));
+  }
+  if (command.take_over && !((takes || prunes) && IsBucketAddress(command.directories.back()))) {
+    return BackupUsageError("--take-over applies only to backup and prune-backups with an s3:// address");
   }
   const std::pair<bool, std::string_view> misplaced[] = {{command.id != 0 && (takes || prunes), "--id"},
                                                          {command.keep != 0 && !prunes, "--keep"},

@@ -18,6 +18,7 @@ struct BackupCommand {
   int64_t id = 0;    // 0 if not given.
   int64_t keep = 0;  // 0 if not given.
   bool full = false;
+  bool take_over = false;
   bool json = false;
   bool dry_run = false;
   bool yes = false;

@@ -6,117 +6,112 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/s3/s3_store.h"
+#include "tools/mqstore/backup_bucket.h"
 
 namespace orbitmq::tools {
 namespace {
-constexpr uint64_t kManifestBytesMax = uint64_t{4} << 30;
+
+constexpr int64_t kManifestBytesMax = int64_t{4} << 30;
+
+std::string BackupManifestKey(int64_t id) { return StrCat("manifests/", id); }
+
+ObjectEntry ChunkOf(const BackupExtent& extent) {
+  return {StrCat("chunks/", extent.sha256.substr(0, 2), "/", extent.sha256), extent.bytes};
+}
+
+// The extra byte reveals a longer file.
+ObjectEntry ChunkToRead(const BackupExtent& extent) { return {ChunkOf(extent).key, extent.bytes + 1}; }
+
+std::vector<ObjectEntry> ChunksOf(const BackupManifest& manifest,
+                                  ObjectEntry (*convert)(const BackupExtent&)) {
+  std::vector<ObjectEntry> chunks;
+  for (const auto& [path, file] : manifest.files) {
+    for (const BackupExtent& extent : file.extents) chunks.push_back(convert(extent));
+  }
+  return chunks;
+}
+
 }  // namespace
 
-Status WriteThenRename(FileSystem& files, const std::string& path, std::string_view bytes) {
-  const std::string temporary = path + ".tmp";
-  auto file = files.Open(temporary, OpenMode::kCreate);
-  if (!file.ok()) return file.status();
-  const std::string_view pieces[] = {bytes};
-  if (Status s = (*file)->Truncate(0); !s.ok()) return s;
-  if (Status s = (*file)->WriteAt(0, pieces); !s.ok()) return s;
-  if (Status s = (*file)->Sync(); !s.ok()) return s;
-  return files.Rename(temporary, path);
+bool IsBucketAddress(std::string_view path) {
+  // A mistyped address must not become a local directory.
+  return AsciiLower(path).starts_with("s3:") || path.find("://") != std::string_view::npos;
 }
 
-BackupDirectory::BackupDirectory(FileSystem& files, std::string path, std::unique_ptr<FileLock> lock)
-    : files_(files), path_(std::move(path)), lock_(std::move(lock)) {}
+BackupDirectory::BackupDirectory(std::string path, std::unique_ptr<BackupMedium> medium)
+    : path_(std::move(path)), medium_(std::move(medium)) {}
 
-Result<std::unique_ptr<BackupDirectory>> BackupDirectory::Open(FileSystem& files, const std::string& path,
-                                                               Use use) {
-  if (use == Use::kCreate) {
-    for (const char* name : {"/chunks", "/manifests"}) {
-      if (Status s = CreateDirectoriesDurably(files, path + name); !s.ok()) return s;
-    }
-  } else if (!files.Exists(path + "/manifests")) {
-    return Status(StatusCode::kNotFound, StrCat(path, " is not a directory that mqstore backup created"));
+Result<std::unique_ptr<BackupDirectory>> BackupDirectory::Open(Env& env, const Location& location,
+                                                               BackupUse use) {
+  if (!IsBucketAddress(location.path)) {
+    auto disk = OpenBackupDisk(env.files(), location.path, use);
+    if (!disk.ok()) return disk.status();
+    return std::make_unique<BackupDirectory>(location.path, *std::move(disk));
   }
-  std::unique_ptr<FileLock> lock;
-  if (use != Use::kList) {
-    auto taken = files.Lock(path + "/backup.lock");
-    if (taken.status().code() == StatusCode::kAlreadyExists) {
-      return taken.status().Annotate(
-          StrCat("another mqstore is using ", path, "; retry when it has finished"));
-    }
-    if (!taken.ok() && use != Use::kRead) return taken.status();
-    if (taken.ok()) lock = *std::move(taken);
-  }
-  return std::make_unique<BackupDirectory>(files, path, std::move(lock));
-}
-
-std::string BackupDirectory::ManifestPath(int64_t id) const { return StrCat(path_, "/manifests/", id); }
-
-std::string BackupDirectory::ChunkDirectory(const BackupExtent& extent) const {
-  return StrCat(path_, "/chunks/", extent.sha256.substr(0, 2));
+  auto store = net::OpenS3Store(env, location.path);
+  if (!store.ok()) return store.status();
+  const std::string name(Split(location.path, '?')[0]);
+  auto bucket = OpenBackupBucket(env, *std::move(store), {name, use, location.take_over});
+  if (!bucket.ok()) return bucket.status();
+  return std::make_unique<BackupDirectory>(name, *std::move(bucket));
 }
 
 Result<std::vector<int64_t>> BackupDirectory::Ids() {
-  auto listed = files_.List(path_ + "/manifests");
+  auto listed = medium_->List("manifests");
   if (!listed.ok()) return listed.status();
   std::vector<int64_t> ids;
-  for (const DirEntry& entry : *listed) {
-    const int32_t id = ParseInt<int32_t>(entry.name).value_or(0);
-    if (id > 0 && entry.name == StrCat(id)) ids.push_back(id);
+  for (const ObjectEntry& entry : *listed) {
+    const int32_t id = ParseInt<int32_t>(Split(entry.key, '/').back()).value_or(0);
+    if (id > 0 && entry.key == BackupManifestKey(id)) ids.push_back(id);
   }
   std::ranges::sort(ids);
   return ids;
 }
 
 Result<BackupManifest> BackupDirectory::Load(int64_t id) {
-  if (!files_.Exists(ManifestPath(id))) {
+  const std::string path = StrCat(path_, "/", BackupManifestKey(id));
+  const auto text = medium_->Read({BackupManifestKey(id), kManifestBytesMax});
+  if (text.status().code() == StatusCode::kNotFound) {
     return Status(StatusCode::kNotFound, StrCat(path_, " has no backup ", id, "; see mqstore list-backups"));
   }
-  auto text = ReadWholeFile(files_, ManifestPath(id), kManifestBytesMax);
   if (!text.ok()) return text.status();
+  if (std::ssize(*text) == kManifestBytesMax)
+    return Status(StatusCode::kResourceExhausted, path + " is too large");
   auto manifest = BackupManifest::Decode(*text);
-  if (!manifest.ok()) return manifest.status().Annotate(ManifestPath(id));
+  if (!manifest.ok()) return manifest.status().Annotate(path);
   return manifest;
 }
 
 Result<int64_t> BackupDirectory::Commit(const BackupManifest& manifest) {
   // Reused chunks count too, because an interrupted backup may have left their directories unsynced.
-  std::set<std::string> directories{path_ + "/chunks"};
-  for (const auto& [path, file] : manifest.files) {
-    for (const BackupExtent& extent : file.extents) directories.insert(ChunkDirectory(extent));
-  }
-  for (const std::string& directory : directories) {
-    if (Status s = files_.SyncDirectory(directory); !s.ok()) return s;
-  }
+  if (Status s = medium_->Sync("chunks", ChunksOf(manifest, ChunkOf)); !s.ok()) return s;
   auto ids = Ids();
   if (!ids.ok()) return ids.status();
   const int64_t id = ids->empty() ? 1 : ids->back() + 1;
-  if (Status s = WriteThenRename(files_, ManifestPath(id), manifest.Encode()); !s.ok()) return s;
-  if (Status s = files_.SyncDirectory(path_ + "/manifests"); !s.ok()) return s;
+  if (Status s = medium_->Write(BackupManifestKey(id), manifest.Encode()); !s.ok()) return s;
+  if (Status s = medium_->Sync("manifests", {}); !s.ok()) return s;
   return id;
 }
 
-bool BackupDirectory::HasChunk(const BackupExtent& extent) {
-  auto file = files_.Open(StrCat(ChunkDirectory(extent), "/", extent.sha256), OpenMode::kReadOnly);
-  if (!file.ok()) return false;
-  const auto size = (*file)->Size();
-  return size.ok() && std::cmp_equal(*size, extent.bytes);
+Result<bool> BackupDirectory::HasChunk(const BackupExtent& extent) {
+  return medium_->HasChunk(ChunkOf(extent));
 }
 
 Status BackupDirectory::WriteChunk(const BackupExtent& extent, std::string_view bytes) {
-  if (Status s = files_.CreateDirectories(ChunkDirectory(extent)); !s.ok()) return s;
-  return WriteThenRename(files_, StrCat(ChunkDirectory(extent), "/", extent.sha256), bytes);
+  return medium_->Write(ChunkOf(extent).key, bytes);
+}
+
+void BackupDirectory::ReadAhead(const BackupManifest& manifest) {
+  medium_->ReadAhead(ChunksOf(manifest, ChunkToRead));
 }
 
 Result<std::string> BackupDirectory::ReadChunk(const BackupExtent& extent) {
-  const std::string path = StrCat(ChunkDirectory(extent), "/", extent.sha256);
-  auto file = files_.Open(path, OpenMode::kReadOnly);
-  if (file.status().code() == StatusCode::kNotFound)
+  const std::string path = StrCat(path_, "/", ChunkOf(extent).key);
+  auto bytes = medium_->Read(ChunkToRead(extent));
+  if (bytes.status().code() == StatusCode::kNotFound)
     return Status(StatusCode::kCorrupt, path + " is missing");
-  if (!file.ok()) return file.status();
-  std::string bytes(static_cast<size_t>(extent.bytes) + 1, '\0');  // The extra byte reveals a longer file.
-  const auto count = (*file)->ReadAt(0, bytes);
-  if (!count.ok()) return count.status();
-  bytes.resize(*count);
-  if (std::ssize(bytes) != extent.bytes || Sha256Hex(bytes) != extent.sha256) {
+  if (bytes.ok() && (std::ssize(*bytes) != extent.bytes || Sha256Hex(*bytes) != extent.sha256)) {
     return Status(StatusCode::kCorrupt, path + " does not match its checksum");
   }
   return bytes;
@@ -125,6 +120,7 @@ Result<std::string> BackupDirectory::ReadChunk(const BackupExtent& extent) {
 Status BackupDirectory::Verify(const BackupManifest& manifest, const BackupProgress& progress) {
   const int64_t total = manifest.DataBytes();
   int64_t done = 0;
+  ReadAhead(manifest);
   for (const auto& [path, file] : manifest.files) {
     for (const BackupExtent& extent : file.extents) {
       if (const auto chunk = ReadChunk(extent); !chunk.ok()) {
@@ -158,20 +154,15 @@ Result<BackupDirectory::PrunePlan> BackupDirectory::PlanPrune(int64_t keep) {
   if (kept == 0 && !ids->empty()) {
     return Status(StatusCode::kCorrupt, StrCat("no manifest in ", path_, " is intact; take a backup first"));
   }
-  auto directories = files_.List(path_ + "/chunks");
-  if (!directories.ok()) return directories.status();
-  for (const DirEntry& directory : *directories) {
-    if (!directory.is_directory) continue;
-    const std::string prefix = StrCat(path_, "/chunks/", directory.name, "/");
-    auto chunks = files_.List(prefix);
-    if (!chunks.ok()) return chunks.status();
-    for (const DirEntry& chunk : *chunks) {
-      const bool is_chunk = !chunk.is_directory && chunk.name.starts_with(directory.name) &&
-                            Split(chunk.name, '.')[0].size() == 64;
-      if (!is_chunk || needed.contains(chunk.name)) continue;
-      plan.chunk_paths.push_back(prefix + chunk.name);
-      plan.bytes += static_cast<int64_t>(chunk.size);
-    }
+  const auto chunks = medium_->List("chunks");
+  if (!chunks.ok()) return chunks.status();
+  for (const ObjectEntry& chunk : *chunks) {
+    const auto parts = Split(chunk.key, '/');
+    const bool is_chunk =
+        parts.size() == 3 && parts[2].starts_with(parts[1]) && Split(parts[2], '.')[0].size() == 64;
+    if (!is_chunk || needed.contains(std::string(parts[2]))) continue;
+    plan.chunk_keys.push_back(chunk.key);
+    plan.bytes += chunk.bytes;
   }
   return plan;
 }
@@ -180,18 +171,16 @@ Status BackupDirectory::Prune(const PrunePlan& plan, const BackupProgress& progr
   if (!plan.ids.empty()) {
     const auto newest = Load(plan.newest_kept_id);
     if (Status s = newest.ok() ? Verify(*newest, progress) : newest.status(); !s.ok()) {
+      if (s.code() != StatusCode::kCorrupt) return s.Annotate("nothing was removed");
       return s.Annotate(StrCat("nothing was removed; take a backup with --full first, because backup ",
                                plan.newest_kept_id, " cannot be restored"));
     }
   }
-  for (const int64_t id : plan.ids) {
-    if (Status s = files_.Remove(ManifestPath(id)); !s.ok()) return s;
-  }
-  if (Status s = files_.SyncDirectory(path_ + "/manifests"); !s.ok()) return s;
-  for (const std::string& path : plan.chunk_paths) {
-    if (Status s = files_.Remove(path); !s.ok()) return s;
-  }
-  return {};
+  std::vector<std::string> manifests;
+  for (const int64_t id : plan.ids) manifests.push_back(BackupManifestKey(id));
+  if (Status s = medium_->Remove(manifests); !s.ok()) return s;
+  if (Status s = medium_->Sync("manifests", {}); !s.ok()) return s;
+  return medium_->Remove(plan.chunk_keys);
 }
 
 }  // namespace orbitmq::tools

@@ -8,15 +8,16 @@
 #include <string_view>
 #include <vector>
 
-#include "common/env/file_system.h"
+#include "common/env/env.h"
 #include "tools/mqstore/backup_manifest.h"
+#include "tools/mqstore/backup_medium.h"
 
 namespace orbitmq::tools {
 
 // Receives the progress of a stage of a long operation. `done` and `total` have the same, unspecified unit.
 using BackupProgress = std::function<void(std::string_view stage, int64_t done, int64_t total)>;
 
-// A directory that holds numbered backups and the chunks that they share.
+// A directory, or a prefix in a bucket, that holds numbered backups and the chunks that they share.
 // Threads: one.
 // Invariants:
 //  1. A chunk or manifest gets its final name only after its contents are durable.
@@ -24,15 +25,13 @@ using BackupProgress = std::function<void(std::string_view stage, int64_t done, 
 // Format: docs/internals/store-format/backups.md "Directory layout".
 class BackupDirectory final {
  public:
-  enum class Use : uint8_t {
-    kList,    // Takes no lock.
-    kRead,    // Takes the lock unless the directory is read-only.
-    kModify,  // Takes the lock.
-    kCreate,  // Like kModify, and creates the directory if necessary.
+  struct Location {
+    std::string path;        // A directory or an s3:// address.
+    bool take_over = false;  // See BackupBucketOptions.
   };
-  // Errors: kNotFound if `path` is not a backup directory, kAlreadyExists if another process is using it.
-  static Result<std::unique_ptr<BackupDirectory>> Open(FileSystem& files, const std::string& path, Use use);
-  BackupDirectory(FileSystem& files, std::string path, std::unique_ptr<FileLock> lock);
+  // Errors: those of OpenBackupDisk, or of OpenS3Store and OpenBackupBucket.
+  static Result<std::unique_ptr<BackupDirectory>> Open(Env& env, const Location& location, BackupUse use);
+  BackupDirectory(std::string path, std::unique_ptr<BackupMedium> medium);
 
   Result<std::vector<int64_t>> Ids();  // Oldest first.
   // kNotFound if there is no such backup; otherwise the errors of BackupManifest::Decode, or an I/O error.
@@ -41,8 +40,10 @@ class BackupDirectory final {
   Result<int64_t> Commit(const BackupManifest& manifest);
 
   // Checks the chunk's size, but not its contents.
-  bool HasChunk(const BackupExtent& extent);
+  Result<bool> HasChunk(const BackupExtent& extent);
   Status WriteChunk(const BackupExtent& extent, std::string_view bytes);
+  // Announces that the chunks of this backup will be read in order.
+  void ReadAhead(const BackupManifest& manifest);
   // kCorrupt if the chunk is missing or does not match the extent.
   Result<std::string> ReadChunk(const BackupExtent& extent);
   // Reads all chunks of a backup, and returns the first error.
@@ -50,7 +51,7 @@ class BackupDirectory final {
 
   struct PrunePlan {
     std::vector<int64_t> ids{};
-    std::vector<std::string> chunk_paths{};  // Includes the leftovers of interrupted backups.
+    std::vector<std::string> chunk_keys{};  // Includes the leftovers of interrupted backups.
     int64_t bytes = 0;
     int64_t newest_kept_id = 0;
   };
@@ -61,15 +62,11 @@ class BackupDirectory final {
   Status Prune(const PrunePlan& plan, const BackupProgress& progress);
 
  private:
-  std::string ManifestPath(int64_t id) const;
-  std::string ChunkDirectory(const BackupExtent& extent) const;
-
-  FileSystem& files_;
   const std::string path_;
-  const std::unique_ptr<FileLock> lock_;
+  const std::unique_ptr<BackupMedium> medium_;
 };
 
-// Writes and syncs a temporary file, then renames it to `path`. The caller must sync the directory.
-Status WriteThenRename(FileSystem& files, const std::string& path, std::string_view bytes);
+// Whether `path` is meant as the address of a bucket. It may still be invalid.
+bool IsBucketAddress(std::string_view path);
 
 }  // namespace orbitmq::tools

@@ -43,6 +43,8 @@ DEFINE_bool(rebuild, false, "repair: rebuild queues and index even if no corrupt
 DEFINE_int64(id, 0, "restore, verify-backups: the backup's number; 0 = restore the newest, verify all");
 DEFINE_int64(keep, 0, "prune-backups: how many of the newest backups to keep");
 DEFINE_bool(full, false, "backup: also rewrite the data that BACKUPS already holds, in case it is corrupt");
+DEFINE_bool(take_over, false,
+            "backup, prune-backups: become the one host that writes an s3:// prefix, and break its lock");
 DEFINE_string(commit_log, "", "storePathCommitLog, if it is not DIR/commitlog");
 DEFINE_string(linked_dirs, "",
               "comma-separated directories to which symbolic links in DIR may lead; others are errors");
@@ -66,11 +68,14 @@ default file formats). DIR is the broker's storePathRootDir. Only backup works w
   mqstore repair DIR   truncate a torn tail, skip corrupt ranges, rebuild queues and index from the log;
                        keep every readable record and back up replaced data to DIR/orbitmq/repair-TIME
 
-  mqstore backup DIR BACKUPS       add an incremental backup to the directory BACKUPS
+  mqstore backup DIR BACKUPS       add an incremental backup to BACKUPS
   mqstore restore BACKUPS DIR      verify a backup and restore it; move an existing store to DIR/replaced-TIME
   mqstore list-backups BACKUPS     list the backups
   mqstore verify-backups BACKUPS   check the backups against their checksums
   mqstore prune-backups BACKUPS    remove all but the newest --keep backups
+
+BACKUPS is a directory, or s3://BUCKET[/PREFIX][?endpoint=URL&region=REGION&caFile=PATH] with credentials from
+the standard AWS_* environment variables, a credentials file, or the machine's role.
 
 exit code: 0 success, 1 corruption found (repair: remains), 2 usage error, 3 store unreadable or in use
 
@@ -80,6 +85,7 @@ examples:
   mqstore verify ./data --json > findings.jsonl
   mqstore repair ./data --dry-run
   mqstore backup ./data /backup/broker-a
+  mqstore backup ./data 's3://backups/broker-a?region=eu-west-1'
   mqstore restore /backup/broker-a ./data --id 7)";
 
 void PrintJson(const Json& object) { std::printf("%s\n", TerminalSafeJson(object.text()).c_str()); }
@@ -227,6 +233,7 @@ int RunBackup(const std::vector<std::string_view>& args) {
                         .id = FLAGS_id,
                         .keep = FLAGS_keep,
                         .full = FLAGS_full,
+                        .take_over = FLAGS_take_over,
                         .json = FLAGS_json,
                         .dry_run = FLAGS_dry_run,
                         .yes = FLAGS_yes};

@@ -47,7 +47,7 @@ StoreRestore::StoreRestore(FileSystem& files, RestoreOptions options,
       backups_(std::move(backups)) {}
 
 Result<std::unique_ptr<StoreRestore>> StoreRestore::Plan(Env& env, RestoreOptions options) {
-  auto backups = BackupDirectory::Open(env.files(), options.backups, BackupDirectory::Use::kRead);
+  auto backups = BackupDirectory::Open(env, {options.backups}, BackupUse::kRead);
   if (!backups.ok()) return backups.status();
   if (options.id == 0) {
     const auto ids = (*backups)->Ids();
@@ -209,6 +209,7 @@ Status StoreRestore::RemovePartialStore() {
 }
 
 Status StoreRestore::WriteFiles() {
+  backups_->ReadAhead(manifest_);
   const int64_t total = manifest_.DataBytes();
   int64_t done = 0;
   std::set<std::string> directories{options_.root, log_dir_};

@@ -12,7 +12,7 @@
 namespace orbitmq::tools {
 
 struct RestoreOptions {
-  std::string backups{};         // The backup directory.
+  std::string backups{};         // A backup directory or an s3:// address.
   int64_t id = 0;                // 0 = the newest backup.
   std::string root{};            // storePathRootDir
   std::string commit_log_dir{};  // storePathCommitLog; empty = root/commitlog

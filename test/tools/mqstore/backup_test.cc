@@ -287,9 +287,7 @@ TEST_F(BackupTest, Prune_KeepsSharedChunks_AndIsExcludedDuringABackup) {
   BackUp();
   Append("T", 30);
   Close();
-  const auto open = [this] {
-    return BackupDirectory::Open(env_->files(), backups_, BackupDirectory::Use::kModify);
-  };
+  const auto open = [this] { return BackupDirectory::Open(*env_, {backups_}, BackupUse::kModify); };
   BackUp(kQueueStage, [&] { EXPECT_EQ(open().status().code(), StatusCode::kAlreadyExists); });
   Overwrite(StrCat(backups_, "/manifests/", BackUp().id));
   {
