@@ -67,6 +67,7 @@ orbitmq_package_set() {
     tools+=("${ORBITMQ_TEST_TOOLS[@]}")
     libraries+=("${ORBITMQ_TEST_LIBRARIES[@]}")
   fi
+  [[ ! $1 =~ ^(tarball|arm64|release)$ ]] || libraries+=(ca-certificates) # For the image.
   [ "$1" != soak ] || libraries+=("${ORBITMQ_SOAK_PACKAGES[@]}")
   [ "$1" != platforms ] || libraries+=("${ORBITMQ_PLATFORM_PACKAGES[@]}")
   if [ "$1" = all ] || [ "$1" = platforms ]; then

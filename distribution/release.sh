@@ -106,6 +106,7 @@ check_library_updates() {
     fail "cannot look for library updates; run as root, and check apt's sources"
   updates=$(apt-get --simulate --ignore-hold dist-upgrade | awk '$1 == "Inst" { print $2 }')
   libraries=$(apt-cache depends --recurse --important "${ORBITMQ_BUILD_LIBRARIES[@]}" | grep -E '^z?lib')
+  libraries+=$'\nca-certificates'
   outdated=$(comm -12 <(sort <<<"$updates") <(sort <<<"$libraries") | xargs)
   [ -z "$outdated" ] || fail "the release would bundle outdated libraries; run: apt-get install $outdated"
 }

@@ -29,6 +29,9 @@ CXX_RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
 DOCUMENTS = "share/doc/OrbitMQ"
 # Header-only, static and embedded libraries, which the programs' ELF dependencies do not reveal.
 COMPILED_IN = {"libjs-chart.js", "libprotozero-dev", "rapidjson-dev"}
+# Loaded with dlopen, by remoting/s3/curl_client.cc.
+LIBCURL = "libcurl.so.4"
+CERTIFICATES = "ca-certificates"
 IMAGE_FILES = {
     "etc/passwd": "root:x:0:0::/:/sbin/nologin\norbitmq:x:10001:10001::/var/lib/orbitmq:/sbin/nologin\n",
     "etc/group": "root:x:0:\norbitmq:x:10001:\n",
@@ -93,9 +96,9 @@ class Sysroot:
                 pending.append(self.directory / soname)
         return found
 
-    def write_licences(self, sonames, target):
+    def write_licences(self, sonames, target, packages=()):
         lines = []
-        for package in sorted({self.owner(soname) for soname in sonames} | COMPILED_IN):
+        for package in sorted({self.owner(soname) for soname in sonames} | COMPILED_IN | set(packages)):
             copy(self.root / "usr/share/doc" / package / "copyright", target / package / "copyright")
             record = self.packages[package]
             lines.append(f"{package}\t{record['Version']}\t{record.get('Source', package)}\n")
@@ -126,7 +129,8 @@ def bundle(prefix, sysroot):
                       if not path.is_symlink()})
     # The test library's only dependencies are those of liborbitmq.
     roots = [path for path in run_paths if not path.name.startswith("liborbitmq_testing")]
-    sonames = {name for name in sysroot.dependencies(roots) if sysroot.owner(name) != "libc6"}
+    loaded = sysroot.dependencies([*roots, sysroot.directory / LIBCURL]) | {LIBCURL}
+    sonames = {name for name in loaded if sysroot.owner(name) != "libc6"}
     for soname in sonames:
         directory = "lib/orbitmq/runtime" if soname in CXX_RUNTIME else "lib/orbitmq"
         target = prefix / directory / bundled_name(soname)
@@ -156,12 +160,15 @@ def write_image_context(prefix, sysroot, bundled, loader, context):
     for name in glibc - {os.path.basename(loader)}:
         copy(sysroot.directory / name, root / "usr/lib" / sysroot.directory.name / name)
     copy(sysroot.directory / os.path.basename(loader), root / loader)
-    sysroot.write_licences([*bundled, *glibc], root / "usr" / DOCUMENTS / "third-party")
-    for directory in (root / "etc", root / "tmp", root / "var/lib", context / "state/orbitmq"):
+    sysroot.write_licences([*bundled, *glibc], root / "usr" / DOCUMENTS / "third-party", [CERTIFICATES])
+    for directory in (root / "etc/ssl/certs", root / "tmp", root / "var/lib", context / "state/orbitmq"):
         directory.mkdir(parents=True)
     (root / "tmp").chmod(0o1777)
     for name, text in IMAGE_FILES.items():
         (root / name).write_text(text)
+    # The build machine's own bundle may include private CAs.
+    authorities = sorted((sysroot.root / "usr/share/ca-certificates/mozilla").iterdir())
+    (root / "etc/ssl/certs/ca-certificates.crt").write_text("\n".join(ca.read_text() for ca in authorities))
 
 
 def write_tarball(prefix, tarball, timestamp):
@@ -180,7 +187,7 @@ def write_tarball(prefix, tarball, timestamp):
 def sbom_components(build, sysroot, bundled):
     everywhere = ("tarball", "image", "deb")
     artifacts = {sysroot.owner(soname): ("tarball", "image") for soname in bundled}
-    artifacts |= {"libc6": ("image",)} | dict.fromkeys(COMPILED_IN, everywhere)
+    artifacts |= {"libc6": ("image",), CERTIFICATES: ("image",)} | dict.fromkeys(COMPILED_IN, everywhere)
     script = pathlib.Path(cache_value(build, "ORBITMQ_CHART_JS"))
     scripts = sbom.script_libraries(script, everywhere)
     if not scripts:

@@ -17,6 +17,12 @@ LICENCES = {
     "node-chart.js": "MIT", "openssl": "Apache-2.0", "protozero": "BSD-2-Clause AND Apache-2.0",
     "raft": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "rapidjson": "MIT", "spdlog": "MIT",
     "xxhash": "BSD-2-Clause", "yaml-cpp": "MIT", "zlib": "Zlib",
+    # libcurl and what it needs.
+    "brotli": "MIT", "ca-certificates": "MPL-2.0", "curl": "curl", "cyrus-sasl2": "BSD-3-Clause-Attribution",
+    "e2fsprogs": "MIT", "gnutls28": "LGPL-2.1-or-later", "keyutils": "LGPL-2.0-or-later", "krb5": "MIT",
+    "libffi": "MIT", "libpsl": "MIT", "libssh2": "BSD-3-Clause", "libtasn1": "LGPL-2.1-or-later",
+    "nghttp3": "MIT", "openldap": "OLDAP-2.8", "p11-kit": "BSD-3-Clause", "rtmpdump": "LGPL-2.1-or-later",
+    **dict.fromkeys(("gmp", "libidn2", "libunistring", "nettle"), "LGPL-3.0-or-later OR GPL-2.0-or-later"),
 }
 BANNER = re.compile(r"/\*!\s+\* (\S+) v(\d\S*)\s.*?Released under the (\S+) License", re.S)
 

@@ -11,7 +11,7 @@ set -euo pipefail
 
 architecture=$1
 root=$2
-packages=("${ORBITMQ_BUILD_LIBRARIES[@]}" libc6-dev libstdc++6)
+packages=("${ORBITMQ_BUILD_LIBRARIES[@]}" libc6-dev libstdc++6 ca-certificates)
 fields=(Package Version Source Architecture)
 [ "$(cat "$root/.complete" 2>/dev/null)" != "${packages[*]} ${fields[*]}" ] || exit 0
 

@@ -154,6 +154,15 @@ def tarball_needs_only_glibc(fixture):
         run("umount", fixture.jail / "proc")
 
 
+@case
+def image_can_use_object_storage(fixture):
+    root = fixture.image.root
+    assert "BEGIN CERTIFICATE" in (root / "etc/ssl/certs/ca-certificates.crt").read_text()
+    # Credentials are looked up only after libcurl has been loaded.
+    expect_failure("no credentials", "unshare", f"--root={root}", "--mount-proc", "/usr/bin/mqstore",
+                   "list-backups", "s3://backups", env={"AWS_EC2_METADATA_DISABLED": "true"})
+
+
 def debian_versions(libraries):
     """Returns the version of each Debian package that these files were copied from."""
     directory = "lib/" + run("g++", "-print-multiarch").strip()
