@@ -173,7 +173,7 @@ endif()
 # The labels used by ctest and test.sh. Each has a target tests_<label> that builds its executables.
 set(ORBITMQ_TEST_LABELS
   lint unit sim injected e2e console shells install bare fuzz golden interop mixed-groups dropin bench-smoke
-  sample-faults asan races tsan platforms)
+  s3 s3-servers sample-faults asan races tsan platforms)
 if(ORBITMQ_BUILD_TESTS)
   foreach(label IN LISTS ORBITMQ_TEST_LABELS)
     add_custom_target(tests_${label})

@@ -55,10 +55,10 @@ class Stage:
 
 SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
-    "extended": ("console", "shells", "install", "bare", "interop", "dropin", "bench-smoke", "asan", "fuzz",
-                 "races"),
-    "nightly": ("golden", "mixed-groups", "sample-faults", "platforms", "clang", "asan-unit", "asan-sim",
-                "injected", "tsan"),
+    "extended": ("console", "shells", "s3", "install", "bare", "interop", "dropin", "bench-smoke", "asan",
+                 "fuzz", "races"),
+    "nightly": ("golden", "mixed-groups", "sample-faults", "s3-servers", "platforms", "clang", "asan-unit",
+                "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "election", "services", "pop", "soak", "long-fuzz", "clang-tests", "bare-core",
                 "reproducible", "systemd", "kubernetes"),
@@ -101,11 +101,11 @@ def stages():
 
     result = [Stage("build", build("release"))]
     result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 20), ("console", 2, 15),
-                         ("shells", 1, 5), ("install", 1, 15), ("bare", 1, 35), ("interop", 1, 30),
-                         ("dropin", 1, 10), ("bench-smoke", 1, 5))
+                         ("shells", 1, 5), ("s3", 1, 10), ("install", 1, 15), ("bare", 1, 35),
+                         ("interop", 1, 30), ("dropin", 1, 10), ("bench-smoke", 1, 5))
     result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"), ("races", "races", "tsan"))
     result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30), ("sample-faults", 2, 10),
-                         ("platforms", 1, 55))
+                         ("s3-servers", 1, 20), ("platforms", 1, 55))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
     configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
     check_syntax = [sys.executable, "cmake/clang_syntax.py", "build/dev"]

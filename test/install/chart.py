@@ -3,14 +3,12 @@
 
 import copy
 import json
-import os
 import shutil
-import subprocess
 
 import yaml
 
 from containers import DISTRIBUTION, run
-from harness import until
+from harness.downloads import install, install_from_conda
 
 CHART = DISTRIBUTION / "helm/orbitmq"
 NAMESPACE = "messaging"
@@ -39,23 +37,6 @@ console: {hosts: [mq.example.com], tlsSecret: own-https, env: [{name: TZ, value:
 networkPolicy: {monitoring: []}
 seLinuxLevel: ""
 """)
-
-
-def install(prefix, command):
-    """Runs a command that installs into `prefix`, unless it has run before, and puts the programs in PATH."""
-    def attempt():
-        shutil.rmtree(prefix, ignore_errors=True)
-        return subprocess.call(command) == 0
-
-    stamp, line = prefix / "installed-by", " ".join(command)
-    if not stamp.exists() or stamp.read_text() != line:
-        until(attempt, 90, f"'{line}' succeeds", interval=10)  # A mirror can fail for a few seconds.
-        stamp.write_text(line)
-    os.environ["PATH"] = f"{prefix}/bin:{os.environ['PATH']}"
-
-
-def install_from_conda(prefix, *packages):
-    install(prefix, ["micromamba", "create", "-y", "-q", "-p", str(prefix), "-c", "conda-forge", *packages])
 
 
 def provide_helm(prefix):

@@ -15,9 +15,10 @@ import threading
 import time
 import traceback
 
-from chart import NAMESPACE, install_from_conda
+from chart import NAMESPACE
 from containers import HOST, WAIT_SECONDS, Container, Network, fetch, in_background, run
 from harness import until
+from harness.downloads import install_from_conda
 from pods import Pod, resolver_options
 
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "coredns", "kubectl",
