@@ -8,6 +8,17 @@ orbitmq_module(NAME store
     api/store_files.cc
     api/topic_command.cc
     api/unsupported_content.cc
+    archive/archive_bucket.cc
+    archive/archive_cleaner.cc
+    archive/archive_format.cc
+    archive/archive_reader.cc
+    archive/archive_uploader.cc
+    archive/archive_verifier.cc
+    archive/catalog_log.cc
+    archive/catalog_writer.cc
+    archive/manifest_index.cc
+    archive/segment_packer.cc
+    archive/tiered_store.cc
     index/index_file.cc
     index/key_index.cc
     lifecycle/checkpoint.cc
@@ -45,3 +56,4 @@ orbitmq_module(NAME store
     write/write_state.cc
     write/write_path.cc
   DEPS common)
+set_property(TARGET orbitmq_store PROPERTY FREE_COROUTINES ON)

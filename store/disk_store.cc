@@ -76,28 +76,41 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
       index_(env.files(), env.clock(), env.log(), options_),
       topics_({env, options_, commit_log_, queues_, dispatcher_, checkpointer_,
                [this](const std::string& topic, LogOffset floor) { topic_expiry_.Hide(topic, floor); }}),
+      catalogs_({commit_log_, queues_, [this](std::string_view topic) { return topics_.EmptiedAt(topic); }}),
       builder_(queues_, index_, topics_.tombstones().deleted, options_),
       write_path_({env, executors_, commit_log_, queues_, write_state_, options_, [this] { OnAppended(); },
                    [this] { OnFlushed(); }}),
       dispatcher_(
           {env.clock(), env.log(), *executors_.dispatch, commit_log_, queues_, index_, builder_, write_state_,
-           options_, std::move(on_arrival), [this] { OnDispatched(); },
+           options_, WithCatalogs(std::move(on_arrival)), [this] { OnDispatched(); },
            [this](const TopicCommand& command, LogOffset at) { return topics_.Execute(command, at); }}),
-      topic_expiry_({env.clock(), *executors_.disk, commit_log_, queues_,
+      topic_expiry_({env.clock(), *executors_.disk, commit_log_, queues_, catalogs_,
                      [this](const QueueKey& queue, QueueOffset at) { return reader_.StoreTimeAt(queue, at); },
                      [this] { return retention_.Usage(); }, [this] { return write_path_.role(); }, options_}),
       retention_({env.files(), env.clock(), env.log(), *executors_.disk, *executors_.dispatch, commit_log_,
-                  queues_, index_, topic_expiry_, write_state_, options_, [this] { write_path_.Signal(); },
-                  [this] { return write_path_.role(); }},
+                  queues_, index_, topic_expiry_, catalogs_, write_state_, options_,
+                  [this] { write_path_.Signal(); }, [this] { return write_path_.role(); }},
                  std::move(retention_rules)),
       reader_({env.clock(), env.log(), commit_log_, queues_, index_}),
-      replication_({env, executors_, commit_log_, write_path_, dispatcher_, queues_, topics_, checkpointer_,
-                    crc_ranges_, retention_, write_state_, options_}),
+      tiers_({env, *executors_.disk, *this, commit_log_, queues_, reader_, catalogs_, options_}),
+      replication_({env, executors_, commit_log_, write_path_, dispatcher_, queues_, topics_, catalogs_,
+                    checkpointer_, crc_ranges_, retention_, write_state_, options_}),
       checkpointer_({env.files(), env.clock(), env.log(), *executors_.dispatch, *executors_.disk, commit_log_,
                      queues_, index_, dispatcher_, write_path_.flusher(), write_state_, options_}),
       close_task_(*executors_.disk, [this] { return CloseStep(); }) {}
 
+ArrivalListener DiskStore::WithCatalogs(ArrivalListener listener) {
+  return [this, listener = std::move(listener)](const Arrival& arrival) mutable {
+    if (arrival.queue.queue_id == kArchiveCatalogQueue && arrival.queue.topic == names::kMetadataTopic) {
+      // A replica with an outdated catalog must not become master.
+      if (Status loaded = catalogs_.Load(); !loaded.ok()) write_state_.Fail(loaded);
+    }
+    if (listener) listener(arrival);
+  };
+}
+
 DiskStore::~DiskStore() {
+  tiers_.Stop();
   executors_.Stop();
   close_state_ = CloseState::kClosed;  // The checkpointer may still hold a callback from Close.
   write_path_.FailAllPending();
@@ -158,6 +171,7 @@ Status DiskStore::Start() {
   auto outcome = recovery.Run();
   if (!outcome.ok()) return outcome.status();
   if (Status s = retention_.Load(); !s.ok()) return s;
+  if (Status s = catalogs_.Load(); !s.ok()) return s;
   topics_.Publish();
   recovery_ = outcome->report;
   dispatcher_.StartFrom(outcome->last_dispatched);
@@ -185,18 +199,12 @@ Status DiskStore::Start() {
 
 QueueSlice DiskStore::Read(const QueueKey& queue, QueueOffset from, const ReadLimits& limits,
                            const MessageFilter* filter) {
-  return *reader_.Read({queue, from, limits, filter, StoreReader::ReadMode::kDisk});
+  return *tiers_.Read({queue, from, limits, filter, StoreReader::ReadMode::kDisk});
 }
 
 std::optional<QueueSlice> DiskStore::ReadInMemory(const QueueKey& queue, QueueOffset from,
                                                   const ReadLimits& limits, const MessageFilter* filter) {
-  return reader_.Read({queue, from, limits, filter, StoreReader::ReadMode::kMemory});
-}
-
-std::optional<OffsetRange> DiskStore::Range(const QueueKey& queue) {
-  const auto found = queues_.Find(queue.topic, queue.queue_id);
-  if (found == nullptr) return std::nullopt;
-  return found->range();
+  return tiers_.Read({queue, from, limits, filter, StoreReader::ReadMode::kMemory});
 }
 
 std::vector<QueueUnit> DiskStore::ReadUnits(const QueueKey& queue, QueueOffset from, size_t count) {
@@ -209,7 +217,7 @@ QueueOffset DiskStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBo
 }
 
 std::optional<WallTime> DiskStore::StoreTimeAt(const QueueKey& queue, QueueOffset offset) {
-  return reader_.StoreTimeAt(queue, offset);
+  return tiers_.StoreTimeAt(queue, offset);
 }
 
 // Reads the lowest watermark first, so that the ordering invariants hold for the result even though other

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "store/api/message_store.h"
+#include "store/archive/tiered_store.h"
 #include "store/lifecycle/recovery.h"
 #include "store/lifecycle/retention.h"
 #include "store/read/store_reader.h"
@@ -30,7 +31,7 @@ class DiskStore final : public MessageStore {
   void Append(AppendRequest request) override { write_path_.Append(std::move(request)); }
   QueueSlice Read(const QueueKey& queue, QueueOffset from, const ReadLimits& limits,
                   const MessageFilter* filter) override;
-  std::optional<OffsetRange> Range(const QueueKey& queue) override;
+  std::optional<OffsetRange> Range(const QueueKey& queue) override { return tiers_.Range(queue); }
   std::optional<QueueSlice> ReadInMemory(const QueueKey& queue, QueueOffset from, const ReadLimits& limits,
                                          const MessageFilter* filter) override;
   std::vector<QueueUnit> ReadUnits(const QueueKey& queue, QueueOffset from, size_t count) override;
@@ -52,6 +53,7 @@ class DiskStore final : public MessageStore {
   void SetRetentionRules(RetentionRules rules) override;
   void AddDeletionListener(DeletionListener listener) override;
   TopicRetention& topic_retention() override { return topic_expiry_; }
+  Archive& archive() override { return tiers_; }
   LogCoverage coverage() const override { return retention_.coverage(); }
   const RecoveryReport& recovery() const override { return recovery_; }
   ReplicatedLog& replication() override { return replication_; }
@@ -66,6 +68,7 @@ class DiskStore final : public MessageStore {
   Status AcquireLock();
   // Opens this session's record CRC range, then writes the `abort` and `lock` files.
   Status BeginSession(CrcRanges ranges);
+  ArrivalListener WithCatalogs(ArrivalListener listener);
   void OnAppended();
   void OnFlushed();
   void OnDispatched();
@@ -87,12 +90,14 @@ class DiskStore final : public MessageStore {
   QueueTable queues_;
   KeyIndex index_;
   TopicCleaner topics_;
+  CatalogLog catalogs_;
   QueueBuilder builder_;
   WritePath write_path_;
   Dispatcher dispatcher_;
   TopicExpiry topic_expiry_;
   Retention retention_;
   StoreReader reader_;
+  TieredStore tiers_;
   Replication replication_;
   Checkpointer checkpointer_;
   RecoveryReport recovery_;

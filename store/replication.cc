@@ -191,6 +191,7 @@ void Replication::TruncateSegments(const std::shared_ptr<Truncation>& truncation
 void Replication::TruncateQueuesAndIndex(const std::shared_ptr<Truncation>& truncation) {
   Status status = deps_.topics.Clip(truncation->to);
   if (status.ok()) status = deps_.dispatcher.Truncate(*truncation);
+  if (status.ok()) status = deps_.catalogs.Reload();
   // The log is already truncated, so a retry would not truncate the queues.
   if (!status.ok()) deps_.write_state.Fail(status);
   FinishTruncation(truncation, status.WithFatal());

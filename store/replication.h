@@ -35,6 +35,7 @@ class Replication final : public ReplicatedLog {
     Dispatcher& dispatcher;
     QueueTable& queues;
     TopicCleaner& topics;
+    CatalogLog& catalogs;
     Checkpointer& checkpointer;
     CrcRanges& crc_ranges;  // Owned by the disk executor.
     Retention& retention;   // Owned by the disk executor.

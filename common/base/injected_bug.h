@@ -108,6 +108,11 @@ enum class Bug : uint8_t {
   kChangeOutdatedCopy,  // The controllers commit a change that was derived from an outdated copy.
   kKeepDeletedUser,     // A broker keeps the users that a newer table lacks.
   kAcceptRetiredKey,    // A retired cluster key still authenticates.
+  // tiered storage
+  kArchiveIgnoresFailedPut,  // A segment counts as archived although an upload failed.
+  kArchiveSkipsFailedRead,   // A failed download moves the consumer to the local messages.
+  kArchiveIgnoresDeletion,   // A deleted or purged topic keeps its archived messages.
+  kDeleteUnarchived,         // Retention deletes segments that await their upload.
   // Add new bugs below.
 };
 

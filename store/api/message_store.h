@@ -180,6 +180,14 @@ enum class ReadStatus : uint8_t {
   kNoMessageInQueue,
 };
 
+// Why archived messages are missing from a slice. Its status is then kMessageWasRemoving, and it does not
+// advance.
+enum class ArchiveRead : uint8_t {
+  kNone,
+  kFetching,  // They are being downloaded; see Archive::WhenFetched.
+  kFailed,    // A later read tries again.
+};
+
 struct QueueSlice {
   ReadStatus status = ReadStatus::kNoMatchedLogicQueue;
   QueueOffset next_begin;
@@ -190,6 +198,8 @@ struct QueueSlice {
   std::vector<QueueOffset> offsets;  // Queue offset of each record.
   bool cold = false;                 // Some bytes were read far from the end of the log.
   int32_t message_count = 0;         // Exceeds record_count if the slice contains unsplit batches.
+  bool skipped_deleted = false;      // It passes over messages whose segment has just been deleted.
+  ArchiveRead archive = ArchiveRead::kNone;
 };
 
 struct OffsetRange {
@@ -219,7 +229,7 @@ class QueueReader {
                                                  const ReadLimits& limits, const MessageFilter* filter) = 0;
   // nullopt when the queue does not exist; {n, n} when it is empty.
   virtual std::optional<OffsetRange> Range(const QueueKey& queue) = 0;
-  // Up to `count` units starting at `from`; empty past the end.
+  // Up to `count` units starting at `from`; empty past the end and for messages that are only archived.
   virtual std::vector<QueueUnit> ReadUnits(const QueueKey& queue, QueueOffset from, size_t count) = 0;
 };
 
@@ -295,6 +305,8 @@ struct RecoveryReport {
   Duration took{};
 };
 
+class Archive;
+
 // A broker's message store: CommitLog, ConsumeQueues, IndexFiles and checkpoint, in Apache's on-disk formats.
 // It does not depend on networking, topic configuration or consumer groups.
 //
@@ -312,8 +324,10 @@ class MessageStore : public LogAppender, public QueueReader {
   virtual Result<Bytes> ReadAt(LogOffset offset) = 0;
   // Fails if the index or a record cannot be read. Deleted and corrupt records are not matches.
   virtual Result<QueryReply> Query(const QueryRequest& request) = 0;
+  // Searches the local messages. Clients' requests need Archive::OffsetAtTime.
   virtual QueueOffset OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) = 0;
-  // Store time of the record at a queue offset; nullopt when there is none.
+  // Store time of the record at a queue offset; nullopt when there is none. An estimate if the record is only
+  // archived.
   virtual std::optional<WallTime> StoreTimeAt(const QueueKey& queue, QueueOffset offset) = 0;
   // Store time of the oldest record in the log; nullopt when the log is empty.
   virtual std::optional<WallTime> EarliestStoreTime() = 0;
@@ -391,6 +405,8 @@ class MessageStore : public LogAppender, public QueueReader {
 
   // The retention times of individual topics. Lives as long as the store.
   virtual TopicRetention& topic_retention() = 0;
+  // Tiered storage (store/api/archive.h). Lives as long as the store.
+  virtual Archive& archive() = 0;
 };
 
 }  // namespace orbitmq::store

@@ -57,6 +57,8 @@ enum class StoreFile : uint8_t {
   // Exists from a restore until the broker first takes a fixed role. The log was shortened on purpose, so a
   // starting master must not complete it from a slave.
   kRestored,
+  // Exists from a restore until the log has a new catalog of the archive, which a master writes as paused.
+  kArchiveRestored,
   kEndedTransactions,
   kTailBackups,
   kRepairBackups,

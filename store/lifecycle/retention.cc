@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <ctime>
 
+#include "common/base/injected_bug.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "common/env/file_system.h"
@@ -273,10 +274,17 @@ bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
   return !deps_.topics.HasScanned(segment.end()) || deps_.topics.HolderBelow(segment.end()).has_value();
 }
 
+bool Retention::IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const {
+  return segment.end() <= archived_end && !(deps_.options.light_queues && deps_.catalogs.AnyInLightQueues());
+}
+
 void Retention::UpdateRetainedFrom() {
+  const LogOffset archived_end = deps_.catalogs.newest()->end;
   const auto segments = deps_.commit_log.segments();
-  const auto retained = std::ranges::partition_point(*segments, [this](const auto& segment) {
-    return ExceedsSizeLimit(*segment) || (IsExpired(*segment) && !IsHeldByTopic(*segment));
+  const auto retained = std::ranges::partition_point(*segments, [&](const auto& segment) {
+    if (deps_.catalogs.exists() && segment->end() > archived_end) return false;
+    return IsReplacedByArchive(*segment, archived_end) || ExceedsSizeLimit(*segment) ||
+           (IsExpired(*segment) && !IsHeldByTopic(*segment));
   });
   if (retained != segments->end()) retained_from_.store((*retained)->begin());
 }
@@ -319,14 +327,19 @@ Progress Retention::DeleteSegment() {
     return Progress::kIdle;
   }
   const std::shared_ptr<SegmentFile> oldest = segments->front();
-  const bool over_size_limit = ExceedsSizeLimit(*oldest);
+  const CatalogLog::Bounds archive = deps_.catalogs.Durable();
+  const bool awaits_upload = deps_.catalogs.tiering() && oldest->end() > archive.archived_end &&
+                             !BugInjected(Bug::kDeleteUnarchived);
+  const bool replaced = IsReplacedByArchive(*oldest, archive.archived_end);
+  const bool forced = pressure_ == Pressure::kDeleteOldest || (replaced && overrides_topics_);
+  if (oldest->end() >= archive.keep_from || (awaits_upload && !forced)) return Progress::kIdle;
+  const bool over_size_limit = !awaits_upload && ExceedsSizeLimit(*oldest);
   const bool may_delete_expired = pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || IsDeleteHour();
-  if (!over_size_limit && pressure_ != Pressure::kDeleteOldest && !(may_delete_expired && IsExpired(*oldest)))
-    return Progress::kIdle;
+  if (!over_size_limit && !forced && !(may_delete_expired && IsExpired(*oldest))) return Progress::kIdle;
   if (!over_size_limit && !overrides_topics_ && IsHeldByTopic(*oldest)) return Progress::kIdle;
   if (!IsReleased(oldest)) return Progress::kIdle;
   --deletions_left_;
-  const bool early = !over_size_limit && pressure_ == Pressure::kDeleteOldest && !IsExpired(*oldest);
+  const bool early = !over_size_limit && forced && !replaced && (awaits_upload || !IsExpired(*oldest));
   if (Status s = deps_.commit_log.DeleteOldestSegment(); !s.ok()) {
     deps_.log.Error("cannot delete an old log file", {{"status", s.ToString()}});
     return Progress::kIdle;
@@ -349,7 +362,7 @@ Progress Retention::DeleteSegment() {
   }
   trim_task_.Signal();
   // Under disk pressure, check the disk again after each deletion.
-  if ((pressure_ == Pressure::kDeleteOldest || holder) && !over_size_limit) return Progress::kIdle;
+  if ((forced || holder) && !over_size_limit) return Progress::kIdle;
   return Progress::kMore;
 }
 

@@ -36,6 +36,9 @@ namespace orbitmq::store {
 //    off.
 //  - Above disk_ratio_reject it pauses writes until space is available.
 //
+// With tiered storage, only the deletion above disk_ratio_force removes a segment before its upload. Archived
+// segments are deleted above that ratio even if delete_unexpired is off, unless light queues need them.
+//
 // Threads: the disk executor. A deletion delays appends only if they need the next segment, which the same
 // executor creates.
 class Retention final {
@@ -50,6 +53,7 @@ class Retention final {
     QueueTable& queues;
     KeyIndex& index;
     TopicExpiry& topics;
+    CatalogLog& catalogs;
     WriteState& write_state;
     const StoreOptions& options;
     Task on_space_available;  // Retries the writes that were waiting for disk space.
@@ -112,6 +116,8 @@ class Retention final {
   bool ExceedsSizeLimit(const SegmentFile& segment) const;
   // Whether a topic with its own retention time needs the segment, or may need it.
   bool IsHeldByTopic(const SegmentFile& segment) const;
+  // Whether consumers lose nothing with the segment, given that the archive ends at `archived_end`.
+  bool IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const;
   void UpdateRetainedFrom();
   void RecordLoss(LogOffset below);
   bool IsDeleteHour() const;

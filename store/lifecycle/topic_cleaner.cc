@@ -66,6 +66,11 @@ Status TopicCleaner::Clip(LogOffset end) {
   return status;
 }
 
+LogOffset TopicCleaner::EmptiedAt(std::string_view topic) const {
+  const auto published = published_.Get();
+  return std::max(published->deleted.TombstoneOffset(topic), published->purged.TombstoneOffset(topic));
+}
+
 std::map<std::string, LogOffset> TopicCleaner::PurgeOffsets() const {
   const auto published = published_.Get();
   std::map<std::string, LogOffset> purges;

@@ -57,6 +57,8 @@ class TopicCleaner final {
     return published_.Get()->deleted.Covers(topic, record);
   }
   std::map<std::string, LogOffset> PurgeOffsets() const;
+  // The log offset of the topic's newest tombstone of either kind; 0 if it has none. Threads: any.
+  LogOffset EmptiedAt(std::string_view topic) const;
 
  private:
   DeletedTopics::Deletion TombstoneAt(LogOffset end) const;

@@ -72,6 +72,7 @@ bool TopicExpiry::HidesByOwnClock() const {
 
 void TopicExpiry::Hide(const std::string& topic, LogOffset floor) {
   deps_.queues.AdvanceMinOfTopic(topic, floor);
+  deps_.catalogs.Hide(topic, floor);
   expiry_count_.fetch_add(1);
 }
 
@@ -139,13 +140,16 @@ std::optional<TopicExpiry::TopicState> TopicExpiry::CachedState(const std::strin
 TopicExpiry::TopicState TopicExpiry::ScanTopic(const std::string& topic, std::chrono::hours time,
                                                Scan& scan) {
   if (HidesByOwnClock()) {
+    LogOffset floor{};
     for (const auto& queue : deps_.queues.QueuesOf(topic)) {
       const QueueOffset first = FirstUnexpired(*queue, CutoffFor(time));
       const auto units = first > queue->range().min ? queue->Read(first + -1, 1) : std::vector<QueueUnit>();
       if (units.empty()) continue;
       deps_.queues.AdvanceMin(queue, units[0].log_offset + units[0].record_bytes);
+      floor = std::max(floor, units[0].log_offset + units[0].record_bytes);
       expiry_count_.fetch_add(1);
     }
+    if (floor.value > 0) deps_.catalogs.Hide(topic, floor);
   } else if (deps_.role() == LogRole::kLeader) {
     // After a truncation, an unconfirmed offset could refer to newer messages.
     const LogOffset end = std::min(scan.log_end, deps_.commit_log.confirmed());
@@ -222,9 +226,21 @@ bool TopicExpiry::HasScanned(LogOffset end) const {
 
 std::optional<std::string> TopicExpiry::HolderBelow(LogOffset end) const {
   const auto scan = last_scan_.Get();
-  const auto oldest = std::ranges::min_element(scan->topics, {}, &TopicState::oldest_offset);
-  if (oldest == scan->topics.end() || oldest->oldest_offset >= end) return std::nullopt;
-  return std::next(scan->times->begin(), oldest - scan->topics.begin())->first;
+  if (scan->topics.empty()) return std::nullopt;
+  const bool archived = end <= deps_.catalogs.newest()->end;
+  std::optional<std::string> holder;
+  auto state = scan->topics.begin();
+  for (const auto& [topic, time] : *scan->times) {
+    const LogOffset oldest = state++->oldest_offset;
+    if (oldest >= end || (archived && ArchiveReplacesLog(topic))) continue;
+    holder = topic;
+    end = oldest;
+  }
+  return holder;
+}
+
+bool TopicExpiry::ArchiveReplacesLog(const std::string& topic) const {
+  return deps_.catalogs.exists() && IsArchivedTopic(topic) && !deps_.catalogs.InLightQueues(topic);
 }
 
 TopicRetentionReport TopicExpiry::Report() const {
@@ -236,7 +252,8 @@ TopicRetentionReport TopicExpiry::Report() const {
   auto state = scan->topics.begin();
   for (const auto& [topic, time] : *scan->times) {
     const auto first = CommitLog::Find(*segments, std::max(log_min, state->oldest_offset));
-    const int64_t held = first == nullptr ? 0 : report.log.expired_end - first->begin().value;
+    const int64_t held =
+        first == nullptr || ArchiveReplacesLog(topic) ? 0 : report.log.expired_end - first->begin().value;
     report.topics.push_back({topic, time, state->oldest_time, std::max<int64_t>(0, held)});
     ++state;
   }

@@ -18,6 +18,7 @@
 #include "store/api/replicated_log.h"
 #include "store/api/store_options.h"
 #include "store/api/topic_retention.h"
+#include "store/archive/catalog_log.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
 
@@ -35,6 +36,7 @@ class TopicExpiry final : public TopicRetention {
     Executor& disk_executor;
     const CommitLog& commit_log;
     QueueTable& queues;
+    CatalogLog& catalogs;
     // The functions are called on any thread. `store_time_at` returns nullopt if the record cannot be read.
     std::function<std::optional<WallTime>(const QueueKey&, QueueOffset)> store_time_at;
     std::function<LogUsage()> log_usage;
@@ -63,7 +65,8 @@ class TopicExpiry final : public TopicRetention {
   bool confirmed() const { return confirmed_.load(); }
   // Whether HolderBelow is up to date for the log below `end`.
   bool HasScanned(LogOffset end) const;
-  // The topic with the oldest unexpired message, if that message is below `end`.
+  // The topic with the oldest unexpired message, if that message is below `end`. A topic whose messages there
+  // can be read from the archive does not count.
   std::optional<std::string> HolderBelow(LogOffset end) const;
   void CountOverride() { override_count_.fetch_add(1); }
 
@@ -98,6 +101,7 @@ class TopicExpiry final : public TopicRetention {
   // A log offset below `end` under which all of the topic's messages have expired, if any message has.
   std::optional<LogOffset> FloorOf(const std::string& topic, WallTime cutoff, LogOffset end) const;
   bool HidesByOwnClock() const;
+  bool ArchiveReplacesLog(const std::string& topic) const;
   WallTime CutoffFor(std::chrono::hours time) const;
 
   Dependencies deps_;

@@ -230,6 +230,39 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
   return slice;
 }
 
+std::optional<QueueSlice> StoreReader::ReadBlock(const ReadParams& params, const RecordBlock& block,
+                                                 QueueSlice slice) const {
+  ReadLimits limits = params.limits;
+  limits.messages_max = std::max(limits.messages_max, limits.nearby_messages_max);
+  slice.status = ReadStatus::kNoMatchedMessage;
+  Scan scan{.limits = limits,
+            .filter = params.filter,
+            .log_end = {},
+            .log_min = {},
+            .slice = slice,
+            .at = params.from,
+            .view{deps_.commit_log, LogView::RecentRecords::kCopied, cold_reads_, 0, {}},
+            .shared_thread = params.mode == ReadMode::kMemory};
+  for (auto record = std::ranges::upper_bound(block.records, params.from, {}, &RecordBlock::Record::end);
+       record != block.records.end() && !scan.full && scan.Fits(record->bytes.size(), false); ++record) {
+    scan.DecodeAndFilter(Bytes::Static(record->bytes), false);
+    scan.at += 1;
+  }
+  if (scan.too_expensive) return std::nullopt;
+  slice.next_begin = scan.at;
+  // A slow consumer must not keep blocks alive that their cache has evicted.
+  std::string joined;
+  joined.reserve(scan.bytes);
+  for (const Bytes& record : slice.records) joined += record.view();
+  const Bytes copy(std::move(joined));
+  size_t position = 0;
+  for (Bytes& record : slice.records) {
+    record = copy.Slice(position, record.size());
+    position += record.size();
+  }
+  return slice;
+}
+
 // Whether the records are still in the page cache. Those near the end of the log were just written, but the
 // kernel may have evicted older ones, for example in a container with little memory.
 bool StoreReader::InPageCache(std::span<const QueueUnit> units, LogOffset log_end) const {
@@ -266,6 +299,7 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
   QueueSlice& slice = scan.slice;
   if (IsFiller(unit)) return true;
   if (unit.log_offset < scan.log_min || unit.log_offset < scan.skip_below) {
+    slice.skipped_deleted = true;
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return true;
   }
@@ -294,6 +328,7 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
   }
   if (!record.ok()) {
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
+    slice.skipped_deleted |= record.status().code() == StatusCode::kNotFound;
     if (record.status().code() != StatusCode::kNotFound) {
       deps_.log.Error("cannot read a queued record; consumers will skip it",
                       {{"queue_offset", scan.at.value}, {"status", record.status().ToString()}});

@@ -3,6 +3,8 @@
 
 #include <optional>
 #include <span>
+#include <string_view>
+#include <vector>
 
 #include "store/index/key_index.h"
 #include "store/log/commit_log.h"
@@ -11,7 +13,19 @@
 
 namespace orbitmq::store {
 
-// Implements all store reads: by queue offset, time, log offset and key. Queue reads see the log up to
+// Consecutive records of one queue, in memory.
+struct RecordBlock {
+  struct Record {
+    std::string_view bytes;  // A part of the block's bytes.
+    QueueOffset end;         // Of its messages.
+    LogOffset log_offset;
+    WallTime store_time;
+  };
+  Bytes bytes;
+  std::vector<Record> records;
+};
+
+// Implements all local reads: by queue offset, time, log offset and key. Queue reads see the log up to
 // `dispatched`; reads by log offset and by key see it up to `visible`.
 //
 // Threads: any. Reads of recent records take leaf locks only; others may wait for the disk.
@@ -37,11 +51,15 @@ class StoreReader final {
   };
   // nullopt only with kMemory, if the read would need the disk.
   std::optional<QueueSlice> Read(const ReadParams& params) const;
+  // Like Read, but fills `slice` with copies from `block`, which must hold params.from. Never blocks.
+  std::optional<QueueSlice> ReadBlock(const ReadParams& params, const RecordBlock& block,
+                                      QueueSlice slice) const;
   Result<Bytes> ReadAt(LogOffset at) const;
   Result<QueryReply> Query(const QueryRequest& request) const;
   QueueOffset OffsetAtTime(const QueueKey& key, WallTime time, TimeBoundary boundary) const;
   std::optional<WallTime> StoreTimeAt(const QueueKey& key, QueueOffset offset) const;
   std::optional<WallTime> EarliestStoreTime() const;
+  std::optional<WallTime> StoreTimeOfRecordAt(LogOffset at) const;
 
  private:
   struct Scan;
@@ -50,7 +68,6 @@ class StoreReader final {
   // Adds the record of units.front() to the slice. The other units are those that may be read next.
   bool AddRecord(std::span<const QueueUnit> units, Scan& scan) const;
   std::optional<WallTime> StoreTimeOf(const QueueUnit& unit) const;
-  std::optional<WallTime> StoreTimeOfRecordAt(LogOffset at) const;
 
   Dependencies deps_;
   mutable ColdReads cold_reads_;

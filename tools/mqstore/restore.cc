@@ -257,6 +257,9 @@ Status StoreRestore::Run() {
   const std::string restored = store::PathOf(options_.root, store::StoreFile::kRestored);
   if (Status s = CreateDirectoriesDurably(files_, DirectoryOf(restored)); !s.ok()) return s;
   if (Status s = WriteThenRename(files_, restored, ""); !s.ok()) return s;
+  // The original may still be using the archive of tiered storage.
+  const std::string archive = store::PathOf(options_.root, store::StoreFile::kArchiveRestored);
+  if (Status s = WriteThenRename(files_, archive, ""); !s.ok()) return s;
   if (Status s = files_.SyncDirectory(DirectoryOf(restored)); !s.ok()) return s;
   if (Status s = files_.Remove(store::PathOf(options_.root, store::StoreFile::kRestoreIncomplete)); !s.ok())
     return s;

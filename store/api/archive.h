@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/env/executor.h"
+#include "common/env/object_store.h"
+#include "store/api/message_store.h"
+
+namespace orbitmq::store {
+
+inline constexpr int32_t kArchiveFormatLevel = 2;
+// The queue of names::kMetadataTopic that holds the archive's catalogs.
+inline constexpr QueueId kArchiveCatalogQueue = 5;
+
+// What the archive needs from its broker. The functions are called on any thread and must not block.
+struct ArchiveOptions {
+  // Null if tiered storage is off. An archive that the log describes is then kept, but cannot be read.
+  std::unique_ptr<ObjectStore> bucket{};
+  std::string prefix{};  // Of a new archive's keys. Ends with '/'.
+  int64_t cache_bytes = int64_t{256} << 20;
+  // Whether this broker is the active master, so that its topic table is current.
+  std::function<bool()> is_master{};
+  // Why no archive may be created yet.
+  std::function<Status()> check_creation{};
+  std::function<Millis(const std::string& topic)> retention_of{};
+  // How long objects outlive their messages.
+  std::function<Millis()> deletion_delay{};
+  // Builds a record that satisfies WrittenByBroker.
+  std::function<Result<AppendRequest>(QueueKey queue, std::string_view body)> make_record{};
+  // Called when a download for a read of this topic has succeeded or failed.
+  std::function<void(const std::string& topic)> on_fetched{};
+};
+
+// Where a queue's messages are. The two ranges usually overlap.
+struct QueueTiers {
+  QueueOffset local_min{};     // The first message on the local disk.
+  QueueOffset archived_end{};  // The end of the archived messages; 0 if there are none.
+  int64_t archive_id = -1;     // Changes if the topic is purged or created again.
+};
+
+struct ArchivedTopic {
+  std::string topic;
+  int64_t messages = 0;  // The span of the queue offsets, including gaps.
+  int64_t bytes = 0;     // In the bucket, after compression.
+  WallTime oldest{};     // No readable message is older.
+};
+
+// Failures of one kind of work on this broker.
+struct ArchiveErrors {
+  int64_t count = 0;      // Since the broker started.
+  std::string current{};  // Empty once the work succeeds again; for reads, after ten minutes without one.
+};
+
+struct ArchiveReport {
+  bool configured = false;  // This broker has a bucket.
+  bool exists = false;      // The log describes an archive.
+  bool paused = false;
+  std::string directory{};  // The prefix of the archive's keys.
+  int64_t lag_bytes = 0;    // Full segments that await their upload.
+  Millis lag{};             // How long the oldest of them has been full.
+  int64_t gap_bytes = 0;    // All segments that a full disk removed before their upload.
+  std::optional<WallTime> last_gap{};
+  std::vector<ArchivedTopic> topics{};  // Sorted by name.
+
+  int64_t uploaded_bytes = 0;  // These two count since the broker started.
+  int64_t downloaded_bytes = 0;
+  int64_t cache_bytes = 0;
+  ArchiveErrors access{};   // Every replica checks once a minute that it can find the archive.
+  ArchiveErrors catalog{};  // Writing the catalog to the log, or creating the archive.
+  ArchiveErrors upload{};
+  ArchiveErrors cleanup{};  // Expiry and the deletion of objects.
+  ArchiveErrors read{};
+};
+
+enum class ArchiveChange : uint8_t {
+  kPause,  // Stops uploads and the deletion of objects.
+  kResume,
+  kDiscard,  // Forgets the archive, and leaves its objects in the bucket. The broker must have no bucket.
+};
+
+// One step of a verification.
+struct ArchiveVerification {
+  std::string cursor{};  // For the next step; empty after the last one.
+  int64_t segments_left = 0;
+  int64_t objects = 0;  // Checked in this step.
+  int64_t bytes = 0;
+  std::vector<std::string> problems{};  // Each names a missing or corrupt object.
+  std::vector<ObjectEntry> orphans{};   // Objects of this replica group that the archive does not refer to.
+};
+enum class VerifyDepth : uint8_t { kPresence, kContent };
+
+// Tiered storage: a copy of the queues' older messages in an object store (decision 0174). MessageStore's
+// Range and Read include them; ReadUnits, ReadAt, OffsetAtTime and Query see only the local disk.
+//
+// Threads: any. No method waits for the network. Completions run inline or on a store executor, and must
+// not block. The errors of reads are retriable and fit for clients; Report has their causes.
+class Archive {
+ public:
+  virtual ~Archive() = default;
+
+  // Call it once, before TopicRetention::Start and before any read.
+  virtual void Start(ArchiveOptions options) = 0;
+  // Drives uploads, expiry and timeouts. Call it every second.
+  virtual void Poll() = 0;
+  // Cancels all transfers. Afterwards on_fetched is not called, and all completions have run. Blocks briefly.
+  virtual void Stop() = 0;
+
+  virtual QueueTiers TiersOf(const QueueKey& queue) const = 0;
+  // For a read that returned ArchiveRead::kFetching: completes when it is worth repeating. Fails after at
+  // most three seconds, while the download continues.
+  virtual void WhenFetched(const QueueKey& queue, QueueOffset from, Completion<Done> done) = 0;
+  // MessageStore::OffsetAtTime over both tiers. May wait for the local disk.
+  virtual void OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary,
+                            Completion<QueueOffset> done) = 0;
+  // Whether only FindRecord can find a record at this offset.
+  virtual bool MayHoldRecord(LogOffset at) const = 0;
+  // Finds the readable message that starts at `at`, or yields kNotFound. It may download a block of each
+  // queue whose topic satisfies `search`, which is called on a store executor.
+  virtual void FindRecord(LogOffset at, std::function<bool(std::string_view topic)> search,
+                          Completion<Bytes> done) = 0;
+
+  // Reads the local disk, but not the bucket.
+  virtual ArchiveReport Report() const = 0;
+  // Increases with each new catalog.
+  virtual uint64_t change_count() const = 0;
+  // Completes once the change is durable. kFailedPrecondition explains why it is not possible now.
+  virtual void Change(ArchiveChange change, Completion<Done> done) = 0;
+  // Start with an empty cursor. A step reads one page of a listing, or at most one manifest and one object.
+  // It fails if the bucket does, and can then be repeated.
+  virtual void Verify(std::string cursor, VerifyDepth depth, Completion<ArchiveVerification> done) = 0;
+};
+
+// The text for a client whose read returned `state`, which is not ArchiveRead::kNone.
+inline std::string_view ArchiveReadText(ArchiveRead state) {
+  return state == ArchiveRead::kFetching
+             ? "the messages are still being downloaded from tiered storage; retry"
+             : "tiered storage cannot be read now; retry, and see mqadmin doctor if this persists";
+}
+
+}  // namespace orbitmq::store

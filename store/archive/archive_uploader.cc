@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/archive/archive_uploader.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <utility>
+
+#include "common/base/injected_bug.h"
+#include "common/base/strings.h"
+
+namespace orbitmq::store {
+namespace {
+
+constexpr size_t kConcurrentPutsMax = 3;
+constexpr int kPutAttempts = 3;
+constexpr int kCatalogAttempts = 30;
+constexpr Duration kUploadRetryDelay = std::chrono::seconds(1);
+
+void AddSegment(const Manifest& manifest, uint64_t upload_id, Catalog& catalog) {
+  std::vector<SegmentRun>& runs = catalog.runs;
+  if (runs.empty() || runs.back().end != manifest.begin || runs.back().upload_id != upload_id)
+    runs.push_back({manifest.begin, manifest.begin, upload_id});
+  runs.back().end += catalog.segment_bytes;
+  // The manifest lists every queue that was readable when the upload began.
+  std::vector<ArchivedQueue> queues;
+  for (const ManifestQueue& listed : manifest.queues) {
+    if (const ArchivedQueue* known = catalog.Find(listed.key); known != nullptr && known->id == listed.id) {
+      queues.push_back(*known);
+    } else if (!listed.blocks.empty()) {
+      const BlockRef& first = listed.blocks.front();
+      queues.push_back({.key = listed.key,
+                        .id = listed.id,
+                        .min = first.first,
+                        .since = manifest.begin,
+                        .oldest = first.oldest,
+                        .expired_bytes = listed.bytes});
+      for (const BlockRef& block : listed.blocks) queues.back().expired_bytes -= block.bytes;
+    }
+    if (listed.blocks.empty()) continue;
+    ArchivedQueue& queue = queues.back();
+    queue.end = listed.end;
+    queue.last = listed.blocks.back().last_record;
+    queue.newest = listed.newest;
+    queue.bytes = listed.bytes;
+    queue.in_light_queues |= listed.in_light_queues;
+  }
+  catalog.queues = std::move(queues);
+}
+
+}  // namespace
+
+Async<Done> CheckBucket(const ArchiveContext& context) {
+  const auto catalog = context.catalogs.newest();
+  if (!catalog->exists()) co_return Done{};
+  const Pending<Bytes> download = context.bucket.Get(catalog->marker_key(), {0, 1});
+  const Result<Bytes> marker = co_await download.Wait();
+  if (marker.status().code() != StatusCode::kNotFound) co_return ToResult(marker.status());
+  if (catalog->runs.empty()) co_return Done{};
+  co_return Status(StatusCode::kFailedPrecondition,
+                   StrCat("the bucket has no object ", catalog->marker_key(),
+                          "; set tieredStoreUrl to the bucket and prefix that hold the archive"));
+}
+
+Async<Done> ArchiveUploader::Run() {
+  while (writer_.leading() && context_.catalogs.exists()) {
+    const auto segment = context_.commit_log.Find(context_.catalogs.newest()->end);
+    const Watermarks marks = context_.store.watermarks();
+    if (segment == nullptr || std::min(marks.dispatched, marks.confirmed) <= segment->end()) break;
+    const Result<Done> archived = co_await ArchiveSegment(segment);
+    if (!archived.ok()) co_return archived;
+  }
+  co_return Done{};
+}
+
+Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment) {
+  const uint64_t generation = context_.store.replication().generation();
+  const auto base = context_.catalogs.newest();
+  std::vector<ArchivedQueue> readable;
+  for (const ArchivedQueue& queue : base->queues) {
+    if (context_.catalogs.WithoutHidden(queue)) readable.push_back(queue);
+  }
+  SegmentPacker packer(context_.queues, segment);
+  if (Status planned = packer.Plan(readable, context_.options.retention_of); !planned.ok()) co_return planned;
+  const auto expired = [&] {
+    return packer.AllExpired(context_.options.retention_of, context_.env.clock().Wall());
+  };
+  // An expired segment needs no bucket, so it cannot fill the disk during an outage.
+  std::optional<Manifest> manifest;
+  if (!expired()) {
+    const Result<Done> prepared = co_await PrepareBucket(*base);
+    if (!prepared.ok()) co_return prepared;
+    if (std::exchange(upload_id_continues_at_, segment->end()) != segment->begin())
+      upload_id_ = random_.Next();
+    const ArchivedSegment target = base->UploadOf(segment->begin(), upload_id_);
+    Result<Manifest> uploaded = co_await Upload(packer, target);
+    if (!uploaded.ok()) co_return uploaded.status();
+    manifest = *std::move(uploaded);
+  }
+  const CatalogWriter::Edit edit = [&](Catalog& catalog) {
+    if (catalog.directory != base->directory || catalog.end != segment->begin() ||
+        context_.commit_log.min() > segment->begin() ||
+        context_.store.replication().generation() != generation || (!manifest && !expired())) {
+      return CatalogWriter::Interrupted();
+    }
+    catalog.end = segment->end();
+    if (!manifest) return Status();
+    abandoned_.clear();
+    AddSegment(*manifest, upload_id_, catalog);
+    return Status();
+  };
+  for (int attempt = 1;; ++attempt) {
+    const Result<Done> committed = co_await writer_.Commit(edit);
+    if (committed.ok() || committed.status().code() == StatusCode::kCancelled || attempt == kCatalogAttempts)
+      co_return committed;
+    (void)co_await SleepUntil(context_.executor, context_.env.clock().Monotonic() + kUploadRetryDelay);
+  }
+}
+
+Async<Done> ArchiveUploader::PrepareBucket(const Catalog& catalog) {
+  if (!writer_.may_change_bucket()) co_return CatalogWriter::Interrupted();
+  Async<Done> step = catalog.runs.empty() ? Put(catalog.marker_key(), Bytes::Static("OrbitMQ archive\n"))
+                                          : CheckBucket(context_);
+  const Result<Done> checked = co_await step;
+  if (!checked.ok()) co_return checked;
+  // Otherwise a persistent failure would fill the bucket. What remains is deleted when the segment expires.
+  const std::vector<std::string> keys = std::exchange(abandoned_, {});
+  for (const std::string& key : keys) {
+    const Pending<Done> deletion = context_.bucket.Delete(key);
+    const Result<Done> deleted = co_await deletion.Wait();
+    if (!deleted.ok()) break;
+  }
+  co_return Done{};
+}
+
+Async<Manifest> ArchiveUploader::Upload(SegmentPacker& packer, const ArchivedSegment& target) {
+  std::deque<Pending<Done>> puts;
+  Status failure;
+  bool more = true;
+  for (int64_t number = 0; more || !puts.empty();) {
+    if (more && puts.size() < kConcurrentPutsMax) {
+      Result<std::string> object = packer.NextObject();
+      failure = object.status();
+      more = object.ok() && !object->empty();
+      if (!more) continue;
+      const std::string& key = abandoned_.emplace_back(target.ObjectKey(number++));
+      Spawn(context_.executor, lifetime_.token(), Put(key, Bytes(*std::move(object))),
+            puts.emplace_back().completion());
+      continue;
+    }
+    const Result<Done> put = co_await puts.front().Wait();
+    puts.pop_front();
+    if (failure.ok()) failure = put.status();
+    more &= failure.ok();
+  }
+  if (!failure.ok()) co_return failure;
+  Manifest manifest = packer.TakeManifest();
+  Result<std::string> encoded = manifest.Encode();
+  if (!encoded.ok()) co_return encoded.status();
+  Async<Done> last = Put(abandoned_.emplace_back(target.manifest_key()), Bytes(*std::move(encoded)));
+  const Result<Done> put = co_await last;
+  if (!put.ok()) co_return put.status();
+  co_return manifest;
+}
+
+Async<Done> ArchiveUploader::Put(std::string key, Bytes content) {
+  for (int attempt = 1;; ++attempt) {
+    if (!writer_.may_change_bucket()) co_return CatalogWriter::Interrupted();
+    const Pending<Done> upload = context_.bucket.Put(key, content);
+    const Result<Done> put = co_await upload.Wait();
+    if (put.ok() || BugInjected(Bug::kArchiveIgnoresFailedPut)) co_return Done{};
+    if (attempt == kPutAttempts) co_return put;
+    (void)co_await SleepUntil(context_.executor, context_.env.clock().Monotonic() + kUploadRetryDelay);
+  }
+}
+
+}  // namespace orbitmq::store

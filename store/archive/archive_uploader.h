@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/env/lifetime.h"
+#include "store/archive/catalog_writer.h"
+#include "store/archive/segment_packer.h"
+
+namespace orbitmq::store {
+
+// Fails unless this broker's bucket is the one that holds the archive. An archive without segments fits any.
+Async<Done> CheckBucket(const ArchiveContext& context);
+
+// Uploads the master's full segments in order, and adds each one to the catalog.
+//
+// Threads: the context's executor.
+// Invariant: an upload id is used for only one attempt at a segment, so no upload replaces another's objects.
+class ArchiveUploader final {
+ public:
+  ArchiveUploader(const ArchiveContext& context, CatalogWriter& writer)
+      : context_(context), writer_(writer), random_(context.env.NewRandom("archive-upload")) {}
+
+  // Continues until no segment is left.
+  Async<Done> Run();
+
+ private:
+  Async<Done> ArchiveSegment(std::shared_ptr<SegmentFile> segment);
+  Async<Done> PrepareBucket(const Catalog& catalog);
+  Async<Manifest> Upload(SegmentPacker& packer, const ArchivedSegment& target);
+  Async<Done> Put(std::string key, Bytes content);
+
+  const ArchiveContext& context_;
+  CatalogWriter& writer_;
+  Random random_;
+  uint64_t upload_id_ = 0;
+  LogOffset upload_id_continues_at_{-1};
+  std::vector<std::string> abandoned_;  // The keys of an attempt that no catalog can refer to.
+  Lifetime lifetime_;
+};
+
+}  // namespace orbitmq::store

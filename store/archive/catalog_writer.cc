@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/archive/catalog_writer.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "common/base/strings.h"
+
+namespace orbitmq::store {
+namespace {
+
+constexpr Duration kCatalogPollMin = std::chrono::milliseconds(2);
+constexpr Duration kCatalogPollMax = std::chrono::milliseconds(100);
+constexpr Duration kCatalogExpiryInterval = std::chrono::seconds(30);
+// It must fit into the append queue beside the messages.
+constexpr int64_t kCatalogRecordBytesMax = 16 << 20;
+
+}  // namespace
+
+CatalogWriter::CatalogWriter(const ArchiveContext& context, std::string restore_marker)
+    : context_(context),
+      restore_marker_(std::move(restore_marker)),
+      restored_(context.env.files().Exists(restore_marker_)),
+      log_end_at_start_(context.commit_log.appended()) {}
+
+bool CatalogWriter::leading() const {
+  return context_.options.is_master() && context_.store.replication().role() == LogRole::kLeader;
+}
+
+bool CatalogWriter::may_change_bucket() const {
+  return leading() && !restored_ && context_.catalogs.exists() && !context_.catalogs.newest()->paused;
+}
+
+Status CatalogWriter::Interrupted() {
+  return {StatusCode::kCancelled, "the master or the archive has changed; retry"};
+}
+
+std::optional<ArchivedQueue> CatalogWriter::Retained(const ArchivedQueue& queue) const {
+  const WallTime cutoff = context_.env.clock().Wall() - context_.options.retention_of(queue.key.topic);
+  return queue.newest < cutoff ? std::nullopt : context_.catalogs.WithoutHidden(queue);
+}
+
+void CatalogWriter::AddGarbage(const std::vector<ArchivedQueue>& before, Catalog& catalog) const {
+  // Rounding bounds the number of entries per topic.
+  const Millis delay = context_.options.deletion_delay();
+  const int64_t step = std::max<int64_t>(1, delay.count() / 4);
+  const WallTime now = context_.env.clock().Wall();
+  const WallTime due = FromEpochMillis((ToEpochMillis(now + delay) + step - 1) / step * step);
+  std::map<std::pair<std::string, WallTime>, ArchiveGarbage> merged;
+  const auto add = [&](ArchiveGarbage garbage) {
+    if (garbage.due <= now) garbage.due = {};
+    ArchiveGarbage& entry = merged.try_emplace({garbage.topic, garbage.due}, garbage).first->second;
+    entry.begin = std::min(entry.begin, garbage.begin);
+    entry.end = std::max(entry.end, garbage.end);
+  };
+  for (ArchiveGarbage& garbage : std::exchange(catalog.garbage, {})) add(std::move(garbage));
+  for (const ArchivedQueue& old : before) {
+    const ArchivedQueue* queue = catalog.Find(old.key);
+    const bool kept = queue != nullptr && queue->id == old.id;
+    const LogOffset end = kept ? queue->since : catalog.SegmentOf(old.last) + catalog.segment_bytes;
+    if (old.since < end) add({old.key.topic, due, old.since, end});
+  }
+  for (auto& [key, garbage] : merged) catalog.garbage.push_back(std::move(garbage));
+}
+
+Result<AppendRequest> CatalogWriter::BuildRecord(const Edit& edit) {
+  if (!leading()) return Interrupted();
+  const uint64_t change_count = context_.catalogs.change_count();
+  const LogOffset as_of = context_.commit_log.dispatched();
+  const auto previous = context_.catalogs.newest();
+  Catalog catalog = *previous;
+  if (Status edited = edit(catalog); !edited.ok()) return edited;
+  catalog.segment_bytes = context_.commit_log.segment_bytes();
+  catalog.as_of = as_of;
+  if (catalog.exists()) {
+    catalog.paused |= restored_;
+    const std::vector<ArchivedQueue> edited = std::exchange(catalog.queues, {});
+    for (const ArchivedQueue& queue : edited) {
+      if (auto retained = Retained(queue)) catalog.queues.push_back(*std::move(retained));
+    }
+    AddGarbage(previous->queues, catalog);
+    AddGarbage(edited, catalog);
+  }
+  const auto body = catalog.Encode();
+  if (!body.ok()) return body.status();
+  // A larger one could fill segments by itself, and each segment causes further catalogs.
+  if (std::ssize(*body) > std::min(kCatalogRecordBytesMax, catalog.segment_bytes / 4)) {
+    return Status(StatusCode::kResourceExhausted,
+                  StrCat("the catalog of ", catalog.queues.size(), " queues needs ", body->size(),
+                         " bytes, which is too large for the log's segments; delete unused topics"));
+  }
+  if (!leading() || change_count != context_.catalogs.change_count()) return Interrupted();
+  return context_.options.make_record(CatalogQueue(), *body);
+}
+
+Async<Done> CatalogWriter::Append(const Edit& edit) {
+  ReplicatedLog& log = context_.store.replication();
+  const uint64_t generation = log.generation();
+  Result<AppendRequest> record = BuildRecord(edit);
+  if (!record.ok()) co_return record.status();
+  record->durability = Durability::kAppended;
+  const Result<LogOffset> at = co_await Await<LogOffset>([&](Completion<LogOffset> done) {
+    record->done = [done = std::move(done)](const AppendResult& result) mutable {
+      if (const auto* written = result.unconfirmed()) return done(written->position.log_offsets.front());
+      done(result.ok() ? Result<LogOffset>(result->log_offsets.front()) : result.status());
+    };
+    context_.store.Append(*std::move(record));
+  });
+  if (!at.ok()) co_return at.status();
+  // There is no timeout, because the next catalog must not be built before this one is dispatched or lost.
+  for (Duration delay = kCatalogPollMin;; delay = std::min(2 * delay, kCatalogPollMax)) {
+    const Watermarks marks = context_.store.watermarks();
+    if (log.role() != LogRole::kLeader || log.generation() != generation) co_return Interrupted();
+    if (std::min(marks.dispatched, marks.confirmed) > *at) co_return Done{};
+    (void)co_await SleepUntil(context_.executor, context_.env.clock().Monotonic() + delay);
+  }
+}
+
+Async<Done> CatalogWriter::Commit(const Edit& edit) {
+  for (Duration delay = kCatalogPollMin; committing_; delay = std::min(2 * delay, kCatalogPollMax))
+    (void)co_await SleepUntil(context_.executor, context_.env.clock().Monotonic() + delay);
+  committing_ = true;
+  const Result<Done> appended = co_await Append(edit);
+  committing_ = false;
+  co_return appended;
+}
+
+Async<std::shared_ptr<const Catalog>> CatalogWriter::CommitDurably(const Edit& edit) {
+  const uint64_t generation = context_.store.replication().generation();
+  const Result<Done> committed = co_await Commit(edit);
+  if (!committed.ok()) co_return committed.status();
+  const auto catalog = context_.catalogs.newest();
+  const LogOffset end = context_.commit_log.appended();
+  for (;;) {
+    const bool durable = context_.store.watermarks().durable() >= end;
+    if (!leading() || context_.store.replication().generation() != generation) co_return Interrupted();
+    if (durable) co_return catalog;
+    (void)co_await SleepUntil(context_.executor, context_.env.clock().Monotonic() + kCatalogPollMax);
+  }
+}
+
+bool CatalogWriter::IsOutdated(const Catalog& catalog) {
+  const CommitLog& log = context_.commit_log;
+  if (!catalog.exists()) return context_.bucket.configured();
+  if (restored_ || catalog.end < log.min() || catalog.as_of <= catalog.SegmentOf(log.dispatched()))
+    return true;
+  const MonoTime now = context_.env.clock().Monotonic();
+  if (now < next_expiry_) return false;
+  next_expiry_ = now + kCatalogExpiryInterval;
+  return std::ranges::any_of(catalog.queues, [this](const ArchivedQueue& queue) {
+    const auto retained = Retained(queue);
+    return !retained || retained->min != queue.min;
+  });
+}
+
+Async<Done> CatalogWriter::Refresh() {
+  Env& env = context_.env;
+  // The log now says whether the archive is paused. It is not if the backup only seeded a new replica.
+  if (restored_ && context_.catalogs.Durable().record >= std::max(log_end_at_start_, LogOffset{1})) {
+    const Status removed = env.files().Remove(restore_marker_);
+    if (!removed.ok() && removed.code() != StatusCode::kNotFound) co_return removed;
+    if (Status s = env.files().SyncDirectory(DirectoryOf(restore_marker_)); !s.ok()) co_return s;
+    restored_ = false;
+  }
+  if (!leading() || !IsOutdated(*context_.catalogs.newest())) co_return Done{};
+  int64_t gap_bytes = 0;
+  const Edit edit = [&](Catalog& catalog) {
+    const LogOffset log_min = context_.commit_log.min();
+    if (!catalog.exists()) {
+      if (!context_.bucket.configured()) return Interrupted();
+      if (Status allowed = context_.options.check_creation(); !allowed.ok()) return allowed;
+      std::string id;
+      ByteWriter(id).Write(env.NewRandom("archive-id").Next());
+      catalog = {.directory = StrCat(context_.options.prefix, ToHex(id), "/"), .end = log_min};
+    }
+    if (catalog.end < log_min) {
+      gap_bytes = log_min - std::exchange(catalog.end, log_min);
+      catalog.gap_bytes += gap_bytes;
+      catalog.last_gap = env.clock().Wall();
+    }
+    return Status();
+  };
+  const Result<Done> committed = co_await Commit(edit);
+  if (committed.ok() && gap_bytes > 0) {
+    env.log().Error("tiered storage has a gap: segments were deleted before their upload",
+                    {{"bytes", gap_bytes}});
+  }
+  co_return committed;
+}
+
+Async<Done> CatalogWriter::Change(ArchiveChange change) {
+  const Edit edit = [this, change](Catalog& catalog) {
+    const auto reject = [](std::string_view why) { return Status(StatusCode::kFailedPrecondition, why); };
+    if (!catalog.exists()) return reject("the replica group has no archive");
+    if (restored_) return reject("the broker is still recording its restore; retry in a few seconds");
+    if (change == ArchiveChange::kDiscard && context_.bucket.configured())
+      return reject(
+          "remove tieredStoreUrl from all replicas and restart them before you discard the archive");
+    catalog.paused = change == ArchiveChange::kPause;
+    if (change == ArchiveChange::kDiscard) catalog = {};
+    return Status();
+  };
+  const auto committed = co_await CommitDurably(edit);
+  co_return ToResult(committed.status());
+}
+
+}  // namespace orbitmq::store

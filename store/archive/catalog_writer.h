@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "store/archive/archive_bucket.h"
+#include "store/archive/catalog_log.h"
+
+namespace orbitmq::store {
+
+// What the master's components of the archive share.
+struct ArchiveContext {
+  Env& env;
+  Executor& executor;  // May block.
+  MessageStore& store;
+  const CommitLog& commit_log;
+  const QueueTable& queues;
+  CatalogLog& catalogs;
+  ArchiveBucket& bucket;
+  const ArchiveOptions& options;
+};
+
+// Appends catalogs to the master's log. It never uses the bucket, so an outage does not delay it.
+//
+// Threads: the context's executor.
+// Invariants:
+//   1. Each catalog is derived from the one before it in the log.
+//   2. Every block that a catalog stops referring to is covered by its garbage.
+//   3. A new catalog follows soon after each new segment, so the newest one does not hold the log.
+class CatalogWriter final {
+ public:
+  // `restore_marker` is the path of StoreFile::kArchiveRestored.
+  CatalogWriter(const ArchiveContext& context, std::string restore_marker);
+
+  bool leading() const;
+  // Whether this broker may upload and delete now.
+  bool may_change_bucket() const;
+  // kCancelled, which is not reported as a failure.
+  static Status Interrupted();
+
+  using Edit = std::function<Status(Catalog& catalog)>;
+  // Applies `edit` to the newest catalog, removes the hidden messages, and waits until the in-sync replicas
+  // have the result. After an error, the catalog may still take effect.
+  Async<Done> Commit(const Edit& edit);
+  // Also waits for the local disk. Success proves that this broker was the master during the call.
+  Async<std::shared_ptr<const Catalog>> CommitDurably(const Edit& edit);
+  // Creates the archive, and commits a catalog if the newest one is outdated. Call it on every replica.
+  Async<Done> Refresh();
+  Async<Done> Change(ArchiveChange change);
+
+ private:
+  Result<AppendRequest> BuildRecord(const Edit& edit);
+  Async<Done> Append(const Edit& edit);
+  std::optional<ArchivedQueue> Retained(const ArchivedQueue& queue) const;
+  void AddGarbage(const std::vector<ArchivedQueue>& before, Catalog& catalog) const;
+  bool IsOutdated(const Catalog& catalog);
+
+  const ArchiveContext& context_;
+  const std::string restore_marker_;
+  bool restored_;  // The log has no durable catalog that was written after a restore.
+  const LogOffset log_end_at_start_;
+  bool committing_ = false;
+  MonoTime next_expiry_{};
+};
+
+}  // namespace orbitmq::store

@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/archive/tiered_store.h"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include "common/base/injected_bug.h"
+#include "store/api/store_files.h"
+#include "store/archive/archive_cleaner.h"
+#include "store/archive/archive_reader.h"
+#include "store/archive/archive_uploader.h"
+#include "store/archive/archive_verifier.h"
+
+namespace orbitmq::store {
+namespace {
+
+constexpr Duration kBucketCheckInterval = std::chrono::minutes(1);
+constexpr Duration kCleanupInterval = std::chrono::seconds(10);
+constexpr Duration kArchiveBackoffMin = std::chrono::milliseconds(500);
+constexpr Duration kArchiveBackoffMax = std::chrono::seconds(8);
+// Each attempt at a corrupt segment may upload most of it.
+constexpr Duration kCorruptSegmentBackoff = std::chrono::minutes(10);
+constexpr int kConcurrentVerificationsMax = 2;
+
+// Repeats one kind of background work, one run at a time. Threads: the context's executor.
+class ArchiveRoutine final {
+ public:
+  ArchiveRoutine(const ArchiveContext& context, Duration interval, std::string_view failure_message)
+      : context_(context), interval_(interval), errors_(context.env, failure_message) {}
+
+  // Drops `work` unless a run is due.
+  void Poll(Async<Done> work) {
+    if (context_.env.clock().Monotonic() < next_run_) return;
+    next_run_ = kNever;
+    Spawn(context_.executor, lifetime_.token(), Run(std::move(work)));
+  }
+  ArchiveErrors errors() const { return errors_.Get(); }  // Threads: any.
+
+ private:
+  Async<Done> Run(Async<Done> work) {
+    const Result<Done> result = co_await work;
+    const StatusCode code = result.status().code();
+    errors_.Record(code == StatusCode::kCancelled ? Status() : result.status());
+    backoff_ = result.ok() ? Duration() : std::clamp(2 * backoff_, kArchiveBackoffMin, kArchiveBackoffMax);
+    if (code == StatusCode::kCorrupt) backoff_ = kCorruptSegmentBackoff;
+    next_run_ = context_.env.clock().Monotonic() + (result.ok() ? interval_ : backoff_);
+    co_return result;
+  }
+
+  const ArchiveContext& context_;
+  const Duration interval_;
+  ArchiveErrorLog errors_;
+  MonoTime next_run_{};
+  Duration backoff_{};
+  Lifetime lifetime_;
+};
+
+}  // namespace
+
+struct TieredStore::Parts {
+  Parts(const Dependencies& deps, ArchiveOptions archive_options)
+      : options(std::move(archive_options)),
+        bucket(std::move(options.bucket)),
+        write_executor(
+            NewExecutor(deps.env, {"store-upload", ExecutorKind::kMayBlock, Urgency::kBackground})),
+        read_executor(NewExecutor(deps.env, {"store-fetch", ExecutorKind::kCpu})),
+        context{deps.env,    write_executor ? *write_executor : deps.disk_executor,
+                deps.store,  deps.commit_log,
+                deps.queues, deps.catalogs,
+                bucket,      options},
+        reader(
+            {deps.env, read_executor ? *read_executor : deps.disk_executor, deps.catalogs, bucket, options}),
+        writer(context, PathOf(deps.options.root, StoreFile::kArchiveRestored)) {
+    // Its reads then fail at once, and leave nothing on the disk executor, which outlives Stop.
+    if (!bucket.configured()) reader.Stop();
+  }
+
+  std::unique_ptr<Executor> NewExecutor(Env& env, ExecutorOptions executor) const {
+    return bucket.configured() ? env.NewExecutor(std::move(executor)) : nullptr;
+  }
+
+  ArchiveOptions options;
+  ArchiveBucket bucket;
+  const std::unique_ptr<Executor> write_executor;  // Both are null without a bucket.
+  const std::unique_ptr<Executor> read_executor;
+  const ArchiveContext context;
+  ArchiveReader reader;
+  CatalogWriter writer;
+  ArchiveUploader uploader{context, writer};
+  ArchiveCleaner cleaner{context, writer};
+  ArchiveRoutine access{context, kBucketCheckInterval, "cannot access tiered storage"};
+  ArchiveRoutine catalog{context, {}, "cannot write the catalog of tiered storage"};
+  ArchiveRoutine upload{context, {}, "cannot upload to tiered storage; keeping the segments"};
+  ArchiveRoutine cleanup{context, kCleanupInterval, "cannot remove expired data from tiered storage"};
+  std::atomic<int> verifications{0};
+  Lifetime lifetime;
+};
+
+TieredStore::TieredStore(Dependencies deps) : deps_(deps) {}
+
+TieredStore::~TieredStore() { Stop(); }
+
+void TieredStore::Start(ArchiveOptions options) {
+  parts_ = std::make_unique<Parts>(deps_, std::move(options));
+  if (parts_->bucket.configured()) deps_.catalogs.ExpectUploads();
+}
+
+void TieredStore::Poll() {
+  if (!deps_.catalogs.tiering()) return;
+  parts_->reader.Poll();
+  parts_->context.executor.Post([&parts = *parts_] {
+    parts.catalog.Poll(parts.writer.Refresh());
+    if (!parts.context.catalogs.exists()) return;
+    parts.access.Poll(CheckBucket(parts.context));
+    parts.upload.Poll(parts.uploader.Run());
+    parts.cleanup.Poll(parts.cleaner.Run());
+  });
+}
+
+void TieredStore::Stop() {
+  if (parts_ == nullptr || !parts_->bucket.configured()) return;
+  parts_->write_executor->Stop();
+  parts_->read_executor->Stop();
+  parts_->reader.Stop();
+  parts_->bucket.Close();
+}
+
+std::optional<ArchivedQueue> TieredStore::ArchivedPart(const QueueKey& queue, QueueOffset local_max) const {
+  auto archived = parts_ == nullptr ? std::nullopt : deps_.catalogs.Find(queue);
+  // A new replica learns the ends of idle queues only after it has caught up.
+  return archived && archived->end <= local_max ? archived : std::nullopt;
+}
+
+std::optional<OffsetRange> TieredStore::Range(const QueueKey& queue) const {
+  const auto local = deps_.queues.Find(queue.topic, queue.queue_id);
+  if (local == nullptr) return std::nullopt;
+  OffsetRange range = local->range();
+  if (range.min.value == 0) return range;
+  if (const auto archived = ArchivedPart(queue, local->range().max))
+    range.min = std::min(range.min, archived->min);
+  return range;
+}
+
+std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& params) {
+  std::optional<QueueSlice> local = deps_.local.Read(params);
+  if (!local || !deps_.catalogs.exists()) return local;
+  const auto range = Range(params.queue);
+  if (!range) return local;
+  const QueueOffset local_min = std::exchange(local->min, std::min(local->min, range->min));
+  const QueueOffset from = params.from;
+  if (local->status != ReadStatus::kOffsetTooSmall && local->status != ReadStatus::kOffsetFoundNull &&
+      !local->skipped_deleted) {
+    return local;
+  }
+  const auto archived = ArchivedPart(params.queue, range->max);
+  if (!archived || from >= archived->end) return local;
+
+  QueueSlice slice;
+  slice.min = local->min;
+  slice.max = range->max;
+  slice.status = ReadStatus::kOffsetTooSmall;
+  if (from < archived->min) {
+    slice.next_begin = from < slice.min ? slice.min : archived->min;
+    return local->next_begin <= archived->min ? local : slice;
+  }
+  // A read of one message is usually a retry, which no further reads follow.
+  const QueueOffset read_ahead_end =
+      params.limits.messages_max > 1 ? std::min(local_min, archived->end) : from;
+  const auto [block, state] = parts_->reader.Find(*archived, from, read_ahead_end);
+  if (block == nullptr) {
+    if (state == ArchiveRead::kFailed && BugInjected(Bug::kArchiveSkipsFailedRead)) return local;
+    slice.status = ReadStatus::kMessageWasRemoving;
+    slice.next_begin = from;
+    slice.archive = state;
+    return slice;
+  }
+  if (from >= block->first) return deps_.local.ReadBlock(params, block->content, std::move(slice));
+  slice.next_begin = from < local_min ? std::min(block->first, local_min) : block->first;
+  return slice;
+}
+
+std::optional<WallTime> TieredStore::StoreTimeAt(const QueueKey& queue, QueueOffset offset) {
+  if (const auto time = deps_.local.StoreTimeAt(queue, offset)) return time;
+  const auto archived = ArchivedPart(queue, {INT64_MAX});
+  if (!archived || offset < archived->min || offset >= archived->end) return std::nullopt;
+  return parts_->reader.EstimateStoreTime(*archived, offset);
+}
+
+QueueTiers TieredStore::TiersOf(const QueueKey& queue) const {
+  const auto local = deps_.queues.Find(queue.topic, queue.queue_id);
+  if (local == nullptr) return {};
+  const OffsetRange range = local->range();
+  const auto archived = ArchivedPart(queue, range.max);
+  return archived ? QueueTiers{range.min, archived->end, archived->id} : QueueTiers{range.min};
+}
+
+void TieredStore::WhenFetched(const QueueKey& queue, QueueOffset from, Completion<Done> done) {
+  const auto archived = deps_.catalogs.Find(queue);
+  if (!archived) return done(Done{});
+  parts_->reader.WhenFetched(*archived, from, std::move(done));
+}
+
+void TieredStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary,
+                               Completion<QueueOffset> done) {
+  const QueueOffset local = deps_.local.OffsetAtTime(queue, time, boundary);
+  const OffsetRange range = Range(queue).value_or(OffsetRange{});
+  const auto archived = ArchivedPart(queue, range.max);
+  if (!archived) return done(local);
+  // The upper boundary precedes the first newer message.
+  const bool upper = boundary == TimeBoundary::kUpper;
+  if (upper && time < WallTime::max()) time += Millis(1);
+  Completion<QueueOffset> finish = [upper, range, done = std::move(done)](Result<QueueOffset> first) mutable {
+    done(first.ok() ? Result<QueueOffset>(std::max(range.min, *first + (upper ? -1 : 0))) : first);
+  };
+  const QueueOffset first = upper ? deps_.local.OffsetAtTime(queue, time, TimeBoundary::kLower) : local;
+  const bool follows_local_message = deps_.local.StoreTimeAt(queue, first + -1).has_value();
+  if (follows_local_message || first <= archived->min || time > archived->newest) return finish(first);
+  if (time <= archived->oldest) return finish(archived->min);
+  parts_->reader.FindTime(*archived, time, std::move(finish));
+}
+
+bool TieredStore::MayHoldRecord(LogOffset at) const {
+  return at.value >= 0 && at < deps_.commit_log.min() && deps_.catalogs.exists();
+}
+
+void TieredStore::FindRecord(LogOffset at, std::function<bool(std::string_view)> search,
+                             Completion<Bytes> done) {
+  parts_->reader.FindRecord(at, std::move(search), std::move(done));
+}
+
+ArchiveReport TieredStore::Report() const {
+  if (!deps_.catalogs.tiering() || parts_ == nullptr) return {};
+  const auto catalog = deps_.catalogs.newest();
+  ArchiveReport report{.configured = parts_->bucket.configured(),
+                       .exists = catalog->exists(),
+                       .paused = catalog->paused,
+                       .directory = catalog->directory,
+                       .gap_bytes = catalog->gap_bytes,
+                       .uploaded_bytes = parts_->bucket.uploaded_bytes(),
+                       .downloaded_bytes = parts_->bucket.downloaded_bytes(),
+                       .access = parts_->access.errors(),
+                       .catalog = parts_->catalog.errors(),
+                       .upload = parts_->upload.errors(),
+                       .cleanup = parts_->cleanup.errors()};
+  parts_->reader.AddTo(report);
+  if (catalog->gap_bytes > 0) report.last_gap = catalog->last_gap;
+  const int64_t segment_bytes = deps_.commit_log.segment_bytes();
+  const LogOffset next = std::max(catalog->end, deps_.commit_log.min());
+  report.lag_bytes =
+      std::max<int64_t>(0, deps_.commit_log.dispatched() - next - 1) / segment_bytes * segment_bytes;
+  if (const auto full_at =
+          report.lag_bytes > 0 ? deps_.local.StoreTimeOfRecordAt(next + segment_bytes) : std::nullopt)
+    report.lag = std::max(Millis(0), deps_.env.clock().Wall() - *full_at);
+  for (const ArchivedQueue& listed : catalog->queues) {
+    const auto queue = deps_.catalogs.WithoutHidden(listed);
+    if (!queue) continue;
+    if (report.topics.empty() || report.topics.back().topic != queue->key.topic)
+      report.topics.push_back({.topic = queue->key.topic, .oldest = queue->oldest});
+    ArchivedTopic& topic = report.topics.back();
+    topic.messages += queue->end - queue->min;
+    topic.bytes += queue->bytes - queue->expired_bytes;
+    topic.oldest = std::min(topic.oldest, queue->oldest);
+  }
+  return report;
+}
+
+void TieredStore::Change(ArchiveChange change, Completion<Done> done) {
+  Spawn(parts_->context.executor, parts_->lifetime.token(), parts_->writer.Change(change), std::move(done));
+}
+
+void TieredStore::Verify(std::string cursor, VerifyDepth depth, Completion<ArchiveVerification> done) {
+  Completion<ArchiveVerification> finish =
+      [&count = parts_->verifications, done = std::move(done)](Result<ArchiveVerification> step) mutable {
+        --count;
+        done(std::move(step));
+      };
+  if (++parts_->verifications > kConcurrentVerificationsMax)
+    return finish(Status(StatusCode::kBusy, "other verifications are running; retry"));
+  Spawn(parts_->context.executor, parts_->lifetime.token(),
+        VerifyArchive(parts_->context, std::move(cursor), depth), std::move(finish));
+}
+
+}  // namespace orbitmq::store
