@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_module(NAME broker
   SRCS
+    archive_setup.cc
     body_subjects.cc
     broker.cc
     broker_tables.cc
@@ -164,7 +165,7 @@ orbitmq_module(NAME broker
     transaction/transaction_requests.cc
     transaction/transactions.cc
     transaction/transactions_ended_on_slave.cc
-  DEPS grpc stubs remoting protocol store common)
+  DEPS grpc s3 stubs remoting protocol store common)
 set_property(TARGET orbitmq_broker PROPERTY FREE_COROUTINES ON)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags
   INSTALL COMPONENT server)

@@ -12,6 +12,7 @@
 #include "broker/access/access_control.h"
 #include "broker/admin/broker_metrics.h"
 #include "broker/admin/topic_retention_sync.h"
+#include "broker/archive_setup.h"
 #include "broker/broker_executors.h"
 #include "broker/broker_tables.h"
 #include "broker/clients/draining_queues.h"
@@ -140,6 +141,7 @@ BrokerProcess::~BrokerProcess() {
   // Stop accepting requests, then stop the executors, then destroy the components. The store is destroyed
   // before the objects that its listener and completions call.
   monitoring_.server.reset();
+  if (store_ != nullptr) store_->archive().Stop();
   if (grpc_ != nullptr) grpc_->BeginStop();
   if (server_ != nullptr) server_->Shutdown({});
   if (replica_ != nullptr) replica_->policy->StopExecutors();
@@ -210,6 +212,8 @@ Status BrokerProcess::Open() {
       !loaded.ok()) {
     return loaded;
   }
+  const Status tiered = StartArchive({env_, options_, identity_, role_view_, tables_}, store_->archive());
+  if (!tiered.ok()) return tiered;
   // An outdated broker no longer learns what it must retain.
   store_->AddDeletionListener([&level = *tables_.format_level](store::ExpiringSegment segment) {
     if (!level.outdated()) segment.release();
@@ -491,6 +495,7 @@ void BrokerProcess::StartTimers() {
     topic_retention_->Poll(
         {.table_is_current = master || replica_->tables.copied_generation() != 0,
          .commands = master && durable_state_ ? &durable_state_->topic_commands : nullptr});
+    store_->archive().Poll();
     tables_.quota_ledger->Sample();
   });
   RunPeriodically(kSweepInterval, [this] {

@@ -125,7 +125,7 @@ Status BrokerTables::Load(const Dependencies& deps) {
   quota_ledger = std::make_shared<QuotaLedger>(deps.env.clock());
   std::pair offset_files(StoreFile::kConsumerOffsets, StoreFile::kLightQueueOffsets);
   if (options->enable_lmq) std::swap(offset_files.first, offset_files.second);
-  // All replicated tables, with their queues in the metadata log; queue 0 is store::kTopicCommandQueue.
+  // All replicated tables, with their queues in the metadata log; the store uses queues 0 and 5.
   // Slaves copy them in this order. The users come first, so that a large table cannot delay a revocation.
   add(users, 3, {deps.env, deps.disk, deps.options, path(StoreFile::kUsers)});
   add(topics, 1, {deps.env, deps.disk, deps.options, deps.limits[Limit::kTopics], path(StoreFile::kTopics)});

@@ -16,6 +16,7 @@
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/unsaved_config_reply.h"
+#include "store/api/archive.h"
 #include "store/api/store_files.h"
 #include "store/log/tail_backup.h"
 
@@ -436,7 +437,7 @@ void BrokerAdmin::QueryConsumeQueue(net::ServerRequest request) {
     body.filter_data = StrCat(header->consumer_group, "@", header->topic, " is not online!");
   }
   const size_t count = static_cast<size_t>(std::clamp(header->count, 0, 1024));
-  const QueueOffset from{std::max(header->index, range->min.value)};
+  const QueueOffset from{std::max(header->index, deps_.store.archive().TiersOf(queue).local_min.value)};
   for (const store::QueueUnit& unit : deps_.store.ReadUnits(queue, from, count)) {
     proto::ConsumeQueueData data;
     data.physic_offset = unit.log_offset.value;

@@ -70,24 +70,26 @@ void ClientRelay::ConsumeDirectly(net::ServerRequest request) {
   if (!header) return;
   const auto id = DecodeOffsetMessageId(header->msg_id);
   if (!id.ok()) return ReplyBadRequest(request, id.status());
-  const auto remark = [&header](std::string_view why) {
-    return StrCat("no message ", header->msg_id, ": ", why);
+  const auto remark = [msg_id = header->msg_id](std::string_view why) {
+    return StrCat("no message ", msg_id, ": ", why);
   };
-  auto record = RecordResolver(deps_.store)
-                    .ResolveOrReply(request, {id->log_offset, remark(kNoRecordText), header->consumer_group});
-  if (!record) return;
-  if (!MatchesId(record->view, header->msg_id) || !MatchesTopic(record->view, header->topic))
-    return ReplyError(request, ResponseCode::kSystemError, remark(kPositionReusedText));
-  proto::Command command = CopyFields(request.command());
-  command.ext.Set("brokerName", deps_.identity.name);
-  if (const TopicRef topic = deps_.topics.Find(header->topic)) {
-    command.ext.Set("topicSysFlag", StrCat(topic->config.topic_sys_flag));
-  }
-  if (const GroupRef group = deps_.groups.Find(header->consumer_group)) {
-    command.ext.Set("groupSysFlag", StrCat(group->group_sys_flag));
-  }
-  command.body.push_back(std::move(record->record));
-  Relay(std::move(request), header->consumer_group, header->client_id, std::move(command));
+  auto relay = [this, header = *header, remark](net::ServerRequest resolved, StoredMessage record) {
+    if (!MatchesId(record.view, header.msg_id) || !MatchesTopic(record.view, header.topic))
+      return ReplyError(resolved, ResponseCode::kSystemError, remark(kPositionReusedText));
+    proto::Command command = CopyFields(resolved.command());
+    command.ext.Set("brokerName", deps_.identity.name);
+    if (const TopicRef topic = deps_.topics.Find(header.topic)) {
+      command.ext.Set("topicSysFlag", StrCat(topic->config.topic_sys_flag));
+    }
+    if (const GroupRef group = deps_.groups.Find(header.consumer_group)) {
+      command.ext.Set("groupSysFlag", StrCat(group->group_sys_flag));
+    }
+    command.body.push_back(std::move(record.record));
+    Relay(std::move(resolved), header.consumer_group, header.client_id, std::move(command));
+  };
+  RecordResolver(deps_.store)
+      .Resolve(std::move(request), {id->log_offset, remark(kNoRecordText), header->consumer_group},
+               {header->topic}, std::move(relay));
 }
 
 namespace {

@@ -12,6 +12,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/replies.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -149,7 +150,8 @@ int64_t ConsoleAdmin::EstimateStoredBytes(const std::string& topic) const {
   const int32_t queue_count = std::max(entry->config.read_queue_nums, entry->config.write_queue_nums);
   int64_t total = 0;
   for (QueueKey queue{topic, 0}; queue.queue_id < queue_count; ++queue.queue_id) {
-    const store::OffsetRange range = deps_.store.Range(queue).value_or(store::OffsetRange{});
+    store::OffsetRange range = deps_.store.Range(queue).value_or(store::OffsetRange{});
+    range.min = deps_.store.archive().TiersOf(queue).local_min;
     const int64_t probes = std::max<int64_t>(1, kSizeProbesPerTopic / queue_count);
     const int64_t stride = std::max(kUnitsPerSizeProbe, (range.max.value - range.min.value) / probes + 1);
     for (int64_t from = range.min.value; from < range.max.value; from += stride) {

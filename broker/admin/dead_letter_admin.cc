@@ -87,15 +87,16 @@ void DeadLetterAdmin::List(net::ServerRequest request) {
   proto::DeadLetterPageHeader page{.max_offset = range.max.value, .next_offset = from.value};
   if (from == range.max) return ReplyHeader(request, page);
   store::QueueSlice slice = deps_.store.Read(queue, from, kDeadLetterPageLimits, nullptr);
+  const auto fail = [&request](const Status& why) {
+    if (why.code() != StatusCode::kBusy) return ReplyBadRequest(request, why);
+    ReplyHeader(request, proto::DeadLetterPageHeader{.waiting_for = std::string(why.text())});
+  };
+  if (const Status read = CheckArchiveRead(slice); !read.ok()) return fail(read);
   history_.BeginRequest();
   for (const Bytes& record : slice.records) {
     const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
     const Result<int64_t> resent = view.ok() ? LastResent(*view, header->consumer_group) : view.status();
-    if (resent.status().code() == StatusCode::kBusy) {
-      return ReplyHeader(request,
-                         proto::DeadLetterPageHeader{.waiting_for = std::string(resent.status().text())});
-    }
-    if (!resent.ok()) return ReplyBadRequest(request, resent.status());
+    if (!resent.ok()) return fail(resent.status());
     StrAppend(page.resent_times, page.resent_times.empty() ? "" : ",", *resent);
   }
   page.next_offset = slice.next_begin.value;
@@ -160,6 +161,7 @@ Status DeadLetterAdmin::Prepare(Batch& batch, size_t index) {
   const QueueKey queue{DlqTopic(batch.group), 0};
   const store::QueueSlice slice =
       deps_.store.Read(queue, QueueOffset{std::max<int64_t>(ref.offset, 0)}, {.messages_max = 1}, nullptr);
+  if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
   if (slice.status == store::ReadStatus::kMessageWasRemoving && slice.next_begin.value == ref.offset)
     return CannotResend("the dead letter cannot be read now; see the broker's log");
   if (slice.records.empty() || slice.offsets[0].value != ref.offset)

@@ -11,6 +11,7 @@
 #include "remoting/protocol/bodies/cluster/stats_bodies.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
+#include "store/api/archive.h"
 #include "store/queue/light_queues.h"
 
 namespace orbitmq::broker {
@@ -222,14 +223,20 @@ Result<proto::ResetOffsetBody> OffsetAdmin::ResetTargets(const proto::ResetOffse
                       StrCat("Target offset ", target, " not in consume queue range [", range.min.value, "-",
                              range.max.value, "]"));
       }
-    } else if (header.timestamp >= 0 && range.min < range.max) {
-      target = deps_.store.OffsetAtTime(queue, FromEpochMillis(header.timestamp), store::TimeBoundary::kLower)
-                   .value;
     }
     body.offset_table.emplace(QueueOf(header.topic, id), target);
   }
   return body;
 }
+
+struct OffsetAdmin::PendingReset {
+  net::ServerRequest request;
+  proto::ResetOffsetRequestHeader header;
+  TopicRef topic;
+  proto::ResetOffsetBody targets;
+  size_t searched = 0;
+  Status failure{};
+};
 
 void OffsetAdmin::Reset(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::ResetOffsetRequestHeader>(request);
@@ -245,32 +252,73 @@ void OffsetAdmin::Reset(net::ServerRequest request) {
   }
   auto targets = ResetTargets(*header, topic->config);
   if (!targets.ok()) return ReplyBadRequest(request, targets.status());
-  deps_.env.log().Info("consumer offsets reset", {{"topic", header->topic},
-                                                  {"group", header->group},
-                                                  {"queue", header->queue_id},
-                                                  {"timestamp", header->timestamp},
+  if (HasExplicitOffset(*header) || header->timestamp < 0 || targets->offset_table.empty())
+    return ApplyReset(std::move(request), *header, *std::move(targets));
+  SeekTargets(
+      std::make_shared<PendingReset>(PendingReset{std::move(request), *header, topic, *std::move(targets)}));
+}
+
+// Completes inline unless the time is in the archive. A failed search changes no offset.
+void OffsetAdmin::SeekTargets(const std::shared_ptr<PendingReset>& reset) {
+  const auto role = [this] {
+    return std::pair(deps_.store.replication().role(), deps_.store.replication().generation());
+  };
+  const auto finish = [this, reset, role, role_before = role()] {
+    if (reset->request.peer()->closed()) return reset->request.Abandon();
+    if (role() != role_before || deps_.topics.Find(reset->header.topic) != reset->topic)
+      reset->failure = {StatusCode::kUnavailable, "the master or the topic changed during the search; retry"};
+    if (!reset->failure.ok())
+      return ReplyError(reset->request, ResponseCode::kServiceNotAvailable,
+                        std::string(reset->failure.text()));
+    ApplyReset(std::move(reset->request), reset->header, reset->targets);
+  };
+  for (auto& target : reset->targets.offset_table) {
+    const auto record = [reset, finish, &target](const Result<QueueOffset>& offset) {
+      if (offset.ok()) {
+        target.second = offset->value;
+      } else {
+        reset->failure = offset.status();
+      }
+      if (++reset->searched == reset->targets.offset_table.size()) finish();
+    };
+    deps_.store.archive().OffsetAtTime(
+        {reset->header.topic, target.first.queue_id}, FromEpochMillis(reset->header.timestamp),
+        store::TimeBoundary::kLower,
+        [&executor = deps_.admin_executor, record](const Result<QueueOffset>& offset) {
+          if (executor.Current()) return record(offset);
+          executor.Post([record, offset] { record(offset); });
+        });
+  }
+}
+
+void OffsetAdmin::ApplyReset(net::ServerRequest request, const proto::ResetOffsetRequestHeader& header,
+                             proto::ResetOffsetBody targets) {
+  deps_.env.log().Info("consumer offsets reset", {{"topic", header.topic},
+                                                  {"group", header.group},
+                                                  {"queue", header.queue_id},
+                                                  {"timestamp", header.timestamp},
                                                   {"peer", request.peer()->remote().ToString()}});
   const bool server_side = deps_.options.Get()->use_server_side_reset_offset;
   // Pop consumers have no offsets of their own, so they would ignore the notification.
-  if (!server_side && !deps_.offsets.PoppedRecently(header->group, header->topic)) {
-    return ResetOnConsumers(std::move(request), *header, *std::move(targets));
+  if (!server_side && !deps_.offsets.PoppedRecently(header.group, header.topic)) {
+    return ResetOnConsumers(std::move(request), header, std::move(targets));
   }
-  const auto details = deps_.clients.Details(header->group);
+  const auto details = deps_.clients.Details(header.group);
   const bool notify_each = details && MustNotifyEachMember(*details);
-  for (auto& [queue, offset] : targets->offset_table) {
-    const OffsetKey key{header->group, header->topic, queue.queue_id};
-    if (!server_side && !header->force) offset = std::min(offset, deps_.offsets.Query(key).value_or(offset));
+  for (auto& [queue, offset] : targets.offset_table) {
+    const OffsetKey key{header.group, header.topic, queue.queue_id};
+    if (!server_side && !header.force) offset = std::min(offset, deps_.offsets.Query(key).value_or(offset));
     if (Status reset = deps_.offsets.Reset(key, offset, request.administrative_holder()); !reset.ok())
       return ReplyBadRequest(request, reset);
     // Consume the pending reset, or the member that pulls next would rewind twice.
     if (notify_each) (void)deps_.offsets.TakePendingReset(key, offset);
   }
   if (notify_each) {
-    SendResetToConsumers(details->members, *header, *targets);
+    SendResetToConsumers(details->members, header, targets);
   } else {
-    deps_.parked_requests.WakeTopic(header->topic, header->group);
+    deps_.parked_requests.WakeTopic(header.topic, header.group);
   }
-  ReplyBody(request, proto::EncodeBody(*targets));
+  ReplyBody(request, proto::EncodeBody(targets));
 }
 
 // Client-side reset, as in Apache 4.x: the broker only notifies the consumers, which then move their own

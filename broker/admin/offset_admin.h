@@ -37,6 +37,7 @@ class OffsetAdmin final {
     BrokerStats& stats;
     const DeletedUnreadCounter& deleted_unread;
     ParkedRequests& parked_requests;
+    Executor& admin_executor;
   };
   explicit OffsetAdmin(Dependencies deps) : deps_(deps) {}
 
@@ -56,6 +57,10 @@ class OffsetAdmin final {
   proto::ConsumeStats StatsOf(const std::string& group, const proto::TopicConfig& topic) const;
   Result<proto::ResetOffsetBody> ResetTargets(const proto::ResetOffsetRequestHeader& header,
                                               const proto::TopicConfig& topic) const;
+  struct PendingReset;
+  void SeekTargets(const std::shared_ptr<PendingReset>& reset);
+  void ApplyReset(net::ServerRequest request, const proto::ResetOffsetRequestHeader& header,
+                  proto::ResetOffsetBody targets);
   void ResetOnConsumers(net::ServerRequest request, const proto::ResetOffsetRequestHeader& header,
                         proto::ResetOffsetBody body);
 

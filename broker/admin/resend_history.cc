@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "broker/message/put_message.h"
-#include "broker/message/queue_scan.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -22,6 +22,13 @@ constexpr store::ReadLimits kResendSearchLimits{
     .messages_max = 512, .bytes_max_hot = 1 << 20, .bytes_max_cold = 1 << 20, .messages_max_cold = 64};
 
 }  // namespace
+
+Status CheckArchiveRead(const store::QueueSlice& slice) {
+  if (slice.archive == store::ArchiveRead::kNone) return {};
+  if (slice.archive == store::ArchiveRead::kFetching)
+    return {StatusCode::kBusy, "a download from tiered storage"};
+  return {StatusCode::kIoError, store::ArchiveReadText(slice.archive)};
+}
 
 std::string ResentMarker(const MessageView& dead_letter, int64_t resent_ms) {
   return StrCat(dead_letter.queue_offset.value, ' ', dead_letter.log_offset.value, ' ',
@@ -65,22 +72,27 @@ Status ResendHistory::Search(Window& window, const std::string& retry_topic) {
   const auto range = store_.Range(queue);
   if (!range) return {};
   const auto [position, is_new] = window.searched_to.try_emplace(retry_topic);
-  LogOffset& searched_to = position->second;
+  auto& [searched_to, archive_id, at] = position->second;
   if (is_new) {
     // A copy follows its dead letter in the log.
     const QueueOffset oldest = store_.Range(window.queue).value_or(store::OffsetRange{}).min;
     const auto units = store_.ReadUnits(window.queue, std::max(oldest, QueueOffset{window.begin}), 1);
     if (!units.empty()) searched_to = units[0].log_offset;
   }
-  for (int64_t at = FirstOffsetFrom(queue, *range, searched_to); at < range->max.value;) {
+  const store::QueueTiers tiers = store_.archive().TiersOf(queue);
+  if (std::exchange(archive_id, tiers.archive_id) != tiers.archive_id) at = 0;
+  const int64_t local = FirstOffsetFrom(queue, {tiers.local_min, range->max}, searched_to);
+  const bool may_be_archived = local == tiers.local_min.value && searched_to < store_.watermarks().min;
+  at = may_be_archived ? std::min(std::max(at, range->min.value), local) : local;
+  while (at < range->max.value) {
     if (reads_left_ <= 0) {
       return {StatusCode::kBusy,
               StrCat("a search of ", range->max.value - at, " more messages in ", retry_topic)};
     }
     const store::QueueSlice slice = store_.Read(queue, QueueOffset{at}, kResendSearchLimits, nullptr);
+    if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
     if (slice.next_begin.value <= at)
       return {StatusCode::kIoError, StrCat("cannot read offset ", at, " of ", retry_topic)};
-    at = slice.next_begin.value;
     if (!slice.records.empty()) --reads_left_;
     for (const Bytes& record : slice.records) {
       const auto copy = DecodeMessage(record.view(), BodyCheck::kTrust);
@@ -89,6 +101,7 @@ Status ResendHistory::Search(Window& window, const std::string& retry_topic) {
       if (Status added = marker ? AddMarker(window, *marker) : Status(); !added.ok()) return added;
       searched_to = copy->log_offset + 1;
     }
+    at = slice.next_begin.value;
   }
   return {};
 }
@@ -104,16 +117,14 @@ Status ResendHistory::AddMarker(Window& window, std::string_view marker) {
   const QueueOffset offset{fields[0]};
   const Resend resend{LogOffset{fields[1]}, fields[3]};
   if (resend.time_ms <= 0 || resend.time_ms > INT64_MAX / 2) return {};
-  const auto scanned = ScanQueue(store_, window.queue, offset.value, 1);
-  if (!scanned.ok()) return scanned.status();
-  if (scanned->units.empty() || scanned->first != offset.value ||
-      scanned->units[0].log_offset != resend.dead_letter) {
-    return {};
-  }
-  const auto stored = store_.StoreTimeAt(window.queue, offset);
-  if (!stored && !IsPermanentReadError(store_.ReadAt(resend.dead_letter).status()))
+  const store::QueueSlice slice = store_.Read(window.queue, offset, {.messages_max = 1}, nullptr);
+  if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
+  if (slice.status == store::ReadStatus::kOffsetFoundNull ||
+      (slice.status == store::ReadStatus::kMessageWasRemoving && slice.next_begin == offset))
     return {StatusCode::kIoError, StrCat("cannot read offset ", offset.value, " of ", window.queue.topic)};
-  if (!stored || ToEpochMillis(*stored) != fields[2]) return {};
+  const auto head = slice.records.empty() ? std::nullopt : ReadRecordHead(slice.records[0].view());
+  if (!head || head->log_offset != resend.dead_letter || ToEpochMillis(head->store_time) != fields[2])
+    return {};
   const auto index = static_cast<size_t>(offset.value - window.begin);
   if (index >= window.resends.size()) window.resends.resize(std::bit_ceil(index + 1));
   Resend& known = window.resends[index];

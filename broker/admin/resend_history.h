@@ -19,6 +19,9 @@ namespace orbitmq::broker {
 inline constexpr std::string_view kResentProperty = "ORBITMQ_RESENT";
 std::string ResentMarker(const MessageView& dead_letter, int64_t resent_ms);
 
+// OK unless the slice lacks archived messages: kBusy during their download, otherwise kIoError.
+Status CheckArchiveRead(const store::QueueSlice& slice);
+
 // Finds out which dead letters have been resent, by searching the group's retry topics for marked copies
 // (decision 0134). The object is only a cache of that search and has a bounded size.
 //
@@ -39,13 +42,19 @@ class ResendHistory final {
     LogOffset dead_letter{-1};
     int64_t time_ms = 0;
   };
+  // How far a retry topic has been searched.
+  struct SearchPosition {
+    LogOffset log_offset{};  // It stays valid when the topic is deleted and created again.
+    // The same position in the archive, which has no consume queue to look it up in.
+    int64_t archive_id = -1;
+    int64_t queue_offset = 0;
+  };
   // The history of a fixed range of offsets of one dead-letter queue.
   struct Window {
     QueueKey queue{};
     int64_t begin = 0;
     std::vector<Resend> resends{};  // Indexed by queue offset minus `begin`; grows on demand.
-    // By retry topic. Log offsets stay valid when a topic is deleted and created again.
-    std::map<std::string, LogOffset> searched_to{};
+    std::map<std::string, SearchPosition> searched_to{};  // By retry topic.
   };
   Window& WindowOf(const MessageView& dead_letter);
   Status Search(Window& window, const std::string& retry_topic);

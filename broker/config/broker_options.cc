@@ -464,6 +464,20 @@ void AddRetention(Rows& rows) {
            "retentionBytes", {0}, Reload::kNo,
            "Commit log size to retain, in bytes. Segments entirely older than this much data are deleted "
            "regardless of fileReservedTime and deleteWhen. 0 disables the limit."),
+       TextOption<&B::tiered_store_url>("tieredStoreUrl", Reload::kNo,
+                                        "Bucket for tiered storage, as s3://BUCKET/PREFIX. All replicas of a "
+                                        "group need the same value. Empty disables tiered storage."),
+       IntOption<&B::tiered_store_file_reserved_time>(
+           "tieredStoreFileReservedTime", {0, 1'000'000}, Reload::kYes,
+           "Retention time in tiered storage for topics without reserve.time, in hours. fileReservedTime "
+           "applies if it is longer."),
+       IntOption<&B::tiered_store_delete_delay>(
+           "tieredStoreDeleteDelay", {0, 1'000'000}, Reload::kYes,
+           "Time for which objects stay in the bucket after their messages have expired or been deleted, in "
+           "hours. A backup of up to this age finds its whole archive."),
+       IntOption<&B::tiered_store_cache_bytes>(
+           "tieredStoreCacheBytes", {1 << 20, int64_t{1} << 40}, Reload::kNo,
+           "Memory for messages that were downloaded from tiered storage, in bytes."),
        TextOption<&B::delete_when>(
            "deleteWhen", Reload::kYes,
            "Hours of the day during which expired segments are deleted, separated by ';'."),

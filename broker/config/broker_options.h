@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -9,6 +10,8 @@
 
 #include "common/base/snapshot_cell.h"
 #include "common/config/config.h"
+#include "common/env/env.h"
+#include "common/env/object_store.h"
 #include "common/limits/limit_table.h"
 #include "common/message/delay_levels.h"
 #include "common/message/limits.h"
@@ -178,6 +181,12 @@ struct BrokerOptions {
   Millis flush_interval_commit_log{500};
   int32_t file_reserved_time = 72;
   int64_t retention_bytes = 0;
+  std::string tiered_store_url;
+  int32_t tiered_store_file_reserved_time = 72;
+  int32_t tiered_store_delete_delay = 48;
+  int64_t tiered_store_cache_bytes = int64_t{256} << 20;
+  // Not an option. If set, it replaces the S3 client, which does not use Env's network.
+  std::function<Result<std::unique_ptr<ObjectStore>>(Env& env)> open_bucket;
   std::string delete_when = "04";
   int32_t disk_max_used_space_ratio = 75;
   int32_t disk_space_clean_forcibly_ratio = 85;

@@ -76,6 +76,12 @@ Status CheckReplication(const BrokerOptions& options) {
                                             kBrokerRoleNames[static_cast<size_t>(options.broker_role)],
                                             "; set brokerId=0 for a master, or set brokerRole=SLAVE"));
   }
+  if (!options.tiered_store_url.empty() && !controller_mode &&
+      options.broker_role != BrokerRole::kAsyncMaster) {
+    return InvalidOption("tieredStoreUrl",
+                         "needs controllers or a single broker, because fixed roles cannot fence a former "
+                         "master; set enableControllerMode=true, or brokerRole=ASYNC_MASTER without slaves");
+  }
   if (!options.ha_master_address.empty()) {
     if (auto at = ParseEndpoint(options.ha_master_address); !at.ok()) {
       return at.status().Annotate("haMasterAddress");

@@ -13,6 +13,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/limits.h"
 #include "remoting/rpc/replies.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -83,6 +84,40 @@ std::optional<StoredMessage> RecordResolver::ResolveOrReply(net::ServerRequest& 
   }
   if (!message) net::ReplyError(request, proto::ResponseCode::kSystemError, std::string(position.rejection));
   return message;
+}
+
+void RecordResolver::Resolve(net::ServerRequest request, const Position& position, Hint hint,
+                             Continuation then) {
+  if (!store_.archive().MayHoldRecord(position.at)) {
+    if (auto message = ResolveOrReply(request, position)) then(std::move(request), *std::move(message));
+    return;
+  }
+  // A request that waits for the bucket keeps its frame, which counts against the memory for all requests.
+  if (!request.command().body.empty())
+    return net::ReplyError(request, proto::ResponseCode::kSystemError, "the request must not have a body");
+  const std::string group(position.group);
+  const bool unrestricted = request.principal() == nullptr || request.principal()->is_super_user();
+  auto search = [hint = std::move(hint), group, unrestricted](std::string_view topic) {
+    if (hint.topic.empty())
+      return unrestricted || (hint.offsets != nullptr && !hint.offsets->QueryTopic(group, topic).empty());
+    // Clients omit the namespace, and name the original topic of a retry.
+    if (topic == hint.topic || topic.ends_with(StrCat("%", hint.topic))) return true;
+    return !group.empty() && (topic.starts_with(RetryTopic(group)) || topic == DlqTopic(group));
+  };
+  auto finish = [request = std::move(request), then = std::move(then), group, at = position.at,
+                 rejection = std::string(position.rejection)](Result<Bytes> record) mutable {
+    if (!record.ok() && record.status().code() != StatusCode::kNotFound)
+      return net::ReplyError(request, proto::ResponseCode::kSystemError, std::string(record.status().text()));
+    const auto view = record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : record.status();
+    const net::PrincipalRef sender = request.principal();
+    const int32_t code = request.command().code;
+    if (view.ok() &&
+        (sender == nullptr || (!sender->revoked() && sender->CheckRecord(code, *view, group).ok())))
+      return then(std::move(request), {*std::move(record), *view});
+    if (!view.ok() && sender != nullptr) sender->AuditInvalidPosition(code, at);
+    net::ReplyError(request, proto::ResponseCode::kSystemError, std::move(rejection));
+  };
+  store_.archive().FindRecord(position.at, std::move(search), std::move(finish));
 }
 
 // A forged head can claim a record that extends into later messages. Decoding it would parse their bytes, and

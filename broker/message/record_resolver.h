@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "broker/message/put_message.h"
+#include "broker/metadata/consumer_offsets.h"
 #include "common/base/ids.h"
 #include "common/message/message_codec.h"
 #include "remoting/rpc/rpc_server.h"
@@ -38,6 +40,18 @@ class RecordResolver final {
   // Otherwise audits the attempt, replies with SYSTEM_ERROR and returns nullopt. The response is the same
   // whatever the reason, because a forged record head can make any later bytes of the log part of a reason.
   std::optional<StoredMessage> ResolveOrReply(net::ServerRequest& request, const Position& position);
+
+  // The topics in which to look for a message that is only archived. Each of their queues may cost a
+  // download.
+  struct Hint {
+    std::string topic;  // As the request names it; may be empty.
+    // Without a topic, an ordinary user's search is limited to the topics in which the group has offsets.
+    const ConsumerOffsets* offsets = nullptr;
+  };
+  using Continuation = UniqueFunction<void(net::ServerRequest request, StoredMessage message)>;
+  // Like ResolveOrReply, but also finds archived messages, for which `then` runs later on a store executor.
+  // It must not block.
+  void Resolve(net::ServerRequest request, const Position& position, Hint hint, Continuation then);
 
  private:
   // Whether decoding at `at` would read only the bytes of one real record.

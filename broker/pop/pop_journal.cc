@@ -49,6 +49,11 @@ Result<JournalRecord> JournalRecordOf(const Result<StoredMessage>& message, int6
                        message->view.body.substr(in.position())};
 }
 
+Status ArchiveReadError(store::ArchiveRead state) {
+  const bool fetching = state == store::ArchiveRead::kFetching;
+  return {fetching ? StatusCode::kBusy : StatusCode::kUnavailable, store::ArchiveReadText(state)};
+}
+
 }  // namespace
 
 Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const QueueKey& queue,
@@ -62,15 +67,20 @@ Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const
   store::QueueSlice slice = store.Read(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
   if (!slice.offsets.empty() && slice.offsets[0].value == offset)
     return StoredMessageOf(std::move(slice.records[0]));
+  if (slice.archive != store::ArchiveRead::kNone) return ArchiveReadError(slice.archive);
+  if (slice.status == store::ReadStatus::kOffsetTooSmall)
+    return failure(StatusCode::kNotFound, " does not exist");
   // Read does not report whether a failure is transient, so get the status from ReadAt.
   const auto units = store.ReadUnits(queue, QueueOffset{offset}, 1);
   const Status error = units.empty() ? Status() : store.ReadAt(units[0].log_offset).status();
-  return error.ok() ? failure(StatusCode::kIoError, " cannot be read") : error;
+  const bool archived = offset < store.archive().TiersOf(queue).archived_end.value;
+  return error.ok() || archived ? failure(StatusCode::kIoError, " cannot be read") : error;
 }
 
 std::optional<Result<StoredMessage>> ReadMessageInMemory(store::MessageStore& store, const QueueKey& queue,
                                                          int64_t offset) {
   auto slice = store.ReadInMemory(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
+  if (slice && slice->archive != store::ArchiveRead::kNone) return ArchiveReadError(slice->archive);
   if (!slice || slice->offsets.empty() || slice->offsets[0].value != offset) return std::nullopt;
   return StoredMessageOf(std::move(slice->records[0]));
 }

@@ -14,6 +14,7 @@
 #include "broker/service/master_services.h"
 #include "common/env/coalesced_task.h"
 #include "common/env/lifetime.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 
@@ -113,7 +114,8 @@ class PopJournal final {
   Lifetime lifetime_;
 };
 
-// The message at a queue offset. Errors: those of ReadMessage. Blocks.
+// The message at a queue offset. Errors: those of ReadMessage; for an archived message, kBusy during its
+// download and kUnavailable if that has failed. Blocks.
 Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const QueueKey& queue,
                                                int64_t offset);
 // The same without blocking. Returns nullopt if only ReadMessageAtQueueOffset can provide the result.

@@ -19,8 +19,15 @@ constexpr Millis kPollTimeSlice{5};
 constexpr Millis kNotificationHeadStart{50};
 // How long after its poll time a pop may still deliver. This is the shortest usual request timeout.
 constexpr Millis kDiskWaitGrace{3000};
+// How long a poll waits for archived messages if its own poll time is shorter.
+constexpr Millis kArchiveWait{1500};
 
 void ReplyEmptyPoll(net::ServerRequest& request, const PopPoll& poll, PopSearchResult found) {
+  if (found.archive != store::ArchiveRead::kNone) {
+    found.limit_reason = store::ArchiveReadText(found.archive);
+    if (poll.kind == PopPoll::Kind::kPeek)
+      return ReplyError(request, ResponseCode::kSystemBusy, std::move(found.limit_reason));
+  }
   const bool full = !found.limit_reason.empty();
   if (poll.kind == PopPoll::Kind::kNotification) {
     return ReplyHeader(request, proto::NotificationResponseHeader{.has_msg = false, .polling_full = full});
@@ -151,6 +158,21 @@ void PopPolls::Continue(DiskTurn turn) {
   if (parked.throttled != nullptr) throttled_.insert(parked.id);
 }
 
+// A short poll waits for a download. A long one ends soon after a failure, because only another search
+// repeats the download, but not at once, because some clients retry without a pause.
+void PopPolls::AdjustDeadline(ParkedPoll& parked, store::ArchiveRead archive) {
+  if (archive == store::ArchiveRead::kNone) return;
+  MonoTime& deadline = parked.poll.deadline;
+  const MonoTime soon = deps_.service.env.clock().Monotonic() + kArchiveWait;
+  if (archive == store::ArchiveRead::kFailed) {
+    const bool scheduled = deadlines_.erase({deadline, parked.id}) > 0;
+    deadline = std::min(deadline, soon);
+    if (scheduled) deadlines_.emplace(deadline, parked.id);
+  } else if (!parked_polls_.contains(parked.id)) {
+    deadline = std::max(deadline, soon);
+  }
+}
+
 PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
   const PopPoll& poll = parked.poll;
   // Messages that cannot reach the client would be made invisible for nothing.
@@ -172,6 +194,7 @@ PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
   PopSearchResult found = SearchQueues(
       {context, deps_.tracker, deps_.counters, poll, *topic, parked.seed, parked.request, reads});
   if (poll.kind == PopPoll::Kind::kPeek) found.header.pop_time = 0;
+  AdjustDeadline(parked, found.archive);
   if (found.messages_available) {
     ReplyHeader(parked.request, proto::NotificationResponseHeader{.has_msg = true});
   } else if (reads.missed()) {

@@ -109,7 +109,9 @@ Status PopRetries::Recover() {
   }
   for (auto& [target, search] : searches) {
     const auto range = deps_.store.Range(target).value_or(store::OffsetRange{});
-    for (int64_t at = std::max(*search.from.begin(), range.min.value);
+    // Recovery must not depend on the bucket. Overlooking an archived copy only causes a duplicate.
+    const int64_t local_min = deps_.store.archive().TiersOf(target).local_min.value;
+    for (int64_t at = std::max(*search.from.begin(), local_min);
          at < range.max.value && at - kCopySearchMax < *search.from.rbegin() && !search.origins.empty();
          ++at) {
       const auto copy = ReadMessageAtQueueOffset(deps_.store, target, at);
@@ -457,7 +459,7 @@ void PopRetries::ScheduleRetry(const PopMessageRef& ref, Duration after) {
 void PopRetries::OnCopyFailed(const PopMessageRef& ref, const Status& error) {
   PopQueue* queue = deps_.tracker.Find(ref.queue);
   if (queue == nullptr) return;
-  if (error_log_throttle_.Allows(deps_.service.env.clock())) {
+  if (error.code() != StatusCode::kBusy && error_log_throttle_.Allows(deps_.service.env.clock())) {
     deps_.service.env.log().Error(
         IsPermanentReadError(error)
             ? "unacknowledged popped messages are lost: their records can no longer be read"
@@ -483,7 +485,8 @@ void PopRetries::FindMessagesBelow(LogOffset end) {
     for (const auto& [key, bound] : found) {
       const PopQueue* queue = deps_.tracker.Find(bound.queue);
       if (queue == nullptr) continue;
-      for (auto item = queue->FirstAtOrAfter(0); item && item->offset < bound.offset;
+      const int64_t archived_end = deps_.store.archive().TiersOf(key).archived_end.value;
+      for (auto item = queue->FirstAtOrAfter(archived_end); item && item->offset < bound.offset;
            item = queue->FirstAtOrAfter(item->offset + 1))
         in_expiring_segment_.insert({queue->id, item->offset});
     }

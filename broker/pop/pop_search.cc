@@ -205,16 +205,24 @@ class Searcher final {
     return messages_max_ - selected_count_;
   }
 
-  std::optional<store::QueueSlice> Read(const PopReads::Position& from, size_t count) const {
+  // The search continues with the other queues, so that a slow bucket does not delay recent messages.
+  void RecordArchiveRead(store::ArchiveRead state) {
+    if (state != store::ArchiveRead::kNone && result_.archive != store::ArchiveRead::kFetching)
+      result_.archive = state;
+  }
+
+  std::optional<store::QueueSlice> Read(const PopReads::Position& from, size_t count) {
     const auto options = search_.service.options.Get();
     const auto bytes = static_cast<int32_t>(kPopReplyBytes);
-    return search_.reads.Slice(from,
-                               {.messages_max = static_cast<int32_t>(count),
-                                .bytes_max_hot = std::min(bytes, options->max_transfer_bytes_in_memory),
-                                .bytes_max_cold = std::min(bytes, options->max_transfer_bytes_in_disk),
-                                .messages_max_cold = options->max_transfer_count_in_disk,
-                                .hot_bytes = HotBytesOf(*options)},
-                               poll_.filter);
+    auto slice = search_.reads.Slice(from,
+                                     {.messages_max = static_cast<int32_t>(count),
+                                      .bytes_max_hot = std::min(bytes, options->max_transfer_bytes_in_memory),
+                                      .bytes_max_cold = std::min(bytes, options->max_transfer_bytes_in_disk),
+                                      .messages_max_cold = options->max_transfer_count_in_disk,
+                                      .hot_bytes = HotBytesOf(*options)},
+                                     poll_.filter);
+    if (slice) RecordArchiveRead(slice->archive);
+    return slice;
   }
 
   // Also returns true if checking is too expensive. The resulting pop then advances the group.
@@ -290,6 +298,9 @@ class Searcher final {
       if (!read) return false;
       Result<StoredMessage>& message = *read;
       if (!message.ok()) {
+        const StatusCode code = message.status().code();
+        if (code == StatusCode::kBusy) RecordArchiveRead(store::ArchiveRead::kFetching);
+        if (code == StatusCode::kUnavailable) RecordArchiveRead(store::ArchiveRead::kFailed);
         if (!IsPermanentReadError(message.status())) return false;
         search_.counters.lost.Add();
         search_.tracker.Remove(queue, item->offset);

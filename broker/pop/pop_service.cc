@@ -175,6 +175,10 @@ void PopService::Arrived(const store::Arrival& arrival) {
   if (never_used() ? topic == names::kPopJournalTopic : arrivals_.Arrived(topic)) Signal();
 }
 
+void PopService::Fetched(const std::string& topic) {
+  if (arrivals_.Arrived(topic)) Signal();
+}
+
 void PopService::Save(Completion<Done> done) {
   if (done) done(Done{});
 }

@@ -143,15 +143,17 @@ Result<PopQueue*> PopTracker::FindOrCreate(const OffsetKey& key, PopStart start,
     return known;
   }
   ConsumerOffsets& offsets = context_.service.offsets;
-  const auto range =
-      context_.store.Range({std::string(key.topic), key.queue_id}).value_or(store::OffsetRange{});
+  const QueueKey queue_key{std::string(key.topic), key.queue_id};
+  const auto range = context_.store.Range(queue_key).value_or(store::OffsetRange{});
   auto begin = offsets.Query(key);
   if (begin) begin = offsets.TakePendingReset(key, *begin).value_or(*begin);
+  // A new group does not replay the archive unless it asks to.
+  const int64_t local_min = context_.store.archive().TiersOf(queue_key).local_min.value;
   // Apache's rule: "last" starts at the last message, or at offset 0 if retention has deleted nothing yet.
-  const bool first = start == PopStart::kFirst || IsRetryTopic(key.topic) || range.min.value == 0 ||
+  const bool first = start == PopStart::kFirst || IsRetryTopic(key.topic) || local_min == 0 ||
                      offsets.MayHaveUnknownGroups(key);
-  const int64_t next =
-      std::clamp(begin.value_or(first ? 0 : range.max.value - 1), range.min.value, range.max.value);
+  const int64_t next = std::clamp(begin.value_or(first ? 0 : std::max(local_min, range.max.value - 1)),
+                                  range.min.value, range.max.value);
   if (Status committed = offsets.Commit(key, next, creator); !committed.ok()) return committed;
   PopQueue& queue = Add(key);
   queue.next = queue.committed = next;
@@ -569,9 +571,12 @@ bool PopTracker::ReplayNeedsLogBelow(LogOffset end) {
   if (!read.ok()) return !IsPermanentReadError(read);
   return std::ranges::any_of(queues_, [&](const auto& entry) {
     const PopQueue& queue = entry.second;
-    // The master does not copy the messages of an ordered queue.
-    return first < end || (!queue.ordered && !queue.in_flight.empty() &&
-                           HasMessageBelow(context_.store, queue.queue, queue.oldest(), end));
+    // The master copies neither archived messages nor those of an ordered queue.
+    const store::QueueTiers tiers = context_.store.archive().TiersOf(queue.queue);
+    const auto oldest = queue.FirstAtOrAfter(tiers.archived_end.value);
+    return first < end || (!queue.ordered && oldest &&
+                           HasMessageBelow(context_.store, queue.queue,
+                                           std::max(oldest->offset, tiers.local_min.value), end));
   });
 }
 

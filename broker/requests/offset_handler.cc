@@ -9,6 +9,7 @@
 #include "common/message/limits.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "remoting/rpc/replies.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 
@@ -29,9 +30,12 @@ void OffsetHandler::Query(net::ServerRequest request) {
   if (const auto offset = deps_.offsets.Query(key)) return ReplyWithOffset(std::move(request), key, *offset);
   // If a queue still has its first message, a new group starts there regardless of its configured start
   // position. This is Apache's rule; without it the group would skip messages sent before it first started.
-  const auto range = deps_.store.Range(QueueKey{header->topic, header->queue_id});
+  // Archived messages do not count, or every new group would replay them.
+  const QueueKey queue{header->topic, header->queue_id};
+  const bool untrimmed = deps_.store.archive().TiersOf(queue).local_min.value <= 0;
+  const auto range = deps_.store.Range(queue);
   const int64_t min = range ? range->min.value : 0;
-  if ((header->set_zero_if_not_found.value_or(true) && min <= 0) || deps_.offsets.MayHaveUnknownGroups(key))
+  if ((header->set_zero_if_not_found.value_or(true) && untrimmed) || deps_.offsets.MayHaveUnknownGroups(key))
     return ReplyWithOffset(std::move(request), key, min);
   ReplyError(request, ResponseCode::kQueryNotFound,
              "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first");
@@ -140,9 +144,14 @@ void OffsetHandler::SearchByTime(net::ServerRequest request) {
   if (!header) return;
   const auto boundary = header->boundary_type == proto::BoundaryType::kUpper ? store::TimeBoundary::kUpper
                                                                              : store::TimeBoundary::kLower;
-  const QueueOffset offset = deps_.store.OffsetAtTime(QueueKey{header->topic, header->queue_id},
-                                                      FromEpochMillis(header->timestamp), boundary);
-  ReplyHeader(request, proto::SearchOffsetResponseHeader{.offset = offset.value});
+  request.ReleaseFrame();
+  auto reply = [request = std::move(request)](const Result<QueueOffset>& offset) mutable {
+    if (!offset.ok())
+      return ReplyError(request, ResponseCode::kServiceNotAvailable, std::string(offset.status().text()));
+    ReplyHeader(request, proto::SearchOffsetResponseHeader{.offset = offset->value});
+  };
+  deps_.store.archive().OffsetAtTime({header->topic, header->queue_id}, FromEpochMillis(header->timestamp),
+                                     boundary, std::move(reply));
 }
 
 void OffsetHandler::GetMaxOffset(net::ServerRequest request) {

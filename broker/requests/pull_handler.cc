@@ -12,6 +12,7 @@
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -270,7 +271,28 @@ void PullHandler::Read(PullJob job) {
       });
 }
 
+void PullHandler::AwaitArchive(PullJob job) {
+  auto slot = deps_.parked_limit.Reserve(job.request.holder());
+  if (!slot.ok())
+    return Reject(job.request, {ResponseCode::kSystemBusy, net::BusyResponse(slot.status()).remark, {}});
+  job.request.ReleaseFrame();
+  job.awaited_archive = true;
+  const QueueRead read = job.read;
+  // After a failure or a timeout, the second read provides the error.
+  deps_.queues.archive().WhenFetched(
+      read.queue, QueueOffset{read.offset},
+      [this, job = std::move(job), slot = *std::move(slot)](const Result<Done>&) mutable {
+        Wake(std::move(job), ParkedRequests::Reason::kArrived);
+      });
+}
+
 void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
+  if (slice.archive == store::ArchiveRead::kFetching && !job.awaited_archive)
+    return AwaitArchive(std::move(job));
+  if (slice.archive != store::ArchiveRead::kNone)
+    return Reject(
+        job.request,
+        {ResponseCode::kServiceNotAvailable, std::string(store::ArchiveReadText(slice.archive)), {}});
   // Pulls of thousands of queues may all have been admitted before the first of them found messages.
   if (slice.record_count > 0 && job.request.peer()->congested())
     return Reject(job.request,

@@ -41,6 +41,7 @@ class PullHandler final {
     store::MessageStore& queues;
     BrokerStats& stats;
     const ReplicaGroup& replicas;
+    SharedLimit& parked_limit;  // For the pulls that wait for archived messages.
   };
   explicit PullHandler(Dependencies deps) : deps_(deps) {}
 
@@ -62,6 +63,7 @@ class PullHandler final {
     int64_t sub_version = 0;
     // The end of the log when a waiting pull was first found to be beyond the end of its queue.
     std::optional<LogOffset> log_end_at_overflow{};
+    bool awaited_archive = false;
     // read.filter and the members below are refreshed before each read.
     uint64_t topic_change_count = 0;  // ParkedRequests::topic_change_count() before the refresh.
     int32_t topic_sys_flag = 0;
@@ -84,6 +86,7 @@ class PullHandler final {
   std::optional<Rejection> FindFilter(const proto::SubscriptionGroupConfig& group, PullJob& job) const;
   static void Reject(net::ServerRequest& request, Rejection rejection);
   void Read(PullJob job);
+  void AwaitArchive(PullJob job);
   // Responds with the result of the read, or parks the pull.
   void RespondOrPark(PullJob job, store::QueueSlice slice);
   // Leaves the job unchanged if it cannot be parked.

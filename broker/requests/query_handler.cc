@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/messages/key_query.h"
 #include "remoting/rpc/replies.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 
@@ -17,23 +18,26 @@ using proto::ResponseCode;
 void QueryHandler::ViewById(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::ViewMessageRequestHeader>(request);
   if (!header) return;
-  const auto remark = [&header](std::string_view why) {
-    return StrCat("can not find message by the offset, ", header->offset, ": ", why);
+  const auto remark = [offset = header->offset](std::string_view why) {
+    return StrCat("can not find message by the offset, ", offset, ": ", why);
   };
-  auto record =
-      RecordResolver(store_).ResolveOrReply(request, {LogOffset{header->offset}, remark(kNoRecordText)});
-  if (!record) return;
-  if (!MatchesTopic(record->view, header->topic)) {
-    return ReplyError(
-        request, ResponseCode::kSystemError,
-        remark(StrCat("the message at that offset does not belong to topic ", Printable(header->topic))));
-  }
-  if (store_.topic_retention().Hides(record->view))
-    return ReplyError(request, ResponseCode::kSystemError,
-                      remark("the message has expired (the topic's reserve.time)"));
-  net::Response response;
-  response.body.push_back(std::move(record->record));
-  request.Reply(std::move(response));
+  auto reply = [this, topic = header->topic, remark](net::ServerRequest resolved, StoredMessage record) {
+    if (!MatchesTopic(record.view, topic)) {
+      return ReplyError(
+          resolved, ResponseCode::kSystemError,
+          remark(StrCat("the message at that offset does not belong to topic ", Printable(topic))));
+    }
+    // The archive finds only messages that have not expired.
+    if (!store_.archive().MayHoldRecord(record.view.log_offset) &&
+        store_.topic_retention().Hides(record.view))
+      return ReplyError(resolved, ResponseCode::kSystemError,
+                        remark("the message has expired (the topic's reserve.time)"));
+    net::Response response;
+    response.body.push_back(std::move(record.record));
+    resolved.Reply(std::move(response));
+  };
+  RecordResolver(store_).Resolve(std::move(request), {LogOffset{header->offset}, remark(kNoRecordText)},
+                                 {header->topic}, std::move(reply));
 }
 
 void QueryHandler::QueryByKey(net::ServerRequest request) {

@@ -65,18 +65,21 @@ void RetryRouter::Handle(net::ServerRequest request) {
                       StrCat("the broker[", options->broker_ip1, "] sending message is forbidden"));
   }
   if (BugInjected(Bug::kDropSendBack)) return ReplyOk(request);
-  const auto remark = [&header](std::string_view why) {
-    return StrCat("look message by offset failed, ", header->offset, ": ", why);
+  const auto remark = [offset = header->offset](std::string_view why) {
+    return StrCat("look message by offset failed, ", offset, ": ", why);
   };
-  const auto record =
-      RecordResolver(deps_.store)
-          .ResolveOrReply(request, {LogOffset{header->offset}, remark(kNoRecordText), header->group});
-  if (!record) return;
-  auto message = FindMessageInRecord(record->view, header->origin_msg_id);
-  if (!message.ok()) return ReplyError(request, ResponseCode::kSystemError, remark(message.status().text()));
-  auto destination = Route(request, *header, *message, **group);
-  if (!destination.ok()) return ReplyBadRequest(request, destination.status());
-  Resend(std::move(request), *header, *message, *std::move(destination));
+  auto resend = [this, header = *header, group = *group, remark](net::ServerRequest resolved,
+                                                                 const StoredMessage& record) {
+    auto message = FindMessageInRecord(record.view, header.origin_msg_id);
+    if (!message.ok())
+      return ReplyError(resolved, ResponseCode::kSystemError, remark(message.status().text()));
+    auto destination = Route(resolved, header, *message, *group);
+    if (!destination.ok()) return ReplyBadRequest(resolved, destination.status());
+    Resend(std::move(resolved), header, *message, *std::move(destination));
+  };
+  RecordResolver(deps_.store)
+      .Resolve(std::move(request), {LogOffset{header->offset}, remark(kNoRecordText), header->group},
+               {header->origin_topic, &deps_.offsets}, std::move(resend));
 }
 
 Result<RetryRouter::Destination> RetryRouter::Route(const net::ServerRequest& request, const Header& header,

@@ -96,6 +96,10 @@ void MasterServices::Arrived(const store::Arrival& arrival) {
   for (const Entry& entry : services_) entry.service->Arrived(arrival);
 }
 
+void MasterServices::Fetched(const std::string& topic) {
+  for (const Entry& entry : services_) entry.service->Fetched(topic);
+}
+
 void MasterServices::Save(Completion<Done> done) {
   std::vector<SaveStep> steps;
   for (const Entry& entry : services_) {

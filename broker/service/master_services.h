@@ -87,6 +87,8 @@ class MasterService {
   virtual bool never_used() const { return false; }
   // Called when a message has been dispatched to its queue, even while another broker runs the service.
   virtual void Arrived(const store::Arrival& arrival) = 0;
+  // Called on any thread when a download of archived messages has ended. Must not block.
+  virtual void Fetched(const std::string& /*topic*/) {}
   // Persists the service's progress if it has changed. `done` (may be empty) gets kIoError if a restart would
   // find an older state.
   virtual void Save(Completion<Done> done) = 0;
@@ -155,6 +157,7 @@ class MasterServices final {
   void Serve(net::ServerRequest request);
   // See MasterService. `code` must be one of tables().
   void Arrived(const store::Arrival& arrival);
+  void Fetched(const std::string& topic);
   void Save(Completion<Done> done);
   Status ClampToLog(store::MessageStore& store);
   std::vector<ServiceTable> tables() const;

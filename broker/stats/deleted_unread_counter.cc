@@ -6,6 +6,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -20,7 +21,8 @@ void DeletedUnreadCounter::Scan() {
   const LogOffset log_begin = deps_.store.watermarks().min;
   const bool moved = log_begin != std::exchange(log_begin_, log_begin);
   const bool trimmed = std::exchange(rescan_, moved) || moved;
-  const uint64_t expiry_count = deps_.store.topic_retention().expiry_count();
+  const uint64_t expiry_count =
+      deps_.store.topic_retention().expiry_count() + deps_.store.archive().change_count();
   const bool hidden = expiry_count != std::exchange(expiry_count_, expiry_count);
   if (!trimmed && !hidden) return;
   // A slave counts nothing, because its master may still have the messages.

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/archive_setup.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/message/put_message.h"
+#include "common/base/strings.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
+#include "remoting/s3/s3_store.h"
+#include "store/api/topic_command.h"
+
+namespace orbitmq::broker {
+
+Status StartArchive(const ArchiveDependencies& deps, store::Archive& archive) {
+  const auto config = deps.options.Get();
+  store::ArchiveOptions options{.prefix = StrCat(config->broker_cluster_name, "/", config->broker_name, "/"),
+                                .cache_bytes = config->tiered_store_cache_bytes};
+  if (!config->tiered_store_url.empty()) {
+    auto bucket = config->open_bucket ? config->open_bucket(deps.env)
+                                      : net::OpenS3Store(deps.env, config->tiered_store_url);
+    if (!bucket.ok()) return bucket.status().Annotate("tieredStoreUrl");
+    options.bucket = *std::move(bucket);
+  }
+  options.is_master = [deps] {
+    return deps.role_view.state() == RoleView::State::kMaster && !deps.role_view.isolated() &&
+           !deps.tables.format_level->outdated();
+  };
+  options.check_creation = [deps] {
+    if (deps.tables.format_level->active() >= store::kArchiveFormatLevel) return Status();
+    return Status(StatusCode::kFailedPrecondition,
+                  StrCat("tiered storage needs format level ", store::kArchiveFormatLevel,
+                         "; run mqadmin raiseFormatLevel"));
+  };
+  options.retention_of = [deps](const std::string& name) -> Millis {
+    const TopicRef topic = deps.tables.topics->Find(name);
+    if (const auto own = topic == nullptr ? std::nullopt : proto::ReserveTimeOf(topic->config)) return *own;
+    const auto current = deps.options.Get();
+    return std::chrono::hours(
+        std::max(current->file_reserved_time, current->tiered_store_file_reserved_time));
+  };
+  options.deletion_delay = [deps]() -> Millis {
+    return std::chrono::hours(deps.options.Get()->tiered_store_delete_delay);
+  };
+  options.make_record = [deps](QueueKey queue, std::string_view body) {
+    std::string properties;
+    AppendProperty(properties, store::kFormatLevelProperty, StrCat(store::kArchiveFormatLevel));
+    return MakeSystemAppend(
+        std::move(queue), body, std::move(properties),
+        {deps.env.clock().Wall(), deps.identity.store_host, RecordCrcOf(*deps.options.Get())});
+  };
+  options.on_fetched = [deps](const std::string& topic) { deps.tables.services->Fetched(topic); };
+  archive.Start(std::move(options));
+  return {};
+}
+
+}  // namespace orbitmq::broker
