@@ -78,7 +78,8 @@ class SecuredFixture(Fixture):
     def access_findings(self, *args):
         report = json.loads(self.call("doctor", "--json", *args).stdout)
         assert "findings" in report, report
-        return [row["finding"] for row in report["findings"] if "disk usage" not in row["finding"]]
+        return [row["finding"] for row in report["findings"]
+                if not row["finding"].startswith(("disk usage", "all servers support format level"))]
 
 
 @case

@@ -17,7 +17,8 @@ from harness import case, free_ports
 
 # The group "a" has a controller, and the group "s" has static roles.
 BROKERS = ("a0", "a1", "s0", "s1")
-RAISE = ("raiseFormatLevel", "--level", 2)
+LEVEL, NEXT_LEVEL = 2, 3  # The highest levels of this release and of next_release.h.
+RAISE = ("raiseFormatLevel", "--level", NEXT_LEVEL)
 
 
 class UpgradedCluster(Fixture):
@@ -79,9 +80,9 @@ class UpgradedCluster(Fixture):
 
 
 @case
-def every_server_reports_the_release(cluster):
+def new_servers_report_the_release_and_start_at_level_1(cluster):
     release = cluster.json("--version")["version"]
-    assert cluster.versions("release", "formatLevel", "formatLevelMax") == {(release, 1, 1)}
+    assert cluster.versions("release", "formatLevel", "formatLevelMax") == {(release, 1, LEVEL)}
     for name in ("n", "a0"):
         with urllib.request.urlopen(f"http://{cluster.address(name, 2)}/metrics", timeout=TIMEOUT) as page:
             metrics = page.read().decode()
@@ -90,17 +91,18 @@ def every_server_reports_the_release(cluster):
     cluster.run("raiseFormatLevel", "--level", 1)
     cluster.run("raiseFormatLevel", "--level", 0, code=2)
     cluster.send()
+    cluster.run("raiseFormatLevel", "--level", LEVEL, "--yes")
 
 
 @case
 def rolled_back_servers_prevent_the_raise(cluster):
     cluster.install(cluster.next, *cluster.ports)
     cluster.send()
-    assert "all servers support format level 2" in cluster.run("doctor").stdout
+    assert f"all servers support format level {NEXT_LEVEL}" in cluster.run("doctor").stdout
     cluster.install(cluster.old, "a1", "s1")
     cluster.send()
     assert "different releases" in cluster.run("doctor").stdout
-    assert cluster.run(*RAISE, "--yes", code=1).stderr.count("supports at most level 1") == 2
+    assert cluster.run(*RAISE, "--yes", code=1).stderr.count(f"supports at most level {LEVEL}") == 2
     assert cluster.mqstore(cluster.old, "backup", "s1", "backups").returncode == 0
 
 
@@ -116,9 +118,9 @@ def stopped_replica_prevents_the_raise(cluster):
 def raise_needs_a_confirmed_list_and_can_be_repeated(cluster):
     assert "--yes" in cluster.run(*RAISE, code=2).stderr
     cluster.run(*RAISE, "--dry-run")
-    assert cluster.versions("formatLevel") == {(1,)}
+    assert cluster.versions("formatLevel") == {(LEVEL,)}
     cluster.run(*RAISE, "--yes")
-    assert cluster.versions("formatLevel") == {(2,)}
+    assert cluster.versions("formatLevel") == {(NEXT_LEVEL,)}
     cluster.run(*RAISE)
     assert "cannot be lowered" in cluster.run("raiseFormatLevel", "--level", 1, code=1).stderr
     cluster.send()
@@ -136,7 +138,7 @@ def old_replicas_with_empty_disks_are_reported(cluster):
     cluster.launch(cluster.old, "a1", "also-empty")
     cluster.until(lambda: "running, but has not joined" in cluster.call("formatLevel").stderr)
     as_recovery = ("formatLevel", "--credentials", "security/recovery.credentials")
-    cluster.until(lambda: "the controllers have format level 2" in cluster.call(*as_recovery).stderr)
+    cluster.until(lambda: f"controllers have format level {NEXT_LEVEL}" in cluster.call(*as_recovery).stderr)
 
 
 @case
@@ -150,12 +152,12 @@ def old_programs_leave_a_raised_directory_alone(cluster):
     before = files()
     for name in ("n", "s1"):
         process = cluster.launch(cluster.old, name)
-        process.wait_for("has format level 2")
+        process.wait_for(f"has format level {NEXT_LEVEL}")
         assert process.wait() != 0
     for args in (("verify", "s1"), ("repair", "s1"), ("backup", "s1", "backups"),
                  ("restore", "backups", "s1"), ("restore", "raised", "new")):
         result = cluster.mqstore(cluster.old, *args)
-        assert result.returncode != 0 and "has format level 2" in result.stderr, result
+        assert result.returncode != 0 and f"has format level {NEXT_LEVEL}" in result.stderr, result
     assert files() == before
 
 

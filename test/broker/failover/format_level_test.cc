@@ -134,7 +134,7 @@ TEST_F(FormatLevelTest, Raise_AReplicaIsOldOrDown_ChangesNothing) {
   Install(slave, kOldRelease);
   EXPECT_TRUE(TryRaise(at_controller_).remark.ends_with(slave.address().ToString() + " is too old"));
   Install(slave, kNextRelease);
-  EXPECT_NE(TryRaise(at_controller_, 3).code, 0);
+  EXPECT_NE(TryRaise(at_controller_, kNextRelease.level_max + 1).code, 0);
   EXPECT_NE(TryRaise(Master().address()).code, 0);
   Kill(slave);
   RunSeconds(1);
