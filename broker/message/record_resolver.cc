@@ -107,7 +107,8 @@ void RecordResolver::Resolve(net::ServerRequest request, const Position& positio
   auto finish = [request = std::move(request), then = std::move(then), group, at = position.at,
                  rejection = std::string(position.rejection)](Result<Bytes> record) mutable {
     if (!record.ok() && record.status().code() != StatusCode::kNotFound)
-      return net::ReplyError(request, proto::ResponseCode::kSystemError, std::string(record.status().text()));
+      return net::ReplyError(request, proto::ResponseCode::kServiceNotAvailable,
+                             std::string(record.status().text()));
     const auto view = record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : record.status();
     const net::PrincipalRef sender = request.principal();
     const int32_t code = request.command().code;
