@@ -25,6 +25,7 @@ orbitmq_module(NAME broker
     access/change_description.cc
     access/required_rights.cc
     access/user_connections.cc
+    admin/archive_admin.cc
     admin/broker_admin.cc
     admin/broker_metrics.cc
     admin/client_relay.cc

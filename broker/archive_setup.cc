@@ -30,7 +30,7 @@ Status StartArchive(const ArchiveDependencies& deps, store::Archive& archive) {
     if (deps.tables.format_level->active() >= store::kArchiveFormatLevel) return Status();
     return Status(StatusCode::kFailedPrecondition,
                   StrCat("tiered storage needs format level ", store::kArchiveFormatLevel,
-                         "; run mqadmin raiseFormatLevel"));
+                         "; run mqadmin raiseFormatLevel --level ", store::kArchiveFormatLevel));
   };
   options.retention_of = [deps](const std::string& name) -> Millis {
     const TopicRef topic = deps.tables.topics->Find(name);

@@ -261,6 +261,10 @@ constexpr std::array kRows = {
     ROW(kGetServerVersion, NamedOnly(kGet), kNoSubjects, kInline, kAnyRole, kReadOnly, ha_admin, GetVersion),
     ROW(kRaiseFormatLevel, SuperUser(kUpdate), kNoSubjects, kAdmin, kAnyRole, kExempt, ha_admin,
         RaiseFormatLevel),
+    ROW(kGetArchiveReport, kGetOrSub, kTopic, kAdmin, kAnyRole, kReadOnly, archive_admin, Report),
+    ROW(kChangeArchive, SuperUser(kUpdate), kNoSubjects, kAdmin, kTableChange, kFenced, archive_admin,
+        Change),
+    ROW(kVerifyArchive, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, archive_admin, Verify),
 };
 #undef STATS_ROW
 #undef ROW
@@ -361,6 +365,7 @@ Handlers::Handlers(const Dependencies& p)
       dead_letters({p.env.clock(), p.options, p.identity, p.topics, p.groups, p.offsets, p.clients, p.store}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
                 p.replica.deps.format_level, p.split_brain, p.elected_role}),
+      archive_admin({p.identity, p.replica.role.role_view(), p.replica.deps.format_level, p.store}),
       user_admin({p.env.clock(), p.env.files(), p.options, p.users, p.replica.cluster_tables}),
       quota_admin({p.env.log(), p.options, p.quotas, p.quota_ledger, p.replica.cluster_tables}),
       console_admin(

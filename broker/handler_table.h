@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "broker/admin/archive_admin.h"
 #include "broker/admin/broker_admin.h"
 #include "broker/admin/client_relay.h"
 #include "broker/admin/console_admin.h"
@@ -96,6 +97,7 @@ struct Handlers final {
   ClientRelay relay;
   DeadLetterAdmin dead_letters;
   HaAdmin ha_admin;
+  ArchiveAdmin archive_admin;
   UserAdmin user_admin;
   QuotaAdmin quota_admin;
   ConsoleAdmin console_admin;

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/admin/archive_operations.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/access/secrets_report.h"
@@ -54,6 +55,7 @@ std::string BrokerMetrics::Scrape() {
   AddTraffic(scrape);
   AddStore(scrape);
   AddCommitLog(scrape);
+  AddArchive(scrape);
   AddReplication(scrape);
   AddConnections(scrape);
   AddLag(scrape);
@@ -248,6 +250,41 @@ void BrokerMetrics::AddCommitLog(Exposition& scrape) {
   add_metric("rocketmq_broker_connections", Type::kGauge,
              "Number of client connections, excluding connections to NameServers.",
              static_cast<int64_t>(deps_.connections()));
+}
+
+void BrokerMetrics::AddArchive(Exposition& scrape) const {
+  const store::ArchiveReport report = deps_.store.archive().Report();
+  if (!report.configured && !report.exists) return;
+  const auto add_metric = [&](const char* name, Type type, const char* help, int64_t value) {
+    scrape.Family(name, type, help);
+    scrape.Sample(Labels({}), value);
+  };
+  add_metric("rocketmq_archive_active", Type::kGauge,
+             "1 if tiered storage is on; 0 if the archive is paused or not yet created, or this broker lacks "
+             "tieredStoreUrl. Brokers without tiered storage export no archive metrics.",
+             report.configured && report.exists && !report.paused);
+  add_metric("rocketmq_archive_lag_bytes", Type::kGauge,
+             "Size of the full segments that await their upload, in bytes.", report.lag_bytes);
+  add_metric("rocketmq_archive_lag_milliseconds", Type::kGauge,
+             "Time for which the oldest full segment has awaited its upload, in milliseconds.",
+             report.lag.count());
+  add_metric("rocketmq_archive_gap_bytes", Type::kGauge,
+             "Size of all segments that were deleted before their upload, in bytes.", report.gap_bytes);
+  add_metric("rocketmq_archive_uploaded_bytes_total", Type::kCounter,
+             "Total number of bytes uploaded to the bucket.", report.uploaded_bytes);
+  add_metric("rocketmq_archive_downloaded_bytes_total", Type::kCounter,
+             "Total number of bytes downloaded from the bucket.", report.downloaded_bytes);
+  add_metric("rocketmq_archive_cache_bytes", Type::kGauge, "Memory that holds downloaded messages, in bytes.",
+             report.cache_bytes);
+  scrape.Family("rocketmq_archive_errors_total", Type::kCounter,
+                "Total number of failures, by operation: access, catalog, upload, cleanup or read.",
+                Exposition::Cardinality::kFixed);
+  for (const auto& [operation, errors] : kArchiveOperations)
+    scrape.Sample(Labels({{"operation", operation}}), (report.*errors).count);
+  scrape.Family("rocketmq_archive_topic_bytes", Type::kGauge,
+                "Compressed size of the topic's messages in the bucket, in bytes.");
+  for (const store::ArchivedTopic& topic : report.topics)
+    scrape.Sample(Labels({{"topic", topic.topic}}), topic.bytes);
 }
 
 // Replication metrics, which Apache's exporter does not have. A slave's series disappear when it disconnects.

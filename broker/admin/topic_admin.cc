@@ -17,6 +17,7 @@
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 
@@ -466,14 +467,20 @@ void TopicAdmin::Retention(net::ServerRequest request) {
                                  .log_bytes = report.log.bytes,
                                  .log_bytes_max = report.log.bytes_max};
   const WallTime now = deps_.env.clock().Wall();
+  const std::vector<store::ArchivedTopic> archived = deps_.store.archive().Report().topics;
   for (const store::TopicRetentionStatus& status : report.topics) {
     if (status.topic <= header->after_topic) continue;
     body.more = body.topics.size() == kTopicsPerPage;
     if (body.more) break;
-    body.topics.push_back(
-        {.held_bytes = status.held_bytes, .reserve_hours = status.time.count(), .topic = status.topic});
-    if (status.oldest)
-      body.topics.back().oldest_age_ms = std::max<int64_t>(0, (now - *status.oldest).count());
+    body.topics.push_back({.held_bytes = status.held_bytes,
+                           .reserve_hours = status.time.count(),
+                           .tiered = status.tiered,
+                           .topic = status.topic});
+    auto oldest = status.oldest;
+    const auto entry = std::ranges::lower_bound(archived, status.topic, {}, &store::ArchivedTopic::topic);
+    if (entry != archived.end() && entry->topic == status.topic)
+      oldest = std::min(oldest.value_or(now), entry->oldest);
+    if (oldest) body.topics.back().oldest_age_ms = std::max<int64_t>(0, (now - *oldest).count());
   }
   ReplyBody(request, proto::EncodeBody(body));
 }

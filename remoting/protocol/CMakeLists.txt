@@ -9,6 +9,7 @@ orbitmq_module(NAME protocol
     json_header_reader.cc
     json_plain_header.cc
     bodies/cluster/admin_bodies.cc
+    bodies/cluster/archive_bodies.cc
     bodies/cluster/broker_inspection.cc
     bodies/cluster/console_bodies.cc
     bodies/cluster/controller.cc

@@ -25,6 +25,7 @@ struct TopicRetentionStatus {
   std::optional<WallTime> oldest{};  // Store time of the oldest visible message, if there is one.
   // Size of the expired segments that the topic keeps. Several topics can keep the same segments.
   int64_t held_bytes = 0;
+  bool tiered = false;  // The archive keeps its old messages instead. `oldest` covers only the local disk.
 };
 
 // The size of the log, and how far it can grow.

@@ -254,7 +254,8 @@ TopicRetentionReport TopicExpiry::Report() const {
     const auto first = CommitLog::Find(*segments, std::max(log_min, state->oldest_offset));
     const int64_t held =
         first == nullptr || ArchiveReplacesLog(topic) ? 0 : report.log.expired_end - first->begin().value;
-    report.topics.push_back({topic, time, state->oldest_time, std::max<int64_t>(0, held)});
+    report.topics.push_back(
+        {topic, time, state->oldest_time, std::max<int64_t>(0, held), ArchiveReplacesLog(topic)});
     ++state;
   }
   return report;

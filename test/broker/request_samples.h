@@ -9,6 +9,7 @@
 #include "common/filter/subscription.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/archive_bodies.h"
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
@@ -202,6 +203,9 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetTableCopies, SampleWithoutHeader},
     {Code::kGetServerVersion, SampleWithoutHeader},
     {Code::kRaiseFormatLevel, Sample<proto::RaiseFormatLevelRequestHeader>},
+    {Code::kGetArchiveReport, Sample<proto::GetArchiveReportRequestHeader>},
+    {Code::kChangeArchive, Sample<proto::ChangeArchiveRequestHeader>},
+    {Code::kVerifyArchive, Sample<proto::VerifyArchiveRequestHeader>},
     {Code::kGetUnsavedConfig, SampleWithoutHeader},
     {Code::kDescribeBrokerConfig, SampleWithoutHeader},
     {Code::kGetAuditLog, SampleWithoutHeader},

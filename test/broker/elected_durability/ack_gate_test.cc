@@ -11,6 +11,7 @@
 #include "common/base/strings.h"
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
+#include "remoting/protocol/bodies/cluster/archive_bodies.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/bodies/groups/redelivery.h"
@@ -199,6 +200,8 @@ class AckGateTest : public ControllerModeTest {
         return MakeRequest(code, proto::CloneGroupOffsetRequestHeader{"G", "New", "T"});
       case Code::kUpdateQuota:
         return MakeRequest(code, proto::UpdateQuotaRequestHeader{"topic", "New", 10});
+      case Code::kChangeArchive:
+        return MakeRequest(code, proto::ChangeArchiveRequestHeader{"discard"});
       case Code::kCleanUnusedTopic:
         return net::BareRequest(code);
       case Code::kUpdateAndGetGroupForbidden:

@@ -28,9 +28,10 @@ struct TopicRetentionEntry {
   int64_t held_bytes = 0;  // Of the log segments that are older than fileReservedTime and kept for the topic.
   std::optional<int64_t> oldest_age_ms{};  // Absent if the topic has no visible message.
   int64_t reserve_hours = 0;
+  bool tiered = false;  // The archive keeps the topic's old messages, so its time needs no disk space.
   std::string topic{};
   ORBITMQ_FIELDS(TopicRetentionEntry, ORBITMQ_OPTIONAL(held_bytes), ORBITMQ_OPTIONAL(oldest_age_ms),
-                 ORBITMQ_OPTIONAL(reserve_hours), ORBITMQ_OPTIONAL(topic))
+                 ORBITMQ_OPTIONAL(reserve_hours), ORBITMQ_OPTIONAL(tiered), ORBITMQ_OPTIONAL(topic))
 };
 
 // The members that describe the log are filled in only if some topic has its own retention time.
