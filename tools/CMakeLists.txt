@@ -57,6 +57,7 @@ orbitmq_module(NAME admin COLD
     admin/client/extension_call.cc
     admin/client/name_checks.cc
     admin/diagnose/access_findings.cc
+    admin/diagnose/archive_findings.cc
     admin/diagnose/cluster_collector.cc
     admin/diagnose/cluster_findings.cc
     admin/diagnose/controller_findings.cc
@@ -76,6 +77,7 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/stop_rules.cc
     admin/diagnose/timer_findings.cc
     admin/diagnose/unsaved_settings.cc
+    admin/query/cluster/archive_report.cc
     admin/query/cluster/broker_details.cc
     admin/query/cluster/broker_runtime.cc
     admin/query/cluster/controller_search.cc
@@ -126,6 +128,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/cli/contexts.cc
     mqadmin/cli/credentials_file.cc
     mqadmin/cli/tls_choice.cc
+    mqadmin/cluster/archive.cc
     mqadmin/cluster/broker.cc
     mqadmin/cluster/cluster.cc
     mqadmin/cluster/console_command.cc

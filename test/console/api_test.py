@@ -261,6 +261,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
         "/timers",
         "/brokers",
         f"/brokers/{plain.broker}/settings",
+        f"/brokers/{plain.broker}/archive",
         f"/brokers/{plain.broker}/connections",
     ):
         assert api.get(path)["warnings"] == [], path

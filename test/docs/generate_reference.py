@@ -29,6 +29,7 @@ BROKER_SUBJECTS = [
     ("Network", "operating/addresses.md",
      "brokerIP|bindAddress|externalAddress|([lL]isten|[aA]dvertised)Port|^server(Selector|Channel)"),
     ("gRPC", "features/grpc.md", "^grpc"),
+    ("Tiered storage", "operating/tiered-storage.md", "^tieredStore"),
     ("Automatic failover", "operating/failover.md",
      "[cC]ontroller|Election|syncBrokerMetadata|asyncLearner|syncFromLastFile|EpochFile|BrokerIdentity"),
     ("Replication", "concepts/replication.md",
@@ -49,7 +50,7 @@ BROKER_SUBJECTS = [
      "[sS]torePath|^mappe|maxMessageSize|Index|HashSlot|QueryMax|waitTimeMillsInSendQueue"),
 ]
 METRIC_SUBJECTS = [
-    ("Versions", "build_|format_"),
+    ("Versions", "build_|format_"), ("Tiered storage", "archive_"),
     ("NameServer", "namesrv_"), ("Controller", "controller_"), ("Replication", "ha_"),
     ("Storage", "stor(e|age)_"), ("Pop", "pop_"), ("Delayed and timer messages", "tim(er|ing)_|delay_"),
     ("Transactions", "half_|commit_|rollback_|finish_|discarded_"),

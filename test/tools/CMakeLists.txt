@@ -5,6 +5,7 @@ orbitmq_test(NAME mqstore_test
 orbitmq_test(NAME mqadmin_test
   SRCS
     admin/client/cluster_test.cc
+    admin/diagnose/archive_findings_test.cc
     admin/diagnose/controller_findings_test.cc
     admin/diagnose/doctor_test.cc
     admin/diagnose/group_diagnosis_test.cc

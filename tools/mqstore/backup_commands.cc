@@ -14,6 +14,7 @@
 
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
+#include "store/api/archive.h"
 #include "tools/json/json_value.h"
 #include "tools/mqstore/backup.h"
 #include "tools/mqstore/progress.h"
@@ -142,6 +143,11 @@ Status RestoreBackupCommand(Env& env, const BackupCommand& command) {
   report.Field("previousStore", Json::ArrayOf(restore.ReplacedDirectories()));
   for (const std::string& directory : restore.ReplacedDirectories()) {
     report.AddText(StrCat("; the previous store ", command.dry_run ? "would move to " : "is in ", directory));
+  }
+  if (restore.format_level() >= store::kArchiveFormatLevel) {
+    report.AddText(
+        "\nif the store uses tiered storage, it starts with its archive paused; once the original replica "
+        "group is gone for good, run mqadmin archive --resume");
   }
   report.Print(command);
   return {};

@@ -30,11 +30,11 @@ Status RemoveRestoredTree(FileSystem& files, const std::string& path) {
   return files.Remove(path);
 }
 
-Status CheckLevelOfBackup(BackupDirectory& backups, const BackupManifest& manifest) {
+Result<int32_t> LevelOfBackup(BackupDirectory& backups, const BackupManifest& manifest) {
   const auto file = manifest.files.find(std::string(store::RelativePath(store::StoreFile::kFormatLevel)));
-  if (file == manifest.files.end() || file->second.extents.empty()) return {};
+  if (file == manifest.files.end() || file->second.extents.empty()) return kBaseFormatLevel;
   const auto text = backups.ReadChunk(file->second.extents.front());
-  return text.ok() ? DecodeFormatLevel(*text, ThisRelease(), "the backup").status() : text.status();
+  return text.ok() ? DecodeFormatLevel(*text, ThisRelease(), "the backup") : text.status();
 }
 
 }  // namespace
@@ -57,7 +57,8 @@ Result<std::unique_ptr<StoreRestore>> StoreRestore::Plan(Env& env, RestoreOption
   }
   auto manifest = (*backups)->Load(options.id);
   if (!manifest.ok()) return manifest.status();
-  if (Status s = CheckLevelOfBackup(**backups, *manifest); !s.ok()) return s;
+  const auto level = LevelOfBackup(**backups, *manifest);
+  if (!level.ok()) return level.status();
   // A corrupt store can be replaced, but this release does not know which files belong to a newer one.
   if (Status s = store::CheckFormatLevel(env.files(), options.root); s.code() == StatusCode::kNotSupported)
     return Status(s.code(), StrCat(s.text(), ", or restore into an empty directory"));
@@ -68,6 +69,7 @@ Result<std::unique_ptr<StoreRestore>> StoreRestore::Plan(Env& env, RestoreOption
         "the backup is of a broker with storePathCommitLog; pass the log's directory as --commit-log");
   }
   auto restore = std::make_unique<StoreRestore>(env.files(), std::move(options), *std::move(backups));
+  restore->format_level_ = *level;
   restore->manifest_ = *std::move(manifest);
   restore->aside_name_ = StrCat(kAsidePrefix, ToEpochMillis(env.clock().Wall()));
   if (env.files().Exists(store::PathOf(restore->options_.root, store::StoreFile::kLock))) {

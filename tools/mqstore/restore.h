@@ -35,6 +35,7 @@ class StoreRestore final {
 
   int64_t id() const { return options_.id; }
   const BackupManifest& manifest() const { return manifest_; }
+  int32_t format_level() const { return format_level_; }
   // Whether Run moves an existing store out of the way.
   bool replaces_store() const { return replaces_store_; }
   // The directories that hold the previous store. Before Run, they may not exist yet.
@@ -60,6 +61,7 @@ class StoreRestore final {
   const std::unique_ptr<BackupDirectory> backups_;
   std::unique_ptr<FileLock> lock_;
   BackupManifest manifest_;
+  int32_t format_level_ = 0;
   std::string aside_name_;
   bool replaces_store_ = false;
   bool partial_ = false;  // The store's files are the output of an interrupted restore.

@@ -10,6 +10,15 @@ namespace {
 
 constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
 
+bool IsWorthRepeating(int32_t request, int32_t response) {
+  using proto::RequestCode;
+  using proto::ResponseCode;
+  if (response == ResponseCode::kSystemBusy || response == ResponseCode::kFlowControl) return true;
+  return response == ResponseCode::kServiceNotAvailable &&
+         (request == RequestCode::kPullMessage || request == RequestCode::kSearchOffsetByTimestamp ||
+          request == RequestCode::kViewMessageById);
+}
+
 class BusyRetryClient final : public net::RpcClient {
  public:
   BusyRetryClient(Env& env, Executor& loop, std::unique_ptr<net::RpcClient> client)
@@ -62,8 +71,7 @@ class BusyRetryClient final : public net::RpcClient {
   void Attempt(const std::shared_ptr<Shape>& job) {
     ((*client_).*(job->call))(job->to, job->request, job->timeout, [this, job](auto reply) {
       const MonoTime next = env_.clock().Monotonic() + kRetryInterval;
-      const bool busy = reply.ok() && (reply->code == proto::ResponseCode::kSystemBusy ||
-                                       reply->code == proto::ResponseCode::kFlowControl);
+      const bool busy = reply.ok() && IsWorthRepeating(job->request.code, reply->code);
       if (!busy || next >= job->deadline) return job->done(std::move(reply));
       job->timer = loop_.PostAt(next, [this, job] { Attempt(job); });
     });

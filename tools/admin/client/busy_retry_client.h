@@ -9,8 +9,9 @@
 namespace orbitmq::tools {
 
 // Wraps `client` so that calls rejected with SYSTEM_BUSY or FLOW_CONTROL are retried until their timeout
-// expires. Retrying is safe because a busy server has not executed the request. `loop` must be the event loop
-// of `client`.
+// expires. Retrying is safe because a busy server has not executed the request. Reads are also retried after
+// SERVICE_NOT_AVAILABLE, which a slow download from tiered storage causes. `loop` must be the event loop of
+// `client`.
 std::unique_ptr<net::RpcClient> NewBusyRetryClient(Env& env, Executor& loop,
                                                    std::unique_ptr<net::RpcClient> client);
 

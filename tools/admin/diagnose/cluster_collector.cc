@@ -10,6 +10,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
+#include "remoting/stubs/archive_stub.h"
 #include "remoting/stubs/stub_call.h"
 #include "tools/admin/client/extension_call.h"
 #include "tools/admin/diagnose/lag_findings.h"
@@ -96,7 +97,7 @@ void ProbeBrokers(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
   }
 }
 
-void ProbeTopics(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
+void ProbeTopicsAndArchives(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
   std::vector<Endpoint> alive;
   std::vector<BrokerSnapshot*> responsive;
   for (BrokerSnapshot& broker : brokers) {
@@ -105,8 +106,11 @@ void ProbeTopics(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
     responsive.push_back(&broker);
   }
   auto topics = cluster.admin().CallAll(&net::AdminStub::GetAllTopics, alive);
+  const auto archives = cluster.admin().CallAll(&net::ArchiveStub::GetReport, alive,
+                                                proto::GetArchiveReportRequestHeader{.topics_max = 0});
   for (size_t i = 0; i < alive.size(); ++i) {
     if (Answered(cluster, topics[i])) responsive[i]->topics = std::move(topics[i]->topic_config_table);
+    if (Answered(cluster, archives[i])) responsive[i]->archive = *archives[i];
   }
 }
 
@@ -316,7 +320,7 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   auto servers = CollectServers(cluster);
   if (!servers.ok()) return servers;
   ClusterSnapshot snapshot = *std::move(servers);
-  ProbeTopics(cluster, snapshot.brokers);
+  ProbeTopicsAndArchives(cluster, snapshot.brokers);
   snapshot.lagging_groups = FindLaggingGroups(cluster, snapshot);
   ProbeExtensions(cluster, snapshot);
   snapshot.versions = ListServers(snapshot);

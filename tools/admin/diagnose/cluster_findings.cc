@@ -7,6 +7,7 @@
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "tools/admin/diagnose/access_findings.h"
+#include "tools/admin/diagnose/archive_findings.h"
 #include "tools/admin/diagnose/controller_findings.h"
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/diagnose/master_switch.h"
@@ -94,14 +95,17 @@ void ExamineNameServers(const ClusterSnapshot& snapshot, FindingList& findings) 
   }
 }
 
-constexpr std::string_view kDiskSpaceRemedy =
-    "free disk space, lower fileReservedTime, or move the store to a larger disk";
+std::string_view DiskSpaceRemedy(const BrokerSnapshot& broker) {
+  if (UploadsAreOverdue(broker))
+    return "restore the uploads to tiered storage (see mqadmin archive), or add disk space";
+  return "free disk space, lower fileReservedTime, or move the store to a larger disk";
+}
 
 // A resource shortage clears once the resource is available again; other failures require a restart.
-std::string_view RemedyOf(Reason reason) {
+std::string_view RemedyOf(const BrokerSnapshot& broker, Reason reason) {
   switch (reason) {
     case Reason::kDiskFull:
-      return kDiskSpaceRemedy;
+      return DiskSpaceRemedy(broker);
     case Reason::kNoFileDescriptors:
       return "raise the broker's open file limit (LimitNOFILE in the service unit, or ulimit -n) and restart "
              "it, or close unneeded connections";
@@ -119,11 +123,11 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
   for (const char* key : {"commitLogDiskRatio", "consumeQueueDiskRatio"}) {
     fullest = std::max(fullest, ParseDouble(Trim(ValueOf(broker.runtime, key))).value_or(0));
   }
-  const std::string remedy(kDiskSpaceRemedy);
+  const std::string remedy(DiskSpaceRemedy(broker));
   if (ValueOf(broker.runtime, "storeWritable") == "false") {
     const std::string rejection = ValueOf(broker.runtime, "storeWriteRejection");
     Error(findings, LocationOf(broker), StrCat("rejecting writes: ", Printable(rejection)),
-          std::string(RemedyOf(ParseReason(ValueOf(broker.runtime, "storeWriteRejectionReason")))));
+          std::string(RemedyOf(broker, ParseReason(ValueOf(broker.runtime, "storeWriteRejectionReason")))));
   } else if (fullest >= kDiskError) {
     Error(findings, LocationOf(broker), StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%"), remedy);
   } else if (fullest >= kDiskWarning) {
@@ -433,6 +437,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineRoutes(snapshot, findings);
   ExamineSecrets(snapshot, findings);
   ExamineAccess(snapshot, findings);
+  ExamineArchives(snapshot, findings);
   for (const auto& [where, limits] : snapshot.limits) {
     for (Finding& finding : ExamineLimits(limits, where)) findings.push_back(std::move(finding));
   }

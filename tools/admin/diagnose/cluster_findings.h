@@ -11,6 +11,7 @@
 #include "common/base/ids.h"
 #include "orbitmq/status.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/archive_bodies.h"
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
@@ -60,6 +61,7 @@ struct BrokerSnapshot {
   std::optional<int64_t> clock_ahead_ms{};  // Minimum skew from the local clock; see MinClockSkewMs.
   std::optional<AccessTable> users{};       // Only for masters that let the caller list them.
   std::optional<std::vector<proto::Quota>> quotas{};  // Likewise.
+  std::optional<proto::ArchiveReportBody> archive{};  // Without its topics.
 };
 
 struct RoutedTopic {

@@ -241,7 +241,8 @@ GroupDiagnosis DiagnoseGroup(const GroupSnapshot& snapshot) {
               snapshot.deleted_unread == 1 ? " was" : " were", " deleted unread since the brokers started");
     if (diagnosis.remedy.empty()) {
       diagnosis.remedy =
-          "increase the retention (fileReservedTime), and keep disk usage below diskSpaceCleanForciblyRatio";
+          "increase the retention (fileReservedTime, reserve.time or tieredStoreFileReservedTime), and keep "
+          "disk usage below diskSpaceCleanForciblyRatio";
     }
   }
   if (!snapshot.filter_warning.empty()) {

@@ -43,7 +43,7 @@ std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionB
   std::vector<RetentionEntry> at_risk;
   std::vector<RetentionEntry> holding;
   for (const RetentionEntry& topic : broker.topics) {
-    const bool longer = topic.reserve_hours > broker.file_reserved_hours;
+    const bool longer = !topic.tiered && topic.reserve_hours > broker.file_reserved_hours;
     if (longer && topic.oldest_age_ms && needed_bytes(topic) > bytes_max) at_risk.push_back(topic);
     if (topic.held_bytes > 0) holding.push_back(topic);
   }

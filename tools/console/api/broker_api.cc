@@ -12,6 +12,7 @@
 #include "tools/admin/actions/switch_master.h"
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/replica_health.h"
+#include "tools/admin/query/cluster/archive_report.h"
 #include "tools/admin/query/cluster/broker_details.h"
 #include "tools/admin/query/cluster/broker_runtime.h"
 #include "tools/admin/query/cluster/properties_view.h"
@@ -112,6 +113,18 @@ ApiResult GetConnections(ApiCall& call) {
   return PageOf(call.parameters(), rows);
 }
 
+ApiResult GetArchive(ApiCall& call) {
+  const auto broker = call.RegisteredBroker();
+  if (!broker.ok()) return broker.status();
+  const auto report = call.admin().Call(&net::ArchiveStub::GetReport, *broker,
+                                        proto::GetArchiveReportRequestHeader{.topics_max = 20});
+  if (!report.ok()) return report.status();
+  Json::Members members = ToJson(*report);
+  members.emplace_back(
+      "topics", Json::ArrayOf(report->topics, [](const auto& topic) { return Json::Object(ToJson(topic)); }));
+  return members;
+}
+
 Status HandOverByElection(ApiCall& call, const std::string& name, const std::string& target) {
   const ReplicaGroupFilter group{.broker_name = name};
   const auto controllers = ControllerAddresses(call.cluster(), group);
@@ -194,6 +207,7 @@ std::vector<Route> BrokerRoutes() {
            kChange,
            PutSetting,
            {Required({"value", Parameter::Type::kTextOrEmpty})}},
+          {"GET", "/brokers/{broker}/archive", kQuery, GetArchive},
           {"GET", "/brokers/{broker}/connections", kQuery, GetConnections,
            ListParameters("clientId|address|role|group")},
           {"POST",

@@ -11,6 +11,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/actions/sending.h"
+#include "tools/admin/query/cluster/archive_report.h"
 #include "tools/admin/query/messages/delivery_state.h"
 #include "tools/admin/query/messages/message_browser.h"
 #include "tools/admin/query/messages/message_lookup.h"
@@ -112,6 +113,8 @@ std::optional<ShownMessage> FindByOffsetId(Cluster& cluster, const std::string& 
     for (const auto& [broker_id, address] : broker.broker_addrs) {
       if (address != decoded->store_host.ToString()) continue;
       auto found = FindById(cluster, {.topic = topic, .cluster = "", .id = id});
+      if (found.status().wire_code() == proto::ResponseCode::kServiceNotAvailable)
+        cluster.observer().ReportServerFailure(found.status());
       if (!found.ok()) return std::nullopt;
       found->broker_name = broker.broker_name;
       return *std::move(found);
@@ -140,6 +143,12 @@ ApiResult SearchTopic(ApiCall& call) {
       return messages.status();
   }
   if (const auto message = FindByOffsetId(call.cluster(), topic, text)) add(*message);
+  if (found.empty()) {
+    const auto route = call.cluster().Route(topic);
+    if (route.ok() && HasArchivedMessages(call.cluster(), BrokersOfRoute(*route), topic))
+      call.report().Warn(
+          "a search by key covers only the local disks; browse archived messages by time or offset");
+  }
   return Json::Members{
       {"items", Json::ArrayOf(found, [](const auto& entry) { return Json::Object(ToJson(entry.second)); })}};
 }

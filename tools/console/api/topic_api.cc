@@ -8,6 +8,7 @@
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/actions/topic_change.h"
+#include "tools/admin/query/cluster/archive_report.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/cluster/stats_history.h"
 #include "tools/admin/query/topics/inventory.h"
@@ -60,13 +61,17 @@ ApiResult GetTopics(ApiCall& call) {
 }
 
 // The broker's retention time applies to a topic without its own. Reading it needs a right on the cluster.
-Json RetentionHours(ApiCall& call, const Endpoint& broker, const proto::TopicConfig& config) {
+Json RetentionHours(ApiCall& call, const Endpoint& broker, const proto::TopicConfig& config,
+                    proto::ArchiveState archive) {
   if (const auto own = proto::ReserveTimeOf(config)) return own->count();
   const auto text = call.workspace().Cached<std::string>("config/" + broker.ToString(), call.report(), [&] {
     auto settings = call.admin().Call(&net::AdminStub::GetConfig, broker);
     return settings.ok() ? *std::move(settings) : std::string();
   });
-  return ParseInt<int64_t>(ParseProperties(**text)["fileReservedTime"]);
+  auto settings = ParseProperties(**text);
+  const auto local = ParseInt<int64_t>(settings["fileReservedTime"]);
+  if (!HasArchive(archive) || IsSystemTopic(config.topic_name)) return local;
+  return std::max(local, ParseInt<int64_t>(settings["tieredStoreFileReservedTime"]));
 }
 
 ApiResult GetTopic(ApiCall& call) {
@@ -85,14 +90,21 @@ ApiResult GetTopic(ApiCall& call) {
       call.report().ReportServerFailure(config.status());
       continue;
     }
-    brokers.push_back(Json::Object({{"brokerName", broker.broker_name},
-                                    {"cluster", broker.cluster},
-                                    {"readQueues", config->read_queue_nums},
-                                    {"writeQueues", config->write_queue_nums},
-                                    {"perm", config->perm},
-                                    {"order", config->order},
-                                    {"retentionHours", RetentionHours(call, *address, *config)},
-                                    {"attributes", Json::ObjectOf(config->attributes)}}));
+    const auto report = call.admin().Call(&net::ArchiveStub::GetReport, *address,
+                                          proto::GetArchiveReportRequestHeader{topic});
+    if (AdminConnection::Unreachable(report.status())) call.report().ReportServerFailure(report.status());
+    const proto::ArchiveReportBody archive = report.ok() ? *report : proto::ArchiveReportBody();
+    const Json archived = archive.topics.empty() ? Json() : Json::Object(ToJson(archive.topics.front()));
+    brokers.push_back(
+        Json::Object({{"brokerName", broker.broker_name},
+                      {"cluster", broker.cluster},
+                      {"readQueues", config->read_queue_nums},
+                      {"writeQueues", config->write_queue_nums},
+                      {"perm", config->perm},
+                      {"order", config->order},
+                      {"retentionHours", RetentionHours(call, *address, *config, archive.state)},
+                      {"archived", archived},
+                      {"attributes", Json::ObjectOf(config->attributes)}}));
   }
   auto traffic = TrafficOfTopic(cluster, topic);
   if (!traffic.ok()) return traffic.status();

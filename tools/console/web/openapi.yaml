@@ -1130,6 +1130,56 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}
         default: {$ref: '#/components/responses/Error'}
+  /brokers/{broker}/archive:
+    parameters:
+    - {name: broker, in: path, required: true, schema: {type: string}, description: 'host:port'}
+    get:
+      tags: [Brokers]
+      summary: Show a broker's tiered storage
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [state, directory, bytes, lagBytes, lagMs, gapBytes, lastGapMs, errors, topicCount,
+                  topics, warnings]
+                properties:
+                  state: {type: string, enum: ['off', waitingForFormatLevel, starting, 'on', paused,
+                    noBucket]}
+                  directory: {type: [string, 'null']}
+                  bytes: {type: integer}
+                  lagBytes: {type: integer, description: Full segments that await their upload.}
+                  lagMs: {type: integer}
+                  gapBytes: {type: integer, description: Segments that were deleted before their upload.}
+                  lastGapMs: {type: [integer, 'null']}
+                  errors:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [operation, count, current]
+                      properties:
+                        operation: {type: string}
+                        count: {type: integer, description: Since the broker started.}
+                        current: {type: [string, 'null'], description: Null if the operation works again.}
+                  topicCount: {type: integer}
+                  topics:
+                    type: array
+                    description: The 20 largest.
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [topic, messages, bytes, oldestMessageMs]
+                      properties:
+                        topic: {type: string}
+                        messages: {type: integer}
+                        bytes: {type: integer}
+                        oldestMessageMs: {type: [integer, 'null']}
+                  warnings: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
   /brokers/{broker}/connections:
     parameters:
     - {name: broker, in: path, required: true, schema: {type: string}, description: 'host:port'}
@@ -1589,7 +1639,8 @@ components:
     TopicSettings:
       type: object
       additionalProperties: false
-      required: [brokerName, cluster, readQueues, writeQueues, perm, order, retentionHours, attributes]
+      required: [brokerName, cluster, readQueues, writeQueues, perm, order, retentionHours, archived,
+        attributes]
       properties:
         brokerName: {type: string}
         cluster: {type: string}
@@ -1598,6 +1649,16 @@ components:
         perm: {type: integer}
         order: {type: boolean}
         retentionHours: {type: [integer, 'null']}
+        archived:
+          type: [object, 'null']
+          description: The topic's messages in tiered storage.
+          additionalProperties: false
+          required: [topic, messages, bytes, oldestMessageMs]
+          properties:
+            topic: {type: string}
+            messages: {type: integer}
+            bytes: {type: integer}
+            oldestMessageMs: {type: [integer, 'null']}
         attributes: {type: object, additionalProperties: {type: string}}
     TopicQueue:
       type: object

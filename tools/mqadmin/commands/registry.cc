@@ -22,7 +22,8 @@ const std::vector<const CommandSpec*>& AllCommands() {
           ExportCommands(),        ExportMetricsCommands(), NamesrvCommands(),      InitSecurityCommands(),
           RotateSecretsCommands(), UserCommands(),          AclCommands(),          ExplainAccessCommands(),
           ImportAclCommands(),     ReconcileCommands(),     RedeliveryCommands(),   DrainCommands(),
-          ConsoleCommands(),       InitClusterCommands(),   FormatLevelCommands(),  MetaCommands()}) {
+          ConsoleCommands(),       InitClusterCommands(),   FormatLevelCommands(),  ArchiveCommands(),
+          MetaCommands()}) {
       for (const CommandSpec& command : table) joined.push_back(&command);
     }
     // A category can span several tables, but its heading must appear only once.

@@ -24,6 +24,7 @@ std::span<const CommandSpec> ExplainAccessCommands();
 std::span<const CommandSpec> ExportCommands();
 std::span<const CommandSpec> ExportMetricsCommands();
 std::span<const CommandSpec> FormatLevelCommands();
+std::span<const CommandSpec> ArchiveCommands();
 std::span<const CommandSpec> GroupChangeCommands();
 std::span<const CommandSpec> GroupCommands();
 std::span<const CommandSpec> HealthCommands();

@@ -34,6 +34,12 @@ TEST(RetentionFindingsTest, TimeExceedsTheDisk_WarnsBeforeTheLimitIsReached) {
   EXPECT_TRUE(findings[1].what.starts_with("topic fits holds 28 GiB")) << findings[1].what;
 }
 
+TEST(RetentionFindingsTest, TieredTopic_NeedsNoDiskSpace) {
+  auto broker = BrokerWithSpaceFor200Hours();
+  broker.topics = {{.oldest_age_ms = 1, .reserve_hours = 999, .tiered = true, .topic = "long"}};
+  EXPECT_TRUE(ExamineTopicRetention(broker).empty());
+}
+
 TEST(RetentionFindingsTest, ManyTopics_NamesTheLargestFive) {
   auto broker = BrokerWithSpaceFor200Hours();
   for (int i = 1; i <= 8; ++i)

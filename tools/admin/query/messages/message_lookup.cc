@@ -6,6 +6,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_id.h"
+#include "remoting/protocol/codes.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -24,6 +25,8 @@ Result<ShownMessage> FindById(Cluster& cluster, const IdQuery& query) {
     const auto records =
         cluster.admin().Call(&net::AdminStub::ViewMessage, broker,
                              proto::ViewMessageRequestHeader{topic, decoded->log_offset.value});
+    // The message may exist in tiered storage, where a search by key would not find it.
+    if (records.status().wire_code() == proto::ResponseCode::kServiceNotAvailable) return records.status();
     if (records.ok()) {
       auto messages = DecodeMessages(records->view(), "");
       if (!messages.ok()) return messages.status();

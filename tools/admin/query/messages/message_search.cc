@@ -3,6 +3,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/query/cluster/archive_report.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -68,8 +69,12 @@ Result<Capped<std::vector<ShownMessage>>> FindByKey(Cluster& cluster, const KeyQ
   const Status& incomplete = failure.ok() ? truncation : failure;
   if (!found.empty()) return Capped(std::move(found), incomplete);
   if (!incomplete.ok()) return incomplete;
+  const char* reach =
+      HasArchivedMessages(cluster, brokers, query.topic)
+          ? " on the local disks; find archived messages by time, queue offset or offset message id"
+          : "";
   return Status(StatusCode::kNotFound, StrCat("query message by key finished, but no message: topic ",
-                                              query.topic, " has no message with key ", query.key))
+                                              query.topic, " has no message with key ", query.key, reach))
       .WithWireCode(proto::ResponseCode::kNoMessage);
 }
 

@@ -20,6 +20,7 @@ import {
   notice,
   since,
   statistics,
+  topicLink,
 } from '../widgets.js';
 import {REPLICA_STATES} from './topology.js';
 
@@ -174,7 +175,61 @@ function brokerFrame(broker, content) {
   );
 }
 
-function status({own, replicas}) {
+const ARCHIVE_STATES = {
+  waitingForFormatLevel: ['warning', 'Waiting for format level 2'],
+  starting: ['info', 'Starting'],
+  on: ['good', 'On'],
+  paused: ['warning', 'Paused'],
+  noBucket: ['warning', 'This broker has no tieredStoreUrl'],
+};
+
+function archiveCards({state, bytes, lagBytes, lagMs, gapBytes, lastGapMs, errors, topics, topicCount}) {
+  const errorFact = ({operation, count, current}) => [
+    format.plural(count, `${operation} error`),
+    current ? [badge('warning', 'Failing'), ' ', current] : 'Resolved',
+  ];
+  return h(
+    'div.grid.two',
+    {},
+    card(
+      'Tiered storage',
+      facts([
+        ['State', badge(...ARCHIVE_STATES[state])],
+        ['Size', `${format.bytes(bytes)} in ${format.plural(topicCount, 'topic')}`],
+        ['Upload lag', lagBytes ? `${format.bytes(lagBytes)}, ${format.duration(lagMs)}` : 'None'],
+        ['Gaps', gapBytes ? `${format.bytes(gapBytes)}, last at ${format.time(lastGapMs)}` : 'None'],
+        ...errors.map(errorFact),
+      ]),
+    ),
+    card(
+      'Largest archived topics',
+      table(
+        'Archived topics',
+        [
+          column('Topic', ({topic}) => topicLink(topic)),
+          numberColumn('Messages', 'messages'),
+          numberColumn('Size', 'bytes', format.bytes),
+          numberColumn('Oldest', 'oldestMessageMs', since),
+        ],
+        topics,
+        {whenEmpty: empty('Nothing is archived', 'A segment is uploaded when it is full.')},
+      ),
+    ),
+  );
+}
+
+async function loadStatus(broker) {
+  const data = await replicasOf(broker);
+  // Only a broker that responds has a version.
+  if (!data.own.version) return data;
+  return get(url`/brokers/${broker}/archive`).then(
+    (archive) => ({...data, archive}),
+    (error) => ({...data, warnings: [...data.warnings, error.message]}),
+  );
+}
+
+function status({own, replicas, archive}) {
+  const tiered = archive && archive.state !== 'off';
   const behind = ({role, lagBytes}) => format.bytes(role === 'slave' ? lagBytes : null);
   return [
     notice(...REPLICA_STATES[own.state], own.problem && h('p', {}, format.sentence(own.problem))),
@@ -198,6 +253,7 @@ function status({own, replicas}) {
         replicas,
       ),
     ),
+    tiered && archiveCards(archive),
     own.version &&
       card(
         'Details',
@@ -205,7 +261,7 @@ function status({own, replicas}) {
           ['Cluster', own.cluster],
           ['Broker id', own.brokerId],
           ['Protocol version', own.version],
-          ['Oldest message', format.time(own.oldestMessageMs)],
+          [tiered ? 'Oldest local message' : 'Oldest message', format.time(own.oldestMessageMs)],
         ]),
       ),
   ];
@@ -214,7 +270,7 @@ function status({own, replicas}) {
 export function brokerPage({broker}) {
   return brokerFrame(
     broker,
-    live(() => replicasOf(broker), status),
+    live(() => loadStatus(broker), status),
   );
 }
 

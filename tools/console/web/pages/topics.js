@@ -201,14 +201,17 @@ function brokerSettings({brokerName, readQueues, writeQueues, perm, order, reten
 
 const stored = ({minOffset, maxOffset}) => maxOffset - minOffset;
 
-function topicMetrics({inPerSecond, storedBytes, queues, groups}) {
+function topicMetrics({inPerSecond, storedBytes, brokers, queues, groups}) {
   const sum = (rows, value) => rows.reduce((total, row) => total + value(row), 0);
+  const archivedBytes = sum(brokers, ({archived}) => archived?.bytes ?? 0);
   return statistics([
     ['In per second', format.rate(inPerSecond)],
     ['Out per second', format.rate(sum(groups, (group) => group.outPerSecond))],
     ['Stored messages', format.count(sum(queues, stored))],
-    ['Size', format.bytes(storedBytes), 'Estimated, for one copy'],
-    ['Queues', format.count(queues.length)],
+    [archivedBytes ? 'Local size' : 'Size', format.bytes(storedBytes), 'Estimated, for one copy'],
+    archivedBytes
+      ? ['Archived', format.bytes(archivedBytes), 'After compression']
+      : ['Queues', format.count(queues.length)],
   ]);
 }
 

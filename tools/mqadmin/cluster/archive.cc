@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+// The command for tiered storage (an OrbitMQ extension).
+#include <algorithm>
+#include <map>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/strings.h"
+#include "tools/admin/query/cluster/archive_report.h"
+#include "tools/admin/text/plural.h"
+#include "tools/mqadmin/session/session.h"
+
+namespace orbitmq::tools {
+namespace {
+
+constexpr char kArchiveFormat[] = "%-20s %-22s %-8s %-22s %-15s %-13s %-13s %s%n";
+constexpr TableFormat kArchiveTable = {
+    "brokers", kArchiveFormat, kArchiveFormat,
+    "#Broker Name|#Address|#Master|#State|#Bytes|#Lag Bytes|#Lag Seconds|#Gap Bytes"};
+constexpr char kArchiveTopicFormat[] = "%-20s %-40s %-13s %-15s %s%n";
+constexpr TableFormat kArchiveTopicTable = {"topics", kArchiveTopicFormat, kArchiveTopicFormat,
+                                            "#Broker Name|#Topic|#Messages|#Bytes|#Oldest Message"};
+
+struct ArchiveReplica {
+  Endpoint address;
+  proto::ArchiveReportBody report;
+};
+struct ArchiveGroup {
+  std::vector<ArchiveReplica> replicas{};  // Those that responded, beginning with the master.
+  std::vector<Status> failures{};
+};
+using ArchiveGroups = std::map<std::string, ArchiveGroup>;
+
+void AddArchiveReplica(const Endpoint& address, const Result<proto::ArchiveReportBody>& report,
+                       ArchiveGroup& group) {
+  if (!report.ok()) return group.failures.push_back(report.status());
+  group.replicas.push_back({address, *report});
+  // A deposed master also claims the role, so the NameServers' order decides between two.
+  std::stable_partition(group.replicas.begin(), group.replicas.end(),
+                        [](const ArchiveReplica& one) { return one.report.master; });
+}
+
+Result<ArchiveGroups> FetchArchiveGroups(Session& session, int32_t topics_max) {
+  const proto::GetArchiveReportRequestHeader query{.topics_max = topics_max};
+  ArchiveGroups groups;
+  if (session.args().Has("brokerAddr")) {
+    const auto address = session.Address("brokerAddr");
+    if (!address.ok()) return address.status();
+    const auto report = session.admin().Call(&net::ArchiveStub::GetReport, *address, query);
+    if (!report.ok()) return report.status();
+    AddArchiveReplica(*address, report, groups[report->broker_name]);
+    return groups;
+  }
+  const auto view = session.cluster().View();
+  if (!view.ok()) return view.status();
+  const auto selected = [&args = session.args()](const proto::BrokerData& broker) {
+    return !args.Has("clusterName") || args.Text("clusterName") == broker.cluster;
+  };
+  std::vector<Endpoint> addresses;
+  std::vector<ArchiveGroup*> owners;
+  for (const auto& [name, broker] : view->broker_addr_table) {
+    if (!selected(broker)) continue;
+    for (const auto& [id, text] : broker.broker_addrs) {
+      const auto address = ParseEndpoint(text);
+      if (!address.ok()) return address.status();
+      addresses.push_back(*address);
+      owners.push_back(&groups[name]);
+    }
+  }
+  const auto reports = session.admin().CallAll(&net::ArchiveStub::GetReport, addresses, query);
+  for (size_t i = 0; i < reports.size(); ++i) AddArchiveReplica(addresses[i], reports[i], *owners[i]);
+  if (view->lost_broker_table) {
+    for (const auto& [name, broker] : *view->lost_broker_table) {
+      if (!selected(broker) || groups.contains(name)) continue;
+      groups[name].failures.emplace_back(StatusCode::kUnavailable,
+                                         StrCat("replica group ", Printable(name), " is down"));
+    }
+  }
+  if (groups.empty())
+    return Status(StatusCode::kNotFound, "the cluster has no broker; see mqadmin clusterList");
+  return groups;
+}
+
+void ShowArchivedTopics(Session& session, const ArchiveGroups& groups) {
+  session.out().TableHeader(kArchiveTopicTable);
+  for (const auto& [name, group] : groups) {
+    if (group.replicas.empty()) continue;
+    const proto::ArchiveReportBody& report = group.replicas.front().report;
+    for (const proto::ArchiveTopicEntry& topic : report.topics) {
+      Json::Members members = ToJson(topic);
+      members.emplace_back("brokerName", name);
+      session.out().Row(kArchiveTopicTable,
+                        {name, topic.topic, topic.messages, topic.bytes, Cell::Time(topic.oldest_ms)},
+                        members);
+    }
+    if (report.topic_count > std::ssize(report.topics))
+      session.ReportIncomplete(StrCat(name, " lists only the largest of ", report.topic_count, " topics"));
+  }
+}
+
+void ShowArchives(Session& session, const ArchiveGroups& groups) {
+  Output& out = session.out();
+  std::string errors;
+  bool has_topics = false;
+  out.TableHeader(kArchiveTable);
+  for (const auto& [name, group] : groups) {
+    for (const Status& failure : group.failures) session.ReportServerFailure(failure);
+    for (const auto& [endpoint, report] : group.replicas) {
+      const std::string address = endpoint.ToString();
+      // A broker that lacks the request reports neither its name nor its role.
+      const Cell master = report.broker_name.empty() ? Cell::Null() : Cell::YesNo(report.master);
+      Json::Members members = ToJson(report);
+      members.insert(members.begin(), {{"brokerName", name}, {"address", address}, {"master", master.json}});
+      out.Row(kArchiveTable,
+              {name, address, master, proto::EnumName(report.state), report.bytes, report.lag_bytes,
+               report.lag_ms / 1000, report.gap_bytes},
+              members);
+      has_topics |= !report.topics.empty();
+      for (const auto& [count, current, operation] : report.errors) {
+        StrAppend(errors, name, " ", address, ": ", Pluralize(count, operation + " error"),
+                  current.empty() ? ", now resolved" : ", most recently: ", current, "\n");
+      }
+    }
+  }
+  if (has_topics || out.json()) {
+    out.Line("");
+    ShowArchivedTopics(session, groups);
+  }
+  if (!errors.empty()) out.Text("\n" + errors);
+}
+
+// Returns the masters that have an archive. A group that may have one, but has no master, is a failure.
+std::vector<ArchiveReplica> MastersWithArchive(Session& session, const ArchiveGroups& groups) {
+  std::vector<ArchiveReplica> masters;
+  for (const auto& [name, group] : groups) {
+    const ArchiveReplica* first = group.replicas.empty() ? nullptr : &group.replicas.front();
+    if ((first == nullptr || !first->report.master) && !group.failures.empty()) {
+      session.ReportServerFailure(group.failures.front());
+    } else if (first == nullptr || !HasArchive(first->report.state)) {
+      if (groups.size() > 1) session.Warn(StrCat("replica group ", name, " has no archive"));
+    } else if (first->report.master) {
+      masters.push_back(*first);
+    } else {
+      session.ReportServerFailure(
+          {StatusCode::kFailedPrecondition,
+           StrCat("this needs the master of ", name, ", but ", first->address.ToString(), " is a slave")});
+    }
+  }
+  return masters;
+}
+
+void VerifyArchiveOf(Session& session, const ArchiveReplica& master) {
+  const bool content = session.args().Has("content");
+  const ArchiveCheck check = CheckArchive(session.cluster(), master.address, {.content = content});
+  session.ClearProgress();
+  const std::string& name = master.report.broker_name;
+  Output& out = session.out();
+  for (const auto& [bytes, key] : check.orphans)
+    out.Line(StrCat(name, ": orphan ", key, ", ", FormatByteCount(bytes)));
+  for (const std::string& problem : check.problems) out.Line(StrCat(name, ": problem: ", problem));
+  out.Line(StrCat(name, check.status.ok() ? ": checked" : ": INCOMPLETE: checked only", " the ",
+                  content ? "content" : "presence", " of ", Pluralize(check.objects, "object"), " with ",
+                  FormatByteCount(check.bytes), "; ", Pluralize(std::ssize(check.problems), "problem"), ", ",
+                  Pluralize(std::ssize(check.orphans), "orphan")));
+  Json::Members members = ToJson(check);
+  members.emplace_back("brokerName", name);
+  out.Append("verifications", Json::Object(members));
+  if (!check.problems.empty()) session.ReportNegativeResult();
+  if (!check.status.ok())
+    session.ReportServerFailure(
+        check.status.Annotate(StrCat("the verification of ", name, " is incomplete")));
+}
+
+struct ArchiveAction {
+  std::string_view name;  // Of the option, and on the wire.
+  std::string_view past{};
+  std::string_view warning{};
+};
+constexpr ArchiveAction kArchiveActions[] = {
+    {"verify"},
+    {"pause", "paused", "segments accumulate on the local disks until you resume"},
+    {"resume", "resumed",
+     "if this cluster was restored from a backup, the original must be gone for good, or each will delete "
+     "the other's objects"},
+    {"discard", "discarded",
+     "all messages that are not on the local disks will be lost; the objects stay in the bucket until you "
+     "delete them"}};
+
+// A replica with a bucket would create another archive as soon as it became the master.
+Status CheckNoReplicaHasBucket(const ArchiveGroup& group) {
+  for (const auto& [address, report] : group.replicas) {
+    if (!HasBucket(report.state)) continue;
+    return {StatusCode::kFailedPrecondition,
+            StrCat("nothing was changed: ", address.ToString(),
+                   " has a bucket; remove tieredStoreUrl from all replicas and restart them first")};
+  }
+  return {};
+}
+
+Status ChangeArchives(Session& session, const std::vector<ArchiveReplica>& masters,
+                      const ArchiveAction& action) {
+  std::vector<Endpoint> addresses;
+  std::vector<std::string> names;
+  for (const auto& [address, report] : masters) {
+    addresses.push_back(address);
+    names.push_back(report.broker_name);
+  }
+  session.Warn(action.warning);
+  const std::string what = StrCat(action.name, " the archive");
+  if (Status confirmed = session.Confirm(StrCat(what, " of ", Join(names, ", "))); !confirmed.ok())
+    return confirmed;
+  const auto report = [&](const Endpoint& master) {
+    session.ReportSuccess(StrCat(action.past, " the archive on ", master.ToString()));
+  };
+  return session.ChangeAll(what, addresses, report, &net::ArchiveStub::Change, std::string(action.name));
+}
+
+Status RunArchive(Session& session) {
+  const Arguments& args = session.args();
+  const ArchiveAction* action = nullptr;
+  for (const ArchiveAction& candidate : kArchiveActions) {
+    if (args.Has(candidate.name) && std::exchange(action, &candidate) != nullptr)
+      return UsageError("specify only one of --verify, --pause, --resume and --discard");
+  }
+  if (args.Has("content") && !args.Has("verify")) return UsageError("option --content needs --verify");
+  if (args.Has("discard") && !args.Has("brokerAddr") && !args.Has("clusterName"))
+    return UsageError("option --discard needs --brokerAddr or --clusterName");
+  const auto groups = FetchArchiveGroups(session, action == nullptr ? proto::kArchiveTopicsListedMax : 0);
+  if (!groups.ok()) return groups.status();
+  if (action == nullptr) {
+    ShowArchives(session, *groups);
+    return {};
+  }
+  const std::vector<ArchiveReplica> masters = MastersWithArchive(session, *groups);
+  if (masters.empty()) {
+    if (!session.server_failure().ok()) return session.server_failure();
+    return {
+        StatusCode::kFailedPrecondition,
+        "there is no archive; tiered storage needs OrbitMQ brokers with tieredStoreUrl, at format level 2"};
+  }
+  if (args.Has("verify")) {
+    for (const ArchiveReplica& master : masters) VerifyArchiveOf(session, master);
+    return {};
+  }
+  for (const auto& [name, group] : *groups) {
+    if (Status s = args.Has("discard") ? CheckNoReplicaHasBucket(group) : Status(); !s.ok()) return s;
+  }
+  return ChangeArchives(session, masters, *action);
+}
+
+constexpr CliOption kArchiveOptions[] = {
+    {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of one broker (default: all brokers)"},
+    {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "cluster name"},
+    {"", "verify", ValueKind::kFlag, Need::kOptional,
+     "check that every object exists, and list orphans; exit with 5 if an object is missing or corrupt"},
+    {"", "content", ValueKind::kFlag, Need::kOptional,
+     "with --verify: download every object and check its checksums"},
+    {"", "pause", ValueKind::kFlag, Need::kOptional, "stop uploading and deleting objects"},
+    {"", "resume", ValueKind::kFlag, Need::kOptional,
+     "upload and delete objects again; after a restore, the original cluster must be gone"},
+    {"", "discard", ValueKind::kFlag, Need::kOptional,
+     "with -b or -c: forget the archive and its messages, once no replica has tieredStoreUrl"}};
+
+constexpr CommandSpec kArchiveCommands[] = {
+    {"archive", "Clusters", "Show, verify, pause, resume or discard the archive of tiered storage",
+     kArchiveOptions, "mqadmin archive -c DefaultCluster", ServerRequirement::kNameServerOptional,
+     RunArchive}};
+
+}  // namespace
+
+std::span<const CommandSpec> ArchiveCommands() { return kArchiveCommands; }
+
+}  // namespace orbitmq::tools
