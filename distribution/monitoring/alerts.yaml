@@ -170,3 +170,34 @@ groups:
           summary: >-
             {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}.
           runbook: docs/operating/alerts.md#orbitmqlimitnearlyreached
+
+  # Only brokers with tiered storage export these metrics.
+  - name: orbitmq-tiered-storage
+    rules:
+      - alert: OrbitMQArchiveLagging
+        expr: >
+          rocketmq_archive_lag_milliseconds / 1000 > 15 * 60
+          and on (job, instance) rocketmq_ha_in_sync_replicas
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The uploads of {{ $labels.node_id }} are {{ $value | humanizeDuration }} behind."
+          runbook: docs/operating/alerts.md#orbitmqarchivelagging
+
+      - alert: OrbitMQArchiveErrors
+        expr: increase(rocketmq_archive_errors_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Tiered storage keeps reporting {{ $labels.operation }} errors on {{ $labels.instance }}."
+          runbook: docs/operating/alerts.md#orbitmqarchiveerrors
+
+      # The maximum keeps an old gap from looking new when a new replica learns of it.
+      - alert: OrbitMQArchiveGap
+        expr: >
+          max by (job, cluster, node_id) (rocketmq_archive_gap_bytes)
+          > max by (job, cluster, node_id) (rocketmq_archive_gap_bytes offset 10m)
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node_id }} deleted messages before it had uploaded them to tiered storage."
+          runbook: docs/operating/alerts.md#orbitmqarchivegap

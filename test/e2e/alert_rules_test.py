@@ -72,6 +72,10 @@ def check_scenario(promtool, scenario):
     test = {"interval": f"{SCRAPE_SECONDS}s", "input_series": list(input_series(scenario)),
             "promql_expr_test": [expectation(firing, SOON, soon), expectation(firing, LATER, soon + later),
                                  expectation(f"max_over_time({firing}[1h])", LATER, soon + later)]}
+    run_promtool(promtool, test)
+
+
+def run_promtool(promtool, test):
     with tempfile.NamedTemporaryFile("w") as file:
         json.dump({"rule_files": [str(RULES)], "evaluation_interval": test["interval"], "tests": [test]},
                   file)
@@ -79,6 +83,36 @@ def check_scenario(promtool, scenario):
         result = subprocess.run([promtool, "test", "rules", file.name], capture_output=True, text=True,
                                 check=False, timeout=TIMEOUT)
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+def tiered_storage_alerts_and_panels(promtool):
+    """The series are synthetic; test/s3/archive_admin_test.py checks that a broker exports them.
+
+    A single error, a lagging slave and an old gap are harmless. The bucket fails after 30 minutes.
+    """
+    rows = (("ha_in_sync_replicas", "master", "", "2x70"),
+            ("archive_topic_bytes", "master", 'topic="t"', "5x70"),
+            ("archive_lag_bytes", "master", "", "0x70"),
+            ("archive_lag_milliseconds", "master", "", "0x30 0+60000x40"),
+            ("archive_lag_milliseconds", "slave", "", "9000000x70"),
+            ("archive_errors_total", "master", 'operation="upload"', "0x5 1x24 2+1x40"),
+            ("archive_gap_bytes", "master", "", "7x60 9x10"),
+            ("archive_gap_bytes", "slave", "", "0x15 7x55"))
+    series = [{"series": f'rocketmq_{name}{{job="orbitmq",cluster="c",node_id="a",instance="{host}",{more}}}',
+               "values": values} for name, host, more, values in rows]
+    fired = 'max_over_time(ALERTS{alertstate="firing",alertname=~"OrbitMQArchive.*"}[2h])'
+    names = ["ArchiveErrors", "ArchiveLagging", "ArchiveGap"]
+    assert len(names) == RULES.read_text().count("alert: OrbitMQArchive")
+    checks = [expectation(fired, minute * 60 - FAULT_AT, names[:count])
+              for count, minute in enumerate((35, 45, 55, 65))]
+    dashboard = RULES.with_name("grafana-dashboard.json").read_text()
+    for name, value in (("$cluster", "c"), ("$broker", "a"), ("$topic", "t"), ("$__rate_interval", "5m")):
+        dashboard = dashboard.replace(name, value)
+    checks += [{"expr": f"count({target['expr']})", "eval_time": "1h",
+                "exp_samples": [{"labels": "{}", "value": 1}]}
+               for panel in json.loads(dashboard)["panels"] for target in panel.get("targets", [])
+               if "rocketmq_archive_" in target["expr"]]
+    run_promtool(promtool, {"interval": "1m", "input_series": series, "promql_expr_test": checks})
 
 
 def every_fault_has_a_case():
@@ -92,6 +126,7 @@ def main():
     promtool = unpack_prometheus(pathlib.Path(sys.argv[1])) / "promtool"
     report = Report()
     report.case("every_fault_has_a_case", every_fault_has_a_case)
+    report.case("tiered_storage_alerts_and_panels", tiered_storage_alerts_and_panels, promtool)
     for scenario in EXPECTED:
         report.case(scenario, check_scenario, promtool, scenario)
     return report.finish()

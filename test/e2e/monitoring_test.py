@@ -3,7 +3,8 @@
 """Tests distribution/monitoring with Prometheus against a replica group under load. Requires root.
 
 Every query of the dashboard must return data, and every alert must fire when it is provoked. The rules run
-with seconds in place of minutes. The cases build on each other.
+with seconds in place of minutes. The cases build on each other. This cluster has no bucket, so
+alert_rules_test.py covers the alerts and panels of tiered storage.
 
 usage: monitoring_test.py MQNAMESRV MQBROKER E2E_CLIENT MQADMIN PROMETHEUS_DIR
 """
@@ -118,7 +119,8 @@ def healthy_cluster_raises_no_alert(cluster):
 
 def dashboard_has_data_and_dead_letters_alert(cluster):
     def check_queries():
-        queries = [target["expr"] for panel in DASHBOARD["panels"] for target in panel.get("targets", [])]
+        queries = [target["expr"] for panel in DASHBOARD["panels"] for target in panel.get("targets", [])
+                   if "rocketmq_archive_" not in target["expr"]]
         empty = [query for query in queries if not cluster.prometheus.query(substituted(query))]
         assert queries and not empty, f"these queries return no data: {empty}"
 
@@ -219,7 +221,8 @@ def dead_master_alerts(cluster):
 
 
 def every_alert_was_provoked(cluster):
-    assert cluster.provoked == set(re.findall(r"alert: (\w+)", RULES.read_text())), cluster.provoked
+    expected = set(re.findall(r"alert: (?!OrbitMQArchive)(\w+)", RULES.read_text()))
+    assert cluster.provoked == expected, cluster.provoked
 
 
 CASES = (rules_are_valid_and_have_runbooks, healthy_cluster_raises_no_alert,
