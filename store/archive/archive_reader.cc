@@ -260,7 +260,8 @@ Async<Done> ArchiveReader::FetchBlocks(ArchivedQueue queue, Position at) {
     Block& block = *(*blocks)[i];
     block.from = i == 0 ? std::min(from, block.first) : (*blocks)[i - 1]->end();
     block.download_end = blocks->back()->end();
-    block.download_bytes = total;
+    // A download that the end of a segment has cut short must not shrink the next one.
+    block.download_bytes = std::max(total, bytes);
     Cache(at, (*blocks)[i]);
   }
   co_return Done{};
