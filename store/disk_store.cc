@@ -45,6 +45,20 @@ Status WriteSmallFile(FileSystem& files, const std::string& path, std::string_vi
   return (*file)->Sync();
 }
 
+// The log cannot tell where a queue ends that has no record in it. A new replica lacks such a queue, and a
+// crash can lose its last units. It would then reuse offsets, and its next upload would replace its archive.
+void AddArchivedQueues(const CatalogLog& catalogs, LogOffset log_min, const StoreOptions& options,
+                       QueueTable& queues) {
+  const auto catalog = catalogs.newest();
+  const bool replicated = options.follower || options.needs_confirmation;
+  for (const ArchivedQueue& queue : catalog->queues) {
+    // The queue may then end above its archive. A replica learns the right offset from its master.
+    if (replicated && (catalog->end < log_min || queue.newest <= catalog->last_gap)) continue;
+    if (queue.last < log_min && catalogs.WithoutHidden(queue))
+      queues.AddExpiredQueue(queue.key.topic, queue.key.queue_id, queue.end, log_min);
+  }
+}
+
 }  // namespace
 
 Result<std::unique_ptr<MessageStore>> MessageStore::Open(Env& env, StoreOptions options,
@@ -104,6 +118,7 @@ ArrivalListener DiskStore::WithCatalogs(ArrivalListener listener) {
     if (arrival.queue.queue_id == kArchiveCatalogQueue && arrival.queue.topic == names::kMetadataTopic) {
       // A replica with an outdated catalog must not become master.
       if (Status loaded = catalogs_.Load(); !loaded.ok()) write_state_.Fail(loaded);
+      AddArchivedQueues(catalogs_, commit_log_.min(), options_, queues_);
     }
     if (listener) listener(arrival);
   };
@@ -173,6 +188,7 @@ Status DiskStore::Start() {
   if (Status s = retention_.Load(); !s.ok()) return s;
   if (Status s = catalogs_.Load(); !s.ok()) return s;
   topics_.Publish();
+  AddArchivedQueues(catalogs_, commit_log_.min(), options_, queues_);
   recovery_ = outcome->report;
   dispatcher_.StartFrom(outcome->last_dispatched);
   dispatcher_.AddUnsyncedFiles(std::move(outcome->unsynced));

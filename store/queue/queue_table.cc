@@ -153,11 +153,11 @@ ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, Bat
 // Adds a last unit that points below the log, as in any queue whose messages have expired, so that recovery
 // and Apache's broker can find the queue's end in its files.
 void QueueTable::AddExpiredQueue(std::string_view topic, QueueId id, QueueOffset end, LogOffset log_min) {
-  if (const auto queue = Find(topic, id);
-      end.value <= 0 || (queue != nullptr && queue->range().max.value > 0)) {
-    return;
-  }
-  const BatchUnit expired{.unit = {.log_offset = {0}, .record_bytes = 1, .tags_code = 0}, .first = end + -1};
+  const auto queue = Find(topic, id);
+  if (end <= (queue == nullptr ? QueueOffset{0} : queue->range().max)) return;
+  const LogOffset last = queue == nullptr ? LogOffset{0} : queue->bounds().end_log_offset;
+  if (last >= log_min) return;
+  const BatchUnit expired{.unit = {.log_offset = last, .record_bytes = 1, .tags_code = 0}, .first = end + -1};
   if (Put(topic, id, expired, Record::kSingle) == ConsumeQueue::PutOutcome::kStored)
     AdvanceMin(Find(topic, id), log_min);
 }

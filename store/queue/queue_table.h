@@ -38,8 +38,8 @@ class QueueTable final {
   enum class Record : uint8_t { kSingle, kInnerBatch };
   ConsumeQueue::PutOutcome Put(std::string_view topic, QueueId id, BatchUnit record, Record kind);
 
-  // Creates an empty queue whose next offset is `end`, unless the queue has ever had messages. `log_min` must
-  // be positive.
+  // Creates an empty queue whose next offset is `end`, or advances one that has no records from `log_min` on.
+  // `log_min` must be positive.
   void AddExpiredQueue(std::string_view topic, QueueId id, QueueOffset end, LogOffset log_min);
 
   // Writes the tails of up to `count` queues to their files. Returns true if none remain.
