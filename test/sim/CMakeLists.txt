@@ -56,6 +56,10 @@ orbitmq_program(NAME orbitmq_sim_run
     groups/manual_commit_load.cc
     groups/ordered_load.cc
     groups/retention_load.cc
+    tiered/archive_checker.cc
+    tiered/archive_image.cc
+    tiered/tiered_load.cc
+    tiered/tiered_simulation.cc
     users/application_load.cc
     users/grant_checker.cc
     users/upgrade_simulation.cc
@@ -155,6 +159,13 @@ orbitmq_script_test(NAME sim_users LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbit
   COMMAND orbitmq_sim_run --users --more-seeds ${user_seeds})
 orbitmq_script_test(NAME sim_upgrade LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --upgrade --seeds ${group_seeds})
+# These seeds cover each episode, access control, a single broker and two replica groups.
+set(tiered_seeds 1..6)
+if(ORBITMQ_SANITIZE)
+  set(tiered_seeds 1..1)
+endif()
+orbitmq_script_test(NAME sim_tiered LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --tiered --seeds ${tiered_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run

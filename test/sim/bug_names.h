@@ -22,7 +22,8 @@ enum class Scenario : uint8_t {
   kGroups,
   kLeases,
   kUsers,
-  kUpgrade
+  kUpgrade,
+  kTiered
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.
@@ -118,6 +119,10 @@ inline constexpr BugName kBugNames[] = {
     {"change-outdated-copy", Bug::kChangeOutdatedCopy, Scenario::kUsers},
     {"keep-deleted-user", Bug::kKeepDeletedUser, Scenario::kUsers},
     {"accept-retired-key", Bug::kAcceptRetiredKey, Scenario::kUsers},
+    {"archive-ignores-failed-put", Bug::kArchiveIgnoresFailedPut, Scenario::kTiered},
+    {"archive-skips-failed-read", Bug::kArchiveSkipsFailedRead, Scenario::kTiered},
+    {"archive-ignores-deletion", Bug::kArchiveIgnoresDeletion, Scenario::kTiered},
+    {"delete-unarchived", Bug::kDeleteUnarchived, Scenario::kTiered},
     // Repeats of bugs above, to validate the checkers of the features scenario.
     {"features-ignore-recall", Bug::kIgnoreRecall, Scenario::kFeatures},
     {"features-forget-timers", Bug::kForgetTimers, Scenario::kFeatures},

@@ -29,6 +29,7 @@
 #include "test/sim/replication_simulation.h"
 #include "test/sim/simulation.h"
 #include "test/sim/standby_simulation.h"
+#include "test/sim/tiered/tiered_simulation.h"
 #include "test/sim/users/upgrade_simulation.h"
 #include "test/sim/users/user_simulation.h"
 
@@ -49,7 +50,8 @@ constexpr std::pair<std::string_view, Scenario> kScenarioFlags[] = {
     {"--quorum", Scenario::kQuorum},     {"--failover", Scenario::kFailover},
     {"--features", Scenario::kFeatures}, {"--secured", Scenario::kSecured},
     {"--groups", Scenario::kGroups},     {"--leases", Scenario::kLeases},
-    {"--users", Scenario::kUsers},       {"--upgrade", Scenario::kUpgrade}};
+    {"--users", Scenario::kUsers},       {"--upgrade", Scenario::kUpgrade},
+    {"--tiered", Scenario::kTiered}};
 
 constexpr char kUsage[] =
     "Usage: orbitmq_sim [--seeds 1..50] [--more-seeds 7,99] [--seed N [--trace]] [--repeat] [--bug NAME]\n"
@@ -68,6 +70,7 @@ constexpr char kUsage[] =
     "  --leases        simulate gRPC push consumers behind a load balancer\n"
     "  --users         simulate a growing cluster whose users, quotas and cluster key change\n"
     "  --upgrade       simulate a rolling upgrade, a rollback and a raise of the format level\n"
+    "  --tiered        simulate tiered storage with a faulty bucket\n"
     "  --seeds A..B    run each seed in a child process and print one line per seed (default 1..50)\n"
     "  --more-seeds L  also run the seeds in the comma-separated list L\n"
     "  --seed N        run one seed in this process; --trace prints every log line to stderr\n"
@@ -166,6 +169,8 @@ SimulationReport RunScenario(Scenario scenario, const SimulationOptions& options
       return RunUpgradeSimulation(options);
     case Scenario::kUsers:
       return RunUserSimulation(options);
+    case Scenario::kTiered:
+      return RunTieredSimulation(options);
     case Scenario::kCluster:
       break;
   }

@@ -39,10 +39,9 @@ GroupCluster::GroupCluster(const SimulationOptions& options, GroupClusterSpec sp
   world_.log.EchoToStderr(options.trace);
   world_.history.seed = options.seed;
   AddNamesrvs();
-  AddGroup();
-  AddGroup();
+  while (groups_.size() < spec_.groups) AddGroup();
   for (const auto& node : nodes_) InstallAndStart(*node);
-  PollController(0);
+  if (spec_.controllers) PollController(0);
 }
 
 GroupCluster::~GroupCluster() {
@@ -59,6 +58,7 @@ void GroupCluster::AddNamesrvs() {
     StrAppend(controller_addr_, controller, ";");
     StrAppend(namesrv_addr_, namesrv.address().ToString(), ";");
   }
+  if (!spec_.controllers) return;
   for (NamesrvNode* namesrv : namesrvs_)
     namesrv->EnableController({"sim", peers, namesrv->name(), "/controller"});
 }
@@ -67,15 +67,17 @@ ElectedGroup& GroupCluster::AddGroup() {
   const size_t number = groups_.size();
   ElectedGroup& group = groups_.emplace_back();
   group.name = StrCat("b", number);
-  for (size_t i = 1; i <= kReplicasPerGroup; ++i) {
+  for (size_t i = 1; i <= (spec_.controllers ? kReplicasPerGroup : 1); ++i) {
     const NodeSpec spec{StrCat(group.name, "-", i), StrCat("10.0.", number + 1, ".", i), {}};
     broker::BrokerOptions options = SmallBrokerOptions(group.name, spec.ip, namesrv_addr_);
-    options.enable_controller_mode = true;
-    options.controller_addr = controller_addr_;
+    if (spec_.controllers) {
+      options.enable_controller_mode = true;
+      options.controller_addr = controller_addr_;
+      options.min_in_sync_replicas = 2;
+      options.min_in_sync_explicit = true;
+    }
     options.grpc_server_port = spec_.grpc_port;
     options.access = spec_.access;
-    options.min_in_sync_replicas = 2;
-    options.min_in_sync_explicit = true;
     options.file_reserved_time = 1;
     options.clean_file_forcibly_enable = false;
     options.delete_when = "";  // The hour would depend on the time zone of the real machine.
@@ -120,6 +122,7 @@ void GroupCluster::PollController(size_t index) {
 }
 
 void GroupCluster::AwaitHealthy() {
+  if (!spec_.controllers) return RunFor(std::chrono::seconds(1));
   // The controllers need a heartbeat to learn of a change.
   const MonoTime since = now() + std::chrono::seconds(1);
   const auto healthy = [since](const ElectedGroup& group) {

@@ -37,9 +37,11 @@ struct GroupClusterSpec {
   uint16_t grpc_port = 0;  // 0 for brokers without a gRPC endpoint.
   net::AccessOptions access{};
   std::function<void(Node&)> install{};  // If set, called before the first start of each server.
+  size_t groups = 2;
+  bool controllers = true;  // Without them, each group is a single broker.
 };
 
-// Two or more replica groups, three NameServers with embedded controllers, and the workloads' clients.
+// Replica groups, three NameServers with embedded controllers, and the workloads' clients.
 // Brokers delete a segment only under disk pressure, and only if it is older than an hour.
 //
 // Threads: the simulator's. Methods that wait advance virtual time, so call them outside simulated tasks.
@@ -50,7 +52,7 @@ class GroupCluster final {
 
   static constexpr uint16_t kControllerPort = 9878;
 
-  // Starts the NameServers and two replica groups.
+  // Starts the NameServers and the replica groups.
   explicit GroupCluster(const SimulationOptions& options, GroupClusterSpec spec = {});
   ~GroupCluster();
 
