@@ -34,7 +34,7 @@ function(orbitmq_fuzz)
       --runs ${F_RUNS})
 endfunction()
 
-orbitmq_fuzz(NAME record_fuzz SRCS record_fuzz.cc DEPS common golden)
+orbitmq_fuzz(NAME record_fuzz SRCS record_fuzz.cc DEPS store common golden)
 orbitmq_fuzz(NAME properties_fuzz SRCS properties_fuzz.cc DEPS common)
 orbitmq_fuzz(NAME frame_fuzz SRCS frame_fuzz.cc DEPS protocol golden)
 orbitmq_fuzz(NAME command_fuzz SRCS command_fuzz.cc DEPS remoting protocol golden RUNS 20000)

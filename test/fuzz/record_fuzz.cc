@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// Fuzzes records, batches and compressed bodies. An accepted record or batch must re-encode to the same
-// bytes.
+// Fuzzes records, batches, compressed bodies and the archive's formats. An accepted record or batch must
+// re-encode to the same bytes.
 #include <string>
 #include <vector>
 
 #include "common/base/check.h"
+#include "common/base/crc32.h"
 #include "common/message/compression.h"
 #include "common/message/message_codec.h"
 #include "common/message/message_id.h"
 #include "common/message/sys_flag.h"
+#include "store/archive/archive_format.h"
 #include "test/fuzz/fuzz_driver.h"
 #include "test/golden/golden.h"
 #include "test/golden/record_fields.h"
@@ -44,8 +46,17 @@ void CheckBatch(std::string_view bytes, const std::vector<BatchEntry>& entries) 
   ORBITMQ_CHECK(again == bytes, "a batch reads back differently");
 }
 
+// Adds a valid envelope, so that mutations get past its checksum.
+bool DecodeArchiveFields(std::string_view fields) {
+  const std::string packed = *Compress(fields, Compression::kZstd, 1);
+  std::string rest;
+  ByteWriter(rest).Write(Crc32(packed));
+  rest += packed;
+  return store::Catalog::Decode("OMQCAT01" + rest).ok() || store::Manifest::Decode("OMQMAN01" + rest).ok();
+}
+
 fuzz::Outcome Run(std::string_view input) {
-  bool accepted = false;
+  bool accepted = input.starts_with('A') && DecodeArchiveFields(input.substr(1));
   if (const auto view = DecodeMessage(input, BodyCheck::kTrust)) {
     accepted = true;
     if (DecodeMessage(input, BodyCheck::kVerifyCrc)) CheckRecord(input, *view);
@@ -98,6 +109,10 @@ std::vector<std::string> Corpus() {
     corpus.push_back(*Compress(std::string(3000, 'c') + "not all the same", type));
   }
   corpus.emplace_back("7F00000100002A9F00000000000004D2");
+  const store::Catalog catalog{.segment_bytes = 1, .runs = {{}}, .queues = {{}}, .garbage = {{}}};
+  const store::Manifest manifest{.queues = {{.blocks = {{.bytes = 1, .end = {1}}}}}};
+  for (const auto& encoded : {catalog.Encode(), manifest.Encode()})
+    corpus.push_back("A" + *Decompress(encoded->substr(12), Compression::kZstd, kPlainBytesMax));
   return corpus;
 }
 
