@@ -19,6 +19,7 @@ import ssl
 
 from . import replicas, wire
 from .certificates import make_certificates
+from .logs import log_begin
 from .network import BROKER_PORT, NAMESRV_PORT, NETWORK, Host, execute, make_hub
 from .waiting import eventually
 
@@ -103,7 +104,8 @@ class Machine:
 class Group:
     """The running machines. `master` and `epoch` are the values last seen by await_healthy()."""
 
-    def __init__(self, sandbox, named=False, broker_settings=(), secured=False, tls=False):
+    def __init__(self, sandbox, named=False, broker_settings=(), secured=False, tls=False, disk_bytes=None):
+        """With `disk_bytes`, each broker has a file system of that size, which needs a mount namespace."""
         assert not tls or secured and not named, "TLS needs `secured`, and its certificate has no host names"
         self._poll_interval = 0.5 if tls else 0.025  # Each query costs a handshake.
         self.sandbox, self.named, self.broker_settings = sandbox, named, broker_settings
@@ -125,6 +127,10 @@ class Group:
             self.start_namesrv(machine)
         eventually(self.leader)
         for machine in self.machines:
+            if disk_bytes:
+                os.mkdir(machine.broker_store)
+                execute("mount", "-t", "tmpfs", "-o", f"size={disk_bytes},mode=700", "tmpfs",
+                        machine.broker_store)
             self.start_broker(machine)
         self.await_healthy()
 
@@ -235,10 +241,13 @@ class Group:
                 f"the master is {master.broker}, but the NameServer {machine.namesrv} lists {known}")
         return master, record["masterEpoch"]
 
-    def compare_logs(self):
-        """Kills the brokers and checks that their three logs are identical. The senders must be idle."""
+    def compare_logs(self, trimmed=False):
+        """Kills the brokers and checks that their three logs are identical. The senders must be idle.
+
+        With `trimmed`, it compares only the segments that retention has left on all three."""
         end = replicas.await_replicated(self.master.broker)
         for machine in self.machines:
             machine.broker_process.kill()
+        begin = max(log_begin(machine.broker_store) for machine in self.machines) if trimmed else 0
         for slave in self.others(self.master):
-            replicas.assert_equal_logs([self.master.broker_store, slave.broker_store], end)
+            replicas.assert_equal_logs([self.master.broker_store, slave.broker_store], end, begin)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Helpers to read the end offset of a broker's commit log and to compare two logs on disk."""
+"""Helpers to read the bounds of a broker's commit log and to compare two logs on disk."""
 
 import json
 import os
@@ -29,6 +29,11 @@ def first_difference(logs, begin, end, file_bytes):
             for file in files:
                 file.close()
     return None
+
+
+def log_begin(store):
+    """Returns the log offset of the first segment file in a data directory."""
+    return min(int(name) for name in os.listdir(os.path.join(store, 'commitlog')) if name.isdigit())
 
 
 def log_end(address):

@@ -48,11 +48,11 @@ def _await(master, condition, what):
     return until(satisfying_state, 2 * TIMEOUT, lambda: f"{master} {what}: {status(master)}")
 
 
-def assert_equal_logs(stores, end):
-    """Asserts that the logs of two stopped brokers are identical up to offset `end`."""
-    assert end > 0, "the log is empty"
+def assert_equal_logs(stores, end, begin=0):
+    """Asserts that the logs of two stopped brokers are identical from the segment `begin` up to `end`."""
+    assert end > begin, "the log is empty"
     logs = [os.path.join(store, "commitlog") for store in stores]
-    segment_bytes = os.path.getsize(f"{logs[0]}/{0:020}")
-    offset = first_difference(logs, 0, end, segment_bytes)
+    segment_bytes = os.path.getsize(f"{logs[0]}/{begin:020}")
+    offset = first_difference(logs, begin, end, segment_bytes)
     assert offset is None, f"{logs[0]} and {logs[1]} differ at byte {offset} of {end}"
-    print(f"        {end} log bytes are identical on master and slave", flush=True)
+    print(f"        {end - begin} log bytes are identical on master and slave", flush=True)

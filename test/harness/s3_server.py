@@ -37,17 +37,17 @@ def provide_s3_server(kind="garage"):
 class S3Server:
     """A started server of a kind in SERVERS. Its processes and files belong to `sandbox`.
 
-    With `tls`, address() leads to HAProxy, whose certificate is from the private CA in `ca_file`.
+    With `tls`, address() leads to HAProxy at `tls_host`, whose certificate is from the CA in `ca_file`.
     `environment` has the variables that a client needs. Keys are relative to the bucket.
     """
 
-    def __init__(self, sandbox, kind="garage", tls=False):
+    def __init__(self, sandbox, kind="garage", tls=False, tls_host="127.0.0.1"):
         provide_s3_server(kind)
         self._sandbox, self._kind = sandbox, kind
         self._directory = pathlib.Path(tempfile.mkdtemp(prefix="s3-", dir=sandbox.workdir))
         self._key, self._secret = "GK" + secrets.token_hex(12), secrets.token_hex(32)
         self.environment = {"AWS_ACCESS_KEY_ID": self._key, "AWS_SECRET_ACCESS_KEY": self._secret,
-                            "AWS_SESSION_TOKEN": "", "no_proxy": "127.0.0.1"}
+                            "AWS_SESSION_TOKEN": "", "no_proxy": tls_host}
         self.port = free_ports(8)
         self.endpoint, self.ca_file = f"http://127.0.0.1:{self.port}", None
         self._command = self._garage_command() if kind == "garage" else self._seaweedfs_command()
@@ -57,7 +57,7 @@ class S3Server:
         self._retry(lambda: self._request("PUT"))
         self._await_writable()
         if tls:
-            self._start_tls()
+            self._start_tls(tls_host)
 
     def address(self, prefix=""):
         trust = f"&caFile={self.ca_file}" if self.ca_file else ""
@@ -150,16 +150,16 @@ class S3Server:
                 "-s3.port.iceberg=0", "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock",
                 *(f"{flag}={port}" for port, flag in enumerate(flags, self.port))]
 
-    def _start_tls(self):
+    def _start_tls(self, host):
         directory, port = self._directory / "tls", free_ports(1)
-        make_certificates(directory, signed={"server": "IP:127.0.0.1"})
+        make_certificates(directory, signed={"server": f"IP:{host}"})
         (directory / "server.key").rename(directory / "server.pem.key")
         (directory / "haproxy.cfg").write_text(
-            f"global\n maxconn 400\nlisten s3\n bind 127.0.0.1:{port} ssl crt server.pem\n retries 0\n"
+            f"global\n maxconn 400\nlisten s3\n bind {host}:{port} ssl crt server.pem\n retries 0\n"
             f" server s3 127.0.0.1:{self.port}\n")
         self._sandbox.start("haproxy", "-db", "-f", "haproxy.cfg", cwd=directory)
-        eventually(lambda: socket.create_connection(("127.0.0.1", port)).close())
-        self.endpoint, self.ca_file = f"https://127.0.0.1:{port}", directory / "ca.pem"
+        eventually(lambda: socket.create_connection((host, port)).close())
+        self.endpoint, self.ca_file = f"https://{host}:{port}", directory / "ca.pem"
 
     def _request(self, method, key="", body=b"", query=None):
         path = urllib.parse.quote(f"/{BUCKET}/{key}" if key else f"/{BUCKET}")

@@ -13,9 +13,12 @@ import struct
 import time
 import zlib
 
+from .waiting import TIMEOUT, attempts
+
 JSON, BINARY = 0, 1
 LANGUAGES = {'JAVA': 0, 'CPP': 1, 'DOTNET': 2, 'PYTHON': 3}
 MAGIC_V1, MAGIC_V2, MAGIC_BLANK = 0xDAA320A7, 0xDAA320AB, 0xCBD43194
+SERVICE_NOT_AVAILABLE = 14
 _opaque = itertools.count(1)
 credentials = None  # An (access key, secret key) pair with which this process signs unsigned requests.
 default_trust = None  # The SSLContext of the connections that are not given one.
@@ -281,11 +284,20 @@ def heartbeat_request(client_id, groups, topic):
     return 34, {}, json.dumps({'clientID': client_id, 'consumerDataSet': consumers}).encode()
 
 
+def read(connection, code, header):
+    """Sends a request, and repeats it as clients do while it has to wait for tiered storage."""
+    for _ in attempts(TIMEOUT, 0.1):
+        reply = connection.call(code, header)
+        if reply.code != SERVICE_NOT_AVAILABLE or 'tiered storage' not in (reply.remark or ''):
+            return reply
+    raise AssertionError('request %d %s keeps failing: %s' % (code, header, reply.remark))
+
+
 def read_queue(connection, topic, group, queue=0, at=0):
     """Returns all records of a queue from the offset `at`."""
     records = []
     while True:
-        reply = connection.call(11, pull_header(topic, group, queue, at))
+        reply = read(connection, 11, pull_header(topic, group, queue, at))
         if reply.code != 0 and int(reply.ext['nextBeginOffset']) <= at:
             return records
         records += parse_records(reply.body)[0]
