@@ -8,6 +8,8 @@
 #   test/campaign.sh kill [CYCLES]          kill -9 of a broker under load (1000)
 #   test/campaign.sh failover [COUNT]       all features under all kinds of fault; needs root (200)
 #   test/campaign.sh secured [COUNT]        the same with access control; then changing users and keys (200)
+#   test/campaign.sh tiered [COUNT]         the same with tiered storage, small disks and S3 outages (105)
+#   test/campaign.sh upgrade                from release 0.1.0 to tiered storage, under load; needs root
 #   test/campaign.sh election [COUNT]       time to replace a failed master; needs root (500)
 #   test/campaign.sh soak [MINUTES]         leaks and losses in a secured cluster; needs root (90)
 #   test/campaign.sh fuzz [SECONDS]         run each libFuzzer target under ASan and UBSan (300)
@@ -21,7 +23,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 usage() {
-  sed -n '3,19s/^# \{0,1\}//p' "$0"
+  sed -n '3,21s/^# \{0,1\}//p' "$0"
   exit 2
 }
 
@@ -70,6 +72,15 @@ case $command in
     [ "$command" = secured ] || exec "${campaign[@]}" --features
     "${campaign[@]}" --features --secured
     exec "${campaign[@]}" --users
+    ;;
+  tiered)
+    build mqnamesrv mqbroker e2e_client mqadmin
+    exec python3 test/e2e/failover.py "$tree/bin/mqnamesrv" "$tree/bin/mqbroker" \
+      "$tree/test-bin/e2e_client" "$tree/bin/mqadmin" --features --tiered --failovers "${number:-105}"
+    ;;
+  upgrade)
+    build mqnamesrv mqbroker e2e_client mqadmin
+    exec python3 test/upgrade/rolling_upgrade.py "$tree"
     ;;
   election)
     build mqnamesrv mqbroker e2e_client mqadmin

@@ -60,8 +60,8 @@ SUITES = {
     "nightly": ("golden", "mixed-groups", "sample-faults", "s3-servers", "platforms", "clang", "asan-unit",
                 "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
-                "secured", "election", "services", "pop", "soak", "long-fuzz", "clang-tests", "bare-core",
-                "reproducible", "systemd", "kubernetes"),
+                "secured", "tiered", "upgrade", "election", "services", "pop", "soak", "long-fuzz",
+                "clang-tests", "bare-core", "reproducible", "systemd", "kubernetes"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
 KIND_OF_CASES = {"lint": "lint checks",
@@ -105,7 +105,7 @@ def stages():
                          ("interop", 1, 30), ("dropin", 1, 10), ("bench-smoke", 1, 5))
     result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"), ("races", "races", "tsan"))
     result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30), ("sample-faults", 2, 10),
-                         ("s3-servers", 1, 20), ("platforms", 1, 55))
+                         ("s3-servers", 1, 40), ("platforms", 1, 55))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
     configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
     check_syntax = [sys.executable, "cmake/clang_syntax.py", "build/dev"]

@@ -16,6 +16,10 @@ Only with --features:
   slow-slave      a slave receives a fraction of the bytes that the master writes
   move-master     the master disappears, returns at a new address (same host name), and is elected again
   move-namesrv    the leading controller and its NameServer disappear and return at a new address
+Only with --features --tiered, which gives the brokers tiered storage and small disks:
+  s3-stop         SIGSTOP of the S3 server, during which all clients must make progress
+  s3-kill         kill -9 of the S3 server and the master, which restarts first
+  s3-full-disk    the S3 server is down until the master rejects sends because its disk is full
 
 With --features, the load consists of every kind of producer and consumer, plus admin changes. For each kind
 of fault, the report lists the acknowledged operations, the lost ones, and each client's gap in progress.
@@ -50,10 +54,12 @@ sys.path.insert(1, f"{sys.path[0]}/..")
 from cluster_load import Load
 from feature_checker import CONSUMERS, PRODUCERS
 from feature_load import BROKER_SETTINGS, FeatureLoad
-from group_faults import FAULTS, killed
-from harness import TIMEOUT, Report, Sandbox, eventually, isolate
+from group_faults import FAULTS, bucket_faults, killed
+from harness import TIMEOUT, Report, Sandbox, eventually, isolate, tiering
 from harness.cluster import CONTROLLER_PORT, NAME, Group
-from harness.network import NETWORK
+from harness.logs import log_begin, log_end
+from harness.network import NETWORK, execute
+from harness.s3_server import provide_s3_server
 from user_trial import USER_FAULTS, UserTrial
 
 DEFAULT_RATE = 200  # Messages per second. This script reads them all and cannot keep up with thousands.
@@ -64,6 +70,7 @@ SEND_KINDS = (*DEFAULT_KINDS, "machine")  # The kinds that work without --featur
 FAULT_SECONDS_MAX = 10
 DEFAULT_FAILOVERS_PER_KIND = 2
 EXIT_BAD_CONFIGURATION = 2
+SMALL_DISK_BYTES = 24 << 20
 
 
 def elect(mqadmin, machine, controllers, name=NAME):
@@ -152,14 +159,15 @@ class Trial:
 class FeatureTrial:
     """The group under the load of all features."""
 
-    def __init__(self, sandbox, mqadmin, secured):
-        self.mqadmin = mqadmin
-        self.group = Group(sandbox, named=True, broker_settings=BROKER_SETTINGS, secured=secured)
+    def __init__(self, sandbox, mqadmin, secured, settings=(), disk_bytes=None):
+        self.mqadmin, self.faults = mqadmin, FAULTS
+        self.group = Group(sandbox, named=True, broker_settings=(*BROKER_SETTINGS, *settings),
+                           secured=secured, disk_bytes=disk_bytes)
         self.load = FeatureLoad(self.group, mqadmin)
 
     def run_fault(self, kind):
         """Injects one fault and waits for recovery, and prints the measurements."""
-        group, load, fault = self.group, self.load, FAULTS[kind]
+        group, load, fault = self.group, self.load, self.faults[kind]
         victim, epoch_min = group.master, group.epoch + fault.deposes
         load.begin_period(kind)
         with fault.inject(group, victim) as began:
@@ -192,6 +200,36 @@ class FeatureTrial:
     def report(self):
         self.load.close()
         self.load.print_report()
+
+
+class TieredTrial(FeatureTrial):
+    """Adds tiered storage, and a sender that fills the disks. Only disk usage makes the brokers delete."""
+
+    def __init__(self, sandbox, mqadmin, secured, rate):
+        s3 = tiering.start_bucket_for_hosts(sandbox)
+        settings = (*tiering.SMALL_FILES, f"tieredStoreUrl={s3.address()}", "tieredStoreDeleteDelay=0",
+                    "cleanFileForciblyEnable=false", "diskSpaceCleanForciblyRatio=50")
+        super().__init__(sandbox, mqadmin, secured, settings, SMALL_DISK_BYTES)
+        execute(mqadmin, *tiering.RAISE_LEVEL, "-n", self.group.namesrv)
+        self.faults = FAULTS | bucket_faults(s3)
+        self.load.local_log_bytes = SMALL_DISK_BYTES // 8
+        sender = {"first": 0, "window": 32, "rate": rate, "defaults": "yes"}
+        self.bulk = Load(sandbox, self.group.namesrv, {NAME: self.group.master.broker}, [sender],
+                         COPIES_PER_ATTEMPT)
+
+    def finish(self):
+        group, master = self.group, self.group.master.broker
+        self.load.stop_producers()
+        # The checks below must find every operation of the features in the archive.
+        tiering.await_deleted(tiering.stores_of(group), log_end(master))
+        self.bulk.masters[NAME] = master
+        self.bulk.finish()
+        self.load.finish_stopped()
+        execute(self.mqadmin, "archive", "-b", master, "--verify", "--content")
+        deleted = min(log_begin(machine.broker_store) for machine in group.machines)
+        print(f"        the first {deleted} of {log_end(master)} log bytes were only in the bucket; each "
+              f"disk has {SMALL_DISK_BYTES} bytes")
+        group.compare_logs(trimmed=True)
 
 
 def fail_over(trial, kind):
@@ -287,6 +325,8 @@ def kinds_of(arguments):
     """Returns the kinds of fault that the selected campaign supports."""
     if arguments.users:
         return tuple(USER_FAULTS)
+    if arguments.tiered:
+        return (*FAULTS, *bucket_faults(None))
     return tuple(FAULTS) if arguments.features else SEND_KINDS
 
 
@@ -332,6 +372,8 @@ def run(sandbox, arguments):
     with report.guard("startup"):
         if arguments.users:
             trial = UserTrial(sandbox, arguments.mqadmin, arguments.rate)
+        elif arguments.tiered:
+            trial = TieredTrial(sandbox, arguments.mqadmin, arguments.secured, arguments.rate)
         elif arguments.features:
             trial = FeatureTrial(sandbox, arguments.mqadmin, arguments.secured)
         else:
@@ -352,25 +394,28 @@ def parse_arguments():
     campaign.add_argument("--features", action="store_true", help="run all features under all kinds of fault")
     campaign.add_argument("--users", action="store_true", help="add a group, and change users and keys")
     parser.add_argument("--secured", action="store_true", help="with --features: enforce access control")
+    parser.add_argument("--tiered", action="store_true", help="with --features: tiered storage, small disks")
     parser.add_argument("--failovers", type=int, metavar="N", help="total number of faults")
     parser.add_argument("--kinds", type=lambda text: text.split(","), help="comma-separated kinds of fault")
     parser.add_argument("--rate", type=int, default=DEFAULT_RATE, metavar="N",
-                        help="messages per second (not used with --features)")
+                        help="messages per second (with --features, only for --tiered)")
     parser.add_argument("--keep", metavar="DIR", help="keep the stores and logs in this new directory")
     arguments = parser.parse_args()
     if not set(arguments.kinds or ()) <= set(kinds_of(arguments)):
         parser.error(f"--kinds: this campaign has only {','.join(kinds_of(arguments))}")
-    if arguments.secured and not arguments.features:
-        parser.error("--secured needs --features")
+    if (arguments.secured or arguments.tiered) and not arguments.features:
+        parser.error("--secured and --tiered need --features")
     return arguments
 
 
 def main():
     arguments = parse_arguments()
-    isolate("--net", "--mount")
+    if arguments.tiered:
+        provide_s3_server()
+    isolate("--net", "--mount", scratch=arguments.tiered)
     if arguments.keep:
         os.makedirs(arguments.keep)
-    with tempfile.TemporaryDirectory() as temporary:
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=arguments.tiered) as temporary:
         workdir = os.path.abspath(arguments.keep or temporary)
         programs = arguments.mqnamesrv, arguments.mqbroker, arguments.e2e_client
         with contextlib.closing(Sandbox(workdir, programs)) as sandbox:

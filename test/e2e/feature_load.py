@@ -11,6 +11,7 @@ import feature_checker
 from admin_load import CLUSTER, LIFE_CYCLES, AdminLoad, Tables
 from feature_checker import CONSUMERS, DEAD_LETTERS, DEDUPLICATED, LEDGER, PRODUCERS, History, Stored
 from harness import TIMEOUT, attempts, eventually, wire
+from harness.logs import log_end
 
 QUEUE_COUNT = 2  # As in feature_clients.cc.
 GRPC_PORT = 8081  # Each broker has a network namespace of its own.
@@ -36,6 +37,7 @@ class FeatureLoad:
         self.periods = [Period(NO_FAULT, 0, {})]
         self.violations = None  # Known after finish().
         self.tolerated = []
+        self.local_log_bytes = None  # If set, deduplication is expected to reach back only this far.
         self.admin = AdminLoad(mqadmin, group, slowdown, sandbox.workdir, only_group)
         commands = [f"updateTopic {self.admin.target()} -t {topic} -r {QUEUE_COUNT} -w {QUEUE_COUNT}"
                     + (" -a +dedup.window=3600" if topic in (DEDUPLICATED, LEDGER) else "")
@@ -112,9 +114,12 @@ class FeatureLoad:
 
         The producer itself rarely retries a stored message, because few faults strike between the replication
         of a send and its response."""
+        begin = log_end(self.group.master.broker) - self.local_log_bytes if self.local_log_bytes else 0
         with wire.Connection(self.group.master.broker) as connection:
             for queue, offset in enumerate(self._repeated_to):
                 for record in wire.read_queue(connection, DEDUPLICATED, "checker", queue, offset):
+                    if record["physicalOffset"] < begin:
+                        continue
                     identity = {name: value for name, value in record["properties"].items()
                                 if name in ("UNIQ_KEY", "TAGS", "KEYS")}
                     reply = wire.send(connection, DEDUPLICATED, record["body"], identity)
@@ -139,6 +144,9 @@ class FeatureLoad:
     def finish(self):
         """Stops the producers, waits for pending retries, timers and checks, and asserts no violations."""
         self.stop_producers()
+        self.finish_stopped()
+
+    def finish_stopped(self):
         self.verify()
         self.stop_consumers()
         assert not self.violations, f"{len(self.violations)} violations; the report below lists them"

@@ -8,10 +8,11 @@ fault, so the measured gaps are a few milliseconds too long.
 
 import collections
 import contextlib
+import shutil
 import signal
 import time
 
-from harness import eventually
+from harness import TIMEOUT, eventually, until, wire
 from harness.network import BLACKHOLE_MAC, BROKER_PORT, NETWORK, Hub, execute
 
 # This routing table sends everything to a gateway that does not exist, so the sender sees no error.
@@ -127,6 +128,45 @@ def moved_namesrv(group, _):
     yield began
 
 
+@contextlib.contextmanager
+def paused_bucket(s3):
+    began = time.monotonic()
+    s3.pause()
+    yield began
+    s3.resume()
+
+
+@contextlib.contextmanager
+def killed_with_bucket(s3, group, victim):
+    """The broker also restarts without the bucket."""
+    s3.stop()
+    with killed(group, victim) as began:
+        yield began
+    s3.start()
+
+
+@contextlib.contextmanager
+def filled_disk(s3, group, master):
+    """The bucket is down until the master rejects sends for lack of space."""
+    def rejects():
+        reply = wire.send(connection, "Filler", bytes(20_000), {})
+        return reply.code != 0 and "disk" in reply.remark
+
+    def usages():
+        disks = (shutil.disk_usage(machine.broker_store) for machine in group.machines)
+        return [disk.used / disk.total for disk in disks]
+
+    began = time.monotonic()
+    s3.stop()
+    with wire.Connection(master.broker) as connection:
+        assert wire.create_topic(connection, "Filler", 1).code == 0
+        until(rejects, 3 * TIMEOUT, lambda: f"the disk is full: {usages()}")
+    yield began
+    s3.start()
+    # Until then, each new master may fill its disk again and hand over its role.
+    until(lambda: max(usages()) < 0.7, 3 * TIMEOUT, lambda: f"the disks have space: {usages()}")
+
+
 # inject:    the context manager
 # deposes:   whether another broker must become master
 # permanent: whether the clients and the group must recover while the fault lasts
@@ -150,3 +190,12 @@ FAULTS = {
     "move-master": Fault(moved_master),
     "move-namesrv": Fault(moved_namesrv, False, True),
 }
+
+
+def bucket_faults(s3):
+    """Returns the additional faults of a group with tiered storage and small disks."""
+    return {
+        "s3-stop": Fault(lambda *_: paused_bucket(s3), False, True, 6),
+        "s3-kill": Fault(lambda group, victim: killed_with_bucket(s3, group, victim), seconds=4),
+        "s3-full-disk": Fault(lambda group, master: filled_disk(s3, group, master), False),
+    }

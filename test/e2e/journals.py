@@ -82,7 +82,7 @@ class Scan:
 
     def _pull(self, connection, queue):
         offset = self.next[queue]
-        reply = connection.call(PULL, wire.pull_header(self.topic, "journal_scan", queue[1], offset))
+        reply = wire.read(connection, PULL, wire.pull_header(self.topic, "journal_scan", queue[1], offset))
         assert reply.code == 0, f"queue {queue} at {offset}: code {reply.code}, {reply.remark}"
         records, used = wire.parse_records(reply.body)
         assert used == len(reply.body), f"queue {queue} at {offset}: no record at byte {used} of the reply"

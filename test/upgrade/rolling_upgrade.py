@@ -1,0 +1,168 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Upgrades a running cluster of release 0.1.0, rolls it back, upgrades it again and turns on tiered storage.
+
+It follows docs/operating/upgrades.md, with access control and under load. No send may fail. Requires root.
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+sys.path[1:1] = [f"{sys.path[0]}/..", f"{sys.path[0]}/../e2e"]
+
+from cluster_load import Load
+from failover import COPIES_PER_ATTEMPT, DEFAULT_RATE, print_log_tails
+from harness import CASES, TIMEOUT, Report, Sandbox, case, isolate, tiering
+from harness.cluster import Group
+from harness.logs import log_end
+from harness.network import execute
+from harness.s3_server import provide_s3_server
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+OLD_RELEASE = "0.1.0"
+
+
+def build_old_release():
+    """Builds the commit that the changelog records, and returns the directory of its programs."""
+    changelog = (ROOT / "CHANGELOG.md").read_text()
+    commit = re.search(rf"^## {re.escape(OLD_RELEASE)} .*\s+Release commit: `(\w+)`", changelog, re.M)[1]
+    sources = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=False)
+    if sources.returncode != 0:
+        sys.exit(f"error: cannot read commit {commit}; fetch the whole Git history, or set ORBITMQ_OLD_BIN "
+                 f"to a directory with the programs of {OLD_RELEASE}")
+    tree = ROOT / "build" / f"orbitmq-{OLD_RELEASE}"
+    tree.mkdir(parents=True, exist_ok=True)
+    # The files get the time of the commit, so a later run compiles nothing.
+    subprocess.run(["tar", "-x"], cwd=tree, input=sources.stdout, check=True)
+    subprocess.run(["cmake", "--preset", "release"], cwd=tree, check=True)
+    subprocess.run(["cmake", "--build", "build/release", "--target", "mqnamesrv", "mqbroker", "mqadmin"],
+                   cwd=tree, check=True)
+    return tree / "build/release/bin"
+
+
+class Cluster:
+    def __init__(self, sandbox, old, new):
+        self.sandbox, self.old, self.new = sandbox, old, new
+        self.s3 = tiering.start_bucket_for_hosts(sandbox)
+        self.select(old)
+        self.group = Group(sandbox, broker_settings=tiering.SMALL_FILES, secured=True)
+        assert self.versions("release") == {OLD_RELEASE}, f"{old} has {self.versions('release')}"
+        sender = {"first": 0, "window": 32, "rate": DEFAULT_RATE, "defaults": "yes"}
+        self.load = Load(sandbox, self.group.namesrv, {self.group.name: self.group.master.broker}, [sender],
+                         COPIES_PER_ATTEMPT)
+        self.settle()
+
+    def select(self, binaries):
+        self.binaries = binaries
+        self.sandbox.namesrv_program = binaries / "mqnamesrv"
+        self.sandbox.broker_program = binaries / "mqbroker"
+
+    def mqadmin(self, *args):
+        return execute(self.binaries / "mqadmin", *args, "-n", self.group.namesrv, feed="")
+
+    def versions(self, key):
+        return {server[key] for server in json.loads(self.mqadmin("formatLevel", "--json"))["servers"]
+                if server[key]}
+
+    def settle(self, elections=0):
+        self.group.await_healthy(self.group.epoch + elections)
+        self.load.masters[self.group.name] = self.group.master.broker
+        self.load.await_progress()
+        self.load.compare()
+        assert not self.load.journals.failures, f"sends failed: {dict(self.load.journals.failures)}"
+
+    def stop(self, address, process):
+        self.mqadmin("canStop", "-b", address, "--wait", TIMEOUT)
+        assert process.stop() == 0, process.tail()
+        self.load.await_progress()
+
+    def restart_brokers(self):
+        group = self.group
+        for machine in [*group.others(group.master), group.master]:
+            if machine is group.master:
+                self.mqadmin("electMaster", "-bn", group.name, "-b", group.others(machine)[0].broker)
+                self.settle(elections=1)
+            self.stop(machine.broker, machine.broker_process)
+            group.start_broker(machine)
+            self.settle()
+
+    def install(self, binaries):
+        self.select(binaries)
+        for machine in self.group.machines:
+            self.stop(machine.namesrv, machine.namesrv_process)
+            self.group.start_namesrv(machine)
+            self.settle()
+        self.restart_brokers()
+        release = json.loads(execute(binaries / "mqadmin", "--version", "--json"))["version"]
+        assert (self.versions("release"), self.versions("formatLevel")) == ({release}, {1})
+
+
+@case
+def upgrade(cluster):
+    cluster.install(cluster.new)
+
+
+@case
+def roll_back(cluster):
+    cluster.install(cluster.old)
+
+
+@case
+def upgrade_again(cluster):
+    cluster.install(cluster.new)
+
+
+@case
+def raise_the_level(cluster):
+    cluster.mqadmin(*tiering.RAISE_LEVEL)
+    assert cluster.versions("formatLevel") == {2}
+    cluster.settle()
+
+
+@case
+def turn_on_tiered_storage(cluster):
+    group = cluster.group
+    group.broker_settings += (f"tieredStoreUrl={cluster.s3.address()}", tiering.SHORT_LOG)
+    cluster.restart_brokers()
+    end = log_end(group.master.broker)
+    tiering.await_deleted(tiering.stores_of(group), end)
+    print(f"        the first {end} log bytes have left all disks")
+    cluster.settle()
+
+
+@case
+def every_message_is_read_back(cluster):
+    load = cluster.load
+    load.finish()
+    assert not load.journals.failures
+    cluster.sandbox.receive(cluster.group.namesrv, load.topic, "replay", load.journals.acked, journal="yes")
+    cluster.mqadmin("archive", "-b", cluster.group.master.broker, "--verify", "--content")
+
+
+def main():
+    parser = argparse.ArgumentParser(
+        description=__doc__, epilog="ORBITMQ_OLD_BIN names the old programs' directory, to skip their build.")
+    parser.add_argument("tree", type=pathlib.Path, help="the build directory of the new release")
+    tree = parser.parse_args().tree.resolve()
+    # The variable also keeps the script from building again after isolate() has restarted it.
+    old = os.environ["ORBITMQ_OLD_BIN"] = os.environ.get("ORBITMQ_OLD_BIN") or str(build_old_release())
+    provide_s3_server()
+    isolate("--net")
+    report = Report()
+    with report.guard("startup"), tempfile.TemporaryDirectory() as workdir:
+        with contextlib.closing(Sandbox(workdir, (None, None, tree / "test-bin/e2e_client"))) as sandbox:
+            cluster = Cluster(sandbox, pathlib.Path(old).resolve(), tree / "bin")
+            if not all(report.case(step.__name__, step, cluster) for step in CASES):
+                print_log_tails(workdir)
+    return report.finish()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
