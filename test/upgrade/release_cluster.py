@@ -2,14 +2,17 @@
 """The servers that write or read a release's data."""
 
 import json
+import os
 import subprocess
+import sys
 import time
 
+import directory_bucket
 from fixture import CLUSTER, Fixture
 from harness import TIMEOUT, check, eventually, wire
 
 # The committed data contains these names, ports and secrets, so they must not change.
-PORTS = {"n0": 9876, "n1": 9886, "n2": 9896, "b0": 10911, "b1": 10921}
+PORTS = {"n0": 9876, "n1": 9886, "n2": 9896, "b0": 10911, "b1": 10921, "s3": 9000}
 BROKER_NAME = "broker-a"
 ADMIN, PASSWORD = "admin", "password-for-tests-only"
 
@@ -36,6 +39,10 @@ class ReleaseCluster(Fixture):
         self.processes = {}
 
     def start(self):
+        if (self.workdir / "s3").exists():
+            os.environ.update(AWS_ACCESS_KEY_ID="any", AWS_SECRET_ACCESS_KEY="any", no_proxy="127.0.0.1")
+            self.sandbox.start(sys.executable, directory_bucket.__file__, PORTS["s3"],
+                               cwd=self.workdir / "s3").await_boot()
         for program, names in (("mqnamesrv", self.namesrvs), ("mqbroker", self.brokers)):
             for name in names:
                 self.processes[name] = self.sandbox.start(self.binaries / program, "-c", f"conf/{name}.conf",

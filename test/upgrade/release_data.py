@@ -21,7 +21,9 @@ from release_cluster import ReleaseCluster
 from release_features import FEATURES
 
 # The name of each run, and the directory in the archive that it uses.
-RUNS = {"single": "single", "restored": "single", "light": "light", "replicated": "replicated"}
+RUNS = {"single": "single", "restored": "single", "light": "light", "replicated": "replicated",
+        "tiered": "tiered"}
+ABSENT = {("0.1.0.tar.xz", "tiered")}  # Runs of features that a release did not have yet.
 
 
 def start(cluster, run):
@@ -54,7 +56,8 @@ def main():
     report = Report()
     for archive in sys.argv[2:] or sorted(pathlib.Path(sys.path[0], "data").glob("*.tar.xz")):
         for run in RUNS:
-            verify(report, pathlib.Path(archive), run)
+            if (pathlib.Path(archive).name, run) not in ABSENT:
+                verify(report, pathlib.Path(archive), run)
     return report.finish()
 
 

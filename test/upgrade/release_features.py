@@ -12,13 +12,14 @@ import struct
 import zlib
 
 from harness import check, eventually, wire
+from harness.logs import log_begin
 from release_cluster import BROKER_NAME, PASSWORD, SOON_SECONDS, address, bodies, equal, now_ms
 
 DISTANT_DAYS = 68 * 365  # About the longest delay of a timer message.
 DELAY_LEVELS = f"1s {SOON_SECONDS}s"
 QUERY_OFFSET, COMMIT_OFFSET, SEND_BACK, END_TRANSACTION, GET_KV = 14, 15, 36, 37, 101
 GET_TOPICS, GET_GROUPS, GET_CONSUME_MODES, UPDATE_LEASE = 21, 201, 402, 900238
-OPEN_TRANSACTIONS, NO_PERMISSION = 900217, 16
+DELETE_EXPIRED_LOG, OPEN_TRANSACTIONS, NO_PERMISSION = 329, 900217, 16
 FEATURES = {}
 
 
@@ -398,6 +399,32 @@ class Leases:
         # The leases have ended already, unless the data is less than five minutes old.
         eventually(lambda: cluster.request(UPDATE_LEASE, {**self.HOLDER, "action": self.RELEASE}))
         equal(sorted(bodies(cluster.pop("Leased", "Leased", 2))), ["first", "last"])
+
+
+@feature
+class TieredStorage:
+    """Only with a bucket. Reading the messages takes the catalog, several manifests and their objects."""
+
+    def archive(self, cluster):
+        for number, body in enumerate(Messages.BODIES):
+            last = cluster.send("Archived", body, {"TAGS": ("even", "odd")[number % 2]})
+        for _ in range(30):
+            cluster.send(BROKER_NAME, bytes(8000))
+
+        def deleted():
+            cluster.request(DELETE_EXPIRED_LOG)
+            check(log_begin(cluster.workdir / "b0") > log_offset(last), "the messages are still local")
+
+        eventually(deleted, interval=0.2)
+
+    def write(self, cluster):
+        cluster.create_topic("Archived")
+        self.archive(cluster)
+
+    def verify(self, cluster, _):
+        cluster.expect("Archived", *Messages.BODIES[1::2], subscription="odd")
+        self.archive(cluster)
+        cluster.expect("Archived", *Messages.BODIES * 2)
 
 
 @feature

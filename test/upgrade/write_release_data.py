@@ -52,6 +52,9 @@ def configure(directory, namesrvs, brokers, features):
     namesrv, broker = "", f"{BROKER}namesrvAddr={';'.join(map(address, namesrvs))}\n"
     if "LightQueues" in features:
         broker += "enableLmq=true\nenableMultiDispatch=true\n"
+    if "TieredStorage" in features:
+        broker += f"tieredStoreUrl=s3://bucket?endpoint=http://{address('s3')}&region=any\nretentionBytes=1\n"
+        (directory / "s3").mkdir(parents=True)
     if len(brokers) > 1:
         peers = ";".join(f"{name}-{address(name, 2)}" for name in namesrvs)
         namesrv = (f"enableControllerInNamesrv=true\ncontrollerDLegerPeers={peers}\ncontrollerDLegerGroup=g\n"
@@ -98,11 +101,14 @@ def main():
     ip("link", "set", "lo", "up")
     socket.sethostname(HOST)
     execute("mount", "-t", "tmpfs", "tmpfs", ROOT)
+    # Tiered storage has a broker of its own, because the other features need their local log.
+    write(binaries, ROOT / "tiered", ["n0"], ["b0"], {"TieredStorage"})
+    local = set(FEATURES) - {"TieredStorage"}
     # Replicas and controllers can replace a file that a release fails to read. A single broker cannot.
-    write(binaries, ROOT / "single", ["n0"], ["b0"], set(FEATURES) - {"Elections", "LightQueues"})
+    write(binaries, ROOT / "single", ["n0"], ["b0"], local - {"Elections", "LightQueues"})
     # With light queues, a broker keeps all committed offsets in a different file.
     write(binaries, ROOT / "light", ["n0"], ["b0"], {"LightQueues"})
-    write(binaries, ROOT / "replicated", ["n0", "n1", "n2"], ["b0", "b1"], set(FEATURES))
+    write(binaries, ROOT / "replicated", ["n0", "n1", "n2"], ["b0", "b1"], local)
     with tarfile.open(target, "x:xz", format=tarfile.GNU_FORMAT) as archive:
         for directory in sorted(ROOT.iterdir()):
             archive.add(directory, directory.name)
