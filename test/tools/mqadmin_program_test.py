@@ -376,7 +376,7 @@ def doctor_reports_problems(fixture):
     proc = fixture.call("doctor", "--json")
     found = json.loads(proc.stdout)
     texts = [row["finding"].split()[-1] for row in found["findings"]
-             if not row["finding"].startswith(("disk usage is", "lag is", "all servers support format level"))]
+             if not row["finding"].startswith(("disk usage is", "lag is", "all servers support format"))]
     assert (texts, proc.returncode) == (["'false'", "L2"], min(found["errors"], 1)), found
     proc = fixture.run("doctor", "-n", f"127.0.0.1:1;{fixture.namesrv}", code=1)
     assert "ERROR    127.0.0.1:1: NameServer is not responding: " in proc.stdout, proc.stdout
