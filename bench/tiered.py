@@ -72,7 +72,8 @@ def replay(port, count):
 
 def downloaded_bytes(port):
     with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics") as page:
-        return float(re.search(r"^rocketmq_\w+_downloaded_bytes_total.* (\S+)$", page.read().decode(), re.M)[1])
+        text = page.read().decode()
+    return float(re.search(r"^rocketmq_archive_downloaded_bytes_total.* (\S+)$", text, re.M)[1])
 
 
 def server_read_rate(s3):
@@ -85,7 +86,7 @@ def server_read_rate(s3):
 def run(sandbox, segment_bytes, queues, tiered, metrics):
     """Returns the broker's CPU seconds per message."""
     label, metrics_port = f"{queues} queues", free_ports(1)
-    settings = [f"mappedFileSizeCommitLog={segment_bytes}", "retentionBytes=1", "cleanResourceInterval=1000",
+    settings = [f"mappedFileSizeCommitLog={segment_bytes}", "retentionBytes=1",
                 "metricsExporterType=PROM", f"metricsPromExporterPort={metrics_port}"]
     if tiered:
         s3 = S3Server(sandbox)
@@ -133,8 +134,8 @@ def main():
         print(f"run {number + 1} of {options.runs}, {queues} queues", file=sys.stderr, flush=True)
         seconds = {}
         for tiered in (False, True):
-            with tempfile.TemporaryDirectory() as path, contextlib.closing(Sandbox(path, programs)) as sandbox:
-                seconds[tiered] = run(sandbox, options.segment_mib << 20, queues, tiered, metrics)
+            with tempfile.TemporaryDirectory() as path, contextlib.closing(Sandbox(path, programs)) as box:
+                seconds[tiered] = run(box, options.segment_mib << 20, queues, tiered, metrics)
         metrics.add(f"{queues} queues: CPU added", "%", 100 * (seconds[True] / seconds[False] - 1))
     print(metrics.markdown())
 

@@ -32,9 +32,11 @@ Status StartArchive(const ArchiveDependencies& deps, store::Archive& archive) {
                   StrCat("tiered storage needs format level ", store::kArchiveFormatLevel,
                          "; run mqadmin raiseFormatLevel --level ", store::kArchiveFormatLevel));
   };
-  options.retention_of = [deps](const std::string& name) -> Millis {
+  options.reserve_time_of = [deps](const std::string& name) -> std::optional<Millis> {
     const TopicRef topic = deps.tables.topics->Find(name);
-    if (const auto own = topic == nullptr ? std::nullopt : proto::ReserveTimeOf(topic->config)) return *own;
+    return topic == nullptr ? std::nullopt : proto::ReserveTimeOf(topic->config);
+  };
+  options.default_retention = [deps]() -> Millis {
     const auto current = deps.options.Get();
     return std::chrono::hours(
         std::max(current->file_reserved_time, current->tiered_store_file_reserved_time));

@@ -51,11 +51,12 @@ void AddArchivedQueues(const CatalogLog& catalogs, LogOffset log_min, const Stor
                        QueueTable& queues) {
   const auto catalog = catalogs.newest();
   const bool replicated = options.follower || options.needs_confirmation;
+  // The queues may then end above their archives, until a later catalog covers the rest.
+  if (replicated && catalog->end < log_min) return;
   for (const ArchivedQueue& queue : catalog->queues) {
-    // The queue may then end above its archive. A replica learns the right offset from its master.
-    if (replicated && (catalog->end < log_min || queue.newest <= catalog->last_gap)) continue;
     if (queue.last < log_min && catalogs.WithoutHidden(queue))
-      queues.AddExpiredQueue(queue.key.topic, queue.key.queue_id, queue.end, log_min);
+      queues.AddExpiredQueue(queue.key.topic, queue.key.queue_id, std::max(queue.end, queue.gap_end),
+                             log_min);
   }
 }
 
@@ -102,7 +103,7 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
                      [this](const QueueKey& queue, QueueOffset at) { return reader_.StoreTimeAt(queue, at); },
                      [this] { return retention_.Usage(); }, [this] { return write_path_.role(); }, options_}),
       retention_({env.files(), env.clock(), env.log(), *executors_.disk, *executors_.dispatch, commit_log_,
-                  queues_, index_, topic_expiry_, catalogs_, write_state_, options_,
+                  queues_, index_, topic_expiry_, catalogs_, checkpointer_, write_state_, options_,
                   [this] { write_path_.Signal(); }, [this] { return write_path_.role(); }},
                  std::move(retention_rules)),
       reader_({env.clock(), env.log(), commit_log_, queues_, index_}),

@@ -57,7 +57,6 @@ orbitmq_module(NAME admin COLD
     admin/client/extension_call.cc
     admin/client/name_checks.cc
     admin/diagnose/access_findings.cc
-    admin/diagnose/archive_findings.cc
     admin/diagnose/cluster_collector.cc
     admin/diagnose/cluster_findings.cc
     admin/diagnose/controller_findings.cc

@@ -159,7 +159,7 @@ void PopPolls::Continue(DiskTurn turn) {
 }
 
 // A short poll waits for a download. A long one ends soon after a failure, because only another search
-// repeats the download, but not at once, because some clients retry without a pause.
+// repeats the download, but not immediately, because some clients retry without a pause.
 void PopPolls::AdjustDeadline(ParkedPoll& parked, store::ArchiveRead archive) {
   if (archive == store::ArchiveRead::kNone) return;
   MonoTime& deadline = parked.poll.deadline;

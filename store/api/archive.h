@@ -29,7 +29,10 @@ struct ArchiveOptions {
   std::function<bool()> is_master{};
   // Why no archive may be created yet.
   std::function<Status()> check_creation{};
-  std::function<Millis(const std::string& topic)> retention_of{};
+  std::function<std::optional<Millis>(const std::string& topic)> reserve_time_of{};
+  // For the other topics. Replicas can disagree about it, so the archive keeps the longest that a master has
+  // had, until it is lowered on a running master.
+  std::function<Millis()> default_retention{};
   // How long objects outlive their messages.
   std::function<Millis()> deletion_delay{};
   // Builds a record that satisfies WrittenByBroker.

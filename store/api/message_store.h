@@ -198,7 +198,7 @@ struct QueueSlice {
   std::vector<QueueOffset> offsets;  // Queue offset of each record.
   bool cold = false;                 // Some bytes were read far from the end of the log.
   int32_t message_count = 0;         // Exceeds record_count if the slice contains unsplit batches.
-  bool skipped_deleted = false;      // It passes over messages whose segment has just been deleted.
+  bool skipped_deleted = false;      // It skips messages whose segment has just been deleted.
   ArchiveRead archive = ArchiveRead::kNone;
 };
 

@@ -18,8 +18,8 @@
 
 namespace orbitmq::store {
 
-// The result of an operation that has already started, so that a coroutine can run several at once. Copies
-// share the result. Threads: any.
+// The result of an operation that has already started, so that a coroutine can run several concurrently.
+// Copies share the result. Threads: any.
 template <class T>
 class Pending final {
  public:
@@ -76,8 +76,8 @@ class ArchiveErrorLog final {
   LogThrottle throttle_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
-// Whether the bucket has answered, and the object is missing or corrupt. Retrying does not help.
-inline bool IsDamage(const Status& error) {
+// Whether the bucket has responded, and the object is missing or corrupt. Retrying does not help.
+inline bool IsMissingOrCorrupt(const Status& error) {
   return error.code() == StatusCode::kNotFound || error.code() == StatusCode::kCorrupt;
 }
 

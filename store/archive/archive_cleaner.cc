@@ -39,9 +39,10 @@ Async<Done> ArchiveCleaner::Run() {
     if (!expired.ok()) co_return expired.status();
     if (*expired) continue;
     const Result<bool> collected = co_await Collect();
-    if (!collected.ok() || !*collected) co_return ToResult(collected.status());
+    if (!collected.ok()) co_return collected.status();
+    if (!*collected) break;
   }
-  co_return Done{};
+  co_return ToResult(writer_.CheckRetention());
 }
 
 Async<ManifestRef> ArchiveCleaner::NextManifest(const Catalog& catalog, LogOffset from) {
@@ -50,7 +51,7 @@ Async<ManifestRef> ArchiveCleaner::NextManifest(const Catalog& catalog, LogOffse
     if (!segment) co_return ManifestRef();
     Async<ManifestRef> download = context_.bucket.GetManifest(*segment);
     const Result<ManifestRef> manifest = co_await download;
-    if (!IsDamage(manifest.status())) co_return manifest;
+    if (!IsMissingOrCorrupt(manifest.status())) co_return manifest;
     const Result<Done> checked = co_await CheckBucket(context_);
     if (!checked.ok()) co_return checked.status();
     from = segment->begin + catalog.segment_bytes;
@@ -60,7 +61,7 @@ Async<ManifestRef> ArchiveCleaner::NextManifest(const Catalog& catalog, LogOffse
 Async<bool> ArchiveCleaner::Expire() {
   const auto base = context_.catalogs.newest();
   const auto has_expired = [this](const ArchivedQueue& queue, WallTime time) {
-    return time < context_.env.clock().Wall() - context_.options.retention_of(queue.key.topic);
+    return time < context_.env.clock().Wall() - writer_.RetentionOf(queue.key.topic);
   };
   std::map<LogOffset, std::vector<ArchivedQueue>> by_segment;
   for (const ArchivedQueue& queue : base->queues) {
@@ -162,7 +163,8 @@ Async<Done> ArchiveCleaner::CollectSegment(const Catalog& catalog, const Archive
   Async<ManifestRef> download = context_.bucket.GetManifest(segment);
   const Result<ManifestRef> manifest = co_await download;
   // Without its manifest, a segment is deleted only as a whole.
-  if (!manifest.ok()) co_return ToResult(IsDamage(manifest.status()) ? Status() : manifest.status());
+  if (!manifest.ok())
+    co_return ToResult(IsMissingOrCorrupt(manifest.status()) ? Status() : manifest.status());
   std::set<std::string_view> delayed;
   for (const ArchiveGarbage& garbage : catalog.garbage) {
     if (!IsDue(garbage) && garbage.begin <= segment.begin && segment.begin < garbage.end)

@@ -27,7 +27,7 @@ class ArchiveCleaner final {
   // Each of these two does a bounded amount of work, and yields whether there was any.
   Async<bool> Expire();
   Async<bool> Collect();
-  // The first undamaged manifest from that segment on; null if there is none.
+  // The first intact manifest from that segment on; null if there is none.
   Async<ManifestRef> NextManifest(const Catalog& catalog, LogOffset from);
   Async<Done> CollectSegment(const Catalog& catalog, const ArchivedSegment& segment);
   // Deletes the objects of all uploads of the segments in [begin, end), except those to `keep`.

@@ -27,14 +27,14 @@ void VisitFields(Visit& visit, T& v) {
     all(v.topic, v.queue_id);
   } else if constexpr (std::is_same_v<Type, ArchivedQueue>) {
     all(v.key, v.id, v.min, v.end, v.since, v.last, v.oldest, v.newest, v.bytes, v.expired_bytes,
-        v.in_light_queues);
+        v.in_light_queues, v.gap_end);
   } else if constexpr (std::is_same_v<Type, SegmentRun>) {
     all(v.begin, v.end, v.upload_id);
   } else if constexpr (std::is_same_v<Type, ArchiveGarbage>) {
     all(v.topic, v.due, v.begin, v.end);
   } else if constexpr (std::is_same_v<Type, Catalog>) {
     all(v.directory, v.segment_bytes, v.paused, v.as_of, v.end, v.gap_bytes, v.last_gap, v.runs, v.queues,
-        v.garbage);
+        v.garbage, v.retention_ms);
   } else if constexpr (std::is_same_v<Type, BlockRef>) {
     all(v.object, v.position, v.bytes, v.plain_bytes, v.crc, v.first, v.end, v.first_record, v.last_record,
         v.oldest, v.newest);

@@ -31,6 +31,7 @@ struct ArchivedQueue {
   int64_t bytes = 0;          // Of all blocks that it has ever had.
   int64_t expired_bytes = 0;  // Of those below `since`.
   bool in_light_queues = false;
+  QueueOffset gap_end{};  // The offsets from `end` to here, if any, were lost in a gap.
 };
 
 // Consecutive segments whose keys have the same upload id.
@@ -70,6 +71,7 @@ struct Catalog {
   std::vector<SegmentRun> runs{};         // Ascending.
   std::vector<ArchivedQueue> queues{};    // Sorted by key.
   std::vector<ArchiveGarbage> garbage{};  // Sorted by topic and time.
+  int64_t retention_ms = 0;               // See ArchiveOptions::default_retention.
 
   bool exists() const { return !directory.empty(); }
   std::string marker_key() const { return directory + "archive"; }

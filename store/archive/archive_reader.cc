@@ -260,7 +260,7 @@ Async<Done> ArchiveReader::FetchBlocks(ArchivedQueue queue, Position at) {
     Block& block = *(*blocks)[i];
     block.from = i == 0 ? std::min(from, block.first) : (*blocks)[i - 1]->end();
     block.download_end = blocks->back()->end();
-    // A download that the end of a segment has cut short must not shrink the next one.
+    // A download that the end of a segment has shortened must not shrink the next one.
     block.download_bytes = std::max(total, bytes);
     Cache(at, (*blocks)[i]);
   }
@@ -417,7 +417,7 @@ Async<Bytes> ArchiveReader::SearchRecord(LogOffset at, std::function<bool(std::s
     const Result<BlockPointer> block = co_await GetBlock(candidate.first, *segment, candidate.second);
     if (!block.ok()) {
       absent = block.status();
-      if (IsDamage(block.status())) continue;
+      if (IsMissingOrCorrupt(block.status())) continue;
       break;
     }
     if (Bytes record = CopyRecordAt((*block)->content, at, candidate.first); !record.empty())

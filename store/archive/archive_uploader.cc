@@ -80,11 +80,10 @@ Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment
   for (const ArchivedQueue& queue : base->queues) {
     if (context_.catalogs.WithoutHidden(queue)) readable.push_back(queue);
   }
+  const auto retention_of = [this](const std::string& topic) { return writer_.RetentionOf(topic); };
   SegmentPacker packer(context_.queues, segment);
-  if (Status planned = packer.Plan(readable, context_.options.retention_of); !planned.ok()) co_return planned;
-  const auto expired = [&] {
-    return packer.AllExpired(context_.options.retention_of, context_.env.clock().Wall());
-  };
+  if (Status planned = packer.Plan(readable, retention_of); !planned.ok()) co_return planned;
+  const auto expired = [&] { return packer.AllExpired(retention_of, context_.env.clock().Wall()); };
   // An expired segment needs no bucket, so it cannot fill the disk during an outage.
   std::optional<Manifest> manifest;
   if (!expired()) {
@@ -122,8 +121,11 @@ Async<Done> ArchiveUploader::PrepareBucket(const Catalog& catalog) {
   Async<Done> step = catalog.runs.empty() ? Put(catalog.marker_key(), Bytes::Static("OrbitMQ archive\n"))
                                           : CheckBucket(context_);
   const Result<Done> checked = co_await step;
-  if (!checked.ok()) co_return checked;
-  // Otherwise a persistent failure would fill the bucket. What remains is deleted when the segment expires.
+  if (!checked.ok() || abandoned_.empty()) co_return checked;
+  const CatalogWriter::Edit unchanged = [](Catalog&) { return Status(); };
+  const Result<Done> fenced = co_await writer_.Commit(unchanged);
+  if (!fenced.ok()) co_return fenced;
+  // Repeated attempts must not fill the bucket. What remains is deleted when the segment expires.
   const std::vector<std::string> keys = std::exchange(abandoned_, {});
   for (const std::string& key : keys) {
     const Pending<Done> deletion = context_.bucket.Delete(key);

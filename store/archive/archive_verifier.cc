@@ -80,10 +80,10 @@ Async<ArchiveVerification> VerifySegment(const ArchiveContext& context, const Ar
   step.objects = first_object == 0 ? 1 : 0;
   Async<ManifestRef> manifest_download = context.bucket.GetManifest(segment);
   const Result<ManifestRef> manifest = co_await manifest_download;
-  // Damage counts only if the catalog still refers to the object afterwards.
+  // A problem counts only if the catalog still refers to the object afterwards.
   const auto catalog = context.catalogs.newest();
   if (!manifest.ok()) {
-    if (!IsDamage(manifest.status())) co_return manifest.status();
+    if (!IsMissingOrCorrupt(manifest.status())) co_return manifest.status();
     if (std::ranges::any_of(catalog->queues, [&](const auto& queue) { return queue.since <= segment.begin; }))
       step.problems.emplace_back(manifest.status().text());
     co_return step;
@@ -103,18 +103,18 @@ Async<ArchiveVerification> VerifySegment(const ArchiveContext& context, const Ar
   }
   for (const auto& download : downloads) {
     const Result<Bytes> bytes = co_await download.second.Wait();
-    if (!bytes.ok() && !IsDamage(bytes.status())) co_return bytes.status();
+    if (!bytes.ok() && !IsMissingOrCorrupt(bytes.status())) co_return bytes.status();
     const ReadableObject& object = objects.find(download.first)->second;
     ++step.objects;
     step.bytes += object.bytes;
     const std::string key = segment.ObjectKey(download.first);
-    const Status damage =
+    const Status problem =
         bytes.ok() ? CheckObject(object, bytes->view(), depth).Annotate(key) : bytes.status();
-    if (damage.ok() || !ReadableObjectsOf(*context.catalogs.newest(), **manifest).contains(download.first))
+    if (problem.ok() || !ReadableObjectsOf(*context.catalogs.newest(), **manifest).contains(download.first))
       continue;
     const auto& [queue, block] = object.blocks.front();
-    step.problems.push_back(StrCat(damage.text(), " (it begins with offset ", block.first.value, " of queue ",
-                                   queue->queue_id, " of ", queue->topic, ")"));
+    step.problems.push_back(StrCat(problem.text(), " (it begins with offset ", block.first.value,
+                                   " of queue ", queue->queue_id, " of ", queue->topic, ")"));
   }
   co_return step;
 }

@@ -32,12 +32,28 @@ bool CatalogWriter::may_change_bucket() const {
   return leading() && !restored_ && context_.catalogs.exists() && !context_.catalogs.newest()->paused;
 }
 
+Millis CatalogWriter::RetentionOf(const std::string& topic) const {
+  if (const auto own = context_.options.reserve_time_of(topic)) return *own;
+  return std::max(context_.options.default_retention(), Millis(context_.catalogs.newest()->retention_ms));
+}
+
+Status CatalogWriter::CheckRetention() const {
+  constexpr std::chrono::hours kHour(1);
+  const Millis configured = context_.options.default_retention();
+  const Millis archived(context_.catalogs.newest()->retention_ms);
+  if (configured >= archived || retention_agreed_) return {};
+  return {StatusCode::kFailedPrecondition,
+          StrCat("the archive keeps messages for ", archived / kHour, " h, not for this broker's ",
+                 configured / kHour, " h; set tieredStoreFileReservedTime=", archived / kHour,
+                 ". Only a later updateBrokerConfig on the master shortens it")};
+}
+
 Status CatalogWriter::Interrupted() {
   return {StatusCode::kCancelled, "the master or the archive has changed; retry"};
 }
 
 std::optional<ArchivedQueue> CatalogWriter::Retained(const ArchivedQueue& queue) const {
-  const WallTime cutoff = context_.env.clock().Wall() - context_.options.retention_of(queue.key.topic);
+  const WallTime cutoff = context_.env.clock().Wall() - RetentionOf(queue.key.topic);
   return queue.newest < cutoff ? std::nullopt : context_.catalogs.WithoutHidden(queue);
 }
 
@@ -140,6 +156,18 @@ Async<std::shared_ptr<const Catalog>> CatalogWriter::CommitDurably(const Edit& e
   }
 }
 
+void CatalogWriter::RecordGap(LogOffset log_min, Catalog& catalog) const {
+  catalog.gap_bytes += log_min - std::exchange(catalog.end, log_min);
+  catalog.last_gap = context_.env.clock().Wall();
+  for (ArchivedQueue& queue : catalog.queues) {
+    const auto local = context_.queues.Find(queue.key.topic, queue.key.queue_id);
+    if (local == nullptr) continue;
+    // Read the queue offset before the log offset, because a message may arrive in between.
+    const QueueOffset end = local->range().max;
+    if (local->bounds().end_log_offset <= log_min) queue.gap_end = end;
+  }
+}
+
 bool CatalogWriter::IsOutdated(const Catalog& catalog) {
   const CommitLog& log = context_.commit_log;
   if (!catalog.exists()) return context_.bucket.configured();
@@ -163,7 +191,11 @@ Async<Done> CatalogWriter::Refresh() {
     if (Status s = env.files().SyncDirectory(DirectoryOf(restore_marker_)); !s.ok()) co_return s;
     restored_ = false;
   }
-  if (!leading() || !IsOutdated(*context_.catalogs.newest())) co_return Done{};
+  const auto newest = context_.catalogs.newest();
+  const int64_t configured_ms = context_.options.default_retention().count();
+  retention_agreed_ = leading() && (retention_agreed_ || configured_ms >= newest->retention_ms);
+  const bool sets_retention = retention_agreed_ && configured_ms != newest->retention_ms;
+  if (!leading() || !(IsOutdated(*newest) || sets_retention)) co_return Done{};
   int64_t gap_bytes = 0;
   const Edit edit = [&](Catalog& catalog) {
     const LogOffset log_min = context_.commit_log.min();
@@ -174,11 +206,9 @@ Async<Done> CatalogWriter::Refresh() {
       ByteWriter(id).Write(env.NewRandom("archive-id").Next());
       catalog = {.directory = StrCat(context_.options.prefix, ToHex(id), "/"), .end = log_min};
     }
-    if (catalog.end < log_min) {
-      gap_bytes = log_min - std::exchange(catalog.end, log_min);
-      catalog.gap_bytes += gap_bytes;
-      catalog.last_gap = env.clock().Wall();
-    }
+    if (sets_retention) catalog.retention_ms = configured_ms;
+    gap_bytes = log_min - catalog.end;
+    if (gap_bytes > 0) RecordGap(log_min, catalog);
     return Status();
   };
   const Result<Done> committed = co_await Commit(edit);

@@ -37,6 +37,9 @@ class CatalogWriter final {
   bool leading() const;
   // Whether this broker may upload and delete now.
   bool may_change_bucket() const;
+  Millis RetentionOf(const std::string& topic) const;
+  // Fails if this broker is configured with a shorter default retention than the archive has.
+  Status CheckRetention() const;
   // kCancelled, which is not reported as a failure.
   static Status Interrupted();
 
@@ -55,12 +58,14 @@ class CatalogWriter final {
   Async<Done> Append(const Edit& edit);
   std::optional<ArchivedQueue> Retained(const ArchivedQueue& queue) const;
   void AddGarbage(const std::vector<ArchivedQueue>& before, Catalog& catalog) const;
+  void RecordGap(LogOffset log_min, Catalog& catalog) const;
   bool IsOutdated(const Catalog& catalog);
 
   const ArchiveContext& context_;
   const std::string restore_marker_;
   bool restored_;  // The log has no durable catalog that was written after a restore.
   const LogOffset log_end_at_start_;
+  bool retention_agreed_ = false;  // While this broker led, its option has covered the catalog's time.
   bool committing_ = false;
   MonoTime next_expiry_{};
 };

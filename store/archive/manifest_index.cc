@@ -9,7 +9,7 @@
 namespace orbitmq::store {
 namespace {
 
-constexpr int kDamagedManifestsMax = 64;
+constexpr int kCorruptManifestsMax = 64;
 // Sequential reads find their position in the same segment or in the next one.
 constexpr int kLinearProbes = 2;
 
@@ -33,17 +33,17 @@ Pending<ManifestRef> ManifestIndex::Get(const ArchivedSegment& segment) {
 }
 
 Async<ManifestRef> ManifestIndex::FirstIntact(const Catalog& catalog, LogOffset from, LogOffset to) {
-  Status damage(StatusCode::kNotFound, "the catalog lists no segment for these messages");
-  for (int count = 0; count < kDamagedManifestsMax; ++count) {
+  Status problem(StatusCode::kNotFound, "the catalog lists no segment for these messages");
+  for (int count = 0; count < kCorruptManifestsMax; ++count) {
     const auto segment = catalog.SegmentFrom(from);
     if (!segment || segment->begin >= to) break;
     const Pending<ManifestRef> download = Get(*segment);
     const Result<ManifestRef> manifest = co_await download.Wait();
-    if (!IsDamage(manifest.status())) co_return manifest;
-    if (count == 0) damage = manifest.status();
+    if (!IsMissingOrCorrupt(manifest.status())) co_return manifest;
+    if (count == 0) problem = manifest.status();
     from = segment->begin + catalog.segment_bytes;
   }
-  co_return damage;
+  co_return problem;
 }
 
 Async<ManifestRef> ManifestIndex::Locate(const Search& search) {
@@ -58,7 +58,7 @@ Async<ManifestRef> ManifestIndex::Locate(const Search& search) {
   for (int probe = 0; low < high; ++probe) {
     const LogOffset middle = probe < kLinearProbes ? low : catalog.SegmentOf(low + (high - low) / 2);
     const Result<ManifestRef> manifest = co_await FirstIntact(catalog, middle, high);
-    if (!manifest.ok() && !IsDamage(manifest.status())) co_return manifest;
+    if (!manifest.ok() && !IsMissingOrCorrupt(manifest.status())) co_return manifest;
     if (manifest.ok() && !reached(**manifest)) {
       low = (*manifest)->begin + catalog.segment_bytes;
     } else {

@@ -33,14 +33,14 @@ class ManifestIndex final {
     // Whether the position cannot be before this block.
     std::function<bool(const BlockRef&)> starts_before;
   };
-  // Yields the manifest of the segment that holds the position. It lists the queue, with blocks. A damaged
+  // Yields the manifest of the segment that holds the position. It lists the queue, with blocks. A corrupt
   // manifest fails only the searches whose position may be in its segment.
   Async<ManifestRef> Locate(const Search& search);
 
   int64_t cached_bytes() const { return cached_bytes_.load(); }
 
  private:
-  // The first undamaged manifest in [from, to), or else the first damage. kNotFound if there is no segment.
+  // The first intact manifest in [from, to), or else the first error. kNotFound if there is no segment.
   Async<ManifestRef> FirstIntact(const Catalog& catalog, LogOffset from, LogOffset to);
 
   Executor& executor_;

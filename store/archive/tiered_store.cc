@@ -72,7 +72,7 @@ struct TieredStore::Parts {
         reader(
             {deps.env, read_executor ? *read_executor : deps.disk_executor, deps.catalogs, bucket, options}),
         writer(context, PathOf(deps.options.root, StoreFile::kArchiveRestored)) {
-    // Its reads then fail at once, and leave nothing on the disk executor, which outlives Stop.
+    // Its reads then fail immediately, and leave nothing on the disk executor, which outlives Stop.
     if (!bucket.configured()) reader.Stop();
   }
 

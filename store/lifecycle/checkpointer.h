@@ -50,6 +50,8 @@ class Checkpointer final {
   // Call after the queues and the index were truncated, or the truncation failed, then call Write. Threads:
   // the dispatch executor.
   void EndTruncation();
+  // The queue units of the records below this offset are on the disk.
+  LogOffset saved() const { return saved_dispatched_; }
 
  private:
   struct Capture {

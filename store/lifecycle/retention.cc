@@ -333,6 +333,9 @@ Progress Retention::DeleteSegment() {
   const bool replaced = IsReplacedByArchive(*oldest, archive.archived_end);
   const bool forced = pressure_ == Pressure::kDeleteOldest || (replaced && overrides_topics_);
   if (oldest->end() >= archive.keep_from || (awaits_upload && !forced)) return Progress::kIdle;
+  // An archived segment can be seconds old, and recovery would still need it to complete the queues.
+  if (deps_.catalogs.exists() && !forced && oldest->end() > deps_.checkpointer.saved())
+    return Progress::kIdle;
   const bool over_size_limit = !awaits_upload && ExceedsSizeLimit(*oldest);
   const bool may_delete_expired = pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || IsDeleteHour();
   if (!over_size_limit && !forced && !(may_delete_expired && IsExpired(*oldest))) return Progress::kIdle;

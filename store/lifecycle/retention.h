@@ -17,6 +17,7 @@
 #include "common/env/log.h"
 #include "store/api/message_store.h"
 #include "store/index/key_index.h"
+#include "store/lifecycle/checkpointer.h"
 #include "store/lifecycle/topic_expiry.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
@@ -54,6 +55,7 @@ class Retention final {
     KeyIndex& index;
     TopicExpiry& topics;
     CatalogLog& catalogs;
+    const Checkpointer& checkpointer;
     WriteState& write_state;
     const StoreOptions& options;
     Task on_space_available;  // Retries the writes that were waiting for disk space.

@@ -7,6 +7,7 @@
 
 #include "common/base/strings.h"
 #include "common/env/format_level.h"
+#include "store/api/archive.h"
 #include "store/api/store_files.h"
 #include "store/api/unsupported_content.h"
 #include "store/log/segment_file.h"
@@ -260,8 +261,10 @@ Status StoreRestore::Run() {
   if (Status s = CreateDirectoriesDurably(files_, DirectoryOf(restored)); !s.ok()) return s;
   if (Status s = WriteThenRename(files_, restored, ""); !s.ok()) return s;
   // The original may still be using the archive of tiered storage.
-  const std::string archive = store::PathOf(options_.root, store::StoreFile::kArchiveRestored);
-  if (Status s = WriteThenRename(files_, archive, ""); !s.ok()) return s;
+  if (format_level_ >= store::kArchiveFormatLevel) {
+    const std::string archive = store::PathOf(options_.root, store::StoreFile::kArchiveRestored);
+    if (Status s = WriteThenRename(files_, archive, ""); !s.ok()) return s;
+  }
   if (Status s = files_.SyncDirectory(DirectoryOf(restored)); !s.ok()) return s;
   if (Status s = files_.Remove(store::PathOf(options_.root, store::StoreFile::kRestoreIncomplete)); !s.ok())
     return s;

@@ -169,6 +169,8 @@ class AckGateTest : public ControllerModeTest {
   }
   std::optional<proto::Command> UserRequest(int32_t code) {
     if (KindOfRequest(code).scope != net::Scope::kSuperUser) return std::nullopt;
+    if (code == Code::kChangeArchive)
+      return access::As("admin", MakeRequest(code, proto::ChangeArchiveRequestHeader{"discard"}));
     CallOk(access::As("admin", access::PutUser("alice")));
     proto::Command request = access::PutUser("alice");
     if (code >= Code::kAuthCreateAcl) request = access::PutAcl("alice", {access::Allow("Topic:T", "Pub")});
@@ -200,8 +202,6 @@ class AckGateTest : public ControllerModeTest {
         return MakeRequest(code, proto::CloneGroupOffsetRequestHeader{"G", "New", "T"});
       case Code::kUpdateQuota:
         return MakeRequest(code, proto::UpdateQuotaRequestHeader{"topic", "New", 10});
-      case Code::kChangeArchive:
-        return MakeRequest(code, proto::ChangeArchiveRequestHeader{"discard"});
       case Code::kCleanUnusedTopic:
         return net::BareRequest(code);
       case Code::kUpdateAndGetGroupForbidden:

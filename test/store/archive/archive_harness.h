@@ -50,9 +50,10 @@ class ArchiveTest : public StoreTest {
                      .cache_bytes = cache_bytes_,
                      .is_master = [] { return true; },
                      .check_creation = [] { return Status(); },
-                     .retention_of = [this](const std::string& topic) -> Millis {
-                       return times_.contains(topic) ? times_.at(topic) : hours(72);
+                     .reserve_time_of = [this](const std::string& topic) -> std::optional<Millis> {
+                       return times_.contains(topic) ? std::optional(times_.at(topic)) : std::nullopt;
                      },
+                     .default_retention = [this]() -> Millis { return default_retention_; },
                      .deletion_delay = [this]() -> Millis { return deletion_delay_; },
                      .make_record =
                          [this](QueueKey queue, std::string_view body) {
@@ -198,6 +199,7 @@ class ArchiveTest : public StoreTest {
   sim::SimBucket bucket_{scheduler_};
   sim::SimBucket other_bucket_{scheduler_};
   TopicRetentionTimes times_;
+  hours default_retention_{72};
   hours deletion_delay_{0};
   int64_t cache_bytes_ = 256 << 20;
   bool replicas_confirm_ = true;  // For StoreOptions::needs_confirmation.

@@ -218,6 +218,36 @@ TEST_F(ArchiveTest, ReserveTime_ChangedAfterTheUpload_Applies) {
   EXPECT_EQ(Replay({"U", 0}), "");
 }
 
+TEST_F(ArchiveTest, DefaultRetention_ShorterAtTheNextMaster_AppliesOnlyIfLoweredThere) {
+  ArchiveSegments(2);
+  Crash(Loss::kProcess);
+  default_retention_ = hours(1);
+  Start();
+  Pass(hours(10));
+  EXPECT_EQ(Replay(), "0-19");
+  EXPECT_PRED_FORMAT2(IsSubstring, "tieredStoreFileReservedTime=72", Report().cleanup.current);
+  for (const int time : {72, 1}) {
+    default_retention_ = hours(time);
+    RunFor(minutes(1));
+    EXPECT_EQ(Report().cleanup.current, "");
+  }
+  EXPECT_EQ(Replay(), "");
+}
+
+TEST_F(ArchiveTest, ConsumeQueuesLost_QueueIdleSinceAGap_ReusesNoOffset) {
+  ArchiveSegments(1);
+  SetFault(BucketFault::kFail);
+  AddSegments(1);
+  disk().OccupyPercent(87);
+  AwaitLocalDeletion();
+  RunFor(seconds(5));
+  Crash(Loss::kProcess);
+  StartProcess();
+  RemoveTree("/store/consumequeue");
+  Start();
+  EXPECT_EQ(store().Range({"T", 0}).value().max.value, 20);
+}
+
 TEST_F(ArchiveTest, DeletionOrPurge_HidesImmediatelyAndRemovesTheObjects) {
   ArchiveSegments(2, {"T", "U", "V"});
   ASSERT_EQ(Replay() + Replay({"U", 0}), "0-190-19");

@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <map>
 
 #include "common/base/strings.h"
+#include "tools/admin/diagnose/replica_findings.h"
+#include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -28,6 +31,76 @@ std::string KeepLargestTopics(std::vector<RetentionEntry>& topics, int64_t Reten
   const size_t omitted = topics.size() - kRetentionTopicsNamedMax;
   topics.resize(kRetentionTopicsNamedMax);
   return StrCat(" (and ", omitted, " more; see mqadmin topicRetention)");
+}
+
+using proto::ArchiveState;
+
+constexpr Millis kUploadLagMax = std::chrono::minutes(15);
+constexpr Millis kArchiveGapReportedFor = std::chrono::hours(24);
+constexpr size_t kArchiveErrorBytesMax = 512;
+
+std::string ArchiveErrorRemedy(const std::string& operation) {
+  if (operation == "catalog") return "check that the master accepts sends, and see its log";
+  return StrCat(
+      "check the bucket, and this broker's tieredStore options and credentials",
+      operation == "read" ? "; find missing or corrupt objects with mqadmin archive --verify --content" : "");
+}
+
+void ExamineArchiveReplica(const BrokerSnapshot& broker, FindingList& findings) {
+  const proto::ArchiveReportBody& archive = *broker.archive;
+  if (archive.state == ArchiveState::kNoBucket) {
+    findings.push_back({archive.master ? Severity::kError : Severity::kWarning, LocationOf(broker),
+                        "the replica group has an archive, but this broker has no tieredStoreUrl, so it can "
+                        "neither read nor extend it",
+                        "set tieredStoreUrl and restart the broker; to turn tiered storage off instead, see "
+                        "mqadmin help archive for --discard"});
+  }
+  if (HasBucket(archive.state) && !broker.config.empty() && !HasController(broker) && broker.replication &&
+      !broker.replication->ha_connection_info.empty()) {
+    findings.push_back(
+        {Severity::kWarning, LocationOf(broker),
+         "uses tiered storage and has slaves, but no controllers; the slaves cannot read the archive",
+         "move the replica group to controllers (enableControllerMode=true), or remove its slaves"});
+  }
+  // In the other states, the errors only repeat the finding about the state.
+  if (!HasBucket(archive.state) || archive.state == ArchiveState::kWaitingForFormatLevel) return;
+  for (const auto& [count, current, operation] : archive.errors) {
+    if (current.empty()) continue;
+    findings.push_back({archive.master && operation == "access" ? Severity::kError : Severity::kWarning,
+                        LocationOf(broker),
+                        StrCat("tiered storage: ", Pluralize(count, Printable(operation) + " error"),
+                               ", most recently: ", Printable(current, kArchiveErrorBytesMax)),
+                        ArchiveErrorRemedy(operation)});
+  }
+}
+
+// All replicas read these facts from the log, so one of them speaks for the group.
+void ExamineArchiveProgress(const BrokerSnapshot& broker, int64_t now_ms, FindingList& findings) {
+  const proto::ArchiveReportBody& archive = *broker.archive;
+  const std::string waiting = StrCat(FormatByteCount(archive.lag_bytes), " await their upload");
+  if (archive.state == ArchiveState::kWaitingForFormatLevel) {
+    findings.push_back({Severity::kWarning, broker.name, "tiered storage needs format level 2; " + waiting,
+                        "once you no longer need to roll back: mqadmin raiseFormatLevel --level 2"});
+  } else if (archive.state == ArchiveState::kPaused) {
+    findings.push_back(
+        {Severity::kWarning, broker.name, "tiered storage is paused; " + waiting,
+         StrCat("unless this is a restored copy whose original still exists: mqadmin archive --resume -b ",
+                broker.address)});
+  } else if (archive.state == ArchiveState::kOn && UploadsAreOverdue(broker)) {
+    findings.push_back({Severity::kWarning, broker.name,
+                        StrCat("tiered storage is ", archive.lag_ms / 60'000, " minutes behind; ", waiting),
+                        "none if mqadmin archive shows that the lag is shrinking; otherwise check the bucket "
+                        "and the bandwidth to it before the disks fill"});
+  }
+  if (archive.gap_bytes > 0 && archive.last_gap_ms > now_ms - kArchiveGapReportedFor.count()) {
+    findings.push_back(
+        {Severity::kWarning, broker.name,
+         StrCat(
+             "tiered storage has a gap from the last 24 hours: segments were deleted before their upload, ",
+             FormatByteCount(archive.gap_bytes), " in total"),
+         "their messages are lost; add disk space, or set cleanFileForciblyEnable=false to reject sends "
+         "instead"});
+  }
 }
 
 }  // namespace
@@ -72,6 +145,29 @@ std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionB
          "none if this is intended; to free the space, lower reserve.time with mqadmin updateTopic"});
   }
   return findings;
+}
+
+bool UploadsAreOverdue(const BrokerSnapshot& broker) {
+  return broker.archive && broker.archive->lag_ms > kUploadLagMax.count();
+}
+
+void ExamineArchives(const ClusterSnapshot& snapshot, FindingList& findings) {
+  std::map<std::string, std::vector<const BrokerSnapshot*>> groups;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.archive) groups[broker.name].push_back(&broker);
+  }
+  for (const auto& [name, replicas] : groups) {
+    ExamineArchiveProgress(*replicas.front(), snapshot.collected_ms, findings);  // They are sorted by id.
+    const auto with_bucket = std::ranges::find_if(
+        replicas, [](const auto* replica) { return HasBucket(replica->archive->state); });
+    for (const BrokerSnapshot* replica : replicas) {
+      ExamineArchiveReplica(*replica, findings);
+      if (with_bucket == replicas.end() || replica->archive->state != ArchiveState::kOff) continue;
+      findings.push_back({Severity::kWarning, LocationOf(*replica),
+                          StrCat("has no tieredStoreUrl, unlike ", (*with_bucket)->address),
+                          "set the same tieredStoreUrl on all replicas, and restart them one at a time"});
+    }
+  }
 }
 
 }  // namespace orbitmq::tools

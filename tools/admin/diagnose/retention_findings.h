@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "remoting/protocol/bodies/topics/topic_retention.h"
+#include "tools/admin/diagnose/cluster_findings.h"
 
 namespace orbitmq::tools {
 
@@ -17,5 +18,11 @@ struct RetentionFinding {
 // Reports the topics of one broker whose reserve.time will not fit within its disk or size limit at the
 // log's average growth rate, and those that keep the most disk space. Names at most five topics of each kind.
 std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionBody& broker);
+
+// Checks the tiered storage of every replica group. Does no I/O.
+void ExamineArchives(const ClusterSnapshot& snapshot, FindingList& findings);
+
+// Whether the broker keeps segments because their upload is overdue.
+bool UploadsAreOverdue(const BrokerSnapshot& broker);
 
 }  // namespace orbitmq::tools

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tools/admin/diagnose/archive_findings.h"
+#include "tools/admin/diagnose/retention_findings.h"
 
 namespace orbitmq::tools {
 namespace {
