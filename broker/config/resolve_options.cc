@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "common/env/env.h"
 #include "common/message/limits.h"
+#include "remoting/s3/s3_address.h"
 #include "store/api/store_files.h"
 
 namespace orbitmq::broker {
@@ -117,6 +118,11 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) 
   if (options.store_path_root_dir.empty()) options.store_path_root_dir = "./data";
   if (Status s = ResolveController(options); !s.ok()) return s;
   if (Status s = CheckReplication(options); !s.ok()) return s;
+  if (!options.tiered_store_url.empty()) {
+    const auto address =
+        net::ParseS3Address(options.tiered_store_url, [](const char*) { return std::string(); });
+    if (!address.ok()) return address.status().Annotate("tieredStoreUrl");
+  }
   if (options.enable_lmq != options.enable_multi_dispatch) {
     return InvalidOption("enableLmq",
                          "differs from enableMultiDispatch; light message queues need both to be true");

@@ -39,8 +39,9 @@ ChangeDescription DescribeOptionChange(std::string_view properties, std::span<co
   std::vector<std::string> settings;
   for (const ConfigEntry& entry : *entries) {
     const auto spec = std::ranges::find(known, entry.key, &OptionSpec::name);
-    settings.push_back(spec != known.end() && !spec->secret ? StrCat(entry.key, "=", entry.value)
-                                                            : entry.key);
+    // Other options cannot change, and a rejected value, such as a URL, may contain a secret.
+    const bool shown = spec != known.end() && spec->reload == Reload::kYes;
+    settings.push_back(shown ? StrCat(entry.key, "=", entry.value) : entry.key);
   }
   return {"Cluster", Join(settings, " ")};
 }

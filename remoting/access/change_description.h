@@ -22,7 +22,7 @@ bool IsAudited(const RequestKind& kind, const proto::CommandView& request);
 
 // The request's topics and groups, and its header fields without the signature.
 ChangeDescription DescribeRequest(const RequestKind& kind, const proto::CommandView& request);
-// The keys in a properties text, and the values of those that are in `known` and are not secret.
+// The keys in a properties text, and the values of those that are in `known` and are reloadable.
 ChangeDescription DescribeOptionChange(std::string_view properties, std::span<const OptionSpec> known);
 
 }  // namespace orbitmq::net

@@ -55,6 +55,9 @@ Result<S3Address> ParseS3Address(std::string_view text, const VariableLookup& va
   if (path.find('@') != std::string_view::npos)
     return BadS3Address("it must not contain credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   const auto [bucket, prefix] = SplitOnce(path, "/");
+  if (bucket.find(':') != std::string_view::npos)
+    return BadS3Address(
+        "it begins with the bucket, not the server: s3://BUCKET?endpoint=http[s]://HOST:PORT");
   if (bucket.size() < 3 || !IsAlphanumericOr(bucket, "-._"))
     return BadS3Address("a bucket's name has at least 3 letters, digits or characters of -._");
   S3Address out{.name = StrCat("s3://", bucket, "/")};
@@ -69,7 +72,9 @@ Result<S3Address> ParseS3Address(std::string_view text, const VariableLookup& va
     if (parameter.empty()) continue;
     const auto [name, value] = SplitOnce(parameter, "=");
     if (name != "endpoint" && name != "region" && name != "caFile" && name != "addressing")
-      return BadS3Address("unknown parameter; use endpoint, region, caFile or addressing");
+      return BadS3Address(
+          "unknown parameter; use endpoint, region, caFile or addressing, and put credentials in "
+          "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
     if (value.empty() || !given.emplace(name, value).second)
       return BadS3Address(StrCat(name, " needs exactly one value"));
   }

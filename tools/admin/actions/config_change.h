@@ -32,8 +32,10 @@ ConfigChange ChangeConfig(Cluster& cluster, Method update, const std::vector<End
     on_updated(server, reply);
     (reply.unknown_key ? change.servers_without_key : updated).push_back(server);
   };
-  change.outcomes = cluster.ChangeAll(StrCat("set ", setting.key, " to ", setting.value), servers, done,
-                                      update, PropertyLine(setting.key, setting.value));
+  // A user may have put credentials in the URL.
+  const std::string shown = setting.key == "tieredStoreUrl" ? "" : StrCat(" to ", setting.value);
+  change.outcomes = cluster.ChangeAll(StrCat("set ", setting.key, shown), servers, done, update,
+                                      PropertyLine(setting.key, setting.value));
   if (!cluster.dry_run()) WarnIfOverridden(cluster, updated, setting.key);
   return change;
 }
