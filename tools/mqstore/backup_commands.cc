@@ -147,7 +147,7 @@ Status RestoreBackupCommand(Env& env, const BackupCommand& command) {
   if (restore.format_level() >= store::kArchiveFormatLevel) {
     report.AddText(
         "\nif the store uses tiered storage, it starts with its archive paused; once the original replica "
-        "group is gone for good, run mqadmin archive --resume");
+        "group is gone for good, run mqadmin archive --resume -b MASTER_ADDRESS");
   }
   report.Print(command);
   return {};

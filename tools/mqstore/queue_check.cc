@@ -240,6 +240,19 @@ void QueueCheck::ReportStaleEntries(const QueueKey& key, Queue& queue, LogOffset
   }
 }
 
+bool QueueCheck::LostNewestRecord(const QueueKey& key) {
+  const auto it = queues_.find(key);
+  if (it == queues_.end()) return false;
+  Queue& queue = it->second;
+  for (const int64_t file : queue.files) {
+    for (int64_t at = std::max(file, queue.next_unit); at < file + queue.layout.file_units; ++at) {
+      const auto entry = UnitAt(key, queue, at);
+      if (entry && !store::IsFiller(entry->unit) && entry->unit.log_offset >= store_.log_begin()) return true;
+    }
+  }
+  return false;
+}
+
 void QueueCheck::Finish(LogOffset log_end) {
   for (auto& [key, queue] : queues_) ReportMismatches(key, queue, log_end);
   for (const std::string& topic : topics_without_directory_) {

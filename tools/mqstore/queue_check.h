@@ -30,6 +30,8 @@ class QueueCheck final {
   void CheckRecord(const MessageView& record);
   // Compares the ends of queues and log. Call it after all records.
   void Finish(LogOffset log_end);
+  // Whether the queue points into the log after its last readable record. Call it after all records.
+  bool LostNewestRecord(const QueueKey& key);
 
   // For each queue, the offset after its newest message in the log.
   const std::map<QueueKey, QueueOffset>& ends() const { return ends_; }

@@ -7,7 +7,9 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
+#include "common/message/names.h"
 #include "common/message/sys_flag.h"
+#include "store/api/archive.h"
 #include "store/api/message_store.h"
 #include "store/api/store_files.h"
 #include "store/log/segment_file.h"
@@ -49,6 +51,15 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
     return Status(StatusCode::kNotFound,
                   StrCat("there are no log files in ", store.log().directory(),
                          ", so there is nothing to rebuild from. Is its disk mounted? Nothing was changed"));
+  }
+  if (verify_result_.catalog_lost) {
+    return Status(
+        StatusCode::kFailedPrecondition,
+        StrCat("the catalog of tiered storage is corrupt, so a repair would make archived messages "
+               "unreachable. Nothing was changed. Replace this store from another replica, or restore a "
+               "backup. To give up those messages instead, move ",
+               store.Path(store::StoreFile::kConsumeQueues), "/", names::kMetadataTopic, "/",
+               store::kArchiveCatalogQueue, " out of the data directory and run mqstore repair --rebuild"));
   }
   std::vector<std::string> plan;
   for (const LogWalk::Corruption& corruption : verify_result_.log_corruption) {

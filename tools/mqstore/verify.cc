@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "store/api/topic_command.h"
+#include "store/archive/catalog_log.h"
 #include "store/log/segment_file.h"
 #include "tools/mqstore/index_check.h"
 #include "tools/mqstore/progress.h"
@@ -74,6 +76,16 @@ void CheckUncoveredCrc(StoreDirectory& store, const store::LogScanner& scanner, 
                 "if another replica has no such note, replace this store with a copy of that one"});
 }
 
+bool IsCatalogRecord(const MessageView& record) {
+  return record.queue_id == store::kArchiveCatalogQueue && record.topic == names::kMetadataTopic &&
+         store::WrittenByBroker(record);
+}
+
+bool CatalogReaches(std::string_view body, LogOffset log_begin) {
+  const auto catalog = store::Catalog::Decode(body);
+  return catalog.ok() && catalog->exists() && catalog->end >= log_begin;
+}
+
 }  // namespace
 
 Result<VerifyResult> VerifyStore(StoreDirectory& store) {
@@ -90,6 +102,7 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
   const auto segments = store.log().segments();
   const int64_t total = segments->empty() ? 0 : segments->back()->end() - result.log_begin;
   LogWalk walk(store);
+  std::string newest_catalog;
   int64_t newest_store_time_ms = 0;
   {
     ProgressBar bar("verify", total);
@@ -99,6 +112,7 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
           CheckUncoveredCrc(store, walk.scanner(), result.findings);
           queues.CheckRecord(walk.record());
           index.CheckRecord(walk.record());
+          if (IsCatalogRecord(walk.record())) newest_catalog = walk.record().body;
           newest_store_time_ms = ToEpochMillis(walk.record().store_time);
           if (++result.records % kRecordsPerStep == 0) bar.Show(walk.position() - result.log_begin);
           break;
@@ -117,6 +131,8 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
   result.log_end = walk.position();
   queues.Finish(result.log_end);
   index.Finish(result.log_end);
+  result.catalog_lost =
+      !CatalogReaches(newest_catalog, result.log_begin) && queues.LostNewestRecord(store::CatalogQueue());
   result.queues = static_cast<int64_t>(queues.queue_count());
   result.queue_entries = queues.units_checked();
   result.index_entries = index.entries_checked();

@@ -22,6 +22,8 @@ struct VerifyResult {
   // In log order. A torn tail, if any, is the last element.
   std::vector<LogWalk::Corruption> log_corruption;
   bool crashed = false;
+  // The newest catalog of tiered storage is unreadable, and no older one reaches the start of the log.
+  bool catalog_lost = false;
   Findings findings;
 };
 
