@@ -13,7 +13,6 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import sys
 
 sys.path[1:1] = [f"{sys.path[0]}/..", f"{sys.path[0]}/../tools"]
@@ -215,9 +214,7 @@ def deleted_topic_loses_its_objects_and_does_not_return(site):
 def restored_group_changes_the_bucket_only_after_resume(site):
     group, mqstore, backups = site.a, site.binaries / "mqstore", site.s3.address("backups")
     _, key = site.archive_unread("Purged")
-    # A backup needs the log from the last checkpoint, which a log this short lacks for a few seconds.
-    eventually(lambda: execute(mqstore, "backup", group.master.broker_store, backups),
-               tolerated=[subprocess.CalledProcessError], interval=1)
+    execute(mqstore, "backup", group.master.broker_store, backups)
     # The restored group will store other messages at the offsets of these.
     send_all(site.master, "Orders", 60)
     tiering.evict(site.master, stores_of(group))

@@ -1148,7 +1148,7 @@ paths:
                   topics, warnings]
                 properties:
                   state: {type: string, enum: ['off', waitingForFormatLevel, starting, 'on', paused,
-                    noBucket]}
+                    noUrl]}
                   directory: {type: [string, 'null']}
                   bytes: {type: integer}
                   lagBytes: {type: integer, description: Full segments that await their upload.}

@@ -15,10 +15,10 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr char kArchiveFormat[] = "%-20s %-22s %-8s %-22s %-15s %-13s %-13s %s%n";
+constexpr char kArchiveFormat[] = "%-20s %-22s %-8s %-22s %-15s %-13s %-13s %-13s %s%n";
 constexpr TableFormat kArchiveTable = {
     "brokers", kArchiveFormat, kArchiveFormat,
-    "#Broker Name|#Address|#Master|#State|#Bytes|#Lag Bytes|#Lag Seconds|#Gap Bytes"};
+    "#Broker Name|#Address|#Master|#State|#Bytes|#Lag Bytes|#Lag Seconds|#Gap Bytes|#Directory"};
 constexpr char kArchiveTopicFormat[] = "%-20s %-40s %-13s %-15s %s%n";
 constexpr TableFormat kArchiveTopicTable = {"topics", kArchiveTopicFormat, kArchiveTopicFormat,
                                             "#Broker Name|#Topic|#Messages|#Bytes|#Oldest Message"};
@@ -100,6 +100,14 @@ void ShowArchivedTopics(Session& session, const ArchiveGroups& groups) {
   }
 }
 
+std::string ArchiveStateText(const proto::ArchiveReportBody& report) {
+  std::vector<std::string> failing;
+  for (const auto& [count, current, operation] : ArchiveErrorsOf(report)) {
+    if (!current.empty()) failing.push_back(operation);
+  }
+  return StrCat(proto::EnumName(report.state), failing.empty() ? "" : ",FAILING:", Join(failing, "+"));
+}
+
 void ShowArchives(Session& session, const ArchiveGroups& groups) {
   Output& out = session.out();
   std::string errors;
@@ -114,11 +122,13 @@ void ShowArchives(Session& session, const ArchiveGroups& groups) {
       Json::Members members = ToJson(report);
       members.insert(members.begin(), {{"brokerName", name}, {"address", address}, {"master", master.json}});
       out.Row(kArchiveTable,
-              {name, address, master, proto::EnumName(report.state), report.bytes, report.lag_bytes,
-               report.lag_ms / 1000, report.gap_bytes},
+              {name, address, master, ArchiveStateText(report), report.bytes, report.lag_bytes,
+               report.lag_ms / 1000, report.gap_bytes, report.directory.empty() ? "-" : report.directory},
               members);
       has_topics |= !report.topics.empty();
-      for (const auto& [count, current, operation] : report.errors) {
+      if (report.master && report.state == proto::ArchiveState::kWaitingForFormatLevel)
+        StrAppend(errors, name, ": to start tiered storage, run mqadmin raiseFormatLevel --level 2\n");
+      for (const auto& [count, current, operation] : ArchiveErrorsOf(report)) {
         StrAppend(errors, name, " ", address, ": ", Pluralize(count, operation + " error"),
                   current.empty() ? ", now resolved" : ", most recently: ", current, "\n");
       }
@@ -199,6 +209,23 @@ Status CheckNoReplicaHasBucket(const ArchiveGroup& group) {
   return {};
 }
 
+void WarnOfDiscardedContent(Session& session, const proto::ArchiveReportBody& report) {
+  int64_t messages = 0;
+  for (const proto::ArchiveTopicEntry& topic : report.topics) messages += topic.messages;
+  session.Warn(StrCat("the archive of ", report.broker_name, " holds ",
+                      report.topic_count > std::ssize(report.topics) ? "more than " : "",
+                      Pluralize(messages, "message"), " in ", Pluralize(report.topic_count, "topic"), ", ",
+                      FormatByteCount(report.bytes), "; its objects remain in ", report.directory,
+                      " under the former tieredStoreUrl"));
+}
+
+void WarnOfArchiveAccess(Session& session, const proto::ArchiveReportBody& report) {
+  for (const auto& [count, current, operation] : report.errors) {
+    if (operation != "access" || current.empty()) continue;
+    session.Warn(StrCat("the master of ", report.broker_name, " cannot access the archive: ", current));
+  }
+}
+
 Status ChangeArchives(Session& session, const std::vector<ArchiveReplica>& masters,
                       const ArchiveAction& action) {
   std::vector<Endpoint> addresses;
@@ -206,6 +233,8 @@ Status ChangeArchives(Session& session, const std::vector<ArchiveReplica>& maste
   for (const auto& [address, report] : masters) {
     addresses.push_back(address);
     names.push_back(report.broker_name);
+    if (action.name == "discard") WarnOfDiscardedContent(session, report);
+    if (action.name == "resume") WarnOfArchiveAccess(session, report);
   }
   session.Warn(action.warning);
   const std::string what = StrCat(action.name, " the archive");
@@ -225,9 +254,10 @@ Status RunArchive(Session& session) {
       return UsageError("specify only one of --verify, --pause, --resume and --discard");
   }
   if (args.Has("content") && !args.Has("verify")) return UsageError("option --content needs --verify");
-  if (args.Has("discard") && !args.Has("brokerAddr") && !args.Has("clusterName"))
-    return UsageError("option --discard needs --brokerAddr or --clusterName");
-  const auto groups = FetchArchiveGroups(session, action == nullptr ? proto::kArchiveTopicsListedMax : 0);
+  if ((args.Has("resume") || args.Has("discard")) && !args.Has("brokerAddr") && !args.Has("clusterName"))
+    return UsageError(StrCat("option --", action->name, " needs --brokerAddr or --clusterName"));
+  const auto groups = FetchArchiveGroups(
+      session, action == nullptr || args.Has("discard") ? proto::kArchiveTopicsListedMax : 0);
   if (!groups.ok()) return groups.status();
   if (action == nullptr) {
     ShowArchives(session, *groups);
@@ -259,7 +289,7 @@ constexpr CliOption kArchiveOptions[] = {
      "with --verify: download every object and check its checksums"},
     {"", "pause", ValueKind::kFlag, Need::kOptional, "stop uploading and deleting objects"},
     {"", "resume", ValueKind::kFlag, Need::kOptional,
-     "upload and delete objects again; after a restore, the original cluster must be gone"},
+     "with -b or -c: upload and delete objects again; after a restore, the original cluster must be gone"},
     {"", "discard", ValueKind::kFlag, Need::kOptional,
      "with -b or -c: forget the archive and its messages, once no replica has tieredStoreUrl"}};
 

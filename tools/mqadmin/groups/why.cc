@@ -5,6 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/stubs/archive_stub.h"
 #include "tools/admin/actions/quotas.h"
 #include "tools/admin/diagnose/group_report.h"
 #include "tools/admin/text/java_format.h"
@@ -74,6 +75,26 @@ void PrintInvisible(Output& out, const InvisibleMessages& invisible) {
                   " pending in the group's topics; see mqadmin timers"));
 }
 
+// Returns why masters on which the group lags cannot read their archives, as far as they respond.
+std::vector<std::string> FindArchiveErrors(Cluster& cluster, std::span<const GroupQueue> queues) {
+  auto masters = cluster.AllMasters();
+  if (!masters.ok()) return {};
+  std::erase_if(*masters, [&cluster](const Endpoint& master) { return cluster.admin().unreachable(master); });
+  std::vector<std::string> errors;
+  const proto::GetArchiveReportRequestHeader query;
+  for (const auto& report : cluster.admin().CallAll(&net::ArchiveStub::GetReport, *masters, query)) {
+    const auto lags = [&report](const GroupQueue& queue) {
+      return queue.lag > 0 && queue.queue.broker_name == report->broker_name;
+    };
+    if (!report.ok() || std::ranges::none_of(queues, lags)) continue;
+    for (const auto& [count, current, operation] : report->errors) {
+      if (!current.empty() && (operation == "read" || operation == "access"))
+        errors.push_back(StrCat(operation, " error on ", report->broker_name, ": ", current));
+    }
+  }
+  return errors;
+}
+
 Status RunWhy(Session& session) {
   std::vector<std::string> words = session.args().words();
   if (session.args().Has("consumerGroup")) words.push_back(session.args().Text("consumerGroup"));
@@ -84,10 +105,12 @@ Status RunWhy(Session& session) {
   if (!report.ok()) return report.status();
   std::ranges::stable_sort(report->snapshot.queues, std::greater(), &GroupQueue::lag);
   const std::vector<std::string> throttling = FindThrottling(session.cluster(), words[0]);
+  const auto archive_errors = FindArchiveErrors(session.cluster(), report->snapshot.queues);
   Output& out = session.out();
   if (out.json()) {
     out.JsonFields(ToJson(*report));
     out.JsonField("throttledBy", Json::ArrayOf(throttling));
+    out.JsonField("archiveErrors", Json::ArrayOf(archive_errors));
     return {};
   }
   out.Line(StrCat("group ", words[0]));
@@ -95,6 +118,7 @@ Status RunWhy(Session& session) {
   if (!report->diagnosis.remedy.empty()) out.Line(StrCat("remedy: ", report->diagnosis.remedy));
   for (const std::string& quota : throttling)
     out.Line(StrCat("throttled in the last minute by ", quota, "; raise it with mqadmin updateQuota"));
+  for (const std::string& error : archive_errors) out.Line(StrCat("tiered storage: ", error));
   out.Line("");
   PrintMetrics(out, report->snapshot);
   PrintInvisible(out, report->invisible);

@@ -37,7 +37,7 @@ struct EnumNames<ArchiveState> {
   static constexpr std::pair<ArchiveState, std::string_view> kNames[] = {
       {ArchiveState::kOff, "off"},           {ArchiveState::kWaitingForFormatLevel, "waitingForFormatLevel"},
       {ArchiveState::kStarting, "starting"}, {ArchiveState::kOn, "on"},
-      {ArchiveState::kPaused, "paused"},     {ArchiveState::kNoBucket, "noBucket"},
+      {ArchiveState::kPaused, "paused"},     {ArchiveState::kNoBucket, "noUrl"},
   };
 };
 constexpr bool HasBucket(ArchiveState state) {

@@ -180,7 +180,7 @@ const ARCHIVE_STATES = {
   starting: ['info', 'Starting'],
   on: ['good', 'On'],
   paused: ['warning', 'Paused'],
-  noBucket: ['warning', 'This broker has no tieredStoreUrl'],
+  noUrl: ['warning', 'This broker has no tieredStoreUrl'],
 };
 
 function archiveCards({state, bytes, lagBytes, lagMs, gapBytes, lastGapMs, errors, topics, topicCount}) {
