@@ -54,9 +54,16 @@ void AddArchivedQueues(const CatalogLog& catalogs, LogOffset log_min, const Stor
   // The queues may then end above their archives, until a later catalog covers the rest.
   if (replicated && catalog->end < log_min) return;
   for (const ArchivedQueue& queue : catalog->queues) {
-    if (queue.last < log_min && catalogs.WithoutHidden(queue))
-      queues.AddExpiredQueue(queue.key.topic, queue.key.queue_id, std::max(queue.end, queue.gap_end),
-                             log_min);
+    const auto& [topic, id] = queue.key;
+    const QueueOffset end = std::max(queue.end, queue.gap_end);
+    const auto local = queues.Find(topic, id);
+    if ((local != nullptr && local->range().max >= end) || !catalogs.WithoutHidden(queue)) continue;
+    if (queue.last < log_min) {
+      queues.AddExpiredQueue(topic, id, end, log_min);
+    } else {
+      // A repair has removed its last record. Readers treat this unit like any other corrupt one.
+      (void)queues.Put(topic, id, {{queue.last, 1}, queue.end + -1}, QueueTable::Record::kSingle);
+    }
   }
 }
 

@@ -16,7 +16,7 @@ namespace {
 
 proto::ArchiveState ArchiveStateOf(const store::ArchiveReport& report, int32_t format_level) {
   using State = proto::ArchiveState;
-  if (!report.configured) return report.exists ? State::kNoBucket : State::kOff;
+  if (!report.configured) return report.exists ? State::kNoUrl : State::kOff;
   if (report.exists) return report.paused ? State::kPaused : State::kOn;
   return format_level < store::kArchiveFormatLevel ? State::kWaitingForFormatLevel : State::kStarting;
 }

@@ -73,10 +73,10 @@ void ClientRelay::ConsumeDirectly(net::ServerRequest request) {
   const auto remark = [msg_id = header->msg_id](std::string_view why) {
     return StrCat("no message ", msg_id, ": ", why);
   };
-  auto relay = [this, header = *header, remark](net::ServerRequest resolved, StoredMessage record) {
+  auto relay = [this, header = *header, remark, command = CopyFields(request.command())](
+                   net::ServerRequest resolved, StoredMessage record) mutable {
     if (!MatchesId(record.view, header.msg_id) || !MatchesTopic(record.view, header.topic))
       return ReplyError(resolved, ResponseCode::kSystemError, remark(kPositionReusedText));
-    proto::Command command = CopyFields(resolved.command());
     command.ext.Set("brokerName", deps_.identity.name);
     if (const TopicRef topic = deps_.topics.Find(header.topic)) {
       command.ext.Set("topicSysFlag", StrCat(topic->config.topic_sys_flag));

@@ -252,6 +252,7 @@ void OffsetAdmin::Reset(net::ServerRequest request) {
   }
   auto targets = ResetTargets(*header, topic->config);
   if (!targets.ok()) return ReplyBadRequest(request, targets.status());
+  pending_resets_.erase({header->group, header->topic});
   if (HasExplicitOffset(*header) || header->timestamp < 0 || targets->offset_table.empty())
     return ApplyReset(std::move(request), *header, *std::move(targets));
   SeekTargets(
@@ -263,10 +264,23 @@ void OffsetAdmin::SeekTargets(const std::shared_ptr<PendingReset>& reset) {
   const auto role = [this] {
     return std::pair(deps_.store.replication().role(), deps_.store.replication().generation());
   };
-  const auto finish = [this, reset, role, role_before = role()] {
+  constexpr Duration kSearchTimeMax = std::chrono::seconds(30);
+  const MonoTime deadline = deps_.env.clock().Monotonic() + kSearchTimeMax;
+  pending_resets_[{reset->header.group, reset->header.topic}] = reset.get();
+  const auto finish = [this, reset, deadline, role, role_before = role()] {
+    const auto pending = pending_resets_.find({reset->header.group, reset->header.topic});
+    if (pending != pending_resets_.end() && pending->second == reset.get()) {
+      pending_resets_.erase(pending);
+    } else {
+      reset->failure = {StatusCode::kCancelled, "a newer reset has replaced this one"};
+    }
+    if (deps_.env.clock().Monotonic() > deadline)
+      reset->failure = {StatusCode::kTimeout, "the search by time took too long; retry"};
     if (reset->request.peer()->closed()) return reset->request.Abandon();
-    if (role() != role_before || deps_.topics.Find(reset->header.topic) != reset->topic)
-      reset->failure = {StatusCode::kUnavailable, "the master or the topic changed during the search; retry"};
+    if (role() != role_before || deps_.topics.Find(reset->header.topic) != reset->topic ||
+        deps_.groups.Find(reset->header.group) == nullptr)
+      reset->failure = {StatusCode::kUnavailable,
+                        "the master, topic or group changed during the search; retry"};
     if (!reset->failure.ok())
       return ReplyError(reset->request, ResponseCode::kServiceNotAvailable,
                         std::string(reset->failure.text()));
@@ -289,6 +303,7 @@ void OffsetAdmin::SeekTargets(const std::shared_ptr<PendingReset>& reset) {
           executor.Post([record, offset] { record(offset); });
         });
   }
+  if (reset->searched < reset->targets.offset_table.size()) reset->request.ReleaseFrame();
 }
 
 void OffsetAdmin::ApplyReset(net::ServerRequest request, const proto::ResetOffsetRequestHeader& header,

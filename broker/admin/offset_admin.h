@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/clients/client_table.h"
@@ -65,6 +68,8 @@ class OffsetAdmin final {
                         proto::ResetOffsetBody body);
 
   Dependencies deps_;
+  // By group and topic. A newer reset cancels one that is still searching the archive.
+  std::map<std::pair<std::string, std::string>, const PendingReset*> pending_resets_;
 };
 
 // Instructs `members` to resume at the given offsets (request 220), regardless of their current positions.

@@ -9,6 +9,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -146,7 +147,10 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
        .appends_pending = stats.append_queue_bytes > 0 || written < watermarks.appended,
        .appends_rejected = stats.append_rejected,
        .too_few_replicas = serves_slaves && ha.in_sync_count < ToAckPolicy(*options).in_sync_min,
-       .request_threads_alive_at = loop_alive_at_.load()});
+       .request_threads_alive_at = loop_alive_at_.load(),
+       .is_master = ha.master,
+       .lacks_unarchived =
+           (ha.master || ha.slave.reached_master_end) && deps_.store.archive().LacksUnarchivedSegments()});
   if (std::exchange(unfit_logged_, !details.ineligible_reason.empty()) != unfit_logged_ && unfit_logged_ &&
       !role_.stopping()) {
     deps_.env.log().Warn("this broker is unfit to be master", {{"reason", details.ineligible_reason}});

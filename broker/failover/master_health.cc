@@ -17,6 +17,8 @@ constexpr Duration kStallTimeMax = std::chrono::milliseconds(1500);
 constexpr int kStallDecayDivisor = 4;
 constexpr Duration kTooFewReplicasMax = std::chrono::seconds(2);
 constexpr Duration kRequestThreadsHangTimeout = std::chrono::seconds(10);
+// Equal disks fill together. The slaves report first, so that the role does not move to one of those.
+constexpr Duration kLacksUnarchivedMax = std::chrono::seconds(4);
 constexpr Duration kUnfitHoldTime = std::chrono::seconds(30);
 
 }  // namespace
@@ -37,6 +39,7 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
     last_sample_ = sample;
   }
   if (!sample.too_few_replicas) enough_replicas_at_ = sample.time;
+  if (!sample.lacks_unarchived) had_unarchived_at_ = sample.time;
   if (!sample.writable.ok()) return StrCat("the store is not writable: ", sample.writable.text());
   if (sample.time - sample.request_threads_alive_at > kRequestThreadsHangTimeout)
     return "the request threads are hanging";
@@ -44,6 +47,9 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
   if (sample.time - enough_replicas_at_ > kTooFewReplicasMax) {
     return "fewer than minInSyncReplicas replicas are reachable, so sends are rejected";
   }
+  if (sample.lacks_unarchived &&
+      (!sample.is_master || sample.time - had_unarchived_at_ > kLacksUnarchivedMax))
+    return "it lacks segments that are not in tiered storage yet";
   return "";
 }
 

@@ -23,6 +23,8 @@ class MasterHealth final {
     int64_t appends_rejected = 0;   // Appends rejected since startup because they waited too long.
     bool too_few_replicas = false;  // The master has fewer working in-sync replicas than minInSyncReplicas.
     MonoTime request_threads_alive_at;  // When the request threads were last seen running.
+    bool is_master = false;
+    bool lacks_unarchived = false;  // See store::Archive::LacksUnarchivedSegments.
   };
   // Processes a sample; expects about ten per second. Returns the reason why the broker is unfit, or an empty
   // string if it is fit.
@@ -35,6 +37,7 @@ class MasterHealth final {
   // Grows while appends are pending and the log does not advance; otherwise decays slowly.
   Duration stall_time_{0};
   MonoTime enough_replicas_at_;
+  MonoTime had_unarchived_at_;
   // A broker that has handed over cannot detect whether the cause persists. It stays unfit for a while, so
   // that brokers with the same problem do not keep passing the role back and forth.
   std::string unfit_reason_;

@@ -58,6 +58,30 @@ bool IsInAnyQueue(std::string_view head, LogOffset at, store::MessageStore& stor
   });
 }
 
+// The handler keeps copies of the fields while it waits for the bucket.
+bool HasOversizedFields(const proto::CommandView& command) {
+  constexpr size_t kFieldBytesMax = 4096;
+  size_t bytes = 0;
+  for (const auto& [name, value] : command.ext) bytes += name.size() + value.size() + 1;
+  return bytes > kFieldBytesMax;
+}
+
+// The request has been authorized for its topic and its group. An ordinary user causes no downloads beyond
+// those and what the group consumes.
+store::RecordSearch SearchOf(const net::ServerRequest& request, LogOffset at, std::string group,
+                             RecordResolver::Hint hint) {
+  const net::PrincipalRef& sender = request.principal();
+  const bool unrestricted = sender == nullptr || sender->is_super_user();
+  store::RecordSearch search{at, unrestricted ? hint.topic : sender->user()};
+  search.includes = [hint = std::move(hint), group = std::move(group), unrestricted](std::string_view topic) {
+    if (topic == hint.topic || topic == RetryTopic(group) || topic == DlqTopic(group)) return true;
+    // Clients omit the namespace, and name the original topic of a retry.
+    return topic.ends_with(hint.topic) &&
+           (unrestricted || (hint.offsets != nullptr && !hint.offsets->QueryTopic(group, topic).empty()));
+  };
+  return search;
+}
+
 }  // namespace
 
 std::optional<StoredMessage> RecordResolver::ResolveOrReply(net::ServerRequest& request,
@@ -92,18 +116,11 @@ void RecordResolver::Resolve(net::ServerRequest request, const Position& positio
     if (auto message = ResolveOrReply(request, position)) then(std::move(request), *std::move(message));
     return;
   }
-  // A request that waits for the bucket keeps its frame, which counts against the memory for all requests.
-  if (!request.command().body.empty())
-    return net::ReplyError(request, proto::ResponseCode::kSystemError, "the request must not have a body");
+  if (HasOversizedFields(request.command()))
+    return net::ReplyError(request, proto::ResponseCode::kSystemError, "the request's fields are too long");
   const std::string group(position.group);
-  const bool unrestricted = request.principal() == nullptr || request.principal()->is_super_user();
-  auto search = [hint = std::move(hint), group, unrestricted](std::string_view topic) {
-    if (hint.topic.empty())
-      return unrestricted || (hint.offsets != nullptr && !hint.offsets->QueryTopic(group, topic).empty());
-    // Clients omit the namespace, and name the original topic of a retry.
-    if (topic == hint.topic || topic.ends_with(StrCat("%", hint.topic))) return true;
-    return !group.empty() && (topic.starts_with(RetryTopic(group)) || topic == DlqTopic(group));
-  };
+  store::RecordSearch search = SearchOf(request, position.at, group, std::move(hint));
+  request.ReleaseFrame();
   auto finish = [request = std::move(request), then = std::move(then), group, at = position.at,
                  rejection = std::string(position.rejection)](Result<Bytes> record) mutable {
     if (!record.ok() && record.status().code() != StatusCode::kNotFound)
@@ -118,7 +135,7 @@ void RecordResolver::Resolve(net::ServerRequest request, const Position& positio
     if (!view.ok() && sender != nullptr) sender->AuditInvalidPosition(code, at);
     net::ReplyError(request, proto::ResponseCode::kSystemError, std::move(rejection));
   };
-  store_.archive().FindRecord(position.at, std::move(search), std::move(finish));
+  store_.archive().FindRecord(std::move(search), std::move(finish));
 }
 
 // A forged head can claim a record that extends into later messages. Decoding it would parse their bytes, and

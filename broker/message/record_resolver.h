@@ -45,12 +45,12 @@ class RecordResolver final {
   // download.
   struct Hint {
     std::string topic;  // As the request names it; may be empty.
-    // Without a topic, an ordinary user's search is limited to the topics in which the group has offsets.
+    // Beyond that topic, an ordinary user's search is limited to the topics in which the group has offsets.
     const ConsumerOffsets* offsets = nullptr;
   };
   using Continuation = UniqueFunction<void(net::ServerRequest request, StoredMessage message)>;
   // Like ResolveOrReply, but also finds archived messages, for which `then` runs later on a store executor.
-  // It must not block.
+  // It must not block, nor use the request's fields.
   void Resolve(net::ServerRequest request, const Position& position, Hint hint, Continuation then);
 
  private:

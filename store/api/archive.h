@@ -99,6 +99,13 @@ struct ArchiveVerification {
 };
 enum class VerifyDepth : uint8_t { kPresence, kContent };
 
+struct RecordSearch {
+  LogOffset at{};
+  std::string requester{};  // The searches of different requesters take turns.
+  // The search may download a block of each queue of these topics. Called on a store executor.
+  std::function<bool(std::string_view topic)> includes{};
+};
+
 // Tiered storage: a copy of the queues' older messages in an object store (decision 0174). MessageStore's
 // Range and Read include them; ReadUnits, ReadAt, OffsetAtTime and Query see only the local disk.
 //
@@ -115,6 +122,9 @@ class Archive {
   // Cancels all transfers. Afterwards on_fetched is not called, and all completions have run. Blocks briefly.
   virtual void Stop() = 0;
 
+  // Whether this replica has deleted segments before their upload. A master then waits 15 seconds before it
+  // declares a gap for its whole group, so that a replica that still has them can take over.
+  virtual bool LacksUnarchivedSegments() const = 0;
   virtual QueueTiers TiersOf(const QueueKey& queue) const = 0;
   // For a read that returned ArchiveRead::kFetching: completes when it is worth repeating. Fails after at
   // most three seconds, while the download continues.
@@ -124,10 +134,8 @@ class Archive {
                             Completion<QueueOffset> done) = 0;
   // Whether only FindRecord can find a record at this offset.
   virtual bool MayHoldRecord(LogOffset at) const = 0;
-  // Finds the readable message that starts at `at`, or yields kNotFound. It may download a block of each
-  // queue whose topic satisfies `search`, which is called on a store executor.
-  virtual void FindRecord(LogOffset at, std::function<bool(std::string_view topic)> search,
-                          Completion<Bytes> done) = 0;
+  // Finds the readable message that starts at search.at, or yields kNotFound.
+  virtual void FindRecord(RecordSearch search, Completion<Bytes> done) = 0;
 
   // Reads the local disk, but not the bucket.
   virtual ArchiveReport Report() const = 0;

@@ -64,7 +64,7 @@ Pending<Done> ArchiveBucket::Delete(const std::string& key) {
 
 Async<ManifestRef> ArchiveBucket::GetManifest(ArchivedSegment segment) {
   const std::string key = segment.manifest_key();
-  const Pending<Bytes> download = Get(key, {0, kArchiveDecodedBytesMax});
+  const Pending<Bytes> download = Get(key, {0, kArchiveEncodedBytesMax});
   const Result<Bytes> bytes = co_await download.Wait();
   if (!bytes.ok()) co_return bytes.status();
   auto manifest = Manifest::Decode(bytes->view());

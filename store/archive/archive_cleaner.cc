@@ -115,8 +115,9 @@ Async<bool> ArchiveCleaner::Expire() {
 Async<bool> ArchiveCleaner::Collect() {
   const auto newest = context_.catalogs.newest();
   const WallTime now = context_.env.clock().Wall();
-  const auto has_unused_segments = [](const Catalog& catalog) {
-    return !catalog.runs.empty() && catalog.runs.front().begin < FirstNeededSegment(catalog);
+  // A segment that was never archived can have objects too, from an interrupted upload.
+  const auto has_unused_segments = [this](const Catalog& catalog) {
+    return swept_to_ != FirstNeededSegment(catalog);
   };
   const bool any_due =
       std::ranges::any_of(newest->garbage, [now](const auto& entry) { return entry.due <= now; });
@@ -156,6 +157,7 @@ Async<bool> ArchiveCleaner::Collect() {
   };
   const Result<Done> committed = co_await writer_.Commit(edit);
   if (!committed.ok()) co_return committed.status();
+  swept_to_ = first_needed;
   co_return true;
 }
 

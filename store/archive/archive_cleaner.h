@@ -38,6 +38,7 @@ class ArchiveCleaner final {
   CatalogWriter& writer_;
   // Manifest::newest for each ArchivedQueue::since, so that an idle archive causes no requests.
   std::map<LogOffset, WallTime> segment_times_;
+  LogOffset swept_to_{};  // This process has deleted all objects of the segments below it.
 };
 
 }  // namespace orbitmq::store

@@ -105,13 +105,14 @@ template <class T>
 Result<std::string> EncodeEnvelope(std::string_view magic, const T& value) {
   std::string plain;
   FieldEncoder{ByteWriter(plain)}(value);
-  if (std::ssize(plain) > kArchiveDecodedBytesMax)
-    return Status(StatusCode::kResourceExhausted, "too many queues for tiered storage; delete unused topics");
   const auto packed = Compress(plain, Compression::kZstd, 1);
   if (!packed.ok()) return packed;
   std::string bytes(magic);
   ByteWriter(bytes).Write(Crc32(*packed));
-  return bytes + *packed;
+  bytes += *packed;
+  if (std::ssize(plain) > kArchiveDecodedBytesMax || std::ssize(bytes) > kArchiveEncodedBytesMax)
+    return Status(StatusCode::kResourceExhausted, "too many queues for tiered storage; delete unused topics");
+  return bytes;
 }
 
 Status InvalidContent() { return {StatusCode::kCorrupt, "the content is invalid"}; }

@@ -17,6 +17,7 @@ namespace orbitmq::store {
 inline constexpr int64_t kArchiveBlockBytes = 256 << 10;  // Unless its only record is larger.
 inline constexpr int64_t kArchiveObjectBytes = 16 << 20;  // An object of this size accepts no more blocks.
 inline constexpr int64_t kArchiveDecodedBytesMax = 256 << 20;  // Of a catalog, a manifest or a block.
+inline constexpr int64_t kArchiveEncodedBytesMax = 32 << 20;   // Of a catalog or a manifest.
 
 // The readable part of one queue in the archive.
 struct ArchivedQueue {

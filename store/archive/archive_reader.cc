@@ -150,7 +150,9 @@ void ArchiveReader::Submit(const std::string& topic, Async<T> job, Completion<T>
     const MutexLock lock(mutex_);
     if (stopped_) return;
     std::list<Job>& waiting = jobs_[topic].waiting;
-    if (waiting.size() < kWaitingJobsPerTopicMax && waiting_ < kWaitingJobsMax) {
+    // The second half is for short queues, so that a few topics cannot lock out the others.
+    const size_t topic_max = waiting_ < kWaitingJobsMax / 2 ? kWaitingJobsPerTopicMax : kRunningJobsMax;
+    if (waiting.size() < topic_max && waiting_ < kWaitingJobsMax) {
       waiting.push_back({deps_.env.clock().Monotonic() + kJobWaitMax, std::exchange(start, {})});
       ++waiting_;
     }
@@ -354,7 +356,12 @@ Async<ArchiveReader::BlockPointer> ArchiveReader::GetBlock(const ArchivedQueue& 
 }
 
 void ArchiveReader::FindTime(const ArchivedQueue& queue, WallTime time, Completion<QueueOffset> done) {
-  Submit(queue.key.topic, SearchTime(queue, time), std::move(done));
+  auto finish = [this, queue, done = std::move(done)](Result<QueueOffset> offset) mutable {
+    const auto current = deps_.catalogs.Find(queue.key);
+    if (!current || current->id != queue.id) offset = ClientError(ArchiveRead::kFailed);
+    done(std::move(offset));
+  };
+  Submit<QueueOffset>(queue.key.topic, SearchTime(queue, time), std::move(finish));
 }
 
 Async<QueueOffset> ArchiveReader::SearchTime(ArchivedQueue queue, WallTime time) {
@@ -382,9 +389,9 @@ Async<QueueOffset> ArchiveReader::SearchTime(ArchivedQueue queue, WallTime time)
   co_return offset;
 }
 
-void ArchiveReader::FindRecord(LogOffset at, std::function<bool(std::string_view)> search,
-                               Completion<Bytes> done) {
-  Submit<Bytes>({}, SearchRecord(at, std::move(search)),
+void ArchiveReader::FindRecord(RecordSearch search, Completion<Bytes> done) {
+  const std::string turn = "?" + search.requester;  // It differs from every topic.
+  Submit<Bytes>(turn, SearchRecord(std::move(search)),
                 [done = std::move(done)](Result<Bytes> record) mutable {
                   if (record.ok() && record->empty())
                     record = Status(StatusCode::kNotFound, "there is no such message");
@@ -392,7 +399,8 @@ void ArchiveReader::FindRecord(LogOffset at, std::function<bool(std::string_view
                 });
 }
 
-Async<Bytes> ArchiveReader::SearchRecord(LogOffset at, std::function<bool(std::string_view)> search) {
+Async<Bytes> ArchiveReader::SearchRecord(RecordSearch search) {
+  const LogOffset at = search.at;
   const auto segment = deps_.catalogs.newest()->SegmentFrom(at);
   if (!segment || segment->begin > at) co_return Bytes();
   const Pending<ManifestRef> download = manifests_.Get(*segment);
@@ -402,7 +410,7 @@ Async<Bytes> ArchiveReader::SearchRecord(LogOffset at, std::function<bool(std::s
   std::vector<std::pair<ArchivedQueue, BlockRef>> uncached;
   for (const ManifestQueue& listed : (*manifest)->queues) {
     const auto ref = std::ranges::lower_bound(listed.blocks, at, {}, &BlockRef::last_record);
-    if (ref == listed.blocks.end() || ref->first_record > at || !search(listed.key.topic)) continue;
+    if (ref == listed.blocks.end() || ref->first_record > at || !search.includes(listed.key.topic)) continue;
     const auto queue = deps_.catalogs.Find(listed.key);
     if (!queue || queue->id != listed.id || ref->end <= queue->min) continue;
     const MutexLock lock(mutex_);
@@ -420,8 +428,10 @@ Async<Bytes> ArchiveReader::SearchRecord(LogOffset at, std::function<bool(std::s
       if (IsMissingOrCorrupt(block.status())) continue;
       break;
     }
-    if (Bytes record = CopyRecordAt((*block)->content, at, candidate.first); !record.empty())
-      co_return record;
+    // The message may have been deleted during the download.
+    const auto queue = deps_.catalogs.Find(candidate.first.key);
+    if (!queue || queue->id != candidate.first.id) continue;
+    if (Bytes record = CopyRecordAt((*block)->content, at, *queue); !record.empty()) co_return record;
   }
   co_return absent;
 }

@@ -59,7 +59,7 @@ class ArchiveReader final {
 
   // See Archive for these two.
   void WhenFetched(const ArchivedQueue& queue, QueueOffset at, Completion<Done> done);
-  void FindRecord(LogOffset at, std::function<bool(std::string_view)> search, Completion<Bytes> done);
+  void FindRecord(RecordSearch search, Completion<Bytes> done);
   // The first offset whose message is not older than `time`, which must not exceed queue.newest.
   void FindTime(const ArchivedQueue& queue, WallTime time, Completion<QueueOffset> done);
 
@@ -114,7 +114,7 @@ class ArchiveReader final {
   Async<BlockPointer> GetBlock(const ArchivedQueue& queue, const ArchivedSegment& segment, BlockRef block);
   Async<QueueOffset> SearchTime(ArchivedQueue queue, WallTime time);
   // Yields no bytes if there is no such record.
-  Async<Bytes> SearchRecord(LogOffset at, std::function<bool(std::string_view)> search);
+  Async<Bytes> SearchRecord(RecordSearch search);
 
   Dependencies deps_;
   ManifestIndex manifests_;

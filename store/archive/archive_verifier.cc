@@ -62,6 +62,20 @@ std::map<int64_t, ReadableObject> ReadableObjectsOf(const Catalog& catalog, cons
   return objects;
 }
 
+std::string DescribeMessages(const ReadableObject& object) {
+  constexpr size_t kQueuesNamedMax = 16;
+  std::map<QueueKey, OffsetRange> ranges;
+  for (const auto& [queue, block] : object.blocks)
+    ranges.try_emplace(*queue, OffsetRange{block.first, {}}).first->second.max = block.end;
+  std::vector<std::string> parts;
+  for (const auto& [queue, range] : ranges) {
+    if (parts.size() == kQueuesNamedMax) return StrCat(Join(parts, ", "), ", and more queues");
+    parts.push_back(StrCat("offsets ", range.min.value, " to ", range.max.value - 1, " of queue ",
+                           queue.queue_id, " of ", queue.topic));
+  }
+  return Join(parts, ", ");
+}
+
 Status CheckObject(const ReadableObject& object, std::string_view bytes, VerifyDepth depth) {
   if (bytes.empty()) return {StatusCode::kCorrupt, "the object is truncated"};
   if (depth == VerifyDepth::kPresence) return {};
@@ -112,9 +126,7 @@ Async<ArchiveVerification> VerifySegment(const ArchiveContext& context, const Ar
         bytes.ok() ? CheckObject(object, bytes->view(), depth).Annotate(key) : bytes.status();
     if (problem.ok() || !ReadableObjectsOf(*context.catalogs.newest(), **manifest).contains(download.first))
       continue;
-    const auto& [queue, block] = object.blocks.front();
-    step.problems.push_back(StrCat(problem.text(), " (it begins with offset ", block.first.value,
-                                   " of queue ", queue->queue_id, " of ", queue->topic, ")"));
+    step.problems.push_back(StrCat(problem.text(), " (it holds ", DescribeMessages(object), ")"));
   }
   co_return step;
 }

@@ -13,6 +13,8 @@ namespace {
 constexpr Duration kCatalogPollMin = std::chrono::milliseconds(2);
 constexpr Duration kCatalogPollMax = std::chrono::milliseconds(100);
 constexpr Duration kCatalogExpiryInterval = std::chrono::seconds(30);
+constexpr Duration kHandOverBeforeGap = std::chrono::seconds(15);
+constexpr Duration kGapContinuesFor = std::chrono::minutes(1);
 // It must fit into the append queue beside the messages.
 constexpr int64_t kCatalogRecordBytesMax = 16 << 20;
 
@@ -100,8 +102,10 @@ Result<AppendRequest> CatalogWriter::BuildRecord(const Edit& edit) {
   }
   const auto body = catalog.Encode();
   if (!body.ok()) return body.status();
-  // A larger one could fill segments by itself, and each segment causes further catalogs.
-  if (std::ssize(*body) > std::min(kCatalogRecordBytesMax, catalog.segment_bytes / 4)) {
+  // A larger one could fill segments by itself, and each segment causes further catalogs. Only uploads
+  // are rejected, because retention depends on the other catalogs.
+  if (catalog.queues.size() > previous->queues.size() &&
+      std::ssize(*body) > std::min(kCatalogRecordBytesMax, catalog.segment_bytes / 4)) {
     return Status(StatusCode::kResourceExhausted,
                   StrCat("the catalog of ", catalog.queues.size(), " queues needs ", body->size(),
                          " bytes, which is too large for the log's segments; delete unused topics"));
@@ -156,6 +160,20 @@ Async<std::shared_ptr<const Catalog>> CatalogWriter::CommitDurably(const Edit& e
   }
 }
 
+// See Archive::LacksUnarchivedSegments. Uploads stop during the wait, so waiting for every segment of a fast
+// log would keep its disk full.
+bool CatalogWriter::IsGapFinal(const Catalog& catalog) {
+  if (!leading() || !catalog.exists() || catalog.end >= context_.commit_log.min()) {
+    gap_final_at_ = kNever;
+    return false;
+  }
+  const Clock& clock = context_.env.clock();
+  gap_final_at_ = std::min(gap_final_at_, clock.Monotonic() + kHandOverBeforeGap);
+  const bool single_broker = context_.commit_log.confirmed().value == INT64_MAX;
+  return single_broker || clock.Monotonic() >= gap_final_at_ ||
+         clock.Wall() - catalog.last_gap < kGapContinuesFor;
+}
+
 void CatalogWriter::RecordGap(LogOffset log_min, Catalog& catalog) const {
   catalog.gap_bytes += log_min - std::exchange(catalog.end, log_min);
   catalog.last_gap = context_.env.clock().Wall();
@@ -171,8 +189,7 @@ void CatalogWriter::RecordGap(LogOffset log_min, Catalog& catalog) const {
 bool CatalogWriter::IsOutdated(const Catalog& catalog) {
   const CommitLog& log = context_.commit_log;
   if (!catalog.exists()) return context_.bucket.configured();
-  if (restored_ || catalog.end < log.min() || catalog.as_of <= catalog.SegmentOf(log.dispatched()))
-    return true;
+  if (restored_ || catalog.as_of <= catalog.SegmentOf(log.dispatched())) return true;
   const MonoTime now = context_.env.clock().Monotonic();
   if (now < next_expiry_) return false;
   next_expiry_ = now + kCatalogExpiryInterval;
@@ -195,19 +212,24 @@ Async<Done> CatalogWriter::Refresh() {
   const int64_t configured_ms = context_.options.default_retention().count();
   retention_agreed_ = leading() && (retention_agreed_ || configured_ms >= newest->retention_ms);
   const bool sets_retention = retention_agreed_ && configured_ms != newest->retention_ms;
-  if (!leading() || !(IsOutdated(*newest) || sets_retention)) co_return Done{};
+  const bool records_gap = IsGapFinal(*newest);
+  if (!leading() || !(IsOutdated(*newest) || sets_retention || records_gap)) co_return Done{};
   int64_t gap_bytes = 0;
   const Edit edit = [&](Catalog& catalog) {
     const LogOffset log_min = context_.commit_log.min();
     if (!catalog.exists()) {
       if (!context_.bucket.configured()) return Interrupted();
-      if (Status allowed = context_.options.check_creation(); !allowed.ok()) return allowed;
+      if (Status allowed = context_.options.check_creation(); !allowed.ok()) {
+        if (!std::exchange(wait_logged_, true))
+          env.log().Warn("tiered storage cannot start yet", {{"reason", allowed.text()}});
+        return Interrupted();
+      }
       std::string id;
       ByteWriter(id).Write(env.NewRandom("archive-id").Next());
       catalog = {.directory = StrCat(context_.options.prefix, ToHex(id), "/"), .end = log_min};
     }
     if (sets_retention) catalog.retention_ms = configured_ms;
-    gap_bytes = log_min - catalog.end;
+    if (records_gap) gap_bytes = log_min - catalog.end;
     if (gap_bytes > 0) RecordGap(log_min, catalog);
     return Status();
   };
@@ -231,7 +253,15 @@ Async<Done> CatalogWriter::Change(ArchiveChange change) {
     if (change == ArchiveChange::kDiscard) catalog = {};
     return Status();
   };
+  const std::string directory = context_.catalogs.newest()->directory;
   const auto committed = co_await CommitDurably(edit);
+  if (committed.ok()) {
+    const std::string_view state = !(*committed)->exists() ? "discarded"
+                                   : (*committed)->paused  ? "paused"
+                                                           : "on";
+    context_.env.log().Info("the archive of tiered storage has changed",
+                            {{"state", state}, {"directory", directory}});
+  }
   co_return ToResult(committed.status());
 }
 

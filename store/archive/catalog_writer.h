@@ -58,6 +58,7 @@ class CatalogWriter final {
   Async<Done> Append(const Edit& edit);
   std::optional<ArchivedQueue> Retained(const ArchivedQueue& queue) const;
   void AddGarbage(const std::vector<ArchivedQueue>& before, Catalog& catalog) const;
+  bool IsGapFinal(const Catalog& catalog);
   void RecordGap(LogOffset log_min, Catalog& catalog) const;
   bool IsOutdated(const Catalog& catalog);
 
@@ -66,8 +67,10 @@ class CatalogWriter final {
   bool restored_;  // The log has no durable catalog that was written after a restore.
   const LogOffset log_end_at_start_;
   bool retention_agreed_ = false;  // While this broker led, its option has covered the catalog's time.
+  bool wait_logged_ = false;
   bool committing_ = false;
   MonoTime next_expiry_{};
+  MonoTime gap_final_at_ = kNever;
 };
 
 }  // namespace orbitmq::store

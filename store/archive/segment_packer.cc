@@ -185,8 +185,12 @@ Status SegmentPacker::AddBlock(Source& source, std::string& object) {
 
   const auto [entry, added] = listed_.try_emplace(key);
   ManifestQueue& queue = entry->second;
-  // Offsets that start again without a deletion, as after a repair, also begin a new queue.
-  if (added || block.first < queue.end) queue = {key, block.first_record.value};
+  if (added) queue = {key, block.first_record.value};
+  if (block.first < queue.end) {
+    return {StatusCode::kCorrupt,
+            StrCat("queue ", key.queue_id, " of ", key.topic, " has reused offset ", block.first.value,
+                   ", which is already archived; consume the topic, and then purge it")};
+  }
   queue.end = block.end;
   queue.newest = std::max(queue.newest, block.newest);
   queue.bytes += block.bytes;

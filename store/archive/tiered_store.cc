@@ -144,7 +144,7 @@ std::optional<OffsetRange> TieredStore::Range(const QueueKey& queue) const {
 
 std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& params) {
   std::optional<QueueSlice> local = deps_.local.Read(params);
-  if (!local || !deps_.catalogs.exists()) return local;
+  if (!local || !deps_.catalogs.exists() || parts_ == nullptr) return local;
   const auto range = Range(params.queue);
   if (!range) return local;
   const QueueOffset local_min = std::exchange(local->min, std::min(local->min, range->min));
@@ -154,12 +154,23 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
     return local;
   }
   const auto archived = ArchivedPart(params.queue, range->max);
-  if (!archived || from >= archived->end) return local;
+  const bool unarchived = !archived || from >= archived->end;
+  // Until the gap is declared, a replica that has these messages may take over.
+  const bool undecided = LacksUnarchivedSegments() && deps_.options.needs_confirmation &&
+                         IsArchivedTopic(params.queue.topic) && parts_->writer.leading();
+  if (unarchived && !undecided) return local;
 
   QueueSlice slice;
   slice.min = local->min;
   slice.max = range->max;
   slice.status = ReadStatus::kOffsetTooSmall;
+  const auto retry_later = [&](ArchiveRead why) {
+    slice.status = ReadStatus::kMessageWasRemoving;
+    slice.next_begin = from;
+    slice.archive = why;
+    return slice;
+  };
+  if (unarchived) return retry_later(ArchiveRead::kFailed);
   if (from < archived->min) {
     slice.next_begin = from < slice.min ? slice.min : archived->min;
     return local->next_begin <= archived->min ? local : slice;
@@ -170,10 +181,7 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
   const auto [block, state] = parts_->reader.Find(*archived, from, read_ahead_end);
   if (block == nullptr) {
     if (state == ArchiveRead::kFailed && BugInjected(Bug::kArchiveSkipsFailedRead)) return local;
-    slice.status = ReadStatus::kMessageWasRemoving;
-    slice.next_begin = from;
-    slice.archive = state;
-    return slice;
+    return retry_later(state);
   }
   if (from >= block->first) return deps_.local.ReadBlock(params, block->content, std::move(slice));
   slice.next_begin = from < local_min ? std::min(block->first, local_min) : block->first;
@@ -185,6 +193,11 @@ std::optional<WallTime> TieredStore::StoreTimeAt(const QueueKey& queue, QueueOff
   const auto archived = ArchivedPart(queue, {INT64_MAX});
   if (!archived || offset < archived->min || offset >= archived->end) return std::nullopt;
   return parts_->reader.EstimateStoreTime(*archived, offset);
+}
+
+bool TieredStore::LacksUnarchivedSegments() const {
+  const LogOffset log_min = deps_.commit_log.min();
+  return deps_.catalogs.exists() && deps_.catalogs.newest()->end < log_min;
 }
 
 QueueTiers TieredStore::TiersOf(const QueueKey& queue) const {
@@ -224,9 +237,8 @@ bool TieredStore::MayHoldRecord(LogOffset at) const {
   return at.value >= 0 && at < deps_.commit_log.min() && deps_.catalogs.exists();
 }
 
-void TieredStore::FindRecord(LogOffset at, std::function<bool(std::string_view)> search,
-                             Completion<Bytes> done) {
-  parts_->reader.FindRecord(at, std::move(search), std::move(done));
+void TieredStore::FindRecord(RecordSearch search, Completion<Bytes> done) {
+  parts_->reader.FindRecord(std::move(search), std::move(done));
 }
 
 ArchiveReport TieredStore::Report() const {

@@ -40,13 +40,13 @@ class TieredStore final : public Archive {
   void Start(ArchiveOptions options) override;
   void Poll() override;
   void Stop() override;
+  bool LacksUnarchivedSegments() const override;
   QueueTiers TiersOf(const QueueKey& queue) const override;
   void WhenFetched(const QueueKey& queue, QueueOffset from, Completion<Done> done) override;
   void OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary,
                     Completion<QueueOffset> done) override;
   bool MayHoldRecord(LogOffset at) const override;
-  void FindRecord(LogOffset at, std::function<bool(std::string_view)> search,
-                  Completion<Bytes> done) override;
+  void FindRecord(RecordSearch search, Completion<Bytes> done) override;
   ArchiveReport Report() const override;
   uint64_t change_count() const override { return deps_.catalogs.change_count(); }
   void Change(ArchiveChange change, Completion<Done> done) override;

@@ -57,7 +57,7 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
         StatusCode::kFailedPrecondition,
         StrCat("the catalog of tiered storage is corrupt, so a repair would make archived messages "
                "unreachable. Nothing was changed. Replace this store from another replica, or restore a "
-               "backup. To give up those messages instead, move ",
+               "backup. To abandon those messages instead, move ",
                store.Path(store::StoreFile::kConsumeQueues), "/", names::kMetadataTopic, "/",
                store::kArchiveCatalogQueue, " out of the data directory and run mqstore repair --rebuild"));
   }

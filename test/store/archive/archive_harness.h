@@ -57,8 +57,9 @@ class ArchiveTest : public StoreTest {
                      .deletion_delay = [this]() -> Millis { return deletion_delay_; },
                      .make_record =
                          [this](QueueKey queue, std::string_view body) {
-                           return broker::MakeSystemAppend(std::move(queue), body, {},
-                                                           {Now(), HostAddress{}, options.record_crc});
+                           return broker::MakeSystemAppend(
+                               std::move(queue), body, {},
+                               {Now(), *ParseHostAddress("10.0.0.1", 10911), options.record_crc});
                          },
                      .on_fetched = [](const std::string&) {}});
     store().topic_retention().Start(times_);

@@ -130,6 +130,17 @@ TEST_F(ArchiveTest, Upload_Interrupted_LeavesOrphansThatAreListedAndExpire) {
   EXPECT_EQ(bucket_.objects.size(), 1u) << "only the marker";
 }
 
+// Simulation seeds 154 and 157 of --tiered.
+TEST_F(ArchiveTest, Upload_InterruptedAndNeverRepeated_LeavesNoOrphans) {
+  Start();
+  AddSegments(1);
+  ASSERT_TRUE(scheduler_.RunUntil(scheduler_.now() + minutes(1), [&] { return DataObjects() == 1; }));
+  host_.skew += hours(100);
+  Start();
+  RunFor(minutes(1));
+  EXPECT_EQ(DataObjects(), 0);
+}
+
 TEST_F(ArchiveTest, Upload_KeepsFailing_DoesNotFillTheBucket) {
   Start();
   bucket_.behavior.fault_of = [](const sim::BucketRequest& request) {
@@ -246,6 +257,29 @@ TEST_F(ArchiveTest, ConsumeQueuesLost_QueueIdleSinceAGap_ReusesNoOffset) {
   RemoveTree("/store/consumequeue");
   Start();
   EXPECT_EQ(store().Range({"T", 0}).value().max.value, 20);
+}
+
+// As after mqstore repair, the rebuilt queue lacks its last record, which is both local and archived.
+TEST_F(ArchiveTest, LastLocalRecordLost_QueueKeepsItsArchive) {
+  options.record_crc = RecordCrc::kNone;
+  const QueueKey queue{"the-topic", 0};
+  ArchiveSegments(1, {queue.topic});
+  options.retention_bytes = 0;
+  Start();
+  const LogOffset last = Add(2, queue);
+  Seal();
+  RunFor(seconds(10));
+  ASSERT_TRUE(Close().ok());
+  Crash(Loss::kProcess);
+  StartProcess();
+  const std::string path = "/store/commitlog/" + OffsetFileName(options.segment_bytes);
+  disk().FlipBit(path, ReadFile(path).find(queue.topic, last.value % options.segment_bytes), 0);
+  RemoveTree("/store/consumequeue");
+  options.retention_bytes = 1;
+  Start();
+  EXPECT_EQ(store().Range(queue).value().max.value, 12);
+  ArchiveSegments(1, {queue.topic});
+  EXPECT_EQ(Replay(queue), "0-21");
 }
 
 TEST_F(ArchiveTest, DeletionOrPurge_HidesImmediatelyAndRemovesTheObjects) {

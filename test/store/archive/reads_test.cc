@@ -30,7 +30,9 @@ class ArchiveReadsTest : public ArchiveTest {
   }
   static bool AnyTopic(std::string_view) { return true; }
   StatusCode FindRecord(LogOffset at) {
-    return Call<Bytes>([&](auto done) { archive().FindRecord(at, AnyTopic, std::move(done)); })
+    return Call<Bytes>([&](auto done) {
+             archive().FindRecord({at, "user", AnyTopic}, std::move(done));
+           })
         .status()
         .code();
   }
@@ -212,6 +214,20 @@ TEST_F(ArchiveReadsTest, FailedDownload_NeverMeansAbsent) {
   EXPECT_EQ(FindRecord(record + 1), StatusCode::kNotFound);
 }
 
+TEST_F(ArchiveReadsTest, FindRecord_AnotherRequestersSearchesHang_IsServed) {
+  Start();
+  const LogOffset hanging = Add(1);
+  const LogOffset record = Add(1, {"U", 0});
+  ArchiveSegments(1, {});
+  bucket_.behavior.fault_of = [key = KeyOf(0, "0")](const sim::BucketRequest& request) {
+    return request.key == key ? BucketFault::kHang : BucketFault::kNone;
+  };
+  for (int i = 0; i < 100; ++i) archive().FindRecord({hanging, "other", AnyTopic}, [](const auto&) {});
+  const MonoTime start = scheduler_.now();
+  EXPECT_EQ(FindRecord(record), StatusCode::kOk);
+  EXPECT_LT(scheduler_.now() - start, seconds(1));
+}
+
 TEST_F(ArchiveReadsTest, FindRecord_TopicPurged_IgnoresTheCache) {
   Start();
   const LogOffset record = Add(1);
@@ -265,7 +281,7 @@ TEST_F(ArchiveReadsTest, Stop_DownloadsPending_RunsAllCompletions) {
   for (int at = 0; at < 30; ++at) {
     ASSERT_EQ(TryRead({"T", 0}, at), ArchiveRead::kFetching);
     archive().WhenFetched({"T", 0}, {at}, count);
-    archive().FindRecord({at}, AnyTopic, count);
+    archive().FindRecord({{at}, "user", AnyTopic}, count);
   }
   archive().Verify({}, VerifyDepth::kContent, count);
   RunFor(Millis(100));

@@ -104,6 +104,7 @@ TEST_F(ArchiveReplicasTest, Slaves_DeleteWhatTheMasterHasUploaded_WithoutTheBuck
 TEST_F(ArchiveReplicasTest, DeposedMaster_LateUploads_ChangeNothing) {
   Archive(5);
   Replica& deposed = Master();
+  bucket_.behavior.lateness_max = std::chrono::seconds(600);
   bucket_.behavior.fault_of = [&deposed](const sim::BucketRequest& request) {
     const bool late = request.host == deposed.name() && request.operation == sim::BucketOperation::kPut;
     return late ? sim::BucketFault::kApplyLate : sim::BucketFault::kNone;
@@ -115,7 +116,7 @@ TEST_F(ArchiveReplicasTest, DeposedMaster_LateUploads_ChangeNothing) {
   Archive(5);
   const auto before = bucket_.objects;
   world_.network.RemoveAllFaults();
-  RunSeconds(90);
+  RunSeconds(600);
   EXPECT_GT(bucket_.objects.size(), before.size());
   EXPECT_TRUE(std::ranges::includes(bucket_.objects, before));
   EXPECT_EQ(Readable(Master()), 15);
@@ -219,6 +220,33 @@ TEST_F(ArchiveReplicasTest, Replica_DeletedSegmentsBeforeTheirUpload_LosesTheEle
   RunSeconds(25);
   SwitchTo(small);
   EXPECT_EQ(Readable(small), 5);
+}
+
+TEST_F(ArchiveReplicasTest, Master_DeletedSegmentsBeforeTheirUpload_HandsOverInsteadOfLeavingAGap) {
+  for (auto& broker : brokers_) bucket_.behavior.outages[broker->name()] = sim::BucketFault::kFail;
+  Archive(5);
+  Replica& small = Master();
+  small.host().disk.OccupyPercent(87);
+  RunSeconds(3);
+  ASSERT_FALSE(HasFirstSegment(small));
+  EXPECT_EQ(Pull(small, 0).code, proto::ResponseCode::kServiceNotAvailable);
+  RunSeconds(60);
+  ASSERT_NE(&Master(), &small);
+  bucket_.behavior.outages.clear();
+  RunSeconds(25);
+  SwitchTo(small);
+  EXPECT_EQ(Readable(small), 5);
+}
+
+TEST_F(ArchiveReplicasTest, AllReplicas_DeletedSegmentsBeforeTheirUpload_KeepTheirMaster) {
+  for (auto& broker : brokers_) bucket_.behavior.outages[broker->name()] = sim::BucketFault::kFail;
+  Archive(5);
+  const auto epoch = GroupState().master_epoch;
+  for (auto& broker : brokers_) broker->host().disk.OccupyPercent(87);
+  RunSeconds(60);
+  EXPECT_EQ(GroupState().master_epoch, epoch);
+  EXPECT_EQ(Slave().reason.value_or(""), "");
+  EXPECT_EQ(Pull(Master(), 0).code, proto::ResponseCode::kPullOffsetMoved);
 }
 
 TEST_F(ArchiveReplicasTest, Slave_SeededFromABackup_DoesNotPauseTheGroup) {

@@ -416,6 +416,47 @@ TEST_F(ArchiveRequestsTest, TopicRecreatedDuringADownload_PullGetsNoOldMessage) 
   EXPECT_EQ(Replay(), "xyz");
 }
 
+TEST_F(ArchiveRequestsTest, TopicRecreatedDuringADownload_SendBackFindsNoOldMessage) {
+  StartTiered("a");
+  const int64_t at = PullAll("T").at(0).log_offset;
+  Archive();
+  bucket_.behavior.latency_min = bucket_.behavior.latency_max = milliseconds(450);
+  const Pending call = CallAsync(DeadLetterRequest(at, "T"));
+  Run(seconds(1));
+  ASSERT_EQ(DeleteTopic("T").code, 0);
+  ASSERT_EQ(CreateTopic("T").code, 0);
+  ASSERT_FALSE(call->has_value());
+  Run(seconds(2));
+  EXPECT_EQ(call->value().code, ResponseCode::kSystemError);
+}
+
+TEST_F(ArchiveRequestsTest, Reset_StillSearching_DoesNotOverwriteANewerOne) {
+  StartTiered("a");
+  const int64_t time = NowMillis() - 10;
+  SendLetters("b");
+  ASSERT_EQ(PullAll("T").size(), 2u);
+  Archive();
+  bucket_.behavior.latency_min = bucket_.behavior.latency_max = milliseconds(450);
+  const proto::ResetOffsetRequestHeader reset{.topic = "T", .group = "G", .timestamp = time};
+  const Pending call = CallAsync(proto::MakeRequest(RequestCode::kInvokeBrokerToResetOffset, reset));
+  ResetTo(0);
+  Run(seconds(3));
+  EXPECT_EQ(call->value().code, ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(CommittedOffset("T", 0), 0);
+}
+
+TEST_F(ArchiveRequestsTest, Lookup_WithPaddedFields_DoesNotWaitForTheBucket) {
+  StartTiered("a");
+  Command request = ViewRequest(PullAll("T").at(0).log_offset, "T");
+  request.ext.Set("padding", std::string(10'000, 'x'));
+  Archive();
+  SetFault(BucketFault::kHang);
+  const Pending call = CallAsync(request);
+  Run(seconds(1));
+  ASSERT_TRUE(call->has_value());
+  EXPECT_EQ(call->value().code, ResponseCode::kSystemError);
+}
+
 TEST_F(ArchiveRequestsTest, Shutdown_RequestsAwaitTheBucket_IsNotDelayed) {
   StartTiered("a");
   const int64_t time = NowMillis() - 10;

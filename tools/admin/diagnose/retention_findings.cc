@@ -48,7 +48,7 @@ std::string ArchiveErrorRemedy(const std::string& operation) {
 
 void ExamineArchiveReplica(const BrokerSnapshot& broker, FindingList& findings) {
   const proto::ArchiveReportBody& archive = *broker.archive;
-  if (archive.state == ArchiveState::kNoBucket) {
+  if (archive.state == ArchiveState::kNoUrl) {
     findings.push_back({archive.master ? Severity::kError : Severity::kWarning, LocationOf(broker),
                         "the replica group has an archive, but this broker has no tieredStoreUrl, so it can "
                         "neither read nor extend it",

@@ -102,7 +102,7 @@ void ShowArchivedTopics(Session& session, const ArchiveGroups& groups) {
 
 std::string ArchiveStateText(const proto::ArchiveReportBody& report) {
   std::vector<std::string> failing;
-  for (const auto& [count, current, operation] : ArchiveErrorsOf(report)) {
+  for (const auto& [count, current, operation] : report.errors) {
     if (!current.empty()) failing.push_back(operation);
   }
   return StrCat(proto::EnumName(report.state), failing.empty() ? "" : ",FAILING:", Join(failing, "+"));
@@ -128,7 +128,7 @@ void ShowArchives(Session& session, const ArchiveGroups& groups) {
       has_topics |= !report.topics.empty();
       if (report.master && report.state == proto::ArchiveState::kWaitingForFormatLevel)
         StrAppend(errors, name, ": to start tiered storage, run mqadmin raiseFormatLevel --level 2\n");
-      for (const auto& [count, current, operation] : ArchiveErrorsOf(report)) {
+      for (const auto& [count, current, operation] : report.errors) {
         StrAppend(errors, name, " ", address, ": ", Pluralize(count, operation + " error"),
                   current.empty() ? ", now resolved" : ", most recently: ", current, "\n");
       }

@@ -30,21 +30,21 @@ enum class ArchiveState : uint8_t {
   kStarting,  // The broker has a bucket, but its master has not created the archive.
   kOn,
   kPaused,
-  kNoBucket,  // The archive exists, but this broker lacks tieredStoreUrl.
+  kNoUrl,  // The archive exists, but this broker lacks tieredStoreUrl.
 };
 template <>
 struct EnumNames<ArchiveState> {
   static constexpr std::pair<ArchiveState, std::string_view> kNames[] = {
       {ArchiveState::kOff, "off"},           {ArchiveState::kWaitingForFormatLevel, "waitingForFormatLevel"},
       {ArchiveState::kStarting, "starting"}, {ArchiveState::kOn, "on"},
-      {ArchiveState::kPaused, "paused"},     {ArchiveState::kNoBucket, "noUrl"},
+      {ArchiveState::kPaused, "paused"},     {ArchiveState::kNoUrl, "noUrl"},
   };
 };
 constexpr bool HasBucket(ArchiveState state) {
-  return state != ArchiveState::kOff && state != ArchiveState::kNoBucket;
+  return state != ArchiveState::kOff && state != ArchiveState::kNoUrl;
 }
 constexpr bool HasArchive(ArchiveState state) {
-  return state == ArchiveState::kOn || state == ArchiveState::kPaused || state == ArchiveState::kNoBucket;
+  return state == ArchiveState::kOn || state == ArchiveState::kPaused || state == ArchiveState::kNoUrl;
 }
 
 struct ArchiveTopicEntry {

@@ -76,7 +76,7 @@ TEST_F(ArchiveFindingsTest, Gap_IsReportedForOneDay) {
 }
 
 TEST_F(ArchiveFindingsTest, ReplicaWithoutBucket_IsNamed) {
-  slave_.state = State::kNoBucket;
+  slave_.state = State::kNoUrl;
   ExpectOnly("a s:1", "no tieredStoreUrl");
   master_.state = State::kOff;
   slave_.state = State::kStarting;

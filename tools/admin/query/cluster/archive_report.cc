@@ -30,11 +30,6 @@ Result<proto::ArchiveVerificationBody> RunVerifyStep(Cluster& cluster, const End
 
 }  // namespace
 
-std::vector<proto::ArchiveErrorEntry> ArchiveErrorsOf(const proto::ArchiveReportBody& report) {
-  if (report.state == proto::ArchiveState::kWaitingForFormatLevel) return {};
-  return report.errors;
-}
-
 Json::Members ToJson(const proto::ArchiveTopicEntry& topic) {
   return {{"topic", topic.topic},
           {"messages", topic.messages},
@@ -55,7 +50,7 @@ Json::Members ToJson(const proto::ArchiveReportBody& report) {
           {"lagMs", report.lag_ms},
           {"gapBytes", report.gap_bytes},
           {"lastGapMs", Json::Time(report.last_gap_ms)},
-          {"errors", Json::ArrayOf(ArchiveErrorsOf(report), error_to_json)},
+          {"errors", Json::ArrayOf(report.errors, error_to_json)},
           {"topicCount", report.topic_count}};
 }
 

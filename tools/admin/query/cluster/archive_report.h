@@ -12,9 +12,6 @@
 
 namespace orbitmq::tools {
 
-// The report's errors. Waiting for the format level is not one.
-std::vector<proto::ArchiveErrorEntry> ArchiveErrorsOf(const proto::ArchiveReportBody& report);
-
 Json::Members ToJson(const proto::ArchiveTopicEntry& topic);
 Json::Members ToJson(const proto::ArchiveReportBody& report);
 
