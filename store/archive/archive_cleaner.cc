@@ -11,6 +11,7 @@ namespace orbitmq::store {
 namespace {
 
 constexpr int kSegmentsPerCleanup = 64;
+constexpr Millis kOrphanSearchInterval = std::chrono::hours(1);
 
 // No segment below it holds readable messages or garbage.
 LogOffset FirstNeededSegment(const Catalog& catalog) {
@@ -112,16 +113,31 @@ Async<bool> ArchiveCleaner::Expire() {
   co_return true;
 }
 
+Async<bool> ArchiveCleaner::HasUnusedSegments(const Catalog& catalog) {
+  const LogOffset first_needed = FirstNeededSegment(catalog);
+  if (!catalog.runs.empty() && catalog.runs.front().begin < first_needed) co_return true;
+  // An interrupted upload leaves objects that no catalog mentions, and its requests can arrive late.
+  const WallTime now = context_.env.clock().Wall();
+  if (first_needed.value == 0 || std::chrono::abs(now - orphans_searched_at_) < kOrphanSearchInterval)
+    co_return false;
+  const Pending<ObjectPage> listing = context_.bucket.List(catalog.directory, {});
+  const Result<ObjectPage> page = co_await listing.Wait();
+  if (!page.ok()) co_return page.status();
+  orphans_searched_at_ = now;
+  co_return std::ranges::any_of(page->objects, [&](const ObjectEntry& object) {
+    return catalog.SegmentOfKey(object.key).value_or(first_needed) < first_needed;
+  });
+}
+
 Async<bool> ArchiveCleaner::Collect() {
   const auto newest = context_.catalogs.newest();
   const WallTime now = context_.env.clock().Wall();
-  // A segment that was never archived can have objects too, from an interrupted upload.
-  const auto has_unused_segments = [this](const Catalog& catalog) {
-    return swept_to_ != FirstNeededSegment(catalog);
-  };
+  if (!writer_.may_change_bucket()) co_return false;
+  const Result<bool> sweeps = co_await HasUnusedSegments(*newest);
+  if (!sweeps.ok()) co_return sweeps;
   const bool any_due =
       std::ranges::any_of(newest->garbage, [now](const auto& entry) { return entry.due <= now; });
-  if (!writer_.may_change_bucket() || (!any_due && !has_unused_segments(*newest))) co_return false;
+  if (!any_due && !*sweeps) co_return false;
   const Result<Done> checked = co_await CheckBucket(context_);
   if (!checked.ok()) co_return checked.status();
   // A deposed master does not get past this.
@@ -130,8 +146,8 @@ Async<bool> ArchiveCleaner::Collect() {
   if (!fenced.ok()) co_return fenced.status();
   const Catalog& base = **fenced;
 
-  const LogOffset first_needed = FirstNeededSegment(base);
-  if (has_unused_segments(base)) {
+  const LogOffset first_needed = *sweeps ? FirstNeededSegment(base) : LogOffset{};
+  if (*sweeps) {
     const std::set<std::string> none;
     const Result<Done> deleted = co_await DeleteObjects(base, LogOffset{}, first_needed, none);
     if (!deleted.ok()) co_return deleted.status();
@@ -157,7 +173,6 @@ Async<bool> ArchiveCleaner::Collect() {
   };
   const Result<Done> committed = co_await writer_.Commit(edit);
   if (!committed.ok()) co_return committed.status();
-  swept_to_ = first_needed;
   co_return true;
 }
 

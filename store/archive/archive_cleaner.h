@@ -27,6 +27,8 @@ class ArchiveCleaner final {
   // Each of these two does a bounded amount of work, and yields whether there was any.
   Async<bool> Expire();
   Async<bool> Collect();
+  // Whether the bucket has objects below the first segment that the catalog needs.
+  Async<bool> HasUnusedSegments(const Catalog& catalog);
   // The first intact manifest from that segment on; null if there is none.
   Async<ManifestRef> NextManifest(const Catalog& catalog, LogOffset from);
   Async<Done> CollectSegment(const Catalog& catalog, const ArchivedSegment& segment);
@@ -38,7 +40,7 @@ class ArchiveCleaner final {
   CatalogWriter& writer_;
   // Manifest::newest for each ArchivedQueue::since, so that an idle archive causes no requests.
   std::map<LogOffset, WallTime> segment_times_;
-  LogOffset swept_to_{};  // This process has deleted all objects of the segments below it.
+  WallTime orphans_searched_at_{};
 };
 
 }  // namespace orbitmq::store

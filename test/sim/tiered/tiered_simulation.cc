@@ -127,6 +127,10 @@ class TieredRun final {
   Status CallLeader(const proto::Command& request) {
     const Endpoint to = single_ ? cluster_.groups().front().master->address()
                                 : Endpoint{cluster_.AwaitLeader().host().ip, GroupCluster::kControllerPort};
+    return Call(to, request);
+  }
+
+  Status Call(const Endpoint& to, const proto::Command& request) {
     const auto call = [&](auto done) {
       cluster_.probe().Call(to, request, net::ExpectSuccess(std::move(done)));
     };
@@ -209,6 +213,12 @@ class TieredRun final {
   }
 
   void InterruptBucket(TieredLoad& load) {
+    // The probe backs off from a broker that was down, and repeats its last error meanwhile.
+    for (ElectedGroup& group : cluster_.groups()) {
+      const proto::Command request = net::BareRequest(proto::RequestCode::kGetServerVersion);
+      Eventually("the master is unreachable",
+                 [&] { return std::string(Call(group.master->address(), request).text()); });
+    }
     const Duration time = cluster_.time().Between(10'000, 25'000);
     for (TieredLoad& each : loads_) each.ExpectSendsToSucceedUntil(cluster_.now() + time);
     BeginOutage(random().Chance(1, 2) ? load.group().replicas : std::vector{load.group().master});
@@ -380,6 +390,13 @@ class TieredRun final {
     cluster_.RunFor(late_requests_end - cluster_.now());
     AdvanceClocks(TieredLoad::kLongRetention);
     AwaitDeletion([this] {
+      // Pending retries are stored after that step, and are archived if their segment fills.
+      for (ElectedGroup& group : cluster_.groups()) {
+        const auto queues = ReadArchiveImage(*group.master).catalog.queues;
+        const auto is_retry = [](const store::ArchivedQueue& queue) { return IsRetryTopic(queue.key.topic); };
+        if (!queues.empty() && std::ranges::all_of(queues, is_retry))
+          AdvanceClocks(TieredLoad::kLongRetention);
+      }
       const auto object = std::ranges::find_if(
           bucket_->objects, [](const auto& entry) { return !entry.first.ends_with("/archive"); });
       return object == bucket_->objects.end() ? std::string() : object->first;

@@ -130,14 +130,17 @@ TEST_F(ArchiveTest, Upload_Interrupted_LeavesOrphansThatAreListedAndExpire) {
   EXPECT_EQ(bucket_.objects.size(), 1u) << "only the marker";
 }
 
-// Simulation seeds 154 and 157 of --tiered.
 TEST_F(ArchiveTest, Upload_InterruptedAndNeverRepeated_LeavesNoOrphans) {
   Start();
   AddSegments(1);
   ASSERT_TRUE(scheduler_.RunUntil(scheduler_.now() + minutes(1), [&] { return DataObjects() == 1; }));
+  const std::string key = KeyOf(0, "0");
   host_.skew += hours(100);
   Start();
   RunFor(minutes(1));
+  EXPECT_EQ(DataObjects(), 0);
+  bucket_.objects[key] = "a request that arrives late";
+  Pass(hours(1));
   EXPECT_EQ(DataObjects(), 0);
 }
 
