@@ -333,8 +333,8 @@ Progress Retention::DeleteSegment() {
   const bool replaced = IsReplacedByArchive(*oldest, archive.archived_end);
   const bool forced = pressure_ == Pressure::kDeleteOldest || (replaced && overrides_topics_);
   if (oldest->end() >= archive.keep_from || (awaits_upload && !forced)) return Progress::kIdle;
-  // An archived segment can be seconds old, and recovery would still need it to complete the queues.
-  if (deps_.catalogs.exists() && !forced && oldest->end() > deps_.checkpointer.saved())
+  // With tiered storage, the whole log can be seconds old. Recovery would need it to complete the queues.
+  if (deps_.catalogs.exists() && !reserve_exhausted_ && oldest->end() > deps_.checkpointer.saved())
     return Progress::kIdle;
   const bool over_size_limit = !awaits_upload && ExceedsSizeLimit(*oldest);
   const bool may_delete_expired = pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || IsDeleteHour();

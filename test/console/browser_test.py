@@ -426,7 +426,7 @@ def setting_is_changed_and_marked(site):
     master = site.group.master.broker
     browser.open(f"/brokers/{master}/configuration")
     browser.fill({"Search": "fileReservedTime"})
-    browser.expect("1–2 of 2")  # The rows move when the search takes effect.
+    browser.expect("1–3 of 3")  # The rows move when the search takes effect.
     browser.change("Edit", {"Value": "48"}, row="fileReservedTime")
     browser.expect("Changed", "Default: 72")
     site.expect(r"fileReservedTime\W+48", "getBrokerConfig", "-b", master)

@@ -159,13 +159,14 @@ orbitmq_script_test(NAME sim_users LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbit
   COMMAND orbitmq_sim_run --users --more-seeds ${user_seeds})
 orbitmq_script_test(NAME sim_upgrade LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --upgrade --seeds ${group_seeds})
-# These seeds cover each episode, access control, a single broker and two replica groups.
+# These seeds cover each episode, access control, a single broker and two replica groups. Seed 3043 crashes a
+# broker right after a forced deletion.
 set(tiered_seeds 1..6)
 if(ORBITMQ_SANITIZE)
   set(tiered_seeds 1..1)
 endif()
 orbitmq_script_test(NAME sim_tiered LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
-  COMMAND orbitmq_sim_run --tiered --seeds ${tiered_seeds})
+  COMMAND orbitmq_sim_run --tiered --seeds ${tiered_seeds} --more-seeds 3043)
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run

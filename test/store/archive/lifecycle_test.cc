@@ -77,6 +77,18 @@ TEST_F(ArchiveTest, FullDisk_ForcedDeletion_LeavesAReportedGapAndUploadsContinue
   EXPECT_TRUE(Logged("tiered storage has a gap"));
 }
 
+TEST_F(ArchiveTest, FullDisk_PowerLossAfterAForcedDeletion_ReusesNoOffset) {
+  options.checkpoint_interval = seconds(30);
+  Start();
+  SetFault(BucketFault::kFail);
+  AddSegments(1);
+  disk().OccupyPercent(87);
+  AwaitLocalDeletion();
+  Crash(Loss::kPower);
+  Start();
+  EXPECT_EQ(store().Range({"T", 0}).value_or(OffsetRange{}).max.value, 10);
+}
+
 TEST_F(ArchiveTest, FullDisk_NoForcedDeletion_RejectsSendsAndLosesNothing) {
   options.delete_unexpired = false;
   options.retention_bytes = 0;
