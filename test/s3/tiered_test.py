@@ -6,12 +6,14 @@ usage: tiered_test.py BIN_DIR
 """
 
 import os
+import pathlib
+import subprocess
 import sys
 
 sys.path[1:1] = [f"{sys.path[0]}/..", f"{sys.path[0]}/../tools"]
 
 from fixture import CLUSTER, Fixture, main
-from harness import case, free_ports, tiering, wire
+from harness import TIMEOUT, case, free_ports, tiering, wire
 from harness.logs import log_begin
 from harness.s3_server import S3Server
 
@@ -26,8 +28,8 @@ class TieredBroker(Fixture):
         self.start_namesrv()
         self.boot()
 
-    def boot(self):
-        settings = [*tiering.SMALL_FILES, tiering.SHORT_LOG, f"tieredStoreUrl={self.s3.address('tiered')}",
+    def boot(self, retention=tiering.SHORT_LOG):
+        settings = [*tiering.SMALL_FILES, retention, f"tieredStoreUrl={self.s3.address('tiered')}",
                     f"grpcServerPort={self.grpc_port}", "messageDelayLevel=1s"]
         self.broker_process, _ = self.sandbox.broker(self.namesrv, name="broker-a", port=self.port,
                                                      settings=settings, flush=None)
@@ -69,6 +71,26 @@ def killed_broker_finds_messages_by_time_and_id(site):
                           {"topic": "Orders", "offset": wanted["physicalOffset"]})
         assert wire.parse_records(reply.body)[0] == [wanted], reply
     tiering.expect_bodies(site.broker, "Orders", site.bodies + tiering.send_all(site.broker, "Orders", 1))
+
+
+@case
+def repair_of_the_last_record_keeps_the_archive(site):
+    site.broker_process.kill()
+    site.boot("retentionBytes=0")
+    tiering.send_all(site.broker, "Filler", 120)
+    site.until(lambda: site.json("archive")["brokers"][0]["lagBytes"] == 0)
+    with wire.Connection(site.broker) as connection:
+        (last,) = wire.read_queue(connection, "Orders", "readers", at=len(site.bodies))
+    site.broker_process.stop(TIMEOUT)
+    position = last["physicalOffset"] % tiering.SEGMENT_BYTES
+    with open(site.store / f"commitlog/{last['physicalOffset'] - position:020}", "r+b") as segment:
+        segment.seek(position + 500)
+        segment.write(b"corrupt")
+    mqstore = pathlib.Path(sys.argv[1], "mqstore")
+    subprocess.run([mqstore, "repair", site.store, "--yes"], timeout=TIMEOUT, check=True)
+    site.boot()
+    site.evict()
+    tiering.expect_bodies(site.broker, "Orders", [*site.bodies, last["body"]])
 
 
 if __name__ == "__main__":
