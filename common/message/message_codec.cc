@@ -63,6 +63,13 @@ bool EndsInCrc(std::string_view properties) {
   return properties.substr(at, kCrcName.size()) == kCrcName;
 }
 
+// For properties that end like a record CRC and leave no space for one. Recovery would take the record for a
+// corrupt one, so the real CRC replaces those bytes.
+RecordFields WithoutFalseCrc(RecordFields fields) {
+  fields.properties.remove_suffix(kRecordCrcBytes);
+  return fields;
+}
+
 // Returns the properties of a record that AppendRecord encoded.
 std::string_view PropertiesOf(const char* record, size_t total, int32_t sys_flag) {
   size_t at = PrefixBytes(sys_flag);
@@ -288,6 +295,8 @@ Status AppendRecord(const RecordFields& fields, RecordDraft& draft) {
   if (fields.born_host.ipv6) flags |= sys_flag::kBornHostV6;
   if (fields.store_host.ipv6) flags |= sys_flag::kStoreHostV6;
   const size_t crc_bytes = draft.crc == RecordCrc::kWhole ? CrcOverhead(fields.properties) : 0;
+  if (draft.crc == RecordCrc::kWhole && crc_bytes == 0 && EndsInCrc(fields.properties))
+    return AppendRecord(WithoutFalseCrc(fields), draft);
   const size_t properties_bytes = fields.properties.size() + crc_bytes;
   const size_t total = RecordBytes(magic, flags, fields.body.size(), fields.topic.size(), properties_bytes);
   const size_t at = draft.bytes.size();

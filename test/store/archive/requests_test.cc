@@ -158,6 +158,22 @@ TEST_F(ArchiveRequestsTest, BatchQueue_IsSplitAndFiltered) {
   EXPECT_EQ(PopAsText({.topic = "B", .max = 4}), "a0 b0 c0 d0");
 }
 
+TEST_F(ArchiveRequestsTest, BatchEntry_ResemblesARecordCrc_IsNotTakenForCorruption) {
+  options_.max_message_size = 48 << 10;
+  options_.mapped_file_size_commit_log = 256 << 10;
+  StartTiered("");
+  const std::string padding(kPropertiesBytesMax - 30, 'x');
+  std::string batch;
+  AppendBatchEntry({0, "a", "p\1" + padding + "\2__CRC32#\1\2name\1text\2"}, batch);
+  ASSERT_EQ(Send({.body = batch, .batch = true}).code, 0);
+  SendLetters("b");
+  EXPECT_NE(PullAll("T").at(0).record_crc, RecordCrcCheck::kDiffers);
+  Crash();
+  Start(options_);
+  Run(seconds(1));
+  EXPECT_EQ(Replay(), "ab");
+}
+
 TEST_F(ArchiveRequestsTest, Outage_FailsOnlyArchivedReadsAndMovesNoOffset) {
   StartArchived("ab");
   for (const BucketFault fault : {BucketFault::kFail, BucketFault::kHang}) {
