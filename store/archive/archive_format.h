@@ -73,6 +73,7 @@ struct Catalog {
   std::vector<ArchivedQueue> queues{};    // Sorted by key.
   std::vector<ArchiveGarbage> garbage{};  // Sorted by topic and time.
   int64_t retention_ms = 0;               // See ArchiveOptions::default_retention.
+  LogOffset created_at{};                 // The end of the log when the archive was created.
 
   bool exists() const { return !directory.empty(); }
   std::string marker_key() const { return directory + "archive"; }

@@ -81,7 +81,10 @@ Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment
     if (context_.catalogs.WithoutHidden(queue)) readable.push_back(queue);
   }
   const auto retention_of = [this](const std::string& topic) { return writer_.RetentionOf(topic); };
-  SegmentPacker packer(context_.queues, segment);
+  // Apache's broker copies record CRCs into other records, but cannot have written a log with an archive.
+  // CrcRanges would not do, because the members of a replica group have none.
+  const bool writes_crcs = context_.store_options.record_crc == RecordCrc::kWhole;
+  SegmentPacker packer(context_.queues, segment, writes_crcs ? base->created_at : segment->end());
   if (Status planned = packer.Plan(readable, retention_of); !planned.ok()) co_return planned;
   const auto expired = [&] { return packer.AllExpired(retention_of, context_.env.clock().Wall()); };
   // An expired segment needs no bucket, so it cannot fill the disk during an outage.

@@ -227,6 +227,7 @@ Async<Done> CatalogWriter::Refresh() {
       std::string id;
       ByteWriter(id).Write(env.NewRandom("archive-id").Next());
       catalog = {.directory = StrCat(context_.options.prefix, ToHex(id), "/"), .end = log_min};
+      catalog.created_at = context_.commit_log.appended();
     }
     if (sets_retention) catalog.retention_ms = configured_ms;
     if (records_gap) gap_bytes = log_min - catalog.end;

@@ -20,6 +20,7 @@ struct ArchiveContext {
   CatalogLog& catalogs;
   ArchiveBucket& bucket;
   const ArchiveOptions& options;
+  const StoreOptions& store_options;
 };
 
 // Appends catalogs to the master's log. It never uses the bucket, so an outage does not delay it.

@@ -8,6 +8,7 @@
 #include "common/base/crc32.h"
 #include "common/base/strings.h"
 #include "common/message/compression.h"
+#include "common/message/message_properties.h"
 #include "store/api/inner_batch.h"
 #include "store/archive/catalog_log.h"
 #include "store/queue/light_queues.h"
@@ -19,6 +20,13 @@ namespace {
 // messages get their own.
 constexpr size_t kTopicsWithOwnObjectsMax = 32;
 constexpr int64_t kUnitsPerPackRead = 256;
+
+// If CRCs were off, a producer's properties may resemble one. The broker removes only a well-formed one.
+bool HasWrongRecordCrc(std::string_view record, const MessageView& view) {
+  if (CheckRecordCrc(record, view) != RecordCrcCheck::kDiffers) return false;
+  const size_t size = view.properties.size();
+  return view.properties.find(kPropertyEnd, size - kRecordCrcBytes) == size - 1;
+}
 
 }  // namespace
 
@@ -169,11 +177,14 @@ Status SegmentPacker::AddBlock(Source& source, std::string& object) {
         view->topic != key.topic || view->queue_id != key.queue_id || view->queue_offset != block.end) {
       return Corrupt(unit.log_offset, "it does not match its consume queue entry");
     }
+    const std::string_view record = rest.substr(0, static_cast<size_t>(unit.record_bytes));
+    if (unit.log_offset >= crcs_from_ && HasWrongRecordCrc(record, *view))
+      return Corrupt(unit.log_offset, "its record CRC does not match");
     block.end += MessageCountOf(*view);
     block.oldest = std::min(block.oldest, view->store_time);
     block.newest = std::max(block.newest, view->store_time);
     in_light_queues = in_light_queues || !LightQueuePositionsOf(*view).empty();
-    rest.remove_prefix(static_cast<size_t>(unit.record_bytes));
+    rest.remove_prefix(record.size());
   }
   const auto packed = Compress(plain_, Compression::kZstd, 1);
   if (!packed.ok()) return packed.status();

@@ -20,8 +20,9 @@ namespace orbitmq::store {
 class SegmentPacker final {
  public:
   using RetentionOf = std::function<Millis(const std::string& topic)>;
-  SegmentPacker(const QueueTable& queues, std::shared_ptr<SegmentFile> segment)
-      : queues_(queues), segment_(std::move(segment)) {}
+  // Checks the record CRCs at and above `crcs_from`.
+  SegmentPacker(const QueueTable& queues, std::shared_ptr<SegmentFile> segment, LogOffset crcs_from)
+      : queues_(queues), segment_(std::move(segment)), crcs_from_(crcs_from) {}
 
   // Finds the segment's messages. `archived` lists the readable queues of the archive.
   Status Plan(const std::vector<ArchivedQueue>& archived, const RetentionOf& retention_of);
@@ -51,6 +52,7 @@ class SegmentPacker final {
 
   const QueueTable& queues_;
   const std::shared_ptr<SegmentFile> segment_;
+  const LogOffset crcs_from_;
   std::vector<Source> sources_;
   size_t next_source_ = 0;
   int64_t object_count_ = 0;

@@ -68,7 +68,8 @@ struct TieredStore::Parts {
         context{deps.env,    write_executor ? *write_executor : deps.disk_executor,
                 deps.store,  deps.commit_log,
                 deps.queues, deps.catalogs,
-                bucket,      options},
+                bucket,      options,
+                deps.options},
         reader(
             {deps.env, read_executor ? *read_executor : deps.disk_executor, deps.catalogs, bucket, options}),
         writer(context, PathOf(deps.options.root, StoreFile::kArchiveRestored)) {
