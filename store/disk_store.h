@@ -45,7 +45,7 @@ class DiskStore final : public MessageStore {
   std::vector<std::shared_ptr<const std::string>> Topics() const override { return queues_.Topics(); }
   void DeleteTopic(const std::string& topic, Completion<Done> done) override;
   bool DeletedSince(std::string_view topic, const MessageView& record) const override {
-    return topics_.DeletedSince(topic, record);
+    return topics_.DeletedSince(topic, record) || catalogs_.DeletedSince(topic, record.log_offset);
   }
   void PurgeTopic(const std::string& topic, Completion<Done> done) override;
   std::map<std::string, LogOffset> PurgeOffsets() const override { return topics_.PurgeOffsets(); }

@@ -32,9 +32,11 @@ void VisitFields(Visit& visit, T& v) {
     all(v.begin, v.end, v.upload_id);
   } else if constexpr (std::is_same_v<Type, ArchiveGarbage>) {
     all(v.topic, v.due, v.begin, v.end);
+  } else if constexpr (std::is_same_v<Type, ArchivedDeletion>) {
+    all(v.topic, v.at);
   } else if constexpr (std::is_same_v<Type, Catalog>) {
     all(v.directory, v.segment_bytes, v.paused, v.as_of, v.end, v.gap_bytes, v.last_gap, v.runs, v.queues,
-        v.garbage, v.retention_ms, v.created_at);
+        v.garbage, v.retention_ms, v.created_at, v.deletions);
   } else if constexpr (std::is_same_v<Type, BlockRef>) {
     all(v.object, v.position, v.bytes, v.plain_bytes, v.crc, v.first, v.end, v.first_record, v.last_record,
         v.oldest, v.newest);

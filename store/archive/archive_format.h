@@ -51,6 +51,12 @@ struct ArchiveGarbage {
   auto operator<=>(const ArchiveGarbage&) const = default;
 };
 
+// The last deletion of a topic. Unlike its tombstone, it is kept while the archive has older dead letters.
+struct ArchivedDeletion {
+  std::string topic{};
+  LogOffset at{};
+};
+
 // One upload of a segment. Each of its keys is only ever written with one content.
 struct ArchivedSegment {
   LogOffset begin{};
@@ -69,11 +75,12 @@ struct Catalog {
   LogOffset end{};    // Every segment below it was uploaded, had nothing to retain, or is part of a gap.
   int64_t gap_bytes = 0;
   WallTime last_gap{};
-  std::vector<SegmentRun> runs{};         // Ascending.
-  std::vector<ArchivedQueue> queues{};    // Sorted by key.
-  std::vector<ArchiveGarbage> garbage{};  // Sorted by topic and time.
-  int64_t retention_ms = 0;               // See ArchiveOptions::default_retention.
-  LogOffset created_at{};                 // The end of the log when the archive was created.
+  std::vector<SegmentRun> runs{};             // Ascending.
+  std::vector<ArchivedQueue> queues{};        // Sorted by key.
+  std::vector<ArchiveGarbage> garbage{};      // Sorted by topic and time.
+  int64_t retention_ms = 0;                   // See ArchiveOptions::default_retention.
+  LogOffset created_at{};                     // The end of the log when the archive was created.
+  std::vector<ArchivedDeletion> deletions{};  // Sorted by topic.
 
   bool exists() const { return !directory.empty(); }
   std::string marker_key() const { return directory + "archive"; }

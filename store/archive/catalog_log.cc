@@ -9,6 +9,13 @@
 #include "store/api/topic_command.h"
 
 namespace orbitmq::store {
+namespace {
+
+// A catalog forgets its oldest deletions beyond these bounds, because it must fit into a record.
+constexpr int64_t kCatalogDeletionsMax = 16384;
+constexpr int64_t kSegmentBytesPerDeletion = 2048;
+
+}  // namespace
 
 QueueKey CatalogQueue() { return {std::string(names::kMetadataTopic), kArchiveCatalogQueue}; }
 
@@ -112,6 +119,36 @@ bool CatalogLog::InLightQueues(std::string_view topic) const {
 
 bool CatalogLog::AnyInLightQueues() const {
   return std::ranges::any_of(newest()->queues, &ArchivedQueue::in_light_queues);
+}
+
+bool CatalogLog::DeletedSince(std::string_view topic, LogOffset record) const {
+  if (!exists()) return false;
+  const auto catalog = newest();
+  const auto found = std::ranges::lower_bound(catalog->deletions, topic, {}, &ArchivedDeletion::topic);
+  return found != catalog->deletions.end() && found->topic == topic && record < found->at;
+}
+
+std::vector<ArchivedDeletion> CatalogLog::DeletionsFor(const Catalog& next) const {
+  LogOffset dead_letters_from = next.end;  // Later uploads may add some.
+  for (const ArchivedQueue& queue : next.queues) {
+    if (IsDlqTopic(queue.key.topic)) dead_letters_from = std::min(dead_letters_from, queue.since);
+  }
+  std::map<std::string, LogOffset> last;
+  for (const auto& [topic, at] : next.deletions) last[topic] = at;
+  const DeletedTopics local = deps_.deleted_topics();
+  for (const std::string& topic : local.Topics())
+    last[topic] = std::max(last[topic], local.TombstoneOffset(topic));
+  std::vector<ArchivedDeletion> kept;
+  for (const auto& [topic, at] : last) {
+    if (at > dead_letters_from) kept.push_back({topic, at});
+  }
+  const int64_t count_max = std::min(kCatalogDeletionsMax, next.segment_bytes / kSegmentBytesPerDeletion);
+  if (std::ssize(kept) > count_max) {
+    std::ranges::sort(kept, std::greater(), &ArchivedDeletion::at);
+    kept.resize(static_cast<size_t>(count_max));
+    std::ranges::sort(kept, {}, &ArchivedDeletion::topic);
+  }
+  return kept;
 }
 
 CatalogLog::Bounds CatalogLog::Durable() {

@@ -10,10 +10,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/mutex.h"
 #include "store/api/archive.h"
 #include "store/archive/archive_format.h"
+#include "store/queue/deleted_topics.h"
 
 namespace orbitmq::store {
 
@@ -33,6 +35,7 @@ class CatalogLog final {
     const QueueTable& queues;
     // The log offset of a topic's last deletion or purge, while the log has records below it; otherwise 0.
     std::function<LogOffset(std::string_view topic)> emptied_at;
+    std::function<DeletedTopics()> deleted_topics;
   };
   explicit CatalogLog(Dependencies deps) : deps_(std::move(deps)) {}
 
@@ -58,6 +61,10 @@ class CatalogLog final {
   // Whether light queues point to the topic's archived messages, or to those of any topic.
   bool InLightQueues(std::string_view topic) const;
   bool AnyInLightQueues() const;
+  // Whether the newest catalog lists a deletion of the topic above `record`.
+  bool DeletedSince(std::string_view topic, LogOffset record) const;
+  // The deletions that `next` must list, out of its own and this replica's tombstones.
+  std::vector<ArchivedDeletion> DeletionsFor(const Catalog& next) const;
 
   struct Bounds {
     LogOffset record{};

@@ -99,6 +99,7 @@ Result<AppendRequest> CatalogWriter::BuildRecord(const Edit& edit) {
     }
     AddGarbage(previous->queues, catalog);
     AddGarbage(edited, catalog);
+    catalog.deletions = context_.catalogs.DeletionsFor(catalog);
   }
   const auto body = catalog.Encode();
   if (!body.ok()) return body.status();

@@ -42,6 +42,7 @@ class TopicCleaner final {
   // Recovery fills these before the executors run. Call Publish afterwards.
   Tombstones& tombstones() { return tombstones_; }
   void Publish() { published_.Set(tombstones_); }
+  std::shared_ptr<const Tombstones> published() const { return published_.Get(); }  // Threads: any.
 
   // Permanently removes the topic's queues that end at or below `end`. On a leader, that is all of them.
   Status Delete(const std::string& topic, LogOffset end);

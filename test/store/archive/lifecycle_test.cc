@@ -360,6 +360,22 @@ TEST_F(ArchiveTest, RecreatedTopic_AtAnyStageOfAnUpload_NeverShowsItsPredecessor
   EXPECT_EQ(DataObjects(), 24 * 3);
 }
 
+TEST_F(ArchiveTest, Deletions_TheNewestAreKeptWhileOlderDeadLettersExist) {
+  ArchiveSegments(1, {"%DLQ%G"});
+  for (int64_t i = options.segment_bytes / 2048; i >= 0; --i) {
+    Add(1);
+    ASSERT_TRUE(DeleteTopic(StrCat("T", i)).ok());
+  }
+  ArchiveSegments(1);
+  Start();
+  const MessageView first_record{};
+  EXPECT_TRUE(store().DeletedSince("T0", first_record));
+  EXPECT_FALSE(store().DeletedSince(StrCat("T", options.segment_bytes / 2048), first_record));
+  ASSERT_TRUE(Purge("%DLQ%G").ok());
+  RunFor(minutes(1));
+  EXPECT_FALSE(store().DeletedSince("T0", first_record));
+}
+
 TEST_F(ArchiveTest, SharedObject_StaysUntilItsLastTopicIsGoneForTheDelay) {
   options.segment_bytes = 64 << 10;
   deletion_delay_ = hours(8);

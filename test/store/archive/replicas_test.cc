@@ -4,6 +4,7 @@
 #include <string>
 
 #include "remoting/protocol/bodies/cluster/server_version.h"
+#include "remoting/protocol/bodies/groups/redelivery.h"
 #include "test/broker/broker_fixture.h"
 #include "test/broker/failover/elected_group_fixture.h"
 #include "test/sim/sim_object_store.h"
@@ -189,6 +190,45 @@ TEST_F(ArchiveReplicasTest, Replica_MissedADeletionThatHasLeftTheLog_ShowsOnlyTh
   SwitchTo(absent);
   EXPECT_EQ(Readable(absent), 3);
   EXPECT_EQ(Pull(absent, 0).JoinedBody().view(), expected.JoinedBody().view());
+}
+
+TEST_F(ArchiveReplicasTest, DeadLetter_TopicDeletionHasLeftTheLog_IsNotResent) {
+  const auto add_dead_letter = [&] {
+    ASSERT_EQ(Send(Master(), 1), 1);
+    RunSeconds(1);
+    proto::ConsumerSendMsgBackRequestHeader header;
+    header.offset = Decode(Pull(Master(), 0)).at(0).log_offset;
+    header.group = "G";
+    header.delay_level = -1;
+    ASSERT_EQ(CallForCode(Master().address(), Code::kConsumerSendMsgBack, header), 0);
+  };
+  add_dead_letter();
+  ASSERT_EQ(CallForCode(Master().address(), Code::kDeleteTopicInBroker,
+                        proto::DeleteTopicRequestHeader{.topic = "T"}),
+            0);
+  add_dead_letter();
+  RunSeconds(1);
+  const proto::DeadLettersRequestHeader header{"G", DlqTopic("G")};
+  proto::ResendDeadLettersBody body;
+  for (const auto& letter :
+       Decode(Call(Master().address(), proto::MakeRequest(Code::kGetDeadLetterStates, header))))
+    body.messages.push_back({letter.log_offset, letter.queue_offset});
+  Archive(0);
+  Replica& added = AddReplica();
+  RunSeconds(15);
+  SwitchTo(added);
+  Archive(0);  // The new master's catalogs must keep the deletion.
+  proto::Command request = proto::MakeRequest(Code::kResendDeadLetters, header);
+  request.body = {Bytes(proto::EncodeBody(body))};
+  proto::ResendResultList list;
+  for (int i = 0; i < 10 && list.results.empty(); ++i, RunSeconds(1)) {
+    const proto::Command reply = Call(added.address(), request);
+    list = proto::DecodeBody<proto::ResendResultList>(reply.JoinedBody().view()).value();
+  }
+  ASSERT_EQ(list.results.size(), 2u);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "has been deleted", proto::EncodeBody(list));
+  EXPECT_EQ(list.results[0].outcome, "failed");
+  EXPECT_EQ(list.results[1].outcome, "resent");
 }
 
 TEST_F(ArchiveReplicasTest, Replica_DeletedOnlyArchivedSegments_IsComplete) {
