@@ -18,6 +18,8 @@ constexpr size_t kLinesMax = 20;
 }  // namespace
 
 void DeletedUnreadCounter::Scan() {
+  // Until the gap is declared, nothing is lost and the starts of the queues are unknown.
+  if (deps_.store.archive().LacksUnarchivedSegments()) return;
   const LogOffset log_begin = deps_.store.watermarks().min;
   const bool moved = log_begin != std::exchange(log_begin_, log_begin);
   const bool trimmed = std::exchange(rescan_, moved) || moved;

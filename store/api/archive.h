@@ -123,7 +123,9 @@ class Archive {
   virtual void Stop() = 0;
 
   // Whether this replica has deleted segments before their upload. A master then waits 15 seconds before it
-  // declares a gap for its whole group, so that a replica that still has them can take over.
+  // declares a gap for its whole group, so that a replica that still has them can take over. Meanwhile, reads
+  // and searches of the missing messages fail, and the Range of a queue without archived messages begins at
+  // 0.
   virtual bool LacksUnarchivedSegments() const = 0;
   virtual QueueTiers TiersOf(const QueueKey& queue) const = 0;
   // For a read that returned ArchiveRead::kFetching: completes when it is worth repeating. Fails after at

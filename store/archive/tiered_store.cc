@@ -133,13 +133,22 @@ std::optional<ArchivedQueue> TieredStore::ArchivedPart(const QueueKey& queue, Qu
   return archived && archived->end <= local_max ? archived : std::nullopt;
 }
 
+bool TieredStore::IsGapUndecided(std::string_view topic) const {
+  return deps_.options.needs_confirmation && parts_ != nullptr && LacksUnarchivedSegments() &&
+         IsArchivedTopic(topic) && deps_.store.replication().role() == LogRole::kLeader &&
+         !deps_.catalogs.EmptiedInLocalLog(topic);
+}
+
 std::optional<OffsetRange> TieredStore::Range(const QueueKey& queue) const {
   const auto local = deps_.queues.Find(queue.topic, queue.queue_id);
   if (local == nullptr) return std::nullopt;
   OffsetRange range = local->range();
   if (range.min.value == 0) return range;
-  if (const auto archived = ArchivedPart(queue, local->range().max))
+  if (const auto archived = ArchivedPart(queue, local->range().max)) {
     range.min = std::min(range.min, archived->min);
+  } else if (IsGapUndecided(queue.topic)) {
+    range.min = {};  // Only the other replicas know where the queue begins.
+  }
   return range;
 }
 
@@ -156,10 +165,7 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
   }
   const auto archived = ArchivedPart(params.queue, range->max);
   const bool unarchived = !archived || from >= archived->end;
-  // Until the gap is declared, a replica that has these messages may take over.
-  const bool undecided = LacksUnarchivedSegments() && deps_.options.needs_confirmation &&
-                         IsArchivedTopic(params.queue.topic) && parts_->writer.leading();
-  if (unarchived && !undecided) return local;
+  if (unarchived && !IsGapUndecided(params.queue.topic)) return local;
 
   QueueSlice slice;
   slice.min = local->min;
@@ -220,6 +226,11 @@ void TieredStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundar
   const QueueOffset local = deps_.local.OffsetAtTime(queue, time, boundary);
   const OffsetRange range = Range(queue).value_or(OffsetRange{});
   const auto archived = ArchivedPart(queue, range.max);
+  if (const QueueTiers tiers = TiersOf(queue); IsGapUndecided(queue.topic) && local <= tiers.local_min &&
+                                               tiers.archived_end < tiers.local_min &&
+                                               (!archived || time >= archived->newest)) {
+    return done(Status(StatusCode::kUnavailable, ArchiveReadText(ArchiveRead::kFailed)).WithRetriable(true));
+  }
   if (!archived) return done(local);
   // The upper boundary precedes the first newer message.
   const bool upper = boundary == TimeBoundary::kUpper;

@@ -56,6 +56,9 @@ class TieredStore final : public Archive {
   struct Parts;
   // The archived part of a queue whose local part ends at `local_max`.
   std::optional<ArchivedQueue> ArchivedPart(const QueueKey& queue, QueueOffset local_max) const;
+  // Whether this master may lack messages of the topic that another replica has. Until it declares the gap,
+  // that replica may take over, so nothing may tell a consumer that they are gone.
+  bool IsGapUndecided(std::string_view topic) const;
 
   Dependencies deps_;
   std::unique_ptr<Parts> parts_;  // Null before Start, as in the offline tools.

@@ -278,6 +278,34 @@ TEST_F(ArchiveReplicasTest, Master_DeletedSegmentsBeforeTheirUpload_HandsOverIns
   EXPECT_EQ(Readable(small), 5);
 }
 
+TEST_F(ArchiveReplicasTest, Master_WaitingToHandOver_MovesNoConsumer) {
+  for (auto& broker : brokers_) bucket_.behavior.outages[broker->name()] = sim::BucketFault::kFail;
+  const auto pop = [&](const std::string& group) {
+    proto::PopMessageRequestHeader header;
+    header.consumer_group = group;
+    header.topic = "T";
+    header.queue_id = 0;
+    header.max_msg_nums = 32;
+    header.invisible_time = 10'000;
+    header.init_mode = proto::kPopFromFirst;
+    header.order = group == "ordered";  // Its messages in flight are not copied before a deletion.
+    return Decode(Call(Master().address(), proto::MakeRequest(Code::kPopMessage, header))).size();
+  };
+  ASSERT_EQ(Send(Master(), 5), 5);
+  RunSeconds(1);
+  ASSERT_EQ(pop("ordered"), 5u);
+  Archive(0);
+  Replica& small = Master();
+  small.host().disk.OccupyPercent(87);
+  for (int i = 0; i < 60 && HasFirstSegment(small); ++i) RunSeconds(1);
+  const proto::SearchOffsetRequestHeader seek{"T", 0, 1, proto::BoundaryType::kLower};
+  EXPECT_NE(CallForCode(small.address(), Code::kSearchOffsetByTimestamp, seek), 0);
+  for (const char* group : {"ordered", "new"}) EXPECT_EQ(pop(group), 0u) << group;
+  ASSERT_EQ(&Master(), &small);
+  RunSeconds(60);
+  for (const char* group : {"ordered", "new"}) EXPECT_EQ(pop(group), 5u) << group;
+}
+
 TEST_F(ArchiveReplicasTest, AllReplicas_DeletedSegmentsBeforeTheirUpload_KeepTheirMaster) {
   for (auto& broker : brokers_) bucket_.behavior.outages[broker->name()] = sim::BucketFault::kFail;
   Archive(5);
