@@ -7,6 +7,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
+#include "common/env/exhausted_resource.h"
 #include "common/env/file_system.h"
 #include "store/api/store_files.h"
 #include "store/log/log_scanner.h"
@@ -318,6 +319,24 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
   return true;
 }
 
+// Recovery needs the log above the checkpoint to find where the queues end. Otherwise they reuse offsets.
+bool Retention::IsCheckpointed(LogOffset end) {
+  if (awaits_checkpoint_) return false;
+  if (end <= deps_.checkpointer.saved() || end == checkpoint_waived_at_) return true;
+  if (deps_.write_state.closing() || deps_.write_state.failed()) return false;
+  awaits_checkpoint_ = true;
+  deps_.checkpointer.Write([this, end](const Result<Done>& written) {
+    awaits_checkpoint_ = false;
+    if (!written.ok()) {
+      // Only a deletion can make space for the checkpoint. After other errors, the next round tries again.
+      if (ExhaustedResourceOf(written.status()) != ExhaustedResource::kDiskSpace) return;
+      checkpoint_waived_at_ = end;
+    }
+    delete_task_.Signal();
+  });
+  return false;
+}
+
 Progress Retention::DeleteSegment() {
   if (deps_.options.await_topic_retention && !deps_.topics.started()) return Progress::kIdle;
   const auto segments = deps_.commit_log.segments();
@@ -333,14 +352,11 @@ Progress Retention::DeleteSegment() {
   const bool replaced = IsReplacedByArchive(*oldest, archive.archived_end);
   const bool forced = pressure_ == Pressure::kDeleteOldest || (replaced && overrides_topics_);
   if (oldest->end() >= archive.keep_from || (awaits_upload && !forced)) return Progress::kIdle;
-  // With tiered storage, the whole log can be seconds old. Recovery would need it to complete the queues.
-  if (deps_.catalogs.exists() && !reserve_exhausted_ && oldest->end() > deps_.checkpointer.saved())
-    return Progress::kIdle;
   const bool over_size_limit = !awaits_upload && ExceedsSizeLimit(*oldest);
   const bool may_delete_expired = pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || IsDeleteHour();
   if (!over_size_limit && !forced && !(may_delete_expired && IsExpired(*oldest))) return Progress::kIdle;
   if (!over_size_limit && !overrides_topics_ && IsHeldByTopic(*oldest)) return Progress::kIdle;
-  if (!IsReleased(oldest)) return Progress::kIdle;
+  if (!IsCheckpointed(oldest->end()) || !IsReleased(oldest)) return Progress::kIdle;
   --deletions_left_;
   const bool early = !over_size_limit && forced && !replaced && (awaits_upload || !IsExpired(*oldest));
   if (Status s = deps_.commit_log.DeleteOldestSegment(); !s.ok()) {

@@ -55,7 +55,7 @@ class Retention final {
     KeyIndex& index;
     TopicExpiry& topics;
     CatalogLog& catalogs;
-    const Checkpointer& checkpointer;
+    Checkpointer& checkpointer;
     WriteState& write_state;
     const StoreOptions& options;
     Task on_space_available;  // Retries the writes that were waiting for disk space.
@@ -112,6 +112,8 @@ class Retention final {
   // Deletes one segment per step, so that the disk executor can create the next segment in between.
   Progress DeleteSegment();
   bool IsExpired(const SegmentFile& segment) const;
+  // Whether a checkpoint covers the log below `end`, or the disk has no space for one. If not, requests one.
+  bool IsCheckpointed(LogOffset end);
   // Whether every listener has released the segment, or the disk is too full to wait for them.
   bool IsReleased(const std::shared_ptr<SegmentFile>& oldest);
   // Whether the log has at least retention_bytes after this segment.
@@ -145,6 +147,8 @@ class Retention final {
   LogOffset trimmed_to_{0};                       // Queues and index are trimmed up to here.
   LogOffset trim_target_{0};
   bool removing_files_ = false;
+  bool awaits_checkpoint_ = false;
+  LogOffset checkpoint_waived_at_{};  // The end of a segment that may be deleted without a checkpoint.
   std::vector<std::shared_ptr<ConsumeQueue>> queues_to_trim_;
   Timer timer_;
   CoalescedTask trim_task_;

@@ -39,6 +39,32 @@ TEST_F(RetentionTest, NotExpired_NothingIsDeleted) {
   EXPECT_EQ(Bodies("T", 0).size(), 6u);  // The last file is never deleted.
 }
 
+TEST_F(RetentionTest, PowerLossAfterAForcedDeletion_ReusesNoOffset) {
+  options.checkpoint_interval = std::chrono::hours(1);
+  Open();
+  RunFor(seconds(1));
+  Append({.topic = "idle"});
+  WriteSegments(1);
+  disk().OccupyPercent(87);
+  RunFor(seconds(2));
+  ASSERT_GT(store().watermarks().min.value, 0);
+  Crash(Loss::kPower);
+  Open();
+  EXPECT_EQ(store().Range({"idle", 0}).value_or(OffsetRange{}).max.value, 1);
+}
+
+TEST_F(RetentionTest, NoSpaceForACheckpoint_StillDeletes) {
+  options.checkpoint_interval = std::chrono::hours(1);
+  Open();
+  RunFor(seconds(1));
+  WriteSegments(1);
+  disk().SetQuota(1);
+  disk().OccupyPercent(87);
+  RunFor(seconds(2));
+  EXPECT_TRUE(Logged("failed to write a checkpoint"));
+  EXPECT_GT(store().watermarks().min.value, 0);
+}
+
 // The parameter is the number of seconds between the expiry and a power loss, so that the last checkpoint is
 // from before or after the removal.
 class ExpiredLightQueueTest : public RetentionTest, public testing::WithParamInterface<int> {
