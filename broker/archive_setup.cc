@@ -12,16 +12,17 @@
 
 namespace orbitmq::broker {
 
-Status StartArchive(const ArchiveDependencies& deps, store::Archive& archive) {
+Result<std::unique_ptr<ObjectStore>> OpenArchiveBucket(Env& env, const BrokerOptions& options) {
+  if (options.tiered_store_url.empty()) return std::unique_ptr<ObjectStore>();
+  return options.open_bucket ? options.open_bucket(env) : net::OpenS3Store(env, options.tiered_store_url);
+}
+
+void StartArchive(const ArchiveDependencies& deps, std::unique_ptr<ObjectStore> bucket,
+                  store::Archive& archive) {
   const auto config = deps.options.Get();
   store::ArchiveOptions options{.prefix = StrCat(config->broker_cluster_name, "/", config->broker_name, "/"),
                                 .cache_bytes = config->tiered_store_cache_bytes};
-  if (!config->tiered_store_url.empty()) {
-    auto bucket = config->open_bucket ? config->open_bucket(deps.env)
-                                      : net::OpenS3Store(deps.env, config->tiered_store_url);
-    if (!bucket.ok()) return bucket.status().Annotate("tieredStoreUrl");
-    options.bucket = *std::move(bucket);
-  }
+  options.bucket = std::move(bucket);
   options.is_master = [deps] {
     return deps.role_view.state() == RoleView::State::kMaster && !deps.role_view.isolated() &&
            !deps.tables.format_level->outdated();
@@ -53,7 +54,6 @@ Status StartArchive(const ArchiveDependencies& deps, store::Archive& archive) {
   };
   options.on_fetched = [deps](const std::string& topic) { deps.tables.services->Fetched(topic); };
   archive.Start(std::move(options));
-  return {};
 }
 
 }  // namespace orbitmq::broker

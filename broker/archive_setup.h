@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
+
 #include "broker/broker_tables.h"
 #include "broker/standby/role_view.h"
 #include "store/api/archive.h"
@@ -16,8 +18,11 @@ struct ArchiveDependencies {
   const BrokerTables& tables;
 };
 
-// Connects the store's archive to the broker's options, role and tables. Sends no request. Fails if
-// tieredStoreUrl is invalid.
-Status StartArchive(const ArchiveDependencies& deps, store::Archive& archive);
+// Null if tiered storage is off. Sends no request. Fails if tieredStoreUrl or its caFile is invalid.
+Result<std::unique_ptr<ObjectStore>> OpenArchiveBucket(Env& env, const BrokerOptions& options);
+
+// Connects the store's archive to the broker's options, role and tables. Sends no request.
+void StartArchive(const ArchiveDependencies& deps, std::unique_ptr<ObjectStore> bucket,
+                  store::Archive& archive);
 
 }  // namespace orbitmq::broker

@@ -184,6 +184,8 @@ Status BrokerProcess::Open() {
   clients_ = std::make_unique<ClientTable>(env_.clock(), (*limits_)[Limit::kClientMemory]);
   parked_requests_ = std::make_unique<ParkedRequests>(
       env_, *executors_.housekeeping, PointersTo(executors_.io), (*limits_)[Limit::kParkedRequests]);
+  auto bucket = OpenArchiveBucket(env_, *options);
+  if (!bucket.ok()) return bucket.status().Annotate("tieredStoreUrl");
   if (Status compatible = ElectionFiles::CheckMode(env_, *options); !compatible.ok()) return compatible;
   if (Status created = BrokerTables::PrepareDataDirectory(env_.files(), *options); !created.ok())
     return created;
@@ -212,8 +214,7 @@ Status BrokerProcess::Open() {
       !loaded.ok()) {
     return loaded;
   }
-  const Status tiered = StartArchive({env_, options_, identity_, role_view_, tables_}, store_->archive());
-  if (!tiered.ok()) return tiered;
+  StartArchive({env_, options_, identity_, role_view_, tables_}, *std::move(bucket), store_->archive());
   // An outdated broker no longer learns what it must retain.
   store_->AddDeletionListener([&level = *tables_.format_level](store::ExpiringSegment segment) {
     if (!level.outdated()) segment.release();

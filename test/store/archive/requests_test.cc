@@ -505,14 +505,17 @@ TEST_F(ArchiveRequestsTest, FormatLevelOne_KeepsTheSegmentsUntilItIsRaised) {
 
 TEST_F(ArchiveRequestsTest, FixedRolesOrAMalformedUrl_AreRejected) {
   StartProcess();
-  std::vector<BrokerOptions> invalid(3, options_);
+  std::vector<BrokerOptions> invalid(4, options_);
   invalid[0].broker_role = BrokerRole::kSyncMaster;
   invalid[1].broker_role = BrokerRole::kSlave;
   invalid[1].broker_id = 1;
   invalid[2].open_bucket = {};
   invalid[2].tiered_store_url = "bucket/prefix";
+  invalid[3].open_bucket = {};
+  invalid[3].tiered_store_url += "?endpoint=https://127.0.0.1&caFile=/missing.pem";
   for (const BrokerOptions& options : invalid)
     EXPECT_PRED_FORMAT2(testing::IsSubstring, "tieredStoreUrl", TryStart(options).ToString());
+  EXPECT_FALSE(broker_env_->files().Exists("/data/abort"));
   ASSERT_TRUE(TryStart(options_).ok());
   for (const char* change : {"brokerRole=SYNC_MASTER\n", kBecomeSlave})
     EXPECT_PRED_FORMAT2(testing::IsSubstring, "tieredStoreUrl", UpdateConfig(kMaster, change).remark);
