@@ -14,6 +14,7 @@
 #include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/rpc/replies.h"
+#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 namespace {

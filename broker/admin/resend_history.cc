@@ -23,13 +23,6 @@ constexpr store::ReadLimits kResendSearchLimits{
 
 }  // namespace
 
-Status CheckArchiveRead(const store::QueueSlice& slice) {
-  if (slice.archive == store::ArchiveRead::kNone) return {};
-  if (slice.archive == store::ArchiveRead::kFetching)
-    return {StatusCode::kBusy, "a download from tiered storage"};
-  return {StatusCode::kIoError, store::ArchiveReadText(slice.archive)};
-}
-
 std::string ResentMarker(const MessageView& dead_letter, int64_t resent_ms) {
   return StrCat(dead_letter.queue_offset.value, ' ', dead_letter.log_offset.value, ' ',
                 ToEpochMillis(dead_letter.store_time), ' ', resent_ms);

@@ -19,9 +19,6 @@ namespace orbitmq::broker {
 inline constexpr std::string_view kResentProperty = "ORBITMQ_RESENT";
 std::string ResentMarker(const MessageView& dead_letter, int64_t resent_ms);
 
-// OK unless the slice lacks archived messages: kBusy during their download, otherwise kIoError.
-Status CheckArchiveRead(const store::QueueSlice& slice);
-
 // Finds out which dead letters have been resent, by searching the group's retry topics for marked copies
 // (decision 0134). The object is only a cache of that search and has a bounded size.
 //
@@ -34,7 +31,7 @@ class ResendHistory final {
   void BeginRequest();
   // Returns when `dead_letter` was last resent to queue 0 of one of `retry_topics`, or 0 if never. Only
   // dispatched copies count. Errors: kBusy if the search must continue in another request (the text names the
-  // remaining work), kIoError if a copy or its dead letter cannot be read.
+  // remaining work), kIoError or kUnavailable if a copy or its dead letter cannot be read.
   Result<int64_t> LastResent(const MessageView& dead_letter, std::span<const std::string> retry_topics);
 
  private:

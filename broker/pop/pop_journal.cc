@@ -49,11 +49,6 @@ Result<JournalRecord> JournalRecordOf(const Result<StoredMessage>& message, int6
                        message->view.body.substr(in.position())};
 }
 
-Status ArchiveReadError(store::ArchiveRead state) {
-  const bool fetching = state == store::ArchiveRead::kFetching;
-  return {fetching ? StatusCode::kBusy : StatusCode::kUnavailable, store::ArchiveReadText(state)};
-}
-
 }  // namespace
 
 Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const QueueKey& queue,
@@ -67,7 +62,7 @@ Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const
   store::QueueSlice slice = store.Read(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
   if (!slice.offsets.empty() && slice.offsets[0].value == offset)
     return StoredMessageOf(std::move(slice.records[0]));
-  if (slice.archive != store::ArchiveRead::kNone) return ArchiveReadError(slice.archive);
+  if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
   if (slice.status == store::ReadStatus::kOffsetTooSmall)
     return failure(StatusCode::kNotFound, " does not exist");
   // Read does not report whether a failure is transient, so get the status from ReadAt.
@@ -80,7 +75,7 @@ Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const
 std::optional<Result<StoredMessage>> ReadMessageInMemory(store::MessageStore& store, const QueueKey& queue,
                                                          int64_t offset) {
   auto slice = store.ReadInMemory(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
-  if (slice && slice->archive != store::ArchiveRead::kNone) return ArchiveReadError(slice->archive);
+  if (slice && slice->archive != store::ArchiveRead::kNone) return CheckArchiveRead(*slice);
   if (!slice || slice->offsets.empty() || slice->offsets[0].value != offset) return std::nullopt;
   return StoredMessageOf(std::move(slice->records[0]));
 }

@@ -157,4 +157,11 @@ inline std::string_view ArchiveReadText(ArchiveRead state) {
              : "tiered storage cannot be read now; retry, and see mqadmin doctor if this persists";
 }
 
+// OK unless the slice lacks archived messages: kBusy during their download, otherwise kUnavailable.
+inline Status CheckArchiveRead(const QueueSlice& slice) {
+  if (slice.archive == ArchiveRead::kNone) return {};
+  if (slice.archive == ArchiveRead::kFetching) return {StatusCode::kBusy, "a download from tiered storage"};
+  return {StatusCode::kUnavailable, ArchiveReadText(slice.archive)};
+}
+
 }  // namespace orbitmq::store
