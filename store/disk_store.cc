@@ -62,7 +62,8 @@ void AddArchivedQueues(const CatalogLog& catalogs, LogOffset log_min, const Stor
       queues.AddExpiredQueue(topic, id, end, log_min);
     } else {
       // A repair has removed its last record. Readers treat this unit like any other corrupt one.
-      (void)queues.Put(topic, id, {{queue.last, 1}, queue.end + -1}, QueueTable::Record::kSingle);
+      (void)queues.Put(topic, id, {{queue.last, kRemovedRecordBytes}, queue.end + -1},
+                       QueueTable::Record::kSingle);
     }
   }
 }

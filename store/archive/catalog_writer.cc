@@ -170,7 +170,7 @@ bool CatalogWriter::IsGapFinal(const Catalog& catalog) {
   }
   const Clock& clock = context_.env.clock();
   gap_final_at_ = std::min(gap_final_at_, clock.Monotonic() + kHandOverBeforeGap);
-  const bool single_broker = context_.commit_log.confirmed().value == INT64_MAX;
+  const bool single_broker = !context_.store_options.needs_confirmation;
   return single_broker || clock.Monotonic() >= gap_final_at_ ||
          clock.Wall() - catalog.last_gap < kGapContinuesFor;
 }

@@ -143,8 +143,8 @@ std::optional<OffsetRange> TieredStore::Range(const QueueKey& queue) const {
   const auto local = deps_.queues.Find(queue.topic, queue.queue_id);
   if (local == nullptr) return std::nullopt;
   OffsetRange range = local->range();
-  if (range.min.value == 0) return range;
-  if (const auto archived = ArchivedPart(queue, local->range().max)) {
+  if (range.min.value == 0 || !deps_.catalogs.exists()) return range;
+  if (const auto archived = ArchivedPart(queue, range.max)) {
     range.min = std::min(range.min, archived->min);
   } else if (IsGapUndecided(queue.topic)) {
     range.min = {};  // Only the other replicas know where the queue begins.

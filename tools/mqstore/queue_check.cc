@@ -227,8 +227,7 @@ void QueueCheck::ReportStaleEntries(const QueueKey& key, Queue& queue, LogOffset
       continue;
     }
     const store::QueueUnit* const unit = &entry->unit;
-    // A unit of one byte stands for an archived record that a repair has removed (AddArchivedQueues).
-    if (store::IsFiller(*unit) || unit->record_bytes == 1) continue;
+    if (store::IsFiller(*unit) || unit->record_bytes == store::kRemovedRecordBytes) continue;
     if (queue.next < 0 && unit->log_offset < store_.log_begin()) continue;
     const bool recoverable = store_.crashed() && unit->log_offset >= log_end;
     findings_.Add(
