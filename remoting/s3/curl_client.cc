@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/s3/curl_client.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <map>
 #include <string_view>
@@ -56,6 +60,24 @@ const CurlLibrary& Curl() {
 
 constexpr long kCurlBufferBytes = 256 << 10;
 
+int OnSocketOpened(void* sockets, curl_socket_t fd, curlsocktype) {
+  static_cast<std::set<int>*>(sockets)->insert(fd);
+  return CURL_SOCKOPT_OK;
+}
+
+int CloseCurlSocket(void* sockets, curl_socket_t fd) {
+  static_cast<std::set<int>*>(sockets)->erase(fd);
+  return ::close(fd);
+}
+
+// A server with Nagle's algorithm, such as Garage, holds a small body until its headers are acknowledged,
+// which Linux delays by 40 ms. The option does not persist, and libcurl does not tell a running transfer's
+// socket.
+void AcknowledgeNow(const std::set<int>& sockets) {
+  const int on = 1;
+  for (const int fd : sockets) (void)::setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
+}
+
 }  // namespace
 
 struct CurlClient::Transfer {
@@ -67,6 +89,7 @@ struct CurlClient::Transfer {
   static size_t OnHeader(char* bytes, size_t, size_t count, void* context) {
     constexpr std::string_view kName = "content-range:";
     const std::string_view line(bytes, count);
+    if (line == "\r\n") AcknowledgeNow(*static_cast<Transfer*>(context)->sockets);
     if (EqualsIgnoreCase(line.substr(0, kName.size()), kName))
       static_cast<Transfer*>(context)->response.content_range = Trim(line.substr(kName.size()));
     return count;
@@ -103,6 +126,7 @@ struct CurlClient::Transfer {
   Completion<CurlResponse> done;
   CurlResponse response;
   CURL* easy = nullptr;
+  const std::set<int>* sockets = nullptr;
   curl_slist* headers = nullptr;
   char error[CURL_ERROR_SIZE] = {};
 };
@@ -167,6 +191,11 @@ void CurlClient::Start(Transfer& transfer) {
   } else {
     set(CURLOPT_BUFFERSIZE, kCurlBufferBytes);
   }
+  transfer.sockets = &sockets_;
+  set(CURLOPT_SOCKOPTFUNCTION, &OnSocketOpened);
+  set(CURLOPT_SOCKOPTDATA, &sockets_);
+  set(CURLOPT_CLOSESOCKETFUNCTION, &CloseCurlSocket);
+  set(CURLOPT_CLOSESOCKETDATA, &sockets_);
   set(CURLOPT_HEADERFUNCTION, &Transfer::OnHeader);
   set(CURLOPT_HEADERDATA, &transfer);
   set(CURLOPT_WRITEFUNCTION, &Transfer::OnBody);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -62,6 +63,7 @@ class CurlClient final {
   Clock& clock_;
   const Options options_;
   void* const multi_;
+  std::set<int> sockets_;  // Those of libcurl's connections. Used only on thread_.
   Mutex mutex_;
   std::list<std::unique_ptr<Transfer>> submitted_ ORBITMQ_GUARDED_BY(mutex_);
   bool stopping_ ORBITMQ_GUARDED_BY(mutex_) = false;
