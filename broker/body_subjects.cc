@@ -8,6 +8,7 @@
 #include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
 
 namespace orbitmq::broker {
@@ -47,6 +48,15 @@ Result<net::Subjects> SubjectsOfBatchAck(std::string_view body) {
     if (!ack.topic.empty()) subjects.topics.insert(ack.topic);
   }
   return subjects;
+}
+
+Result<net::Subjects> SubjectsOfLiteSubscriptions(std::string_view body) {
+  return SubjectsIn<proto::LiteSubscriptionChanges>(body, [](const auto& changes, net::Subjects& subjects) {
+    for (const proto::LiteSubscriptionChange& change : changes.subscription_set) {
+      subjects.groups.insert(change.group);
+      subjects.topics.insert(change.topic);
+    }
+  });
 }
 
 Result<net::Subjects> SubjectsOfLock(std::string_view body) {

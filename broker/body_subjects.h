@@ -11,6 +11,7 @@ namespace orbitmq::broker {
 // rows of handler_table.cc. Each returns an error if the body cannot be decoded. Pure functions.
 Result<net::Subjects> SubjectsOfHeartbeat(std::string_view body);  // HEART_BEAT (consumers only).
 Result<net::Subjects> SubjectsOfBatchAck(std::string_view body);
+Result<net::Subjects> SubjectsOfLiteSubscriptions(std::string_view body);
 Result<net::Subjects> SubjectsOfLock(std::string_view body);         // LOCK_BATCH_MQ, UNLOCK_BATCH_MQ.
 Result<net::Subjects> SubjectsOfClientCheck(std::string_view body);  // CHECK_CLIENT_CONFIG.
 Result<net::Subjects> SubjectsOfAssignment(std::string_view body);   // QUERY_ASSIGNMENT.

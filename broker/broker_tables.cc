@@ -128,7 +128,9 @@ Status BrokerTables::Load(const Dependencies& deps) {
   // All replicated tables, with their queues in the metadata log; the store uses queues 0 and 5.
   // Slaves copy them in this order. The users come first, so that a large table cannot delay a revocation.
   add(users, 3, {deps.env, deps.disk, deps.options, path(StoreFile::kUsers)});
-  add(topics, 1, {deps.env, deps.disk, deps.options, deps.limits[Limit::kTopics], path(StoreFile::kTopics)});
+  add(topics, 1,
+      {deps.env, deps.disk, deps.options, *format_level, deps.limits[Limit::kTopics],
+       path(StoreFile::kTopics)});
   add(groups, 2,
       {deps.env, deps.disk, deps.options, deps.limits[Limit::kConsumerGroups], path(StoreFile::kGroups),
        path(StoreFile::kConsumeModes)});

@@ -43,6 +43,7 @@ orbitmq_module(
     message/allocation.cc
     message/compression.cc
     message/delay_levels.cc
+    message/lite_topic.cc
     message/message_codec.cc
     message/message_id.cc
     message/message_properties.cc

@@ -6,6 +6,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "store/api/store_files.h"
 
 namespace orbitmq::store {
@@ -69,6 +70,14 @@ void AddArchivedQueues(const CatalogLog& catalogs, LogOffset log_min, const Stor
 }
 
 }  // namespace
+
+std::vector<std::shared_ptr<const std::string>> MessageStore::LiteQueuesOf(std::string_view parent) const {
+  const std::string prefix = LiteQueueName(parent, "");
+  auto names = Topics();
+  std::erase_if(names,
+                [&prefix](const auto& name) { return !name->starts_with(prefix) || !IsLiteQueue(*name); });
+  return names;
+}
 
 Result<std::unique_ptr<MessageStore>> MessageStore::Open(Env& env, StoreOptions options,
                                                          ArrivalListener on_arrival) {

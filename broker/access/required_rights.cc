@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/message/limits.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
@@ -79,9 +80,10 @@ Result<Rights> RequiredRights::OfRequest(const net::RequestKind& kind,
 }
 
 // A retry topic belongs to its group. A pop retry topic holds the messages of a single topic, so it also
-// needs the right on that topic.
+// needs the right on that topic. A lite queue belongs to its parent.
 void RequiredRights::AddTopic(net::ActionSet actions, std::string_view topic,
                               const net::Subjects::Names& groups, Rights& rights) const {
+  topic = ParentOrSelf(topic);
   if (!IsRetryTopic(topic)) {
     return rights.push_back(
         {net::ResourceType::kTopic, std::string(topic), actions, IsSendForbiddenTopic(topic)});
@@ -146,7 +148,10 @@ void RequiredRights::AddLightQueues(const proto::CommandView& send, Rights& righ
   const auto add = [&](std::string_view properties) {
     const auto queues = store::LightQueuesOf(properties);
     if (!queues.ok()) return;
-    for (const std::string_view queue : *queues) AddTopic(net::SetOf(net::Action::kPub), queue, {}, rights);
+    for (const std::string_view queue : *queues) {
+      // RouteLiteTopic never lets a producer's own list add the message to a lite queue.
+      if (!IsLiteQueue(queue)) AddTopic(net::SetOf(net::Action::kPub), queue, {}, rights);
+    }
   };
   add(send.Ext(send.code == proto::RequestCode::kSendMessage ? "properties" : "i").value_or(""));
   if (send.body.find(property::kInnerMultiDispatch) == std::string_view::npos) return;

@@ -344,11 +344,18 @@ void AddClients(Rows& rows) {
            "removeExpiredLmqFiles", Reload::kNo,
            "Removes the files of light queues whose messages have all expired. Their offsets are then kept "
            "only in a checkpoint that Apache's broker does not read."),
-       BoolOption<&B::enable_lmq>("enableLmq", Reload::kNo,
-                                  "Whether to enable light message queues. Set it on the slaves as well."),
+       BoolOption<&B::enable_lmq>(
+           "enableLmq", Reload::kNo,
+           "Whether to enable light message queues and lite topics. Set it on the slaves as well."),
        BoolOption<&B::enable_multi_dispatch>(
            "enableMultiDispatch", Reload::kNo,
            "Required for light message queues; must have the same value as enableLmq."),
+       MillisOption<&B::lite_subscription_timeout>(
+           "liteSubscriptionCheckTimeoutMills", {1000, 86'400'000}, Reload::kYes,
+           "How long a silent client keeps its subscriptions to lite topics, in milliseconds."),
+       MillisOption<&B::lite_expiration_min>("minLiteTTl", {0, 2'592'000'000}, Reload::kYes,
+                                             "The shortest expiration of a lite topic, and how long a new "
+                                             "master expires none, in milliseconds."),
        BoolOption<&B::notify_consumer_ids_changed_enable>(
            "notifyConsumerIdsChangedEnable", Reload::kYes,
            "Whether to notify a consumer group immediately when a member joins or leaves."),

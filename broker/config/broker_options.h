@@ -171,6 +171,8 @@ struct BrokerOptions {
   bool enable_lmq = false;
   bool remove_expired_lmq_files = false;
   bool enable_multi_dispatch = false;
+  Millis lite_subscription_timeout{180'000};
+  Millis lite_expiration_min{900'000};
   int32_t max_message_size = limits::kMessageBodyBytesDefault;
   int32_t max_hash_slot_num = 5'000'000;
   int32_t max_index_num = 20'000'000;

@@ -11,6 +11,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "store/queue/light_queues.h"
 
@@ -100,6 +101,45 @@ std::optional<PutRejection> RejectBadLightQueues(PutMessage& message, const PutC
   return PutRejection{kIllegal,
                       StrCat("the properties are too large to also hold the offsets of ", queues->size(),
                              " light queues; split the light queues across several messages")};
+}
+
+std::optional<PutRejection> RouteLiteTopic(PutMessage& message, const proto::TopicConfig& topic,
+                                           const PutContext& context) {
+  SystemProperties& system = message.system;
+  if (!system.lite_topic && !system.light_queues) return std::nullopt;
+  const auto illegal = [](const auto&... remark) {
+    return PutRejection{proto::ResponseCode::kMessageIllegal, StrCat(remark...)};
+  };
+  const auto value = [&message](std::string_view name) {
+    return FindProperty(message.properties, name).value_or("");
+  };
+  const bool is_retry = IsRetryTopic(message.topic) || IsDlqTopic(message.topic);
+  if (!system.lite_topic) {
+    const auto reserved = [](std::string_view name) { return name.starts_with(kLiteQueuePrefix); };
+    if (is_retry || std::ranges::none_of(Split(value(property::kInnerMultiDispatch), ','), reserved))
+      return std::nullopt;
+    return illegal("light queues that start with ", kLiteQueuePrefix,
+                   " are reserved for lite topics; use the property ", kLiteTopicProperty);
+  }
+  if (is_retry || !proto::IsLiteParent(topic)) {
+    if (!is_retry && value(property::kInnerMultiQueueOffset).empty()) {
+      return illegal("topic ", message.topic,
+                     " has no lite topics; set its attribute +message.type=LITE with mqadmin updateTopic");
+    }
+    // A consumer of the parent is passing on a message with all of its properties.
+    RemoveProperty(message.properties, property::kInnerMultiDispatch);
+    return std::nullopt;
+  }
+  if (!context.options.Get()->enable_lmq)
+    return illegal("lite topics need enableLmq=true and enableMultiDispatch=true on this broker");
+  if (const Status valid = CheckLiteTopicName(value(kLiteTopicProperty)); !valid.ok())
+    return illegal(valid.text());
+  if (system.prepared || system.timer || system.delay_level > 0)
+    return illegal("a message to a lite topic cannot be delayed or transactional");
+  SetProperty(message.properties, property::kInnerMultiDispatch,
+              LiteQueueName(message.topic, value(kLiteTopicProperty)));
+  system.light_queues = true;
+  return std::nullopt;
 }
 
 std::optional<PutRejection> RejectBadTimer(PutMessage& message, const PutContext& context) {

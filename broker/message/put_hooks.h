@@ -9,6 +9,7 @@
 #include "broker/config/broker_options.h"
 #include "broker/message/put_message.h"
 #include "common/base/clock.h"
+#include "remoting/protocol/bodies/topics/topic_config.h"
 
 namespace orbitmq::broker {
 
@@ -54,6 +55,11 @@ std::optional<PutRejection> RouteDelayed(PutMessage& message, const PutContext& 
 std::optional<PutRejection> RejectDelayedBatch(PutMessage& message, const PutContext& context);
 std::optional<PutRejection> RejectDelayedEntry(PutMessage& message, const PutContext& context);
 
+// Makes the lite queue that __LITE_TOPIC names the message's only light queue. It needs the topic, and
+// runs before the hooks.
+std::optional<PutRejection> RouteLiteTopic(PutMessage& message, const proto::TopicConfig& topic,
+                                           const PutContext& context);
+
 // For a message that a client sends.
 inline constexpr PutHook kSendHooks[] = {RejectBadLightQueues, RouteTransaction,    RejectInnerBatch,
                                          RejectBadTimer,       RejectBadDelayLevel, RouteTimer,
@@ -68,7 +74,7 @@ inline constexpr PutHook kBatchEntryHooks[] = {RejectDelayedEntry, RejectTransac
 // same result, so the hooks see only the first of them.
 constexpr bool NeedsOwnCheck(const SystemProperties& system) {
   return system.delay_level != 0 || system.timer || system.prepared || system.inner_batch ||
-         system.light_queues;
+         system.light_queues || system.lite_topic;
 }
 // For a message that a consumer sends back. The broker has already accepted it once, so no hook rejects it.
 inline constexpr PutHook kSendBackHooks[] = {RouteDelayed};

@@ -8,6 +8,7 @@
 #include "common/base/java_int.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "common/message/priority.h"
 
@@ -49,6 +50,7 @@ SystemProperties ReadSystemProperties(std::string_view properties) {
         break;
       case '_':
         found.has_broker_only |= name == property::kCrc32;
+        found.lite_topic |= name == kLiteTopicProperty;
         if (name == kPriorityProperty) found.priority = ParsePriority(entry->value);
         if (name == property::kShardingKey) raise_type(MessageType::kFifo);
         if (name == property::kStartDeliverTime) raise_type(MessageType::kDelay);

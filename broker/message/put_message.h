@@ -31,6 +31,7 @@ struct SystemProperties {
   bool prepared = false;                    // TRAN_MSG=true: a half message.
   bool inner_batch = false;                 // INNER_NUM: many messages in one record.
   bool light_queues = false;                // INNER_MULTI_...: lists light message queues or their offsets.
+  bool lite_topic = false;                  // __LITE_TOPIC.
   bool wait = true;                         // False with WAIT=false: the producer does not wait for the disk.
   bool has_broker_only = false;             // Has at least one of kBrokerOnlyProperties.
 };

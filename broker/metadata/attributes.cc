@@ -7,7 +7,9 @@
 
 #include "common/base/java_int.h"
 #include "common/base/strings.h"
+#include "common/message/names.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -19,10 +21,11 @@ constexpr int32_t kPriorityFactorMax = 100;
 struct AttributeRule {
   std::string_view name;
   bool changeable = true;
-  std::vector<std::string_view> values;  // Empty: an integer from `min` to `max`, described by `range`.
+  std::vector<std::string_view> values{};  // Empty: an integer from `min` to `max`, described by `range`.
   int64_t min = 0;
   int64_t max = 0;
   std::string_view range{};
+  Status (*check_text)(std::string_view) = nullptr;  // If set, it alone checks the value.
 };
 
 struct AttributeSchema {
@@ -36,7 +39,13 @@ AttributeSchema TopicSchema() {
       {"cleanup.policy", false, {"DELETE", "COMPACTION"}},
       {kMessageTypeAttribute,
        true,
-       {"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "PRIORITY", "MIXED"}},
+       {"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "PRIORITY", "LITE", "MIXED"}},
+      {proto::lite_attribute::kExpiration,
+       true,
+       {},
+       -1,
+       43'200,
+       "a whole number of minutes up to 43200, or -1 for never"},
       {"reserve.time", true, {}, -1, INT64_MAX, "a whole number of hours, or -1 for the broker's default"},
       {proto::kDedupWindowAttribute,
        true,
@@ -48,9 +57,26 @@ AttributeSchema TopicSchema() {
   return {"topic", std::move(rules)};
 }
 
+// Any value turns the wildcard on, as in Apache's broker, so "false" would do the opposite of what it says.
+Status CheckWildcardValue(std::string_view value) {
+  constexpr size_t kValueBytesMax = 64;
+  if (!EqualsIgnoreCase(value, "false") && value.size() <= kValueBytesMax) return {};
+  return {StatusCode::kInvalidArgument, "use true, or remove the attribute with -lite.sub.wildcard"};
+}
+
 AttributeSchema GroupSchema() {
-  return {"group",
-          {{kPriorityFactorAttribute, true, {}, 0, kPriorityFactorMax, "a whole percentage from 0 to 100"}}};
+  namespace lite = proto::lite_attribute;
+  std::vector<AttributeRule> rules = {
+      {kPriorityFactorAttribute, true, {}, 0, kPriorityFactorMax, "a whole percentage from 0 to 100"},
+      {.name = lite::kBindTopic, .check_text = CheckTopicName},
+      {lite::kModel, true, {"Shared", "Exclusive"}},
+      {.name = lite::kWildcard, .check_text = CheckWildcardValue},
+      {lite::kClientQuota, true, {}, -1, INT32_MAX, "a whole number of lite topics"},
+      {lite::kResetOnEviction, true, {"true", "false"}},
+      {lite::kResetOnUnsubscribe, true, {"true", "false"}},
+      {"lite.sub.client.max.event.cnt", true, {}, 10, INT32_MAX, "a whole number from 10"},  // Has no effect.
+  };
+  return {"group", std::move(rules)};
 }
 
 Status BadAttribute(std::string_view item, std::string_view why) {
@@ -58,6 +84,10 @@ Status BadAttribute(std::string_view item, std::string_view why) {
 }
 
 Status CheckValue(const AttributeRule& rule, std::string_view item, std::string_view value) {
+  if (rule.check_text != nullptr) {
+    const Status valid = rule.check_text(value);
+    return valid.ok() ? valid : BadAttribute(item, valid.text());
+  }
   if (rule.values.empty()) {
     const auto number = ParseJavaInt<int64_t>(value);
     if (number >= rule.min && number <= rule.max) return {};

@@ -7,6 +7,7 @@
 
 #include "common/base/limits.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/json/limits.h"
@@ -359,7 +360,7 @@ bool GroupTable::Readable(std::string_view group, std::string_view topic) const 
   if (forbidden_.empty()) return true;
   const auto group_entry = forbidden_.find(std::string(group));
   if (group_entry == forbidden_.end()) return true;
-  const auto topic_entry = group_entry->second.find(std::string(topic));
+  const auto topic_entry = group_entry->second.find(std::string(ParentOrSelf(topic)));
   return topic_entry == group_entry->second.end() || (topic_entry->second & kReadForbidden) == 0;
 }
 

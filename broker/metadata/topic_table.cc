@@ -11,6 +11,7 @@
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/rpc/replies.h"
 #include "store/queue/light_queues.h"
 
@@ -33,6 +34,17 @@ void WarnOfIneffectiveDedup(const TopicTable& topics, Logger& log) {
     log.Warn("dedup.window has no effect without the key index; set messageIndexEnable=true",
              {{"topic", topic->config.topic_name}});
   }
+}
+
+Status CheckCanHaveLiteTopics(std::string_view topic, const BrokerOptions& options, int32_t format_level) {
+  const auto invalid = [](const auto&... why) {
+    return Status(StatusCode::kInvalidArgument, StrCat("message.type=LITE ", why...));
+  };
+  if (IsRetryTopic(topic) || IsDlqTopic(topic) || IsLightQueue(topic))
+    return invalid("is not allowed for retry topics, dead-letter topics and light queues");
+  if (!options.enable_lmq) return invalid("needs enableLmq=true and enableMultiDispatch=true on all brokers");
+  if (format_level >= proto::kLiteFormatLevel) return {};
+  return invalid("needs format level ", proto::kLiteFormatLevel, "; run mqadmin raiseFormatLevel");
 }
 
 }  // namespace
@@ -126,6 +138,8 @@ TopicRef TopicTable::Find(std::string_view topic) const {
     proto::TopicConfig lmq_topic;
     lmq_topic.topic_name = topic;
     lmq_topic.read_queue_nums = lmq_topic.write_queue_nums = 1;
+    if (const TopicRef parent = IsLiteQueue(topic) ? Find(ParentOrSelf(topic)) : nullptr)
+      lmq_topic.perm = parent->config.perm;
     return std::make_shared<const TopicEntry>(std::move(lmq_topic), 0);
   }
   MutexLock lock(mutex_);
@@ -278,6 +292,8 @@ Result<TopicRef> TopicTable::CreateOrGrow(std::string_view topic, int32_t queue_
 
 Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, Holder creator) {
   const Status can_deduplicate = CheckCanDeduplicate(config.topic_name, *deps_.options.Get());
+  const Status can_have_lite_topics =
+      CheckCanHaveLiteTopics(config.topic_name, *deps_.options.Get(), deps_.format_level.active());
   config.topic_sys_flag &= ~proto::kRouteFlagDeduplicates;  // Admin tools copy the flags from the route.
   {
     MutexLock lock(mutex_);
@@ -294,6 +310,9 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
         changes.find(proto::kDedupWindowAttribute) != changes.npos) {
       return can_deduplicate;
     }
+    const bool was_lite_parent = !creating && proto::IsLiteParent(found->second->config);
+    if (!can_have_lite_topics.ok() && !was_lite_parent && proto::IsLiteParent(config))
+      return can_have_lite_topics;
     if (version_.logs_changes()) {
       if (Status fits = CheckTableChange(proto::EncodeBody(config)); !fits.ok()) return fits;
     }

@@ -17,6 +17,7 @@
 #include "broker/metadata/persisted_file.h"
 #include "broker/metadata/replicated_table.h"
 #include "common/base/ids.h"
+#include "common/env/format_level.h"
 #include "common/limits/shared_limit.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
 
@@ -78,6 +79,7 @@ class TopicTable final : public ReplicatedTable {
     Env& env;
     Executor& disk;
     const SnapshotCell<BrokerOptions>& options;
+    const FormatLevel& format_level;
     SharedLimit& limit;
     std::string path;
   };
@@ -86,6 +88,7 @@ class TopicTable final : public ReplicatedTable {
   explicit TopicTable(Dependencies deps);
 
   // Returns null if the topic does not exist. With enableLmq, every light message queue exists implicitly.
+  // A lite queue has the permission of its parent.
   TopicRef Find(std::string_view topic) const;
   // Maps a queue id, possibly from before the topic was resized, to a current queue. Returns `requested` if
   // that queue is writable and readable or the topic is unknown; otherwise a queue that is, chosen

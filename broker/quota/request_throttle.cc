@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_codec.h"
 #include "common/message/names.h"
 #include "remoting/access/cluster_key.h"
@@ -33,6 +34,7 @@ std::optional<QuotaActivity> QuotaActivityOf(int32_t code) {
     case proto::RequestCode::kPullMessage:
     case proto::RequestCode::kLitePullMessage:
     case proto::RequestCode::kPopMessage:
+    case proto::RequestCode::kPopLiteMessage:
       return QuotaActivity::kConsume;
     case proto::RequestCode::kHeartBeat:
       return QuotaActivity::kHeartbeat;
@@ -100,9 +102,14 @@ net::ReplyMeter MeterOfConsumption(std::shared_ptr<QuotaLedger> ledger, QuotaLed
   };
 }
 
+bool IsPop(const proto::CommandView& command) {
+  return command.code == proto::RequestCode::kPopMessage ||
+         command.code == proto::RequestCode::kPopLiteMessage;
+}
+
 Duration QuotaDelayMaxOf(const proto::CommandView& command) {
   if (command.oneway()) return Duration::zero();
-  if (command.code != proto::RequestCode::kPopMessage) return proto::kQuotaDelayMax;
+  if (!IsPop(command)) return proto::kQuotaDelayMax;
   // The invisible time is already running, so leave the consumer nine tenths of it.
   const int64_t invisible_ms = ParseInt<int64_t>(command.Ext("invisibleTime").value_or("")).value_or(0);
   return std::clamp(Millis(invisible_ms / 10), Millis(0), proto::kQuotaDelayMax);
@@ -115,8 +122,7 @@ void RejectForQuota(QuotaLedger& ledger, QuotaActivity activity, QuotaLedger::Ad
   if (activity == QuotaActivity::kConsume) {
     response.code = proto::ResponseCode::kFlowControl;
     // Apache's C++ client throws if the response to a pull has no header.
-    if (request.command().code != proto::RequestCode::kPopMessage)
-      proto::EncodeHeader(proto::PullMessageResponseHeader(), response.ext);
+    if (!IsPop(request.command())) proto::EncodeHeader(proto::PullMessageResponseHeader(), response.ext);
     // Consumers retry after 20 ms, so the delay keeps them from spinning. Producers can try another broker.
     net::SetReplyMeter(
         request, [due = ledger.Delay(admission.retry_after)](int32_t, const BytesChain&) { return due; });
@@ -152,7 +158,7 @@ bool AdmitWithinQuotas(const std::shared_ptr<QuotaLedger>& ledger, const net::Re
     if (IsRetryTopic(topic)) return true;
     demand.cost = CostOfSend(command, topic_key == "b" ? proto::NameForm::kShort : proto::NameForm::kLong);
   } else if (*activity == QuotaActivity::kConsume) {
-    topic = command.Ext("topic").value_or("");
+    topic = ParentOrSelf(command.Ext("topic").value_or(""));
     group = command.Ext("consumerGroup").value_or("");
   }
   std::string address;

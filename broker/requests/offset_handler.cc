@@ -7,6 +7,7 @@
 #include "broker/elected_durability/ack_gate.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
+#include "common/message/lite_topic.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/archive.h"
@@ -150,8 +151,9 @@ void OffsetHandler::SearchByTime(net::ServerRequest request) {
       return ReplyError(request, ResponseCode::kServiceNotAvailable, std::string(offset.status().text()));
     ReplyHeader(request, proto::SearchOffsetResponseHeader{.offset = offset->value});
   };
-  deps_.store.archive().OffsetAtTime({header->topic, header->queue_id}, FromEpochMillis(header->timestamp),
-                                     boundary, std::move(reply));
+  QueueKey queue{header->topic, header->queue_id};
+  if (!header->lite_topic.empty()) queue = {LiteQueueName(header->topic, header->lite_topic), 0};
+  deps_.store.archive().OffsetAtTime(queue, FromEpochMillis(header->timestamp), boundary, std::move(reply));
 }
 
 void OffsetHandler::GetMaxOffset(net::ServerRequest request) {

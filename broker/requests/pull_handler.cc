@@ -8,6 +8,7 @@
 #include "broker/standby/standby_rules.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
@@ -143,6 +144,7 @@ void PullHandler::Handle(net::ServerRequest request) {
               .has_inline_filter = (header.sys_flag & pull_flag::kSubscription) != 0,
               .is_tag_filter = IsTagExpression(header.expression_type),
               .sub_version = header.sub_version.value_or(0)};
+  if (!header.lite_topic.empty()) job.read.queue = {LiteQueueName(header.topic, header.lite_topic), 0};
   job.read.whole_batches = SplitsBatches(job.request.command());
   if (header.orbitmq_sized_by_bytes.value_or(false))
     job.read.nearby_messages_max =
@@ -154,7 +156,7 @@ void PullHandler::Handle(net::ServerRequest request) {
   }
   if (rejection) return Reject(job.request, *std::move(rejection));
 
-  const OffsetKey key{header.consumer_group, header.topic, header.queue_id};
+  const OffsetKey key{header.consumer_group, job.read.queue.topic, job.read.queue.queue_id};
   const bool commits = (header.sys_flag & pull_flag::kCommitOffset) != 0 && header.commit_offset >= 0;
   const auto commit = commits ? std::optional(header.commit_offset) : std::nullopt;
   if (const auto reset = deps_.offsets.ReportReset(key, header.queue_offset, commit))

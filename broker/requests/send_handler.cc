@@ -2,6 +2,7 @@
 #include "broker/requests/send_handler.h"
 
 #include <algorithm>
+#include <list>
 #include <span>
 #include <utility>
 
@@ -341,6 +342,8 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   const auto durability = wait ? store::Durability::kStoreDefault : store::Durability::kAppended;
   std::span<const PutHook> hooks = kSendHooks;
   if (batch) hooks = kBatchHooks;
+  if (auto rejection = batch ? std::nullopt : RouteLiteTopic(message, pending.topic->config, deps_.put))
+    return Reject(request, *std::move(rejection));
   if (auto rejection = RunPutHooks(hooks, message, deps_.put)) return Reject(request, *std::move(rejection));
   if (auto rejection = Admit(message, request.holder())) return Reject(request, *std::move(rejection));
   SetTransactionOwner(message, request.holder().user);
@@ -452,7 +455,8 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Holder
   bool has_broker_only = false;
   bool shared_check_done = false;
   PutMessage single = message;
-  for (const BatchEntry& entry : *entries) {
+  std::list<std::string> lite_properties;  // Entries point into these.
+  for (BatchEntry& entry : *entries) {
     const SystemProperties system = ReadSystemProperties(entry.properties);
     has_broker_only |= system.has_broker_only;
     if (!NeedsOwnCheck(system) && std::exchange(shared_check_done, true)) continue;
@@ -460,9 +464,11 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Holder
     single.body = entry.body;
     single.properties = entry.properties;
     single.system = system;
+    if (auto rejection = RouteLiteTopic(single, pending.topic->config, deps_.put)) return rejection;
+    if (system.lite_topic) entry.properties = lite_properties.emplace_back(single.properties);
     if (auto rejection = RunPutHooks(kBatchEntryHooks, single, deps_.put)) return rejection;
     if (auto rejection = Admit(single, producer)) return rejection;
-    draft.offsets_in_properties |= system.light_queues;
+    draft.offsets_in_properties |= single.system.light_queues;
     // A light message queue can reference only an entire record, not a message inside an inner batch.
     if (FindProperty(entry.properties, property::kInnerMultiDispatch)) inner = false;
   }

@@ -113,6 +113,11 @@ enum class Bug : uint8_t {
   kArchiveSkipsFailedRead,   // A failed download moves the consumer to the local messages.
   kArchiveIgnoresDeletion,   // A deleted or purged topic keeps its archived messages.
   kDeleteUnarchived,         // Retention deletes segments that await their upload.
+  // lite topics
+  kLiteNoEviction,             // A new exclusive subscriber does not evict the previous one.
+  kLiteSubscriptionNotLogged,  // A new master does not know the subscriptions.
+  kLiteNoWakeOnUnblock,        // An ack or a timeout does not make a lite topic deliverable again.
+  kLiteIgnoresBlock,           // A pop delivers a lite topic that has messages in flight.
   // Add new bugs below.
 };
 

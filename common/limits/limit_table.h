@@ -28,6 +28,7 @@ enum class Limit : uint8_t {
   kParkedRequests,
   kPopInFlight,
   kQueuedAcks,
+  kLiteSubscriptions,
   kOpenTransactions,
   kUnconfirmedReplies,
   kAppendQueue,

@@ -33,6 +33,7 @@ orbitmq_module(NAME protocol
     bodies/security/stored_users.cc
     bodies/topics/batch_topics.cc
     bodies/topics/dedup_window.cc
+    bodies/topics/lite_topics.cc
     bodies/topics/topic_config.cc
     bodies/topics/topic_consumers.cc
     bodies/topics/topic_retention.cc

@@ -337,6 +337,9 @@ class MessageStore : public LogAppender, public QueueReader {
   // The unordered names of all topics that have queues. Cheap enough to call often: it copies no strings,
   // whereas Queues() copies one for each of possibly 80,000 queues. Threads: any.
   virtual std::vector<std::shared_ptr<const std::string>> Topics() const = 0;
+  // The unordered names of the parent's lite queues (common/message/lite_topic.h). It visits all topics, so
+  // call it on an executor that may block.
+  std::vector<std::shared_ptr<const std::string>> LiteQueuesOf(std::string_view parent) const;
   // Deletes a topic's consume queues. Its records stay in the log until they expire and can still be found by
   // log offset or key. Later messages start at queue offset 0. `done` is called on a store executor once the
   // deletion is durable, and must not block. Fails if the disk fails, or if writes are rejected even with

@@ -45,9 +45,11 @@ struct SearchOffsetRequestHeader {
   int32_t queue_id = 0;
   int64_t timestamp = 0;
   BoundaryType boundary_type = BoundaryType::kLower;
+  std::string lite_topic{};  // Since 5.5.
   TopicRequestHeader rpc{};
   ORBITMQ_FIELDS(SearchOffsetRequestHeader, ORBITMQ_REQUIRED(topic), ORBITMQ_REQUIRED(queue_id),
-                 ORBITMQ_REQUIRED(timestamp), ORBITMQ_OPTIONAL(boundary_type), ORBITMQ_INHERITED(rpc))
+                 ORBITMQ_REQUIRED(timestamp), ORBITMQ_OPTIONAL(boundary_type), ORBITMQ_OPTIONAL(lite_topic),
+                 ORBITMQ_INHERITED(rpc))
 };
 
 struct SearchOffsetResponseHeader {

@@ -49,13 +49,13 @@ struct PopMessageResponseHeader {
   int64_t pop_time = 0;
   int64_t invisible_time = 0;
   int32_t revive_qid = 0;
-  int64_t rest_num = 0;  // The number of messages remaining.
+  int64_t rest_num = 0;  // The number of messages remaining. Apache omits it for a lite pop.
   std::string start_offset_info{};
   std::string msg_offset_info{};
   std::string order_count_info{};
   std::optional<bool> orbitmq_leasable{};  // OrbitMQ extension: the broker has applied kLeaseHolderKey.
   ORBITMQ_FIELDS(PopMessageResponseHeader, ORBITMQ_REQUIRED(pop_time), ORBITMQ_REQUIRED(invisible_time),
-                 ORBITMQ_REQUIRED(revive_qid), ORBITMQ_REQUIRED(rest_num),
+                 ORBITMQ_REQUIRED(revive_qid), ORBITMQ_OPTIONAL(rest_num),
                  ORBITMQ_OPTIONAL(start_offset_info), ORBITMQ_OPTIONAL(msg_offset_info),
                  ORBITMQ_OPTIONAL(order_count_info), ORBITMQ_OPTIONAL(orbitmq_leasable))
 };
