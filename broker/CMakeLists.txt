@@ -97,10 +97,14 @@ orbitmq_module(NAME broker
     metadata/topic_table.cc
     metadata/user_table.cc
     pop/apache_revive_log.cc
+    pop/lite_delivery.cc
+    pop/lite_requests.cc
+    pop/lite_subscriptions.cc
     pop/pop_admin.cc
     pop/pop_consumers.cc
     pop/pop_journal.cc
     pop/pop_tracker.cc
+    pop/pop_tracker_journal.cc
     pop/pop_window.cc
     quota/quota_ledger.cc
     quota/request_throttle.cc

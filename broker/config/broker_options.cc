@@ -351,7 +351,7 @@ void AddClients(Rows& rows) {
            "enableMultiDispatch", Reload::kNo,
            "Required for light message queues; must have the same value as enableLmq."),
        MillisOption<&B::lite_subscription_timeout>(
-           "liteSubscriptionCheckTimeoutMills", {1000, 86'400'000}, Reload::kYes,
+           "liteSubscriptionCheckTimeoutMills", {10'000, 86'400'000}, Reload::kYes,
            "How long a silent client keeps its subscriptions to lite topics, in milliseconds."),
        MillisOption<&B::lite_expiration_min>("minLiteTTl", {0, 2'592'000'000}, Reload::kYes,
                                              "The shortest expiration of a lite topic, and how long a new "

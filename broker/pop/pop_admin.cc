@@ -20,8 +20,8 @@ bool IsHeld(const InFlightMessage& message) {
   return message.due != kNever && message.copy_target == PopCopyTarget::kNone && !message.awaits_disk;
 }
 
-void EndInvisibleTime(PopTracker& tracker, PopQueue& queue, PopQueue::Message message, MonoTime now) {
-  message.state.ExpireAt(now);
+void EndInvisibleTime(PopTracker& tracker, PopQueue& queue, PopQueue::Message message, MonoTime at) {
+  message.state.ExpireAt(at);
   message.state.skip_retry_count = true;
   tracker.Put(queue, message.offset, message.state);
 }
@@ -147,6 +147,12 @@ void ListDeliveries(const PopContext& context, const PopTracker& tracker,
   context.service.read_pool.Post(query.consumer_group, peer, std::move(add_ids));
 }
 
+void SuspendDeliveries(PopTracker& tracker, PopQueue& queue, MonoTime until) {
+  for (auto item = queue.FirstAtOrAfter(0); item; item = queue.FirstAtOrAfter(item->offset + 1)) {
+    if (IsHeld(item->state)) EndInvisibleTime(tracker, queue, *item, until);
+  }
+}
+
 proto::ReleasedDeliveries ReleaseDeliveries(PopTracker& tracker, const PopRelease& release, MonoTime now) {
   proto::ReleasedDeliveries released;
   std::set<uint64_t> released_ordered_queues;
@@ -159,9 +165,7 @@ proto::ReleasedDeliveries ReleaseDeliveries(PopTracker& tracker, const PopReleas
     if (!queue->ordered) {
       EndInvisibleTime(tracker, *queue, {named.offset, run->message}, now);
     } else if (released_ordered_queues.insert(queue->id).second) {
-      for (auto item = queue->FirstAtOrAfter(0); item; item = queue->FirstAtOrAfter(item->offset + 1)) {
-        if (IsHeld(item->state)) EndInvisibleTime(tracker, *queue, *item, now);
-      }
+      SuspendDeliveries(tracker, *queue, now);
     }
   }
   return released;

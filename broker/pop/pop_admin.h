@@ -22,4 +22,7 @@ void ReleaseDeliveriesOf(std::string_view user, PopTracker& tracker, MonoTime no
 // Ignores messages that are no longer offered or leased to this holder, so a request can be repeated or late.
 void UpdateLease(PopTracker& tracker, const PopLeaseUpdate& update, MonoTime now);
 
+// Ends all of the queue's deliveries at `until`, without counting them as attempts.
+void SuspendDeliveries(PopTracker& tracker, PopQueue& queue, MonoTime until);
+
 }  // namespace orbitmq::broker

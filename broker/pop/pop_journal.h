@@ -56,6 +56,9 @@ class PopJournal final {
     std::string entries{};
     WallTime time{};  // When the first entry was added; becomes the record's born time.
     MonoTime opened_at{};
+    // The ids of the PopQueue and the LiteClient that were named last, so that entries need not repeat them.
+    uint64_t selected_queue = 0;
+    uint64_t selected_client = 0;
     bool begins_snapshot = false;
     bool ends_snapshot = false;
     std::vector<WaiterEntry> waiters{};
@@ -113,6 +116,13 @@ class PopJournal final {
   Timer retry_;
   Lifetime lifetime_;
 };
+
+// A text in a journal entry, of at most 65,535 bytes.
+inline void WriteShortText(ByteWriter& out, std::string_view text) {
+  out.Write(static_cast<uint16_t>(text.size()));
+  out.WriteBytes(text);
+}
+inline std::string_view ReadShortText(ByteReader& in) { return in.ReadBytes(in.Read<uint16_t>()); }
 
 // The message at a queue offset. Errors: those of ReadMessage; for an archived message, kBusy during its
 // download and kUnavailable if that has failed. Blocks.

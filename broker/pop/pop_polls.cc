@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/config/limits.h"
+#include "common/base/strings.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 
@@ -38,12 +39,23 @@ void ReplyEmptyPoll(net::ServerRequest& request, const PopPoll& poll, PopSearchR
 }
 
 std::vector<std::string> WatchedTopicsOf(const PopPoll& poll) {
+  if (poll.lite_client) return {};
   std::vector<std::string> topics = RetryTopicsOf(poll);
   topics.push_back(poll.topic);
   return topics;
 }
 
+LiteClient::Name LiteClientOf(const PopPoll& poll) { return {poll.group, poll.topic, *poll.lite_client}; }
+
+PopSubscription SubscriptionOfPoll(const PopPoll& poll) {
+  return poll.lite_client ? PopSubscriptionOf(LiteClientOf(poll)) : PopSubscription(poll.group, poll.topic);
+}
+
 }  // namespace
+
+PopSubscription PopSubscriptionOf(const LiteClient::Name& client) {
+  return {client.group, StrCat(client.parent, '/', client.client_id)};
+}
 
 void PopArrivals::Watch(const std::string& topic, const PopSubscription& subscription) {
   MutexLock lock(mutex_);
@@ -60,9 +72,17 @@ void PopArrivals::Unwatch(const std::string& topic, const PopSubscription& subsc
 }
 
 bool PopArrivals::Arrived(const std::string& topic) {
-  if (!watching_.load()) return false;
+  const bool lite = IsLiteQueue(topic) && watching_lite_.load();
+  if (!lite && !watching_.load()) return false;
   MutexLock lock(mutex_);
-  return watched_.contains(topic) && arrived_.insert(topic).second;
+  const bool first_lite = lite && lite_queues_.empty();
+  if (lite) lite_queues_.insert(topic);
+  return (watched_.contains(topic) && arrived_.insert(topic).second) || first_lite;
+}
+
+std::set<std::string> PopArrivals::TakeLiteQueues() {
+  MutexLock lock(mutex_);
+  return std::exchange(lite_queues_, {});
 }
 
 std::set<PopSubscription> PopArrivals::TakeSubscriptions() {
@@ -76,7 +96,14 @@ std::set<PopSubscription> PopArrivals::TakeSubscriptions() {
 }
 
 PopPolls::PopPolls(const Dependencies& deps)
-    : deps_(deps), random_(deps.service.env.NewRandom("broker-pop")) {}
+    : deps_(deps), random_(deps.service.env.NewRandom("broker-pop")) {
+  deps_.arrivals.WatchLiteQueues(true);
+}
+
+PopPolls::~PopPolls() {
+  deps_.arrivals.WatchLiteQueues(false);
+  CompleteAll();
+}
 
 void PopPolls::Serve(net::ServerRequest request, PopPoll poll) {
   if (!poll.attempt_id.empty()) CompleteEarlierAttempt(poll);
@@ -87,7 +114,7 @@ void PopPolls::Serve(net::ServerRequest request, PopPoll poll) {
 // The pop of a cancelled gRPC call stays parked, as does one that awaits the disk. It would later take over
 // the messages of its repetition.
 void PopPolls::CompleteEarlierAttempt(const PopPoll& repeated) {
-  const auto ids = by_subscription_.find({repeated.group, repeated.topic});
+  const auto ids = by_subscription_.find(SubscriptionOfPoll(repeated));
   if (ids == by_subscription_.end()) return;
   for (const uint64_t id : ids->second) {
     ParkedPoll& parked = parked_polls_.find(id)->second;
@@ -191,8 +218,11 @@ PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
     return Outcome::kReplied;
   }
   const PopContext& context = deps_;
-  PopSearchResult found = SearchQueues(
-      {context, deps_.tracker, deps_.counters, poll, *topic, parked.seed, parked.request, reads});
+  LiteClient* lite_client =
+      poll.lite_client ? deps_.lite.BeginPop(LiteClientOf(poll), parked.request) : nullptr;
+  PopSearchResult found = SearchQueues({context, deps_.tracker, deps_.counters, poll, *topic, parked.seed,
+                                        parked.request, reads, lite_client});
+  if (lite_client != nullptr && !found.delivered.empty()) deps_.lite.Delivered(*lite_client, found.delivered);
   if (poll.kind == PopPoll::Kind::kPeek) found.header.pop_time = 0;
   AdjustDeadline(parked, found.archive);
   if (found.messages_available) {
@@ -214,7 +244,7 @@ PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
     };
     deps_.journal.WhenWritten(std::move(reply), bytes);
   } else if (found.limit_reason.empty() && deps_.service.env.clock().Monotonic() < poll.deadline) {
-    if (found.stopped_early) Wake({poll.group, poll.topic});
+    if (found.stopped_early) Wake(SubscriptionOfPoll(poll));
     parked.throttled = std::move(found.throttled);
     return Outcome::kEmpty;
   } else {
@@ -255,9 +285,9 @@ void PopPolls::Park(ParkedPoll parked) {
   }
   parked.reservation = *std::move(reservation);
   parked.request.ReleaseFrame();
-  const PopSubscription subscription(parked.poll.group, parked.poll.topic);
+  const PopSubscription subscription = SubscriptionOfPoll(parked.poll);
   std::set<uint64_t>& ids = by_subscription_[subscription];
-  if (ids.empty()) {
+  if (ids.empty() && !parked.poll.lite_client) {
     for (const std::string& topic : WatchedTopicsOf(parked.poll)) deps_.arrivals.Watch(topic, subscription);
     Wake(subscription);
   }
@@ -275,7 +305,7 @@ void PopPolls::Unpark(uint64_t id) {
   throttled_.erase(id);
   disk_turns_.Remove(poll.group, {node.mapped().disk_ticket, id});
   skipped_.erase({node.mapped().skipped_at, id});
-  const auto ids = by_subscription_.find({poll.group, poll.topic});
+  const auto ids = by_subscription_.find(SubscriptionOfPoll(poll));
   ids->second.erase(id);
   if (!ids->second.empty()) return;
   for (const std::string& topic : WatchedTopicsOf(poll)) deps_.arrivals.Unwatch(topic, ids->first);
@@ -352,6 +382,13 @@ void PopPolls::WakeAll() {
   for (const auto& [subscription, ids] : by_subscription_) Wake(subscription);
 }
 
+void PopPolls::WakeLiteClients() {
+  deps_.tracker.CommitOffsets();
+  for (const auto& [group, queue] : std::exchange(deps_.tracker.unblocked_lite_queues(), {}))
+    deps_.lite.MarkReady(queue, group);
+  for (const std::string& queue : deps_.arrivals.TakeLiteQueues()) deps_.lite.MarkReady(queue);
+}
+
 // The oldest poll goes first, so that a consumer's topics take turns in its window.
 void PopPolls::RetryThrottled() {
   for (auto next = throttled_.begin(); next != throttled_.end() && !deps_.journal.congested();) {
@@ -367,6 +404,7 @@ void PopPolls::RetryThrottled() {
 }
 
 void PopPolls::Step() {
+  WakeLiteClients();
   RunDiskTurns();
   RetryThrottled();
   RetrySkipped();
@@ -390,6 +428,7 @@ MonoTime PopPolls::next_due() const {
   if (deps_.journal.congested()) return kNever;
   if (!ready_turns_.empty() || disk_turns_.CanBegin()) return MonoTime{};
   if (deadlines_.empty()) return kNever;
+  if (!deps_.tracker.unblocked_lite_queues().empty()) return MonoTime{};
   if (!woken_subscriptions_.empty() || !round_order_.empty()) return MonoTime{};
   const MonoTime retry = skipped_.empty() ? kNever : skipped_.begin()->first + kNotificationHeadStart;
   return std::min(retry, deadlines_.begin()->first);
@@ -434,7 +473,7 @@ void PopPolls::CompleteAllFor(const PopLeaseUpdate& update, const net::Peer& sen
 }
 
 int32_t PopPolls::CountWaiting(const PopPoll& poll) const {
-  const auto ids = by_subscription_.find({poll.group, poll.topic});
+  const auto ids = by_subscription_.find(SubscriptionOfPoll(poll));
   if (ids == by_subscription_.end()) return 0;
   return static_cast<int32_t>(std::ranges::count_if(ids->second, [&](uint64_t id) {
     const PopPoll& other = parked_polls_.find(id)->second.poll;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/pop/group_turns.h"
+#include "broker/pop/lite_delivery.h"
 #include "broker/pop/pop_search.h"
 #include "common/base/mutex.h"
 #include "common/base/random.h"
@@ -20,8 +21,10 @@
 
 namespace orbitmq::broker {
 
-// A (consumer group, topic) pair.
+// A (consumer group, topic) pair. It identifies the polls that compete for the same messages.
 using PopSubscription = std::pair<std::string, std::string>;
+// For lite pops, the second member also identifies the client, and is not a valid topic name.
+PopSubscription PopSubscriptionOf(const LiteClient::Name& client);
 
 // Records which subscriptions with parked polls have new messages. Threads: any; one leaf lock.
 class PopArrivals final {
@@ -31,10 +34,15 @@ class PopArrivals final {
   // Returns true if the topic is watched and this is its first arrival since the last TakeSubscriptions.
   bool Arrived(const std::string& topic);
   std::set<PopSubscription> TakeSubscriptions();
+  // While this is on, Arrived also records every lite queue, and returns true for the first.
+  void WatchLiteQueues(bool watch) { watching_lite_.store(watch); }
+  std::set<std::string> TakeLiteQueues();
 
  private:
   std::atomic<bool> watching_{false};
+  std::atomic<bool> watching_lite_{false};
   Mutex mutex_;
+  std::set<std::string> lite_queues_ ORBITMQ_GUARDED_BY(mutex_);
   NameMap<std::set<PopSubscription>> watched_ ORBITMQ_GUARDED_BY(mutex_);
   std::set<std::string> arrived_ ORBITMQ_GUARDED_BY(mutex_);
 };
@@ -56,14 +64,17 @@ class PopPolls final {
     PopTracker& tracker;
     PopCounters& counters;
     PopArrivals& arrivals;
+    LiteDelivery& lite;
   };
   explicit PopPolls(const Dependencies& deps);
-  ~PopPolls() { CompleteAll(); }
+  ~PopPolls();
 
   void Serve(net::ServerRequest request, PopPoll poll);
   // Makes the next Step retry this subscription's polls.
   void Wake(PopSubscription subscription) { woken_subscriptions_.insert(std::move(subscription)); }
   void WakeAll();
+  // Wakes the clients of the lite queues that have new messages or are no longer blocked.
+  void WakeLiteClients();
   // Serves polls that were woken, have timed out or have their disk read. Runs for a few milliseconds at
   // most.
   void Step();

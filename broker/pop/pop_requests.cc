@@ -39,22 +39,29 @@ class PopRequestDecoder final {
 
   std::optional<PopOperation> Pop() {
     const auto header = HeaderOrReply<proto::PopMessageRequestHeaderView>(request_);
-    if (!header || !CheckInvisible(header->invisible_time)) return std::nullopt;
-    if (header->max_msg_nums < 1 || header->max_msg_nums > proto::kPopMessagesMax) {
-      return Reject(ResponseCode::kInvalidParameter,
-                    StrCat("the broker[", broker_.identity.ip, "] pop message's num is ",
-                           header->max_msg_nums < 1 ? "less than 1" : "greater than 32"));
-    }
-    PopPoll poll = PollOf(PopPoll::Kind::kPop, *header);
-    poll.messages_max = header->max_msg_nums;
-    poll.invisible = Millis(header->invisible_time);
-    poll.from_first = header->init_mode == proto::kPopFromFirst;
-    poll.lease_holder = request_.command().Ext(proto::kLeaseHolderKey).value_or("");
-    if (poll.lease_holder.size() > limits::kClientIdBytesMax) {
-      return Reject(ResponseCode::kInvalidParameter,
-                    StrCat(proto::kLeaseHolderKey, " is longer than ", limits::kClientIdBytesMax, " bytes"));
-    }
-    return WithPollOptions(std::move(poll), *header);
+    if (!header) return std::nullopt;
+    // This would bypass the order and the exclusive owner.
+    if (IsLiteQueue(header->topic))
+      return Reject(ResponseCode::kInvalidParameter, "only a lite consumer can pop a lite topic");
+    return Pop(*header, PollOf(PopPoll::Kind::kPop, *header));
+  }
+
+  std::optional<PopOperation> PopLite() {
+    const auto lite = HeaderOrReply<proto::PopLiteMessageRequestHeader>(request_);
+    if (!lite) return std::nullopt;
+    if (const Status valid = CheckLiteClientId(lite->client_id); !valid.ok())
+      return Reject(ResponseCode::kInvalidParameter, std::string(valid.text()));
+    const proto::PopMessageRequestHeaderView header{.consumer_group = lite->consumer_group,
+                                                    .topic = lite->topic,
+                                                    .max_msg_nums = lite->max_msg_num,
+                                                    .invisible_time = lite->invisible_time,
+                                                    .poll_time = lite->poll_time,
+                                                    .order = true,
+                                                    .attempt_id = lite->attempt_id};
+    PopPoll poll = PollOf(PopPoll::Kind::kPop, header);
+    const auto settings = FindLiteSettings(broker_.groups, poll.group);
+    poll.lite_client = settings && settings->wildcard ? std::string() : lite->client_id;
+    return Pop(header, std::move(poll));
   }
 
   std::optional<PopOperation> Notification() {
@@ -170,6 +177,24 @@ class PopRequestDecoder final {
     return std::nullopt;
   }
 
+  std::optional<PopOperation> Pop(const proto::PopMessageRequestHeaderView& header, PopPoll poll) {
+    if (!CheckInvisible(header.invisible_time)) return std::nullopt;
+    if (header.max_msg_nums < 1 || header.max_msg_nums > proto::kPopMessagesMax) {
+      return Reject(ResponseCode::kInvalidParameter,
+                    StrCat("the broker[", broker_.identity.ip, "] pop message's num is ",
+                           header.max_msg_nums < 1 ? "less than 1" : "greater than 32"));
+    }
+    poll.messages_max = header.max_msg_nums;
+    poll.invisible = Millis(header.invisible_time);
+    poll.from_first = header.init_mode == proto::kPopFromFirst;
+    poll.lease_holder = request_.command().Ext(proto::kLeaseHolderKey).value_or("");
+    if (poll.lease_holder.size() > limits::kClientIdBytesMax) {
+      return Reject(ResponseCode::kInvalidParameter,
+                    StrCat(proto::kLeaseHolderKey, " is longer than ", limits::kClientIdBytesMax, " bytes"));
+    }
+    return WithPollOptions(std::move(poll), header);
+  }
+
   bool CheckInvisible(int64_t ms) {
     if (ms >= 0 && ms <= limits::kPopInvisibleMsMax) return true;
     Reject(ResponseCode::kInvalidParameter,
@@ -209,6 +234,14 @@ class PopRequestDecoder final {
   template <class Header>
   std::optional<PopRenewal> ResolveMessage(const Header& header) {
     QueueKey queue{std::string(header.topic), header.queue_id};
+    // An ordinary consumer of the parent may also pass on the name of its message's lite topic.
+    const auto lite =
+        header.lite_topic.empty() ? std::nullopt : FindLiteSettings(broker_.groups, header.consumer_group);
+    if (lite && (lite->parent != queue.topic || queue.queue_id != 0)) {
+      return Reject(ResponseCode::kInvalidParameter,
+                    "liteTopic requires queue 0 of the topic that the group is bound to");
+    }
+    if (lite) queue.topic = LiteQueueName(header.topic, header.lite_topic);
     const auto range = queues_.Range(queue);
     if (!range) {
       const TopicRef topic = broker_.topics.Find(queue.topic);
@@ -243,11 +276,15 @@ class PopRequestDecoder final {
 }  // namespace
 
 std::optional<PopOperation> DecodePopOrReply(net::ServerRequest& request, const MasterService::Broker& broker,
-                                             store::QueueReader& queues, const RequestFilters& filters) {
-  PopRequestDecoder decoder(request, broker, queues, filters);
+                                             store::MessageStore& store, const RequestFilters& filters) {
+  PopRequestDecoder decoder(request, broker, store, filters);
   switch (request.command().code) {
     case RequestCode::kPopMessage:
       return decoder.Pop();
+    case RequestCode::kPopLiteMessage:
+      return decoder.PopLite();
+    case RequestCode::kLiteSubscriptionCtl:
+      return DecodeLiteChangesOrReply(request, broker, store);
     case RequestCode::kAckMessage:
       return decoder.Ack();
     case RequestCode::kBatchAckMessage:
@@ -300,6 +337,12 @@ TopicRef PollTopicOrReply(net::ServerRequest& request, const PopPoll& poll,
   if (!broker.groups.Readable(poll.group, poll.topic)) {
     return reject(ResponseCode::kNoPermission, "the consumer group[", poll.group, "] is forbidden for topic[",
                   poll.topic, "]");
+  }
+  if (poll.lite_client) {
+    const auto settings = CheckLiteBinding(**group, topic->config);
+    if (!settings.ok()) return reject(ResponseCode::kInvalidParameter, settings.status().text());
+    if (settings->wildcard == poll.lite_client->empty()) return topic;
+    return reject(ResponseCode::kSystemBusy, "the attributes of group ", poll.group, " have changed; retry");
   }
   const size_t retry_bytes = names::kRetryPrefix.size() + poll.group.size() + 1 + poll.topic.size();
   if (!IsRetryTopic(poll.topic) && retry_bytes > limits::kRetryTopicBytesMax) {

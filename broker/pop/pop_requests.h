@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/clients/request_filters.h"
+#include "broker/pop/lite_requests.h"
 #include "broker/pop/pop_leases.h"
 #include "broker/service/master_services.h"
 #include "common/filter/message_filter.h"
@@ -35,6 +36,8 @@ struct PopPoll {
   std::string attempt_id{};
   std::string lease_holder{};  // A client id, or empty.
   bool wake_one = false;       // See proto::kWakeOneKey.
+  // Set for a pop of the lite topics below `topic`: LiteClient::Name::client_id.
+  std::optional<std::string> lite_client{};
 };
 
 // Messages of one queue whose receipt handles have the same popTime.
@@ -67,12 +70,13 @@ struct PopLeaseUpdate {
   std::vector<proto::InFlightDelivery> messages{};
 };
 
-using PopOperation =
-    std::variant<PopPoll, PopAcks, PopRenewal, PopRelease, PopLeaseUpdate, proto::GetInFlightRequestHeader>;
+using PopOperation = std::variant<PopPoll, PopAcks, PopRenewal, PopRelease, PopLeaseUpdate, LiteChanges,
+                                  proto::GetInFlightRequestHeader>;
 
-// If the request is invalid, replies with an error and returns nullopt.
+// If the request is invalid, replies with an error and returns nullopt. Blocks only for
+// LITE_SUBSCRIPTION_CTL.
 std::optional<PopOperation> DecodePopOrReply(net::ServerRequest& request, const MasterService::Broker& broker,
-                                             store::QueueReader& queues, const RequestFilters& filters);
+                                             store::MessageStore& store, const RequestFilters& filters);
 
 // Returns the topic. If the group may not read it, replies with an error and returns null.
 TopicRef PollTopicOrReply(net::ServerRequest& request, const PopPoll& poll,

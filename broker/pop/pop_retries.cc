@@ -7,6 +7,7 @@
 #include "broker/metadata/retry_limit.h"
 #include "broker/pop/limits.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_id.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
@@ -426,7 +427,7 @@ void PopRetries::OnCopyStored(const PopMessageRef& ref, int64_t copy_offset) {
   const InFlightMessage message = *found;
   PopQueue& queue = *deps_.tracker.Find(ref.queue);
   const std::string group = queue.group;  // FindOrCreate may drop the queue.
-  const std::string_view topic = proto::PoppedTopic(queue.queue.topic, group);
+  const std::string_view topic = ParentOrSelf(proto::PoppedTopic(queue.queue.topic, group));
   const QueueKey target = CopyQueueOf(queue, message.copy_target);
   Remove(queue, ref.offset);
   deps_.counters.expired.Add();

@@ -25,6 +25,9 @@ constexpr int kEmptyReadsMax = 16;
 // A notification cannot advance the group past filtered messages. With a larger backlog it leaves that to a
 // pop.
 constexpr int64_t kNotificationScanMax = 64;
+// How many lite queues one search may read, and how many it may find consumed or blocked.
+constexpr int kLiteSearchesMax = 2 * proto::kPopMessagesMax;
+constexpr int kLiteRemovalsMax = 4096;
 
 // First selects the messages, and delivers them only if no read has missed.
 class Searcher final {
@@ -45,6 +48,27 @@ class Searcher final {
   }
 
   PopSearchResult Run() && {
+    if (!poll_.lite_client) SearchTopicAndRetries();
+    if (search_.lite_client != nullptr) SearchLiteQueues(*search_.lite_client);
+    if (poll_.kind != PopPoll::Kind::kPeek)
+      search_.service.offsets.RecordPopRequest(poll_.group, poll_.topic);
+    if (search_.reads.missed()) return {.messages_available = result_.messages_available};
+    result_.stopped_early |= search_.reads.exhausted();
+    result_.records.reserve(selected_count_);
+    for (Selection& selection : selections_) Deliver(selection);
+    return std::move(result_);
+  }
+
+ private:
+  // What a pop takes from one queue.
+  struct Selection {
+    PopQueue& queue;
+    int64_t next = 0;                                   // The new PopQueue::next.
+    std::vector<std::pair<int64_t, Bytes>> messages{};  // Offsets and records.
+    size_t redelivered = 0;  // This many of the first messages are already in flight.
+  };
+
+  void SearchTopicAndRetries() {
     const auto options = search_.service.options.Get();
     by_priority_ = ChoosesPriorityOrder();
     bool retries_first = Percent(by_priority_ ? options->pop_from_retry_probability_for_priority
@@ -66,23 +90,37 @@ class Searcher final {
       SearchTopic(search_.topic.config, *options);
     }
     if (!retries_first) search_retries();
-    if (poll_.kind != PopPoll::Kind::kPeek)
-      search_.service.offsets.RecordPopRequest(poll_.group, poll_.topic);
-    if (search_.reads.missed()) return {.messages_available = result_.messages_available};
-    result_.stopped_early |= search_.reads.exhausted();
-    result_.records.reserve(selected_count_);
-    for (Selection& selection : selections_) Deliver(selection);
-    return std::move(result_);
   }
 
- private:
-  // What a pop takes from one queue.
-  struct Selection {
-    PopQueue& queue;
-    int64_t next = 0;                                   // The new PopQueue::next.
-    std::vector<std::pair<int64_t, Bytes>> messages{};  // Offsets and records.
-    size_t redelivered = 0;  // This many of the first messages are already in flight.
-  };
+  void SearchLiteQueues(LiteClient& client) {
+    const auto is_done = [this] { return RemainingCount() == 0 || search_.reads.missed(); };
+    // A repeated pop must return the messages of its first attempt before any others.
+    const std::vector<std::string> repeated =
+        search_.tracker.LiteQueuesOfAttempt(poll_.group, poll_.attempt_id);
+    for (const std::string& queue : repeated) {
+      if (!is_done() && client.Reads(queue)) SearchQueue({queue, 0});
+    }
+    std::string last = client.last_searched;
+    auto next = client.ready.upper_bound(last);
+    int searched = 0;
+    int removed = 0;
+    for (size_t left = client.ready.size(); left > 0 && searched < kLiteSearchesMax && !is_done(); --left) {
+      if (next == client.ready.end()) next = client.ready.begin();
+      last = *next;
+      if (search_.tracker.IsDeliverable({poll_.group, last, 0})) {
+        if (std::ranges::find(repeated, last) == repeated.end()) SearchQueue({last, 0});
+        ++searched;
+        ++next;
+      } else {
+        next = client.ready.erase(next);
+        if (++removed == kLiteRemovalsMax) break;
+      }
+    }
+    // Queues that cannot be read stay ready, and must not cause a busy loop.
+    const bool progressed = removed > 0 || !selections_.empty() || lost_count_ > 0;
+    result_.stopped_early |= progressed && (removed == kLiteRemovalsMax || searched == kLiteSearchesMax);
+    if (!search_.reads.missed()) client.last_searched = std::move(last);
+  }
 
   bool Percent(int32_t probability) { return random_.Chance(static_cast<uint64_t>(probability), 100); }
 
@@ -167,14 +205,16 @@ class Searcher final {
     search_.tracker.Advance(queue, selection.next);
     if (popped.offsets.empty()) return;
     result_.delivered.emplace_back(queue.id, OffsetRun{popped.offsets.front(), popped.offsets.back() + 1});
-    proto::AddPoppedQueue(result_.header, popped);
-    const bool retry = key.topic != poll_.topic;
-    search_.service.stats.RecordGet(key.topic, poll_.group,
+    if (!queue.lite) proto::AddPoppedQueue(result_.header, popped);
+    const bool retry = IsRetryQueue(queue);
+    search_.service.stats.RecordGet(ParentOrSelf(key.topic), poll_.group,
                                     {.kind = retry ? DeliveryKind::kPopRetry : DeliveryKind::kPop,
                                      .messages = std::ssize(popped.offsets),
                                      .bytes = static_cast<int64_t>(result_.bytes - bytes_before),
                                      .requested_topic = poll_.topic});
   }
+
+  bool IsRetryQueue(const PopQueue& queue) const { return !queue.lite && queue.queue.topic != poll_.topic; }
 
   bool IsRepeatedAttempt(const PopQueue& queue) const {
     return !poll_.attempt_id.empty() && poll_.attempt_id == queue.attempt_id;
@@ -193,11 +233,11 @@ class Searcher final {
   }
 
   bool IsOrderedQueueBlocked(const PopQueue& queue) const {
-    return poll_.ordered && std::ranges::any_of(queue.in_flight, [&](const auto& run) {
-             const InFlightMessage& message = run.second.message;
-             return message.copy_target != PopCopyTarget::kNone ||
-                    (message.due != kNever && !IsRepeatedAttempt(queue));
-           });
+    if (!poll_.ordered) return false;
+    if (!IsRepeatedAttempt(queue)) return queue.blocked();
+    return std::ranges::any_of(queue.in_flight, [](const auto& run) {
+      return run.second.message.copy_target != PopCopyTarget::kNone;
+    });
   }
 
   size_t RemainingCount() const {
@@ -303,6 +343,7 @@ class Searcher final {
         if (code == StatusCode::kUnavailable) RecordArchiveRead(store::ArchiveRead::kFailed);
         if (!IsPermanentReadError(message.status())) return false;
         search_.counters.lost.Add();
+        ++lost_count_;
         search_.tracker.Remove(queue, item->offset);
         continue;
       }
@@ -352,7 +393,8 @@ class Searcher final {
     }
     if (popped.offsets.empty()) popped.start_offset = offset;
     popped.offsets.push_back(offset);
-    Add(queue.queue.topic == poll_.topic ? std::move(record) : RewriteRetryRecord(std::move(record), popped));
+    if (queue.lite) proto::AddLiteOrderCount(result_.header, offset, redeliveries);
+    Add(IsRetryQueue(queue) ? RewriteRetryRecord(std::move(record), popped) : std::move(record));
   }
 
   void Add(Bytes record) {
@@ -398,6 +440,7 @@ class Searcher final {
   PopSearchResult result_;
   InFlightMessage new_delivery_;
   int empty_reads_ = 0;
+  int lost_count_ = 0;
 };
 
 }  // namespace

@@ -38,6 +38,7 @@ struct PopSearch : PopContext {
   uint64_t random;  // Seeds the choice of the order in which the queues are read.
   const net::ServerRequest& request;
   PopReads& reads;
+  LiteClient* lite_client;  // Null unless this is a lite pop by a client that reads anything.
 };
 
 // A pop adds the messages it finds to the tracker; peeks and notifications do not. If a read misses, the

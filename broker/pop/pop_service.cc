@@ -26,6 +26,8 @@ constexpr int32_t kPopCodes[] = {RequestCode::kPopMessage,
                                  RequestCode::kChangeMessageInvisibletime,
                                  RequestCode::kNotification,
                                  RequestCode::kPollingInfo,
+                                 RequestCode::kPopLiteMessage,
+                                 RequestCode::kLiteSubscriptionCtl,
                                  RequestCode::kBatchAckMessage,
                                  RequestCode::kGetInFlightMessages,
                                  RequestCode::kReleaseInFlightMessages,
@@ -36,6 +38,8 @@ constexpr Millis kPopJobTimeSlice{5};
 constexpr Millis kDispatchPollInterval{2};
 constexpr Millis kPopRecoveryRetryDelay{1000};
 constexpr Millis kPopReconcileInterval{5000};
+// Between the steps of one pass, so that its share of the executor does not depend on the number of queues.
+constexpr Millis kPopReconcilePause{20};
 constexpr Millis kUsageSnapshotInterval{500};
 
 Status NotMaster() { return {StatusCode::kUnavailable, "this broker is not the master"}; }
@@ -54,7 +58,9 @@ struct PopService::Term {
   Term(const PopContext& context, PopCounters& counters, PopArrivals& arrivals)
       : journal(context),
         tracker(context, journal),
-        polls({context, journal, tracker, counters, arrivals}),
+        lite({context, journal, tracker,
+              [this](const LiteClient::Name& client) { polls.Wake(PopSubscriptionOf(client)); }}),
+        polls({context, journal, tracker, counters, arrivals, lite}),
         retries({context, journal, tracker, counters, [this](const PopQueue& queue) {
                    polls.Wake({queue.group, queue.queue.topic});
                    const std::string_view popped = proto::PoppedTopic(queue.queue.topic, queue.group);
@@ -63,10 +69,12 @@ struct PopService::Term {
 
   PopJournal journal;
   PopTracker tracker;
+  LiteDelivery lite;
   PopPolls polls;
   PopRetries retries;
   std::shared_ptr<const MasterTerm> master_term;
   MonoTime next_reconcile{};
+  MonoTime next_sweep{};
   bool draining = false;
   Lifetime lifetime;
 };
@@ -122,6 +130,7 @@ void PopService::ApplyOffsetChange(ConsumerOffsets::RequestedChange change) {
     tracker.ReconcileAll();
   } else {
     const OffsetKey key{change.group, change.queue->topic, change.queue->queue_id};
+    if (IsLiteQueue(key.topic)) term_->lite.MarkReady(change.queue->topic, change.group);
     if (tracker.Find(key) == nullptr) return change.done(Done{});
     if (tracker.FindReconciled(key) == nullptr) offsets_set_externally_.store(true);
     step_task_.Signal();
@@ -139,6 +148,7 @@ void PopService::ApplyOffsetChange(ConsumerOffsets::RequestedChange change) {
 void PopService::ReleaseAllOf(const std::string& user) {
   if (term_ == nullptr || !term_->master_term->active()) return;
   term_->polls.CompleteAllOf(user);
+  term_->lite.RemoveClientsOf(user);
   ReleaseDeliveriesOf(user, term_->tracker, deps_.env.clock().Monotonic());
   step_task_.Signal();
 }
@@ -312,21 +322,28 @@ MonoTime PopService::RunTermStep() {
   Term& term = *term_;
   const Clock& clock = deps_.env.clock();
   const MonoTime now = clock.Monotonic();
-  if (const bool set = offsets_set_externally_.exchange(false); set || now >= term.next_reconcile) {
-    term.next_reconcile = now + kPopReconcileInterval;
+  const bool set = offsets_set_externally_.exchange(false);
+  if (set) {
     term.tracker.ReconcileAll();
+    term.lite.ScanAll();
+  } else if (now >= term.next_reconcile) {
+    term.next_reconcile = now + (term.tracker.ReconcileSome() ? kPopReconcileInterval : kPopReconcilePause);
+  }
+  if (set || now >= term.next_sweep) {
+    term.next_sweep = now + kPopReconcileInterval;
+    term.lite.RemoveSilentClients();
     // Also catches changes that trigger no wake-up: a new permission, added queues, a read that failed
     // earlier.
     term.polls.WakeAll();
     if (set) deps_.offsets.Flush({});
   }
   for (auto& change : DrainOffsetChanges()) ApplyOffsetChange(std::move(change));
+  term.polls.WakeLiteClients();  // A pop that does not wait must see the earlier events.
   for (Job& job : std::exchange(deferred_acks_, {})) RunJob(std::move(job));
   for (int i = 0; i < kPopJobsPerStep && !jobs_.empty() && !term.journal.congested(); ++i) {
     Job job = TakeNextJob();
-    const bool may_be_slow = std::holds_alternative<PopPoll>(job.operation) ||
-                             std::holds_alternative<PopLeaseUpdate>(job.operation) ||
-                             std::holds_alternative<proto::GetInFlightRequestHeader>(job.operation);
+    const bool may_be_slow =
+        !std::holds_alternative<PopAcks>(job.operation) && !std::holds_alternative<PopRenewal>(job.operation);
     RunJob(std::move(job));
     if (may_be_slow && clock.Monotonic() - now > kPopJobTimeSlice) break;
   }
@@ -336,7 +353,7 @@ MonoTime PopService::RunTermStep() {
   term.tracker.AdvanceSnapshot();
   term.journal.Flush();
   if (!jobs_.empty() && !term.journal.congested()) return now;
-  return std::min({term.retries.next_due(), term.polls.next_due(), term.next_reconcile});
+  return std::min({term.retries.next_due(), term.polls.next_due(), term.next_reconcile, term.next_sweep});
 }
 
 // Lets the journal drain briefly, so that a shutdown or handover does not fail requests that already took
@@ -405,6 +422,8 @@ void PopService::RunJob(Job job) {
     if (lease->action == proto::LeaseAction::kRelease)
       term_->polls.CompleteAllFor(*lease, *job.request.peer());
     UpdateLease(term_->tracker, *lease, deps_.env.clock().Monotonic());
+  } else if (const auto* changes = std::get_if<LiteChanges>(&job.operation)) {
+    if (!ApplyOrReply(job.request, *changes)) return;
   } else if (!Ack(std::get<PopAcks>(job.operation))) {
     return deferred_acks_.push_back(std::move(job));
   }
@@ -416,6 +435,17 @@ void PopService::RunJob(Job job) {
       ReplyPopUnavailable(request, written);
     }
   });
+}
+
+bool PopService::ApplyOrReply(net::ServerRequest& request, const LiteChanges& changes) {
+  term_->tracker.CommitOffsets();  // A start offset may be relative to the committed one.
+  for (const LiteChange& change : changes) {
+    const Status applied = term_->lite.Apply(change, request);
+    if (applied.ok()) continue;
+    ReplyError(request, ResponseCode::kLiteSubscriptionQuotaExceeded, std::string(applied.text()));
+    return false;
+  }
+  return true;
 }
 
 // Leaves only the deferred acks in `acks`. Returns true if none remain.
@@ -453,6 +483,8 @@ void PopService::Renew(net::ServerRequest request, const PopRenewal& renewal) {
   if (renewal.revive_queue != proto::kOrderedReviveQueue)
     message.renewed_ms = std::max(message.renewed_ms, now_ms);
   term_->tracker.Put(*queue, offset, message);
+  // As in Apache's broker, a suspension applies to the entire lite topic.
+  if (queue->lite && renewal.skip_retry_count) SuspendDeliveries(term_->tracker, *queue, message.due);
   const proto::ChangeInvisibleTimeResponseHeader header{
       .pop_time = message.renewed_ms,
       .invisible_time = renewal.invisible.count() + std::max<int64_t>(0, now_ms - message.renewed_ms),

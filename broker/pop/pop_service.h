@@ -21,9 +21,9 @@
 namespace orbitmq::broker {
 
 // The pop service. Consumers receive messages from any queue and acknowledge each one; a message that is not
-// acknowledged in time is redelivered (decision 0095). This class accepts requests and drives four
+// acknowledged in time is redelivered (decision 0095). This class accepts requests and drives five
 // components: PopTracker tracks in-flight messages, PopJournal persists that state, PopPolls delivers
-// messages, and PopRetries handles acks and expiries.
+// messages, PopRetries handles acks and expiries, and LiteDelivery assigns lite topics to clients.
 //
 // Threads: see MasterService. Requests are decoded on the receiving thread and served in batches on the
 // service's executor.
@@ -82,6 +82,7 @@ class PopService final : public MasterService {
   MonoTime EndTerm();
   Status Recover(Term& term);
   void RunJob(Job job);
+  bool ApplyOrReply(net::ServerRequest& request, const LiteChanges& changes);
   bool Ack(PopAcks& acks);
   void Renew(net::ServerRequest request, const PopRenewal& renewal);
   void ReleaseAllOf(const std::string& user);

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/pop/lite_subscriptions.h"
 #include "broker/pop/pop_consumers.h"
 #include "broker/pop/pop_journal.h"
 #include "broker/pop/pop_leases.h"
@@ -94,6 +95,9 @@ struct InFlightRun {
 // Returns the length of the longest prefix of `offsets` that is consecutive.
 size_t RunLength(std::span<const int64_t> offsets);
 
+// Whether the queue has a message at or after `offset`. Threads: any.
+bool HasMessagesFrom(store::QueueReader& reader, const QueueKey& queue, int64_t offset);
+
 // One group's pop state for one queue. Only PopTracker modifies it.
 struct PopQueue {
   uint64_t id = 0;  // Never reused, so it is safe to hold after pointers are invalidated.
@@ -110,9 +114,12 @@ struct PopQueue {
   int64_t committed = 0;     // The value in ConsumerOffsets, unless it was changed externally.
   MonoTime last_used_at{};
   bool needs_commit = false;
+  bool lite = false;  // Whether `queue` is a lite queue.
 
   OffsetKey key() const { return {group, queue.topic, queue.queue_id}; }
   int64_t oldest() const { return in_flight.empty() ? next : in_flight.begin()->second.offsets.begin; }
+  // Whether an ordered pop must wait, because a consumer holds a message or one is being copied.
+  bool blocked() const;
   // Returns null if this offset is not in flight.
   const InFlightRun* FindRun(int64_t offset) const;
   struct Message {
@@ -135,8 +142,8 @@ enum class PopStart : uint8_t { kFirst, kLast };
 
 // The pop state of all groups. Every change is recorded as a journal entry.
 //
-// Threads: the pop service's executor. A PopQueue pointer is invalidated by CommitOffsets, by ReconcileAll,
-// and by FindReconciled or FindOrCreate for the same queue. Invariants:
+// Threads: the pop service's executor. A PopQueue pointer is invalidated by CommitOffsets, ReconcileAll and
+// ReconcileSome, and by FindReconciled, FindOrCreate or Seek for the same queue. Invariants:
 //   1. The committed offset never passes a message that is neither acknowledged nor durably copied.
 //   2. An external change or removal of the committed offset overrides the tracker.
 //   3. Entries hold absolute values, not deltas, so a snapshot can be interleaved with other entries.
@@ -144,7 +151,10 @@ enum class PopStart : uint8_t { kFirst, kLast };
 class PopTracker final {
  public:
   PopTracker(const PopContext& context, PopJournal& journal)
-      : context_(context), journal_(journal), consumers_(context.service.clients) {}
+      : context_(context),
+        journal_(journal),
+        consumers_(context.service.clients),
+        lite_subscriptions_(context, journal) {}
 
   // Replays the journal. After an error, retry with a new object. Blocks.
   Status Recover();
@@ -161,6 +171,18 @@ class PopTracker final {
   const std::map<uint64_t, PopQueue>& queues() const { return queues_; }
   PopConsumers& consumers() { return consumers_; }
   LeaseHolders& lease_holders() { return lease_holders_; }
+  LiteSubscriptions& lite_subscriptions() { return lite_subscriptions_; }
+
+  // Whether a new ordered pop would find a message, if the group starts at the first one. Creates no state.
+  bool IsDeliverable(const OffsetKey& key);
+  // The lite queues that have messages in flight from the group's pop with this attempt id.
+  std::vector<std::string> LiteQueuesOfAttempt(std::string_view group, std::string_view attempt_id) const;
+  // The groups and lite queues that CommitOffsets has found changed but not blocked, or that were dropped.
+  // The caller clears the list.
+  std::vector<std::pair<std::string, std::string>>& unblocked_lite_queues() { return unblocked_lite_queues_; }
+  // Moves the group to the nearest valid offset of a lite queue, and forgets what is in flight. Does nothing
+  // if the queue is empty. Errors: those of FindOrCreate.
+  Status Seek(const OffsetKey& key, int64_t offset, Holder creator);
 
   // Adds or replaces an in-flight message.
   void Put(PopQueue& queue, int64_t offset, const InFlightMessage& message);
@@ -190,6 +212,8 @@ class PopTracker final {
   void CommitOffsets();
   // Applies external changes to committed offsets, and drops idle queues.
   void ReconcileAll();
+  // Does the same for the next few queues. Returns true if that completes a pass.
+  bool ReconcileSome();
   // Starts a snapshot if one is due, or writes the next part of the current one.
   void AdvanceSnapshot();
   // Whether a restart would need the log below `end`. If so, ensures that a new snapshot is written.
@@ -199,19 +223,33 @@ class PopTracker final {
   bool ReplayNeedsLogBelow(LogOffset end);
 
  private:
-  enum class Entry : uint8_t;
+  // LiteSubscriptions uses 'S' and 'T'.
+  enum class Entry : uint8_t {
+    kQueue = 'Q',
+    kPosition = 'P',
+    kUser = 'U',
+    kLeaseHolder = 'H',
+    kInFlight = 'F',
+    kSameAsPrevious = 'L',
+    kDone = 'D',
+    kCancelled = 'C',
+    kDropped = 'X',
+  };
   using QueueName = std::tuple<QueueId, std::string_view, std::string_view>;  // Points into the PopQueue.
 
+  static void AdvanceNextOffset(PopQueue& queue, int64_t next);
   PopQueue& Add(const OffsetKey& key);
   void DropUnlogged(PopQueue& queue);
   void Insert(PopQueue& queue, const InFlightRun& run);
   void Erase(PopQueue& queue, OffsetRun offsets);
   void IndexRun(PopQueue& queue, const InFlightRun& run);
   void CountForConsumer(const InFlightMessage& message, int64_t change);
+  void SetAttemptId(PopQueue& queue, std::string_view attempt_id);
   void MarkForCommit(PopQueue& queue);
   // These two return false if they dropped the queue.
   bool Reconcile(PopQueue& queue);
   bool AdvanceToCommitted(PopQueue& queue, int64_t committed);
+  bool IsAbandoned(const PopQueue& queue) const;
   void ReconcileAfterReplay(PopQueue& queue);
 
   PopJournal::PendingRecord& PendingRecordFor(const PopQueue& queue);
@@ -228,14 +266,17 @@ class PopTracker final {
   std::map<QueueName, PopQueue*> by_name_;
   PopConsumers consumers_;
   LeaseHolders lease_holders_;
+  LiteSubscriptions lite_subscriptions_;
+  std::set<std::pair<std::string_view, uint64_t>> lite_attempts_;  // PopQueue::attempt_id and id.
+  std::vector<std::pair<std::string, std::string>> unblocked_lite_queues_;
+  uint64_t reconcile_cursor_ = 0;
   uint64_t last_id_ = 0;
   std::set<std::pair<MonoTime, PopMessageRef>> due_;  // Identifies each run by its end offset.
   size_t size_ = 0;
   NameMap<size_t> size_by_group_;
   LimitUsage size_by_user_;
   std::vector<uint64_t> queues_to_commit_;
-  // The queue and state most recently written to the pending record, so that entries need not repeat them.
-  uint64_t logged_queue_ = 0;
+  // The state most recently written to the pending record, so that entries need not repeat it.
   std::optional<InFlightMessage> logged_message_;
   std::optional<PopMessageRef> snapshot_cursor_;  // Where the snapshot in progress resumes.
   // The offset at which the snapshot of that queue stops. Later messages were journaled after the snapshot
