@@ -78,7 +78,7 @@ TEST_F(StrangerTest, EveryRequest_ThatChangesSomething_IsAuditedOrIsClientTraffi
       C::kPullMessage,      C::kLitePullMessage, C::kSendReplyMessageV2,  C::kHeartBeat,
       C::kUnregisterClient, C::kLockBatchMq,     C::kConsumerSendMsgBack, C::kUnlockBatchMq,
       C::kPopMessage,       C::kAckMessage,      C::kBatchAckMessage,     C::kChangeMessageInvisibletime,
-      C::kUpdateLease};
+      C::kUpdateLease,      C::kPopLiteMessage,  C::kLiteSubscriptionCtl};
   const std::set<int32_t> shared = {C::kUpdateConsumerOffset, C::kEndTransaction, C::kRecallMessage};
   for (const HandlerRow& row : HandlerTable()) {
     const net::RequestKind& kind = row.request;

@@ -12,11 +12,13 @@
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "remoting/protocol/bodies/cluster/archive_bodies.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/protocol/bodies/messages/timer_bodies.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/access/access_requests.h"
@@ -30,7 +32,8 @@ using proto::ResponseCode;
 
 class AckGateTest : public ControllerModeTest {
  protected:
-  AckGateTest() : ControllerModeTest(store::FlushMode::kSync, access::WithUserTable()) {}
+  AckGateTest() : ControllerModeTest(store::FlushMode::kSync, access::WithUserTable(), {}, EnableLmq) {}
+  static void EnableLmq(BrokerOptions& options) { options.enable_lmq = options.enable_multi_dispatch = true; }
   void SetUp() override {
     master_ = &Master();
     caller_ = std::make_unique<sim::Probe>(world_, "10.0.9.7", std::chrono::seconds(10));
@@ -167,6 +170,26 @@ class AckGateTest : public ControllerModeTest {
         return std::nullopt;
     }
   }
+  std::optional<proto::Command> LiteRequest(int32_t code) {
+    if (code != Code::kLiteSubscriptionCtl && code != Code::kPopLiteMessage) return std::nullopt;
+    EXPECT_EQ(CallForCode(at_controller_, Code::kRaiseFormatLevel, proto::RaiseFormatLevelRequestHeader{2}),
+              0);
+    RunSeconds(6);
+    proto::CreateTopicRequestHeader topic{"T", "TBW102", 4, 4, 6};
+    topic.attributes = "+message.type=LITE";
+    CallOk(MakeRequest(Code::kUpdateAndCreateTopic, topic));
+    proto::SubscriptionGroupConfig group;
+    group.group_name = "G";
+    group.attributes["+lite.bind.topic"] = "T";
+    CallOk(WithBody(Code::kUpdateAndCreateSubscriptiongroup, group));
+    const proto::Command subscribe =
+        WithBody(Code::kLiteSubscriptionCtl,
+                 proto::LiteSubscriptionChanges{{{"PARTIAL_ADD", "client", "G", {"x", "y"}, {}, "T"}}});
+    if (code == subscribe.code) return subscribe;
+    for (const char* name : {"x", "y"}) Stored(StrCat(kLiteTopicProperty, '\1', name, '\2'));
+    CallOk(subscribe);
+    return MakeRequest(code, proto::PopLiteMessageRequestHeader{"client", "G", "T", 1, 60'000});
+  }
   std::optional<proto::Command> UserRequest(int32_t code) {
     if (KindOfRequest(code).scope != net::Scope::kSuperUser) return std::nullopt;
     if (code == Code::kChangeArchive)
@@ -259,6 +282,7 @@ class GatedRequestTest : public AckGateTest, public testing::WithParamInterface<
   proto::Command Request() {
     auto request = AdminRequest(GetParam());
     if (!request) request = MessageRequest(GetParam());
+    if (!request) request = LiteRequest(GetParam());
     if (!request) request = UserRequest(GetParam());
     EXPECT_TRUE(request) << "a new gated request needs a sample in this file";
     return request.value_or(proto::Command());

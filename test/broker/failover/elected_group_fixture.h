@@ -28,11 +28,12 @@ class ControllerModeTest : public testing::Test {
   using Node = sim::Node;
 
   explicit ControllerModeTest(store::FlushMode flush = store::FlushMode::kSync,
-                              net::AccessOptions access = {}, net::AccessOptions controller_access = {})
+                              net::AccessOptions access = {}, net::AccessOptions controller_access = {},
+                              const std::function<void(BrokerOptions&)>& adjust = {})
       : flush_(flush), access_(std::move(access)), world_(1, std::move(controller_access)) {
     controller_.EnableController({"g", "n0-10.0.0.1:9878", "n0", "/controller"});
     controller_.Start();
-    for (int i = 1; i <= 3; ++i) AddBroker(i, "10.0.0.1:9878").Start();
+    for (int i = 1; i <= 3; ++i) AddBroker(i, "10.0.0.1:9878", adjust).Start();
     RunSeconds(4);
   }
   ~ControllerModeTest() override {
