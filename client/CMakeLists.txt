@@ -28,6 +28,7 @@ orbitmq_module(NAME client
     message/popped_message.cc
     message/received_message.cc
     message/trace_context.cc
+    pop/lite_subscriber.cc
     pop/pop_client.cc
     pop/pop_prefetch.cc
     pop/pop_receiver.cc

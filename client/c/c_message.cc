@@ -10,6 +10,7 @@
 #include "client/c/boundary.h"
 #include "client/message/received_rep.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "common/message/priority.h"
 
@@ -61,6 +62,8 @@ bool HasMessage(const char* function, const CMessageExt* message) {
 Status ApplyProperty(const std::string& name, const std::string& value, Message& out) {
   if (name == property::kTags) {
     out.tag = value;
+  } else if (name == kLiteTopicProperty) {
+    out.lite_topic = value;
   } else if (name == property::kKeys) {
     for (const std::string_view key : Split(value, property::kKeySeparator)) {
       if (!key.empty()) out.keys.emplace_back(key);

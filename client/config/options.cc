@@ -100,7 +100,7 @@ void AddOptionKeys(OptionKeys& keys, const std::string& prefix, PullConsumerOpti
 void AddOptionKeys(OptionKeys& keys, const std::string& prefix, SimpleConsumerOptions& options) {
   AddEveryField(options, ORBITMQ_CLIENT_KEYS, ORBITMQ_KEY(group), ORBITMQ_KEY(subscriptions),
                 ORBITMQ_KEY(consume_from), ORBITMQ_KEY(fifo), ORBITMQ_KEY(prefetch),
-                ORBITMQ_KEY(shutdown_drain));
+                ORBITMQ_KEY(shutdown_drain), ORBITMQ_KEY(lite));
 }
 
 void AddOptionKeys(OptionKeys& keys, const std::string& prefix, AdminClientOptions& options) {

@@ -10,6 +10,7 @@
 #include "client/c/c_message.h"
 #include "client/message/received_rep.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
 
@@ -129,6 +130,13 @@ orbitmq::Message ToSdk(const MQMessage& message) {
     if (value.empty() || std::count(std::begin(kHistoryProperties), std::end(kHistoryProperties), name) > 0)
       continue;
     ThrowIfFailed(c::ApplyProperty(name, value, out));
+  }
+  // A received message stays in its lite topic only if it is sent to the same parent.
+  const std::string dispatch(property::kInnerMultiDispatch);
+  const std::string queue = message.getProperty(dispatch);
+  if (const auto origin = orbitmq::ParseLiteQueue(queue); origin && !out.lite_topic.empty()) {
+    if (origin->parent != out.topic && origin->name == out.lite_topic) out.lite_topic.clear();
+    out.properties.erase(dispatch);
   }
   return out;
 }

@@ -107,6 +107,8 @@ void HandleBrokerRequest(GroupMember& member, GroupConsumer& consumer, BrokerReq
       return HandleRunningInfoQuery(member, consumer, std::move(request));
     case RequestCode::kConsumeMessageDirectly:
       return consumer.ConsumeDirectly(std::move(request));
+    case RequestCode::kNotifyUnsubscribeLite:
+      return consumer.OnLiteTopicRevoked(std::string(request.command.Ext("liteTopic").value_or("")));
     default:
       return;
   }

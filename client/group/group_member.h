@@ -49,6 +49,7 @@ class GroupConsumer {
   virtual void OnPulled(const QueuePtr& queue, std::vector<ReceivedMessage> messages) = 0;
   virtual void OnConnectionClosed(const Endpoint& /*broker*/) {}
   virtual void OnMasterChanged() {}
+  virtual void OnLiteTopicRevoked(const std::string& /*lite_topic*/) {}
   // Access control has rejected a request. Called again for each retry that is rejected.
   virtual void OnAccessDenied(const Status& /*error*/) {}
   // Adds the fields specific to this consumer type to the report for admin tools.

@@ -10,6 +10,7 @@
 #include "common/filter/subscription.h"
 #include "common/message/compression.h"
 #include "common/message/limits.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_codec.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
@@ -88,6 +89,17 @@ Status CheckPriority(const Message& message) {
   return Invalid("priority", StrCat("cannot be combined with Message::", DelayingField(message)));
 }
 
+// Apache's broker does not validate the name, and a '$' in it stops the dispatch of all topics.
+Status CheckLiteTopic(const Message& message) {
+  if (message.lite_topic.empty()) return {};
+  if (Status name = CheckLiteTopicName(message.lite_topic); !name.ok())
+    return name.Annotate("Message::lite_topic");
+  if (message.properties.contains(property::kInnerMultiDispatch))
+    return Invalid("lite_topic", "cannot be combined with light message queues");
+  const std::string_view other = message.priority ? "priority" : DelayingField(message);
+  return other.empty() ? Status() : Invalid("lite_topic", StrCat("cannot be combined with Message::", other));
+}
+
 // Spaces separate the keys in the broker's index, and commas the ids in the result of a batch.
 Status CheckIdempotencyKey(std::string_view key) {
   const auto allowed = [](char c) { return c > ' ' && c <= '~' && c != ','; };
@@ -100,8 +112,9 @@ Status CheckIdempotencyKey(std::string_view key) {
 // Omits the properties, because send hooks change them with every send.
 size_t ContentHashOf(const Message& message) {
   const std::hash<std::string> hash;
-  return hash(message.body) * 31 + hash(StrCat(message.topic, "\2", message.tag, "\2",
-                                               Join(message.keys, " "), "\2", message.idempotency_key));
+  return hash(message.body) * 31 +
+         hash(StrCat(message.topic, "\2", message.tag, "\2", Join(message.keys, " "), "\2",
+                     message.idempotency_key, "\2", message.lite_topic));
 }
 
 // Returns the id of a message of the send `out`, and records there what the id implies for its queue.
@@ -156,6 +169,8 @@ Status CheckBatchMember(const Message& first, const Message& message) {
     return Invalid("wait_store_ok", "differs within the batch");
   if (IsDelayed(message)) return Invalid(DelayingField(message), "is not supported in a batch");
   if (message.priority) return Invalid("priority", "is not supported in a batch");
+  // Apache's broker would acknowledge the batch without adding it to the lite topic.
+  if (!message.lite_topic.empty()) return Invalid("lite_topic", "is not supported in a batch");
   if (IsRetryTopic(message.topic)) return Invalid("topic", "must not be a retry topic in a batch");
   return {};
 }
@@ -176,6 +191,7 @@ void BuildProperties(const Message& message, std::string_view unique_id, std::st
     AppendProperty(out, property::kTimerDelayMs, StrCat(message.deliver_after.count()));
   }
   if (message.priority) AppendProperty(out, kPriorityProperty, StrCat(*message.priority));
+  if (!message.lite_topic.empty()) AppendProperty(out, kLiteTopicProperty, message.lite_topic);
   AppendProperty(out, property::kUniqueKey, unique_id);
   AppendProperty(out, property::kWaitStoreMsgOk, message.wait_store_ok ? "true" : "false");
 }
@@ -223,11 +239,14 @@ Status CheckMessageContents(const Message& message, const EncodingRules& rules) 
   for (const auto& [name, value] : message.properties) {
     if (name == property::kUniqueKey)
       return Invalid("properties", "must not have the reserved name UNIQ_KEY; set Message::idempotency_key");
+    if (name == kLiteTopicProperty)
+      return Invalid("properties", "must not have the reserved name __LITE_TOPIC; set Message::lite_topic");
     const Status valid = CheckUserProperty(name, value);
     if (!valid.ok()) return valid.Annotate("Message::properties");
   }
   if (Status priority = CheckPriority(message); !priority.ok()) return priority;
   if (Status key = CheckIdempotencyKey(message.idempotency_key); !key.ok()) return key;
+  if (Status lite = CheckLiteTopic(message); !lite.ok()) return lite;
   return CheckDelay(message);
 }
 
@@ -249,6 +268,7 @@ Result<OutgoingMessage> EncodeSharedMessage(const std::shared_ptr<const Message>
   if (!size.ok()) return size;
   out.topic = message.topic;
   out.flag = message.flag;
+  out.has_lite_topic = !message.lite_topic.empty();
   out.body = Bytes(shared, message.body);
   CompressBody(rules, out);
   return out;
@@ -259,6 +279,7 @@ Result<OutgoingMessage> EncodeHalfMessage(Message message, const std::string& gr
   const std::string_view delayed = DelayingField(message);
   if (!delayed.empty()) return Invalid(delayed, "is not supported in a transaction");
   if (message.priority) return Invalid("priority", "is not supported in a transaction");
+  if (!message.lite_topic.empty()) return Invalid("lite_topic", "is not supported in a transaction");
   auto out = EncodeWithNewId(std::move(message), rules, ids);
   if (!out.ok()) return out;
   AppendProperty(out->properties, property::kTransactionPrepared, "true");
@@ -329,6 +350,7 @@ Result<OutgoingMessage> EncodeReply(Message reply, const ReceivedMessage& reques
     return Invalid("topic", "must be empty in a reply, which is routed to the requester");
   if (IsDelayed(reply)) return Invalid(DelayingField(reply), "is not supported in a reply");
   if (reply.priority) return Invalid("priority", "is not supported in a reply");
+  if (!reply.lite_topic.empty()) return Invalid("lite_topic", "is not supported in a reply");
   reply.topic = ReplyTopic(request.Property(property::kCluster).value_or(""));
   auto out = EncodeWithNewId(std::move(reply), rules, ids);
   if (!out.ok()) return out;

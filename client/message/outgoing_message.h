@@ -62,6 +62,7 @@ struct OutgoingMessage {
   // The send succeeds only with SendStatus::kOk, and its retries under a dedup.window are not limited.
   bool ordered = false;
   bool has_idempotency_key = false;
+  bool has_lite_topic = false;                        // The send's sharding key is its name.
   bool waits_for_quota = false;                       // A rejection by a quota restarts the timeout.
   std::shared_ptr<const MessageQueue> earlier_queue;  // FailedSend::queue, if this is a resend.
   // If not null, it is set before the send completes with an error, and must live until the completion.

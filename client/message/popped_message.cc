@@ -127,4 +127,33 @@ PoppedRecords DecodePopped(const net::PopReply& reply, const MessageQueue& from,
   return out;
 }
 
+PoppedRecords DecodeLitePopped(const net::PopReply& reply, const MessageQueue& from,
+                               const std::string& group) {
+  const proto::PopMessageResponseHeader& header = reply.header;
+  PopReceipt receipt{{.consumer_group = group,
+                      .topic = from.topic,
+                      .pop_time_ms = header.pop_time,
+                      .invisible_ms = header.invisible_time,
+                      .revive_queue = header.revive_qid},
+                     from.topic,
+                     {from.topic, from.broker_name, 0}};
+  const PulledRecords records = DecodePulled(reply.body, receipt.queue, 0);
+  const std::vector<int32_t> counts = proto::ParseLiteOrderCounts(header, records.messages.size());
+  PoppedRecords out{.corruption = records.status};
+  for (const ReceivedMessage& message : records.messages) {
+    ReceivedRep rep = ReceivedRep::Of(message);
+    const auto position = proto::LitePositionOf(rep.view);
+    if (!position) {
+      out.corruption = Status(StatusCode::kCorrupt, "record is missing its lite topic or offset");
+      break;
+    }
+    rep.queue_offset = receipt.ack.start_offset = position->offset;
+    rep.reconsume_times = counts[out.messages.size()];
+    receipt.lite_topic = position->lite_topic;
+    rep.receipt = std::make_shared<const PopReceipt>(receipt);
+    out.messages.push_back(ReceivedRep::Derive(message, std::move(rep)));
+  }
+  return out;
+}
+
 }  // namespace orbitmq::client

@@ -17,7 +17,8 @@ struct PopReceipt {
   proto::BatchAck ack;  // The offset list is empty.
   // The topic used to look up the broker: the popped topic, or a light queue's parent.
   std::string route_topic;
-  MessageQueue queue{};  // ReceivedRep::queue points here.
+  MessageQueue queue{};      // ReceivedRep::queue points here.
+  std::string lite_topic{};  // Set only by a lite pop.
 };
 
 // Returns null if the message was not popped.
@@ -43,5 +44,8 @@ struct PopOrigin {
 };
 // Decodes the response to a pop from `from`. The queue id of `from` is ignored.
 PoppedRecords DecodePopped(const net::PopReply& reply, const MessageQueue& from, PopOrigin origin);
+// The same for a lite pop. Each message gets queue 0 and its offset in its lite topic.
+PoppedRecords DecodeLitePopped(const net::PopReply& reply, const MessageQueue& from,
+                               const std::string& group);
 
 }  // namespace orbitmq::client

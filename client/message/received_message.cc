@@ -10,6 +10,7 @@
 #include "common/base/strings.h"
 #include "common/message/compression.h"
 #include "common/message/limits.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
@@ -259,6 +260,7 @@ int32_t ReceivedMessage::flag() const { return ReceivedRep::Of(*this).view.flag;
 std::optional<int32_t> ReceivedMessage::priority() const {
   return ParsePriority(Property(kPriorityProperty).value_or(""));
 }
+std::string_view ReceivedMessage::lite_topic() const { return Property(kLiteTopicProperty).value_or(""); }
 std::string_view ReceivedMessage::message_id() const { return ReceivedRep::Of(*this).message_id; }
 std::string ReceivedMessage::offset_message_id() const {
   return client::OffsetMessageIdOf(ReceivedRep::Of(*this).view);
@@ -292,7 +294,8 @@ Message ReceivedMessage::ToMessage() const {
                                                              property::kInnerNum,
                                                              property::kInnerBase,
                                                              property::kCrc32,
-                                                             property::kBornHost};
+                                                             property::kBornHost,
+                                                             kLiteTopicProperty};
   message.properties = properties();
   std::erase_if(message.properties, [](const auto& entry) {
     return !CheckUserProperty(entry.first, entry.second).ok() ||

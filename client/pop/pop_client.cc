@@ -2,6 +2,8 @@
 #include "client/pop/pop_client.h"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
 #include <utility>
 
 namespace orbitmq::client {
@@ -16,6 +18,7 @@ void SetPoppedFields(Header& header, const ReceivedMessage& message) {
   header.topic = message.queue().topic;
   header.queue_id = message.queue().queue_id;
   header.offset = message.queue_offset();
+  header.lite_topic = ReceiptOf(message)->lite_topic;
   header.rpc.bname = message.queue().broker_name;
 }
 
@@ -27,6 +30,28 @@ MasterCall MasterCallFor(const ReceivedMessage& message) {
 
 void PopClient::Pop(const Endpoint& master, const PopRequest& request, Completion<PopResult> done) {
   const TopicSubscription& subscription = *member_.SubscriptionOf(request.from.topic);
+  auto on_response = [weak = Weak(), request, filter = subscription.filter,
+                      done = std::move(done)](Result<net::PopReply> reply) mutable {
+    const auto self = weak.lock();
+    if (!self) return;
+    done(reply.ok() ? Result<PopResult>(self->OnPopped(*reply, request, filter.get())) : reply.status());
+    self->FinishRequest();
+  };
+  ++in_flight_;
+  ClientInstance& instance = member_.instance();
+  const Duration timeout = request.poll_time + instance.options().request_timeout;
+  if (request.lite) {
+    const proto::PopLiteMessageRequestHeader header{.client_id = instance.client_id(),
+                                                    .consumer_group = member_.options().group,
+                                                    .topic = request.from.topic,
+                                                    .max_msg_num = request.messages_max,
+                                                    .invisible_time = request.invisible_time.count(),
+                                                    .poll_time = request.poll_time.count(),
+                                                    .born_time = instance.env().clock().WallMillis(),
+                                                    .attempt_id = request.attempt_id,
+                                                    .rpc = {.bname = request.from.broker_name}};
+    return net::PopStub(instance.rpc()).PopLite(master, header, timeout, std::move(on_response));
+  }
   const bool from_first = member_.options().consume_from == ConsumeFrom::kFirstOffset;
   // born_time is omitted so that Apache's broker does not compare its clock with the client's.
   const proto::PopMessageRequestHeaderView header{
@@ -41,23 +66,16 @@ void PopClient::Pop(const Endpoint& master, const PopRequest& request, Completio
       .order = !request.attempt_id.empty(),
       .attempt_id = request.attempt_id,
       .rpc = {.bname = request.from.broker_name}};
-  auto on_response = [weak = Weak(), from = request.from, filter = subscription.filter,
-                      done = std::move(done)](Result<net::PopReply> reply) mutable {
-    const auto self = weak.lock();
-    if (!self) return;
-    done(reply.ok() ? Result<PopResult>(self->OnPopped(*reply, from, filter.get())) : reply.status());
-    self->FinishRequest();
-  };
-  ++in_flight_;
-  ClientInstance& instance = member_.instance();
-  net::PopStub(instance.rpc())
-      .Pop(master, header, instance.options().request_timeout, std::move(on_response));
+  net::PopStub(instance.rpc()).Pop(master, header, timeout, std::move(on_response));
 }
 
-PopClient::PopResult PopClient::OnPopped(const net::PopReply& reply, const MessageQueue& from,
+PopClient::PopResult PopClient::OnPopped(const net::PopReply& reply, const PopRequest& request,
                                          const MessageFilter* filter) {
+  const MessageQueue& from = request.from;
+  const std::string& group = member_.options().group;
   PoppedRecords records =
-      DecodePopped(reply, from, {member_.options().group, member_.instance().RouteTopicOf(from.topic)});
+      request.lite ? DecodeLitePopped(reply, from, group)
+                   : DecodePopped(reply, from, {group, member_.instance().RouteTopicOf(from.topic)});
   if (!records.corruption.ok()) {
     member_.log().Error(
         "cannot decode a popped message; it will be redelivered after its invisible time",
@@ -95,7 +113,9 @@ void PopClient::AckSoon(const ReceivedMessage& message) {
 void PopClient::AddToBatch(const ReceivedMessage& message, const AckWaitPtr& wait) {
   DCHECK_ON(member_.instance().loop());
   const ReceivedRep& rep = ReceivedRep::Of(message);
-  if (!proto::FitsBatchAck(rep.receipt->ack.start_offset, rep.queue_offset)) return AckSingle(message, wait);
+  if (!rep.receipt->lite_topic.empty() ||
+      !proto::FitsBatchAck(rep.receipt->ack.start_offset, rep.queue_offset))
+    return AckSingle(message, wait);
   Batch& batch = batches_[rep.queue->broker_name];
   // Search backwards: the match is almost always the last entry.
   size_t count = batch.receipts.size();
@@ -113,7 +133,7 @@ void PopClient::AddToBatch(const ReceivedMessage& message, const AckWaitPtr& wai
   if (++batch.message_count == kAcksPerRequestMax) Flush();
 }
 
-// Used when filtering put the message too far from the pop's start offset to fit into a batch ack.
+// A batch ack cannot name a lite topic, or a message that filtering put far from the pop's start offset.
 void PopClient::AckSingle(const ReceivedMessage& message, const AckWaitPtr& wait) {
   MasterCall call = MasterCallFor(message);
   call.send = [&instance = member_.instance(), message](const Endpoint& master, Duration timeout,
@@ -165,8 +185,18 @@ void PopClient::ChangeInvisibleTime(const ReceivedMessage& message, Millis time,
   SendChangeInvisibleTime(message, {.invisible_time = time.count()}, std::move(done));
 }
 
-void PopClient::Release(const ReceivedMessage& message) {
-  SendChangeInvisibleTime(message, {.suspend = true}, {});
+void PopClient::Release(const ReceivedMessage& message) { Suspend(message, Millis(0), {}); }
+
+void PopClient::ReleaseAll(std::span<const ReceivedMessage> messages) {
+  std::set<std::string_view> released;
+  for (const ReceivedMessage& message : messages) {
+    const std::string& lite_topic = ReceiptOf(message)->lite_topic;
+    if (lite_topic.empty() || released.insert(lite_topic).second) Release(message);
+  }
+}
+
+void PopClient::Suspend(const ReceivedMessage& message, Millis time, Completion<ReceivedMessage> done) {
+  SendChangeInvisibleTime(message, {.invisible_time = time.count(), .suspend = true}, std::move(done));
 }
 
 void PopClient::SendChangeInvisibleTime(const ReceivedMessage& message,
@@ -212,7 +242,7 @@ void PopClient::Send(const char* operation, MasterCall call, Completion<Done> do
                       done = std::move(done)](Result<Done> result) mutable {
     const auto self = weak.lock();
     if (!self) return;
-    if (!result.ok()) {
+    if (!result.ok() && operation != nullptr) {
       self->member_.log().Warn(
           "request for popped messages failed; they may be redelivered after their invisible time",
           {{"request", operation}, {"broker", broker}, {"reason", result.status().ToString()}});

@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/group/group_member.h"
@@ -32,12 +33,13 @@ class PopClient final {
     int32_t messages_max = 0;
     Millis invisible_time{0};
     std::string attempt_id{};  // Non-empty for an ordered pop.
+    bool lite = false;
+    Millis poll_time{0};  // Only a lite pop can wait for messages.
   };
   struct PopResult {
     std::vector<ReceivedMessage> messages{};  // May still be compressed.
     int64_t rest_count = 0;                   // Messages remaining on the broker.
   };
-  // Pops without long polling.
   void Pop(const Endpoint& master, const PopRequest& request, Completion<PopResult> done);
 
   // `done` receives the first error, if any. Acks issued in the same loop iteration share a request.
@@ -50,9 +52,15 @@ class PopClient final {
   void ChangeInvisibleTime(const ReceivedMessage& message, Millis time, Completion<ReceivedMessage> done);
   // Releases a message that the application has not seen. This does not count as a delivery attempt.
   void Release(const ReceivedMessage& message);
+  // For a lite topic, the broker releases all in-flight messages, so pass a pop's whole result.
+  void ReleaseAll(std::span<const ReceivedMessage> messages);
+  // Like Release, but after `time`.
+  void Suspend(const ReceivedMessage& message, Millis time, Completion<ReceivedMessage> done);
   // Asks the broker to copy the message to the group's dead-letter queue, then acknowledges it.
   void DeadLetter(const ReceivedMessage& message);
 
+  // Sends a request for which Drain waits. The caller reports a failure.
+  void Call(MasterCall call, Completion<Done> done) { Send(nullptr, std::move(call), std::move(done)); }
   // Calls `done` when no request is in flight, or with kTimeout after `timeout`. One call at a time.
   void Drain(Duration timeout, Completion<Done> done);
 
@@ -74,7 +82,7 @@ class PopClient final {
   };
 
   std::weak_ptr<PopClient> Weak() { return member_.SharedPtrTo(this); }
-  PopResult OnPopped(const net::PopReply& reply, const MessageQueue& from, const MessageFilter* filter);
+  PopResult OnPopped(const net::PopReply& reply, const PopRequest& request, const MessageFilter* filter);
   void AddToBatch(const ReceivedMessage& message, const AckWaitPtr& wait);
   void AckSingle(const ReceivedMessage& message, const AckWaitPtr& wait);
   void ScheduleFlush(Duration delay);

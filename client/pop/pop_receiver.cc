@@ -17,6 +17,11 @@ namespace {
 // Every notification is followed by a pop, whatever its result, because Apache's broker does not report every
 // event, such as the expiry of an ordered pop's invisible time.
 constexpr Millis kNotificationWait{5000};
+// Short, because a pop cannot be cancelled, and a shutdown waits to release what it returns.
+constexpr Millis kLitePopWait{1000};
+// Added to the invisible time of a long lite pop, so that holding its messages takes none from the
+// application.
+constexpr Millis kLiteHoldTime{100};
 // Backoff after a notification that led to an empty pop, to avoid a busy loop.
 constexpr Duration kEmptyPopBackoff = std::chrono::milliseconds(20);
 // A call with a shorter wait may expire before a new notification returns.
@@ -73,6 +78,7 @@ void PopReceiver::AddStatistics(ConsumerStatistics& statistics) const {
     const Source& source = *sources_.at(name);
     QueueStatistics& queue = statistics.queues.emplace_back();
     queue.queue = name;
+    if (order_ == Order::kLite) continue;  // Lite pops do not report the backlog.
     if (source.last_pop_ms != 0 && source.failure.ok()) queue.lag = std::max<int64_t>(source.rest_count, 0);
   }
   if (prefetch_ != nullptr) statistics.memory_bytes += prefetch_->MemoryBytes();
@@ -105,9 +111,10 @@ void PopReceiver::Receive(const ReceiveOptions& options, Completion<Messages> do
 void PopReceiver::FailCalls(const Status& error) {
   for (const CallPtr& call : std::exchange(calls_, {})) {
     if (!call->done) continue;
-    for (const ReceivedMessage& message : call->messages) pop_client_.Release(message);
+    pop_client_.ReleaseAll(call->messages);
     call->done(error);
   }
+  for (const auto& [name, source] : sources_) ReleaseHeld(*source);
   if (prefetch_ != nullptr) ReleaseStale(kNever);
 }
 
@@ -208,16 +215,24 @@ int64_t PopReceiver::FetchLimit(const Source& source) {
 void PopReceiver::PopFrom(const SourcePtr& source, const CallPtr& call) {
   ORBITMQ_DCHECK(call->done && call->pops_in_flight == 0, "messages are popped only for a waiting call");
   if (call->polls_left > 0) --call->polls_left;
+  if (!source->held.empty() && std::ssize(source->held) <= call->options.messages_max &&
+      source->held_invisible_time == call->options.invisible_time) {
+    call->messages = std::exchange(source->held, {});
+    // A single source has no turns to take, so it can skip the pop that would usually be empty.
+    source->ready = sources_.size() > 1;
+    return FinishPops(*call);
+  }
+  ReleaseHeld(*source);
   const auto master = MasterOf(*source);
   if (!master.ok()) return OnSourceFailed(source, master.status());
   source->last_master = *master;
   source->last_pop_ms = member_.instance().env().clock().WallMillis();
   PopClient::PopRequest request{.from = source->name, .invisible_time = call->options.invisible_time};
   int64_t fetch_limit = FetchLimit(*source);
-  if (order_ == Order::kFifo) {
+  if (order_ != Order::kAny) {
     fetch_limit = proto::kPopMessagesMax;
-    request.attempt_id = std::exchange(source->lost_attempt_id, {});
-    if (request.attempt_id.empty()) request.attempt_id = member_.instance().runtime().ids().Next();
+    request.attempt_id = NextAttemptId(*source);
+    request.lite = order_ == Order::kLite;
   }
   const int64_t prefetch_count = PrefetchCount(*source, *call);
   if (prefetch_count > 0) {
@@ -242,8 +257,7 @@ void PopReceiver::PopFrom(const SourcePtr& source, const CallPtr& call) {
 void PopReceiver::OnPopped(const SourcePtr& source, Call& call, Result<PopClient::PopResult> popped) {
   --call.pops_in_flight;
   if (!call.done) {
-    if (!popped.ok()) return;
-    for (const ReceivedMessage& message : popped->messages) pop_client_.Release(message);
+    if (popped.ok()) pop_client_.ReleaseAll(popped->messages);
     return;
   }
   if (popped.ok()) {
@@ -255,7 +269,8 @@ void PopReceiver::OnPopped(const SourcePtr& source, Call& call, Result<PopClient
       message_bytes_ = bytes / popped->messages.size();
       source->response_bytes = bytes;
     }
-    source->ready = !popped->messages.empty() && popped->rest_count > 0;
+    const bool has_more = !popped->messages.empty() && (popped->rest_count > 0 || order_ == Order::kLite);
+    source->ready = has_more || !source->held.empty();
     if (source->notified && popped->messages.empty()) BackOff(source, kEmptyPopBackoff);
     source->notified = false;
     call.messages.insert(call.messages.end(), std::make_move_iterator(popped->messages.begin()),
@@ -268,6 +283,14 @@ void PopReceiver::OnPopped(const SourcePtr& source, Call& call, Result<PopClient
 }
 
 void PopReceiver::FinishPops(Call& call) {
+  if (lite_ != nullptr) {
+    const auto wanted = [this](const auto& message) {
+      return !lite_->HasEnded(ReceiptOf(message)->lite_topic);
+    };
+    const auto ended = std::stable_partition(call.messages.begin(), call.messages.end(), wanted);
+    pop_client_.ReleaseAll({ended, call.messages.end()});
+    call.messages.erase(ended, call.messages.end());
+  }
   const auto sent_at = std::exchange(call.prefetch_sent_at, std::nullopt);
   if (sent_at && std::ssize(call.messages) > call.options.messages_max) {
     const auto surplus = call.messages.begin() + call.options.messages_max;
@@ -286,6 +309,7 @@ void PopReceiver::LongPoll(const SourcePtr& source) {
   const auto master = MasterOf(*source);
   if (!master.ok()) return OnSourceFailed(source, master.status());
   source->last_master = *master;
+  if (order_ == Order::kLite) return LongPopLite(source, *master);
   const SubscriptionData& subscription = member_.SubscriptionOf(source->name.topic)->data;
   // After a failure, only probe whether the broker is responding again.
   const Millis wait = source->failure.ok() ? kNotificationWait : Millis(0);
@@ -311,6 +335,59 @@ void PopReceiver::LongPoll(const SourcePtr& source) {
   net::PopStub(instance.rpc())
       .Notification(*master, header, wait + instance.options().request_timeout, std::move(on_response));
 }
+
+std::string PopReceiver::NextAttemptId(Source& source) {
+  if (source.lost_attempt_id.empty()) return member_.instance().runtime().ids().Next();
+  return std::exchange(source.lost_attempt_id, {});
+}
+
+void PopReceiver::LongPopLite(const SourcePtr& source, const Endpoint& master) {
+  const ReceiveOptions& options = calls_.front()->options;
+  const PopClient::PopRequest request{.from = source->name,
+                                      .messages_max = std::min(options.messages_max, proto::kPopMessagesMax),
+                                      .invisible_time = options.invisible_time + kLiteHoldTime,
+                                      .attempt_id = NextAttemptId(*source),
+                                      .lite = true,
+                                      .poll_time = source->failure.ok() ? kLitePopWait : Millis(0)};
+  const MonoTime too_early = member_.instance().Now() + request.poll_time / 2;
+  source->long_poll_pending = true;
+  source->last_pop_ms = member_.instance().env().clock().WallMillis();
+  auto on_response = [weak = Weak(), source, request, too_early](Result<PopClient::PopResult> popped) {
+    const auto self = weak.lock();
+    if (!self) return;
+    source->long_poll_pending = false;
+    if (!popped.ok()) {
+      source->lost_attempt_id = request.attempt_id;
+      if (self->member_.running()) self->OnSourceFailed(source, popped.status());
+      return;
+    }
+    source->failure = {};
+    if (!popped->messages.empty()) {
+      self->Hold(source, std::move(popped->messages), request.invisible_time - kLiteHoldTime);
+    } else if (self->member_.instance().Now() < too_early) {
+      self->BackOff(source, kEmptyPopBackoff);
+    }
+    self->ServeCallsSoon();
+  };
+  pop_client_.Pop(master, request, std::move(on_response));
+}
+
+void PopReceiver::Hold(const SourcePtr& source, Messages messages, Millis invisible_time) {
+  const auto current = sources_.find(source->name);
+  if (!member_.running() || current == sources_.end() || current->second != source)
+    return pop_client_.ReleaseAll(messages);
+  ReleaseHeld(*source);
+  source->held = std::move(messages);
+  source->held_invisible_time = invisible_time;
+  source->ready = true;
+  const auto release = [weak = Weak(), name = source->name] {
+    const auto self = weak.lock();
+    if (self && self->sources_.contains(name)) self->ReleaseHeld(*self->sources_[name]);
+  };
+  source->hold_timer = member_.instance().loop().PostAt(member_.instance().Now() + kLiteHoldTime, release);
+}
+
+void PopReceiver::ReleaseHeld(Source& source) { pop_client_.ReleaseAll(std::exchange(source.held, {})); }
 
 void PopReceiver::OnSourceFailed(const SourcePtr& source, const Status& error) {
   const MessageQueue& name = source->name;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/pop/lite_subscriber.h"
 #include "client/pop/pop_client.h"
 #include "client/pop/pop_prefetch.h"
 #include "orbitmq/simple_consumer.h"
@@ -19,6 +20,9 @@ namespace orbitmq::client {
 // Sources that may have messages are popped round robin. The others are long-polled with a NOTIFICATION
 // request, which does not consume messages (decision 0097). Embedded in the owner of the GroupMember.
 //
+// Lite topics have no notification, so a long pop takes its place. Its messages are held briefly for a call
+// that can take all of them, and are otherwise released. Releasing only some would also release the others.
+//
 // Threads: owned by the loop.
 // Invariants:
 //   1. Messages are popped only for a waiting call and, without a PopPrefetch, no more than it requested.
@@ -28,11 +32,12 @@ namespace orbitmq::client {
 class PopReceiver final {
  public:
   using Messages = std::vector<ReceivedMessage>;
-  enum class Order : uint8_t { kAny, kFifo };
+  enum class Order : uint8_t { kAny, kFifo, kLite };
 
-  // `prefetch` may be null.
-  PopReceiver(GroupMember& member, PopClient& pop_client, Order order, PopPrefetch* prefetch = nullptr)
-      : member_(member), pop_client_(pop_client), order_(order), prefetch_(prefetch) {}
+  // `prefetch` may be null. `lite` is required for Order::kLite.
+  PopReceiver(GroupMember& member, PopClient& pop_client, Order order, PopPrefetch* prefetch = nullptr,
+              const LiteSubscriber* lite = nullptr)
+      : member_(member), pop_client_(pop_client), order_(order), prefetch_(prefetch), lite_(lite) {}
 
   // Replaces the sources of `topic`. Sources of unsubscribed topics are removed automatically.
   void SetSources(const std::string& topic, const std::vector<MessageQueue>& names);
@@ -64,6 +69,9 @@ class PopReceiver final {
     // Attempt id of an ordered pop whose response was lost. Reusing it avoids waiting out the invisible time.
     std::string lost_attempt_id{};
     std::optional<Endpoint> last_master{};  // The master that received the last request.
+    Messages held{};                        // The result of a long lite pop.
+    Millis held_invisible_time{0};          // What a call may expect of `held`.
+    Timer hold_timer{};
   };
   struct Call {
     ReceiveOptions options{};
@@ -90,6 +98,10 @@ class PopReceiver final {
   void FinishPops(Call& call);
   void ReleaseStale(MonoTime now);
   void LongPoll(const SourcePtr& source);
+  void LongPopLite(const SourcePtr& source, const Endpoint& master);
+  void Hold(const SourcePtr& source, Messages messages, Millis invisible_time);
+  void ReleaseHeld(Source& source);
+  std::string NextAttemptId(Source& source);
   void OnSourceFailed(const SourcePtr& source, const Status& error);
   void BackOff(const SourcePtr& source, Duration time);
   Result<Messages> EmptyResult() const;
@@ -98,6 +110,7 @@ class PopReceiver final {
   PopClient& pop_client_;
   const Order order_;
   PopPrefetch* const prefetch_;
+  const LiteSubscriber* const lite_;
   size_t message_bytes_ = kMessageOverheadBytes;  // The average memory per message in the last pop.
   Timer stale_timer_;
   std::map<MessageQueue, SourcePtr> sources_;

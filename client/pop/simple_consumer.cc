@@ -96,6 +96,21 @@ Status SimpleConsumer::Unsubscribe(const std::string& topic) {
   return usable.ok() ? core_->Unsubscribe(topic) : usable;
 }
 
+Status SimpleConsumer::SubscribeLite(const std::vector<std::string>& lite_topics, const LiteStart& start) {
+  const auto call = [&](auto done) { core_->SubscribeLite(lite_topics, start, std::move(done)); };
+  return client::BlockingCall<Done>(context_, call).status();
+}
+
+Status SimpleConsumer::UnsubscribeLite(const std::vector<std::string>& lite_topics) {
+  const auto call = [&](auto done) { core_->UnsubscribeLite(lite_topics, std::move(done)); };
+  return client::BlockingCall<Done>(context_, call).status();
+}
+
+Status SimpleConsumer::SuspendLite(const ReceivedMessage& message, Millis time) {
+  const auto call = [&](auto done) { core_->SuspendLite(message, time, std::move(done)); };
+  return client::BlockingCall<ReceivedMessage>(context_, call).status();
+}
+
 Status SimpleConsumer::Shutdown(Millis drain) {
   if (Status usable = client::ProcessContext::CheckMayBlock(context_); !usable.ok()) return usable;
   client::BlockingWait<Done> wait;

@@ -19,13 +19,32 @@ Status CheckSimpleOptions(const SimpleConsumerOptions& options) {
   };
   if (options.subscriptions.empty())
     return invalid("subscriptions is empty; subscribe to at least one topic");
-  if (options.consume_from == ConsumeFrom::kTimestamp) {
+  if (options.lite) {
+    const Subscription& parent = options.subscriptions.front();
+    if (options.subscriptions.size() > 1 || parent.expression != "*" || !parent.parent_topic.empty())
+      return invalid("lite needs one subscription: the parent topic, without a filter");
+    if (options.prefetch) return invalid("prefetch cannot be combined with lite");
+  } else if (options.consume_from == ConsumeFrom::kTimestamp) {
     return invalid(
         "consume_from cannot be kTimestamp; reset the group's offsets with mqadmin resetOffsetByTime");
   }
   if (options.fifo && options.prefetch) return invalid("prefetch cannot be combined with fifo");
   return CheckRanges("SimpleConsumerOptions",
                      {{"shutdown_drain (ms)", options.shutdown_drain.count(), 0, kTimeoutMax.count()}});
+}
+
+PopReceiver::Order OrderOf(const SimpleConsumerOptions& options) {
+  if (options.lite) return PopReceiver::Order::kLite;
+  return options.fifo ? PopReceiver::Order::kFifo : PopReceiver::Order::kAny;
+}
+
+Status NotLiteError() {
+  return {StatusCode::kFailedPrecondition, "the call needs SimpleConsumerOptions::lite"};
+}
+
+Status FixedParentError() {
+  return {StatusCode::kFailedPrecondition,
+          "a lite consumer cannot change its topic; use SubscribeLite or UnsubscribeLite"};
 }
 
 std::vector<ReceivedMessage> QualifiedCopies(std::span<const ReceivedMessage> messages) {
@@ -57,13 +76,17 @@ SimpleConsumerCore::SimpleConsumerCore(std::shared_ptr<ClientInstance> instance,
                .consume_type = proto::ConsumeType::kConsumePop,
                .consume_from = options_.consume_from}),
       pop_client_(member_),
-      receiver_(member_, pop_client_, options_.fifo ? PopReceiver::Order::kFifo : PopReceiver::Order::kAny,
-                options_.prefetch ? &prefetch_ : nullptr) {}
+      lite_(options_.lite
+                ? std::make_unique<LiteSubscriber>(member_, pop_client_, options_.subscriptions[0].topic)
+                : nullptr),
+      receiver_(member_, pop_client_, OrderOf(options_), options_.prefetch ? &prefetch_ : nullptr,
+                lite_.get()) {}
 
 Result<std::shared_ptr<SimpleConsumerCore>> SimpleConsumerCore::Start(
     const std::shared_ptr<ClientRuntime>& runtime, SimpleConsumerOptions options) {
   if (Status named = ApplyNamespace(options); !named.ok()) return named;
   if (Status valid = CheckSimpleOptions(options); !valid.ok()) return valid;
+  options.fifo |= options.lite;
   auto subscriptions = ParseSubscriptions(options.subscriptions);
   if (!subscriptions.ok()) return subscriptions.status();
   auto instance = runtime->Join(options.client, {MemberKind::kConsumer, options.group});
@@ -121,15 +144,17 @@ void SimpleConsumerCore::LookUpNewTopics() {
 }
 
 void SimpleConsumerCore::SetSourcesFromRoute(const TopicRoute& route) {
+  if (lite_) lite_->Sync();
   receiver_.SetSources(route.topic, PopSourcesOf(route));
 }
 
 SimpleConsumerCore::Messages SimpleConsumerCore::PrepareDelivery(Messages messages) {
   Messages plain;
   plain.reserve(messages.size());
-  std::set<MessageQueue> blocked_queues;
+  std::set<std::pair<MessageQueue, std::string>> blocked_queues;
   for (ReceivedMessage& message : messages) {
-    if (blocked_queues.contains(message.queue())) continue;
+    const auto queue = [&message] { return std::pair(message.queue(), ReceiptOf(message)->lite_topic); };
+    if (!blocked_queues.empty() && blocked_queues.contains(queue())) continue;
     if (!IsCompressed(message)) {
       plain.push_back(std::move(message));
     } else if (auto decompressed = DecompressMessage(message); decompressed.ok()) {
@@ -139,7 +164,7 @@ SimpleConsumerCore::Messages SimpleConsumerCore::PrepareDelivery(Messages messag
                   {{"topic", message.topic()},
                    {"message", message.message_id()},
                    {"reason", decompressed.status().ToString()}});
-      if (options_.fifo) blocked_queues.insert(message.queue());
+      if (options_.fifo) blocked_queues.insert(queue());
     }
   }
   StripNamespace(name_space(), plain);
@@ -166,7 +191,7 @@ void SimpleConsumerCore::Ack(std::span<const ReceivedMessage> messages, Completi
 
 void SimpleConsumerCore::AckOnLoop(const Messages& messages, Completion<Done> done) {
   RecordConsumedStats(member_, messages);
-  if (!options_.fifo) return pop_client_.Ack(messages, std::move(done));
+  if (!options_.fifo || lite_) return pop_client_.Ack(messages, std::move(done));
   // The acks may unblock their queues, and Apache's broker sends no notification for that.
   pop_client_.Ack(messages, [weak = weak_from_this(), messages,
                              done = std::move(done)](Result<Done> result) mutable {
@@ -235,6 +260,52 @@ void SimpleConsumerCore::ChangeInvisibleTime(const ReceivedMessage& message, Mil
   });
 }
 
+Status SimpleConsumerCore::Subscribe(const Subscription& subscription) {
+  return lite_ ? FixedParentError() : member_.Subscribe(subscription);
+}
+
+Status SimpleConsumerCore::Unsubscribe(const std::string& topic) {
+  return lite_ ? FixedParentError() : member_.Unsubscribe(topic);
+}
+
+void SimpleConsumerCore::SubscribeLite(std::vector<std::string> names, const LiteStart& start,
+                                       Completion<Done> done) {
+  if (!lite_) return done(NotLiteError());
+  OnLoop(std::move(done), [this, names = std::move(names), start](Completion<Done> then) {
+    lite_->Subscribe(names, start, std::move(then));
+  });
+}
+
+void SimpleConsumerCore::UnsubscribeLite(std::vector<std::string> names, Completion<Done> done) {
+  if (!lite_) return done(NotLiteError());
+  OnLoop(std::move(done), [this, names = std::move(names)](Completion<Done> then) {
+    lite_->Unsubscribe(names, std::move(then));
+  });
+}
+
+void SimpleConsumerCore::SuspendLite(const ReceivedMessage& message, Millis time,
+                                     Completion<ReceivedMessage> done) {
+  if (!lite_) return done(NotLiteError());
+  Status valid = CheckRanges("SuspendLite", {{"time (ms)", time.count(), 0, kTimeoutMax.count()}});
+  if (valid.ok()) valid = CheckReceipts({&message, 1});
+  if (!valid.ok()) return done(valid);
+  OnLoop(std::move(done), [this, qualified = Qualified(message), time](Completion<ReceivedMessage> then) {
+    pop_client_.Suspend(qualified, time, std::move(then));
+  });
+}
+
+void SimpleConsumerCore::OnConnectionClosed(const Endpoint& broker) {
+  if (lite_) lite_->OnConnectionClosed(broker);
+}
+
+void SimpleConsumerCore::OnMasterChanged() {
+  if (lite_) lite_->Sync();
+}
+
+void SimpleConsumerCore::OnLiteTopicRevoked(const std::string& lite_topic) {
+  if (lite_) lite_->OnRevoked(lite_topic);
+}
+
 void SimpleConsumerCore::ComputeAssignment(const std::string& topic, Completion<QueueAssignment> done) {
   SetSourcesFromRoute(*member_.instance().routes().Find(topic));
   done(QueueAssignment{});
@@ -255,6 +326,7 @@ void SimpleConsumerCore::Shutdown(Duration drain, Completion<Done> done) {
   const auto begin = [this, drain, leave] {
     receiver_.FailCalls(member_.CheckOpen());
     GatherBackgroundAcks();
+    if (lite_) lite_->Close();
     pop_client_.Drain(drain, leave);
   };
   member_.Stop(begin, std::move(done));

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/pop/lite_subscriber.h"
 #include "client/pop/pop_receiver.h"
 #include "client/runtime/blocking_wait.h"
 #include "common/base/mutex.h"
@@ -33,8 +34,11 @@ class SimpleConsumerCore final : public GroupConsumer,
   void Ack(std::span<const ReceivedMessage> messages, Completion<Done> done);
   Status AckInBackground(std::span<const ReceivedMessage> messages);
   void ChangeInvisibleTime(const ReceivedMessage& message, Millis time, Completion<ReceivedMessage> done);
-  Status Subscribe(const Subscription& subscription) { return member_.Subscribe(subscription); }
-  Status Unsubscribe(const std::string& topic) { return member_.Unsubscribe(topic); }
+  Status Subscribe(const Subscription& subscription);
+  Status Unsubscribe(const std::string& topic);
+  void SubscribeLite(std::vector<std::string> names, const LiteStart& start, Completion<Done> done);
+  void UnsubscribeLite(std::vector<std::string> names, Completion<Done> done);
+  void SuspendLite(const ReceivedMessage& message, Millis time, Completion<ReceivedMessage> done);
   void Shutdown(Duration drain, Completion<Done> done);
   const std::string& client_id() const { return member_.instance().client_id(); }
 
@@ -53,6 +57,9 @@ class SimpleConsumerCore final : public GroupConsumer,
   void ComputeAssignment(const std::string& topic, Completion<QueueAssignment> done) override;
   void Release(const QueuePtr&) override {}
   void OnPulled(const QueuePtr&, Messages) override {}
+  void OnConnectionClosed(const Endpoint& broker) override;
+  void OnMasterChanged() override;
+  void OnLiteTopicRevoked(const std::string& lite_topic) override;
   void Describe(proto::ConsumerRunningInfo& info) override;
   void AddStatistics(ConsumerStatistics& statistics) override { receiver_.AddStatistics(statistics); }
 
@@ -72,6 +79,7 @@ class SimpleConsumerCore final : public GroupConsumer,
   GroupMember member_;
   PopClient pop_client_;
   PopPrefetch prefetch_;
+  const std::unique_ptr<LiteSubscriber> lite_;  // Null without SimpleConsumerOptions::lite.
   PopReceiver receiver_;
   std::map<std::string, int64_t> looked_up_versions_;  // Subscription version, keyed by topic.
   Mutex mutex_;

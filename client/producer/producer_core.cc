@@ -128,6 +128,7 @@ Result<SendTarget> ProducerCore::TargetOf(SendOptions& options, const Message* m
   if (const Status valid = CheckSendOptions(options, message); !valid.ok()) return NotStored(valid);
   SendTarget target{
       std::move(options.queue), std::move(options.sharding_key), std::move(options.selector), {}, {}};
+  if (message != nullptr && !message->lite_topic.empty()) target.sharding_key = message->lite_topic;
   if (target.queue) target.queue = name_space_.Qualify(*std::move(target.queue));
   if (target.selector && message != nullptr) {
     target.message = std::make_shared<const Message>(*message);
@@ -176,9 +177,9 @@ void ProducerCore::RejectUnadmitted(const AsyncSend& send, const Status& error, 
 
 Status ProducerCore::CheckOrderable(const OrderedKeys::Ticket& ticket, const SendTarget& target,
                                     const std::string& topic) const {
-  if (!options_.ordered || !target.has_fixed_queue() || (ticket && ticket->topic == topic)) return {};
-  if (ticket)
+  if (ticket && (ticket->topic != topic || ticket->sharding_key != target.sharding_key))
     return {StatusCode::kInvalidArgument, "a send hook must not change the topic of an ordered send"};
+  if (ticket || !options_.ordered || !target.has_fixed_queue()) return {};
   return {StatusCode::kInvalidArgument,
           "ProducerOptions::ordered cannot order one-way sends, requests, or sends with a queue or selector; "
           "use SendAsync with a sharding key, or another producer"};
@@ -186,8 +187,9 @@ Status ProducerCore::CheckOrderable(const OrderedKeys::Ticket& ticket, const Sen
 
 OrderedKeys::Ticket ProducerCore::TicketOf(std::span<const Message> messages,
                                            const SendOptions& options) const {
-  if (!ordered_keys_ || options.sharding_key.empty() || messages.empty()) return nullptr;
-  return ordered_keys_->Enter({messages.front().topic, options.sharding_key});
+  if (!ordered_keys_ || messages.empty()) return nullptr;
+  const std::string& key = messages[0].lite_topic.empty() ? options.sharding_key : messages[0].lite_topic;
+  return key.empty() ? nullptr : ordered_keys_->Enter({messages[0].topic, key});
 }
 
 Status ProducerCore::ResumeKey(const std::string& topic, const std::string& sharding_key) {
@@ -567,10 +569,7 @@ void ProducerCore::FinishShutdown() {
   runtime_->Release(this);
 }
 
-Result<Done> ProducerCore::ShutdownResult() const {
-  if (shutdown_status_.ok()) return Done{};
-  return shutdown_status_;
-}
+Result<Done> ProducerCore::ShutdownResult() const { return ToResult(shutdown_status_); }
 
 void ProducerCore::OnRouteChanged(const std::string& topic) {
   ShareRouteWithCollector(topic);

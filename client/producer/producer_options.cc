@@ -59,6 +59,10 @@ Status CheckSendOptions(const SendOptions& options, const Message* message) {
     return {StatusCode::kInvalidArgument,
             "Message::priority cannot be combined with SendOptions::sharding_key: both select the queue"};
   }
+  if (targets > 0 && message != nullptr && !message->lite_topic.empty()) {
+    return {StatusCode::kInvalidArgument,
+            "Message::lite_topic selects the queue; do not set SendOptions::queue, sharding_key or selector"};
+  }
   if (options.timeout < Millis(0)) {
     return {StatusCode::kInvalidArgument, "SendOptions::timeout is negative"};
   }
@@ -66,9 +70,10 @@ Status CheckSendOptions(const SendOptions& options, const Message* message) {
 }
 
 bool CanBatch(const Message& message, const SendOptions& options, const ProducerOptions& producer) {
-  // Brokers ignore the priorities of the messages in a batch.
-  return producer.batch_linger > Millis(0) && !IsDelayed(message) && !message.priority && !options.selector &&
-         !IsRetryTopic(message.topic) && message.body.size() < producer.batch_bytes_max &&
+  // Brokers ignore the priorities of the messages in a batch, and Apache's also their lite topics.
+  return producer.batch_linger > Millis(0) && !IsDelayed(message) && !message.priority &&
+         message.lite_topic.empty() && !options.selector && !IsRetryTopic(message.topic) &&
+         message.body.size() < producer.batch_bytes_max &&
          (options.timeout <= Millis(0) || options.timeout > producer.batch_linger);
 }
 

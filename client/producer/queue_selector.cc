@@ -54,4 +54,8 @@ const MessageQueue& QueueOfIdempotencyKey(std::string_view key, const std::vecto
   return *best;
 }
 
+const MessageQueue& QueueOfLiteTopic(std::string_view name, const std::vector<MessageQueue>& ring) {
+  return ring[static_cast<size_t>(net::ConsistentRingIndex(name, std::ssize(ring)))];
+}
+
 }  // namespace orbitmq::client

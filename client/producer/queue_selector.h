@@ -43,4 +43,7 @@ size_t QueueIndexOfKey(std::string_view key, size_t queue_count);
 // releases must agree, so the mapping must never change.
 const MessageQueue& QueueOfIdempotencyKey(std::string_view key, const std::vector<MessageQueue>& ring);
 
+// Matches Apache's proxy and the gRPC endpoint. `ring` must not be empty.
+const MessageQueue& QueueOfLiteTopic(std::string_view name, const std::vector<MessageQueue>& ring);
+
 }  // namespace orbitmq::client

@@ -27,6 +27,11 @@ SendStatus SendStatusOf(int32_t code) {
 
 }  // namespace
 
+const MessageQueue& Sender::Operation::QueueOfKey(const std::vector<MessageQueue>& ring) const {
+  const std::string& key = target.sharding_key;
+  return message.has_lite_topic ? QueueOfLiteTopic(key, ring) : ring[QueueIndexOfKey(key, ring.size())];
+}
+
 Status Sender::Operation::CheckPin(const TopicRoute& current) {
   const std::string& broker = pinned->broker_name;
   const auto group = current.brokers.find(broker);
@@ -44,7 +49,7 @@ Status Sender::Operation::CheckPin(const TopicRoute& current) {
   } else if (queue_count > 0 && !target.queue) {
     // The queue count may have changed. The window covers all queues of the replica group.
     pinned->queue_id %= queue_count;
-    const MessageQueue& of_key = ring[QueueIndexOfKey(target.sharding_key, ring.size())];
+    const MessageQueue& of_key = QueueOfKey(ring);
     if (!target.sharding_key.empty() && of_key.broker_name == broker) pinned->queue_id = of_key.queue_id;
   }
   return {};

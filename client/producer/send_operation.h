@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "client/producer/sender.h"
 
@@ -52,6 +53,8 @@ struct Sender::Operation {
   void PinIfDeduplicated() {
     if (IsDeduplicatedAt(last_broker)) pinned = MessageQueue{message.topic, last_broker, last_queue_id};
   }
+  // The queue that the sharding key selects. `ring` must not be empty.
+  const MessageQueue& QueueOfKey(const std::vector<MessageQueue>& ring) const;
   // Adapts the pin to a newer route, or removes it. Returns an error if the send must end.
   Status CheckPin(const TopicRoute& current);
   void RecordPersisted(Persisted by_last_attempt);

@@ -178,7 +178,7 @@ void Sender::PickQueue(const OperationPtr& op, const RoutePtr& route, std::optio
   const auto& ring = route->hash_ring;
   if (selected) return Attempt(op, ring[*selected % ring.size()]);
   if (!op->target.sharding_key.empty()) {
-    return Attempt(op, ring[QueueIndexOfKey(op->target.sharding_key, ring.size())]);
+    return Attempt(op, op->QueueOfKey(ring));
   }
   if (op->message.has_idempotency_key)
     return Attempt(op, QueueOfIdempotencyKey(op->message.message_id, ring));

@@ -473,10 +473,11 @@ void ClientInstance::InstallHandlers() {
   rpc_->OnConnectionClosed([weak = weak_from_this()](const Endpoint& endpoint) {
     if (const auto self = weak.lock()) self->OnClosed(endpoint);
   });
-  for (const int32_t code : {RequestCode::kCheckTransactionState, RequestCode::kNotifyConsumerIdsChanged,
-                             RequestCode::kResetConsumerClientOffset,
-                             RequestCode::kGetConsumerStatusFromClient, RequestCode::kGetConsumerRunningInfo,
-                             RequestCode::kConsumeMessageDirectly, RequestCode::kPushReplyMessageToClient}) {
+  for (const int32_t code :
+       {RequestCode::kCheckTransactionState, RequestCode::kNotifyConsumerIdsChanged,
+        RequestCode::kResetConsumerClientOffset, RequestCode::kGetConsumerStatusFromClient,
+        RequestCode::kGetConsumerRunningInfo, RequestCode::kConsumeMessageDirectly,
+        RequestCode::kPushReplyMessageToClient, RequestCode::kNotifyUnsubscribeLite}) {
     rpc_->HandleIncoming(code, [weak = weak_from_this()](net::RpcClient::Incoming incoming) {
       if (const auto self = weak.lock()) self->OnIncoming(std::move(incoming));
     });

@@ -35,6 +35,8 @@ bool IsConsumerRequest(int32_t code) {
   using Code = proto::RequestCode;
   constexpr int32_t kCodes[] = {Code::kPullMessage,
                                 Code::kPopMessage,
+                                Code::kPopLiteMessage,
+                                Code::kLiteSubscriptionCtl,
                                 Code::kNotification,
                                 Code::kAckMessage,
                                 Code::kBatchAckMessage,

@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "common/base/java_hash.h"
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
 
@@ -37,6 +38,18 @@ std::vector<RingSegment> HashRingOf(const proto::TopicRouteData& route, const Aw
     if (count > 0) ring.push_back({name, count});
   }
   return ring;
+}
+
+// Jump consistent hash (Lamping and Veach, 2014), with the generator and the rounding of Guava's variant.
+int64_t ConsistentRingIndex(std::string_view key, int64_t queue_count) {
+  auto state = static_cast<uint64_t>(int64_t{JavaStringHash(key)});
+  for (int64_t bucket = 0;;) {
+    state = state * 2862933555777941757ULL + 1;
+    const auto numerator = static_cast<int32_t>(static_cast<uint32_t>(state >> 33) + 1);
+    const double next = static_cast<double>(bucket + 1) / (numerator / 2147483648.0);
+    if (next < 0 || next >= static_cast<double>(queue_count)) return bucket;
+    bucket = static_cast<int64_t>(next);
+  }
 }
 
 }  // namespace orbitmq::net

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "remoting/protocol/bodies/cluster/route.h"
@@ -26,5 +27,9 @@ struct RingSegment {
 // An orderTopicConf defines the ring and its order. Otherwise the ring has the writable and the awaited
 // queues, sorted by broker name.
 std::vector<RingSegment> HashRingOf(const proto::TopicRouteData& route, const AwaitedQueues& awaited);
+
+// The position of a message group or lite topic in a ring of `queue_count` (positive) queues, as in Apache's
+// proxy (GrpcQueueTest.MessageGroup_MapsToTheSameQueueAsInApachesProxy).
+int64_t ConsistentRingIndex(std::string_view key, int64_t queue_count);
 
 }  // namespace orbitmq::net

@@ -34,6 +34,18 @@ void PopStub::Pop(const Endpoint& to, const proto::PopMessageRequestHeaderView& 
                    ExpectPopReply(std::move(done)));
 }
 
+void PopStub::PopLite(const Endpoint& to, const proto::PopLiteMessageRequestHeader& header, Duration timeout,
+                      Completion<PopReply> done) {
+  rpc_.CallEncoded(to, Encode(rpc_, RequestCode::kPopLiteMessage, header, proto::NameForm::kLong), timeout,
+                   ExpectPopReply(std::move(done)));
+}
+
+void PopStub::ChangeLiteSubscriptions(const Endpoint& to, const proto::LiteSubscriptionChanges& changes,
+                                      Duration timeout, Completion<Done> done) {
+  Invoke(rpc_, to, BareRequest(RequestCode::kLiteSubscriptionCtl, proto::EncodeBody(changes)), timeout,
+         std::move(done));
+}
+
 void PopStub::Peek(const Endpoint& to, const proto::PeekMessageRequestHeader& header, Duration timeout,
                    Completion<PopReply> done) {
   rpc_.CallEncoded(to, Encode(rpc_, RequestCode::kPeekMessage, header, proto::NameForm::kLong), timeout,

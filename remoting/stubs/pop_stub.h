@@ -6,6 +6,7 @@
 #include "common/base/completion.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/headers/pop.h"
 #include "remoting/rpc/rpc_client.h"
 
@@ -25,6 +26,10 @@ class PopStub final {
 
   void Pop(const Endpoint& to, const proto::PopMessageRequestHeaderView& header, Duration timeout,
            Completion<PopReply> done);
+  void PopLite(const Endpoint& to, const proto::PopLiteMessageRequestHeader& header, Duration timeout,
+               Completion<PopReply> done);
+  void ChangeLiteSubscriptions(const Endpoint& to, const proto::LiteSubscriptionChanges& changes,
+                               Duration timeout, Completion<Done> done);
   void Peek(const Endpoint& to, const proto::PeekMessageRequestHeader& header, Duration timeout,
             Completion<PopReply> done);
   void Ack(const Endpoint& to, const proto::AckMessageRequestHeaderView& header, Duration timeout,

@@ -271,6 +271,7 @@ forwarder green received from blue: order-1, tag paid
 job_queue encoded: film
 lag handled 1000, redelivered 0, max age [0-9]+ ms
 light_queues %LMQ%lamp-2, offset 0: off
+lite_topics chat-1: hello bye
 logging .*\[info\] sent [0-9A-F]{32}
 observed 1 sent, 1 consumed, 3 trace records
 once_is_enough 2 mails for 3 messages

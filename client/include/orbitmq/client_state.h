@@ -25,6 +25,9 @@ enum class EventType : uint8_t {
   kNameServerUnreachable,  // No NameServer responded to a route query. The client uses its cached routes.
   kAccessDenied,  // A broker rejected a consumer's credentials or rights. Repeats every minute while it
                   // lasts.
+  // Another member of an exclusive group has subscribed to ClientEvent::lite_topic, which has ended this
+  // consumer's subscription.
+  kLiteTopicRevoked,
 };
 
 // A change of a client's queue assignment or connections. See ClientOptions::on_event.
@@ -38,6 +41,8 @@ struct ClientEvent {
   std::string address{};
   // For kBrokerDisconnected, kNameServerUnreachable and kAccessDenied, the cause.
   Status error{};
+  // For kLiteTopicRevoked, the name of the lite topic.
+  std::string lite_topic{};
 };
 
 // Receives a client's events in the order in which they occurred. Events are notifications: the client does

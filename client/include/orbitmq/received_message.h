@@ -55,6 +55,9 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   // Returns the Message::priority that the producer set, or std::nullopt if the message has none.
   std::optional<int32_t> priority() const;
 
+  // Returns the Message::lite_topic that the producer set, or an empty string.
+  std::string_view lite_topic() const;
+
   // Returns the producer-assigned id (SendResult::message_id), which is the same for every redelivery.
   std::string_view message_id() const;
 
@@ -65,7 +68,8 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   // Returns the queue that stores this copy. For a redelivery, this is a queue of the group's retry topic.
   const MessageQueue& queue() const;
 
-  // Returns the offset of this copy in queue().
+  // Returns the offset of this copy in queue(). With SimpleConsumerOptions::lite, it is the offset in
+  // lite_topic(), and the queue id is 0.
   int64_t queue_offset() const;
 
   // Returns the byte position of this copy in the broker's commit log.
@@ -91,7 +95,7 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   int32_t sys_flag() const;
 
   // Returns a copy that can be sent again, usually after changing its topic. The copy has the topic, body,
-  // tag, keys, flag and user properties of this message. It has no delay, no priority and none of the system
+  // tag, keys, flag and user properties of this message. It has no delay, priority, lite topic or system
   // properties, so it gets a new message id and starts with no retries.
   Message ToMessage() const;
 

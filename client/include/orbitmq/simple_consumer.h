@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -60,6 +62,28 @@ struct SimpleConsumerOptions {
 
   // How long the destructor waits for in-flight acknowledgements. Range: 0 to 1 day.
   Millis shutdown_drain{3000};
+
+  // If true, the consumer receives the lite topics named in SimpleConsumer::SubscribeLite(), or all of them
+  // if the group has `lite.sub.wildcard`. `subscriptions` must name only the group's `lite.bind.topic`,
+  // without a filter, and cannot be changed. Each lite topic is ordered like a queue with `fifo`. `fifo` and
+  // `consume_from` are ignored, and `prefetch` is not allowed.
+  //
+  // An unacknowledged message may be redelivered up to 0.1 s after its invisible time, and a shutdown waits
+  // up to 1 s for the last pops.
+  bool lite = false;
+};
+
+// Where SimpleConsumer::SubscribeLite() moves the group's offset. By default it does not: the group continues
+// at its committed offset, or starts at the first message. At most one of `from` and `offset` may be set.
+struct LiteStart {
+  // The first message, the end of the lite topic, or `timestamp`.
+  std::optional<ConsumeFrom> from{};
+
+  // The store time for ConsumeFrom::kTimestamp, from 1970. Apache RocketMQ 5.5.0 ignores it.
+  Timestamp timestamp{};
+
+  // A ReceivedMessage::queue_offset(). Must not be negative.
+  std::optional<int64_t> offset{};
 };
 
 // Options for one call to SimpleConsumer::Receive().
@@ -180,6 +204,27 @@ class ORBITMQ_EXPORT SimpleConsumer final {
   // Removes the subscription to `topic`. Receive() may still return messages that were fetched earlier, and
   // received messages can still be acknowledged.
   Status Unsubscribe(const std::string& topic);
+
+  // Subscribes to lite topics, which need not exist yet, and blocks until the masters confirm. Each request
+  // is limited by ClientOptions::request_timeout. `start` applies to the names that are not yet subscribed.
+  // In an exclusive group, the previous subscriber gets EventType::kLiteTopicRevoked.
+  //
+  // After an error, the call has added no subscription and may be retried, but it may have moved offsets and
+  // evicted other subscribers. Errors, in addition to those of Receive():
+  //
+  // - kFailedPrecondition: SimpleConsumerOptions::lite is not set, or the group is a wildcard group.
+  // - kInvalidArgument: a name or `start` is invalid, or the group is not bound to the topic.
+  // - kResourceExhausted: the group's quota or the broker's subscription limit is reached.
+  Status SubscribeLite(const std::vector<std::string>& lite_topics, const LiteStart& start = {});
+
+  // Ends subscriptions to lite topics. Blocks and fails like SubscribeLite(), but a master that was not
+  // reached is updated in the background. Receive() may still return messages that were fetched earlier.
+  Status UnsubscribeLite(const std::vector<std::string>& lite_topics);
+
+  // Pauses the lite topic of `message` for `time` (0 to 1 day). All of its unacknowledged messages are then
+  // delivered again, without using up a delivery attempt, so do not process those that you still hold. Needs
+  // SimpleConsumerOptions::lite, and otherwise fails like ChangeInvisibleTime().
+  Status SuspendLite(const ReceivedMessage& message, Millis time);
 
   // Interrupts blocked Receive() calls, waits up to `drain` for in-flight requests and unregisters the
   // consumer. Unacknowledged messages are redelivered after their invisible time. Takes up to 2 s longer than

@@ -103,6 +103,15 @@ struct Message {
   // Assign `{}` to make it a new message. Transactions, requests and replies always get a new id.
   ResendToken resend_token{};
 
+  // Optional. Appends the message to this lite topic of `topic`, which must have `message.type=LITE`. At most
+  // 64 characters from `[A-Za-z0-9_-]`.
+  //
+  // The name acts as the send's sharding key, also for ProducerOptions::ordered, but selects the same queue
+  // as in the gRPC clients. It cannot be combined with a delay, a priority, light message queues or
+  // SendOptions that select a queue, or set in a batch, a transaction or a reply. The message bypasses
+  // automatic batching.
+  std::string lite_topic{};
+
   // Compares all fields except `resend_token`.
   friend bool operator==(const Message&, const Message&) = default;
 };

@@ -209,6 +209,9 @@ void RetryAndForward() {
   REQUIRE(first.getQueueId() == sent.getMessageQueue().getQueueId() && first.getStoreSize() < 1000);
   MQMessageExt retried = listener.Take();
   REQUIRE(retried.getMsgId() == sent.getMsgId() && retried.getReconsumeTimes() == 1);
+  // As if it came from a lite topic of another parent.
+  retried.setProperty("__LITE_TOPIC", "a");
+  retried.setProperty("INNER_MULTI_DISPATCH", "%LMQ%$parent$a");
   producer.send(retried);
   const MQMessageExt copy = listener.Take();
   REQUIRE(copy.getMsgId() != sent.getMsgId() && copy.getReconsumeTimes() == 0 && copy.getTopic() == topic);

@@ -41,6 +41,21 @@ Producer ProducerAt(const TestBroker& broker) {
   return Producer::Start(options).value();
 }
 
+TEST(SimpleConsumerTest, Lite_MismatchedOptionsOrCalls_AreRejected) {
+  auto options = OptionsFor<SimpleConsumerOptions>("127.0.0.1:1");
+  SimpleConsumer plain = SimpleConsumer::Start(options).value();
+  for (const Status& status :
+       {plain.SubscribeLite({"a"}), plain.UnsubscribeLite({"a"}), plain.SuspendLite({}, kLong)})
+    EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition);
+  options.lite = true;
+  std::vector<SimpleConsumerOptions> invalid(3, options);
+  invalid[0].prefetch = true;
+  invalid[1].subscriptions = {{"T", "tag"}};
+  invalid[2].subscriptions = {{"T"}, {"U"}};
+  for (const auto& each : invalid)
+    EXPECT_EQ(SimpleConsumer::Start(each).status().code(), StatusCode::kInvalidArgument);
+}
+
 TEST(SimpleConsumerTest, Threads_ShareAConsumer_GetEachMessageOnceUntilShutdown) {
   constexpr int kCount = 60;
   const TestBroker broker = TestBroker::Start({.topics = {{"T", 2}}, .start_timeout = kLong}).value();
