@@ -10,12 +10,13 @@ orbitmq_program(NAME mqperf SRCS mqperf.cc DEPS bench_load client command_line L
 target_compile_definitions(mqperf PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_program(NAME store_bench SRCS store_bench.cc DEPS store_load remoting LIBS gflags)
 orbitmq_program(NAME rebalance_bench SRCS rebalance_bench.cc LIBS OrbitMQ::testing gflags)
+orbitmq_program(NAME lite_load SRCS lite_load.cc LIBS OrbitMQ::client gflags)
 orbitmq_program(NAME sdk_load SRCS kafka/sdk_load.cc LIBS OrbitMQ::client)
 
 if(NOT ORBITMQ_BUILD_TESTS)
   # Only mqperf is part of the product.
   set_target_properties(rpc_bench orbitmq_store_load commit_log_bench store_bench rebalance_bench sdk_load
-    PROPERTIES EXCLUDE_FROM_ALL ON)
+    lite_load PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
   enable_testing()
   orbitmq_script_test(NAME bench_smoke LABEL bench-smoke
