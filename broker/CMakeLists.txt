@@ -13,6 +13,7 @@ orbitmq_module(NAME broker
     grpc/grpc_endpoint.cc
     grpc/grpc_errors.cc
     grpc/leases.cc
+    grpc/lite_calls.cc
     grpc/master_watches.cc
     grpc/message_conversion.cc
     grpc/producer_calls.cc
@@ -36,6 +37,9 @@ orbitmq_module(NAME broker
     admin/group_admin.cc
     admin/grpc_warnings.cc
     admin/ha_admin.cc
+    admin/lite_expiry.cc
+    admin/lite/lite_admin.cc
+    admin/lite/lite_lag.cc
     admin/metric_sweeper.cc
     admin/offset_admin.cc
     admin/resend_history.cc
@@ -85,6 +89,7 @@ orbitmq_module(NAME broker
     metadata/consumer_offsets.cc
     metadata/derived_topics.cc
     metadata/group_table.cc
+    metadata/offset_removal.cc
     metadata/offset_table.cc
     metadata/persisted_file.cc
     metadata/quota_table.cc

@@ -199,6 +199,7 @@ Status BrokerProcess::Open() {
         if (!listeners_ready_.load()) return;
         tables_.services->Arrived(arrival);
         if (durable_state_ != nullptr) durable_state_->Arrived(arrival);
+        handlers_->lite_expiry.Arrived(arrival);
         SyncTablesIfTopicUnknown(arrival);
       });
   if (!store.ok()) return store.status().Annotate("store");
@@ -381,8 +382,8 @@ void BrokerProcess::StartMonitoring() {
   if (monitoring_.server == nullptr) return;
   monitoring_.metrics = std::make_unique<BrokerMetrics>(BrokerMetrics::Dependencies{
       env_, identity_, options_, *tables_.topics, *tables_.groups, *clients_, *tables_.offsets,
-      *parked_requests_, *stats_, *store_, *deleted_unread_, *tables_.services, *ha_, *limits_,
-      *tables_.quota_ledger, replica_->cluster_tables, *tables_.format_level,
+      *parked_requests_, *stats_, *store_, *deleted_unread_, handlers_->lite_lag, *tables_.services, *ha_,
+      *limits_, *tables_.quota_ledger, replica_->cluster_tables, *tables_.format_level,
       [this] { return server_->connection_count(); }});
   monitoring_.readiness =
       std::make_unique<Readiness>(*replica_, dynamic_cast<const ElectedRole*>(replica_->policy.get()));
@@ -418,9 +419,8 @@ Status BrokerProcess::StartReplication() {
 // triggers an immediate table sync. Only the first message of a queue is checked, to keep the hot path cheap.
 void BrokerProcess::SyncTablesIfTopicUnknown(const store::Arrival& arrival) {
   if (role_view_.state() != RoleView::State::kSlave) return;
-  const bool unknown =
-      arrival.queue_offset.value == 0 && tables_.topics->Find(arrival.queue.topic) == nullptr;
-  if (unknown) loop().Post([this] { replica_->tables.SyncNow(); });
+  if (arrival.queue_offset.value == 0 && tables_.topics->Find(arrival.queue.topic) == nullptr)
+    loop().Post([this] { replica_->tables.SyncNow(); });
 }
 
 Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {

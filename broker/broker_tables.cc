@@ -60,6 +60,18 @@ bool StaysSlave(const BrokerOptions& options) {
   return options.broker_role == BrokerRole::kSlave && !options.enable_controller_mode;
 }
 
+// Without enableLmq, recovery and dispatch would leave messages out of their lite queues.
+Status CheckLiteTopicsAreEnabled(FileSystem& files, const BrokerOptions& options) {
+  if (options.enable_lmq) return {};
+  const std::string path = store::PathOf(options.store_path_root_dir, store::StoreFile::kTopics);
+  const auto text = ReadFileOrBackup(files, path, limits::kTableFileBytesMax);
+  const std::string parents = text.ok() ? proto::DescribeLiteParents(*text) : "";
+  if (parents.empty()) return {};
+  return {StatusCode::kNotSupported,
+          StrCat(path, ": set enableLmq=true and enableMultiDispatch=true to serve the lite topics of ",
+                 parents)};
+}
+
 Status CheckContentIsSupported(FileSystem& files, const BrokerOptions& options) {
   const std::string& root = options.store_path_root_dir;
   const auto found = store::FindUnsupportedContent(files, root, proto::DescribeUnsupportedTopics);
@@ -80,6 +92,7 @@ Status CheckContentIsSupported(FileSystem& files, const BrokerOptions& options) 
 // would skip messages or start over. A slave may start without config/ because it copies its master's tables.
 Status BrokerTables::PrepareDataDirectory(FileSystem& files, const BrokerOptions& options) {
   if (Status supported = CheckContentIsSupported(files, options); !supported.ok()) return supported;
+  if (Status enabled = CheckLiteTopicsAreEnabled(files, options); !enabled.ok()) return enabled;
   const std::string config = store::PathOf(options.store_path_root_dir, store::StoreFile::kConfigDirectory);
   const std::string log = CommitLogDirectory(options);
   const bool may_be_missing = options.accept_missing || StaysSlave(options);

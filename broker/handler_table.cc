@@ -230,6 +230,14 @@ constexpr std::array kRows = {
         Serve),
     ROW(kLiteSubscriptionCtl, Routine(kSub), InBody(SubjectsOfLiteSubscriptions), kRead, kAnyRole, kOwnRecord,
         services, Serve),
+    ROW(kGetBrokerLiteInfo, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, lite_admin, GetBroker),
+    ROW(kGetParentTopicInfo, kGet, kTopic, kAdmin, kAnyRole, kReadOnly, lite_admin, GetParent),
+    ROW(kGetLiteTopicInfo, kGet, InFields(TopicIn("parentTopic")), kAdmin, kAnyRole, kReadOnly, lite_admin,
+        GetTopic),
+    ROW(kGetLiteClientInfo, kGet, InFields(TopicIn("parentTopic"), GroupIn("group")), kAdmin, kAnyRole,
+        kReadOnly, lite_admin, GetClient),
+    ROW(kGetLiteGroupInfo, kGet, kGroup, kAdmin, kAnyRole, kReadOnly, lite_admin, GetGroup),
+    ROW(kTriggerLiteDispatch, kGetOrSub, kGroup, kAdmin, kAnyRole, kReadOnly, lite_admin, TriggerDispatch),
     ROW(kBatchAckMessage, Routine(kSub), InBody(SubjectsOfBatchAck), kInline, kAnyRole, kOwnRecord, services,
         Serve),
     ROW(kPurgeTopic, kDelete, kTopic, kAdmin, kTableChange, kFenced, topic_admin, Purge),
@@ -317,6 +325,13 @@ constexpr auto kRejectedCodes = [] {
   return rejected;
 }();
 
+auto MemberCheckOf(const AccessControl* access) {
+  return [access](const net::ServerRequest& request, const std::string& group) {
+    return access == nullptr ||
+           access->Permits(request.principal().get(), {Code::kGetConsumerConnectionList, group});
+  };
+}
+
 }  // namespace
 
 Handlers::Handlers(const Dependencies& p)
@@ -339,6 +354,7 @@ Handlers::Handlers(const Dependencies& p)
       reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats,
              p.limits[Limit::kUnconfirmedReplies]}),
       topic_admin({p.env,
+                   p.options,
                    p.identity,
                    p.topics,
                    p.offsets,
@@ -359,8 +375,14 @@ Handlers::Handlers(const Dependencies& p)
                    p.durable_state == nullptr ? nullptr : &p.durable_state->topic_commands,
                    p.durable_state == nullptr ? nullptr : &p.durable_state->ack_gate}),
       group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats, topic_admin}),
+      lite_expiry({p.env, p.replica.deps.worker, p.options, p.identity, p.topics, p.offsets,
+                   p.services.terms(), p.replica.deps.format_level, p.store, p.durable_state}),
+      lite_lag({p.env.clock(), p.replica.deps.worker, p.options, p.topics, p.groups, p.offsets, p.store,
+                p.services, p.deleted_unread}),
+      lite_admin({p.options, p.topics, p.groups, p.offsets, p.store, p.services, p.limits, lite_lag,
+                  MemberCheckOf(p.access)}),
       offset_admin({p.env, p.options, p.identity, p.topics, p.groups, p.clients, p.offsets, p.store, p.stats,
-                    p.deleted_unread, p.parked_requests, p.replica.deps.worker}),
+                    p.deleted_unread, lite_lag, p.parked_requests, p.replica.deps.worker}),
       broker_admin({p.env, p.options, p.topics, p.identity, p.clients, p.services, p.store, p.stats, p.ha,
                     *p.replica.policy, p.replica.role.role_view(), p.limits, p.env.clock().Wall(),
                     [&publisher = p.replica.publisher] { publisher.RegisterSoon(); }, p.offsets_lowered,
@@ -373,7 +395,7 @@ Handlers::Handlers(const Dependencies& p)
       user_admin({p.env.clock(), p.env.files(), p.options, p.users, p.replica.cluster_tables}),
       quota_admin({p.env.log(), p.options, p.quotas, p.quota_ledger, p.replica.cluster_tables}),
       console_admin(
-          {p.env.clock(), p.identity, p.topics, p.offsets, p.clients, p.store, p.stats,
+          {p.env.clock(), p.identity, p.topics, p.offsets, p.clients, p.store, p.stats, lite_lag,
            p.replica.role.role_view(),
            [access = p.access](const net::ServerRequest& request, const proto::RightsQuestion& question) {
              return IsServed(question.code) &&
@@ -386,6 +408,7 @@ Handlers::Handlers(const Dependencies& p)
 void Handlers::Sweep() {
   broker_admin.ClearDiscardedLogEnd();
   console_admin.Sample();
+  lite_lag.Poll();
   metric_sweeper.Poll();
   topic_admin.ResolveUnknownGroups();
 }

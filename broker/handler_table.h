@@ -13,6 +13,8 @@
 #include "broker/admin/dead_letter_admin.h"
 #include "broker/admin/group_admin.h"
 #include "broker/admin/ha_admin.h"
+#include "broker/admin/lite/lite_admin.h"
+#include "broker/admin/lite_expiry.h"
 #include "broker/admin/metric_sweeper.h"
 #include "broker/admin/offset_admin.h"
 #include "broker/admin/quota_admin.h"
@@ -92,6 +94,9 @@ struct Handlers final {
   ReplyHandler reply;
   TopicAdmin topic_admin;
   GroupAdmin group_admin;
+  LiteExpiry lite_expiry;
+  LiteLag lite_lag;
+  LiteAdmin lite_admin;
   OffsetAdmin offset_admin;
   BrokerAdmin broker_admin;
   ClientRelay relay;

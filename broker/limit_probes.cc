@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/limit_probes.h"
 
+#include "common/message/lite_topic.h"
+
 namespace orbitmq::broker {
 namespace {
 
@@ -48,7 +50,11 @@ void SetLimitProbes(const LimitedComponents& broker, LimitRegistry& limits) {
   store::MessageStore& store = broker.store;
   const auto queues_by_prefix = [&store] {
     LimitUsage usage;
-    for (const auto& name : store.Topics()) ++usage[NamePrefix(*name)];
+    const auto names = store.Topics();
+    for (const auto& name : names) ++usage[NamePrefix(*name)];
+    // The rest are lite queues, which are too many to visit.
+    const int64_t rest = store.stats().topics_and_light_queues - std::ssize(names);
+    if (rest > 0 && !store.LiteQueuesAfter({}, 1).empty()) usage[std::string(kLiteQueuePrefix)] += rest;
     return usage;
   };
   limits.SetProbe(Limit::kLightQueues,

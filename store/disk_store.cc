@@ -73,10 +73,23 @@ void AddArchivedQueues(const CatalogLog& catalogs, LogOffset log_min, const Stor
 
 std::vector<std::shared_ptr<const std::string>> MessageStore::LiteQueuesOf(std::string_view parent) const {
   const std::string prefix = LiteQueueName(parent, "");
-  auto names = Topics();
-  std::erase_if(names,
-                [&prefix](const auto& name) { return !name->starts_with(prefix) || !IsLiteQueue(*name); });
-  return names;
+  constexpr size_t kPageSize = 256;
+  std::vector<std::shared_ptr<const std::string>> names;
+  for (;;) {
+    auto page = LiteQueuesAfter(names.empty() ? prefix : *names.back(), kPageSize);
+    for (LiteQueueState& queue : page) {
+      if (!queue.name->starts_with(prefix)) return names;
+      names.push_back(std::move(queue.name));
+    }
+    if (page.size() < kPageSize) return names;
+  }
+}
+
+std::vector<LiteQueueState> DiskStore::LiteQueuesAfter(std::string_view after, size_t count) const {
+  std::vector<LiteQueueState> states;
+  for (const auto& queue : queues_.LiteQueues(kLiteQueuePrefix, after, count))
+    states.push_back({{queue, &queue->topic()}, queue->range(), queue->end_log_offset()});
+  return states;
 }
 
 Result<std::unique_ptr<MessageStore>> MessageStore::Open(Env& env, StoreOptions options,
@@ -109,7 +122,7 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
       topics_({env, options_, commit_log_, queues_, dispatcher_, checkpointer_,
                [this](const std::string& topic, LogOffset floor) { topic_expiry_.Hide(topic, floor); }}),
       catalogs_({commit_log_, queues_, [this](std::string_view topic) { return topics_.EmptiedAt(topic); },
-                 [this] { return topics_.published()->deleted; }}),
+                 [this] { return topics_.CopyOfDeleted(); }}),
       builder_(queues_, index_, topics_.tombstones().deleted, options_),
       write_path_({env, executors_, commit_log_, queues_, write_state_, options_, [this] { OnAppended(); },
                    [this] { OnFlushed(); }}),
@@ -403,6 +416,8 @@ Progress DiskStore::CloseStep() {
     return Progress::kIdle;
   }
   close_state_ = CloseState::kCheckpoint;
+  // The checkpoint passes through that executor too, so it completes after this.
+  if (options_.light_queues) executors_.dispatch->Post([this] { topics_.FoldJournal(); });
   checkpointer_.Write(
       [this](Result<Done> written) { FinishClose(written.ok() ? MarkCleanShutdown() : written.status()); });
   return Progress::kIdle;

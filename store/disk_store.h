@@ -43,6 +43,7 @@ class DiskStore final : public MessageStore {
   Watermarks watermarks() const override;
   std::vector<QueueKey> Queues() const override;
   std::vector<std::shared_ptr<const std::string>> Topics() const override { return queues_.Topics(); }
+  std::vector<LiteQueueState> LiteQueuesAfter(std::string_view after, size_t count) const override;
   void DeleteTopic(const std::string& topic, Completion<Done> done) override;
   bool DeletedSince(std::string_view topic, const MessageView& record) const override {
     return topics_.DeletedSince(topic, record) || catalogs_.DeletedSince(topic, record.log_offset);

@@ -8,6 +8,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "store/queue/light_queues.h"
 
@@ -42,6 +43,15 @@ Rights RequiredRights::OfSubjects(const net::RequestKind& kind, const net::Subje
     // handler checks the message's real topic.
     if (kind.code == proto::RequestCode::kEndTransaction && HoldsPendingMessages(topic)) continue;
     AddTopic(actions, topic, subjects.groups, rights);
+  }
+  if (kind.code == proto::RequestCode::kGetLiteGroupInfo ||
+      kind.code == proto::RequestCode::kTriggerLiteDispatch) {
+    // These name only the group, but concern its parent.
+    for (const std::string& name : subjects.groups) {
+      const GroupRef group = groups_.Find(name);
+      if (const auto lite = group == nullptr ? std::nullopt : proto::LiteSettingsOf(*group))
+        AddTopic(actions, lite->parent, {}, rights);
+    }
   }
   if (kind.scope != net::Scope::kNamedSubjectsOnly && rights.empty())
     rights.push_back({net::ResourceType::kCluster, cluster_, actions});

@@ -377,7 +377,16 @@ void BrokerMetrics::AddConnections(Exposition& scrape) const {
 }
 
 void BrokerMetrics::AddLag(Exposition& scrape) {
-  const ConsumerLag::Report report = lag_.Compute(scrape.series_max());
+  const auto lite = deps_.lite_lag.snapshot();
+  if (!lite->parents.empty()) {
+    scrape.Family("rocketmq_lite_topic_number", Type::kGauge,
+                  "Number of lite topics that have messages, by parent topic.");
+    for (const auto& [name, parent] : lite->parents)
+      scrape.Sample(Labels({{"topic", name}}), parent.lite_topics);
+  }
+  std::vector<ConsumerLag::Row> lite_rows;
+  for (const auto& [group, sums] : lite->groups) lite_rows.push_back({sums.parent, group, sums.lag});
+  const ConsumerLag::Report report = lag_.Compute(scrape.series_max(), lite_rows);
   const auto family = [&](const char* name, const char* help, int64_t Lag::*value) {
     scrape.Family(name, Type::kGauge, help, Exposition::Cardinality::kFixed);
     for (const ConsumerLag::Row& row : report.rows) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/admin/consumer_lag.h"
+#include "broker/admin/lite/lite_lag.h"
 #include "broker/clients/client_table.h"
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
@@ -43,6 +44,7 @@ class BrokerMetrics final {
     const BrokerStats& stats;
     store::MessageStore& store;
     const DeletedUnreadCounter& deleted_unread;
+    const LiteLag& lite_lag;
     const MasterServices& services;
     const HaService& ha;
     const LimitRegistry& limits;

@@ -63,9 +63,14 @@ void ConsoleAdmin::Sample() {
 LagSample ConsoleAdmin::MeasureLag() {
   const auto uncommitted_before = std::exchange(uncommitted_, {});
   LagSample sample;
+  const auto lite = deps_.lite_lag.snapshot();
+  for (const auto& [group, sums] : lite->groups)
+    sample.Add(group, {std::make_shared<const std::string>(sums.parent), proto::kAllLiteTopicsQueueId,
+                       sums.lag.messages});
   deps_.offsets.table().ForEach(
       [&](std::string_view group, std::string_view name, const TopicPositions& positions) {
         if (IsSystemGroup(group) || IsPredefinedGroup(group) || deps_.topics.Find(name) == nullptr) return;
+        if (lite->groups.contains(group)) return;
         const auto shared_name = std::make_shared<const std::string>(name);
         QueueKey key{std::string(name), 0};
         for (const QueuePosition& position : positions.queues) {
@@ -76,7 +81,8 @@ LagSample ConsoleAdmin::MeasureLag() {
           if (lag > 0 && !position.committed && uncommitted_.size() < LagSample::kGroupsMax)
             uncommitted_.emplace(group, uncommitted_before.contains(group));
         }
-      });
+      },
+      OffsetTable::LiteQueues::kSkip);
   sample.Finish();
   return sample;
 }
@@ -137,7 +143,12 @@ void ConsoleAdmin::AddTopic(const net::ServerRequest& request, const std::string
     if (with_groups) sample.out_per_second = 0;
   }
   if (!with_groups) return;
-  for (const std::string& group : deps_.offsets.GroupsOf(topic)) {
+  auto groups = deps_.offsets.GroupsOf(topic);
+  const auto lite = deps_.lite_lag.snapshot();
+  for (const auto& [group, sums] : lite->groups) {
+    if (sums.parent == topic) groups.insert(group);
+  }
+  for (const std::string& group : groups) {
     const auto delivered = deps_.stats.HistoryOf("GROUP_GET_NUMS", StrCat(topic, '@', group));
     for (proto::HistorySample& sample : history.samples)
       *sample.out_per_second += RateBefore(delivered, now - Millis(sample.age_ms));

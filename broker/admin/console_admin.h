@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/admin/lag_sample.h"
+#include "broker/admin/lite/lite_lag.h"
 #include "broker/clients/client_table.h"
 #include "broker/config/broker_identity.h"
 #include "broker/metadata/consumer_offsets.h"
@@ -35,6 +36,7 @@ class ConsoleAdmin final {
     const ClientTable& clients;
     store::MessageStore& store;
     const BrokerStats& stats;
+    const LiteLag& lite_lag;
     const RoleView& role_view;
     // Answers the question for the sender of the request.
     std::function<bool(const net::ServerRequest&, const proto::RightsQuestion&)> permits;

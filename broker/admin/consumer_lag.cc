@@ -34,14 +34,6 @@ void SelectRows(size_t count, ConsumerLag::Report& report) {
 
 }  // namespace
 
-void Lag::Add(const Lag& other) {
-  messages += other.messages;
-  ready += other.ready;
-  in_flight += other.in_flight;
-  oldest_age_ms = std::max(oldest_age_ms, other.oldest_age_ms);
-  oldest_ready_age_ms = std::max(oldest_ready_age_ms, other.oldest_ready_age_ms);
-}
-
 // The state of one Compute call.
 class ConsumerLag::Pass final {
  public:
@@ -142,15 +134,19 @@ class ConsumerLag::Pass final {
   Duration lookup_time_{};
 };
 
-ConsumerLag::Report ConsumerLag::Compute(size_t rows_max) {
+ConsumerLag::Report ConsumerLag::Compute(size_t rows_max, const std::vector<Row>& lite_rows) {
   Report report;
+  report.rows = lite_rows;
   Pass pass(*this);
   deps_.offsets.table().ForEach(
       [&](std::string_view group, std::string_view topic, const TopicPositions& positions) {
+        const auto lite = std::ranges::lower_bound(lite_rows, group, {}, &Row::group);
+        if (lite != lite_rows.end() && lite->group == group && lite->topic == topic) return;
         const auto lag = pass.LagOf(group, topic, positions);
         if (lag) report.rows.push_back({std::string(topic), std::string(group), *lag});
         if (report.rows.size() / 2 >= rows_max) SelectRows(rows_max, report);
-      });
+      },
+      OffsetTable::LiteQueues::kSkip);
   SelectRows(rows_max, report);
   std::ranges::sort(report.rows, {}, [](const Row& row) { return std::tie(row.topic, row.group); });
   report.estimated_ages = pass.Finish();

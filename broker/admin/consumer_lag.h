@@ -9,22 +9,11 @@
 
 #include "broker/clients/client_table.h"
 #include "broker/metadata/consumer_offsets.h"
+#include "broker/stats/lag.h"
 #include "common/base/clock.h"
 #include "store/api/message_store.h"
 
 namespace orbitmq::broker {
-
-// The lag of one group in one topic, or the aggregate of several: counts are summed, and ages are the
-// maximum.
-struct Lag {
-  int64_t messages = 0;   // ready + in_flight.
-  int64_t ready = 0;      // Not delivered.
-  int64_t in_flight = 0;  // Delivered, but neither committed nor acknowledged.
-  int64_t oldest_age_ms = 0;
-  int64_t oldest_ready_age_ms = 0;
-
-  void Add(const Lag& other);
-};
 
 // Computes the lag of all groups for a metrics scrape.
 //
@@ -55,7 +44,8 @@ class ConsumerLag final {
     size_t overflow_count = 0;
     int64_t estimated_ages = 0;
   };
-  Report Compute(size_t rows_max);
+  // `lite_rows` are sorted by group. They replace the positions of their groups in the parents.
+  Report Compute(size_t rows_max, const std::vector<Row>& lite_rows);
 
  private:
   class Pass;

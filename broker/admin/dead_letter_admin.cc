@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/admin/lite/lite_lag.h"
 #include "broker/message/pop_origin.h"
 #include "broker/message/put_message.h"
 #include "common/base/strings.h"
@@ -223,6 +224,10 @@ Result<store::AppendRequest> DeadLetterAdmin::BuildCopy(const Batch& batch, cons
 // has the time of its first pop.
 Result<std::string> DeadLetterAdmin::ChooseRetryTopic(const Batch& batch,
                                                       const MessageView& dead_letter) const {
+  // A copy in the lite topic would reach the parent's other groups too.
+  if (!ParentOfGroup(deps_.groups, batch.group).empty())
+    return CannotResend(
+        "a lite group reads no retry topic; export the message and send it to its lite topic");
   std::string pull_retries = RetryTopic(batch.group);
   const auto& members = batch.members;
   if (members && members->subscriptions.contains(pull_retries)) return pull_retries;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admin/lite/lite_lag.h"
 #include "broker/admin/table_page.h"
 #include "broker/metadata/attributes.h"
 #include "broker/metadata/derived_topics.h"
@@ -13,6 +14,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/topic_consumers.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/stubs/table_pages.h"
@@ -90,10 +92,12 @@ void GroupAdmin::Delete(net::ServerRequest request) {
     return ReplyError(request, ResponseCode::kInvalidParameter,
                       std::string(CheckGroupName(header->group_name).text()));
   }
+  const GroupRef config = deps_.groups.Find(header->group_name);
+  const bool clean_offset = header->clean_offset || (config != nullptr && proto::LiteSettingsOf(*config));
   deps_.groups.Delete(header->group_name);
   // A group that keeps its offsets also keeps its pending retries.
   std::vector<std::string> derived;
-  if (header->clean_offset) derived = DerivedTopicsOfGroup(header->group_name, deps_.topics, deps_.offsets);
+  if (clean_offset) derived = DerivedTopicsOfGroup(header->group_name, deps_.topics, deps_.offsets);
   deps_.stats.RemoveGroup(header->group_name);
   deps_.env.log().Info("consumer group deleted",
                        {{"group", header->group_name}, {"peer", request.peer()->remote().ToString()}});
@@ -106,7 +110,7 @@ void GroupAdmin::Delete(net::ServerRequest request) {
           deps_.topic_admin.DeleteDerivedTopics(std::move(derived), std::move(request));
         });
   };
-  if (!header->clean_offset) return save(Done{});
+  if (!clean_offset) return save(Done{});
   const auto remove = [this, group = header->group_name] {
     deps_.offsets.RemoveGroup(group);
     return Status();
@@ -206,7 +210,8 @@ void GroupAdmin::AllProducers(net::ServerRequest request) {
 void GroupAdmin::TopicsOfGroup(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::QueryTopicsByConsumerRequestHeader>(request);
   if (!header) return;
-  const auto topics = deps_.offsets.TopicsOf(header->group);
+  auto topics = deps_.offsets.TopicsOf(header->group);
+  if (std::string parent = ParentOfGroup(deps_.groups, header->group); !parent.empty()) topics.insert(parent);
   proto::TopicList body;
   body.topic_list.assign(topics.begin(), topics.end());
   ReplyBody(request, proto::EncodeBody(body));

@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/stats_bodies.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/archive.h"
@@ -18,7 +19,46 @@ namespace orbitmq::broker {
 
 using proto::ResponseCode;
 
+void OffsetAdmin::WhenLagIsKnown(const std::string& group, Task serve) {
+  if (ParentOfGroup(deps_.groups, group).empty()) return serve();
+  deps_.lite_lag.WhenMeasured(std::move(serve));
+}
+
+std::optional<LiteGroupLag> OffsetAdmin::LiteLagOf(const std::string& group, const std::string& topic) const {
+  const auto measured = deps_.lite_lag.snapshot();
+  const auto found = measured->groups.find(group);
+  if (found == measured->groups.end() || ParentOfGroup(deps_.groups, group) != topic) return std::nullopt;
+  return found->second;
+}
+
+std::set<std::string> OffsetAdmin::TopicsOf(const std::string& group) const {
+  std::set<std::string> topics = deps_.offsets.TopicsOf(group);
+  if (std::string parent = ParentOfGroup(deps_.groups, group); !parent.empty())
+    topics.insert(std::move(parent));
+  return topics;
+}
+
+proto::ConsumerOffsetSerializeWrapper OffsetAdmin::OffsetsByParent() const {
+  proto::ConsumerOffsetSerializeWrapper all;
+  const auto add = [&all](std::string_view group, std::string_view topic, const TopicPositions& positions) {
+    for (const QueuePosition& queue : positions.queues) {
+      if (queue.committed) all.offset_table[StrCat(topic, '@', group)][queue.id] = *queue.committed;
+    }
+  };
+  deps_.offsets.table().ForEach(add, OffsetTable::LiteQueues::kSkip);
+  for (const GroupRef& group : deps_.groups.List()) {
+    const auto settings = proto::LiteSettingsOf(*group);
+    const TopicRef parent = settings ? deps_.topics.Find(settings->parent) : nullptr;
+    if (parent != nullptr && proto::IsLiteParent(parent->config))
+      all.offset_table[StrCat(settings->parent, '@', group->group_name)] = {
+          {proto::kAllLiteTopicsQueueId, 0}};
+  }
+  return all;
+}
+
 void OffsetAdmin::AllConsumerOffsets(net::ServerRequest request) {
+  if (request.command().Ext(proto::kByParentField))
+    return ReplyBody(request, proto::EncodeBody(OffsetsByParent(), proto::JsonStyle::kStandard));
   // In controller mode an Apache slave may join at any time, and it cannot skip pullOffsetTable if the keys
   // are unquoted.
   const bool controller_mode = deps_.options.Get()->enable_controller_mode;
@@ -34,7 +74,14 @@ int64_t OffsetAdmin::StoreTime(const QueueKey& queue, int64_t offset) const {
 }
 
 proto::ConsumeStats OffsetAdmin::StatsOf(const std::string& group, const proto::TopicConfig& topic) const {
-  proto::ConsumeStats stats;
+  proto::ConsumeStats stats{.consume_tps = deps_.stats.GroupGetPerSecond(topic.topic_name, group)};
+  if (const auto lite = LiteLagOf(group, topic.topic_name)) {
+    stats.offset_table[QueueOf(topic.topic_name, proto::kAllLiteTopicsQueueId)] = {
+        .broker_offset = lite->end,
+        .consumer_offset = lite->end - lite->lag.messages,
+        .pull_offset = lite->end - lite->lag.ready};
+    return stats;
+  }
   for (QueueId id = 0; id < topic.read_queue_nums; ++id) {
     const QueueKey queue{topic.topic_name, id};
     const OffsetKey key{group, topic.topic_name, id};
@@ -43,7 +90,7 @@ proto::ConsumeStats OffsetAdmin::StatsOf(const std::string& group, const proto::
     offset.broker_offset = range.max.value;
     offset.consumer_offset = deps_.offsets.Query(key).value_or(0);
     // Tools compute the lag from these offsets, and it must not include hidden messages.
-    if (proto::ReserveTimeOf(topic))
+    if (proto::ReserveTimeOf(topic) || IsLiteQueue(topic.topic_name))
       offset.consumer_offset = std::max(offset.consumer_offset, range.min.value);
     const QueuePosition position = deps_.offsets.Position(key);
     offset.pull_offset = std::max(offset.consumer_offset, position.next_pull.get().value_or(0));
@@ -55,48 +102,61 @@ proto::ConsumeStats OffsetAdmin::StatsOf(const std::string& group, const proto::
     offset.last_timestamp = std::max<int64_t>(0, StoreTime(queue, offset.consumer_offset - 1));
     stats.offset_table.emplace(QueueOf(topic.topic_name, id), offset);
   }
-  stats.consume_tps = deps_.stats.GroupGetPerSecond(topic.topic_name, group);
   return stats;
 }
 
 void OffsetAdmin::ConsumeStats(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetConsumeStatsRequestHeader>(request);
   if (!header) return;
+  WhenLagIsKnown(header->consumer_group, [this, header, request = std::move(request)]() mutable {
+    ReplyBody(request, proto::EncodeBody(StatsOf(*header)));
+  });
+}
+
+proto::ConsumeStats OffsetAdmin::StatsOf(const proto::GetConsumeStatsRequestHeader& header) const {
   std::set<std::string> topics;
-  for (std::string_view topic : Split(header->topic_list, ';')) {
+  for (std::string_view topic : Split(header.topic_list, ';')) {
     if (!topic.empty()) topics.emplace(topic);
   }
-  if (topics.empty() && !header->topic.empty()) topics.insert(header->topic);
-  if (topics.empty()) topics = deps_.offsets.TopicsOf(header->consumer_group);
+  if (topics.empty() && !header.topic.empty()) topics.insert(header.topic);
+  if (topics.empty()) topics = TopicsOf(header.consumer_group);
   proto::ConsumeStats all;
   std::set<std::string> popped_topics;
   for (const std::string& name : topics) {
     const TopicRef topic = deps_.topics.Find(name);
     if (topic == nullptr) continue;
-    proto::ConsumeStats topic_stats = StatsOf(header->consumer_group, topic->config);
+    proto::ConsumeStats topic_stats = StatsOf(header.consumer_group, topic->config);
     all.consume_tps += topic_stats.consume_tps;
     all.offset_table.merge(topic_stats.offset_table);
-    if (deps_.offsets.PoppedRecently(header->consumer_group, name)) popped_topics.insert(name);
+    const auto lite = LiteLagOf(header.consumer_group, name);
+    if (lite ? lite->online : deps_.offsets.PoppedRecently(header.consumer_group, name))
+      popped_topics.insert(name);
   }
   if (!popped_topics.empty()) all.popped_topics = std::move(popped_topics);
   for (const auto& [key, count] : deps_.deleted_unread.Totals()) {
     const KeyParts key_parts = SplitKey(key);
-    if (key_parts.group != header->consumer_group || !topics.contains(std::string(key_parts.topic))) continue;
+    if (key_parts.group != header.consumer_group || !topics.contains(std::string(key_parts.topic))) continue;
     all.deleted_unread = all.deleted_unread.value_or(0) + count;
   }
-  ReplyBody(request, proto::EncodeBody(all));
+  return all;
 }
 
 void OffsetAdmin::AllConsumeStats(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetConsumeStatsInBrokerHeader>(request);
   if (!header) return;
+  deps_.lite_lag.WhenMeasured([this, header, request = std::move(request)]() mutable {
+    ReplyBody(request, proto::EncodeBody(StatsOfAll(*header)));
+  });
+}
+
+proto::ConsumeStatsList OffsetAdmin::StatsOfAll(const proto::GetConsumeStatsInBrokerHeader& header) const {
   proto::ConsumeStatsList list;
   list.broker_addr = deps_.identity.address;
   for (const auto& [group, config] : deps_.groups.All().subscription_group_table) {
     std::vector<proto::ConsumeStats> group_stats;
-    for (const std::string& name : deps_.offsets.TopicsOf(group)) {
+    for (const std::string& name : TopicsOf(group)) {
       const TopicRef topic = deps_.topics.Find(name);
-      if (topic == nullptr || (header->order && !topic->config.order)) continue;
+      if (topic == nullptr || (header.order && !topic->config.order)) continue;
       group_stats.push_back(StatsOf(group, topic->config));
       for (const auto& [queue, offset] : group_stats.back().offset_table) {
         list.total_diff += offset.broker_offset - offset.consumer_offset;
@@ -105,7 +165,7 @@ void OffsetAdmin::AllConsumeStats(net::ServerRequest request) {
     }
     list.consume_stats_list.push_back({{group, std::move(group_stats)}});
   }
-  ReplyBody(request, proto::EncodeBody(list));
+  return list;
 }
 
 void OffsetAdmin::ConsumeTimeSpan(net::ServerRequest request) {
@@ -115,14 +175,27 @@ void OffsetAdmin::ConsumeTimeSpan(net::ServerRequest request) {
   if (topic == nullptr) {
     return ReplyError(request, ResponseCode::kTopicNotExist, StrCat("topic[", header->topic, "] not exist"));
   }
+  WhenLagIsKnown(header->group, [this, header, topic, request = std::move(request)]() mutable {
+    ReplyBody(request, proto::EncodeBody(TimeSpansOf(header->group, topic->config)));
+  });
+}
+
+proto::QueryConsumeTimeSpanBody OffsetAdmin::TimeSpansOf(const std::string& group,
+                                                         const proto::TopicConfig& topic) const {
   proto::QueryConsumeTimeSpanBody body;
-  for (QueueId id = 0; id < topic->config.write_queue_nums; ++id) {
-    const QueueKey queue{header->topic, id};
+  if (const auto lite = LiteLagOf(group, topic.topic_name)) {
+    proto::QueueTimeSpan& span = body.consume_time_span_set.emplace_back();
+    span.message_queue = QueueOf(topic.topic_name, proto::kAllLiteTopicsQueueId);
+    span.delay_time = lite->lag.oldest_age_ms;
+    return body;
+  }
+  for (QueueId id = 0; id < topic.write_queue_nums; ++id) {
+    const QueueKey queue{topic.topic_name, id};
     proto::QueueTimeSpan span;
-    span.message_queue = QueueOf(header->topic, id);
+    span.message_queue = QueueOf(topic.topic_name, id);
     const auto range = deps_.store.Range(queue);
     const int64_t max = range ? range->max.value : 0;
-    const int64_t consumed = deps_.offsets.Query({header->group, header->topic, id}).value_or(-1);
+    const int64_t consumed = deps_.offsets.Query({group, topic.topic_name, id}).value_or(-1);
     span.min_time_stamp = range ? StoreTime(queue, range->min.value) : -1;
     span.max_time_stamp = StoreTime(queue, max - 1);
     span.consume_time_stamp = consumed > 0 ? StoreTime(queue, consumed - 1) : span.min_time_stamp;
@@ -132,7 +205,7 @@ void OffsetAdmin::ConsumeTimeSpan(net::ServerRequest request) {
     }
     body.consume_time_span_set.push_back(std::move(span));
   }
-  ReplyBody(request, proto::EncodeBody(body));
+  return body;
 }
 
 // Returns the lowest offset per queue across all groups except the filtered ones. For queues in which the
@@ -165,6 +238,9 @@ void OffsetAdmin::CloneGroup(net::ServerRequest request) {
   if (!valid.ok() && !store::IsValidLmqName(header->dest_group)) {
     return ReplyError(request, ResponseCode::kInvalidParameter, std::string(valid.text()));
   }
+  if (const std::string parent = ParentOfGroup(deps_.groups, header->src_group);
+      !parent.empty() && (header->topic.empty() || header->topic == parent))
+    return ReplyBadRequest(request, proto::OffsetsArePerLiteTopic(header->src_group, parent));
   request.Retain();
   const auto pending = std::make_shared<net::ServerRequest>(std::move(request));
   const auto clone = [this, pending, groups = *header] {
@@ -250,6 +326,11 @@ void OffsetAdmin::Reset(net::ServerRequest request) {
     return ReplyError(request, ResponseCode::kSubscriptionGroupNotExist,
                       StrCat("Group ", header->group, " does not exist"));
   }
+  if (ParentOfGroup(deps_.groups, header->group) == header->topic)
+    return ReplyBadRequest(request, proto::OffsetsArePerLiteTopic(header->group, header->topic));
+  // Tools send the request to all brokers of the parent. Nothing would remove the offset on the others.
+  if (IsLiteQueue(header->topic) && !deps_.store.Range({header->topic, 0}))
+    return ReplyBody(request, proto::EncodeBody(proto::ResetOffsetBody{}));
   auto targets = ResetTargets(*header, topic->config);
   if (!targets.ok()) return ReplyBadRequest(request, targets.status());
   pending_resets_.erase({header->group, header->topic});
@@ -277,8 +358,10 @@ void OffsetAdmin::SeekTargets(const std::shared_ptr<PendingReset>& reset) {
     if (deps_.env.clock().Monotonic() > deadline)
       reset->failure = {StatusCode::kTimeout, "the search by time took too long; retry"};
     if (reset->request.peer()->closed()) return reset->request.Abandon();
-    if (role() != role_before || deps_.topics.Find(reset->header.topic) != reset->topic ||
-        deps_.groups.Find(reset->header.group) == nullptr)
+    // A light queue gets a new entry from every lookup.
+    const bool topic_changed =
+        !IsLightQueue(reset->header.topic) && deps_.topics.Find(reset->header.topic) != reset->topic;
+    if (role() != role_before || topic_changed || deps_.groups.Find(reset->header.group) == nullptr)
       reset->failure = {StatusCode::kUnavailable,
                         "the master, topic or group changed during the search; retry"};
     if (!reset->failure.ok())
@@ -315,7 +398,8 @@ void OffsetAdmin::ApplyReset(net::ServerRequest request, const proto::ResetOffse
                                                   {"peer", request.peer()->remote().ToString()}});
   const bool server_side = deps_.options.Get()->use_server_side_reset_offset;
   // Pop consumers have no offsets of their own, so they would ignore the notification.
-  if (!server_side && !deps_.offsets.PoppedRecently(header.group, header.topic)) {
+  if (!server_side && !IsLiteQueue(header.topic) &&
+      !deps_.offsets.PoppedRecently(header.group, header.topic)) {
     return ResetOnConsumers(std::move(request), header, std::move(targets));
   }
   const auto details = deps_.clients.Details(header.group);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admin/lite/lite_lag.h"
 #include "broker/clients/client_table.h"
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
@@ -39,6 +40,7 @@ class OffsetAdmin final {
     store::MessageStore& store;
     BrokerStats& stats;
     const DeletedUnreadCounter& deleted_unread;
+    LiteLag& lite_lag;
     ParkedRequests& parked_requests;
     Executor& admin_executor;
   };
@@ -56,6 +58,15 @@ class OffsetAdmin final {
   MessageQueue QueueOf(const std::string& topic, QueueId id) const {
     return {topic, deps_.identity.name, id};
   }
+  // Calls `serve` once the lag of `group` is known, which takes time for a lite group.
+  void WhenLagIsKnown(const std::string& group, Task serve);
+  std::optional<LiteGroupLag> LiteLagOf(const std::string& group, const std::string& topic) const;
+  std::set<std::string> TopicsOf(const std::string& group) const;
+  proto::ConsumerOffsetSerializeWrapper OffsetsByParent() const;
+  proto::ConsumeStats StatsOf(const proto::GetConsumeStatsRequestHeader& header) const;
+  proto::ConsumeStatsList StatsOfAll(const proto::GetConsumeStatsInBrokerHeader& header) const;
+  proto::QueryConsumeTimeSpanBody TimeSpansOf(const std::string& group,
+                                              const proto::TopicConfig& topic) const;
   int64_t StoreTime(const QueueKey& queue, int64_t offset) const;
   proto::ConsumeStats StatsOf(const std::string& group, const proto::TopicConfig& topic) const;
   Result<proto::ResetOffsetBody> ResetTargets(const proto::ResetOffsetRequestHeader& header,

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/admin/lite/lite_lag.h"
 #include "broker/admin/offset_admin.h"
 #include "broker/admin/table_page.h"
 #include "broker/metadata/attributes.h"
@@ -15,6 +16,7 @@
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/archive.h"
@@ -86,6 +88,9 @@ std::set<std::string> TopicAdmin::ClusteringGroupsOf(const std::string& topic) c
   std::erase_if(groups, [&](const std::string& group) { return IsBroadcasting(group, topic); });
   groups.merge(deps_.offsets.GroupsOf(topic));
   std::erase_if(groups, IsPredefinedGroup);
+  // A lite group needs no offsets in the queues of its parent.
+  std::erase_if(groups,
+                [&](const std::string& group) { return ParentOfGroup(deps_.groups, group) == topic; });
   return groups;
 }
 
@@ -215,11 +220,12 @@ void TopicAdmin::ResolveUnknownGroups() {
 
 void TopicAdmin::ReplaceUnknownGroups(const std::set<std::string>& topics, proto::TopicConsumers consumers) {
   // A group that has started here from the placeholder's offset takes that offset for committed.
-  deps_.offsets.table().ForEach([&](std::string_view group, std::string_view topic, const TopicPositions&) {
+  const auto add = [&](std::string_view group, std::string_view topic, const TopicPositions&) {
     const std::string name(topic);
     if (topics.contains(name) && !IsPredefinedGroup(group) && !IsBroadcasting(group, name))
       consumers[name].emplace(group);
-  });
+  };
+  deps_.offsets.table().ForEach(add, OffsetTable::LiteQueues::kSkip);
   bool finished = deps_.offsets.TopicsOf(names::kUnknownGroups) == topics;
   for (auto& [topic, groups] : consumers) {
     groups.merge(ClusteringGroupsOf(topic));
@@ -335,25 +341,33 @@ void TopicAdmin::DeleteMetadata(std::vector<std::string> topics, net::ServerRequ
   topics.pop_back();
   const TopicRef entry = deps_.topics.Find(topic);
   deps_.topics.Delete(topic);
-  deps_.offsets.RemoveTopic(topic, deps_.clients.GroupsOfTopic(topic));
+  const bool had_offsets = deps_.offsets.RemoveTopic(topic, deps_.clients.GroupsOfTopic(topic));
   deps_.stats.RemoveTopic(topic);
   if (entry != nullptr) NotifyConsumers(entry->config);
   deps_.env.log().Info("topic deleted", {{"topic", topic}, {"peer", request.peer()->remote().ToString()}});
+  auto finish = [this, had_offsets, topics = std::move(topics),
+                 request = std::move(request)](Result<Done> deleted) mutable {
+    if (!deleted.ok()) return ReplyError(request, ResponseCode::kSystemError, deleted.status().ToString());
+    if (!topics.empty()) return DeleteTopics(std::move(topics), std::move(request));
+    if (!had_offsets) return ReplyWhenDurable(std::move(request));
+    // Persist the offsets before responding. If a crash restored the old ones, consumers of a re-created
+    // topic would skip its first messages.
+    deps_.offsets.Flush([this, request = std::move(request)](Result<Done> saved) mutable {
+      if (saved.ok()) return ReplyWhenDurable(std::move(request));
+      ReplyError(request, ResponseCode::kSystemError, saved.status().ToString());
+    });
+  };
   // Delete the queues again: messages that were sent in the meantime, usually none, belong to the deleted
   // topic.
-  DeleteQueues(
-      topic, [this, topics = std::move(topics), request = std::move(request)](Result<Done> deleted) mutable {
-        if (!deleted.ok()) {
-          return ReplyError(request, ResponseCode::kSystemError, deleted.status().ToString());
-        }
-        if (!topics.empty()) return DeleteTopics(std::move(topics), std::move(request));
-        // Persist the offsets before responding. If a crash restored the old ones, consumers of a re-created
-        // topic would skip its first messages.
-        deps_.offsets.Flush([this, request = std::move(request)](Result<Done> saved) mutable {
-          if (saved.ok()) return ReplyWhenDurable(std::move(request));
-          ReplyError(request, ResponseCode::kSystemError, saved.status().ToString());
-        });
-      });
+  if (deps_.topic_commands != nullptr || entry == nullptr || !proto::IsLiteParent(entry->config))
+    return DeleteQueues(topic, std::move(finish));
+  // A slave that next copies the table after the parent was re-created would keep the old lite queues.
+  CommitTopicCommand(deps_.store, {.action = store::TopicCommand::Action::kDelete, .topic = topic},
+                     {deps_.env.clock().Wall(), deps_.identity.store_host, RecordCrcOf(*deps_.options.Get())},
+                     [this, topic, then = std::move(finish)](Result<Done> logged) mutable {
+                       if (!logged.ok()) return then(std::move(logged));
+                       DeleteQueues(topic, std::move(then));
+                     });
 }
 
 void TopicAdmin::NotifyConsumers(const proto::TopicConfig& topic) {
@@ -539,6 +553,11 @@ void TopicAdmin::ConsumerGroupsOfTopic(net::ServerRequest request) {
   if (!header) return;
   std::set<std::string> groups = deps_.clients.GroupsOfTopic(header->topic);
   groups.merge(deps_.offsets.GroupsOf(header->topic));
+  if (const TopicRef topic = deps_.topics.Find(header->topic); topic && proto::IsLiteParent(topic->config)) {
+    for (const GroupRef& group : deps_.groups.List()) {
+      if (ParentOfGroup(deps_.groups, group->group_name) == header->topic) groups.insert(group->group_name);
+    }
+  }
   if (request.command().Ext(proto::kClusteringOnlyField)) groups = ClusteringGroupsOf(header->topic);
   groups.erase(std::string(names::kUnknownGroups));
   proto::GroupList body;

@@ -29,6 +29,7 @@ class TopicAdmin final {
  public:
   struct Dependencies {
     Env& env;
+    const SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     TopicTable& topics;
     ConsumerOffsets& offsets;

@@ -93,7 +93,8 @@ void OffsetJournal::End() {
 }
 
 void OffsetJournal::MarkChanged(const OffsetKey& key) {
-  if (key.topic == kJournalPosition.topic) return;
+  // These describe one copy of the table, and are wrong for any other.
+  if (key.topic == kJournalPosition.topic || key.topic == ConsumerOffsets::kLiteRemovalPosition.topic) return;
   std::string text = StrCat(key.topic, "@", key.group);
   const MutexLock lock(mutex_);
   if (active_) changed_[std::move(text)].insert(key.queue_id);

@@ -4,7 +4,10 @@
 #include <utility>
 
 #include "broker/message/put_message.h"
+#include "common/base/strings.h"
+#include "common/message/message_properties.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -17,7 +20,29 @@ QueueKey CommandQueue() { return {std::string(names::kMetadataTopic), store::kTo
 
 Status NoLongerTheMaster() { return {StatusCode::kUnavailable, "this broker is no longer the master"}; }
 
+Result<store::AppendRequest> MakeCommandAppend(const store::TopicCommand& command,
+                                               const SystemRecordOrigin& origin) {
+  std::string properties;
+  if (command.action == store::TopicCommand::Action::kForget)
+    AppendProperty(properties, store::kFormatLevelProperty, StrCat(proto::kLiteFormatLevel));
+  auto append = MakeSystemAppend(CommandQueue(), command.Encode(), std::move(properties), origin);
+  if (append.ok()) append->durability = store::Durability::kAppended;
+  return append;
+}
+
 }  // namespace
+
+void CommitTopicCommand(store::LogAppender& log, store::TopicCommand command,
+                        const SystemRecordOrigin& origin, Completion<Done> done) {
+  command.phase = Phase::kCommit;
+  auto append = MakeCommandAppend(command, origin);
+  if (!append.ok()) return done(append.status());
+  append->ignore_in_sync_min = true;
+  append->done = [then = std::move(done)](const store::AppendResult& result) mutable {
+    then(ToResult(result.status()));
+  };
+  log.Append(*std::move(append));
+}
 
 std::optional<store::TopicCommand> TopicCommands::FindUncommitted(LogOffset from) const {
   const auto range = deps_.store.Range(CommandQueue()).value_or(store::OffsetRange{});
@@ -64,11 +89,9 @@ void TopicCommands::Arrived() {
 
 void TopicCommands::Write() {
   CHECK_ON(deps_.loop);
-  auto append = MakeSystemAppend(
-      CommandQueue(), jobs_.front().command.Encode(), {},
-      {deps_.env.clock().Wall(), deps_.identity.store_host, RecordCrcOf(*deps_.options.Get())});
+  auto append = MakeCommandAppend(jobs_.front().command, {deps_.env.clock().Wall(), deps_.identity.store_host,
+                                                          RecordCrcOf(*deps_.options.Get())});
   if (!append.ok()) return FinishCurrentJob(append.status());
-  append->durability = store::Durability::kAppended;
   append->done =
       term_lifetime_.GuardOn(deps_.loop, [this](const store::AppendResult& result) { OnWritten(result); });
   deps_.store.Append(*std::move(append));

@@ -9,6 +9,7 @@
 
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
+#include "broker/message/put_message.h"
 #include "common/env/lifetime.h"
 #include "store/api/message_store.h"
 #include "store/api/topic_command.h"
@@ -51,6 +52,9 @@ class TopicCommands final {
     using Command = store::TopicCommand;
     Enqueue({{Command::Action::kExpire, Command::Phase::kPrepare, {}, std::move(floors)}, std::move(done)});
   }
+  void Run(store::TopicCommand prepared, Completion<Done> done) {
+    Enqueue({std::move(prepared), std::move(done)});
+  }
   // Called when a record arrives in the command queue.
   void Arrived();
 
@@ -74,5 +78,10 @@ class TopicCommands final {
   Lifetime term_lifetime_;
   Lifetime lifetime_;
 };
+
+// For a master without controllers, whose successor would not resume a prepared command: appends only the
+// commit. Calls `done` on any thread, possibly before the store has executed it. Errors: those of the append.
+void CommitTopicCommand(store::LogAppender& log, store::TopicCommand command,
+                        const SystemRecordOrigin& origin, Completion<Done> done);
 
 }  // namespace orbitmq::broker

@@ -53,7 +53,7 @@ net::RpcClient& BrokerLinks::Remote() {
                                 io_);
   for (const int32_t code :
        {proto::RequestCode::kCheckTransactionState, proto::RequestCode::kGetConsumerRunningInfo,
-        proto::RequestCode::kConsumeMessageDirectly}) {
+        proto::RequestCode::kConsumeMessageDirectly, proto::RequestCode::kNotifyUnsubscribeLite}) {
     remote_->HandleIncoming(code, lifetime_.Guard([this](net::RpcClient::Incoming incoming) {
       options_.on_request(proto::ToOwned(incoming.command),
                           incoming.command.oneway() ? Respond() : std::move(incoming.reply));

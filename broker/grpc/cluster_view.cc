@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "broker/grpc/grpc_errors.h"
-#include "common/base/java_hash.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/headers/admin.h"
 #include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/stubs/stub_call.h"
@@ -24,17 +24,6 @@ constexpr Duration kAvoidanceTime = std::chrono::seconds(10);
 constexpr Duration kUnlistedMasterTime = std::chrono::seconds(10);
 // The number of queues that remoting clients request for a new topic.
 constexpr int32_t kNewTopicQueues = 4;
-
-// Jump consistent hash (Lamping and Veach, 2014), with the generator and the rounding of Guava's variant.
-int64_t JumpHash(uint64_t state, int64_t buckets) {
-  for (int64_t bucket = 0;;) {
-    state = state * 2862933555777941757ULL + 1;
-    const auto numerator = static_cast<int32_t>(static_cast<uint32_t>(state >> 33) + 1);
-    const double next = static_cast<double>(bucket + 1) / (numerator / 2147483648.0);
-    if (next < 0 || next >= static_cast<double>(buckets)) return bucket;
-    bucket = static_cast<int64_t>(next);
-  }
-}
 
 // Returns writable queue number `turn`, modulo their count, among those of the masters that `include`
 // accepts.
@@ -92,14 +81,14 @@ Result<TopicQueue> QueueOfMessageGroup(const TopicLayout& layout, std::string_vi
   int64_t count = 0;
   for (const net::RingSegment& segment : layout.ring) count += segment.queue_count;
   if (count == 0) return TopicQueue();
-  int64_t index = JumpHash(static_cast<uint64_t>(int64_t{JavaStringHash(message_group)}), count);
+  int64_t index = net::ConsistentRingIndex(message_group, count);
   auto segment = layout.ring.begin();
   for (; index >= segment->queue_count; ++segment) index -= segment->queue_count;
   const auto master = std::ranges::find(layout.masters, segment->broker_name, &TopicMaster::name);
   // An acting master has no writable queues.
   if (master != layout.masters.end() && index < master->write_queues)
     return TopicQueue{&*master, static_cast<QueueId>(index)};
-  return GrpcError(pb::Code::kHaNotAvailable, "the message group's queue is on replica group ",
+  return GrpcError(pb::Code::kHaNotAvailable, "the message group or lite topic is on replica group ",
                    Printable(segment->broker_name), ", which has no master now; retry later");
 }
 
@@ -163,6 +152,22 @@ Async<GroupRef> ClusterView::FindGroup(TopicMaster master, std::string group) {
   }
   const std::string key = StrCat(master.address.ToString(), ' ', group);
   Result<GroupRef> config = co_await Await<GroupRef>([&](auto done) { groups_.Find(key, std::move(done)); });
+  co_return config;
+}
+
+Async<GroupRef> ClusterView::FindConsumerGroup(std::string topic, TopicMaster master, std::string group) {
+  auto lookup = FindGroup(master, group);
+  Result<GroupRef> config = co_await lookup;
+  const TopicLayoutRef layout = topics_.Peek(topic);
+  if (!config.ok() || layout == nullptr || layout->type != pb::MessageType::kLite ||
+      proto::LiteSettingsOf(**config))
+    co_return config;
+  for (const TopicMaster& other : layout->masters) {
+    if (other.name == master.name) continue;
+    auto other_lookup = FindGroup(other, group);
+    Result<GroupRef> other_config = co_await other_lookup;
+    if (other_config.ok() && proto::LiteSettingsOf(**other_config)) co_return other_config;
+  }
   co_return config;
 }
 

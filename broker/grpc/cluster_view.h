@@ -73,6 +73,9 @@ class ClusterView final {
   Async<std::vector<TopicMaster>> MastersOf(std::set<std::string> topics);
   // A group that does not exist has the default settings. Another broker may create it for this query.
   Async<GroupRef> FindGroup(TopicMaster master, std::string group);
+  // The same for a consumer of `topic`. A group is a lite group if any master of that parent topic says so. A
+  // new master may have created it without attributes, and would deliver the lite topics of all clients.
+  Async<GroupRef> FindConsumerGroup(std::string topic, TopicMaster master, std::string group);
 
   // Makes the next FindTopic ask the NameServers.
   void Refresh(const std::string& topic) { topics_.Suspect(topic); }

@@ -8,11 +8,13 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
+#include "broker/grpc/lite_calls.h"
 #include "broker/grpc/message_conversion.h"
 #include "common/base/injected_bug.h"
 #include "common/filter/tag_filter.h"
@@ -20,6 +22,7 @@
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/grpc/protobuf.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/message.h"
@@ -53,6 +56,7 @@ struct Receive {
   bool auto_renew = false;
   std::string attempt_id;
   MonoTime poll_until{};
+  bool lite = false;  // Known once a master has been chosen.
   // Accounts for the pop response. Empty if the client had too much unwritten data when that arrived.
   std::optional<net::GrpcCall::Hold> held{};
 };
@@ -111,15 +115,32 @@ Async<Done> AwaitDrain(ClientSession& session, const net::GrpcCall& call, MonoTi
   co_return Done{};
 }
 
+proto::Command LitePopOf(const proto::PopMessageRequestHeaderView& pop, const std::string& client_id) {
+  const proto::PopLiteMessageRequestHeader header{.client_id = client_id,
+                                                  .consumer_group = std::string(pop.consumer_group),
+                                                  .topic = std::string(pop.topic),
+                                                  .max_msg_num = pop.max_msg_nums,
+                                                  .invisible_time = pop.invisible_time,
+                                                  .poll_time = pop.poll_time,
+                                                  .born_time = pop.born_time,
+                                                  .attempt_id = std::string(pop.attempt_id)};
+  return proto::MakeRequest(RequestCode::kPopLiteMessage, header);
+}
+
 // Fails with MESSAGE_NOT_FOUND if there are no messages by `until`.
 Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Receive& receive,
                               MonoTime until) {
   auto find_master = session.cluster().FindMaster(receive.topic, receive.broker_name);
   const Result<TopicMaster> master = co_await find_master;
   if (!master.ok()) co_return master.status();
-  auto find_group = session.cluster().FindGroup(*master, receive.group);
+  auto find_group = session.cluster().FindConsumerGroup(receive.topic, *master, receive.group);
   const Result<GroupRef> group = co_await find_group;
   if (!group.ok()) co_return group.status();
+  // The request does not say so, and the client's settings may have gone to another endpoint.
+  receive.lite = proto::LiteSettingsOf(**group) || session.telemetry().lite_consumer();
+  if (receive.lite) {
+    if (Status bound = CheckLiteBinding(receive.group, **group, receive.topic); !bound.ok()) co_return bound;
+  }
   // The pop of a cancelled call could take the messages of its repetition.
   if (session.shard().stopping.load() || rpc.call->closed()) co_return NoNewMessage();
   const auto wait = std::max(Millis(0), std::chrono::duration_cast<Millis>(until - session.now()));
@@ -132,10 +153,11 @@ Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Rec
                                                   .init_mode = proto::kPopFromLast,
                                                   .exp_type = receive.subscription.expression_type,
                                                   .exp = receive.subscription.sub_string,
-                                                  .order = (*group)->consume_message_orderly,
+                                                  .order = receive.lite || (*group)->consume_message_orderly,
                                                   .attempt_id = receive.attempt_id};
   session.telemetry().RecordReceive(receive.group, receive.subscription, receive.broker_name, header.order);
-  proto::Command request = proto::MakeRequest(RequestCode::kPopMessage, header);
+  proto::Command request = receive.lite ? LitePopOf(header, session.leases().client_id())
+                                        : proto::MakeRequest(RequestCode::kPopMessage, header);
   if (receive.auto_renew) request.ext.Set(proto::kLeaseHolderKey, session.leases().client_id());
   // The broker limits parked pops by their number and filter size. A long poll must not hold request memory.
   rpc.charge.ReleaseServerShare();
@@ -160,7 +182,8 @@ struct MasterChoice {
   Status if_none{};  // An error of the named master must not look like an empty topic.
 };
 
-// Clients name the masters in turn, so preferring the named one starves none.
+// Clients name the masters in turn, so preferring the named one starves none. Lite consumers always name
+// the first, so they get the one whose last pop is the oldest.
 MasterChoice ChooseMaster(ClientSession& session, const TopicLayout& layout, const Receive& receive,
                           const std::string& named) {
   MasterChoice choice{.if_none = GrpcError(Code::kHaNotAvailable, "replica group ", Printable(named),
@@ -169,7 +192,10 @@ MasterChoice ChooseMaster(ClientSession& session, const TopicLayout& layout, con
     if (master.read_queues == 0) continue;
     auto watch = session.watches().Find(master, receive.group, receive.subscription);
     if (master.name == named) choice.if_none = watch->error.ok() ? NoNewMessage() : watch->error;
-    if (!watch->worth_a_pop || (choice.watch != nullptr && master.name != named)) continue;
+    if (!watch->worth_a_pop) continue;
+    if (choice.watch != nullptr && std::pair(watch->lite_pop_at, master.name != named) >=
+                                       std::pair(choice.watch->lite_pop_at, choice.name != named))
+      continue;
     choice.watch = std::move(watch);
     choice.name = master.name;
   }
@@ -199,6 +225,7 @@ Async<proto::Command> PopFromAnyMaster(ClientSession& session, net::GrpcRequest&
       auto pop = PopOnce(session, rpc, receive, session.now());
       Result<proto::Command> reply = co_await pop;
       choice.watch->RecordPop(reply.status());
+      if (receive.lite) choice.watch->lite_pop_at = session.now();
       if (reply.ok()) co_return reply;
       continue;
     }
@@ -256,13 +283,41 @@ struct PopReply {
   std::vector<PoppedMessage> messages{};  // They point into `records`.
 };
 
+// The records have their positions in the parent topic, and name those in their lite topics in properties.
+Result<PopReply> ParseLiteRecords(PopReply parsed, const proto::PopMessageResponseHeader& header,
+                                  const Receive& receive) {
+  for (std::string_view records = parsed.records.view(); !records.empty();) {
+    Result<MessageView> record = DecodeMessage(records, BodyCheck::kTrust);
+    if (!record.ok()) return record.status();
+    records.remove_prefix(static_cast<size_t>(record->total_bytes));
+    const auto position = proto::LitePositionOf(*record);
+    if (!position) return Status(StatusCode::kCorrupt, "a record of a lite pop is not in a lite topic");
+    record->queue_offset.value = position->offset;
+    const proto::PopHandle handle{.start_offset = position->offset,
+                                  .pop_time_ms = header.pop_time,
+                                  .invisible_ms = header.invisible_time,
+                                  .revive_queue = proto::kOrderedReviveQueue,
+                                  .source = proto::PopSource::kTopic,
+                                  .queue_id = 0,
+                                  .offset = position->offset};
+    parsed.messages.push_back(
+        {*record,
+         {receive.group, receive.topic, receive.broker_name, handle, record->log_offset.value,
+          receive.auto_renew, std::string(position->lite_topic)}});
+  }
+  const std::vector<int32_t> counts = proto::ParseLiteOrderCounts(header, parsed.messages.size());
+  for (size_t i = 0; i < counts.size(); ++i) parsed.messages[i].record.reconsume_times = counts[i];
+  return parsed;
+}
+
 // The header lists the deliveries in the order of the records.
 Result<PopReply> ParsePopReply(const proto::Command& reply, const Receive& receive) {
   const auto header = proto::DecodeHeader<proto::PopMessageResponseHeader>(reply);
   if (!header.ok()) return Status(StatusCode::kCorrupt, header.status().text());
+  PopReply parsed{reply.JoinedBody(), header->orbitmq_leasable.value_or(false)};
+  if (receive.lite) return ParseLiteRecords(std::move(parsed), *header, receive);
   const auto queues = proto::ParsePoppedQueues(*header);
   if (!queues.ok()) return queues.status();
-  PopReply parsed{reply.JoinedBody(), header->orbitmq_leasable.value_or(false)};
   std::string_view records = parsed.records.view();
   for (const proto::PoppedQueue& queue : *queues) {
     for (size_t i = 0; i < queue.offsets.size(); ++i) {
@@ -339,14 +394,16 @@ Async<Done> WriteMessages(ClientSession& session, net::GrpcCall& call, const Rec
   // After a GOAWAY, a client may close its connection before it has confirmed the response.
   const bool refused = !receive.held || (receive.auto_renew && session.shard().stopping.load());
   // In an ordered queue, later messages must not overtake one that was not written.
-  std::map<std::pair<proto::PopSource, QueueId>, WriteOutcome> blocked_queues;
+  std::map<std::tuple<proto::PopSource, QueueId, std::string>, WriteOutcome> blocked_queues;
   for (const PoppedMessage& popped : reply.messages) {
-    // The broker compares only the hashes of tags.
-    if (!tags.MatchesTag(FindProperty(popped.record.properties, property::kTags).value_or(""))) {
+    // The broker compares only the hashes of tags. Lite topics have no filters.
+    if (!receive.lite &&
+        !tags.MatchesTag(FindProperty(popped.record.properties, property::kTags).value_or(""))) {
       session.Run(Acknowledge(session, popped.delivery, ClientSession::kBackgroundTimeout));
       continue;
     }
-    const std::pair queue(popped.delivery.handle.source, popped.delivery.handle.queue_id);
+    const std::tuple queue(popped.delivery.handle.source, popped.delivery.handle.queue_id,
+                           popped.delivery.lite_topic);
     const bool ordered = popped.delivery.handle.revive_queue == proto::kOrderedReviveQueue;
     WriteOutcome outcome = WriteOutcome::kPostponed;
     if (blocked_queues.contains(queue)) {

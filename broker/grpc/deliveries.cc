@@ -8,6 +8,7 @@
 #include "broker/grpc/client_session.h"
 #include "broker/grpc/grpc_errors.h"
 #include "common/message/limits.h"
+#include "common/message/lite_topic.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 
@@ -15,7 +16,8 @@ namespace orbitmq::broker::grpc {
 namespace {
 
 constexpr std::string_view kAutoRenewMark = "R";
-constexpr size_t kHandleBytesMax = 256 + limits::kBrokerNameBytesMax;
+constexpr std::string_view kLiteTopicMark = "L:";
+constexpr size_t kHandleBytesMax = 256 + kLiteTopicBytesMax + limits::kBrokerNameBytesMax;
 
 std::string PopHandleText(const Delivery& delivery) {
   proto::PopHandle handle = delivery.handle;
@@ -30,14 +32,21 @@ Header HeaderOfDelivery(const Delivery& delivery) {
           .topic = proto::StoredTopic(delivery.handle.source, delivery.topic, delivery.group),
           .queue_id = delivery.handle.queue_id,
           .extra_info = PopHandleText(delivery),
-          .offset = *delivery.handle.offset};
+          .offset = *delivery.handle.offset,
+          .lite_topic = delivery.lite_topic};
 }
 
 }  // namespace
 
+std::string SourceOf(const Delivery& delivery) {
+  if (!delivery.lite_topic.empty()) return LiteQueueName(delivery.topic, delivery.lite_topic);
+  return proto::StoredTopic(delivery.handle.source, delivery.topic, delivery.group);
+}
+
 std::string ReceiptHandleOf(const Delivery& delivery) {
   std::string text = PopHandleText(delivery);
   StrAppend(text, ' ', delivery.log_offset);
+  if (!delivery.lite_topic.empty()) StrAppend(text, ' ', kLiteTopicMark, delivery.lite_topic);
   if (delivery.auto_renew) StrAppend(text, ' ', kAutoRenewMark);
   return text;
 }
@@ -48,8 +57,13 @@ Result<Delivery> ParseReceiptHandle(std::string_view text, Delivery delivery, in
   const std::vector<std::string_view> words = Split(text.substr(0, kHandleBytesMax), ' ');
   const auto log_offset =
       words.size() > kLogOffsetWord ? ParseInt<int64_t>(words[kLogOffsetWord]) : std::nullopt;
+  // The parent is always the call's topic, whose rights have been checked.
+  const bool lite =
+      words.size() > kLogOffsetWord + 1 && words[kLogOffsetWord + 1].starts_with(kLiteTopicMark);
+  if (lite) delivery.lite_topic = words[kLogOffsetWord + 1].substr(kLiteTopicMark.size());
   if (!handle.ok() || !handle->offset || !log_offset || handle->pop_time_ms < 0 ||
-      text.size() > kHandleBytesMax)
+      text.size() > kHandleBytesMax ||
+      (lite && (handle->source != proto::PopSource::kTopic || !CheckLiteTopicName(delivery.lite_topic).ok())))
     return GrpcError(pb::Code::kInvalidReceiptHandle, "\"", Printable(text), "\" is not a receipt handle");
   delivery.broker_name = handle->broker_name;
   delivery.handle = *handle;

@@ -21,8 +21,11 @@ struct Delivery {
   std::string broker_name{};
   proto::PopHandle handle{};  // Has an offset, but no broker name.
   int64_t log_offset = 0;
-  bool auto_renew = false;  // Whether a lease extends it, so that the handle's times say nothing.
+  bool auto_renew = false;   // Whether a lease extends it, so that the handle's times say nothing.
+  std::string lite_topic{};  // Set by a lite pop. The handle then has queue 0 and the lite topic's offset.
 };
+// The topic, retry topic or lite queue to which the handle's queue id and offset refer.
+std::string SourceOf(const Delivery& delivery);
 std::string ReceiptHandleOf(const Delivery& delivery);
 // Fills in `delivery`, which has its group and topic. Fails with INVALID_RECEIPT_HANDLE if the handle is
 // malformed or has expired at `now_ms`.

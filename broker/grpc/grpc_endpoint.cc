@@ -16,6 +16,7 @@
 #include "broker/grpc/consumer_calls.h"
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
+#include "broker/grpc/lite_calls.h"
 #include "broker/grpc/producer_calls.h"
 #include "broker/grpc/route_calls.h"
 #include "common/base/time_text.h"
@@ -90,7 +91,8 @@ Async<pb::StatusResponse> Heartbeat(ClientSession& session, net::GrpcRequest&, p
   const Status allowed =
       session.Check({.code = RequestCode::kHeartBeat, .group = has_group ? &*request.group : nullptr});
   if (!allowed.ok()) co_return allowed;
-  if (has_group && request.client_type != pb::ClientType::kSimpleConsumer)
+  if (has_group && request.client_type != pb::ClientType::kSimpleConsumer &&
+      request.client_type != pb::ClientType::kLiteSimpleConsumer)
     session.leases().Extend(request.group->name);
   if (request.client_type == pb::ClientType::kProducer) session.telemetry().RecordProducerHeartbeat();
   co_return pb::StatusResponse{ToClientStatus({})};
@@ -123,10 +125,6 @@ void Serve(ClientSession& session, net::GrpcRequest rpc, CallShape shape) {
   session.Run(ServeCall(session, std::move(rpc), shape, Handler));
 }
 
-void RejectLiteSubscription(ClientSession& session, net::GrpcRequest rpc, CallShape shape) {
-  EndCall(*rpc.call, shape, LiteTopicsNotImplemented(), session.context().env.clock());
-}
-
 // PullMessage, UpdateOffset, GetOffset and QueryOffset are absent: Apache's proxy does not implement them.
 #define METHOD(name, code, shape, serve) \
   MethodRow { "/apache.rocketmq.v2.MessagingService/" name, RequestCode::code, CallShape::shape, serve }
@@ -144,7 +142,7 @@ constexpr std::array kMethodRows = {
     METHOD("Heartbeat", kHeartBeat, kUnary, Serve<Heartbeat>),
     METHOD("NotifyClientTermination", kUnregisterClient, kUnary, Serve<NotifyClientTermination>),
     METHOD("Telemetry", kHeartBeat, kTelemetry, Serve<ServeTelemetry>),
-    METHOD("SyncLiteSubscription", kHeartBeat, kUnary, RejectLiteSubscription),
+    METHOD("SyncLiteSubscription", kLiteSubscriptionCtl, kUnary, Serve<SyncLiteSubscription>),
 };
 #undef METHOD
 

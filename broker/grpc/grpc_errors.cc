@@ -4,6 +4,7 @@
 #include <string>
 
 #include "common/message/limits.h"
+#include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 
@@ -30,6 +31,10 @@ pb::Code ClientCodeOf(const Status& status) {
       return pb::Code::kMasterPersistenceTimeout;
     case ResponseCode::kFlushSlaveTimeout:
       return pb::Code::kSlavePersistenceTimeout;
+    case ResponseCode::kLmqQuotaExceeded:
+      return pb::Code::kLiteTopicQuotaExceeded;
+    case ResponseCode::kLiteSubscriptionQuotaExceeded:
+      return pb::Code::kLiteSubscriptionQuotaExceeded;
     case ResponseCode::kIllegalOperation:
       return pb::Code::kPreconditionFailed;
     // The endpoint's own checks have passed, so a topic, group or broker has its permission turned off.
@@ -82,9 +87,9 @@ Status CheckGroupResource(const pb::Resource& group) {
   return {};
 }
 
-Status LiteTopicsNotImplemented() {
-  return GrpcError(pb::Code::kNotImplemented,
-                   "OrbitMQ does not implement lite topics; use a FIFO topic with message groups instead");
+Status CheckLiteTopic(std::string_view name) {
+  const Status valid = CheckLiteTopicName(name);
+  return valid.ok() ? valid : GrpcError(pb::Code::kIllegalLiteTopic, valid.text());
 }
 
 }  // namespace orbitmq::broker::grpc

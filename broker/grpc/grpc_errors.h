@@ -34,6 +34,7 @@ pb::Status CombinedStatus(std::span<const Entry> entries) {
 Status CheckTopicResource(const pb::Resource& topic);
 Status CheckGroupResource(const pb::Resource& group);
 
-Status LiteTopicsNotImplemented();
+// Fails with ILLEGAL_LITE_TOPIC.
+Status CheckLiteTopic(std::string_view name);
 
 }  // namespace orbitmq::broker::grpc

@@ -6,6 +6,7 @@
 #include "broker/grpc/client_session.h"
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
+#include "broker/grpc/lite_calls.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/protocol/codes.h"
@@ -39,11 +40,10 @@ Async<Done> Leases::Begin(std::vector<Delivery> deliveries) {
   proto::Command request = RequestOf(first.group, LeaseAction::kBegin);
   proto::InFlightDeliveryList list;
   for (const Delivery& delivery : deliveries) {
-    list.messages.push_back(
-        {.offset = *delivery.handle.offset,
-         .pop_time = delivery.handle.pop_time_ms,
-         .queue_id = delivery.handle.queue_id,
-         .topic = proto::StoredTopic(delivery.handle.source, delivery.topic, delivery.group)});
+    list.messages.push_back({.offset = *delivery.handle.offset,
+                             .pop_time = delivery.handle.pop_time_ms,
+                             .queue_id = delivery.handle.queue_id,
+                             .topic = SourceOf(delivery)});
   }
   request.body.emplace_back(proto::EncodeBody(list));
   AddTopic(first.topic);
@@ -85,6 +85,7 @@ Async<Done> Leases::UpdateAtAllMasters(std::string group, LeaseAction action) {
   std::vector<Async<Done>> updates;
   for (const TopicMaster& master : *masters) {
     if (!master.local) updates.push_back(session_.Tell(master, request));
+    if (action == LeaseAction::kRelease) updates.push_back(EndLiteSubscriptions(session_, master, group));
   }
   auto all = session_.RunAll(std::move(updates));
   (void)co_await all;

@@ -30,7 +30,7 @@ class Leases final {
   void AddTopic(const std::string& topic);
   // Call for each heartbeat.
   void Extend(const std::string& group);
-  // Returns the client's messages to their queues.
+  // Returns the client's messages to their queues, and ends its subscriptions to lite topics.
   Async<Done> Release(std::string group);
 
  private:

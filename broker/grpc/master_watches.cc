@@ -9,6 +9,7 @@
 #include "broker/grpc/client_session.h"
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/grpc_endpoint.h"
@@ -51,7 +52,7 @@ Async<Done> MasterWatches::Park(std::shared_ptr<Watch> watch, TopicMaster master
   const bool probing = !watch->error.ok();
   const Duration pause = probing ? kWatchRetryDelay : Duration(Millis(watch->empty_pops - 1));
   if (pause > Duration::zero()) (void)co_await SleepUntil(session_.io(), session_.now() + pause);
-  auto find_group = session_.cluster().FindGroup(master, group);
+  auto find_group = session_.cluster().FindConsumerGroup(subscription.topic, master, group);
   const Result<GroupRef> config = co_await find_group;
   const Millis wait(probing ? 0 : limits::kGrpcLongPollMsMax);
   const proto::NotificationRequestHeader header{.consumer_group = group,
@@ -63,6 +64,8 @@ Async<Done> MasterWatches::Park(std::shared_ptr<Watch> watch, TopicMaster master
                                                 .exp = subscription.sub_string};
   proto::Command request = proto::MakeRequest(proto::RequestCode::kNotification, header);
   request.ext.Set(proto::kWakeOneKey, "true");
+  if (config.ok() && proto::LiteSettingsOf(**config))
+    request.ext.Set(proto::kLiteClientKey, session_.leases().client_id());
   const MonoTime parked_at = session_.now();
   auto call =
       session_.Call(subscription.topic, master, std::move(request), wait + ClientSession::kBackgroundTimeout);

@@ -27,6 +27,7 @@ class MasterWatches final {
     Status error{};      // Of the last request.
     int empty_pops = 0;  // In a row.
     MonoTime used_at{};
+    MonoTime lite_pop_at{};
 
     // `outcome` is OK if the pop has returned messages.
     void RecordPop(const Status& outcome);

@@ -10,6 +10,7 @@
 #include "common/base/md5.h"
 #include "common/message/compression.h"
 #include "common/message/limits.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
@@ -42,7 +43,7 @@ Status AddUserProperties(const pb::Message& message, std::string& properties) {
   size_t bytes = 0;
   for (const auto& [name, value] : message.user_properties) {
     // Light queues need rights of their own, and gRPC clients cannot read them.
-    if (IsReservedProperty(name) || name == property::kInnerMultiDispatch)
+    if (IsReservedProperty(name) || name == property::kInnerMultiDispatch || name == kLiteTopicProperty)
       return GrpcError(Code::kIllegalMessagePropertyKey, "the property name ", name, " is reserved");
     if (!IsPlainText(name) || HasControlCharacter(value)) {
       return GrpcError(Code::kIllegalMessagePropertyKey, "property \"", Printable(name),
@@ -69,10 +70,23 @@ Status AddUserProperties(const pb::Message& message, std::string& properties) {
                    " bytes, but the limit is ", limits::kGrpcUserPropertyBytesMax);
 }
 
+Status AddLiteTopic(const pb::SystemProperties& system, ProducedMessage& out) {
+  if (Status valid = CheckLiteTopic(*system.lite_topic); !valid.ok()) return valid;
+  if (system.priority || !system.message_group.value_or("").empty() || system.delivery_timestamp ||
+      system.message_type == pb::MessageType::kTransaction) {
+    return GrpcError(Code::kMessagePropertyConflictWithType, "a message to a lite topic cannot have a ",
+                     "message group, a delivery time or a priority, or be transactional");
+  }
+  AppendProperty(out.properties, kLiteTopicProperty, *system.lite_topic);
+  out.group = system.lite_topic;
+  out.type = pb::MessageType::kLite;
+  return {};
+}
+
 // A message with several of these attributes has the type of the last one, as in Apache's proxy.
 Status AddTypeProperties(const pb::SystemProperties& system, const ProducerRules& rules,
                          ProducedMessage& out) {
-  if (!system.lite_topic.value_or("").empty()) return LiteTopicsNotImplemented();
+  if (!system.lite_topic.value_or("").empty()) return AddLiteTopic(system, out);
   if (system.priority) {
     if (*system.priority < 0) return GrpcError(Code::kBadRequest, "the priority must not be negative");
     AppendProperty(out.properties, kPriorityProperty, StrCat(*system.priority));
@@ -152,6 +166,8 @@ void ReadProperty(const PropertyEntry& entry, pb::Message& message) {
     }
   } else if (name == property::kBornHost) {
     system.born_host = value;
+  } else if (name == kLiteTopicProperty) {
+    system.lite_topic = value;
   } else if (name == kPriorityProperty) {
     system.priority = ParsePriority(value);
   } else if (name == property::kTimerDeliverMs || name == kTimerDueProperty) {
@@ -169,6 +185,7 @@ pb::MessageType TypeOfRecord(const MessageView& record, const pb::SystemProperti
     return pb::MessageType::kTransaction;
   if (system.delivery_timestamp || FindProperty(record.properties, property::kDelayTimeLevel))
     return pb::MessageType::kDelay;
+  if (system.lite_topic) return pb::MessageType::kLite;
   if (system.message_group) return pb::MessageType::kFifo;
   return system.priority ? pb::MessageType::kPriority : pb::MessageType::kNormal;
 }
@@ -220,6 +237,12 @@ Result<pb::Message> ToClientMessage(const MessageView& record) {
   PropertyCursor properties(record.properties);
   while (const auto entry = properties.Next()) ReadProperty(*entry, message);
   pb::SystemProperties& system = message.system_properties;
+  // An application that passes the message on with its properties could not send these.
+  if (system.lite_topic) {
+    std::erase_if(message.user_properties, [](const auto& entry) {
+      return entry.first == property::kInnerMultiDispatch || entry.first == property::kInnerMultiQueueOffset;
+    });
+  }
   if (system.message_id.empty())
     system.message_id = EncodeOffsetMessageId({record.store_host, record.log_offset});
   if (system.born_host.empty()) system.born_host = record.born_host.IpText();

@@ -18,7 +18,7 @@ namespace orbitmq::broker::grpc {
 struct ProducedMessage {
   std::string id{};
   pb::MessageType type = pb::MessageType::kNormal;  // Derived from the content.
-  std::optional<std::string> group{};
+  std::optional<std::string> group{};  // The message group or the lite topic, which chooses the queue.
   std::string properties{};
   int32_t sys_flag = 0;
   int64_t born_ms = 0;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/grpc/grpc_errors.h"
+#include "broker/grpc/lite_calls.h"
 #include "broker/grpc/message_conversion.h"
 #include "common/message/message_id.h"
 #include "common/message/names.h"
@@ -170,6 +171,7 @@ Async<pb::SendMessageResponse> SendMessage(ClientSession& session, net::GrpcRequ
   }
   session.ReportNamespace(topic, {});
   for (const ProducedMessage& message : *messages) {
+    if (message.type == pb::MessageType::kLite && (*layout)->provisional) co_return NoParentTopic(topic.name);
     const pb::MessageType declared = (*layout)->type;
     if (declared == pb::MessageType::kUnspecified || declared == message.type) continue;
     session.cluster().Refresh(topic.name);

@@ -7,6 +7,7 @@
 
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::broker::grpc {
@@ -105,7 +106,7 @@ Async<pb::QueryAssignmentResponse> QueryAssignment(ClientSession& session, net::
     auto find_group = session.cluster().FindGroup(master, request.group.name);
     const Result<GroupRef> group = co_await find_group;
     // An ordered group gets one assignment per queue, so that the client receives from them in parallel.
-    const bool ordered = group.ok() && (*group)->consume_message_orderly;
+    const bool ordered = group.ok() && (*group)->consume_message_orderly && !proto::LiteSettingsOf(**group);
     for (QueueId id = 0; id < (ordered ? master.read_queues : 1); ++id) {
       response.assignments.push_back({{request.topic,
                                        ordered ? id : proto::kPopAnyQueue,

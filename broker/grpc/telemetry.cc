@@ -8,10 +8,12 @@
 #include "broker/grpc/client_session.h"
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
+#include "broker/grpc/lite_calls.h"
 #include "broker/grpc/message_conversion.h"
 #include "broker/grpc/producer_calls.h"
 #include "broker/metadata/retry_limit.h"
 #include "remoting/grpc/protobuf.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/protocol/headers/message.h"
 #include "remoting/stubs/stub_call.h"
@@ -94,6 +96,31 @@ Status TooManyTopics() {
                    " topics; distribute them over several clients");
 }
 
+bool IsLiteConsumer(const pb::Settings& settings) {
+  return settings.client_type == pb::ClientType::kLitePushConsumer ||
+         settings.client_type == pb::ClientType::kLiteSimpleConsumer;
+}
+
+// Fails unless the consumer and its group are both lite or both ordinary.
+Status CompleteLiteSettings(pb::Settings& settings, const proto::SubscriptionGroupConfig& group) {
+  pb::Subscription& subscription = *settings.subscription;
+  const auto lite = proto::LiteSettingsOf(group);
+  if (!IsLiteConsumer(settings)) {
+    if (!lite) return {};
+    return GrpcError(pb::Code::kIllegalConsumerGroup, "group ", subscription.group.name,
+                     " is a lite group; use a lite consumer or another group");
+  }
+  if (subscription.subscriptions.size() != 1)
+    return GrpcError(pb::Code::kIllegalTopic, "a lite consumer must be bound to exactly one topic");
+  if (Status bound =
+          CheckLiteBinding(subscription.group.name, group, subscription.subscriptions.front().topic.name);
+      !bound.ok())
+    return bound;
+  subscription.lite_subscription_quota = lite->client_quota;
+  subscription.max_lite_topic_size = static_cast<int32_t>(kLiteTopicBytesMax);
+  return {};
+}
+
 }  // namespace
 
 Result<SubscriptionData> SubscriptionOf(const std::string& topic, const pb::FilterExpression& filter) {
@@ -118,9 +145,6 @@ Async<Done> Telemetry::OnCommand(std::shared_ptr<net::GrpcCall> stream, pb::Tele
     co_return Done{};
   }
   pb::Settings& settings = *command.settings;
-  const pb::ClientType type = settings.client_type.value_or(pb::ClientType::kUnspecified);
-  if (type == pb::ClientType::kLitePushConsumer || type == pb::ClientType::kLiteSimpleConsumer)
-    co_return LiteTopicsNotImplemented();
   if (!settings.publishing && !settings.subscription)
     co_return GrpcError(pb::Code::kUnrecognizedClientType,
                         "the settings are neither a producer's nor a consumer's");
@@ -194,22 +218,27 @@ Async<pb::Settings> Telemetry::ApplyConsumerSettings(pb::Settings settings) {
   // The group's settings are those on a broker that has one of its topics, preferably this one.
   std::set<std::string> first_topic;
   if (!subscription.subscriptions.empty()) first_topic.insert(subscription.subscriptions.front().topic.name);
-  auto find_masters = session_.cluster().MastersOf(std::move(first_topic));
+  auto find_masters = session_.cluster().MastersOf(first_topic);
   const Result<std::vector<TopicMaster>> masters = co_await find_masters;
   Result<GroupRef> group = Status(StatusCode::kUnavailable, "no broker has reported the group's settings");
   for (const TopicMaster& master : masters->empty() ? std::vector{ThisBroker()} : *masters) {
-    auto find_group = session_.cluster().FindGroup(master, subscription.group.name);
+    auto find_group = session_.cluster().FindConsumerGroup(first_topic.empty() ? "" : *first_topic.begin(),
+                                                           master, subscription.group.name);
     if (group = co_await find_group; group.ok()) break;
   }
   if (!group.ok()) co_return group.status();
+  if (Status matches = CompleteLiteSettings(settings, **group); !matches.ok()) co_return matches;
   consumer_ = std::move(consumer);
   infers_subscriptions_ = false;
   producer_topics_.clear();
   new_topics_ = Topics();
-  push_consumer_ = settings.client_type == pb::ClientType::kPushConsumer;
+  push_consumer_ = settings.client_type == pb::ClientType::kPushConsumer ||
+                   settings.client_type == pb::ClientType::kLitePushConsumer;
+  lite_consumer_ = IsLiteConsumer(settings);
   std::erase_if(receives_, [this](const auto& entry) { return !IsSubscribedTo(entry.first.topic); });
   std::erase_if(outcomes_, [this](const auto& entry) { return !IsSubscribedTo(entry.first); });
-  subscription.fifo = fifo_ = (*group)->consume_message_orderly;
+  // Without `fifo`, a push consumer would process the messages of one lite topic in parallel.
+  subscription.fifo = fifo_ = lite_consumer_ || (*group)->consume_message_orderly;
   subscription.receive_batch_size = proto::kPopMessagesMax;
   subscription.long_polling_timeout = pb::DurationOf(limits::kGrpcLongPollMsMax);
   settings.backoff_policy = RetryPolicyOf(**group);
@@ -380,6 +409,12 @@ void Telemetry::RequestReconnect() {
 
 void Telemetry::OnBrokerRequest(const proto::Command& request, BrokerLinks::Respond respond) {
   if (request.code == RequestCode::kCheckTransactionState) return SendTransactionCheck(request);
+  if (request.code == RequestCode::kNotifyUnsubscribeLite) {
+    // A notice that finds no stream is repeated when the client next sends its whole set.
+    if (const auto notice = proto::DecodeHeader<proto::NotifyUnsubscribeLiteRequestHeader>(request);
+        notice.ok())
+      (void)Send({.notify_unsubscribe_lite_command = {{notice->lite_topic}}});
+  }
   if (!respond) return;
   if (request.code == RequestCode::kGetConsumerRunningInfo) {
     const auto header = proto::DecodeHeader<proto::GetConsumerRunningInfoRequestHeader>(request);
@@ -448,7 +483,8 @@ proto::ConsumerRunningInfo Telemetry::RunningInfo() const {
                      {"PROP_CONSUMEORDERLY", StrCat(fifo_)},
                      {"PROP_CLIENT_VERSION", client_.version},
                      {"protocol", "gRPC"},
-                     {"clientType", push_consumer_ ? "PUSH_CONSUMER" : "SIMPLE_CONSUMER"}};
+                     {"clientType", StrCat(lite_consumer_ ? "LITE_" : "",
+                                           push_consumer_ ? "PUSH_CONSUMER" : "SIMPLE_CONSUMER")}};
   return info;
 }
 

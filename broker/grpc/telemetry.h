@@ -51,6 +51,9 @@ class Telemetry final {
   void Unregister();
   // Call every few seconds.
   void Tick();
+  const ClientDescription& client() const { return client_; }
+  // Whether this endpoint has seen the settings of a lite consumer.
+  bool lite_consumer() const { return lite_consumer_; }
   bool HasStream() const;
   bool has_had_stream() const { return has_had_stream_; }
   // The client has sent or ended a transaction, so it has a checker, and should get this topic's checks.
@@ -106,6 +109,7 @@ class Telemetry final {
   bool producer_ = false;
   bool uses_transactions_ = false;
   bool push_consumer_ = false;
+  bool lite_consumer_ = false;
   bool fifo_ = false;
   std::map<MessageQueue, proto::PopProcessQueueInfo> receives_;
   std::map<std::string, Outcomes> outcomes_;  // By topic.

@@ -6,6 +6,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "remoting/protocol/json/json.h"
 #include "store/queue/light_queues.h"
 
@@ -318,40 +319,73 @@ void ConsumerOffsets::RemoveGroup(std::string_view group) {
   if (on_commit_) on_commit_({group, {}, 0});
 }
 
-void ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::string>& subscribers) {
-  size_t deleted_queue_reset_count = 0;
+bool ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::string>& subscribers) {
+  constexpr size_t kUncheckedResetsMax = kDeletedQueueResetsMax / 10;
+  const bool light = IsLightQueue(topic);
+  bool found = false;
   ChangedQueues changed;
-  table_.UpdateAll([&](std::string_view group, std::string_view name, TopicPositions& positions) {
-    const bool deleted_topic = name == topic;
-    const bool subscribed = deleted_topic && subscribers.contains(std::string(group));
-    for (QueuePosition& queue : positions.queues) {
-      if (!deleted_topic || !(queue.committed || queue.topic_deleted || (queue.next_pull && subscribed)))
-        continue;
-      queue = {.id = queue.id, .pending_reset = 0, .topic_deleted = true};
-      changed.emplace_back(group, queue.id);
-    }
-    std::erase_if(positions.queues, [&](const QueuePosition& queue) {
-      return queue.topic_deleted ? ++deleted_queue_reset_count > kDeletedQueueResetsMax : deleted_topic;
+  table_.UpdateRanges(
+      {OffsetTable::Only(topic)}, [&](std::string_view group, std::string_view, TopicPositions& positions) {
+        found = true;
+        const bool subscribed = subscribers.contains(std::string(group));
+        for (QueuePosition& queue : positions.queues) {
+          if (!(queue.committed || queue.topic_deleted || (queue.next_pull && subscribed))) continue;
+          queue = {.id = queue.id, .pending_reset = 0, .topic_deleted = true};
+          changed.emplace_back(group, queue.id);
+        }
+        std::erase_if(positions.queues, [](const QueuePosition& queue) { return !queue.topic_deleted; });
+      });
+  if (light && !found) return false;
+  if (!light) RemoveLiteQueuesOf(topic);
+  if (!light || (unchecked_resets_ += changed.size()) > kUncheckedResetsMax) {
+    unchecked_resets_ = 0;
+    size_t count = 0;
+    table_.UpdateAll([&count](std::string_view, std::string_view, TopicPositions& positions) {
+      std::erase_if(positions.queues, [&count](const QueuePosition& queue) {
+        return queue.topic_deleted && ++count > kDeletedQueueResetsMax;
+      });
     });
-  });
+  }
   change_count_.fetch_add(1, std::memory_order_relaxed);
   // Bump the version so that the slaves' existing copies are considered older and cannot restore the offsets.
   BumpVersion();
   Notify(topic, changed);
   on_admin_change_();
+  return true;
+}
+
+void ConsumerOffsets::RemoveLiteQueuesOf(std::string_view parent) {
+  table_.UpdateRanges({OffsetTable::LiteRangeOf(parent)},
+                      [this](std::string_view, std::string_view, TopicPositions& positions) {
+                        positions.queues.clear();
+                        change_count_.fetch_add(1, std::memory_order_relaxed);
+                      });
+}
+
+void ConsumerOffsets::RemoveLiteQueues(const std::vector<std::string>& names) {
+  std::vector<OffsetTable::TopicRange> ranges;
+  for (const std::string& name : names) ranges.push_back(OffsetTable::Only(name));
+  std::vector<std::pair<std::string, std::string>> removed;
+  table_.UpdateRanges(ranges, [&](std::string_view group, std::string_view topic, TopicPositions& positions) {
+    positions.queues.clear();
+    removed.emplace_back(group, topic);
+  });
+  change_count_.fetch_add(removed.size(), std::memory_order_relaxed);
+  for (const auto& [group, topic] : removed) Notify(topic, {{group, 0}});
 }
 
 void ConsumerOffsets::SkipPurgedMessages(std::string_view topic, store::QueueReader& queues) {
   ChangedQueues changed;
-  table_.UpdateAll([&](std::string_view group, std::string_view name, TopicPositions& positions) {
-    if (name != topic) return;
+  const auto skip = [&](std::string_view group, std::string_view name, TopicPositions& positions) {
     for (QueuePosition& queue : positions.queues) {
-      const auto range = queues.Range(QueueKey{std::string(topic), queue.id});
+      const auto range = queues.Range(QueueKey{std::string(name), queue.id});
       if (!range || !queue.committed || *queue.committed >= range->min.value) continue;
       queue.committed = range->min.value;
-      changed.emplace_back(group, queue.id);
+      if (name == topic) changed.emplace_back(group, queue.id);
     }
-  });
+  };
+  table_.UpdateRanges({OffsetTable::Only(topic)}, skip);
+  table_.UpdateRanges({OffsetTable::LiteRangeOf(topic)}, skip);
   Notify(topic, changed);
   change_count_.fetch_add(1, std::memory_order_relaxed);
   BumpVersion();
@@ -379,9 +413,10 @@ Status ConsumerOffsets::Clone(std::string_view from_group, std::string_view to_g
 
 std::set<std::string> ConsumerOffsets::TopicsOf(std::string_view group) const {
   std::set<std::string> topics;
-  for (const auto& [topic, positions] : table_.Find(group)) {
-    if (HasCommitted(positions)) topics.insert(topic);
-  }
+  const auto add = [&topics](std::string_view, std::string_view topic, const TopicPositions& positions) {
+    if (HasCommitted(positions)) topics.emplace(topic);
+  };
+  table_.ForEachOf(group, add, OffsetTable::LiteQueues::kSkip);
   return topics;
 }
 
@@ -395,6 +430,7 @@ void ConsumerOffsets::Export(const OffsetKey& key, proto::ConsumerOffsetSerializ
   if (queue.pending_reset && BugInjected(Bug::kForgetPendingReset)) return;
   const std::string key_text = KeyText(key.group, key.topic);
   if (queue.committed) record.offset_table[key_text][queue.id] = *queue.committed;
+  if (IsLiteQueue(key.topic)) record.offset_table.try_emplace(key_text);  // Empty if it was removed.
   ExportReset(key_text, queue, record);
 }
 
@@ -403,6 +439,8 @@ void ConsumerOffsets::Import(const proto::ConsumerOffsetSerializeWrapper& record
   for (const auto& [key, queues] : record.offset_table) {
     const auto [topic, group] = SplitKey(key);
     if (deleted(topic)) continue;
+    if (queues.empty() && IsLiteQueue(topic) && table_.Find({group, topic, 0}))
+      table_.ForceUpdate({group, topic, 0}, [](QueuePosition& queue) { queue = {}; });
     for (const auto& [queue_id, offset] : queues) {
       table_.ForceUpdate({group, topic, queue_id}, [value = offset](QueuePosition& queue) {
         queue = {.id = queue.id, .committed = value};
@@ -464,7 +502,10 @@ std::vector<ConsumerOffsets::OffsetAheadOfMaster> ConsumerOffsets::SyncFromMaste
   table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
     const auto master_queues = master.offset_table.find(KeyText(group, topic));
     for (QueuePosition& queue : positions.queues) {
-      if (!master_is_older) {
+      // The master may have forgotten a lite queue and restarted its offsets, so a larger one proves nothing.
+      if (IsLiteQueue(topic)) queue.committed_on_slave = false;
+      const bool follows = !master_is_older || IsLiteQueue(topic);
+      if (follows) {
         queue.topic_deleted = false;
         queue.pending_reset = {};
       }
@@ -474,7 +515,7 @@ std::vector<ConsumerOffsets::OffsetAheadOfMaster> ConsumerOffsets::SyncFromMaste
         const auto found = master_queues->second.find(queue.id);
         if (found != master_queues->second.end()) master_offset = found->second;
       }
-      if (!queue.committed_on_slave && !master_is_older) {
+      if (!queue.committed_on_slave && follows) {
         // Either the loop below copies the master's offset, or the master has removed it along with its
         // group or topic. In that case remove it here too, so that a re-created topic does not start at it.
         if (master_offset) continue;
@@ -525,6 +566,7 @@ size_t ConsumerOffsets::MergeFromSlave(const proto::ConsumerOffsetSerializeWrapp
   size_t taken = 0;
   for (const auto& [key, key_queues] : slave.offset_table) {
     const auto [topic, group] = SplitKey(key);
+    if (IsLiteQueue(topic) || topic == kLiteRemovalPosition.topic) continue;  // See SyncFromMaster.
     for (const auto& [queue_id, offset] : key_queues) {
       const auto range = queues.Range(QueueKey{std::string(topic), queue_id});
       const int64_t bounded = std::min(offset, range ? range->max.value : 0);

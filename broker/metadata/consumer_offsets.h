@@ -48,6 +48,9 @@ class ConsumerOffsets final : public ReplicatedTable {
   static constexpr Duration kRecentPop = std::chrono::seconds(30);
   // An application that keeps its own offsets may refuse a reset, which Apache's broker reports only once.
   static constexpr int kResetReportsMax = 5;
+  // The table reflects the store::TopicCommands below this offset. It is stored as a committed offset, so
+  // that every copy and backup of the table includes it.
+  static constexpr OffsetKey kLiteRemovalPosition{names::kOffsetJournalGroup, names::kMetadataTopic, 0};
   static Result<std::unique_ptr<ConsumerOffsets>> Load(Dependencies deps);
   explicit ConsumerOffsets(Dependencies deps);
 
@@ -116,8 +119,12 @@ class ConsumerOffsets final : public ReplicatedTable {
   // Handles the deletion of a topic. Its consumers may keep their old offsets and would skip messages if the
   // topic were re-created, so this resets to 0 every group that has an offset for the topic, and every group
   // in `subscribers` that has pulled from it. Pulls from any other offset get the reset as their response
-  // until the consumer pulls from 0.
-  void RemoveTopic(std::string_view topic, const std::set<std::string>& subscribers);
+  // until the consumer pulls from 0. The offsets of its lite queues are removed. Returns false if the topic
+  // is a light queue in which no group had a position.
+  bool RemoveTopic(std::string_view topic, const std::set<std::string>& subscribers);
+  // Removes every group's position in these lite queues, which are sorted.
+  void RemoveLiteQueues(const std::vector<std::string>& names);
+  void RemoveLiteQueuesOf(std::string_view parent);
   // After a purge, advances offsets that are below the new start of their queue.
   void SkipPurgedMessages(std::string_view topic, store::QueueReader& queues);
   // Copies the offsets of one group to another; an empty topic means all. Errors: those of Commit.
@@ -131,7 +138,7 @@ class ConsumerOffsets final : public ReplicatedTable {
   // RemoveGroup passes a key with an empty topic.
   void OnCommit(std::function<void(const OffsetKey&)> listener) { on_commit_ = std::move(listener); }
 
-  std::set<std::string> TopicsOf(std::string_view group) const;
+  std::set<std::string> TopicsOf(std::string_view group) const;  // Without lite queues.
   std::set<std::string> GroupsOf(std::string_view topic) const;
   // The table as a ConsumerOffsetSerializeWrapper. kPretty selects the form for the file.
   std::string Encode(proto::JsonStyle style) const;
@@ -202,6 +209,7 @@ class ConsumerOffsets final : public ReplicatedTable {
   std::atomic<int64_t> version_counter_{0};
   std::atomic<int64_t> version_time_{0};
   std::atomic<int64_t> state_version_{0};
+  std::atomic<size_t> unchecked_resets_{0};  // Added since kDeletedQueueResetsMax was enforced.
   std::atomic<bool> follower_{false};
   Task on_admin_change_ = [] {};
   std::function<void(const OffsetKey&)> on_commit_;

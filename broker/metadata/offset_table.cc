@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "common/message/lite_topic.h"
+
 namespace orbitmq::broker {
 namespace {
 
@@ -96,32 +98,43 @@ void OffsetTable::UpdateAll(const Updater& update) {
   }
 }
 
-void OffsetTable::ForEach(const Visitor& visit) const {
+void OffsetTable::ForEach(const Visitor& visit, LiteQueues lite) const {
   for (const Shard& shard : shards_) {
     std::vector<std::string> groups;
     {
       const MutexLock lock(shard.mutex);
       for (const auto& [name, group] : shard.groups) groups.push_back(name);
     }
-    for (const std::string& group : groups) {
-      // Commits on I/O threads wait for the lock, so a large group is copied in pieces.
-      constexpr size_t kTopicsPerCopy = 64;
-      std::vector<std::pair<std::string, TopicPositions>> piece;
-      do {
-        const auto last = piece.empty() ? std::nullopt : std::optional(std::move(piece.back().first));
-        piece.clear();
-        {
-          const MutexLock lock(shard.mutex);
-          const auto found = shard.groups.find(group);
-          if (found == shard.groups.end()) break;
-          const GroupPositions& topics = found->second.topics;
-          auto next = last ? topics.upper_bound(*last) : topics.begin();
-          for (; next != topics.end() && piece.size() < kTopicsPerCopy; ++next) piece.emplace_back(*next);
-        }
-        for (const auto& [topic, positions] : piece) visit(group, topic, positions);
-      } while (piece.size() == kTopicsPerCopy);
-    }
+    for (const std::string& group : groups) ForEachOf(group, visit, lite);
   }
+}
+
+void OffsetTable::ForEachOf(std::string_view group, const Visitor& visit, LiteQueues lite) const {
+  // Commits on I/O threads wait for the lock, so a large group is copied in pieces.
+  constexpr size_t kTopicsPerCopy = 64;
+  std::string after_lite_queues(kLiteQueuePrefix);
+  ++after_lite_queues.back();
+  const Shard& shard = ShardOf(group);
+  std::vector<std::pair<std::string, TopicPositions>> piece;
+  do {
+    const auto last = piece.empty() ? std::nullopt : std::optional(std::move(piece.back().first));
+    piece.clear();
+    {
+      const MutexLock lock(shard.mutex);
+      const auto found = shard.groups.find(group);
+      if (found == shard.groups.end()) break;
+      const GroupPositions& topics = found->second.topics;
+      auto next = last ? topics.upper_bound(*last) : topics.begin();
+      while (next != topics.end() && piece.size() < kTopicsPerCopy) {
+        if (lite == LiteQueues::kSkip && next->first.starts_with(kLiteQueuePrefix)) {
+          next = topics.lower_bound(after_lite_queues);
+        } else {
+          piece.emplace_back(*next++);
+        }
+      }
+    }
+    for (const auto& [topic, positions] : piece) visit(group, topic, positions);
+  } while (piece.size() == kTopicsPerCopy);
 }
 
 std::vector<std::string> OffsetTable::GroupsOf(std::string_view topic) const {
@@ -134,6 +147,48 @@ std::vector<std::string> OffsetTable::GroupsOf(std::string_view topic) const {
     }
   }
   return groups;
+}
+
+// Names are UTF-8, in which no byte is 0xff.
+OffsetTable::TopicRange OffsetTable::LiteRangeOf(std::string_view parent) {
+  return {LiteQueueName(parent, ""), LiteQueueName(parent, "\xff")};
+}
+
+void OffsetTable::UpdateRanges(const std::vector<TopicRange>& ranges, const Updater& update) {
+  if (ranges.empty()) return;
+  for (Shard& shard : shards_) {
+    const MutexLock lock(shard.mutex);
+    for (auto group = shard.groups.begin(); group != shard.groups.end();) {
+      GroupPositions& topics = group->second.topics;
+      int64_t removed = 0;
+      for (const TopicRange& range : ranges) {
+        auto topic = topics.lower_bound(range.first);
+        if (topic == topics.end() || topic->first > ranges.back().last) break;
+        while (topic != topics.end() && topic->first <= range.last) {
+          const std::vector<QueuePosition>& queues = topic->second.queues;
+          const int64_t before = std::ssize(queues);
+          update(group->first, topic->first, topic->second);
+          removed +=
+              before - std::ssize(queues) + (queues.empty() ? SizeOfNames(group->first, topic->first) : 0);
+          topic = queues.empty() ? topics.erase(topic) : std::next(topic);
+        }
+      }
+      group->second.size -= removed;
+      size_.fetch_sub(removed, std::memory_order_relaxed);
+      group = topics.empty() ? shard.groups.erase(group) : std::next(group);
+    }
+  }
+}
+
+bool OffsetTable::HasTopicWithPrefix(std::string_view prefix) const {
+  for (const Shard& shard : shards_) {
+    const MutexLock lock(shard.mutex);
+    for (const auto& [name, group] : shard.groups) {
+      const auto topic = group.topics.lower_bound(prefix);
+      if (topic != group.topics.end() && topic->first.starts_with(prefix)) return true;
+    }
+  }
+  return false;
 }
 
 void OffsetTable::RemoveGroup(std::string_view group) {

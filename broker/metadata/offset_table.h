@@ -104,9 +104,21 @@ class OffsetTable final {
   // Visits every group and topic. `update` may remove queues.
   using Updater = std::function<void(std::string_view group, std::string_view topic, TopicPositions&)>;
   void UpdateAll(const Updater& update);
+  // Like UpdateAll, for the topics in `ranges`, which are sorted. Costs one lookup for a group that has none.
+  struct TopicRange {
+    std::string first;
+    std::string last;  // Inclusive.
+  };
+  static TopicRange Only(std::string_view topic) { return {std::string(topic), std::string(topic)}; }
+  static TopicRange LiteRangeOf(std::string_view parent);
+  void UpdateRanges(const std::vector<TopicRange>& ranges, const Updater& update);
+  bool HasTopicWithPrefix(std::string_view prefix) const;
   // Visits a copy of every group's positions, without holding a lock. The order is unspecified.
   using Visitor = std::function<void(std::string_view group, std::string_view topic, const TopicPositions&)>;
-  void ForEach(const Visitor& visit) const;
+  // Skipping the lite queues takes no time, however many there are.
+  enum class LiteQueues : bool { kVisit, kSkip };
+  void ForEach(const Visitor& visit, LiteQueues lite = LiteQueues::kVisit) const;
+  void ForEachOf(std::string_view group, const Visitor& visit, LiteQueues lite) const;
   // The groups that have a committed offset in the topic.
   std::vector<std::string> GroupsOf(std::string_view topic) const;
   void RemoveGroup(std::string_view group);

@@ -2,8 +2,10 @@
 #include "broker/pop/lite_delivery.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 
+#include "broker/clients/client_table.h"
 #include "common/base/injected_bug.h"
 #include "remoting/protocol/header_codec.h"
 
@@ -126,8 +128,12 @@ void LiteDelivery::Evict(LiteClient& client, const std::string& queue) {
   table_.Set(client, queue, LiteState::kEvicted);
   proto::NotifyUnsubscribeLiteRequestHeader notice{client.name.client_id, client.name.group,
                                                    std::string(ParseLiteQueue(queue)->name)};
+  // A gRPC client's requests may come through any endpoint, but only one has its Telemetry stream.
+  const auto member = deps_.service.clients.FindMember(client.name.group, client.name.client_id);
+  const std::weak_ptr<net::Peer> peer =
+      member && member->grpc && member->reachable ? member->peer : client.peer;
   // A deposed master must not make a client unsubscribe.
-  deps_.journal.WhenWritten([peer = client.peer, notice = std::move(notice)](const Status& written) {
+  deps_.journal.WhenWritten([peer, notice = std::move(notice)](const Status& written) {
     if (const auto open = written.ok() ? peer.lock() : nullptr)
       open->Oneway(proto::MakeRequest(proto::RequestCode::kNotifyUnsubscribeLite, notice));
   });

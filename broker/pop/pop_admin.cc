@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/service/lite_subscriber_view.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_id.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/rpc/replies.h"
@@ -47,9 +49,10 @@ class DeliveryLister final {
   void AddQueue(const PopQueue& queue) {
     if (queue.group != query_.consumer_group) return;
     const QueueKey& key = queue.queue;
-    // The same offset in the retry topic is an unrelated message.
-    const bool topic_matches = query_.topic.empty() || key.topic == query_.topic ||
-                               (!query_.offset && proto::PoppedTopic(key.topic, queue.group) == query_.topic);
+    // The same offset in the retry topic or a lite queue is an unrelated message.
+    const bool topic_matches =
+        query_.topic.empty() || key.topic == query_.topic ||
+        (!query_.offset && ParentOrSelf(proto::PoppedTopic(key.topic, queue.group)) == query_.topic);
     if (!topic_matches || query_.queue_id.value_or(key.queue_id) != key.queue_id) return;
     for (const auto& [end, run] : queue.in_flight) {
       OffsetRun offsets = run.offsets;
@@ -120,7 +123,59 @@ class DeliveryLister final {
   std::vector<Match> matches_;
 };
 
+class SubscriptionTableView final : public LiteSubscriberView {
+ public:
+  SubscriptionTableView(const LiteSubscriptions* table, const Clock& clock) : table_(table), clock_(clock) {}
+
+  std::vector<std::string> ClientsOf(const std::string& group, const std::string& queue) const override {
+    std::vector<std::string> ids;
+    if (table_ == nullptr) return ids;
+    for (const LiteClient* client : table_->SubscribersOf(queue)) {
+      if (client->name.group == group) ids.push_back(client->name.client_id);
+    }
+    return ids;
+  }
+
+  bool IsOnline(const std::string& group, const std::string& parent) const override {
+    if (table_ == nullptr) return false;
+    const auto& clients = table_->clients();
+    for (auto it = clients.lower_bound({group, parent});
+         it != clients.end() && it->first.group == group && it->first.parent == parent; ++it) {
+      if (clock_.Monotonic() - it->second.last_seen < ConsumerOffsets::kRecentPop) return true;
+    }
+    return false;
+  }
+
+  proto::LiteClientReport Describe(const proto::GetLiteClientRequestHeader& name) const override {
+    proto::LiteClientReport report{
+        .client_id = name.client_id, .group = name.group, .parent_topic = name.parent_topic};
+    if (table_ == nullptr) return report;
+    const auto found = table_->clients().find({name.group, name.parent_topic, name.client_id});
+    if (found == table_->clients().end()) return report;
+    const LiteClient& client = found->second;
+    report.last_access_time =
+        clock_.WallMillis() -
+        std::chrono::duration_cast<Millis>(clock_.Monotonic() - client.last_seen).count();
+    if (client.last_delivery != WallTime{}) report.last_consume_time = ToEpochMillis(client.last_delivery);
+    report.lite_topic_count = client.subscribed_count;
+    for (const auto& [queue, subscription] : client.subscriptions) {
+      if (std::ssize(report.lite_topic_set) >= name.max_count) break;
+      if (subscription.state == LiteState::kSubscribed) report.lite_topic_set.insert(queue);
+    }
+    return report;
+  }
+
+ private:
+  const LiteSubscriptions* const table_;
+  const Clock& clock_;
+};
+
 }  // namespace
+
+void ShowLiteSubscribers(const LiteSubscriptions* table, const Clock& clock, LiteSubscriberReader read) {
+  const SubscriptionTableView view(table, clock);
+  read(&view);
+}
 
 void ListDeliveries(const PopContext& context, const PopTracker& tracker,
                     const proto::GetInFlightRequestHeader& query, net::ServerRequest request) {
@@ -147,8 +202,8 @@ void ListDeliveries(const PopContext& context, const PopTracker& tracker,
   context.service.read_pool.Post(query.consumer_group, peer, std::move(add_ids));
 }
 
-void SuspendDeliveries(PopTracker& tracker, PopQueue& queue, MonoTime until) {
-  for (auto item = queue.FirstAtOrAfter(0); item; item = queue.FirstAtOrAfter(item->offset + 1)) {
+void SuspendDeliveries(PopTracker& tracker, PopQueue& queue, MonoTime until, int64_t first) {
+  for (auto item = queue.FirstAtOrAfter(first); item; item = queue.FirstAtOrAfter(item->offset + 1)) {
     if (IsHeld(item->state)) EndInvisibleTime(tracker, queue, *item, until);
   }
 }

@@ -22,7 +22,10 @@ void ReleaseDeliveriesOf(std::string_view user, PopTracker& tracker, MonoTime no
 // Ignores messages that are no longer offered or leased to this holder, so a request can be repeated or late.
 void UpdateLease(PopTracker& tracker, const PopLeaseUpdate& update, MonoTime now);
 
-// Ends all of the queue's deliveries at `until`, without counting them as attempts.
-void SuspendDeliveries(PopTracker& tracker, PopQueue& queue, MonoTime until);
+// Ends the queue's deliveries from offset `first` on at `until`, without counting them as attempts.
+void SuspendDeliveries(PopTracker& tracker, PopQueue& queue, MonoTime until, int64_t first = 0);
+
+// Calls `read` with a view of `table`, which is null on a broker that has never served a pop.
+void ShowLiteSubscribers(const LiteSubscriptions* table, const Clock& clock, LiteSubscriberReader read);
 
 }  // namespace orbitmq::broker

@@ -59,9 +59,13 @@ class PopRequestDecoder final {
                                                     .order = true,
                                                     .attempt_id = lite->attempt_id};
     PopPoll poll = PollOf(PopPoll::Kind::kPop, header);
-    const auto settings = FindLiteSettings(broker_.groups, poll.group);
-    poll.lite_client = settings && settings->wildcard ? std::string() : lite->client_id;
+    SetLiteClient(poll, lite->client_id);
     return Pop(header, std::move(poll));
+  }
+
+  void SetLiteClient(PopPoll& poll, std::string_view client_id) const {
+    const auto settings = FindLiteSettings(broker_.groups, poll.group);
+    poll.lite_client = settings && settings->wildcard ? std::string_view() : client_id;
   }
 
   std::optional<PopOperation> Notification() {
@@ -69,6 +73,11 @@ class PopRequestDecoder final {
     if (!header) return std::nullopt;
     PopPoll poll = PollOf(PopPoll::Kind::kNotification, *header);
     poll.wake_one = request_.command().Ext(proto::kWakeOneKey).has_value();
+    if (const auto client_id = request_.command().Ext(proto::kLiteClientKey)) {
+      if (const Status valid = CheckLiteClientId(*client_id); !valid.ok())
+        return Reject(ResponseCode::kInvalidParameter, std::string(valid.text()));
+      SetLiteClient(poll, *client_id);
+    }
     return WithPollOptions(std::move(poll), *header);
   }
 
@@ -343,6 +352,12 @@ TopicRef PollTopicOrReply(net::ServerRequest& request, const PopPoll& poll,
     if (!settings.ok()) return reject(ResponseCode::kInvalidParameter, settings.status().text());
     if (settings->wildcard == poll.lite_client->empty()) return topic;
     return reject(ResponseCode::kSystemBusy, "the attributes of group ", poll.group, " have changed; retry");
+  }
+  // An endpoint or a proxy has mistaken its client, which would receive the lite topics of all others.
+  if (const auto lite = proto::LiteSettingsOf(**group);
+      lite && lite->parent == poll.topic && poll.kind == PopPoll::Kind::kPop) {
+    return reject(ResponseCode::kInvalidParameter, "group ", poll.group,
+                  " is a lite group; use a lite consumer or another group");
   }
   const size_t retry_bytes = names::kRetryPrefix.size() + poll.group.size() + 1 + poll.topic.size();
   if (!IsRetryTopic(poll.topic) && retry_bytes > limits::kRetryTopicBytesMax) {

@@ -108,6 +108,10 @@ class Searcher final {
       if (next == client.ready.end()) next = client.ready.begin();
       last = *next;
       if (search_.tracker.IsDeliverable({poll_.group, last, 0})) {
+        if (poll_.kind == PopPoll::Kind::kNotification) {
+          result_.messages_available = true;
+          return;
+        }
         if (std::ranges::find(repeated, last) == repeated.end()) SearchQueue({last, 0});
         ++searched;
         ++next;

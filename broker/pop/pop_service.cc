@@ -483,8 +483,10 @@ void PopService::Renew(net::ServerRequest request, const PopRenewal& renewal) {
   if (renewal.revive_queue != proto::kOrderedReviveQueue)
     message.renewed_ms = std::max(message.renewed_ms, now_ms);
   term_->tracker.Put(*queue, offset, message);
-  // As in Apache's broker, a suspension applies to the entire lite topic.
-  if (queue->lite && renewal.skip_retry_count) SuspendDeliveries(term_->tracker, *queue, message.due);
+  // As in Apache's broker, a suspension applies to the entire lite topic. One without a duration returns a
+  // message that did not fit into a response, while the consumer is processing its predecessors.
+  if (queue->lite && renewal.skip_retry_count)
+    SuspendDeliveries(term_->tracker, *queue, message.due, renewal.invisible.count() == 0 ? offset : 0);
   const proto::ChangeInvisibleTimeResponseHeader header{
       .pop_time = message.renewed_ms,
       .invisible_time = renewal.invisible.count() + std::max<int64_t>(0, now_ms - message.renewed_ms),
@@ -511,6 +513,14 @@ SegmentUse PopService::PrepareSegmentDeletion(const SegmentRange& file) {
   PopJournal journal(context);
   return PopTracker(context, journal).ReplayNeedsLogBelow(file.end) ? SegmentUse::kPending
                                                                     : SegmentUse::kSuperseded;
+}
+
+void PopService::ReadLiteSubscribers(LiteSubscriberReader read) {
+  deps_.executor.Post([this, read = std::move(read)]() mutable {
+    if (!CanServe() || (term_ == nullptr && HasJournal())) return read(nullptr);
+    ShowLiteSubscribers(term_ == nullptr ? nullptr : &term_->tracker.lite_subscriptions(), deps_.env.clock(),
+                        std::move(read));
+  });
 }
 
 // Apache's tools do not expect extra keys, so add them only when there is something to report.

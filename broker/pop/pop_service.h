@@ -58,6 +58,7 @@ class PopService final : public MasterService {
   size_t MergeFromSlave(int32_t /*code*/, const proto::Command& /*reply*/) override { return 0; }
   std::map<std::string, std::string> RuntimeInfo() const override;
   void AddMetrics(Exposition& scrape, const MetricLabels& node) const override;
+  void ReadLiteSubscribers(LiteSubscriberReader read) override;
 
  private:
   // State that exists only while this broker is the master.

@@ -14,6 +14,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/inner_batch.h"
 
@@ -89,8 +90,9 @@ Result<RetryRouter::Destination> RetryRouter::Route(const net::ServerRequest& re
   const int32_t version = request.command().version;
   const int32_t max_times =
       RetryLimit(group, version >= kVersionMaxReconsumeTimes ? header.max_reconsume_times : std::nullopt);
-  // Without a retry queue, Apache's broker acknowledges the message and drops it.
-  if (message.reconsume_times >= max_times || header.delay_level < 0 || group.retry_queue_nums <= 0) {
+  // Without a retry queue, Apache's broker acknowledges the message and drops it. A lite group reads none.
+  if (message.reconsume_times >= max_times || header.delay_level < 0 || group.retry_queue_nums <= 0 ||
+      proto::LiteSettingsOf(group)) {
     return DeadLetterDestination(header.group, request.holder());
   }
   Destination destination;

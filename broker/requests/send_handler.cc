@@ -18,6 +18,7 @@
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 #include "store/api/inner_batch.h"
@@ -397,7 +398,9 @@ std::optional<PutRejection> SendHandler::RedirectRetry(const Header& header,
   const int32_t version = request.command().version;
   const int32_t max_times =
       RetryLimit(**config, version >= kVersionMaxReconsumeTimes ? header.max_reconsume_times : std::nullopt);
-  if (message.reconsume_times <= max_times && !deps_.locks.HasLockedQueue(group)) return std::nullopt;
+  if (message.reconsume_times <= max_times && !deps_.locks.HasLockedQueue(group) &&
+      !proto::LiteSettingsOf(**config))
+    return std::nullopt;
   auto dlq = deps_.topics.CreateWithoutTemplate(DlqTopic(group), 1, perm::kReadWrite, 0, request.holder());
   if (!dlq.ok()) {
     return Rejection(ResponseCode::kSystemError,

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/metadata/offset_removal.h"
 #include "broker/metadata/saves.h"
 #include "common/base/check.h"
 #include "remoting/protocol/codes.h"
@@ -153,6 +154,10 @@ void MasterServices::AddMetrics(Exposition& scrape, const MetricLabels& node) co
   for (const Entry& entry : services_) entry.service->AddMetrics(scrape, node);
 }
 
+void MasterServices::ReadLiteSubscribers(LiteSubscriberReader read) {
+  ServiceFor(proto::RequestCode::kPopMessage).ReadLiteSubscribers(std::move(read));
+}
+
 void MasterServices::RemoveMetrics(DeletedNames& deleted) {
   for (const Entry& entry : services_) entry.service->RemoveMetrics(deleted);
 }
@@ -161,8 +166,9 @@ Result<size_t> ClampProgressToLog(ConsumerOffsets& offsets, MasterServices& serv
                                   store::MessageStore& store) {
   // The services come first, because they keep part of their progress in consumer offsets.
   const Status clamped = services.ClampToLog(store);
+  const Status removed = ReplayLiteRemovals(offsets, store);
   const Result<size_t> lowered = offsets.ClampToQueueEnds(store);
-  const Status status = CombineStatuses(clamped, lowered.status());
+  const Status status = CombineStatuses(CombineStatuses(clamped, removed), lowered.status());
   if (!status.ok()) return status;
   return lowered;
 }

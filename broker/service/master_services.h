@@ -30,6 +30,10 @@
 
 namespace orbitmq::broker {
 
+class LiteSubscriberView;
+// The view is null while this broker does not serve pops. The reader must not block.
+using LiteSubscriberReader = UniqueFunction<void(const LiteSubscriberView*)>;
+
 // A service's state table. Brokers in a replica group fetch it from each other with a request that has no
 // fields.
 struct ServiceTable {
@@ -122,6 +126,8 @@ class MasterService {
   virtual void AddMetrics(Exposition& /*scrape*/, const MetricLabels& /*node*/) const {}
   // Forgets the metrics of deleted topics and groups.
   virtual void RemoveMetrics(DeletedNames& /*deleted*/) {}
+  // The service that has the subscriptions calls `read` on its executor.
+  virtual void ReadLiteSubscribers(LiteSubscriberReader read) { read(nullptr); }
 };
 
 // Calls `then` on the service's executor, possibly inline, once the key index covers the current end of the
@@ -171,6 +177,7 @@ class MasterServices final {
   std::map<std::string, std::string> RuntimeInfo() const;
   void AddMetrics(Exposition& scrape, const MetricLabels& node) const;
   void RemoveMetrics(DeletedNames& deleted);
+  void ReadLiteSubscribers(LiteSubscriberReader read);
 
  private:
   struct Entry {

@@ -10,6 +10,7 @@
 #include "common/base/injected_bug.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/unsupported_topics.h"
 #include "remoting/stubs/broker_stub.h"
 #include "remoting/stubs/stub_call.h"
@@ -163,6 +164,14 @@ void StandbySync::OnTopicsCopied(TopicTable::Copy::Pages& pages, SnapshotOutcome
           {{"topics", unsupported}, {"master", applying_from_.ToString()}});
     }
     unsupported_topics_ = std::move(unsupported);
+    const auto is_parent = [](const auto& entry) { return proto::IsLiteParent(entry.second); };
+    // With enableLmq, the table has every light queue.
+    if (deps_.topics.Find(names::kLmqPrefix) == nullptr &&
+        std::ranges::any_of(table.topic_config_table, is_parent)) {
+      deps_.env.log().Error(
+          "the master has lite topics, which this broker does not index; stop it, run mqstore repair "
+          "--rebuild, and set enableLmq=true and enableMultiDispatch=true");
+    }
     if (outcome == SnapshotOutcome::kMerged) return;
     masters_topics_.clear();
     for (const auto& [name, topic] : table.topic_config_table)

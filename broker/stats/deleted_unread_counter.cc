@@ -31,8 +31,8 @@ void DeletedUnreadCounter::Scan() {
   const bool is_master = deps_.options.Get()->broker_role != BrokerRole::kSlave;
   std::map<QueueKey, int64_t> queue_starts;
   std::map<std::string, int64_t> lost;
-  deps_.offsets.table().ForEach([&](std::string_view group, std::string_view topic,
-                                    const TopicPositions& positions) {
+  const auto count_losses = [&](std::string_view group, std::string_view topic,
+                                const TopicPositions& positions) {
     if (IsReviveGroup(group) || group == names::kUnknownGroups) return;
     for (const QueuePosition& position : positions.queues) {
       const QueueKey queue{std::string(topic), position.id};
@@ -44,15 +44,20 @@ void DeletedUnreadCounter::Scan() {
       if (is_master && scanned_ && range->min.value > from)
         lost[StrCat(topic, '@', group)] += range->min.value - from;
     }
-  });
+  };
+  deps_.offsets.table().ForEach(count_losses, OffsetTable::LiteQueues::kSkip);
   queue_starts_ = std::move(queue_starts);
   scanned_ = true;
+  Add(lost, trimmed ? Cause::kSegmentDeletion : Cause::kTopicExpiry);
+}
+
+void DeletedUnreadCounter::Add(const std::map<std::string, int64_t>& lost, Cause cause) {
   if (lost.empty()) return;
   {
     const MutexLock lock(mutex_);
     for (const auto& [key, count] : lost) totals_[key] += count;
   }
-  LogLosses(lost, trimmed ? Cause::kSegmentDeletion : Cause::kTopicExpiry);
+  LogLosses(lost, cause);
 }
 
 void DeletedUnreadCounter::LogLosses(const std::map<std::string, int64_t>& lost, Cause cause) const {

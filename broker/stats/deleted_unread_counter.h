@@ -30,12 +30,15 @@ class DeletedUnreadCounter final {
   // Counts and logs the messages lost since the last call. The first call only records where each queue
   // starts. Cheap if the start of the log has not moved and no messages have been hidden.
   void Scan();
+  // Adds losses by "parent@group". Scan skips lite queues, because LiteLag already visits them.
+  void AddExpired(const std::map<std::string, int64_t>& lost) { Add(lost, Cause::kTopicExpiry); }
   // Totals since startup, by "topic@group". Groups that lost nothing are omitted.
   std::map<std::string, int64_t> Totals() const;
   void RemoveDeleted(DeletedNames& deleted);
 
  private:
   enum class Cause : bool { kTopicExpiry, kSegmentDeletion };
+  void Add(const std::map<std::string, int64_t>& lost, Cause cause);
   void LogLosses(const std::map<std::string, int64_t>& lost, Cause cause) const;
 
   Dependencies deps_;

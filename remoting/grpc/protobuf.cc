@@ -248,6 +248,7 @@ ORBITMQ_PROTOBUF_CODEC(RecallMessageRequest);
 ORBITMQ_PROTOBUF_CODEC(RecallMessageResponse);
 ORBITMQ_PROTOBUF_CODEC(HeartbeatRequest);
 ORBITMQ_PROTOBUF_CODEC(NotifyClientTerminationRequest);
+ORBITMQ_PROTOBUF_CODEC(SyncLiteSubscriptionRequest);
 ORBITMQ_PROTOBUF_CODEC(StatusResponse);
 ORBITMQ_PROTOBUF_CODEC(TelemetryCommand);
 #undef ORBITMQ_PROTOBUF_CODEC

@@ -66,6 +66,7 @@ enum class Code : int32_t {
   kMessageCorrupted = 40016,
   kClientIdRequired = 40017,
   kIllegalPollingTime = 40018,
+  kIllegalLiteTopic = 40020,
   kUnauthorized = 40100,
   kForbidden = 40300,
   kMessageNotFound = 40401,
@@ -75,6 +76,8 @@ enum class Code : int32_t {
   kMessageBodyEmpty = 41302,
   kPreconditionFailed = 42800,
   kTooManyRequests = 42900,
+  kLiteTopicQuotaExceeded = 42901,
+  kLiteSubscriptionQuotaExceeded = 42902,
   kMessagePropertiesTooLarge = 43101,
   kInternalServerError = 50001,
   kHaNotAvailable = 50002,
@@ -326,6 +329,8 @@ struct Subscription {
   std::optional<bool> fifo{};
   std::optional<int32_t> receive_batch_size{};
   std::optional<ProtoDuration> long_polling_timeout{};
+  std::optional<int32_t> lite_subscription_quota{};
+  std::optional<int32_t> max_lite_topic_size{};
   template <class S, class V>
   static void Fields(S& s, V& v) {
     v(1, "group", s.group);
@@ -333,6 +338,8 @@ struct Subscription {
     v(3, "fifo", s.fifo);
     v(4, "receive_batch_size", s.receive_batch_size);
     v(5, "long_polling_timeout", s.long_polling_timeout);
+    v(6, "lite_subscription_quota", s.lite_subscription_quota);
+    v(7, "max_lite_topic_size", s.max_lite_topic_size);
   }
 };
 

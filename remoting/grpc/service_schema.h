@@ -277,6 +277,44 @@ struct NotifyClientTerminationRequest {
   }
 };
 
+enum class LiteSubscriptionAction : int32_t {
+  kPartialAdd = 0,
+  kPartialRemove = 1,
+  kCompleteAdd = 2,
+  kCompleteRemove = 3
+};
+enum class Policy : int32_t { kLast = 0, kMin = 1, kMax = 2 };
+
+struct OffsetOption {
+  std::optional<Policy> policy{};
+  std::optional<int64_t> offset{};
+  std::optional<int64_t> tail_n{};
+  std::optional<int64_t> timestamp{};
+  template <class S, class V>
+  static void Fields(S& s, V& v) {
+    v(1, "policy", s.policy);
+    v(2, "offset", s.offset);
+    v(3, "tail_n", s.tail_n);
+    v(4, "timestamp", s.timestamp);
+  }
+};
+
+struct SyncLiteSubscriptionRequest {
+  LiteSubscriptionAction action{};
+  Resource topic{};
+  Resource group{};
+  std::vector<std::string> lite_topic_set{};
+  std::optional<OffsetOption> offset_option{};
+  template <class S, class V>
+  static void Fields(S& s, V& v) {
+    v(1, "action", s.action);
+    v(2, "topic", s.topic);
+    v(3, "group", s.group);
+    v(4, "lite_topic_set", s.lite_topic_set);
+    v(6, "offset_option", s.offset_option);
+  }
+};
+
 struct ThreadStackTrace {
   std::string nonce{};
   std::optional<std::string> thread_stack_trace{};
@@ -331,6 +369,14 @@ struct ReconnectEndpointsCommand {
   }
 };
 
+struct NotifyUnsubscribeLiteCommand {
+  std::string lite_topic{};
+  template <class S, class V>
+  static void Fields(S& s, V& v) {
+    v(1, "lite_topic", s.lite_topic);
+  }
+};
+
 struct TelemetryCommand {
   std::optional<Status> status{};
   std::optional<Settings> settings{};
@@ -340,6 +386,7 @@ struct TelemetryCommand {
   std::optional<PrintThreadStackTraceCommand> print_thread_stack_trace_command{};
   std::optional<VerifyMessageCommand> verify_message_command{};
   std::optional<ReconnectEndpointsCommand> reconnect_endpoints_command{};
+  std::optional<NotifyUnsubscribeLiteCommand> notify_unsubscribe_lite_command{};
   template <class S, class V>
   static void Fields(S& s, V& v) {
     v(1, "status", s.status);
@@ -350,6 +397,7 @@ struct TelemetryCommand {
     v(6, "print_thread_stack_trace_command", s.print_thread_stack_trace_command);
     v(7, "verify_message_command", s.verify_message_command);
     v(8, "reconnect_endpoints_command", s.reconnect_endpoints_command);
+    v(9, "notify_unsubscribe_lite_command", s.notify_unsubscribe_lite_command);
   }
 };
 

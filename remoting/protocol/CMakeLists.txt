@@ -13,6 +13,7 @@ orbitmq_module(NAME protocol
     bodies/cluster/broker_inspection.cc
     bodies/cluster/console_bodies.cc
     bodies/cluster/controller.cc
+    bodies/cluster/lite_reports.cc
     bodies/cluster/register_broker.cc
     bodies/cluster/route.cc
     bodies/cluster/stats_bodies.cc

@@ -207,6 +207,12 @@ struct OffsetRange {
   QueueOffset max;  // Exclusive: the offset of the next message.
 };
 
+struct LiteQueueState {
+  std::shared_ptr<const std::string> name;
+  OffsetRange range;
+  LogOffset end;  // Of its newest record, even if that is hidden or deleted.
+};
+
 enum class TimeBoundary : uint8_t { kLower, kUpper };
 
 // One 20-byte entry of a ConsumeQueue. This module follows Apache in calling it a unit.
@@ -334,17 +340,21 @@ class MessageStore : public LogAppender, public QueueReader {
 
   virtual Watermarks watermarks() const = 0;
   virtual std::vector<QueueKey> Queues() const = 0;  // Sorted by key.
-  // The unordered names of all topics that have queues. Cheap enough to call often: it copies no strings,
-  // whereas Queues() copies one for each of possibly 80,000 queues. Threads: any.
+  // The unordered names of all topics that have queues, except lite queues. Cheap enough to call often: it
+  // copies no strings, whereas Queues() copies one for each of possibly 80,000 queues. Threads: any.
   virtual std::vector<std::shared_ptr<const std::string>> Topics() const = 0;
-  // The unordered names of the parent's lite queues (common/message/lite_topic.h). It visits all topics, so
-  // call it on an executor that may block.
+  // The first `count` lite queues (common/message/lite_topic.h) whose names sort after `after`, in order.
+  // Reads no file. Threads: any.
+  virtual std::vector<LiteQueueState> LiteQueuesAfter(std::string_view after, size_t count) const = 0;
+  // The sorted names of the parent's lite queues. There may be a million, so call it on an executor that may
+  // block.
   std::vector<std::shared_ptr<const std::string>> LiteQueuesOf(std::string_view parent) const;
-  // Deletes a topic's consume queues. Its records stay in the log until they expire and can still be found by
-  // log offset or key. Later messages start at queue offset 0. `done` is called on a store executor once the
-  // deletion is durable, and must not block. Fails if the disk fails, or if writes are rejected even with
-  // DiskBudget::kIncludeReserve (then nothing changes and `done` is called before this returns). The deletion
-  // is not replicated through the log; use store/api/topic_command.h for that. Threads: any.
+  // Deletes a topic's consume queues and lite queues. Its records stay in the log until they expire and can
+  // still be found by log offset or key. Later messages start at queue offset 0. `done` is called on a store
+  // executor once the deletion is durable, and must not block. Fails if the disk fails, or if writes are
+  // rejected even with DiskBudget::kIncludeReserve (then nothing changes and `done` is called before this
+  // returns). The deletion is not replicated through the log; use store/api/topic_command.h for that.
+  // Threads: any.
   virtual void DeleteTopic(const std::string& topic, Completion<Done> done) = 0;
   // Whether the topic was deleted after the record was stored. If so, a delayed or retried copy of the record
   // must not be delivered to the topic, even if it has been re-created. Threads: any.

@@ -56,6 +56,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     // The padding that a repair writes has no record CRC.
     {kRecordCrcRanges, "orbitmq/record_crc", kDiscardIfLogChanged, kUnchanged, kReplace, kAgainstLog},
     {kDeletedTopics, "orbitmq/deleted_topics", kKeep, kUnchanged, kReplace, kNone},
+    {kDeletedTopicsJournal, "orbitmq/deleted_light_queues", kKeep, kUnchanged, kReplace, kNone},
     {kPurgedTopics, "orbitmq/purged_topics", kKeep, kUnchanged, kReplace, kNone},
     {kConfirmedOffset, "orbitmq/confirmed", kKeep, kBeforeLog, kReplace, kNone},
     {kLostBelow, "orbitmq/lost_below", kKeep, kBeforeLog, kReplace, kNone},

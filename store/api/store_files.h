@@ -47,6 +47,7 @@ enum class StoreFile : uint8_t {
   kExactCheckpoint,
   kRecordCrcRanges,
   kDeletedTopics,
+  kDeletedTopicsJournal,
   kPurgedTopics,
   kConfirmedOffset,
   kLostBelow,

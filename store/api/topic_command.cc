@@ -28,10 +28,10 @@ std::optional<TopicFloors> ParseFloors(std::string_view text, LogOffset record_o
 
 std::string TopicCommand::Encode() const {
   std::string text = phase == Phase::kPrepare ? "prepare " : "commit ";
-  if (action != Action::kExpire) return StrCat(text, action == Action::kDelete ? "delete " : "purge ", topic);
+  if (!has_floors()) return StrCat(text, action == Action::kDelete ? "delete " : "purge ", topic);
   std::vector<std::string> pairs;
   for (const auto& [name, floor] : floors) pairs.push_back(StrCat(name, " ", floor.value));
-  return StrCat(text, "expire ", Join(pairs, " "));
+  return StrCat(text, action == Action::kExpire ? "expire " : "forget ", Join(pairs, " "));
 }
 
 int32_t FormatLevelOf(std::string_view record) {
@@ -47,11 +47,12 @@ std::optional<TopicCommand> TopicCommandOf(const MessageView& record) {
   using Action = TopicCommand::Action;
   if (!IsTopicCommandQueue(record.topic, record.queue_id) || !WrittenByBroker(record)) return std::nullopt;
   for (const auto phase : {TopicCommand::Phase::kPrepare, TopicCommand::Phase::kCommit}) {
-    for (const auto action : {Action::kDelete, Action::kPurge, Action::kExpire}) {
-      const std::string prefix = TopicCommand{action, phase, {}}.Encode();
+    for (const auto action : {Action::kDelete, Action::kPurge, Action::kExpire, Action::kForget}) {
+      const TopicCommand kind{action, phase, {}};
+      const std::string prefix = kind.Encode();
       if (record.body.size() <= prefix.size() || !record.body.starts_with(prefix)) continue;
       const std::string_view arguments = record.body.substr(prefix.size());
-      if (action != Action::kExpire) return TopicCommand{action, phase, std::string(arguments)};
+      if (!kind.has_floors()) return TopicCommand{action, phase, std::string(arguments)};
       auto floors = ParseFloors(arguments, record.log_offset);
       if (floors) return TopicCommand{action, phase, {}, *std::move(floors)};
     }

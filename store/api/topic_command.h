@@ -21,16 +21,19 @@ using TopicFloors = std::map<std::string, LogOffset>;
 // which messages it covers.
 // Format: docs/internals/store-format/replication.md "Metadata log".
 struct TopicCommand {
-  enum class Action : uint8_t { kDelete, kPurge, kExpire };
+  // kForget removes each lite queue in `floors` that has no record above its floor, and leaves no tombstone.
+  // It needs format level 2.
+  enum class Action : uint8_t { kDelete, kPurge, kExpire, kForget };
   // A store also dispatches records that a later election may truncate, and deleted queues cannot be
   // restored. So a master writes kCommit only after all in-sync replicas have the same command as kPrepare.
   enum class Phase : uint8_t { kPrepare, kCommit };
 
   Action action = Action::kDelete;
   Phase phase = Phase::kPrepare;
-  std::string topic;     // Empty for kExpire.
-  TopicFloors floors{};  // Only for kExpire. No floor is above the offset of the record.
+  std::string topic;     // Empty if has_floors().
+  TopicFloors floors{};  // No floor is above the offset of the record.
 
+  bool has_floors() const { return action == Action::kExpire || action == Action::kForget; }
   // The body of the record.
   std::string Encode() const;
 };

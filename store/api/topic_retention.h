@@ -72,6 +72,10 @@ class TopicRetention {
   // Returns the proposals of the last scan, once. The caller must check that each time is still current.
   virtual std::vector<ExpiredMessages> TakeProposals() = 0;
 
+  // A confirmed log offset below which all of the topic's messages were stored before `cutoff`; nullopt if it
+  // has no such visible message, or after a read error. Blocks.
+  virtual std::optional<LogOffset> FloorAt(const std::string& topic, WallTime cutoff) const = 0;
+
   // Whether the record has expired in its topic. For lookups by key or log offset, which bypass the queues.
   virtual bool Hides(const MessageView& record) const = 0;
   // The state of the topics at the last scan. Blocks.

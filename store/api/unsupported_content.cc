@@ -34,7 +34,7 @@ constexpr RocksDbDirectory kRocksDbDirectories[] = {
 constexpr std::pair<StoreFile, std::string_view> kTopicFiles[] = {
     {StoreFile::kTopics,
      "delete such topics on Apache's broker; to serve them as ordinary topics instead, remove their "
-     "cleanup.policy or message.type attribute from this file"},
+     "cleanup.policy attribute from this file"},
     {StoreFile::kStaticTopics, "delete such topics on Apache's broker, or keep this store there"},
     {StoreFile::kTieredStorage,
      "consume the messages that are only in tiered storage on Apache's broker, then move this file and its "

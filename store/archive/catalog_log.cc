@@ -140,7 +140,8 @@ std::vector<ArchivedDeletion> CatalogLog::DeletionsFor(const Catalog& next) cons
     last[topic] = std::max(last[topic], local.TombstoneOffset(topic));
   std::vector<ArchivedDeletion> kept;
   for (const auto& [topic, at] : last) {
-    if (at > dead_letters_from) kept.push_back({topic, at});
+    // Light queues are deleted in large numbers, and a dead letter names the topic of its record.
+    if (at > dead_letters_from && !IsLightQueue(topic)) kept.push_back({topic, at});
   }
   const int64_t count_max = std::min(kCatalogDeletionsMax, next.segment_bytes / kSegmentBytesPerDeletion);
   if (std::ssize(kept) > count_max) {

@@ -2,8 +2,8 @@
 #include "store/lifecycle/checkpoint.h"
 
 #include <algorithm>
+#include <iterator>
 #include <unordered_map>
-#include <unordered_set>
 
 #include "common/base/bytes.h"
 #include "common/base/crc32.h"
@@ -37,6 +37,14 @@ void WriteText(ByteWriter& writer, std::string_view text) {
 std::string_view ReadText(ByteReader& reader) { return reader.ReadBytes(reader.Read<uint16_t>()); }
 
 Status Corrupt() { return {StatusCode::kCorrupt, "the checkpoint is corrupt"}; }
+
+void WriteBounds(ByteWriter& writer, const QueueBounds& bounds) {
+  WriteText(writer, bounds.queue.topic);
+  writer.Write<int32_t>(bounds.queue.queue_id);
+  writer.Write<int64_t>(bounds.min.value);
+  writer.Write<int64_t>(bounds.max.value);
+  writer.Write<int64_t>(bounds.end_log_offset.value);
+}
 
 Result<QueueBounds> ReadBounds(ByteReader& reader) {
   QueueBounds bounds;
@@ -87,45 +95,32 @@ std::optional<std::string_view> FirstFrame(std::string_view bytes) {
 // Applies incremental frames to the first frame. Finish returns the queues sorted by key.
 class FrameMerger final {
  public:
-  explicit FrameMerger(ExactCheckpoint first) : out_(std::move(first)) {
-    for (size_t i = 0; i < out_.queues.size(); ++i) index_of_.emplace(out_.queues[i].queue, i);
-  }
+  explicit FrameMerger(ExactCheckpoint first) : out_(std::move(first)) {}
   void Apply(ExactCheckpoint later) {
-    const std::unordered_set<std::string> removed(later.removed_topics.begin(), later.removed_topics.end());
-    if (!removed.empty()) {
-      for (const QueueBounds& bounds : out_.queues) {
-        if (removed.contains(bounds.queue.topic)) index_of_.erase(bounds.queue);
-      }
-    }
-    for (QueueBounds& bounds : later.queues) {
-      const auto [it, added] = index_of_.try_emplace(bounds.queue, out_.queues.size());
-      if (added) {
-        out_.queues.push_back(std::move(bounds));
-      } else {
-        out_.queues[it->second] = std::move(bounds);
-      }
-    }
+    for (std::string& topic : later.removed_topics) removed_below_[std::move(topic)] = out_.queues.size();
+    std::ranges::move(later.queues, std::back_inserter(out_.queues));
     later.queues = std::move(out_.queues);
     out_ = std::move(later);
   }
   ExactCheckpoint Finish() {
-    std::vector<QueueBounds> kept;
-    kept.reserve(index_of_.size());
-    for (size_t i = 0; i < out_.queues.size(); ++i) {
-      const auto it = index_of_.find(out_.queues[i].queue);
-      if (it != index_of_.end() && it->second == i) kept.push_back(std::move(out_.queues[i]));
-    }
-    std::sort(kept.begin(), kept.end(),
-              [](const QueueBounds& a, const QueueBounds& b) { return a.queue < b.queue; });
-    out_.queues = std::move(kept);
+    std::vector<QueueBounds>& queues = out_.queues;
+    std::erase_if(queues, [&](const QueueBounds& bounds) {
+      const auto removed = removed_below_.find(bounds.queue.topic);
+      return removed != removed_below_.end() && &bounds < queues.data() + removed->second;
+    });
+    // Keep the last entry of each queue.
+    std::stable_sort(queues.begin(), queues.end(),
+                     [](const auto& a, const auto& b) { return a.queue < b.queue; });
+    const auto same = [](const auto& a, const auto& b) { return a.queue == b.queue; };
+    queues.erase(queues.begin(), std::unique(queues.rbegin(), queues.rend(), same).base());
     out_.removed_topics.clear();
     return std::move(out_);
   }
 
  private:
   ExactCheckpoint out_;
-  // The index of each queue's current entry in out_.queues.
-  std::unordered_map<QueueKey, size_t, QueueKeyHash> index_of_;
+  // By topic: its entries below this index of out_.queues are void.
+  std::unordered_map<std::string, size_t> removed_below_;
 };
 
 Status DropWithBackup(FileSystem& files, const std::string& path) {
@@ -217,6 +212,12 @@ Status SaveApacheCheckpoint(FileSystem& files, const std::string& root, const Ap
 
 uint32_t CheckpointCrc(const ApacheCheckpoint& checkpoint) { return Crc32(checkpoint.Encode()); }
 
+void ExactCheckpoint::AddEncoded(const QueueBounds& bounds) {
+  ByteWriter writer(encoded_queues);
+  WriteBounds(writer, bounds);
+  ++encoded_count;
+}
+
 std::string ExactCheckpoint::EncodeFrame() const {
   std::string out(4, '\0');
   ByteWriter writer(out);
@@ -230,14 +231,12 @@ std::string ExactCheckpoint::EncodeFrame() const {
   writer.WriteBytes(index.header.Encode());
   writer.Write<uint32_t>(static_cast<uint32_t>(removed_topics.size()));
   for (const std::string& topic : removed_topics) WriteText(writer, topic);
-  writer.Write<uint32_t>(static_cast<uint32_t>(queues.size()));
-  for (const QueueBounds& bounds : queues) {
-    WriteText(writer, bounds.queue.topic);
-    writer.Write<int32_t>(bounds.queue.queue_id);
-    writer.Write<int64_t>(bounds.min.value);
-    writer.Write<int64_t>(bounds.max.value);
-    writer.Write<int64_t>(bounds.end_log_offset.value);
-  }
+  writer.Write<uint32_t>(static_cast<uint32_t>(queues.size()) + encoded_count);
+  for (const QueueBounds& bounds : queues) WriteBounds(writer, bounds);
+  // Includes the space that Encode needs.
+  out.reserve(out.size() + encoded_queues.size() + clock_setbacks.size() * sizeof(int64_t) + kFrameOverhead +
+              kFramesAt);
+  writer.WriteBytes(encoded_queues);
   for (const LogOffset setback : clock_setbacks) writer.Write<int64_t>(setback.value);
   StoreBigEndian<uint32_t>(out.data(), static_cast<uint32_t>(out.size() - 4));
   writer.Write<uint32_t>(Crc32(out));

@@ -73,7 +73,11 @@ struct ExactCheckpoint {
   std::vector<std::string> removed_topics;  // Incremental frames only. Applied before `queues`.
   std::vector<QueueBounds> queues;
   std::vector<LogOffset> clock_setbacks;  // All of them, in every frame; see ClockSetbacks.
+  std::string encoded_queues;
+  uint32_t encoded_count = 0;
 
+  // Like adding to `queues`, for a checkpoint that is only written. Makes no allocation per queue.
+  void AddEncoded(const QueueBounds& bounds);
   std::string Encode() const;       // A complete file with a single frame.
   std::string EncodeFrame() const;  // A frame to append to an existing file.
   // Applies all frames up to the first truncated or corrupt one, which a crash may leave. kCorrupt if even

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/env/exhausted_resource.h"
+#include "common/message/names.h"
 
 namespace orbitmq::store {
 namespace {
@@ -12,6 +13,11 @@ constexpr int kFilesPerStep = 16;
 // With at least this many files, syncing the entire file system is cheaper than syncing each file.
 constexpr size_t kSyncAllFilesMin = 2048;
 constexpr size_t kTailsPerStep = 256;
+
+bool IsLightQueueFile(const std::string& path) {
+  const std::string topic = DirectoryOf(DirectoryOf(path));
+  return IsLightQueue(std::string_view(topic).substr(topic.rfind('/') + 1));
+}
 }  // namespace
 
 void Checkpointer::Start() { ArmTimer(); }
@@ -87,7 +93,7 @@ void Checkpointer::CaptureBounds(bool full) {
   exact.clock_setbacks = *deps_.queues.clock_setbacks().offsets();
   QueueTable::Changes changes = deps_.queues.TakeChanges();
   if (full) {
-    for (const auto& queue : deps_.queues.All()) exact.queues.push_back(queue->bounds());
+    for (const auto& queue : deps_.queues.All()) exact.AddEncoded(queue->bounds());
   } else {
     exact.removed_topics = std::move(changes.removed_topics);
     exact.queues = std::move(changes.queues);
@@ -127,7 +133,8 @@ Status Checkpointer::TrySyncFileSystem(StoreFile tree) {
   // Keep one deleted file, so that SyncNextFiles finds it missing and captures again.
   bool kept_one = false;
   std::erase_if(files, [&](const std::string& path) {
-    return in_tree(path) && (deps_.files.Exists(path) || std::exchange(kept_one, true));
+    return in_tree(path) &&
+           (IsLightQueueFile(path) || deps_.files.Exists(path) || std::exchange(kept_one, true));
   });
   return {};
 }
@@ -143,6 +150,8 @@ void Checkpointer::SyncNextFiles() {
   if (status.ok()) status = TrySyncFileSystem(StoreFile::kBatchConsumeQueues);
   for (int i = 0; status.ok() && i < kFilesPerStep && !files.empty(); ++i) {
     status = SyncFile(*files.begin());
+    // Recovery repeats the removal of a light queue, which is too frequent to cost a full checkpoint.
+    if (status.code() == StatusCode::kNotFound && IsLightQueueFile(*files.begin())) status = {};
     if (status.code() == StatusCode::kNotFound) {
       // The topic was deleted or the file expired in the meantime, so the queue's captured bounds are stale.
       files.erase(files.begin());
@@ -162,6 +171,7 @@ void Checkpointer::SyncNextFiles() {
     for (int i = 0; status.ok() && i < kFilesPerStep && !directories.empty(); ++i) {
       // The topic may have been deleted in the meantime.
       if (deps_.files.Exists(*directories.begin())) status = deps_.files.SyncDirectory(*directories.begin());
+      if (status.code() == StatusCode::kNotFound) status = {};
       if (status.ok()) directories.erase(directories.begin());
     }
   }

@@ -365,11 +365,14 @@ Status Recovery::BeginRebuild() {
 
 void Recovery::HidePurgedAndExpired() {
   for (const std::string& topic : deps_.purged.Topics())
-    floors_[topic] = std::max(floors_[topic], deps_.purged.TombstoneOffset(topic));
+    deps_.queues.Purge(topic, deps_.purged.TombstoneOffset(topic));
   for (const auto& [topic, floor] : floors_) deps_.queues.AdvanceMinOfTopic(topic, floor);
 }
 
 Status Recovery::FinishDeletions() {
+  if (deps_.options.light_queues && source_ == Source::kExact && !deps_.deleted.empty()) {
+    if (Status s = deps_.queues.FindFilesToDiscard(); !s.ok()) return s;
+  }
   for (const std::string& topic : deps_.deleted.Topics()) {
     if (Status s = deps_.queues.Remove(topic, deps_.deleted.TombstoneOffset(topic)); !s.ok()) {
       return s.Annotate(StrCat("remove the queues of the deleted topic ", topic));
@@ -407,6 +410,10 @@ Status Recovery::DeferIfDiskFull(const Status& why) {
 Status Recovery::Execute(const TopicCommand& command, const MessageView& record) {
   if (command.action == TopicCommand::Action::kExpire) {
     for (const auto& [topic, floor] : command.floors) floors_[topic] = std::max(floors_[topic], floor);
+    return {};
+  }
+  if (command.action == TopicCommand::Action::kForget) {
+    for (const auto& [name, floor] : command.floors) deps_.queues.Forget(name, floor);
     return {};
   }
   const bool deletes = command.action == TopicCommand::Action::kDelete;

@@ -11,23 +11,43 @@ DeletedTopics::Deletion TopicCleaner::TombstoneAt(LogOffset end) const {
   return {.below = end, .not_after = std::max(deps_.env.clock().Wall(), deps_.dispatcher.last().store_time)};
 }
 
+void TopicCleaner::Publish() {
+  Tombstones copy = tombstones_;
+  const MutexLock lock(mutex_);
+  std::swap(published_, copy);
+}
+
+void TopicCleaner::FoldJournal() {
+  if (!tombstones_.deleted.has_journal()) return;
+  if (Status s = tombstones_.deleted.Save(deps_.env.files(), deps_.options.root); !s.ok())
+    deps_.env.log().Warn("cannot rewrite the list of deleted topics; keeping its journal",
+                         {{"status", s.ToString()}});
+}
+
 // The tombstone is written first: once it is on disk, no crash can bring the topic back, whatever remains of
 // its queues. A topic without queues also gets a tombstone, because it may still have pending delayed
 // messages.
 Status TopicCleaner::Delete(const std::string& topic, LogOffset end) {
-  const bool had_queues = deps_.queues.Has(topic);
-  if (Status s = tombstones_.deleted.Add(deps_.env.files(), deps_.options.root, topic, TombstoneAt(end),
+  // Light queues are deleted in large numbers, so they rely on the tombstone until the next checkpoint.
+  const bool needs_checkpoint = !IsLightQueue(topic) && deps_.queues.Has(topic);
+  const DeletedTopics::Deletion tombstone = TombstoneAt(end);
+  if (Status s = tombstones_.deleted.Add(deps_.env.files(), deps_.options.root, topic, tombstone,
                                          deps_.commit_log.min());
       !s.ok()) {
     return s.Annotate(StrCat("record the deletion of topic ", topic));
   }
-  Publish();
-  if (had_queues) deps_.checkpointer.NotifyQueuesRemoved();
+  if (tombstones_.deleted.has_journal()) {
+    const MutexLock lock(mutex_);
+    published_.deleted.AddInMemory(topic, tombstone);
+  } else {
+    Publish();
+  }
+  if (needs_checkpoint) deps_.checkpointer.NotifyQueuesRemoved();
   // Needed even if the topic has no queues, because an earlier attempt may have left files.
   if (Status s = deps_.queues.Remove(topic, end); !s.ok()) {
     return s.Annotate(StrCat("remove the queues of the deleted topic ", topic));
   }
-  if (had_queues) deps_.checkpointer.Write([](const Result<Done>&) {});
+  if (needs_checkpoint) deps_.checkpointer.Write([](const Result<Done>&) {});
   return {};
 }
 
@@ -41,7 +61,7 @@ Status TopicCleaner::Purge(const std::string& topic, LogOffset end) {
     return s.Annotate(StrCat("record the purge of topic ", topic));
   }
   Publish();
-  deps_.queues.AdvanceMinOfTopic(topic, end);
+  deps_.queues.Purge(topic, end);
   deps_.checkpointer.Write([](const Result<Done>&) {});
   return {};
 }
@@ -51,6 +71,10 @@ Status TopicCleaner::Execute(const TopicCommand& command, LogOffset at) {
     // This is too frequent for a synced tombstone. The next checkpoint saves the new minimum offsets, and
     // until then recovery executes the record again.
     for (const auto& [topic, floor] : command.floors) deps_.hide(topic, floor);
+    return {};
+  }
+  if (command.action == TopicCommand::Action::kForget) {
+    for (const auto& [name, floor] : command.floors) deps_.queues.Forget(name, floor);
     return {};
   }
   if (command.action == TopicCommand::Action::kPurge) return Purge(command.topic, at);
@@ -67,15 +91,15 @@ Status TopicCleaner::Clip(LogOffset end) {
 }
 
 LogOffset TopicCleaner::EmptiedAt(std::string_view topic) const {
-  const auto published = published_.Get();
-  return std::max(published->deleted.TombstoneOffset(topic), published->purged.TombstoneOffset(topic));
+  const MutexLock lock(mutex_);
+  return std::max(published_.deleted.TombstoneOffset(topic), published_.purged.TombstoneOffset(topic));
 }
 
 std::map<std::string, LogOffset> TopicCleaner::PurgeOffsets() const {
-  const auto published = published_.Get();
+  const MutexLock lock(mutex_);
   std::map<std::string, LogOffset> purges;
-  for (const std::string& topic : published->purged.Topics())
-    purges[topic] = published->purged.TombstoneOffset(topic);
+  for (const std::string& topic : published_.purged.Topics())
+    purges[topic] = published_.purged.TombstoneOffset(topic);
   return purges;
 }
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/base/snapshot_cell.h"
+#include "common/base/mutex.h"
 #include "common/env/env.h"
 #include "store/api/store_files.h"
 #include "store/api/topic_command.h"
@@ -41,8 +41,9 @@ class TopicCleaner final {
   };
   // Recovery fills these before the executors run. Call Publish afterwards.
   Tombstones& tombstones() { return tombstones_; }
-  void Publish() { published_.Set(tombstones_); }
-  std::shared_ptr<const Tombstones> published() const { return published_.Get(); }  // Threads: any.
+  void Publish();
+  // Call before a clean shutdown, so that release 0.1.0 finds every tombstone.
+  void FoldJournal();
 
   // Permanently removes the topic's queues that end at or below `end`. On a leader, that is all of them.
   Status Delete(const std::string& topic, LogOffset end);
@@ -55,9 +56,14 @@ class TopicCleaner final {
 
   // See MessageStore::DeletedSince and PurgeOffsets.
   bool DeletedSince(std::string_view topic, const MessageView& record) const {
-    return published_.Get()->deleted.Covers(topic, record);
+    const MutexLock lock(mutex_);
+    return published_.deleted.Covers(topic, record);
   }
   std::map<std::string, LogOffset> PurgeOffsets() const;
+  DeletedTopics CopyOfDeleted() const {  // Threads: any.
+    const MutexLock lock(mutex_);
+    return published_.deleted;
+  }
   // The log offset of the topic's newest tombstone of either kind; 0 if it has none. Threads: any.
   LogOffset EmptiedAt(std::string_view topic) const;
 
@@ -66,7 +72,8 @@ class TopicCleaner final {
 
   Dependencies deps_;
   Tombstones tombstones_;
-  SnapshotCell<Tombstones> published_;  // A copy of tombstones_ for other threads.
+  mutable Mutex mutex_;
+  Tombstones published_ ORBITMQ_GUARDED_BY(mutex_);  // A copy of tombstones_ for other threads.
 };
 
 }  // namespace orbitmq::store

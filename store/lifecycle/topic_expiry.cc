@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/injected_bug.h"
+#include "common/message/lite_topic.h"
 
 namespace orbitmq::store {
 namespace {
@@ -13,6 +14,7 @@ constexpr Duration kExpiryScanInterval = std::chrono::seconds(10);
 // The pause after a scan is at least this many times its duration, which bounds its share of the disk.
 constexpr int kExpiryPauseFactor = 10;
 constexpr int kCachedTopicsPerStep = 256;
+constexpr size_t kLiteQueuesPerStep = 64;
 // A fingerprint can miss a truncation or the re-creation of a topic, so cached states also time out.
 constexpr Duration kExpiryCacheTimeout = std::chrono::minutes(30);
 
@@ -72,7 +74,7 @@ bool TopicExpiry::HidesByOwnClock() const {
 
 void TopicExpiry::Hide(const std::string& topic, LogOffset floor) {
   deps_.queues.AdvanceMinOfTopic(topic, floor);
-  deps_.catalogs.Hide(topic, floor);
+  if (!IsLiteQueue(topic)) deps_.catalogs.Hide(topic, floor);
   expiry_count_.fetch_add(1);
 }
 
@@ -97,9 +99,21 @@ void TopicExpiry::Tick() {
   task_.Signal();
 }
 
+void TopicExpiry::TrimNextLiteQueues() {
+  lite_floor_ = std::min(lite_floor_, deps_.commit_log.appended());  // The log may have been truncated.
+  for (const auto& queue : lite_page_) deps_.queues.AdvanceMin(queue, lite_floor_);
+  const std::string last = lite_page_.back()->topic();
+  lite_page_ = deps_.queues.LiteQueues(LiteQueueName(ParentOrSelf(last), ""), last, kLiteQueuesPerStep);
+  if (lite_page_.empty()) expiry_count_.fetch_add(1);
+}
+
 // Reads the disk for at most one topic per step, because this executor also creates the next segment.
 Progress TopicExpiry::Step() {
   if (!scan_) return Progress::kIdle;
+  if (!lite_page_.empty()) {
+    TrimNextLiteQueues();
+    return Progress::kMore;
+  }
   // Abandon the scan if the times have changed, so that it hides nothing under a time that has been raised.
   if (scan_->times != times_.Get()) {
     scan_.reset();
@@ -110,8 +124,12 @@ Progress TopicExpiry::Step() {
     if (count == kCachedTopicsPerStep) return Progress::kMore;
     const auto& [topic, time] = *next_topic_++;
     const auto cached = CachedState(topic, CutoffFor(time));
+    const LogOffset end = std::min(deps_.commit_log.dispatched(), deps_.commit_log.confirmed());
     scan_->topics.push_back(cached ? *cached : cache_[topic] = ScanTopic(topic, time, *scan_));
-    if (!cached) return Progress::kMore;
+    if (cached) continue;
+    lite_floor_ = std::min(end, scan_->topics.back().oldest_offset);
+    lite_page_ = deps_.queues.LiteQueues(LiteQueueName(topic, ""), {}, kLiteQueuesPerStep);
+    return Progress::kMore;
   }
   if (cache_.size() > times.size())
     std::erase_if(cache_, [&times](const auto& entry) { return !times.contains(entry.first); });
@@ -216,6 +234,10 @@ std::optional<LogOffset> TopicExpiry::FloorOf(const std::string& topic, WallTime
     end = std::min(end, units[0].log_offset);
   }
   return any_expired ? std::optional(end) : std::nullopt;
+}
+
+std::optional<LogOffset> TopicExpiry::FloorAt(const std::string& topic, WallTime cutoff) const {
+  return FloorOf(topic, cutoff, std::min(deps_.commit_log.dispatched(), deps_.commit_log.confirmed()));
 }
 
 bool TopicExpiry::HasScanned(LogOffset end) const {

@@ -49,6 +49,7 @@ class TopicExpiry final : public TopicRetention {
   void SetTimes(TopicRetentionTimes times) override;
   void ConfirmTimes() override { confirmed_.store(true); }
   std::vector<ExpiredMessages> TakeProposals() override;
+  std::optional<LogOffset> FloorAt(const std::string& topic, WallTime cutoff) const override;
   bool Hides(const MessageView& record) const override;
   TopicRetentionReport Report() const override;
   uint64_t expiry_count() const override { return expiry_count_.load(); }
@@ -92,6 +93,7 @@ class TopicExpiry final : public TopicRetention {
   };
   Scan NewScan() const;
   Progress Step();
+  void TrimNextLiteQueues();
   // The topic's state at the previous scan, if it is still valid. Never reads the disk.
   std::optional<TopicState> CachedState(const std::string& topic, WallTime cutoff) const;
   // Hides the topic's expired messages or proposes that, if this replica may, and describes the visible ones.
@@ -115,6 +117,9 @@ class TopicExpiry final : public TopicRetention {
   Mutex mutex_;
   std::vector<ExpiredMessages> proposals_ ORBITMQ_GUARDED_BY(mutex_);
   std::optional<Scan> scan_;  // The scan in progress.
+  // The lite queues of the topic that was just scanned, which must hide what their parent has hidden.
+  std::vector<std::shared_ptr<ConsumeQueue>> lite_page_;
+  LogOffset lite_floor_{0};
   TopicRetentionTimes::const_iterator next_topic_{};
   std::map<std::string, TopicState, std::less<>> cache_;
   MonoTime scan_begin_{};

@@ -51,6 +51,11 @@ QueueBounds ConsumeQueue::bounds() const {
   return {{*topic_, id_}, {min_}, {max_}, {end_log_offset_}};
 }
 
+LogOffset ConsumeQueue::end_log_offset() const {
+  const MutexLock lock(mutex_);
+  return {end_log_offset_};
+}
+
 std::optional<QueueBounds> ConsumeQueue::TakeDirtyBounds() {
   const MutexLock lock(mutex_);
   changed_ = false;
@@ -75,6 +80,7 @@ void ConsumeQueue::Add(const BatchUnit& record) {
     first_in_span_ = record.first.value;
   }
   end_log_offset_ = end;
+  if (min_ == max_) oldest_log_offset_ = unit.log_offset.value;
   if (batch_offsets_ != nullptr) {
     if (min_ == max_) batch_offsets_->min = record.first;
     batch_offsets_->max = record.end();
@@ -108,6 +114,7 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record) {
       } else {
         tail() += Fillers(at.value - max_);
         max_ = at.value;
+        oldest_log_offset_ = -1;
       }
     }
     result.bounds_became_dirty = MarkBoundsDirty();
@@ -224,7 +231,7 @@ Status ConsumeQueue::WriteOut(UnsyncedFiles& unsynced) {
 bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
   {
     const MutexLock lock(mutex_);
-    if (min_ == max_) return false;
+    if (min_ == max_ || oldest_log_offset_ >= log_min.value) return false;
     if (end_log_offset_ != 0 && end_log_offset_ <= log_min.value) {
       min_ = max_;  // All of the queue's records have been deleted, so no read is needed.
       if (batch_offsets_ != nullptr) batch_offsets_->min = batch_offsets_->max;
@@ -233,7 +240,11 @@ bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
   }
   const OffsetRange before = unit_range();
   const auto oldest = ReadUnits(before.min, 1);
-  if (!oldest.empty() && !IsFiller(oldest[0]) && oldest[0].log_offset >= log_min) return false;
+  if (!oldest.empty() && !IsFiller(oldest[0]) && oldest[0].log_offset >= log_min) {
+    const MutexLock lock(mutex_);
+    oldest_log_offset_ = std::min(oldest[0].log_offset.value, end_log_offset_ - 1);
+    return false;
+  }
   const QueueOffset min = FirstAtOrAfter(log_min);
   if (min > before.min) {
     // FirstAtOrAfter assumes that an unreadable unit is below `log_min`, which may be wrong.
@@ -330,6 +341,7 @@ Status ConsumeQueue::TruncateAbove(LogOffset log_end) {
   const int64_t end_log_offset = *last ? (*last)->log_offset.value + (*last)->record_bytes : 0;
   const MutexLock lock(mutex_);
   max_ = keep.value;
+  oldest_log_offset_ = -1;
   min_ = std::min(min_, max_);
   first_recent_ = first_in_span_ = std::min(first_recent_, end->value);
   if (batch_offsets_ != nullptr) *batch_offsets_ = {std::min(batch_offsets_->min, *end), *end};

@@ -58,6 +58,7 @@ class ConsumeQueue final {
   bool batched() const { return batch_offsets_ != nullptr; }
   OffsetRange range() const;
   QueueBounds bounds() const;
+  LogOffset end_log_offset() const;  // As in bounds(), without copying the name.
 
   enum class PutOutcome : uint8_t {
     kStored,
@@ -106,6 +107,8 @@ class ConsumeQueue final {
   void MarkRemoved();
   // Calls MarkRemoved, then durably deletes all files and the directory. Some may remain after an error.
   Status RemoveFiles();
+  // Deletes a lite queue's files and directories without syncing. They may reappear after a power loss.
+  Status DiscardFiles() const { return directory().RemoveAllExpired(); }
 
   // --- recovery
   // Finds the end as Apache does, by scanning from the third-last file to the first empty unit. Starts with
@@ -158,6 +161,8 @@ class ConsumeQueue final {
   int64_t first_in_span_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t first_recent_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t end_log_offset_ ORBITMQ_GUARDED_BY(mutex_) = 0;
+  // No visible record starts below this log offset; -1 if unknown. Saves AdvanceMin a read per queue.
+  int64_t oldest_log_offset_ ORBITMQ_GUARDED_BY(mutex_) = -1;
   std::unique_ptr<std::string> tail_ ORBITMQ_GUARDED_BY(mutex_);  // Null when empty.
   // The file containing unit `written_` still needs fillers.
   bool needs_leading_fillers_ ORBITMQ_GUARDED_BY(mutex_) = false;

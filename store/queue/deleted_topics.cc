@@ -7,6 +7,8 @@
 #include "common/base/crc32.h"
 #include "common/base/strings.h"
 #include "common/env/file_with_backup.h"
+#include "common/message/lite_topic.h"
+#include "common/message/names.h"
 #include "store/api/store_files.h"
 
 namespace orbitmq::store {
@@ -31,9 +33,13 @@ Result<DeletedTopics> DeletedTopics::Load(FileSystem& files, Logger& log, const 
         if (!decoded.ok()) return decoded.status();
         out.topics_ = std::move(decoded->topics_);
         out.UpdateHighestOffset();
+        out.file_crc_ = bytes.substr(bytes.size() - kCrcBytes);
         return {};
       });
-  if (version.ok()) return out;
+  if (version.ok()) {
+    if (Status s = out.LoadJournal(files, root); !s.ok()) return s;
+    return out;
+  }
   if (version.status().code() != StatusCode::kCorrupt) return version.status();
   log.Error(StrCat("the list of ", file == StoreFile::kPurgedTopics ? "purged" : "deleted",
                    " topics is corrupt: their messages may reappear; repeat the operation on those topics"),
@@ -41,8 +47,44 @@ Result<DeletedTopics> DeletedTopics::Load(FileSystem& files, Logger& log, const 
   return DeletedTopics(file);
 }
 
+Status DeletedTopics::LoadJournal(FileSystem& files, const std::string& root) {
+  const std::string path = PathOf(root, StoreFile::kDeletedTopicsJournal);
+  if (file_ != StoreFile::kDeletedTopics || !files.Exists(path)) return {};
+  const auto bytes = ReadWholeFile(files, path, kFileBytesMax);
+  if (!bytes.ok()) return bytes.status();
+  journal_bytes_ = bytes->size();
+  for (ByteReader reader(*bytes); reader.ReadBytes(kCrcBytes) == file_crc_;) {
+    const auto added = Decode(reader.ReadBytes(reader.Read<uint32_t>()));
+    if (!added.ok()) break;  // Torn by a crash, before the deletion began.
+    for (const auto& [topic, deletion] : added->topics_) AddInMemory(topic, deletion);
+  }
+  return {};
+}
+
+Status DeletedTopics::AppendToJournal(FileSystem& files, const std::string& root,
+                                      const DeletedTopics& added) {
+  const std::string path = PathOf(root, StoreFile::kDeletedTopicsJournal);
+  const auto journal = files.Open(path, OpenMode::kCreate);
+  if (!journal.ok()) return journal.status();
+  const std::string body = added.Encode();
+  std::string head = file_crc_;
+  ByteWriter(head).Write<uint32_t>(static_cast<uint32_t>(body.size()));
+  const std::string_view pieces[] = {head, body};
+  Status status = (*journal)->WriteAt(journal_bytes_, pieces);
+  if (status.ok()) status = (*journal)->Sync();
+  if (status.ok() && journal_bytes_ == 0) status = files.SyncDirectory(DirectoryOf(path));
+  journal_bytes_ += head.size() + body.size();
+  return status;
+}
+
+void DeletedTopics::AddInMemory(const std::string& topic, const Deletion& deletion) {
+  topics_[topic] = deletion;
+  highest_offset_ = std::max(highest_offset_, deletion.below);
+}
+
 bool DeletedTopics::Covers(std::string_view topic, const MessageView& record) const {
   if (record.log_offset >= highest_offset_) return false;
+  if (const auto lite = ParseLiteQueue(topic); lite && Covers(lite->parent, record)) return true;
   const auto it = topics_.find(topic);
   return it != topics_.end() && record.log_offset < it->second.below &&
          record.store_time <= it->second.not_after;
@@ -57,11 +99,22 @@ std::vector<std::string> DeletedTopics::Topics() const {
 
 LogOffset DeletedTopics::TombstoneOffset(std::string_view topic) const {
   const auto it = topics_.find(topic);
-  return it == topics_.end() ? LogOffset{0} : it->second.below;
+  const LogOffset own = it == topics_.end() ? LogOffset{0} : it->second.below;
+  const auto lite = ParseLiteQueue(topic);
+  return lite ? std::max(own, TombstoneOffset(lite->parent)) : own;
 }
 
 Status DeletedTopics::Add(FileSystem& files, const std::string& root, const std::string& topic,
                           const Deletion& deletion, LogOffset log_min) {
+  const uint64_t bytes_max = std::exchange(journal_bytes_max_, 0);
+  if (IsLightQueue(topic) && journal_bytes_ < bytes_max) {
+    DeletedTopics added;
+    added.AddInMemory(topic, deletion);
+    if (Status s = AppendToJournal(files, root, added); !s.ok()) return s;
+    journal_bytes_max_ = bytes_max;
+    AddInMemory(topic, deletion);
+    return {};
+  }
   DeletedTopics next = *this;
   std::erase_if(next.topics_, [&](const auto& entry) { return entry.second.below <= log_min; });
   next.topics_[topic] = deletion;
@@ -76,6 +129,7 @@ Status DeletedTopics::Clip(FileSystem& files, const std::string& root, LogOffset
   for (auto& [topic, deletion] : next.topics_) deletion.below = std::min(deletion.below, end);
   std::erase_if(next.topics_, [&](const auto& entry) { return entry.second.below <= min; });
   if (next == *this) return {};
+  journal_bytes_max_ = 0;
   next.UpdateHighestOffset();
   if (Status s = next.Save(files, root); !s.ok()) return s;
   *this = std::move(next);
@@ -87,12 +141,24 @@ void DeletedTopics::UpdateHighestOffset() {
   for (const auto& [topic, deletion] : topics_) highest_offset_ = std::max(highest_offset_, deletion.below);
 }
 
-Status DeletedTopics::Save(FileSystem& files, const std::string& root) const {
+Status DeletedTopics::Save(FileSystem& files, const std::string& root) {
+  journal_bytes_max_ = 0;
   const std::string directory = PathOf(root, StoreFile::kOrbitmqDirectory);
   if (!files.Exists(directory)) {
     if (Status s = CreateDirectoriesDurably(files, directory); !s.ok()) return s;
   }
-  return WriteFileAtomically(files, PathOf(root, file_), Encode());
+  const std::string bytes = Encode();
+  Status status = WriteFileAtomically(files, PathOf(root, file_), bytes);
+  if (!status.ok() || file_ != StoreFile::kDeletedTopics) return status;
+  if (const std::string journal = PathOf(root, StoreFile::kDeletedTopicsJournal); files.Exists(journal)) {
+    status = files.Remove(journal);
+    if (status.ok()) status = files.SyncDirectory(directory);
+    if (!status.ok()) return status;
+  }
+  file_crc_ = bytes.substr(bytes.size() - kCrcBytes);
+  journal_bytes_ = 0;
+  journal_bytes_max_ = bytes.size();
+  return {};
 }
 
 std::string DeletedTopics::Encode() const {

@@ -17,15 +17,15 @@ namespace orbitmq::store {
 // Tombstones for deleted topics, each with the log offset of the deletion. A topic's records below that
 // offset stay out of all queues, even if the queues are rebuilt from the log after a crash. A tombstone is on
 // disk before any of the topic's queue files is removed, so that recovery can complete an interrupted
-// deletion. It is kept while the log has records below it.
+// deletion. It is kept while the log has records below it. It also covers the topic's lite queues.
 //
 // A second instance, with its own file, tracks purged topics. Their records keep their queue offsets, but the
 // queues' minimum offsets are moved past them.
 //
 // Format: <root>/orbitmq/deleted_topics and purged_topics (docs/internals/store-format/checkpoints.md),
-// replaced atomically.
-// Threads: recovery, then the dispatch executor.
-// Invariants: only the newest tombstone of each topic is kept.
+// replaced atomically. Light queues are numerous, so their deletions are appended to a journal until that
+// outgrows the file. Threads: recovery, then the dispatch executor. Invariants: only the newest tombstone of
+// each topic is kept.
 class DeletedTopics final {
  public:
   struct Deletion {
@@ -54,25 +54,33 @@ class DeletedTopics final {
   LogOffset TombstoneOffset(std::string_view topic) const;
   bool empty() const { return topics_.empty(); }
 
-  // Adds a tombstone, drops those that no longer cover any record, and replaces the file. After an error this
-  // object is unchanged, but the file may be either the old or the new version.
+  // Adds a tombstone durably. Whenever it replaces the file, it drops those that no longer cover any record.
+  // After an error the tombstones are unchanged, but the disk may have either version.
   Status Add(FileSystem& files, const std::string& root, const std::string& topic, const Deletion& deletion,
              LogOffset log_min);
+  void AddInMemory(const std::string& topic, const Deletion& deletion);
+  bool has_journal() const { return journal_bytes_ > 0; }
+  // Replaces the file and removes the journal, which release 0.1.0 does not read.
+  Status Save(FileSystem& files, const std::string& root);
   // Call after the log was truncated to [min, end) and before it grows again. Lowers tombstones above `end`
   // to `end`, because records written there from now on are new. Replaces the file if anything changed.
   Status Clip(FileSystem& files, const std::string& root, LogOffset min, LogOffset end);
 
   std::string Encode() const;
   static Result<DeletedTopics> Decode(std::string_view bytes);  // kCorrupt, kNotSupported.
-  friend bool operator==(const DeletedTopics&, const DeletedTopics&) = default;
+  friend bool operator==(const DeletedTopics& a, const DeletedTopics& b) { return a.topics_ == b.topics_; }
 
  private:
-  Status Save(FileSystem& files, const std::string& root) const;
+  Status LoadJournal(FileSystem& files, const std::string& root);
+  Status AppendToJournal(FileSystem& files, const std::string& root, const DeletedTopics& added);
   void UpdateHighestOffset();
 
   StoreFile file_ = StoreFile::kDeletedTopics;  // kDeletedTopics or kPurgedTopics.
   std::map<std::string, Deletion, std::less<>> topics_;
   LogOffset highest_offset_;  // The highest `below`. Records at or above it need no lookup.
+  std::string file_crc_;      // Ties the journal to one version of the file.
+  uint64_t journal_bytes_ = 0;
+  uint64_t journal_bytes_max_ = 0;  // 0 at startup and after an error, when the journal may be torn or stale.
 };
 
 }  // namespace orbitmq::store

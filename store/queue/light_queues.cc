@@ -6,6 +6,7 @@
 
 #include "common/base/strings.h"
 #include "common/base/utf8.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "store/api/inner_batch.h"
 
@@ -27,6 +28,11 @@ bool IsValidLmqName(std::string_view name) {
   return IsLightQueue(name) && name.size() <= kNameBytesMax && std::ranges::none_of(name, illegal) &&
          IsUtf8(name) &&
          name.find("@%LMQ%") == std::string_view::npos;  // Separates queue and group in consumer offset keys.
+}
+
+bool MayEnterLightQueue(std::string_view topic, std::string_view queue) {
+  const auto lite = ParseLiteQueue(queue);
+  return !lite || lite->parent == topic;
 }
 
 Result<std::vector<std::string_view>> LightQueuesOf(std::string_view properties) {
@@ -56,7 +62,8 @@ std::vector<LightQueuePosition> LightQueuePositionsOf(const MessageView& record)
   if (queues.size() != offsets.size()) return positions;
   for (size_t i = 0; i < queues.size(); ++i) {
     const auto offset = ParseInt<int64_t>(offsets[i]);
-    if (offset && IsValidLmqName(queues[i])) positions.push_back({queues[i], {*offset}});
+    if (offset && IsValidLmqName(queues[i]) && MayEnterLightQueue(record.topic, queues[i]))
+      positions.push_back({queues[i], {*offset}});
   }
   return positions;
 }

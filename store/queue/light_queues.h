@@ -18,6 +18,9 @@ namespace orbitmq::store {
 // characters that are illegal in topics, so any valid directory name with the LMQ prefix is accepted.
 bool IsValidLmqName(std::string_view name);
 
+// A lite queue takes only the records of its parent, whose rights and tombstones apply to it.
+bool MayEnterLightQueue(std::string_view topic, std::string_view queue);
+
 // The light queues listed in the properties. kInvalidArgument if a name is invalid or repeated.
 Result<std::vector<std::string_view>> LightQueuesOf(std::string_view properties);
 

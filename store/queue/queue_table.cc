@@ -5,6 +5,7 @@
 #include <bit>
 
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "store/api/store_files.h"
 
 namespace orbitmq::store {
@@ -44,6 +45,11 @@ QueueTable::QueueTable(FileSystem& files, Logger& log, const StoreOptions& optio
       is_batch_topic_(options.is_batch_topic) {}
 
 std::shared_ptr<ConsumeQueue> QueueTable::Find(std::string_view topic, QueueId id) const {
+  if (id == 0 && IsLiteQueue(topic)) {
+    const MutexLock lock(lite_mutex_);
+    const auto found = lite_queues_.find(topic);
+    return found == lite_queues_.end() ? nullptr : *found;
+  }
   const Shard& shard = ShardOf(topic);
   const MutexLock lock(shard.mutex);
   const auto it = shard.topics.find(topic);
@@ -59,20 +65,36 @@ std::shared_ptr<ConsumeQueue> QueueTable::Find(std::string_view topic, QueueId i
 }
 
 std::vector<std::shared_ptr<ConsumeQueue>> QueueTable::All() const {
-  std::vector<Topic> topics;
+  auto all = LiteQueues(kLiteQueuePrefix);
+  const auto lite_count = std::ssize(all);
   for (const Shard& shard : shards_) {
     const MutexLock lock(shard.mutex);
-    for (const auto& [name, topic] : shard.topics) topics.push_back(topic);
+    for (const auto& [name, topic] : shard.topics)
+      all.insert(all.end(), topic.queues.begin(), topic.queues.end());
   }
-  std::sort(topics.begin(), topics.end(), [](const Topic& a, const Topic& b) { return *a.name < *b.name; });
-  std::vector<std::shared_ptr<ConsumeQueue>> all;
-  for (Topic& topic : topics) {
-    for (auto& queue : topic.queues) all.push_back(std::move(queue));
-  }
+  std::stable_sort(all.begin() + lite_count, all.end(), ByTopic());
+  std::inplace_merge(all.begin(), all.begin() + lite_count, all.end(), ByTopic());
   return all;
 }
 
+std::vector<std::shared_ptr<ConsumeQueue>> QueueTable::LiteQueues(std::string_view prefix,
+                                                                  std::string_view after,
+                                                                  size_t count) const {
+  constexpr size_t kQueuesPerLock = 256;
+  std::vector<std::shared_ptr<ConsumeQueue>> found;
+  for (after = std::max(after, prefix);; after = found.back()->topic()) {
+    const MutexLock lock(lite_mutex_);
+    auto next = lite_queues_.upper_bound(after);
+    for (size_t i = 0; i < kQueuesPerLock; ++i, ++next) {
+      if (found.size() == count || next == lite_queues_.end() || !(*next)->topic().starts_with(prefix))
+        return found;
+      found.push_back(*next);
+    }
+  }
+}
+
 std::vector<std::shared_ptr<ConsumeQueue>> QueueTable::QueuesOf(std::string_view topic) const {
+  if (auto lite = IsLiteQueue(topic) ? Find(topic, 0) : nullptr) return {std::move(lite)};
   const Shard& shard = ShardOf(topic);
   const MutexLock lock(shard.mutex);
   const auto it = shard.topics.find(topic);
@@ -96,6 +118,11 @@ QueueFiles& QueueTable::FilesOf(std::string_view topic, QueueId id) {
 
 // An existing directory, such as one left by a crash, determines the kind, so that no queue ever has two.
 std::shared_ptr<ConsumeQueue> QueueTable::CreateFor(Record first, std::string_view topic, QueueId id) {
+  if (id == 0 && IsLiteQueue(topic)) {
+    auto queue = GetOrCreate(ordinary_files_, topic, id);
+    DiscardFiles(*queue);  // Those of a predecessor.
+    return queue;
+  }
   const bool batch = first == Record::kInnerBatch || (is_batch_topic_ && is_batch_topic_(topic));
   if (!batch || cache_.files().Exists(StrCat(ordinary_files_.root, "/", topic, "/", id)))
     return GetOrCreate(topic, id);
@@ -103,7 +130,25 @@ std::shared_ptr<ConsumeQueue> QueueTable::CreateFor(Record first, std::string_vi
   return GetOrCreate(batch_files_, topic, id);
 }
 
+// No other queue shares the name, so one allocation holds both.
+std::shared_ptr<ConsumeQueue> QueueTable::NewLiteQueue(std::string_view name) {
+  struct Named {
+    Named(QueueFiles& files, std::string_view text, uint32_t number)
+        : topic(text), queue(files, {std::shared_ptr<void>(), &topic}, 0, number) {}
+    const std::string topic;
+    ConsumeQueue queue;
+  };
+  const auto named =
+      std::make_shared<Named>(ordinary_files_, name, next_number_.fetch_add(1, std::memory_order_relaxed));
+  return {named, &named->queue};
+}
+
 std::shared_ptr<ConsumeQueue> QueueTable::GetOrCreate(QueueFiles& kind, std::string_view topic, QueueId id) {
+  if (id == 0 && IsLiteQueue(topic)) {
+    const MutexLock lock(lite_mutex_);
+    // A checkpoint lists the queues in order, so the hint is right during recovery.
+    return *lite_queues_.insert(lite_queues_.end(), NewLiteQueue(topic));
+  }
   Shard& shard = ShardOf(topic);
   const MutexLock lock(shard.mutex);
   auto it = shard.topics.find(topic);
@@ -183,6 +228,11 @@ void QueueTable::AdvanceMinOfTopic(std::string_view topic, LogOffset log_min) {
   for (const auto& queue : QueuesOf(topic)) AdvanceMin(queue, log_min);
 }
 
+void QueueTable::Purge(std::string_view topic, LogOffset below) {
+  AdvanceMinOfTopic(topic, below);
+  for (const auto& queue : LiteQueues(LiteQueueName(topic, ""))) AdvanceMin(queue, below);
+}
+
 QueueTable::Changes QueueTable::TakeChanges() {
   std::vector<std::shared_ptr<ConsumeQueue>> changed;
   Changes changes;
@@ -207,10 +257,48 @@ Result<bool> QueueTable::WriteOutTails(size_t count, UnsyncedFiles& unsynced) {
   return dirty_.empty();
 }
 
-bool QueueTable::Has(std::string_view topic) const {
-  const Shard& shard = ShardOf(topic);
-  const MutexLock lock(shard.mutex);
-  return shard.topics.contains(topic);
+bool QueueTable::Has(std::string_view topic) const { return !QueuesOf(topic).empty(); }
+
+bool QueueTable::ExtractLiteQueue(const std::shared_ptr<ConsumeQueue>& queue, LogOffset below) {
+  if (queue->end_log_offset() > below) return false;
+  recent_queues_[queue->topic().size() % recent_queues_.size()] = nullptr;
+  {
+    const MutexLock lock(lite_mutex_);
+    lite_queues_.erase(queue);
+  }
+  queue->MarkRemoved();
+  const MutexLock lock(changes_mutex_);
+  removed_topics_.push_back(queue->topic());
+  return true;
+}
+
+void QueueTable::Forget(const std::string& name, LogOffset below) {
+  const auto queue = IsLiteQueue(name) ? Find(name, 0) : nullptr;
+  if (queue != nullptr && ExtractLiteQueue(queue, below)) DiscardFiles(*queue);
+}
+
+void QueueTable::DiscardFiles(ConsumeQueue& queue) {
+  if (!cache_.files().Exists(StrCat(root(), "/", queue.topic()))) return;
+  if (Status s = queue.DiscardFiles(); !s.ok()) {
+    ordinary_files_.log.Warn("cannot delete the files of a removed lite queue", {{"status", s.ToString()}});
+    queue.MarkHasStaleUnits();
+  }
+}
+
+void QueueTable::DiscardNextFiles(size_t count) {
+  for (; count > 0 && !to_discard_.empty(); --count, to_discard_.pop_front()) {
+    if (!Has(to_discard_.front()->topic())) DiscardFiles(*to_discard_.front());
+  }
+}
+
+Status QueueTable::FindFilesToDiscard() {
+  if (!cache_.files().Exists(root())) return {};
+  const auto listed = cache_.files().List(root());
+  if (!listed.ok()) return listed.status();
+  for (const DirEntry& entry : *listed) {
+    if (IsLiteQueue(entry.name) && !Has(entry.name)) to_discard_.push_back(NewLiteQueue(entry.name));
+  }
+  return {};
 }
 
 QueueTable::Extracted QueueTable::Extract(const std::string& topic, LogOffset below) {
@@ -236,6 +324,10 @@ QueueTable::Extracted QueueTable::Extract(const std::string& topic, LogOffset be
 }
 
 Status QueueTable::Remove(const std::string& topic, LogOffset below) {
+  for (auto& queue : LiteQueues(LiteQueueName(topic, ""))) {
+    if (ExtractLiteQueue(queue, below)) to_discard_.push_back(std::move(queue));
+  }
+  if (const auto lite = IsLiteQueue(topic) ? Find(topic, 0) : nullptr) ExtractLiteQueue(lite, below);
   auto [removed, left] = Extract(topic, below);
   if (!removed.empty()) {
     const MutexLock lock(changes_mutex_);

@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -19,9 +20,10 @@ namespace orbitmq::store {
 
 // All ConsumeQueues of a store, found by topic and queue id.
 //
-// Threads: Find, All, QueuesOf, Topics from any thread; AdvanceMin on the disk or the dispatch executor; the
+// Threads: the const methods from any thread; AdvanceMin on the disk or the dispatch executor; the
 // rest on the dispatch executor (recovery before that). Topics are sharded, with a lock per shard, so that
-// readers of different topics rarely contend.
+// readers of different topics rarely contend. Lite queues are in one sorted set instead, which needs less
+// memory and can be visited in pages, by parent.
 class QueueTable final {
  public:
   QueueTable(FileSystem& files, Logger& log, const StoreOptions& options);
@@ -31,8 +33,11 @@ class QueueTable final {
   std::vector<std::shared_ptr<ConsumeQueue>> All() const;
   // The queues of one topic, sorted by id.
   std::vector<std::shared_ptr<ConsumeQueue>> QueuesOf(std::string_view topic) const;
-  // The unordered names of all topics that have queues.
+  // The unordered names of all topics that have queues, except lite queues.
   std::vector<std::shared_ptr<const std::string>> Topics() const;
+  // The first `count` lite queues whose names start with `prefix` and sort after `after`, in order.
+  std::vector<std::shared_ptr<ConsumeQueue>> LiteQueues(std::string_view prefix, std::string_view after = {},
+                                                        size_t count = SIZE_MAX) const;
 
   // Creates the queue if it is missing. kRejected if the topic is not a valid directory name.
   enum class Record : uint8_t { kSingle, kInnerBatch };
@@ -52,10 +57,17 @@ class QueueTable final {
   Status Truncate(const std::shared_ptr<ConsumeQueue>& queue, LogOffset log_end, UnsyncedFiles& unsynced);
   void AdvanceMin(const std::shared_ptr<ConsumeQueue>& queue, LogOffset log_min);
   void AdvanceMinOfTopic(std::string_view topic, LogOffset log_min);
+  // Like AdvanceMinOfTopic, but includes the topic's lite queues.
+  void Purge(std::string_view topic, LogOffset below);
   bool Has(std::string_view topic) const;
   // Removes the topic's queues that end at or below `below` and durably deletes their files, including files
   // of queues that are not in the table. Some files may remain after an error; the call may be retried.
+  // It also removes the topic's lite queues, but leaves their files to DiscardNextFiles.
   Status Remove(const std::string& topic, LogOffset below = {INT64_MAX});
+  // Removes a lite queue and its files if it ends at or below `below`.
+  void Forget(const std::string& name, LogOffset below);
+  bool has_files_to_discard() const { return !to_discard_.empty(); }
+  void DiscardNextFiles(size_t count);
 
   // The changes since the last call, for an incremental checkpoint: topic removals first, then new queue
   // bounds. If they are not saved, the next checkpoint must contain All().
@@ -69,6 +81,8 @@ class QueueTable final {
   // Loads every queue that has a directory. Units of records below `synced_below` are known to be on the
   // disk.
   Status LoadFromFiles(LogOffset synced_below);
+  // Finds the directories that an earlier process had left to DiscardNextFiles.
+  Status FindFilesToDiscard();
   // Creates a batch queue if its directory exists under batchconsumequeue, otherwise an ordinary queue.
   std::shared_ptr<ConsumeQueue> GetOrCreate(std::string_view topic, QueueId id) {
     return GetOrCreate(FilesOf(topic, id), topic, id);
@@ -100,6 +114,16 @@ class QueueTable final {
   const Shard& ShardOf(std::string_view topic) const {
     return shards_[std::hash<std::string_view>()(topic) % kShards];
   }
+  struct ByTopic {
+    using is_transparent = void;
+    static std::string_view Of(std::string_view topic) { return topic; }
+    static std::string_view Of(const std::shared_ptr<ConsumeQueue>& queue) { return queue->topic(); }
+    bool operator()(const auto& a, const auto& b) const { return Of(a) < Of(b); }
+  };
+  std::shared_ptr<ConsumeQueue> NewLiteQueue(std::string_view name);
+  // Returns false, and does nothing, if the queue ends above `below`.
+  bool ExtractLiteQueue(const std::shared_ptr<ConsumeQueue>& queue, LogOffset below);
+  void DiscardFiles(ConsumeQueue& queue);
   struct Extracted {
     std::vector<std::shared_ptr<ConsumeQueue>> removed;
     std::vector<std::shared_ptr<ConsumeQueue>> remaining;
@@ -118,7 +142,10 @@ class QueueTable final {
   bool has_batch_queues_;  // Lets stores without batch queues skip the directory lookups.
   const std::function<bool(std::string_view)> is_batch_topic_;
   std::array<Shard, kShards> shards_;
-  // Recently used queues, so that Put usually needs no lock. All of them are also in shards_.
+  mutable Mutex lite_mutex_;
+  std::set<std::shared_ptr<ConsumeQueue>, ByTopic> lite_queues_ ORBITMQ_GUARDED_BY(lite_mutex_);
+  std::deque<std::shared_ptr<ConsumeQueue>> to_discard_;
+  // Recently used queues, so that Put usually needs no lock. None of them has been removed.
   std::array<std::shared_ptr<ConsumeQueue>, 32> recent_queues_;
   std::atomic<uint32_t> next_number_{0};
 

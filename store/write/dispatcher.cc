@@ -151,6 +151,7 @@ Progress Dispatcher::RunMaintenance(Progress dispatched) {
     }
     if (*all) write_out_due_ = false;
   }
+  deps_.queues.DiscardNextFiles(1);  // Deleting a file and two directories can take milliseconds.
   if (!deps_.queues.stale_units_cleared()) {
     const size_t count = dispatched == Progress::kMore ? kQueuesClearedWhenBusy : kQueuesClearedWhenIdle;
     if (Status s = deps_.queues.ClearStaleUnitsOfNextQueues(count, unsynced_); !s.ok()) {
@@ -159,6 +160,7 @@ Progress Dispatcher::RunMaintenance(Progress dispatched) {
     }
     if (deps_.queues.stale_units_cleared()) deps_.on_progress();  // Close waits for this.
   }
+  if (deps_.queues.has_files_to_discard()) return Progress::kMore;
   return write_out_due_ || !deps_.queues.stale_units_cleared() ? Progress::kMore : dispatched;
 }
 

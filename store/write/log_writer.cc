@@ -26,11 +26,12 @@ bool TakesQueueOffset(std::string_view record) {
   return type == TransactionType::kNone || type == TransactionType::kCommit;
 }
 
-// Empty if the draft does not delete a topic.
-std::string TopicDeletedBy(const RecordDraft& draft) {
+// nullopt unless the draft is a command that removes queues.
+std::optional<TopicCommand> RemovalIn(const RecordDraft& draft) {
+  using enum TopicCommand::Action;
   const auto record = DecodeMessage(draft.bytes, BodyCheck::kTrust);
   const auto command = record.ok() ? CommittedCommandOf(*record) : std::nullopt;
-  return command && command->action == TopicCommand::Action::kDelete ? command->topic : std::string();
+  return command && (command->action == kDelete || command->action == kForget) ? command : std::nullopt;
 }
 
 int64_t Micros(Duration span) { return std::chrono::duration_cast<std::chrono::microseconds>(span).count(); }
@@ -43,15 +44,14 @@ void LogWriter::ResetBatch() {
   write_batch_.pieces.clear();
   write_batch_.staged.clear();
   write_batch_.reencoded.clear();
-  write_batch_.deleted_topic.clear();
+  write_batch_.removal.reset();
 }
 
 LogWriter::WriteResult LogWriter::WriteSome(std::span<AppendRequest> batch, MonoTime now) {
   auto active = deps_.commit_log.active();
   WriteResult written;
   ResetBatch();
-  for (; written.request_count < batch.size() && write_batch_.deleted_topic.empty();
-       ++written.request_count) {
+  for (; written.request_count < batch.size() && !write_batch_.removal; ++written.request_count) {
     if (write_batch_.pieces.size() >= kPiecesPerWrite ||
         write_batch_.end - write_batch_.begin >= kBytesPerWrite)
       break;
@@ -119,6 +119,7 @@ bool LogWriter::StageWithOffsets(WriteBatch& write_batch, AppendRequest& request
   }
   DraftWithOffsets& kept = write_batch.reencoded.emplace_back(*std::move(reencoded));
   Stage(write_batch, request, kept.draft, kept.message_count);
+  kept.end = write_batch.end;
   return true;
 }
 
@@ -151,7 +152,7 @@ void LogWriter::Stage(WriteBatch& write_batch, AppendRequest& request, RecordDra
   staged.end = write_batch.end;
   write_batch.pieces.push_back(draft.bytes);
   if (IsTopicCommandQueue(request.queue.topic, request.queue.queue_id))
-    write_batch.deleted_topic = TopicDeletedBy(draft);
+    write_batch.removal = RemovalIn(draft);
 }
 
 // Zeroes the range. Otherwise, if a shorter record is written here later, the leftover bytes after it could
@@ -183,7 +184,13 @@ void LogWriter::Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime be
     FailBatch(write_batch, s);
     return;
   }
-  if (!write_batch.deleted_topic.empty()) offsets_.RemoveTopic(write_batch.deleted_topic);
+  for (const DraftWithOffsets& written : write_batch.reencoded) {
+    for (const QueueKey& queue : written.light_queues) offsets_.SetLogEnd(queue.topic, written.end);
+  }
+  if (const auto& removal = write_batch.removal) {
+    if (!removal->has_floors()) offsets_.RemoveTopic(removal->topic);
+    for (const auto& [name, floor] : removal->floors) offsets_.Forget(name, floor);
+  }
   deps_.commit_log.AdvanceAppended(write_batch.end);
   const MonoTime after = deps_.clock.Monotonic();
   append_us_max_.store(std::max(append_us_max(), Micros(after - before)), std::memory_order_relaxed);

@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/env/log.h"
 #include "store/api/message_store.h"
+#include "store/api/topic_command.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_offsets.h"
 #include "store/write/commit_waiters.h"
@@ -74,8 +75,8 @@ class LogWriter final {
     std::vector<std::string_view> pieces;
     std::vector<StagedAppend> staged;
     std::list<DraftWithOffsets> reencoded;  // `pieces` points into these.
-    // Set if the last record deletes a topic. The batch ends there, because later queue offsets restart at 0.
-    std::string deleted_topic;
+    // Set if the last record removes queues. The batch ends there, because later queue offsets restart at 0.
+    std::optional<TopicCommand> removal;
   };
 
   bool RejectIfNotWritable(AppendRequest& request);

@@ -27,6 +27,10 @@ struct OffsetPropertyEncoder {
     if (!options.light_queues || IsRetryTopic(record.topic) || IsDlqTopic(record.topic)) return list;
     const auto queues = LightQueuesOf(record.properties);
     if (!queues.ok()) return list;  // A copy of a message accepted while light queues were disabled.
+    const auto may_enter = [&record](std::string_view name) {
+      return MayEnterLightQueue(record.topic, name);
+    };
+    if (!std::ranges::all_of(*queues, may_enter)) return list;
     // A delayed or half message is added to its light queues on delivery, but they count towards the limit
     // now.
     const bool deferred = IsSendForbiddenTopic(record.topic);

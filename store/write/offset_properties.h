@@ -14,6 +14,7 @@ struct DraftWithOffsets {
   RecordDraft draft;
   int64_t message_count = 0;
   std::vector<QueueKey> light_queues;  // One offset was allocated in each.
+  LogOffset end{};                     // Set once the draft has its place in the log.
 
   // Call if the draft ends up not being written.
   void RollBack(QueueOffsets& offsets) const {

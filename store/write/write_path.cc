@@ -102,7 +102,10 @@ void WritePath::PrepareSpareSegment() {
 void WritePath::LoadQueueOffsets() {
   QueueOffsets& offsets = writer_.offsets();
   offsets.Clear();
-  for (const auto& queue : deps_.queues.All()) offsets.Set(queue->key(), queue->range().max);
+  for (const auto& queue : deps_.queues.All()) {
+    offsets.Set(queue->key(), queue->range().max);
+    offsets.SetLogEnd(queue->topic(), queue->end_log_offset());
+  }
 }
 
 void WritePath::BecomeFollower() {

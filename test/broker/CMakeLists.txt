@@ -62,9 +62,11 @@ orbitmq_test(NAME broker_features_test
     message/deduplicator_test.cc
     metadata/apache_store_test.cc
     metadata/derived_topics_test.cc
+    metadata/lite_expiry_test.cc
     metadata/reserve_time_test.cc
     metadata/table_journal_test.cc
     pop/apache_revive_log_test.cc
+    pop/lite_delivery_test.cc
     pop/pop_model_test.cc
     pop/pop_restart_test.cc
     pop/pop_service_test.cc
@@ -80,7 +82,7 @@ orbitmq_test(NAME broker_features_test
     pop/pop_priority_test.cc
     pop/pop_window_test.cc
     pop/pop_slow_disk_test.cc
-  DEPS broker namesrv sim remoting protocol store common)
+  DEPS sim_nodes broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME access_test
   SRCS
     broker_fixture.cc
@@ -91,6 +93,7 @@ orbitmq_test(NAME access_test
     access/cluster_tables_test.cc
     access/console_admin_test.cc
     access/key_rotation_test.cc
+    admin/lite_admin_test.cc
     access/shared_users_test.cc
     access/stranger_test.cc
     access/user_admin_test.cc

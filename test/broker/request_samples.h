@@ -11,6 +11,7 @@
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/archive_bodies.h"
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
+#include "remoting/protocol/bodies/cluster/lite_reports.h"
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/heartbeat.h"
@@ -19,6 +20,7 @@
 #include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "remoting/protocol/bodies/messages/timer_bodies.h"
 #include "remoting/protocol/bodies/security/auth_bodies.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
 #include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/protocol/headers/headers.h"
@@ -99,6 +101,12 @@ inline SampleRequest BatchOfAcks(int32_t code) {
   return WithBody(code, proto::EncodeBatchAcks(batch), {{"topic"}, {"group"}});
 }
 
+inline SampleRequest LiteSubscription(int32_t code) {
+  const proto::LiteSubscriptionChanges changes{
+      {{.action = "COMPLETE_REMOVE", .client_id = "client", .group = "group", .topic = "topic"}}};
+  return WithBody(code, proto::EncodeBody(changes), {{"topic"}, {"group"}});
+}
+
 inline SampleRequest GroupConfigs(int32_t code) {
   proto::SubscriptionGroupList list;
   list.group_config_list.resize(2);
@@ -135,6 +143,12 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetAllConsumerOffset, SampleWithoutHeader},
     {Code::kGetAllDelayOffset, SampleWithoutHeader},
     {Code::kCheckClientConfig, ClientCheck},
+    {Code::kGetBrokerLiteInfo, SampleWithoutHeader},
+    {Code::kGetParentTopicInfo, Sample<proto::GetParentTopicRequestHeader>},
+    {Code::kGetLiteTopicInfo, Sample<proto::GetLiteTopicRequestHeader>},
+    {Code::kGetLiteClientInfo, Sample<proto::GetLiteClientRequestHeader>},
+    {Code::kGetLiteGroupInfo, Sample<proto::GetLiteGroupRequestHeader>},
+    {Code::kTriggerLiteDispatch, Sample<proto::TriggerLiteDispatchRequestHeader>},
     {Code::kGetTimerCheckPoint, SampleWithoutHeader},
     {Code::kGetTimerMetrics, SampleWithoutHeader},
     {Code::kGetPendingTimers, Sample<proto::PendingTimersRequestHeader>},
@@ -185,6 +199,8 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kChangeMessageInvisibletime, Sample<proto::ChangeInvisibleTimeRequestHeader>},
     {Code::kNotification, Sample<proto::NotificationRequestHeader>},
     {Code::kPollingInfo, Sample<proto::PollingInfoRequestHeader>},
+    {Code::kPopLiteMessage, Sample<proto::PopLiteMessageRequestHeader>},
+    {Code::kLiteSubscriptionCtl, LiteSubscription},
     {Code::kBatchAckMessage, BatchOfAcks},
     {Code::kResendDeadLetters, Sample<proto::DeadLettersRequestHeader>},
     {Code::kGetDeadLetterStates, Sample<proto::DeadLettersRequestHeader>},

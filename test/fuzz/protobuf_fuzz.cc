@@ -66,12 +66,13 @@ Outcome DecodeAs(std::string_view input) {
 }
 
 constexpr Outcome (*kDecoders[])(std::string_view) = {
-    DecodeAs<pb::SendMessageRequest>,     DecodeAs<pb::AckMessageRequest>,
-    DecodeAs<pb::EndTransactionRequest>,  DecodeAs<pb::TelemetryCommand>,
-    DecodeAs<pb::ReceiveMessageRequest>,  DecodeAs<pb::QueryRouteRequest>,
-    DecodeAs<pb::QueryAssignmentRequest>, DecodeAs<pb::ChangeInvisibleDurationRequest>,
-    DecodeAs<pb::RecallMessageRequest>,   DecodeAs<pb::ForwardMessageToDeadLetterQueueRequest>,
-    DecodeAs<pb::HeartbeatRequest>,       DecodeAs<pb::NotifyClientTerminationRequest>};
+    DecodeAs<pb::SendMessageRequest>,         DecodeAs<pb::AckMessageRequest>,
+    DecodeAs<pb::EndTransactionRequest>,      DecodeAs<pb::TelemetryCommand>,
+    DecodeAs<pb::ReceiveMessageRequest>,      DecodeAs<pb::QueryRouteRequest>,
+    DecodeAs<pb::QueryAssignmentRequest>,     DecodeAs<pb::ChangeInvisibleDurationRequest>,
+    DecodeAs<pb::RecallMessageRequest>,       DecodeAs<pb::ForwardMessageToDeadLetterQueueRequest>,
+    DecodeAs<pb::HeartbeatRequest>,           DecodeAs<pb::NotifyClientTerminationRequest>,
+    DecodeAs<pb::SyncLiteSubscriptionRequest>};
 
 std::vector<std::string> Seeds() {
   const pb::Resource name{"ns", "T"};
@@ -93,12 +94,14 @@ std::vector<std::string> Seeds() {
                               .subscription = {{name, {{name, {pb::FilterType::kSql, "a > 1"}}}}}};
   std::vector<std::string> seeds = {
       Encode(pb::SendMessageRequest{{message}}),
-      Encode(pb::AckMessageRequest{name, name, {{"id", "0 900 500 0 1 b0 0 7 42 R"}}}),
+      Encode(pb::AckMessageRequest{
+          name, name, {{"id", "0 900 500 0 1 b0 0 7 42 R"}, {"id", "7 900 500 999 0 b0 0 7 42 L:a"}}}),
       Encode(pb::EndTransactionRequest{name, "id", "1:2:b0"}),
       Encode(pb::TelemetryCommand{.settings = settings}),
       Encode(pb::ReceiveMessageRequest{name, {name, -1, {}, {"b0"}, {pb::MessageType::kFifo}}}),
       Encode(pb::QueryRouteRequest{name, {pb::AddressScheme::kIpv4, {{"127.0.0.1", 8081}}}})};
   seeds.resize(std::size(kDecoders), Encode(pb::HeartbeatRequest{name}));
+  seeds.back() = Encode(pb::SyncLiteSubscriptionRequest{{}, name, name, {"a"}, {{.offset = 1}}});
   for (size_t i = 0; i < seeds.size(); ++i) seeds[i].insert(0, 1, static_cast<char>(i));
   return seeds;
 }

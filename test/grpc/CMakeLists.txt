@@ -14,6 +14,7 @@ orbitmq_test(NAME grpc_test
     consumer_test.cc
     hostile_peer_test.cc
     lease_test.cc
+    lite_test.cc
     producer_test.cc
     protobuf_test.cc
   DEPS grpc_client broker namesrv sim remoting protocol store common

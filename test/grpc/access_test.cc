@@ -46,7 +46,7 @@ std::multimap<std::string, Sample> Samples() {
       {"NotifyClientTermination", {Encode(pb::NotifyClientTerminationRequest{g}), group}},
       {"Telemetry", {Encode(pb::TelemetryCommand{.settings = ProducerSettings()}), publish}},
       {"Telemetry", {Encode(pb::TelemetryCommand{.settings = ConsumerSettings()}), consume}},
-      {"SyncLiteSubscription", {}}};
+      {"SyncLiteSubscription", {Encode(pb::SyncLiteSubscriptionRequest{{}, t, g, {"a"}}), consume}}};
 }
 
 class GrpcAccessTest : public GrpcFixture {

@@ -129,7 +129,7 @@ TEST_F(GrpcProducerTest, Send_InvalidMessage_GetsTheProxysCode) {
       {NewMessage("m", {.born_host = "a\2DELAY\0013"}), Code::kBadRequest},
       {NewMessage("m", {.delivery_timestamp = pb::Timestamp{INT64_MAX}}), Code::kIllegalDeliveryTime},
       {NewMessage("m", {.message_group = std::string(64, 'g')}), Code::kIllegalMessageGroup},
-      {NewMessage("m", {.lite_topic = "chat"}), Code::kNotImplemented},
+      {NewMessage("m", {.lite_topic = "a$b"}), Code::kIllegalLiteTopic},
       {NewMessage("m", {.priority = -1}), Code::kBadRequest},
       {with_property("REAL_TOPIC", "other"), Code::kIllegalMessagePropertyKey},
       {with_property("INNER_MULTI_DISPATCH", "%LMQ%a"), Code::kIllegalMessagePropertyKey},
@@ -282,16 +282,6 @@ TEST_F(GrpcProducerTest, Send_WithoutASynchronousSlave_IsNotReportedAsASuccess) 
   options.broker_role = BrokerRole::kSyncMaster;
   StartWithTopic(options);
   EXPECT_EQ(NewApp()->Send(NewMessage("m")), Code::kHaNotAvailable);
-}
-
-TEST_F(GrpcProducerTest, LiteTopics_AreClearlyNotImplemented) {
-  StartWithTopic();
-  const auto app = NewApp();
-  EXPECT_EQ(app->Call("SyncLiteSubscription", pb::HeartbeatRequest{}).status.code, Code::kNotImplemented);
-  pb::Settings settings = ConsumerSettings();
-  settings.client_type = pb::ClientType::kLitePushConsumer;
-  EXPECT_NE(app->Finish(app->Announce(settings)).text.find("does not implement lite topics"),
-            std::string::npos);
 }
 
 }  // namespace

@@ -28,6 +28,11 @@ LANGUAGES, PROXY_LANGUAGES = peers.GRPC_LANGUAGES, ('java', 'python', 'nodejs')
 EXAMPLES = pathlib.Path(peers.HERE).parent.parent / 'example' / 'grpc'
 EXAMPLE_OF = {'java': 'Hello.java', 'python': 'hello.py', 'nodejs': 'hello.js', 'go': 'hello.go'}
 PROXY_PROVIDER = 'org.apache.rocketmq.proxy.auth.Proxy{0}MetadataProvider'
+SECURED_PROXY = dict(
+    rocketMQClusterName='DefaultCluster', authenticationEnabled=True, authorizationEnabled=True,
+    authenticationMetadataProvider=PROXY_PROVIDER.format('Authentication'),
+    authorizationMetadataProvider=PROXY_PROVIDER.format('Authorization'),
+    enableAclRpcHookForClusterMode=True, innerClientAuthenticationCredentials=INNER)
 # Per language and server. More would risk the clients' default timeout of 3 s on a small machine.
 CONCURRENT_CASES = 2
 HOLD_SECONDS = 90  # Exceeds the invisible time of a push consumer's pop.
@@ -127,11 +132,7 @@ def proxy(context, report):
         running.callback(secured.pair.kill)
         target = start_proxy(
             context, running, 'proxy with access control', secured.pair.start(),
-            create_users(secured, running),
-            rocketMQClusterName='DefaultCluster', authenticationEnabled=True, authorizationEnabled=True,
-            authenticationMetadataProvider=PROXY_PROVIDER.format('Authentication'),
-            authorizationMetadataProvider=PROXY_PROVIDER.format('Authorization'),
-            enableAclRpcHookForClusterMode=True, innerClientAuthenticationCredentials=INNER)
+            create_users(secured, running), **SECURED_PROXY)
         run_plans(report, clients, [(target, tuple(row for row in CASES if row[0] == 'Push') + DENIALS)])
 
 

@@ -19,6 +19,7 @@ from interop.suite_go_consumers import go_consumers
 from interop.suite_grpc import grpc, grpc_apache, grpc_proxy, proxy
 from interop.suite_later import later
 from interop.suite_light_queues import light_queues
+from interop.suite_lite import lite, lite_full, lite_proxy, lite_store
 from interop.suite_metrics import metrics
 from interop.suite_migration import migration
 from interop.suite_mixed import mixed, polling
@@ -73,6 +74,10 @@ SUITES = {
     'grpc-proxy': grpc_proxy,
     'grpc-apache': grpc_apache,
     'proxy': proxy,
+    'lite': lite,
+    'lite-full': lite_full,
+    'lite-proxy': lite_proxy,
+    'lite-store': lite_store,
     'haproxy': haproxy,
     'nginx': nginx,
     'nginx-long': nginx_long,
@@ -86,5 +91,6 @@ SUITES = {
 
 # These suites are too slow for every commit: they run Apache's proxy, restart Apache's servers many times, or
 # wait for minutes.
-MIXED_GROUPS = ('grpc-proxy', 'grpc-apache', 'proxy', 'nginx-long', 'cluster', 'switch', 'migration')
+MIXED_GROUPS = ('grpc-proxy', 'grpc-apache', 'proxy', 'nginx-long', 'cluster', 'switch', 'migration',
+                'lite-full', 'lite-proxy', 'lite-store')
 STAGES = {'interop': [name for name in SUITES if name not in MIXED_GROUPS], 'mixed-groups': MIXED_GROUPS}

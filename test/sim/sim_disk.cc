@@ -128,6 +128,7 @@ class SimFile final : public File {
   Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) override {
     if (Status s = Writable("write"); !s.ok()) return s;
     ++view_->disk->counters_.writes;
+    for (const std::string_view piece : pieces) view_->disk->counters_.bytes_written += piece.size();
     size_t at = static_cast<size_t>(offset);
     for (const std::string_view piece : pieces) {
       if (piece.empty()) continue;

@@ -107,6 +107,7 @@ class SimDisk final {
     uint64_t torn_pages = 0;
     uint64_t lost_pages = 0;
     uint64_t lost_names = 0;
+    uint64_t bytes_written = 0;
   };
   const Counters& counters() const { return counters_; }
 

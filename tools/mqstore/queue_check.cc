@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
@@ -229,6 +230,8 @@ void QueueCheck::ReportStaleEntries(const QueueKey& key, Queue& queue, LogOffset
     const store::QueueUnit* const unit = &entry->unit;
     if (store::IsFiller(*unit) || unit->record_bytes == store::kRemovedRecordBytes) continue;
     if (queue.next < 0 && unit->log_offset < store_.log_begin()) continue;
+    // The broker deletes the files of a deleted parent's lite queues in the background.
+    if (IsLiteQueue(key.topic) && unit->log_offset < store_.deleted().TombstoneOffset(key.topic)) continue;
     const bool recoverable = store_.crashed() && unit->log_offset >= log_end;
     findings_.Add(
         recoverable ? "entries that recovery clears" : "entries beyond the end",
@@ -256,7 +259,7 @@ bool QueueCheck::LostNewestRecord(const QueueKey& key) {
 void QueueCheck::Finish(LogOffset log_end) {
   for (auto& [key, queue] : queues_) ReportMismatches(key, queue, log_end);
   for (const std::string& topic : topics_without_directory_) {
-    const bool any = !recreated_topics_.contains(topic) &&
+    const bool any = !IsLightQueue(topic) && !recreated_topics_.contains(topic) &&
                      std::any_of(queues_.begin(), queues_.end(),
                                  [&topic](const auto& entry) { return entry.first.topic == topic; });
     findings_.Add(

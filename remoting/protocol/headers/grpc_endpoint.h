@@ -18,7 +18,9 @@ inline constexpr std::string_view kHasTelemetryKey = "orbitmqTelemetry";
 inline constexpr std::string_view kUsesTransactionsKey = "orbitmqTransactions";
 // In NOTIFICATION: the sender will pop, so one message need not wake all of the group's waiters.
 inline constexpr std::string_view kWakeOneKey = "orbitmqWakeOne";
-// In POP_MESSAGE: the client id for which UPDATE_LEASE may lease the messages.
+// In NOTIFICATION: waits for the lite topics of this client id, instead of the topic's queues.
+inline constexpr std::string_view kLiteClientKey = "orbitmqLiteClient";
+// In POP_MESSAGE and POP_LITE_MESSAGE: the client id for which UPDATE_LEASE may lease the messages.
 inline constexpr std::string_view kLeaseHolderKey = "orbitmqLeaseHolder";
 
 // A lease ends this long after its holder's last heartbeat.

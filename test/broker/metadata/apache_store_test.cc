@@ -30,7 +30,7 @@ TEST_F(ApacheStoreTest, UnsupportedContent_FailsStartupBeforeAnyWrite) {
   } cases[] = {
       {"config/topics.json", kCompactedTopicTable, "the compacted topic Prices"},
       {"config/topics.json", R"({"topicConfigTable":{"Chat":{"attributes":{"message.type":"LITE"}}}})",
-       "the lite topic Chat"},
+       "enableMultiDispatch=true to serve the lite topics of the parent topic Chat"},
       {"config/topicQueueMapping.json", R"({"topicQueueMappingInfoMap":{"S":{"hostedQueues":{0:[]}}}})",
        "the static topic S"},
       {"config/tieredStoreMetadata.json", R"({"topicMetadataTable":{"Old":{}}})", "the tiered topic Old"},
@@ -61,6 +61,17 @@ TEST_F(ApacheStoreTest, UnusedFeatures_DoNotPreventStartup) {
   EXPECT_EQ(TryStart().ToString(), Status().ToString());
 }
 
+TEST_F(ApacheStoreTest, LiteParent_IsServedAtLevelOne) {
+  Write("config/topics.json",
+        R"({"topicConfigTable":{"T":{"topicName":"T","attributes":{"message.type":"LITE"}}}})");
+  BrokerOptions options = Options();
+  options.enable_lmq = options.enable_multi_dispatch = true;
+  ASSERT_EQ(TryStart(options).ToString(), Status().ToString());
+  ASSERT_EQ(Send({.properties = "__LITE_TOPIC\1a\2"}).code, 0);
+  Run(std::chrono::seconds(1));
+  EXPECT_EQ(PullAll("%LMQ%$T$a").size(), 1u);
+}
+
 TEST_F(ApacheStoreTest, FixedSlave_StartsWithTheTopicsThatItCopied) {
   Write("config/topics.json", kCompactedTopicTable);
   BrokerOptions options = Options();
@@ -73,9 +84,10 @@ TEST(UnsupportedTopicsTest, MastersTable_NamesTheFirstTen) {
   proto::TopicConfigAndMappingSerializeWrapper table;
   table.topic_config_table["plain"].attributes = {{"cleanup.policy", "DELETE"}};
   EXPECT_EQ(proto::DescribeUnsupportedTopicsOf(table), "");
-  table.topic_config_table["a"].attributes = {{"message.type", "LITE"}};
+  table.topic_config_table["a"].attributes = {{"cleanup.policy", "COMPACTION"}};
+  table.topic_config_table["lite"].attributes = {{"message.type", "LITE"}};
   table.topic_queue_mapping_detail_map["b"] = {};
-  EXPECT_EQ(proto::DescribeUnsupportedTopicsOf(table), "the lite topic a, the static topic b");
+  EXPECT_EQ(proto::DescribeUnsupportedTopicsOf(table), "the compacted topic a, the static topic b");
   for (int i = 0; i < 10; ++i) table.topic_queue_mapping_detail_map[StrCat("c", i)] = {};
   EXPECT_TRUE(proto::DescribeUnsupportedTopicsOf(table).ends_with("c7 and 2 more"));
 }

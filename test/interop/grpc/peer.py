@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The official gRPC client for Python, with the commands of java/src/Grpc.java.
+"""The official gRPC client for Python, with the commands of java/src/Grpc.java and GrpcLite.java.
 
 The simple consumer does not wait until the server has its settings. With early=retry, grpc-simple repeats a
 receive that Apache's proxy rejects for that reason.
 """
 
+import asyncio
 import contextlib
 import json
 import os
@@ -28,6 +29,8 @@ def emit(number, event, **values):
 
 @contextlib.contextmanager
 def started(client):
+    # If a route arrives very quickly, the client opens its stream on this thread, which then needs a loop.
+    asyncio.set_event_loop(client.rpc_client.get_channel_io_loop())
     client.startup()
     try:
         yield client
@@ -45,10 +48,13 @@ class Command(rocketmq.MessageListener, rocketmq.TransactionChecker):
         self.values = dict(word.split('=', 1) for word in words)
         self.stopped, self.released = threading.Event(), threading.Event()
         self.thread = threading.Thread(target=self.run, daemon=True)
+        self.lite_consumer = None
         self.running[self.number] = self
 
     def run(self):
         actions = {'grpc-send': self.produce, 'grpc-push': self.listen, 'grpc-simple': self.receive,
+                   'grpc-lite-push': self.listen_lite, 'grpc-lite-simple': self.receive_lite,
+                   'subscribe': self.subscribe, 'unsubscribe': self.unsubscribe,
                    'release': self.release, 'stop': self.stop}
         try:
             actions[self.name]()
@@ -112,6 +118,8 @@ class Command(rocketmq.MessageListener, rocketmq.TransactionChecker):
             message.add_property('note', self.values['note'])
         if 'fifo' in self.values:
             message.message_group = in_turn('fifo')
+        if 'lite' in self.values:
+            message.lite_topic = in_turn('lite')
         if 'priority' in self.values:
             message.priority = int(in_turn('priority'))
         if 'at_ms' in self.values:
@@ -143,6 +151,30 @@ class Command(rocketmq.MessageListener, rocketmq.TransactionChecker):
                     elif 'change_ms' in self.values:
                         consumer.change_invisible_duration(message, self.seconds('change_ms'))
 
+    def listen_lite(self):
+        group, topic = self.values['group'], self.values['topic']
+        with self.client(rocketmq.LitePushConsumer, group, topic, self) as self.lite_consumer:
+            emit(self.number, 'started')
+            self.stopped.wait()
+
+    def receive_lite(self):
+        consumer = rocketmq.LiteSimpleConsumer(self.values['topic'], self.configuration(),
+                                               self.values['group'], await_duration=1)
+        with started(consumer) as self.lite_consumer:
+            consumer._init_settings_event.wait()  # Until then, its quota is 0.
+            emit(self.number, 'started')
+            while not self.stopped.is_set():
+                for message in consumer.receive(3, 600):
+                    self.consume(message)
+                    consumer.change_invisible_duration(message, 600)
+                    consumer.ack(message)
+
+    def subscribe(self):
+        self.running[self.values['of']].lite_consumer.subscribe_lite(self.values['lite'])
+
+    def unsubscribe(self):
+        self.running[self.values['of']].lite_consumer.unsubscribe_lite(self.values['lite'])
+
     def poll(self, consumer, invisible):
         try:
             return consumer.receive(3, invisible)
@@ -166,7 +198,7 @@ class Command(rocketmq.MessageListener, rocketmq.TransactionChecker):
              properties=' '.join('%s=%s' % pair for pair in sorted(message.properties.items())),
              due_ms=message.delivery_timestamp, born_ms=message.born_timestamp, born_host=message.born_host,
              msgId=message.message_id, attempt=message.delivery_attempt, crc=zlib.crc32(message.body),
-             at_ms=time.time_ns() // 1_000_000)
+             lite=message.lite_topic or '', at_ms=time.time_ns() // 1_000_000)
 
 
 def main():

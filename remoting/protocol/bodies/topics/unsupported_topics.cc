@@ -17,7 +17,6 @@ class UnsupportedTopicList final {
   }
   void CheckAttribute(std::string_view topic, std::string_view name, std::string_view value) {
     if (name == "cleanup.policy" && value == "COMPACTION") Add("compacted", topic);
-    if (name == "message.type" && value == "LITE") Add("lite", topic);
   }
   std::string Text() const {
     return count_ > kNamedMax ? StrCat(text_, " and ", count_ - kNamedMax, " more") : text_;
@@ -36,7 +35,7 @@ std::string DescribeUnsupportedTopics(std::string_view json) {
   constexpr std::string_view kTieredTable = "topicMetadataTable";
   const auto has = [json](std::string_view text) { return json.find(text) != std::string_view::npos; };
   // Lets most startups skip parsing.
-  if (!has("\"COMPACTION\"") && !has("\"LITE\"") && !has(kStaticTable) && !has(kTieredTable)) return {};
+  if (!has("\"COMPACTION\"") && !has(kStaticTable) && !has(kTieredTable)) return {};
   const auto document = JsonDocument::Parse(json);
   if (!document.ok()) return {};
   UnsupportedTopicList list;
@@ -48,6 +47,18 @@ std::string DescribeUnsupportedTopics(std::string_view json) {
     list.Add("static", topic.Text().value_or(""));
   for (const auto [topic, metadata] : document->root()[kTieredTable].members())
     list.Add("tiered", topic.Text().value_or(""));
+  return list.Text();
+}
+
+std::string DescribeLiteParents(std::string_view json) {
+  if (json.find("\"LITE\"") == std::string_view::npos) return {};
+  const auto document = JsonDocument::Parse(json);
+  if (!document.ok()) return {};
+  UnsupportedTopicList list;
+  for (const auto [topic, config] : document->root()["topicConfigTable"].members()) {
+    if (config["attributes"]["message.type"].Text().value_or("") == "LITE")
+      list.Add("parent", topic.Text().value_or(""));
+  }
   return list.Text();
 }
 

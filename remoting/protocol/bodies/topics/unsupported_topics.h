@@ -6,8 +6,8 @@
 
 #include "remoting/protocol/bodies/topics/topic_config.h"
 
-// Recognizes the kinds of topics that only Apache's broker can serve: compacted, lite, static and tiered
-// ones. Both functions return a text such as "the compacted topic a, the lite topic b" that names the first
+// Recognizes the kinds of topics that only Apache's broker can serve: compacted, static and tiered
+// ones. The functions return a text such as "the compacted topic a, the static topic b" that names the first
 // few, or an empty text if there are none.
 namespace orbitmq::proto {
 
@@ -15,5 +15,7 @@ namespace orbitmq::proto {
 std::string DescribeUnsupportedTopics(std::string_view json);
 // For the table that a slave receives from its master.
 std::string DescribeUnsupportedTopicsOf(const TopicConfigAndMappingSerializeWrapper& table);
+// The parents of lite topics in topics.json, which a broker cannot serve without enableLmq.
+std::string DescribeLiteParents(std::string_view json);
 
 }  // namespace orbitmq::proto

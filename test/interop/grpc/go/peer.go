@@ -65,6 +65,8 @@ type command struct {
 	id, name                 string
 	values                   map[string]string
 	stopped, released, ended chan struct{}
+	lite                     rmq.LitePushConsumer
+	suspension               sync.Once
 }
 
 func (c *command) has(name string) bool { return c.values[name] != "" }
@@ -99,6 +101,12 @@ func (c *command) run(other *command) {
 		c.listen()
 	case "grpc-simple":
 		c.receive()
+	case "grpc-lite-push":
+		c.listenLite()
+	case "subscribe":
+		check(other.lite.SubscribeLite(c.values["lite"]))
+	case "unsubscribe":
+		check(other.lite.UnSubscribeLite(c.values["lite"]))
 	case "release":
 		close(other.released)
 	case "stop":
@@ -199,6 +207,9 @@ func (c *command) message(key string, number int) *rmq.Message {
 	if c.has("fifo") {
 		message.SetMessageGroup(inTurn("fifo"))
 	}
+	if c.has("lite") {
+		message.SetLiteTopic(inTurn("lite"))
+	}
 	if c.has("priority") {
 		check(message.SetPriority(int32(must(strconv.Atoi(inTurn("priority"))))))
 	}
@@ -221,6 +232,15 @@ func (c *command) listen() {
 		rmq.WithPushSubscriptionExpressions(c.subscription()),
 		rmq.WithPushMessageListener(&rmq.FuncMessageListener{Consume: c.consume})))
 	defer c.start(consumer)()
+	<-c.stopped
+}
+
+func (c *command) listenLite() {
+	c.lite = must(rmq.NewLitePushConsumer(c.config(c.values["group"]),
+		rmq.NewLitePushConsumerConfig(c.values["topic"], c.millis("invisible_ms")),
+		rmq.WithPushMessageListener(&rmq.FuncMessageListener{Consume: c.consume})))
+	defer c.start(c.lite)()
+	emit(c.id, "started", fields{})
 	<-c.stopped
 }
 
@@ -256,7 +276,11 @@ func (c *command) consume(message *rmq.MessageView) rmq.ConsumerResult {
 	if slices.Contains(message.GetKeys(), c.values["fail"]) {
 		return rmq.FAILURE
 	}
-	return rmq.SUCCESS
+	result := rmq.SUCCESS
+	if slices.Contains(message.GetKeys(), c.values["suspend"]) {
+		c.suspension.Do(func() { result = rmq.NewConsumerResultSuspend(c.millis("change_ms")) })
+	}
+	return result
 }
 
 func (c *command) report(event string, message *rmq.MessageView) {
@@ -272,7 +296,7 @@ func (c *command) report(event string, message *rmq.MessageView) {
 		"due_ms": epochMillis(message.GetDeliveryTimestamp()), "at_ms": time.Now().UnixMilli(),
 		"born_ms": epochMillis(message.GetBornTimestamp()), "born_host": orZero(message.GetBornHost()),
 		"msgId": message.GetMessageId(), "attempt": message.GetDeliveryAttempt(),
-		"crc": crc32.ChecksumIEEE(message.GetBody()),
+		"crc": crc32.ChecksumIEEE(message.GetBody()), "lite": message.GetLiteTopic(),
 	})
 }
 

@@ -33,6 +33,7 @@ import org.apache.rocketmq.client.apis.producer.TransactionResolution;
  * <p>grpc-send prefix= count= [tag=] [note=] [fifo=GROUP,...] [priority=N,...] [at_ms= [recall=on]]
  * [end=commit|rollback|open]. The messages take the elements of a list in turn. note= adds that property and
  * the key "second". With end=open it runs until "stop", and commits each transaction that the server checks.
+ * lite=NAME,... sends to lite topics; GrpcLite.java consumes them.
  *
  * <p>grpc-push group= [tags=|sql=] [fail=KEY] and grpc-simple, which also has [invisible_ms=] [change_ms=]
  * [extend=on], run until "stop". The message KEY always fails; change_ms is then its new invisible time.
@@ -129,6 +130,9 @@ final class Grpc {
         if (command.has("fifo")) {
             message.setMessageGroup(inTurn("fifo", number));
         }
+        if (command.has("lite")) {
+            message.setLiteTopic(inTurn("lite", number));
+        }
         if (command.has("priority")) {
             message.setPriority(Integer.parseInt(inTurn("priority", number)));
         }
@@ -176,7 +180,7 @@ final class Grpc {
     }
 
     /** Reports a delivery and returns whether it succeeds. */
-    private boolean handle(MessageView message) {
+    boolean handle(MessageView message) {
         report("received", message);
         if (message.getTag().orElse("").equals("Hold")) {
             command.released.join();
@@ -195,6 +199,6 @@ final class Grpc {
             "priority", message.getPriority().orElse(0), "due_ms", message.getDeliveryTimestamp().orElse(0L),
             "born_ms", message.getBornTimestamp(), "born_host", message.getBornHost(),
             "msgId", message.getMessageId(), "attempt", message.getDeliveryAttempt(), "crc", crc.getValue(),
-            "at_ms", System.currentTimeMillis());
+            "lite", message.getLiteTopic().orElse(""), "at_ms", System.currentTimeMillis());
     }
 }

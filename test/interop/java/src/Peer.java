@@ -49,6 +49,8 @@ public final class Peer {
                 case "allocate" -> Allocator.run(command);
                 case "request", "respond" -> Replies.run(command);
                 case "grpc-send", "grpc-push", "grpc-simple" -> new Grpc(command).run();
+                case "grpc-lite-push", "grpc-lite-simple" -> new GrpcLite(command).run();
+                case "subscribe", "unsubscribe", "subscriptions" -> GrpcLite.control(command);
                 case "grpc-load" -> new GrpcLoad(command).run();
                 case "admin" -> Admin.run(command);
                 case "release" -> {
