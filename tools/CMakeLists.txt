@@ -87,6 +87,7 @@ orbitmq_module(NAME admin COLD
     admin/query/groups/group_summary.cc
     admin/query/groups/group_view.cc
     admin/query/groups/in_flight.cc
+    admin/query/groups/lite_view.cc
     admin/query/messages/dead_letters.cc
     admin/query/messages/delivery_state.cc
     admin/query/messages/message_browser.cc
@@ -146,6 +147,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/groups/connection.cc
     mqadmin/groups/group.cc
     mqadmin/groups/group_change.cc
+    mqadmin/groups/lite.cc
     mqadmin/groups/monitor.cc
     mqadmin/groups/offset.cc
     mqadmin/groups/redelivery_commands.cc

@@ -8,6 +8,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/cluster/lite_reports.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/admin_stub.h"
 #include "remoting/stubs/broker_stub.h"
@@ -118,7 +119,7 @@ auto TopicStats(ClusterOperation& operation, const std::string& topic) {
 Result<std::optional<int64_t>> CommittedOffset(ClusterOperation& operation, const Endpoint& master,
                                                proto::QueryConsumerOffsetRequestHeader header,
                                                int64_t reported) {
-  if (reported > 0) return std::optional(reported);
+  if (reported > 0 || header.queue_id == proto::kAllLiteTopicsQueueId) return std::optional(reported);
   header.set_zero_if_not_found = false;
   return operation.core().Call(&net::BrokerStub::QueryConsumerOffset, master, header);
 }

@@ -5,6 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/cluster/lite_reports.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/admin_stub.h"
 #include "remoting/stubs/broker_stub.h"
@@ -85,6 +86,8 @@ Result<std::vector<QueueReset>> PlanOffsetReset(AdminRpc& rpc, const Endpoint& b
   if (!stats.ok()) return stats.status();
   std::vector<QueueReset> plan;
   for (const auto& [queue, offset] : stats->offset_table) {
+    if (queue.queue_id == proto::kAllLiteTopicsQueueId)
+      return proto::OffsetsArePerLiteTopic(reset.group, queue.topic);
     const auto found = OffsetAtTime(rpc, broker, queue, reset.timestamp);
     if (!found.ok()) return found.status();
     const bool moves = reset.force || *found <= offset.committed();

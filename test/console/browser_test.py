@@ -21,11 +21,12 @@ from selenium.webdriver import ActionChains, Keys
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 import health_cases
+import lite_cases
 from browser import Browser, eventually, fetch_axe
-from harness import Sandbox, isolate, run_in_order, wire
+from harness import Sandbox, isolate, lite, run_in_order, wire
 from harness.cluster import Group
 
-SETTINGS = ("traceTopicEnable=true", "transactionCheckMax=100000")
+SETTINGS = ("traceTopicEnable=true", "transactionCheckMax=100000", *lite.SETTINGS.split(","))
 ATTACK = "<img src=x onerror=window.hacked=1><script>window.hacked=1</script>"
 HEART_BEAT = 34
 
@@ -520,6 +521,7 @@ CASES = (
     transactions_are_committed_and_rolled_back,
     popped_messages_are_released,
     dead_letters_are_exported_and_resent,
+    lite_cases.lite_group_is_created_and_shows_its_lagging_lite_topics,
     users_and_acls_are_managed,
     keyboard_alone_can_make_a_change,
     every_page_is_accessible_and_fits_a_phone,

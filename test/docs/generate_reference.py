@@ -41,7 +41,7 @@ BROKER_SUBJECTS = [
     ("Pop", "features/pop.md", "[pP]op|RequestMode|LoadBalancer|RetryTopicV2"),
     ("Transactions", "features/transactions.md", "[tT]ransaction"),
     ("Delayed and timer messages", "features/delayed-messages.md", "[tT]imer|Delay|^recall"),
-    ("Other message features", "README.md", "[tT]race|Reply|PropertyFilter|Lmq|MultiDispatch"),
+    ("Other message features", "README.md", "[tT]race|Reply|PropertyFilter|Lmq|MultiDispatch|liteSub|LiteT"),
     ("Consumers", "concepts/consumer-groups.md",
      "Consumer|channelExpired|ResetOffset|litePull|Polling|maxTransfer"),
     ("Durability", "concepts/delivery-guarantees.md", "[fF]lush|PropCRC"),

@@ -11,7 +11,7 @@ import tempfile
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 import baseline
-from harness import eventually, free_ports, wire
+from harness import eventually, free_ports, lite, wire
 from harness.waiting import TIMEOUT, attempts
 from tools.fixture import Fixture
 
@@ -48,7 +48,7 @@ class Cluster(Fixture):
             f"metricsExporterType=PROM,metricsPromExporterPort={metrics_port}", flags)
         elected = self.launch_broker(
             "broker-a", "a", f",enableControllerMode=true,controllerAddr={controller},traceTopicEnable=true,"
-            "transactionTimeOut=1,transactionCheckInterval=3600000", flags)
+            f"transactionTimeOut=1,transactionCheckInterval=3600000,{lite.SETTINGS}", flags)
         master = self.launch_broker("broker-b", "b", ",exposePasswordsToSuperUsers=true", flags)
         self.launch_broker("broker-b", "slave", ",brokerId=1,brokerRole=SLAVE", flags).await_broker()
         self.broker = elected.await_broker()
@@ -98,6 +98,14 @@ class Cluster(Fixture):
                            self.binaries.parent / "test-bin/e2e_client", "receive", f"namesrv={self.namesrv}",
                            "topic=orders", "group=readers")
 
+    def populate_lite_topics(self):
+        for command in ("raiseFormatLevel --level 2 --yes",
+                        f"updateTopic -b {self.broker} -t chat -a +message.type=LITE",
+                        f"updateSubGroup -b {self.broker} -g agents --attributes +lite.bind.topic=chat"):
+            eventually(lambda words=command.split(): self.run(*words))
+        lite.call(self.broker, lite.send("chat", "a"), lite.subscribe("chat", "agents", "a"),
+                  lite.pop("chat", "agents"))
+
 
 def members(path, value):
     """Yields the path and the type of a value and of everything in it."""
@@ -130,6 +138,8 @@ def run_calls(cluster):
     assert not missing, f"add a call of {', '.join(sorted(missing))} to {CALLS}"
     seconds = TIMEOUT
     for is_query, code, line in calls:
+        if line.startswith("getBrokerLiteInfo"):  # Earlier calls need format level 1.
+            cluster.populate_lite_topics()
         label = f"{line} $"
         expected = {pair for pair in recorded if pair[0].startswith(label)}
         words = [word.format(**cluster.values) for word in line.split()]

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
 #include "tools/admin/query/messages/pending_timers.h"
 #include "tools/admin/query/topics/topic_view.h"
@@ -105,6 +106,7 @@ Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
     const auto type = config.attributes.find("message.type");
     if (config.order || (type != config.attributes.end() && type->second == "FIFO"))
       plan.ordered_topics.push_back(topic);
+    if (proto::IsLiteParent(config)) plan.lite_parents.push_back(topic);
   }
   // Without moves, an unsupported listing is only an obstacle in the inspection.
   if (!options.move_timers_after) return plan;
@@ -133,6 +135,10 @@ std::vector<std::string> DrainWarnings(const DrainPlan& plan) {
     warnings.push_back(StrCat(topic,
                               " is ordered: its sharding keys will map to other queues, so new messages can ",
                               "overtake older ones"));
+  }
+  for (const std::string& topic : plan.lite_parents) {
+    warnings.push_back(StrCat("the lite topics of ", topic,
+                              " will move to other replica groups, so new messages can overtake older ones"));
   }
   if (plan.timers_without_destination > 0) {
     warnings.push_back(StrCat(Pluralize(plan.timers_without_destination, "timer message"), " will stay on ",

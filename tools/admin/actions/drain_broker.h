@@ -24,7 +24,8 @@ struct DrainPlan {
   DrainTarget target{};
   std::vector<std::string> sole_topics{};     // No other replica group accepts sends to these.
   std::vector<std::string> ordered_topics{};  // Created with order=true, or with message.type=FIFO.
-  int64_t timers_to_move = 0;                 // A destination can still reject some of them.
+  std::vector<std::string> lite_parents{};
+  int64_t timers_to_move = 0;  // A destination can still reject some of them.
   int64_t timers_without_destination = 0;
 };
 // Changes nothing. Fails if the replica group has no reachable master.

@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/actions/order_conf.h"
 #include "tools/admin/actions/topic_change.h"
@@ -192,6 +193,7 @@ class ExtensionPlanner final {
         type != config.attributes.end() && (type->second == "FIFO" || type->second == "PRIORITY")) {
       reasons.push_back(StrCat("its message.type is ", type->second));
     }
+    if (proto::IsLiteParent(config)) reasons.emplace_back("some of its lite topics will move");
     if (topic.order_conf) reasons.emplace_back("it has a fixed queue list");
     if (topic.queues_before == 1) reasons.emplace_back("it has a single queue");
     for (const std::string& group : topic.groups) {

@@ -2,6 +2,7 @@
 #include "tools/admin/actions/offset_reset.h"
 
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/query/groups/group_view.h"
 
@@ -29,13 +30,16 @@ Status CloneAt(Cluster& cluster, const Endpoint& broker, const std::string& name
 
 Status ApplyOffsetReset(Cluster& cluster, const OffsetReset& reset, OffsetResetResult& moved,
                         const std::string& routed_topic) {
-  const auto route = cluster.Route(routed_topic.empty() ? reset.topic : routed_topic);
+  const auto route =
+      cluster.Route(routed_topic.empty() ? std::string(ParentOrSelf(reset.topic)) : routed_topic);
   if (!route.ok()) return route.status();
   const auto reset_at = [&](const Endpoint& master) {
     return cluster.Apply(StrCat("reset the offsets of group ", reset.group, " in ", reset.topic), master,
                          [&] { return client::ResetOffsetsAt(cluster.admin(), master, reset, moved); });
   };
   const Status done = cluster.ApplyToEach(cluster.MastersOfRoute(*route), reset_at).status();
+  if (done.ok() && IsLiteQueue(reset.topic) && moved.by_brokers && moved.queues.empty())
+    return {StatusCode::kNotFound, StrCat("no broker has the lite topic ", reset.topic)};
   const bool nothing = moved.by_offsets && moved.rows.empty() && !moved.by_brokers;
   return done.ok() && nothing ? NoOffsetsError({.group = reset.group, .topic = reset.topic}) : done;
 }

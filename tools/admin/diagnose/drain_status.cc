@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "common/config/config.h"
 #include "common/message/names.h"
+#include "remoting/stubs/lite_admin_stub.h"
 #include "tools/admin/query/messages/pending_timers.h"
 
 namespace orbitmq::tools {
@@ -97,7 +98,7 @@ class DrainInspection final {
   void AddTopics() {
     const auto topics = cluster_.admin().Call(&net::AdminStub::GetAllTopics, master_);
     if (!topics.ok()) return Unknown("the topics", topics.status());
-    const auto offsets = cluster_.admin().Call(&net::AdminStub::GetAllConsumerOffsets, master_);
+    const auto offsets = cluster_.admin().Call(&net::LiteAdminStub::GetOffsetsByParent, master_);
     if (!offsets.ok()) return Unknown("the committed offsets", offsets.status());
     std::map<std::string, OffsetsByGroup> readers;
     for (const auto& [key, queues] : offsets->offset_table) {
@@ -151,10 +152,31 @@ class DrainInspection final {
     } else if (readers.empty()) {
       Add({.kind = IsRetryTopic(topic) ? "retries" : "no group", .topic = topic, .count = all});
     } else {
+      int64_t unclaimed = 0;
       for (const auto& [group, next] : readers) {
+        if (next.contains(proto::kAllLiteTopicsQueueId)) {
+          unclaimed = std::max(unclaimed, AddLiteGroup(group));
+          continue;
+        }
         Add({IsRetryTopic(topic) ? "retries" : "unread", topic, group, CountMessagesFrom(stats, next)});
       }
+      Add({.kind = "no group", .topic = topic, .count = unclaimed});
     }
+  }
+
+  // Returns the number of the parent's messages whose lite topics still await their first subscriber.
+  int64_t AddLiteGroup(const std::string& group) {
+    const auto report = cluster_.admin().Call(&net::LiteAdminStub::GetGroup, master_,
+                                              proto::GetLiteGroupRequestHeader{group});
+    if (!report.ok()) {
+      Unknown(StrCat("the lag of ", group), report.status());
+      return 0;
+    }
+    Add({"unread", report->parent_topic, group, report->total_lag_count});
+    const auto summary = report->summary.value_or(proto::LiteGroupSummary{});
+    if (summary.outdated)
+      status_.obstacles.push_back(StrCat("the lag of ", group, " is still being measured"));
+    return summary.unclaimed_messages;
   }
 
   Cluster& cluster_;

@@ -33,6 +33,7 @@ std::vector<GroupQueue> QueuesOf(const std::string& group, const proto::ConsumeS
         stats.popped_topics && std::ranges::any_of(*stats.popped_topics, [&](const std::string& topic) {
           return PopCovers({topic, progress.queue.broker_name, -1}, group, progress.queue);
         });
+    progress.popped |= queue.queue_id == proto::kAllLiteTopicsQueueId;
     queues.push_back(std::move(progress));
   }
   return queues;
@@ -221,6 +222,17 @@ void AddFilters(const proto::ConsumerConnection& members, GroupSnapshot& snapsho
   }
 }
 
+void AddLiteTopics(Cluster& cluster, const std::string& group, const std::string& parent,
+                   GroupSnapshot& snapshot) {
+  constexpr int32_t kListedLiteTopics = 10;
+  if (parent.empty()) return;
+  if (auto view = ViewLiteGroup(cluster, parent, {.group = group, .top_k = kListedLiteTopics}); view.ok()) {
+    snapshot.lite = *std::move(view);
+  } else {
+    cluster.observer().ReportIncomplete(StrCat("the lite topics are unknown: ", view.status().text()));
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group) {
@@ -349,6 +361,7 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     snapshot.popping = stats->stats.popped_topics.has_value();
     snapshot.deleted_unread = stats->stats.deleted_unread.value_or(0);
     snapshot.unknown = stats->unknown;
+    AddLiteTopics(cluster, group, LiteParentIn(stats->stats), snapshot);
   }
   if (members.ok()) {
     snapshot.members = members->connection_set.size();

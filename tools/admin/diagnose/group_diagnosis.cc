@@ -18,6 +18,8 @@ constexpr int64_t kFirstMessageMs = 10'000;   // Time allowed for a new group to
 constexpr int64_t kBacklogExpiriesMin = 32;
 
 std::string Name(const MessageQueue& queue) {
+  if (queue.queue_id == proto::kAllLiteTopicsQueueId)
+    return StrCat("a lite topic of ", queue.topic, " on ", queue.broker_name);
   return StrCat(queue.topic, " queue ", queue.queue_id, " of ", queue.broker_name);
 }
 
@@ -100,6 +102,26 @@ GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
              ", add consumer threads, or speed up the listener")};
 }
 
+std::optional<GroupDiagnosis> DiagnoseLiteTopics(const GroupSnapshot& snapshot) {
+  if (!snapshot.lite || snapshot.lite->oldest.empty()) return std::nullopt;
+  const LiteGroupView& lite = *snapshot.lite;
+  const LaggingLiteTopic& oldest = lite.oldest.front();
+  if (oldest.state == proto::lite_state::kBlocked && LagAgeMs(snapshot) > kSlowMs) {
+    return GroupDiagnosis{
+        GroupState::kStuck,
+        StrCat("blocked: lite topic ", Printable(oldest.lite_topic),
+               " waits for an in-flight message that is ", Seconds(LagAgeMs(snapshot)), " s old; ",
+               LagPhrase(lite.lag)),
+        "its consumer is slow, failing or suspending it; mqadmin inFlight shows who holds the message"};
+  }
+  if (lite.summary.unsubscribed_messages == 0) return std::nullopt;
+  return GroupDiagnosis{
+      GroupState::kUnassigned,
+      StrCat("no subscriber: ", LagPhrase(lite.lag), ", with ", lite.summary.unsubscribed_messages,
+             " in lite topics that no client subscribes to"),
+      "subscribe to them again, or let them expire with the parent's attribute lite.topic.expiration"};
+}
+
 // Detects members that conflict with each other.
 std::optional<GroupDiagnosis> DiagnoseConflicts(const GroupSnapshot& snapshot) {
   if (!snapshot.popping_member.empty() && !snapshot.pulling_member.empty()) {
@@ -161,6 +183,7 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
     return {GroupState::kConflict, "subscription conflict: members of the group have different subscriptions",
             "subscribe every member to the same topics and tags, or use separate groups"};
   }
+  if (const auto diagnosis = DiagnoseLiteTopics(snapshot)) return *diagnosis;
   if (const auto diagnosis = DiagnoseConflicts(snapshot)) return *diagnosis;
   if (const GroupQueue* stuck = StuckQueue(snapshot)) {
     return {GroupState::kStuck,
@@ -236,13 +259,17 @@ const GroupQueue* SlowestQueue(const GroupSnapshot& snapshot) {
 
 GroupDiagnosis DiagnoseGroup(const GroupSnapshot& snapshot) {
   GroupDiagnosis diagnosis = DiagnoseFromKnownState(snapshot);
+  if (const int64_t unclaimed = snapshot.lite ? snapshot.lite->summary.unclaimed_messages : 0; unclaimed > 0)
+    StrAppend(diagnosis.text, "; lite topics that await their first subscriber hold ",
+              Pluralize(unclaimed, "message"));
   if (snapshot.deleted_unread > 0) {
     StrAppend(diagnosis.text, "; ", Pluralize(snapshot.deleted_unread, "message"),
               snapshot.deleted_unread == 1 ? " was" : " were", " deleted unread since the brokers started");
     if (diagnosis.remedy.empty()) {
-      diagnosis.remedy =
-          "increase the retention (fileReservedTime, reserve.time or tieredStoreFileReservedTime), and keep "
-          "disk usage below diskSpaceCleanForciblyRatio";
+      diagnosis.remedy = snapshot.lite ? "increase the parent's lite.topic.expiration, or the retention"
+                                       : "increase the retention (fileReservedTime, reserve.time or "
+                                         "tieredStoreFileReservedTime), and keep "
+                                         "disk usage below diskSpaceCleanForciblyRatio";
     }
   }
   if (!snapshot.filter_warning.empty()) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "orbitmq/message_queue.h"
+#include "tools/admin/query/groups/lite_view.h"
 #include "tools/json/json_value.h"
 
 namespace orbitmq::tools {
@@ -78,6 +79,7 @@ struct GroupSnapshot {
   // Describes a problem on a broker that holds timer messages for the group's topics; empty if there is none.
   std::string timer_problem{};
   std::string timer_remedy{};
+  std::optional<LiteGroupView> lite{};  // For a lite group, if its masters respond.
 };
 
 enum class GroupState : uint8_t {

@@ -105,6 +105,7 @@ Json::Members ToJson(const GroupReport& report) {
                            {"filters", Json::ArrayOf(snapshot.filters)},
                            {"slowestQueue", totals.slowest_queue},
                            {"queues", Json::ArrayOf(snapshot.queues)}};
+  if (snapshot.lite) members.emplace_back("lite", Json::Object(ToJson(*snapshot.lite)));
   if (invisible.uncommitted != 0) members.emplace_back("uncommitted", invisible.uncommitted);
   if (invisible.timers_pending != 0) members.emplace_back("timersPending", invisible.timers_pending);
   if (!invisible.timer_findings.empty())

@@ -79,13 +79,16 @@ Finding LagFinding(const std::string& group, const GroupSnapshot& snapshot) {
   const char* cause = !snapshot.disabled_brokers.empty()           ? "; its consumption is disabled"
                       : snapshot.members == 0 && !snapshot.popping ? "; no member is connected"
                                                                    : "";
+  const MessageQueue& slowest = SlowestQueue(snapshot)->queue;
+  const std::string skip = slowest.queue_id == proto::kAllLiteTopicsQueueId
+                               ? ""
+                               : StrCat("; if the backlog is not needed: mqadmin skipAccumulatedMessage -g ",
+                                        group, " -t ", Printable(slowest.topic));
   return {Severity::kWarning, StrCat("group ", group),
           StrCat("lag is ", Pluralize(TotalLag(snapshot), "message"),
                  LagIsGrowing(snapshot) ? " and growing" : "", "; the oldest has waited for ",
                  LagAgeMs(snapshot) / 1000, " s", cause),
-          StrCat("find the cause: mqadmin why ", group,
-                 "; if the backlog is not needed: mqadmin skipAccumulatedMessage -g ", group, " -t ",
-                 Printable(SlowestQueue(snapshot)->queue.topic))};
+          StrCat("find the cause: mqadmin why ", group, skip)};
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/groups/in_flight.h"
 #include "tools/admin/query/topics/inventory.h"
+#include "tools/admin/text/java_text.h"
 #include "tools/admin/text/plural.h"
 #include "tools/console/api/paging.h"
 
@@ -111,17 +112,23 @@ ApiResult GetGroupSettings(ApiCall& call) {
     if (!found.ok() || !*found) continue;
     return Json::Members{{"consumeEnable", (*found)->consume_enable},
                          {"consumeMessageOrderly", (*found)->consume_message_orderly},
-                         {"retryMaxTimes", (*found)->retry_max_times}};
+                         {"retryMaxTimes", (*found)->retry_max_times},
+                         {"attributes", Json::ObjectOf((*found)->attributes)}};
   }
   return failure;
 }
 
 ApiResult PutGroupSettings(ApiCall& call) {
   const Parameters& parameters = call.parameters();
-  const GroupUpdate update{.group = parameters.Text("group"),
-                           .consume_enable = parameters.Bool("consumeEnable"),
-                           .consume_message_orderly = parameters.Bool("consumeMessageOrderly"),
-                           .retry_max_times = parameters.Int32("retryMaxTimes")};
+  GroupUpdate update{.group = parameters.Text("group"),
+                     .consume_enable = parameters.Bool("consumeEnable"),
+                     .consume_message_orderly = parameters.Bool("consumeMessageOrderly"),
+                     .retry_max_times = parameters.Int32("retryMaxTimes")};
+  if (parameters.Has("attributes")) {
+    auto attributes = ParseAttributes(parameters.Text("attributes"));
+    if (!attributes.ok()) return attributes.status();
+    update.attributes = *std::move(attributes);
+  }
   if (Status valid = CheckGroupName(update.group); !valid.ok()) return valid;
   const auto cluster = call.ClusterName();
   if (!cluster.ok()) return cluster.status();
@@ -134,7 +141,7 @@ ApiResult PutGroupSettings(ApiCall& call) {
   call.Describe(
       StrCat("create or change the group ", update.group, " on ", Pluralize(std::ssize(*masters), "broker")));
   CommandOptions options = {{"groupName", update.group}, {"clusterName", *cluster}};
-  for (const char* name : {"consumeEnable", "consumeMessageOrderly", "retryMaxTimes"})
+  for (const char* name : {"consumeEnable", "consumeMessageOrderly", "retryMaxTimes", "attributes"})
     options.emplace_back(name, call.Given(name));
   call.AddCommand("updateSubGroup", options);
   if (const auto changed = ApplyGroupUpdate(call.cluster(), *masters, update); !changed.ok())
@@ -256,7 +263,8 @@ std::vector<Route> GroupRoutes() {
            kChange,
            PutGroupSettings,
            {cluster, BoolParameter("consumeEnable"), BoolParameter("consumeMessageOrderly"),
-            IntParameter("retryMaxTimes", 0, INT32_MAX), BoolParameter("onlyCreate")}},
+            IntParameter("retryMaxTimes", 0, INT32_MAX), TextParameter("attributes"),
+            BoolParameter("onlyCreate")}},
           {"POST",
            "/groups/{group}/reset",
            kChange,

@@ -90,3 +90,17 @@ export function changedValues(values, before) {
     ),
   );
 }
+
+/** The values of the fields that `keys` maps to attributes. */
+export function attributeValues(keys, attributes) {
+  return Object.fromEntries(Object.entries(keys).map(([name, key]) => [name, attributes[key]]));
+}
+
+/** The changes of those fields, such as '+a=1,-b', or undefined. An empty or unchecked field removes. */
+export function attributeChanges(keys, values, before) {
+  const text = (value) => (value === false ? '' : String(value ?? ''));
+  const changes = Object.entries(keys)
+    .filter(([name]) => text(values[name]) !== text(before[name]))
+    .map(([name, key]) => (text(values[name]) === '' ? `-${key}` : `+${key}=${values[name]}`));
+  return changes.join(',') || undefined;
+}

@@ -652,6 +652,7 @@ paths:
                   slowestQueue: {type: [string, 'null']}
                   uncommitted: {type: integer, description: Open transactions in the topics of the group.}
                   timersPending: {type: integer}
+                  lite: {$ref: '#/components/schemas/LiteGroup'}
                   timerFindings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
                   queues: {type: array, items: {$ref: '#/components/schemas/GroupQueue'}}
                   connections: {type: array, items: {$ref: '#/components/schemas/Member'}}
@@ -710,6 +711,7 @@ paths:
                   consumeEnable: {type: boolean}
                   consumeMessageOrderly: {type: boolean}
                   retryMaxTimes: {type: integer}
+                  attributes: {type: object, additionalProperties: {type: string}}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
     put:
@@ -726,6 +728,7 @@ paths:
                 consumeEnable: {type: boolean}
                 consumeMessageOrderly: {type: boolean}
                 retryMaxTimes: {type: integer, minimum: 0}
+                attributes: {type: string, description: 'Changes, such as +lite.bind.topic=chat.'}
                 onlyCreate: {type: boolean, description: Fails with status 409 if the group exists.}
                 dryRun: {type: boolean, description: Only preview the change.}
       responses:
@@ -1764,6 +1767,32 @@ components:
         lag: {type: [integer, 'null']}
         lagAgeMs: {type: [integer, 'null'], description: The age of the oldest unconsumed message.}
         state: {type: string, description: As in mqadmin why.}
+    LiteGroup:
+      type: object
+      description: Only for a lite group. Its queues have the id -1, and sum up the lite topics of a broker.
+      additionalProperties: false
+      required: [parentTopic, lag, oldestMs, laggingTopics, blockedTopics, unsubscribedMessages,
+        unclaimedMessages, largest, oldest]
+      properties:
+        parentTopic: {type: string}
+        lag: {type: integer}
+        oldestMs: {type: [integer, 'null']}
+        laggingTopics: {type: integer}
+        blockedTopics: {type: integer}
+        unsubscribedMessages: {type: integer, description: The lag in lite topics without a subscriber.}
+        unclaimedMessages: {type: integer, description: Messages that are part of no lite group's lag.}
+        largest: {type: array, items: {$ref: '#/components/schemas/LiteTopic'}}
+        oldest: {type: array, items: {$ref: '#/components/schemas/LiteTopic'}}
+    LiteTopic:
+      type: object
+      additionalProperties: false
+      required: [liteTopic, brokerName, lag, oldestMs, state]
+      properties:
+        liteTopic: {type: string}
+        brokerName: {type: string}
+        lag: {type: integer}
+        oldestMs: {type: [integer, 'null']}
+        state: {type: string, enum: [ready, blocked, noSubscriber]}
     GroupQueue:
       type: object
       additionalProperties: false

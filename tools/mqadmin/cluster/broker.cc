@@ -2,6 +2,7 @@
 // Commands that inspect, configure and clean up brokers.
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
+#include "remoting/protocol/bodies/cluster/lite_reports.h"
 #include "tools/admin/actions/config_change.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/text/java_format.h"
@@ -62,11 +63,14 @@ Status RunBrokerConsumeStats(Session& session) {
       for (const proto::ConsumeStats& stats : many) {
         for (const auto& [queue, offset] : stats.offset_table) {
           const int64_t diff = offset.broker_offset - offset.consumer_offset;
-          if (diff < level || offset.last_timestamp <= 0) continue;
-          session.out().Row(kConsumeStats,
-                            {Cell::Truncated(queue.topic, 64), group, Cell::Truncated(queue.broker_name, 32),
-                             queue.queue_id, offset.broker_offset, offset.consumer_offset, diff,
-                             Cell(HumanSeconds(offset.last_timestamp), offset.last_timestamp)});
+          if (diff < level || (offset.last_timestamp <= 0 && queue.queue_id != proto::kAllLiteTopicsQueueId))
+            continue;
+          session.out().Row(
+              kConsumeStats,
+              {Cell::Truncated(queue.topic, 64), group, Cell::Truncated(queue.broker_name, 32),
+               queue.queue_id, offset.broker_offset, offset.consumer_offset, diff,
+               offset.last_timestamp > 0 ? Cell(HumanSeconds(offset.last_timestamp), offset.last_timestamp)
+                                         : Cell::Null()});
         }
       }
     }

@@ -52,6 +52,7 @@ std::span<const CommandSpec> TopicCommands();
 std::span<const CommandSpec> TraceCommands();
 std::span<const CommandSpec> TransactionCommands();
 std::span<const CommandSpec> UserCommands();
+std::span<const CommandSpec> LiteCommands();
 std::span<const CommandSpec> WhyCommands();
 
 }  // namespace orbitmq::tools

@@ -9,6 +9,7 @@
 #include "remoting/protocol/json/json.h"
 #include "tools/admin/query/groups/group_summary.h"
 #include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/query/groups/lite_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/java_text.h"
 #include "tools/admin/text/running_info_text.h"
@@ -74,6 +75,9 @@ Status ShowProgress(Session& session, const std::string& group) {
   out.Field("outPerSecond", tps, StrCat("Consume TPS: ", tps.text));
   out.Field("lag", diff_total, StrCat("Consume Diff Total: ", diff_total));
   out.Field("inFlight", in_flight_total, StrCat("Consume Inflight Total: ", in_flight_total));
+  if (const std::string parent = LiteParentIn(stats); !parent.empty() && !out.for_scripts())
+    out.Line(
+        StrCat("Queue -1 sums up all lite topics; see mqadmin getLiteGroupInfo -p ", parent, " -g ", group));
   return {};
 }
 

@@ -3,6 +3,7 @@
 #include "common/base/strings.h"
 #include "tools/admin/actions/offset_reset.h"
 #include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/query/groups/lite_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
 #include "tools/mqadmin/text/tool_time.h"
@@ -120,6 +121,7 @@ Status RunCloneGroupOffset(Session& session) {
   const auto stats =
       ConsumeStatsOfGroup(session.cluster(), {.group = from, .topic = topic, .committed_only = true});
   if (!stats.ok()) return stats.status();
+  if (LiteParentIn(*stats) == topic) return proto::OffsetsArePerLiteTopic(from, topic);
   const auto route = session.cluster().Route(topic);
   if (!route.ok()) return route.status();
   if (Status confirmed =

@@ -4,12 +4,15 @@
 #include <functional>
 
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "remoting/stubs/archive_stub.h"
 #include "tools/admin/actions/quotas.h"
 #include "tools/admin/diagnose/group_report.h"
+#include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
+#include "tools/mqadmin/groups/lite.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -95,12 +98,35 @@ std::vector<std::string> FindArchiveErrors(Cluster& cluster, std::span<const Gro
   return errors;
 }
 
+Status ExplainOneLiteTopic(Session& session, const proto::GetLiteGroupRequestHeader& query) {
+  if (const Status valid = CheckLiteTopicName(query.lite_topic); !valid.ok())
+    return UsageError(std::string(valid.text()));
+  const auto shown = ConsumeStatsToShow(session.cluster(), {.group = query.group});
+  if (!shown.ok()) return shown.status();
+  const std::string parent = LiteParentIn(shown->stats);
+  if (parent.empty())
+    return UsageError(StrCat("option -l needs a lite group, which ", query.group, " is not"));
+  const auto view = ViewLiteGroup(session.cluster(), parent, query);
+  if (!view.ok()) return view.status();
+  for (const auto& [broker, report] : view->reports) {
+    const std::string text = ExplainLiteTopic(report);
+    session.out().Line(StrCat(query.lite_topic, " on ", broker, ": ", text));
+    session.out().Append("brokers", Json::Object({{"brokerName", broker},
+                                                  {"state", report.state},
+                                                  {"lag", report.total_lag_count},
+                                                  {"diagnosis", text}}));
+  }
+  return {};
+}
+
 Status RunWhy(Session& session) {
   std::vector<std::string> words = session.args().words();
   if (session.args().Has("consumerGroup")) words.push_back(session.args().Text("consumerGroup"));
   if (words.size() != 1 || words[0].empty()) {
     return UsageError("specify exactly one consumer group, as an argument or with -g");
   }
+  if (session.args().Has("liteTopic"))
+    return ExplainOneLiteTopic(session, {words[0], session.args().Text("liteTopic")});
   auto report = ExplainGroup(session.cluster(), words[0]);
   if (!report.ok()) return report.status();
   std::ranges::stable_sort(report->snapshot.queues, std::greater(), &GroupQueue::lag);
@@ -123,11 +149,15 @@ Status RunWhy(Session& session) {
   PrintMetrics(out, report->snapshot);
   PrintInvisible(out, report->invisible);
   PrintQueues(out, report->snapshot.queues);
+  if (const auto& lite = report->snapshot.lite)
+    PrintLaggingLiteTopics(out, "lite topics with the largest lag:", lite->largest);
   return {};
 }
 
-constexpr CliOption kWhy[] = {{"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
-                               "consumer group name, as an alternative to the GROUP argument"}};
+constexpr CliOption kWhy[] = {
+    {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
+     "consumer group name, as an alternative to the GROUP argument"},
+    {"l", "liteTopic", ValueKind::kText, Need::kOptional, "for a lite group, explain only this lite topic"}};
 constexpr WordSpec kWords[] = {{ValueKind::kGroup}};
 
 constexpr CommandSpec kWhyCommands[] = {

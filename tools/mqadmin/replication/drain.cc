@@ -39,6 +39,7 @@ void WarnAboutDrainedTopics(Session& session, const DrainPlan& plan) {
   for (const std::string& warning : DrainWarnings(plan)) session.Warn(warning);
   for (const std::string& topic : plan.sole_topics) session.out().Append("soleTopics", topic);
   for (const std::string& topic : plan.ordered_topics) session.out().Append("orderedTopics", topic);
+  for (const std::string& topic : plan.lite_parents) session.out().Append("orderedTopics", topic);
   if (plan.timers_without_destination > 0)
     session.out().JsonField("timersWithoutDestination", plan.timers_without_destination);
 }

@@ -266,6 +266,7 @@ constexpr CliOption kUpdateTopic[] = {
     kOneCluster,
     {"a", "attributes", ValueKind::kText, Need::kOptional,
      "comma-separated attribute changes: +key=value sets, -key removes. Keys include message.type, "
+     "lite.topic.expiration (idle minutes after which a lite topic expires), "
      "reserve.time (hours to keep the messages) and dedup.window (seconds, from 0 to 86400, within which a "
      "send with the unique id of a stored message is not stored again; 0 = off)"},
     kTopicOption,

@@ -44,6 +44,15 @@ TEST(Why, GrowingLag_IsSlowOnceItOutlastsTheCommitInterval) {
   EXPECT_EQ(DiagnoseGroup(snapshot).state, GroupState::kHealthy);
 }
 
+TEST(Why, LiteTopicInFlight_IsBlockedOnceItsMessageIsOld) {
+  GroupSnapshot snapshot{.queues = {{.queue = {"T", "b", -1}, .lag = 3, .popped = true}}, .popping = true};
+  snapshot.lite = {.lag = 3, .oldest = {{{1, 3, "a", proto::lite_state::kBlocked}, "b"}}};
+  EXPECT_EQ(DiagnoseGroup(snapshot).state, GroupState::kHealthy);
+  snapshot.queues[0].waited_ms = 90'000;
+  EXPECT_EQ(DiagnoseGroup(snapshot).text,
+            "blocked: lite topic a waits for an in-flight message that is 90 s old; lag is 3 messages");
+}
+
 // The diagnosis for a queue whose 100 old messages were all delivered but not committed.
 std::string DiagnosisWith(const RunningInfos& members) {
   GroupSnapshot snapshot{.members = members.size(), .responding_members = members.size()};

@@ -7,6 +7,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/stubs/lite_admin_stub.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -224,7 +225,7 @@ Result<std::vector<std::string>> ConsumingGroups(Cluster& cluster) {
   const std::vector<Endpoint> brokers = OneReplicaOfEachGroup(*view);
   const std::set<std::string> known(groups.begin(), groups.end());
   std::set<std::string> others;
-  for (const auto& offsets : cluster.admin().CallAll(&net::AdminStub::GetAllConsumerOffsets, brokers)) {
+  for (const auto& offsets : cluster.admin().CallAll(&net::LiteAdminStub::GetOffsetsByParent, brokers)) {
     if (!offsets.ok()) {
       cluster.observer().ReportServerFailure(offsets.status());
       continue;

@@ -5,8 +5,10 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/query/groups/in_flight.h"
+#include "tools/admin/query/groups/lite_view.h"
 #include "tools/admin/query/messages/message_browser.h"
 #include "tools/admin/query/messages/message_search.h"
 #include "tools/admin/query/messages/queue_reading.h"
@@ -31,6 +33,21 @@ std::string_view CommittedState(Cluster& cluster, const ShownMessage& message, c
                                                                                                 : "unknown";
 }
 
+std::string_view LiteStateIn(Cluster& cluster, const ShownMessage& message, const Endpoint& broker,
+                             const std::string& group) {
+  const auto position = proto::LitePositionOf(message.view);
+  if (!position) return "unknown";
+  const auto report =
+      cluster.admin().Call(&net::LiteAdminStub::GetGroup, broker,
+                           proto::GetLiteGroupRequestHeader{group, std::string(position->lite_topic)});
+  if (!report.ok()) cluster.observer().ReportServerFailure(report.status());
+  if (!report.ok() || !report->lite_topic_offset_wrapper || report->state == proto::lite_state::kExpired)
+    return "unknown";
+  if (position->offset >= report->lite_topic_offset_wrapper->pull_offset) return "waiting";
+  if (position->offset >= report->lite_topic_offset_wrapper->committed()) return "inFlight";
+  return CommittedState(cluster, message, group);
+}
+
 std::string_view StateIn(Cluster& cluster, const ShownMessage& message, const QueueSpan& source,
                          const std::string& group) {
   const MessageQueue& queue = source.queue;
@@ -39,6 +56,7 @@ std::string_view StateIn(Cluster& cluster, const ShownMessage& message, const Qu
   header.topic = queue.topic;
   const auto stats = cluster.admin().Call(&net::AdminStub::GetConsumeStats, source.broker, header);
   if (!stats.ok()) cluster.observer().ReportServerFailure(stats.status());
+  if (stats.ok() && !LiteParentIn(*stats).empty()) return LiteStateIn(cluster, message, source.broker, group);
   if (!stats.ok() || !stats->offset_table.contains(queue)) return "unknown";
   const proto::OffsetWrapper& progress = stats->offset_table.at(queue);
   const int64_t offset = message.view.queue_offset.value;

@@ -4,6 +4,7 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/query/groups/lite_view.h"
 #include "tools/admin/query/messages/message_view.h"
 
 namespace orbitmq::tools {
@@ -13,6 +14,8 @@ namespace {
 Result<bool> Consumed(Cluster& cluster, const ShownMessage& message, const std::string& group) {
   const auto stats = ConsumeStatsOfGroup(cluster, {.group = group});
   if (!stats.ok()) return stats.status();
+  if (!LiteParentIn(*stats).empty())
+    return Status(StatusCode::kNotSupported, "for a lite group, run mqadmin why GROUP -l LITE_TOPIC");
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
   for (const auto& [queue, offset] : stats->offset_table) {

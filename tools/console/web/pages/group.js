@@ -4,7 +4,7 @@ import {changeButton, rowButton} from '../change.js';
 import {historyLoader, timeChart} from '../chart.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
-import {changedValues} from '../forms.js';
+import {attributeChanges, attributeValues, changedValues} from '../forms.js';
 import {page} from '../layout.js';
 import {live, liveInTwoParts} from '../live.js';
 import {ifPermitted} from '../permissions.js';
@@ -31,6 +31,23 @@ import {quotaCard} from './quotas.js';
 const TONES = {healthy: 'good', slow: 'warning', offline: 'warning', unknown: 'warning'};
 const toneOf = (state) => TONES[state] ?? 'bad';
 const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
+const ATTRIBUTES = {parent: 'lite.bind.topic', model: 'lite.sub.model', wildcard: 'lite.sub.wildcard'};
+const LITE_STATES = {
+  ready: ['plain', 'Ready'],
+  blocked: ['plain', 'Message in flight'],
+  noSubscriber: ['warning', 'No subscriber'],
+};
+
+function settingsOf({attributes, ...settings}) {
+  const wildcard = ATTRIBUTES.wildcard in attributes;
+  return {...settings, ...attributeValues(ATTRIBUTES, attributes), wildcard};
+}
+
+function settingParameters(values, before) {
+  const {retryMaxTimes, consumeEnable, consumeMessageOrderly} = changedValues(values, before);
+  const attributes = attributeChanges(ATTRIBUTES, values, before);
+  return {retryMaxTimes, consumeEnable, consumeMessageOrderly, attributes};
+}
 
 function settingFields(current) {
   return [
@@ -43,6 +60,15 @@ function settingFields(current) {
     },
     {name: 'consumeEnable', label: 'Deliver messages to this group', type: 'checkbox'},
     {name: 'consumeMessageOrderly', label: 'Consume in order', type: 'checkbox'},
+    {name: 'parent', label: 'Parent topic', help: 'Only for a group that consumes lite topics'},
+    {
+      name: 'model',
+      label: 'Subscriptions',
+      type: 'select',
+      options: [['', 'Not set (shared)'], 'Shared', 'Exclusive'],
+      when: ({parent}) => Boolean(parent),
+    },
+    {name: 'wildcard', label: 'Read all lite topics', type: 'checkbox', when: ({parent}) => Boolean(parent)},
   ].map((description) => ({...description, value: current[description.name]}));
 }
 
@@ -60,7 +86,7 @@ export function groupsPage() {
       request: ({name, ...values}) => [
         'PUT',
         url`/groups/${name}/settings`,
-        {...changedValues(values, defaults), onlyCreate: true},
+        {...settingParameters(values, defaults), onlyCreate: true},
       ],
     },
     {style: 'primary'},
@@ -158,8 +184,8 @@ function groupActions(group) {
       action: 'Save',
       done: 'The group is saved',
       perCluster: {group},
-      fields: async () => settingFields((before = await get(`${path}/settings`))),
-      request: (values) => ['PUT', `${path}/settings`, changedValues(values, before)],
+      fields: async () => settingFields((before = settingsOf(await get(`${path}/settings`)))),
+      request: (values) => ['PUT', `${path}/settings`, settingParameters(values, before)],
     }),
     changeButton('Delete', {
       title: `Delete ${group}`,
@@ -215,7 +241,7 @@ function lagChart({samples}) {
     .slice(0, 8)
     .sort();
   const series = names.map((label) => ({
-    label,
+    label: label.replace(/\/-1$/, '/lite topics'),
     value: ({lag, queues}) => (lag === null ? null : (queues[label] ?? 0)),
   }));
   return timeChart('Lag per queue', {
@@ -225,7 +251,29 @@ function lagChart({samples}) {
   });
 }
 
-function queuesAndMembers({queues, connections}) {
+function liteTopicsCard({largest, oldest, laggingTopics}) {
+  const key = ({liteTopic, brokerName}) => `${brokerName}/${liteTopic}`;
+  const rows = [...new Map([...largest, ...oldest].map((row) => [key(row), row])).values()];
+  return card('Lite topics that lag most', [
+    table(
+      'Lite topics',
+      [
+        column('Lite topic', ({liteTopic}) => clipped(liteTopic)),
+        column('Broker', ({brokerName}) => brokerName),
+        column('State', ({state}) => badge(...LITE_STATES[state])),
+        numberColumn('Lag', 'lag'),
+        numberColumn('Oldest open message', 'oldestMs', since),
+      ],
+      rows,
+      {key, whenEmpty: empty('None', 'The group has consumed all of its lite topics.')},
+    ),
+    laggingTopics > rows.length &&
+      h('div.pager', {}, muted(`The largest and the oldest of ${format.count(laggingTopics)}`)),
+  ]);
+}
+
+function queuesAndMembers({queues, connections, lite}) {
+  const queueName = ({brokerName, queueId}) => `${brokerName} / ${queueId < 0 ? 'lite topics' : queueId}`;
   const oldest = (queue) =>
     queue.lag === 0
       ? muted('–')
@@ -241,6 +289,7 @@ function queuesAndMembers({queues, connections}) {
       .map(({topic, brokerName, queueId}) => `${topic}/${brokerName}/${queueId}`)
       .join(', ');
   return [
+    ...(lite ? [liteTopicsCard(lite)] : []),
     card(
       'Queues',
       h(
@@ -250,7 +299,7 @@ function queuesAndMembers({queues, connections}) {
           'Queues',
           [
             column('Topic', ({topic}) => topicLink(topic)),
-            column('Queue', ({brokerName, queueId}) => h('span.nowrap', {}, `${brokerName} / ${queueId}`)),
+            column('Queue', (queue) => h('span.nowrap', {}, queueName(queue))),
             numberColumn('Lag', 'lag'),
             numberColumn('In flight', 'inFlight'),
             column('Oldest open message', oldest, {numeric: true}),
@@ -297,7 +346,9 @@ function inFlightCard(group) {
       'Popped messages',
       [
         column('Message', (held) =>
-          link(messagePath(held), `${held.topic} / ${held.queueId} / ${held.offset}`),
+          held.topic.startsWith('%LMQ%$')
+            ? [...held.topic.split('$').slice(1), held.offset].join(' / ')
+            : link(messagePath(held), `${held.topic} / ${held.queueId} / ${held.offset}`),
         ),
         column('Held by', ({clientId, holder}) => clipped(clientId ?? holder)),
         numberColumn('Popped', 'poppedMs', since),

@@ -4,7 +4,7 @@ import {changeButton} from '../change.js';
 import {historyLoader, timeChart} from '../chart.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
-import {changedValues} from '../forms.js';
+import {attributeChanges, attributeValues, changedValues} from '../forms.js';
 import {page} from '../layout.js';
 import {live, liveInTwoParts, once} from '../live.js';
 import {ifPermitted} from '../permissions.js';
@@ -20,7 +20,13 @@ const PERMISSIONS = [
   [2, 'Write only'],
   [0, 'No access'],
 ];
-const ATTRIBUTES = {retention: 'reserve.time', dedup: 'dedup.window'};
+const ATTRIBUTES = {
+  retention: 'reserve.time',
+  dedup: 'dedup.window',
+  messageType: 'message.type',
+  expiration: 'lite.topic.expiration',
+};
+const MESSAGE_TYPES = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'PRIORITY', 'LITE', 'MIXED', 'UNSPECIFIED'];
 
 function topicFields(current) {
   const keep = !PERMISSIONS.some(([perm]) => perm === current.perm);
@@ -46,6 +52,20 @@ function topicFields(current) {
       min: 0,
       help: 'A send that repeats a message id within this time is not stored again',
     },
+    {
+      name: 'messageType',
+      label: 'Message type',
+      type: 'select',
+      options: [['', 'Not set'], ...MESSAGE_TYPES],
+    },
+    {
+      name: 'expiration',
+      label: 'Idle minutes before a lite topic expires',
+      type: 'number',
+      min: -1,
+      help: 'Empty means never',
+      when: ({messageType}) => messageType === 'LITE',
+    },
     {name: 'order', label: 'Ordered topic', type: 'checkbox'},
   ].map((description) => ({...description, value: current[description.name]}));
 }
@@ -53,10 +73,8 @@ function topicFields(current) {
 /** Sends only what differs, because the other settings can vary between brokers. */
 function topicParameters(values, before) {
   const {queues, perm, order} = changedValues(values, before);
-  const attributes = Object.entries(ATTRIBUTES)
-    .filter(([name]) => String(values[name]) !== String(before[name]))
-    .map(([name, key]) => (values[name] === undefined ? `-${key}` : `+${key}=${values[name]}`));
-  return {queues, perm: perm && Number(perm), order, attributes: attributes.join(',') || undefined};
+  const attributes = attributeChanges(ATTRIBUTES, values, before);
+  return {queues, perm: perm && Number(perm), order, attributes};
 }
 
 /** A topic appears in the routes shortly after its brokers have created it. */
@@ -127,13 +145,7 @@ function topicActions(topic) {
   let before;
   const fields = async () => {
     const [{writeQueues, perm, order, attributes}] = (await get(path)).brokers;
-    before = {
-      queues: writeQueues,
-      perm,
-      order,
-      retention: attributes[ATTRIBUTES.retention],
-      dedup: attributes[ATTRIBUTES.dedup],
-    };
+    before = {queues: writeQueues, perm, order, ...attributeValues(ATTRIBUTES, attributes)};
     return topicFields(before);
   };
   return [
