@@ -56,6 +56,10 @@ orbitmq_program(NAME orbitmq_sim_run
     groups/manual_commit_load.cc
     groups/ordered_load.cc
     groups/retention_load.cc
+    lite/lite_checker.cc
+    lite/lite_consumers.cc
+    lite/lite_load.cc
+    lite/lite_simulation.cc
     tiered/archive_checker.cc
     tiered/archive_image.cc
     tiered/tiered_load.cc
@@ -167,6 +171,13 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_tiered LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --tiered --seeds ${tiered_seeds} --more-seeds 3043)
+# These seeds cover each episode, a single broker and two replica groups.
+set(lite_seeds 1..6)
+if(ORBITMQ_SANITIZE)
+  set(lite_seeds 1..1)
+endif()
+orbitmq_script_test(NAME sim_lite LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --lite --seeds ${lite_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run

@@ -23,7 +23,8 @@ enum class Scenario : uint8_t {
   kLeases,
   kUsers,
   kUpgrade,
-  kTiered
+  kTiered,
+  kLite
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.
@@ -123,6 +124,10 @@ inline constexpr BugName kBugNames[] = {
     {"archive-skips-failed-read", Bug::kArchiveSkipsFailedRead, Scenario::kTiered},
     {"archive-ignores-deletion", Bug::kArchiveIgnoresDeletion, Scenario::kTiered},
     {"delete-unarchived", Bug::kDeleteUnarchived, Scenario::kTiered},
+    {"lite-no-eviction", Bug::kLiteNoEviction, Scenario::kLite, 5},
+    {"lite-subscription-not-logged", Bug::kLiteSubscriptionNotLogged, Scenario::kLite, 5},
+    {"lite-no-wake-on-unblock", Bug::kLiteNoWakeOnUnblock, Scenario::kLite, 5},
+    {"lite-ignores-block", Bug::kLiteIgnoresBlock, Scenario::kLite, 5},
     // Repeats of bugs above, to validate the checkers of the features scenario.
     {"features-ignore-recall", Bug::kIgnoreRecall, Scenario::kFeatures},
     {"features-forget-timers", Bug::kForgetTimers, Scenario::kFeatures},

@@ -23,6 +23,7 @@
 #include "test/sim/filter_simulation.h"
 #include "test/sim/groups/group_simulation.h"
 #include "test/sim/groups/lease_simulation.h"
+#include "test/sim/lite/lite_simulation.h"
 #include "test/sim/order_simulation.h"
 #include "test/sim/pop_simulation.h"
 #include "test/sim/quorum_simulation.h"
@@ -51,7 +52,7 @@ constexpr std::pair<std::string_view, Scenario> kScenarioFlags[] = {
     {"--features", Scenario::kFeatures}, {"--secured", Scenario::kSecured},
     {"--groups", Scenario::kGroups},     {"--leases", Scenario::kLeases},
     {"--users", Scenario::kUsers},       {"--upgrade", Scenario::kUpgrade},
-    {"--tiered", Scenario::kTiered}};
+    {"--tiered", Scenario::kTiered},     {"--lite", Scenario::kLite}};
 
 constexpr char kUsage[] =
     "Usage: orbitmq_sim [--seeds 1..50] [--more-seeds 7,99] [--seed N [--trace]] [--repeat] [--bug NAME]\n"
@@ -71,6 +72,7 @@ constexpr char kUsage[] =
     "  --users         simulate a growing cluster whose users, quotas and cluster key change\n"
     "  --upgrade       simulate a rolling upgrade, a rollback and a raise of the format level\n"
     "  --tiered        simulate tiered storage with a faulty bucket\n"
+    "  --lite          simulate lite topics with shared, exclusive and wildcard groups\n"
     "  --seeds A..B    run each seed in a child process and print one line per seed (default 1..50)\n"
     "  --more-seeds L  also run the seeds in the comma-separated list L\n"
     "  --seed N        run one seed in this process; --trace prints every log line to stderr\n"
@@ -171,6 +173,8 @@ SimulationReport RunScenario(Scenario scenario, const SimulationOptions& options
       return RunUserSimulation(options);
     case Scenario::kTiered:
       return RunTieredSimulation(options);
+    case Scenario::kLite:
+      return RunLiteSimulation(options);
     case Scenario::kCluster:
       break;
   }

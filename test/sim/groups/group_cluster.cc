@@ -175,10 +175,10 @@ int64_t GroupCluster::QueueStart(BrokerNode& replica, const QueueKey& queue) {
   return reply.ok() ? reply->offset : 0;
 }
 
-int64_t GroupCluster::QueueEnd(ElectedGroup& group, const QueueKey& queue) {
+int64_t GroupCluster::QueueEndAt(BrokerNode* const& broker, const QueueKey& queue) {
   const proto::GetMaxOffsetRequestHeader header{queue.topic, queue.queue_id};
   const auto reply = proto::DecodeHeader<proto::GetMaxOffsetResponseHeader>(
-      CallMaster(group, proto::MakeRequest(proto::RequestCode::kGetMaxOffset, header)));
+      CallUntilSuccess(broker, proto::MakeRequest(proto::RequestCode::kGetMaxOffset, header)));
   return reply.ok() ? reply->offset : 0;
 }
 

@@ -95,7 +95,8 @@ class GroupCluster final {
   // does not within 15 s.
   proto::Command CallMaster(ElectedGroup& group, const proto::Command& request);
   int64_t QueueStart(BrokerNode& replica, const QueueKey& queue);
-  int64_t QueueEnd(ElectedGroup& group, const QueueKey& queue);
+  int64_t QueueEnd(ElectedGroup& group, const QueueKey& queue) { return QueueEndAt(group.master, queue); }
+  int64_t QueueEnd(BrokerNode& replica, const QueueKey& queue) { return QueueEndAt(&replica, queue); }
   // Reads the master's queue from `offset`, or from its start if that is later, and advances `offset` to its
   // end. Returns the numbers of the messages (MakeBody) by queue offset.
   std::map<int64_t, uint32_t> ReadNumbers(ElectedGroup& group, const QueueKey& queue, int64_t& offset);
@@ -125,7 +126,8 @@ class GroupCluster final {
   ElectedGroup& AddGroup();
   void InstallAndStart(Node& server);
   void PollController(size_t index);
-  // Reads `broker` again for each attempt.
+  // These read `broker` again for each attempt.
+  int64_t QueueEndAt(BrokerNode* const& broker, const QueueKey& queue);
   proto::Command CallUntilSuccess(BrokerNode* const& broker, const proto::Command& request);
 
   const GroupClusterSpec spec_;
