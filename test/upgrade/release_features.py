@@ -13,13 +13,14 @@ import zlib
 
 from harness import check, eventually, wire
 from harness.logs import log_begin
-from release_cluster import BROKER_NAME, PASSWORD, SOON_SECONDS, address, bodies, equal, now_ms
+from release_cluster import ACK, BROKER_NAME, PASSWORD, SOON_SECONDS, address, bodies, equal, now_ms
 
 DISTANT_DAYS = 68 * 365  # About the longest delay of a timer message.
 DELAY_LEVELS = f"1s {SOON_SECONDS}s"
 QUERY_OFFSET, COMMIT_OFFSET, SEND_BACK, END_TRANSACTION, GET_KV = 14, 15, 36, 37, 101
 GET_TOPICS, GET_GROUPS, GET_CONSUME_MODES, UPDATE_LEASE = 21, 201, 402, 900238
 DELETE_EXPIRED_LOG, OPEN_TRANSACTIONS, NO_PERMISSION = 329, 900217, 16
+POP_LITE, SUBSCRIBE_LITE = 200070, 200071
 FEATURES = {}
 
 
@@ -399,6 +400,52 @@ class Leases:
         # The leases have ended already, unless the data is less than five minutes old.
         eventually(lambda: cluster.request(UPDATE_LEASE, {**self.HOLDER, "action": self.RELEASE}))
         equal(sorted(bodies(cluster.pop("Leased", "Leased", 2))), ["first", "last"])
+
+
+@feature
+class LiteTopics:
+    """Subscriptions outlast any downtime, because their timeout restarts with the broker."""
+
+    GROUP = {"consumerGroup": "Chatters", "topic": "Chats"}
+
+    def send(self, cluster, name, *texts):
+        for text in texts:
+            cluster.send("Chats", text, {"__LITE_TOPIC": name})
+
+    def subscribe(self, cluster, action, client, *names):
+        change = {"action": action, "clientId": client, "group": "Chatters", "topic": "Chats",
+                  "liteTopicSet": names}
+        cluster.request(SUBSCRIBE_LITE, {}, json.dumps({"subscriptionSet": [change]}).encode())
+
+    def pop(self, cluster, client, *expected):
+        response = cluster.request(POP_LITE, {**self.GROUP, "clientId": client, "maxMsgNum": 32,
+                                              "invisibleTime": SOON_SECONDS * 1000, "pollTime": 5000})
+        equal(bodies(wire.parse_records(response.body)[0]), list(expected))
+        return response.ext
+
+    def write(self, cluster):
+        cluster.create_topic("Chats", "+message.type=LITE")
+        self.send(cluster, "kept", "deleted with the parent")
+        cluster.change("deleteTopic", "-t", "Chats")
+        cluster.create_topic("Chats", "+message.type=LITE")
+        cluster.change("updateSubGroup", "-g", "Chatters",
+                       "--attributes", "+lite.bind.topic=Chats,+lite.sub.model=Exclusive")
+        self.subscribe(cluster, "PARTIAL_ADD", "evicted", "kept", "moved")
+        self.subscribe(cluster, "PARTIAL_ADD", "owner", "moved")
+        self.send(cluster, "kept", "unread")
+        self.send(cluster, "moved", "first", "acked", "last")
+        cluster.expect("%LMQ%$Chats$moved", "first", "acked", "last")
+        popped = self.pop(cluster, "owner", "first", "acked", "last")
+        handle = "1 {popTime} {invisibleTime} {reviveQid} 0 {} 0 1".format(BROKER_NAME, **popped)
+        cluster.request(ACK, {**self.GROUP, "liteTopic": "moved", "queueId": 0, "offset": 1,
+                              "extraInfo": handle})
+
+    def verify(self, cluster, _):
+        self.send(cluster, "moved", "new")
+        cluster.expect("%LMQ%$Chats$moved", "first", "acked", "last", "new")
+        eventually(lambda: self.subscribe(cluster, "COMPLETE_ADD", "evicted", "kept", "moved"))
+        self.pop(cluster, "evicted", "unread")
+        self.pop(cluster, "owner", "first", "last", "new")
 
 
 @feature

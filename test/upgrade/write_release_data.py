@@ -105,9 +105,9 @@ def main():
     write(binaries, ROOT / "tiered", ["n0"], ["b0"], {"TieredStorage"})
     local = set(FEATURES) - {"TieredStorage"}
     # Replicas and controllers can replace a file that a release fails to read. A single broker cannot.
-    write(binaries, ROOT / "single", ["n0"], ["b0"], local - {"Elections", "LightQueues"})
+    write(binaries, ROOT / "single", ["n0"], ["b0"], local - {"Elections", "LightQueues", "LiteTopics"})
     # With light queues, a broker keeps all committed offsets in a different file.
-    write(binaries, ROOT / "light", ["n0"], ["b0"], {"LightQueues"})
+    write(binaries, ROOT / "light", ["n0"], ["b0"], {"LightQueues", "LiteTopics"})
     write(binaries, ROOT / "replicated", ["n0", "n1", "n2"], ["b0", "b1"], local)
     with tarfile.open(target, "x:xz", format=tarfile.GNU_FORMAT) as archive:
         for directory in sorted(ROOT.iterdir()):
