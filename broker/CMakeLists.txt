@@ -89,6 +89,7 @@ orbitmq_module(NAME broker
     metadata/consumer_offsets.cc
     metadata/derived_topics.cc
     metadata/group_table.cc
+    metadata/offset_encoding.cc
     metadata/offset_removal.cc
     metadata/offset_table.cc
     metadata/persisted_file.cc
@@ -109,12 +110,12 @@ orbitmq_module(NAME broker
     pop/pop_consumers.cc
     pop/pop_journal.cc
     pop/pop_tracker.cc
-    pop/pop_tracker_journal.cc
     pop/pop_window.cc
     quota/quota_ledger.cc
     quota/request_throttle.cc
     pop/pop_polls.cc
     pop/pop_reads.cc
+    pop/pop_replay.cc
     pop/pop_requests.cc
     pop/pop_retries.cc
     pop/pop_search.cc

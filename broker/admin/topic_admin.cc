@@ -345,14 +345,14 @@ void TopicAdmin::DeleteMetadata(std::vector<std::string> topics, net::ServerRequ
   deps_.stats.RemoveTopic(topic);
   if (entry != nullptr) NotifyConsumers(entry->config);
   deps_.env.log().Info("topic deleted", {{"topic", topic}, {"peer", request.peer()->remote().ToString()}});
-  auto finish = [this, had_offsets, topics = std::move(topics),
+  auto finish = [this, topic, had_offsets, topics = std::move(topics),
                  request = std::move(request)](Result<Done> deleted) mutable {
     if (!deleted.ok()) return ReplyError(request, ResponseCode::kSystemError, deleted.status().ToString());
     if (!topics.empty()) return DeleteTopics(std::move(topics), std::move(request));
     if (!had_offsets) return ReplyWhenDurable(std::move(request));
     // Persist the offsets before responding. If a crash restored the old ones, consumers of a re-created
     // topic would skip its first messages.
-    deps_.offsets.Flush([this, request = std::move(request)](Result<Done> saved) mutable {
+    deps_.offsets.SaveRemoval(topic, [this, request = std::move(request)](Result<Done> saved) mutable {
       if (saved.ok()) return ReplyWhenDurable(std::move(request));
       ReplyError(request, ResponseCode::kSystemError, saved.status().ToString());
     });

@@ -4,41 +4,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/metadata/offset_encoding.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
 #include "remoting/protocol/json/json.h"
-#include "store/queue/light_queues.h"
 
 namespace orbitmq::broker {
 namespace {
 
 // Apache increments the table version once per this many commits (consumerOffsetUpdateVersionStep).
 constexpr uint64_t kCommitsPerVersion = 500;
-// Above this size, the JSON omits the tables that no broker reads back, and offsetTable is written directly
-// instead of through a sorted copy.
-constexpr int64_t kLargeTableSize = 100'000;
-
-std::string KeyText(std::string_view group, std::string_view topic) { return StrCat(topic, '@', group); }
-
-void ExportReset(const std::string& key_text, const QueuePosition& queue,
-                 proto::ConsumerOffsetSerializeWrapper& to) {
-  if (!queue.pending_reset) return;
-  auto& resets = queue.topic_deleted ? to.begin_again_table : to.reset_table;
-  if (!resets) resets.emplace();
-  (*resets)[key_text][queue.id] = *queue.pending_reset;
-}
-
-void WriteCommitted(const std::string& key_text, const TopicPositions& positions, proto::JsonWriter& json) {
-  json.Key(key_text);
-  json.BeginObject();
-  for (const QueuePosition& queue : positions.queues) {
-    if (!queue.committed) continue;
-    json.Key(StrCat(queue.id));
-    json.Int(*queue.committed);
-  }
-  json.EndObject();
-}
 
 }  // namespace
 
@@ -63,6 +39,13 @@ Result<std::unique_ptr<ConsumerOffsets>> ConsumerOffsets::Load(Dependencies deps
       stored.env, exists(stored.fallback_path) && !exists(stored.path) ? stored.fallback_path : stored.path,
       [&offsets](std::string_view text) { return offsets->Read(text); }, limits::kOffsetsFileBytesMax);
   if (!read.ok()) return read;
+  proto::DataVersion any;
+  const Status replayed = offsets->file_.journal().Replay(any, [&offsets](std::string_view json) {
+    const auto entry = proto::JsonDocument::Parse(json);
+    if (entry.ok()) offsets->RemoveTopic(entry->root()["deleted"].Text().value_or(""), {});
+    return entry.ok();
+  });
+  if (!replayed.ok()) return replayed;
   return offsets;
 }
 
@@ -89,41 +72,7 @@ Status ConsumerOffsets::Read(std::string_view text) {
 }
 
 std::string ConsumerOffsets::Encode(proto::JsonStyle style) const {
-  const bool for_file = style == proto::JsonStyle::kPretty;
-  const bool large = table_.size() > kLargeTableSize;
-  proto::ConsumerOffsetSerializeWrapper all{
-      .data_version = version(),
-      .group_topic_map = std::map<std::string, std::set<std::string>>(),
-      .pull_offset_table = std::map<std::string, proto::QueueOffsetMap>()};
-  proto::JsonWriter large_table;
-  large_table.BeginObject();
-  table_.ForEach([&](std::string_view group, std::string_view topic, const TopicPositions& positions) {
-    const std::string key = KeyText(group, topic);
-    for (const QueuePosition& queue : positions.queues) {
-      ExportReset(key, queue, all);
-      // Apache's broker expects the offsets of %LMQ% groups in a separate table of the file.
-      if (for_file && queue.id == 0 && queue.committed && store::IsValidLmqName(group)) {
-        if (!all.lmq_offset_table) all.lmq_offset_table.emplace();
-        all.lmq_offset_table->emplace(key, *queue.committed);
-      }
-      if (large) continue;
-      if (queue.committed) all.offset_table[key][queue.id] = *queue.committed;
-      if (queue.next_pull) (*all.pull_offset_table)[key][queue.id] = *queue.next_pull;
-    }
-    if (!HasCommitted(positions)) return;
-    if (large) return WriteCommitted(key, positions, large_table);
-    (*all.group_topic_map)[std::string(group)].emplace(topic);
-  });
-  large_table.EndObject();
-  // Apache's broker cannot skip an unknown member with unquoted keys, and would load no offsets at all.
-  const bool extended = all.begin_again_table || all.reset_table;
-  std::string json =
-      proto::EncodeBody(all, large || (for_file && extended) ? proto::JsonStyle::kStandard : style);
-  if (!large) return json;
-  constexpr std::string_view kMember = "\"offsetTable\":";
-  constexpr std::string_view kEmptyTable = "{}";
-  const size_t table_at = json.find(StrCat(kMember, kEmptyTable)) + kMember.size();
-  return json.replace(table_at, kEmptyTable.size(), large_table.Take());
+  return EncodeOffsets(table_, version(), style);
 }
 
 proto::DataVersion ConsumerOffsets::version() const {
@@ -323,12 +272,14 @@ bool ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::st
   constexpr size_t kUncheckedResetsMax = kDeletedQueueResetsMax / 10;
   const bool light = IsLightQueue(topic);
   bool found = false;
+  bool in_flight = false;
   ChangedQueues changed;
   table_.UpdateRanges(
       {OffsetTable::Only(topic)}, [&](std::string_view group, std::string_view, TopicPositions& positions) {
         found = true;
         const bool subscribed = subscribers.contains(std::string(group));
         for (QueuePosition& queue : positions.queues) {
+          in_flight |= queue.pop_in_flight > 0;
           if (!(queue.committed || queue.topic_deleted || (queue.next_pull && subscribed))) continue;
           queue = {.id = queue.id, .pending_reset = 0, .topic_deleted = true};
           changed.emplace_back(group, queue.id);
@@ -350,8 +301,23 @@ bool ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::st
   // Bump the version so that the slaves' existing copies are considered older and cannot restore the offsets.
   BumpVersion();
   Notify(topic, changed);
-  on_admin_change_();
+  // This costs a pass over the pop state. Without it, the next pop of the queue notices the change.
+  if (!light || in_flight) on_admin_change_();
   return true;
+}
+
+// Commits change the version without a journal entry, so the entry has none. Applying it too often can only
+// cause duplicates.
+void ConsumerOffsets::SaveRemoval(std::string_view topic, Completion<Done> done) {
+  if (!IsLightQueue(topic) || std::cmp_less(table_.size(), TableJournal::kTableSizeMin))
+    return Flush(std::move(done));
+  proto::JsonWriter json;
+  json.BeginObject();
+  json.Key("deleted");
+  json.String(topic);
+  json.EndObject();
+  file_.journal().Add({}, {}, json.Take());
+  file_.Save(std::move(done));
 }
 
 void ConsumerOffsets::RemoveLiteQueuesOf(std::string_view parent) {
@@ -591,6 +557,7 @@ void ConsumerOffsets::Flush(Completion<Done> done) {
     deps_.disk.Post([done = std::move(done)]() mutable { done(Done{}); });
     return;
   }
+  file_.journal().RequireRewrite();
   file_.Save([this, changes, done = std::move(done)](Result<Done> result) mutable {
     if (result.ok()) saved_change_count_.store(changes, std::memory_order_relaxed);
     if (done) done(std::move(result));

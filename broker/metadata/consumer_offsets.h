@@ -122,6 +122,8 @@ class ConsumerOffsets final : public ReplicatedTable {
   // until the consumer pulls from 0. The offsets of its lite queues are removed. Returns false if the topic
   // is a light queue in which no group had a position.
   bool RemoveTopic(std::string_view topic, const std::set<std::string>& subscribers);
+  // Makes a RemoveTopic durable. For a light queue, that does not rewrite a large table. `done`: see Flush.
+  void SaveRemoval(std::string_view topic, Completion<Done> done);
   // Removes every group's position in these lite queues, which are sorted.
   void RemoveLiteQueues(const std::vector<std::string>& names);
   void RemoveLiteQueuesOf(std::string_view parent);

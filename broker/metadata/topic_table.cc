@@ -44,7 +44,8 @@ Status CheckCanHaveLiteTopics(std::string_view topic, const BrokerOptions& optio
     return invalid("is not allowed for retry topics, dead-letter topics and light queues");
   if (!options.enable_lmq) return invalid("needs enableLmq=true and enableMultiDispatch=true on all brokers");
   if (format_level >= proto::kLiteFormatLevel) return {};
-  return invalid("needs format level ", proto::kLiteFormatLevel, "; run mqadmin raiseFormatLevel");
+  return invalid("needs format level ", proto::kLiteFormatLevel, "; run mqadmin raiseFormatLevel --level ",
+                 proto::kLiteFormatLevel);
 }
 
 }  // namespace

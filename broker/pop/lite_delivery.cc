@@ -164,7 +164,9 @@ void LiteDelivery::Delivered(LiteClient& client, const std::vector<std::pair<uin
 }
 
 void LiteDelivery::AddIfDeliverable(LiteClient& client, const std::string& queue) {
-  if (!deps_.tracker.IsDeliverable({client.name.group, queue, 0})) return;
+  const OffsetKey key{client.name.group, queue, 0};
+  (void)deps_.tracker.FindReconciled(key);  // The position may be that of a deleted predecessor.
+  if (!deps_.tracker.IsDeliverable(key)) return;
   client.ready.insert(queue);
   deps_.wake(client.name);
 }

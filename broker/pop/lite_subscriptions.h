@@ -85,7 +85,7 @@ class LiteSubscriptions final {
   void Remove(LiteClient& client);
   void RemoveIfUnused(LiteClient& client);
 
-  // For PopTracker, which replays the journal and writes its snapshots.
+  // For PopReplay, and for the snapshots of PopTracker.
   static bool OwnsEntry(uint8_t type);
   // Applies the entry whose type has just been read. Returns false if it cannot be decoded.
   bool ApplyEntry(uint8_t type, ByteReader& in);

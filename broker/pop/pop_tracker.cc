@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "broker/pop/limits.h"
+#include "broker/pop/pop_replay.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
@@ -15,6 +17,14 @@ namespace {
 
 // Much longer than it takes to save the committed offset and replicate it to slaves.
 constexpr Duration kQueueIdleTimeout = std::chrono::minutes(15);
+// A slave retains the segment that holds the last snapshot, so snapshots must stay recent.
+constexpr Duration kPopSnapshotInterval = std::chrono::minutes(10);
+// A snapshot starts when the entries since the last one exceed kBytesBetweenSnapshotsMin plus a multiple of
+// its size.
+constexpr size_t kBytesBetweenSnapshotsMin = 4 << 20;
+constexpr size_t kBytesBetweenSnapshotsPerEntry = 128;
+constexpr int kSnapshotEntriesPerStep = 512;
+constexpr int64_t kQueueNotStarted = -1;
 constexpr int kReconciledQueuesPerStep = 256;
 
 }  // namespace
@@ -364,6 +374,164 @@ void PopTracker::CommitOffsets() {
     unblocked_lite_queues_.emplace_back(queue->group, queue->queue.topic);
   }
   queues_to_commit_.clear();
+}
+
+PopJournal::PendingRecord& PopTracker::PendingRecordFor(const PopQueue& queue) {
+  PopJournal::PendingRecord& pending_record = journal_.pending_record();
+  if (std::exchange(pending_record.selected_queue, queue.id) == queue.id) return pending_record;
+  logged_message_.reset();
+  ByteWriter out(pending_record.entries);
+  out.Write(static_cast<uint8_t>(Entry::kQueue));
+  out.Write(queue.queue.queue_id);
+  WriteShortText(out, queue.group);
+  WriteShortText(out, queue.queue.topic);
+  return pending_record;
+}
+
+void PopTracker::LogOffsetEntry(const PopQueue& queue, Entry entry, int64_t offset) {
+  ByteWriter out(PendingRecordFor(queue).entries);
+  out.Write(static_cast<uint8_t>(entry));
+  out.Write(offset);
+}
+
+void PopTracker::LogPosition(const PopQueue& queue) {
+  ByteWriter out(PendingRecordFor(queue).entries);
+  out.Write(static_cast<uint8_t>(Entry::kPosition));
+  out.Write(queue.next);
+  out.Write(static_cast<uint8_t>(queue.ordered));
+  WriteShortText(out, queue.attempt_id);
+}
+
+void PopTracker::LogMessage(const PopQueue& queue, int64_t offset, const InFlightMessage& message) {
+  PopJournal::PendingRecord& pending_record = PendingRecordFor(queue);
+  ByteWriter out(pending_record.entries);
+  const bool same_as_previous = std::exchange(logged_message_, message) == message;
+  if (const std::string_view user = message.holder().user; !same_as_previous && !user.empty()) {
+    LogOffsetEntry(queue, Entry::kUser, offset);
+    WriteShortText(out, user);
+  }
+  if (const PopLease& lease = message.lease;
+      !same_as_previous && lease.holder != nullptr && !BugInjected(Bug::kLeaseNotLogged)) {
+    const int64_t left_ms = (lease.ends_by - pending_record.opened_at) / Millis(1);
+    LogOffsetEntry(queue, Entry::kLeaseHolder, lease.begun() ? std::max<int64_t>(left_ms, 1) : 0);
+    WriteShortText(out, lease.holder->name.client_id);
+  }
+  out.Write(static_cast<uint8_t>(same_as_previous ? Entry::kSameAsPrevious : Entry::kInFlight));
+  out.Write(offset);
+  if (same_as_previous) return;
+  out.Write(message.pop_ms);
+  out.Write(message.renewed_ms);
+  // Add one millisecond because the record's timestamp was rounded down.
+  out.Write<int64_t>(message.due == kNever
+                         ? 0
+                         : std::chrono::ceil<Millis>(message.due - pending_record.opened_at).count() + 1);
+  out.Write(message.redeliveries);
+  out.Write(static_cast<uint8_t>(message.skip_retry_count));
+  out.Write(static_cast<uint8_t>(message.copy_target));
+  out.Write(message.copy_offset_min);
+}
+
+Status PopTracker::Recover() {
+  const Status read = journal_.Replay([this](const MessageView& record, std::string_view entries) {
+    return PopReplay(*this).Apply(record, entries);
+  });
+  if (!read.ok() && !IsPermanentReadError(read)) return read;
+  if (!read.ok()) {
+    context_.service.env.log().Warn(
+        "pop journal is incomplete; groups resume at their committed offsets and may receive duplicates",
+        {{"topic", names::kPopJournalTopic}, {"error", read.ToString()}});
+    while (!queues_.empty()) DropUnlogged(queues_.begin()->second);
+    auto& clients = lite_subscriptions_.clients();
+    while (!clients.empty()) lite_subscriptions_.Remove(clients.begin()->second);
+  }
+  for (auto it = queues_.begin(); it != queues_.end();) ReconcileAfterReplay((it++)->second);
+  BeginSnapshot();
+  return {};
+}
+
+// The offset table is saved and replicated only periodically. Where it lags, the journal takes precedence.
+void PopTracker::ReconcileAfterReplay(PopQueue& queue) {
+  ConsumerOffsets& offsets = context_.service.offsets;
+  if (queue.next > context_.store.Range(queue.queue).value_or(store::OffsetRange{}).max.value)
+    return Drop(queue);
+  // TakePendingReset clears a reset left by an earlier deletion of the topic. It returns a value only for an
+  // operator's reset, which must stay pending.
+  if (const auto reset = offsets.TakePendingReset(queue.key(), 0)) {
+    (void)offsets.Reset(queue.key(), *reset);
+    return Drop(queue);
+  }
+  // The table may still have the higher offset from before a Seek.
+  if (!queue.lite && !AdvanceToCommitted(queue, offsets.Query(queue.key()).value_or(0))) return;
+  queue.committed = queue.oldest();
+  if (!offsets.Commit(queue.key(), queue.committed).ok()) Drop(queue);
+}
+
+void PopTracker::BeginSnapshot() {
+  journal_.BeginSnapshot();
+  lite_subscriptions_.BeginSnapshot();
+  snapshot_cursor_ = PopMessageRef{0, kQueueNotStarted};
+  snapshot_time_ = context_.service.env.clock().Monotonic();
+}
+
+void PopTracker::AdvanceSnapshot() {
+  if (journal_.writing()) return;
+  if (journal_.snapshot_log_offset()) {
+    const size_t entries = size_ + queues_.size() + lite_subscriptions_.size();
+    const bool old = context_.service.env.clock().Monotonic() - snapshot_time_ >= kPopSnapshotInterval &&
+                     (entries > 0 || journal_.bytes_since_snapshot() > 0);
+    const size_t bytes_max = kBytesBetweenSnapshotsMin + kBytesBetweenSnapshotsPerEntry * entries;
+    if (old || journal_.bytes_since_snapshot() > bytes_max) BeginSnapshot();
+  }
+  for (int i = 0; snapshot_cursor_ && i < kSnapshotEntriesPerStep; ++i) {
+    const auto found = queues_.lower_bound(snapshot_cursor_->queue);
+    if (found == queues_.end()) {
+      snapshot_cursor_->queue = UINT64_MAX;  // Queues that are added from now on are journaled in full.
+      if (!lite_subscriptions_.AdvanceSnapshot(kSnapshotEntriesPerStep)) return;
+      snapshot_cursor_.reset();
+      return journal_.EndSnapshot();
+    }
+    const PopQueue& queue = found->second;
+    if (queue.id != snapshot_cursor_->queue || snapshot_cursor_->offset == kQueueNotStarted) {
+      LogPosition(queue);
+      for (const int64_t offset : queue.cancelled_copies) LogOffsetEntry(queue, Entry::kCancelled, offset);
+      snapshot_cursor_ = PopMessageRef{queue.id, 0};
+      snapshot_end_ = queue.next;
+    }
+    const auto message = queue.FirstAtOrAfter(snapshot_cursor_->offset);
+    if (!message || message->offset >= snapshot_end_) {
+      snapshot_cursor_ = PopMessageRef{queue.id + 1, kQueueNotStarted};
+      continue;
+    }
+    LogMessage(queue, message->offset, message->state);
+    snapshot_cursor_->offset = message->offset + 1;
+  }
+}
+
+bool PopTracker::NeedsLogBelow(LogOffset end) {
+  const auto snapshot = journal_.snapshot_log_offset();
+  if (!snapshot) return true;
+  if (*snapshot >= end) return false;
+  BeginSnapshot();
+  return true;
+}
+
+bool PopTracker::ReplayNeedsLogBelow(LogOffset end) {
+  LogOffset first{INT64_MAX};
+  const Status read = journal_.Replay([&](const MessageView& record, std::string_view entries) {
+    first = std::min(first, record.log_offset);
+    return PopReplay(*this).Apply(record, entries);
+  });
+  if (!read.ok()) return !IsPermanentReadError(read);
+  if (first < end && lite_subscriptions_.size() > 0) return true;
+  return std::ranges::any_of(queues_, [&](const auto& entry) {
+    const PopQueue& queue = entry.second;
+    // The master copies neither archived messages nor those of an ordered queue.
+    const store::QueueTiers tiers = context_.store.archive().TiersOf(queue.queue);
+    const auto oldest = queue.FirstAtOrAfter(tiers.archived_end.value);
+    return first < end || (!queue.ordered && oldest &&
+                           HasMessageBelow(context_.store, queue.queue,
+                                           std::max(oldest->offset, tiers.local_min.value), end));
+  });
 }
 
 }  // namespace orbitmq::broker

@@ -223,6 +223,7 @@ class PopTracker final {
   bool ReplayNeedsLogBelow(LogOffset end);
 
  private:
+  friend class PopReplay;
   // LiteSubscriptions uses 'S' and 'T'.
   enum class Entry : uint8_t {
     kQueue = 'Q',
@@ -256,8 +257,6 @@ class PopTracker final {
   void LogOffsetEntry(const PopQueue& queue, Entry entry, int64_t offset);
   void LogPosition(const PopQueue& queue);
   void LogMessage(const PopQueue& queue, int64_t offset, const InFlightMessage& message);
-  bool ApplyRecord(const MessageView& record, std::string_view entries);
-  void RestoreLease(InFlightMessage& message, const LeaseHolder::Name& holder, Millis left, Millis age);
   void BeginSnapshot();
 
   const PopContext context_;

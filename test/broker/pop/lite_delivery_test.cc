@@ -287,6 +287,21 @@ TEST_F(LiteDeliveryTest, Suspend_AppliesToAllDeliveries_AndOnlyTimeoutsLeadToDea
   EXPECT_EQ(FindProperty(dead.properties, kLiteTopicProperty), "x");
 }
 
+TEST_F(LiteDeliveryTest, Suspend_HandleFromBeforeASmallerRedelivery_IsRejected) {
+  StartLite();
+  Sync("c", {"x"});
+  SendLite("x", "ab");
+  ASSERT_EQ(Receive("c", {.invisible = seconds(1)}), "a0 b0");
+  auto stale = HeaderOf<proto::ChangeInvisibleTimeRequestHeader>(held_[1]);
+  stale.invisible_time = 100;
+  stale.suspend = true;
+  Run(seconds(2));
+  ASSERT_EQ(Receive("c", {.max = 1}), "a1");
+  EXPECT_EQ(caller_->Call(RequestCode::kChangeMessageInvisibletime, stale).code, ResponseCode::kNoMessage);
+  Run(seconds(1));
+  EXPECT_EQ(Receive("c"), "");
+}
+
 TEST_F(LiteDeliveryTest, Subscribe_OffsetOption_AppliesOnceAndSurvivesACrash) {
   StartLite();
   SendLite("x", "ab");
@@ -459,6 +474,28 @@ TEST_F(LiteDeliveryTest, AbandonedDelivery_FreesTheInFlightLimit_AndIsNotLost) {
   AckHeld();
   Sync("c", {"x"});
   EXPECT_EQ(Receive("c"), "a0");
+}
+
+TEST_F(LiteDeliveryTest, DeleteQueue_ManyOffsets_RewritesNoTable_AndItsSuccessorSkipsNothing) {
+  options_.flush_consumer_offset_interval = minutes(1);
+  StartLite();
+  for (const std::string& name : Numbered(1000)) ASSERT_EQ(CommitOffset("%LMQ%" + name, 0).code, 0);
+  Sync("c", {"x", "y"});
+  for (const char* name : {"x", "y"}) SendLite(name, "ab");
+  ASSERT_EQ(Receive("c"), "a0 b0 a0 b0");
+  AckHeld();
+  const auto table = [this] {
+    return ReadWholeFile(broker_env_->files(), "/data/config/lmqConsumerOffset.json", 1 << 20).value();
+  };
+  Run(minutes(1));
+  const std::string before = table();
+  for (const char* name : {"x", "y"}) ASSERT_EQ(DeleteTopic(LiteQueueName("T", name)).code, 0);
+  SendLite("x", "p");
+  EXPECT_EQ(Receive("c"), "p0");
+  SendLite("y", "q");
+  EXPECT_TRUE(table() == before);
+  CrashAndResume();
+  EXPECT_EQ(Receive("c"), "q0");
 }
 
 TEST_F(LiteDeliveryTest, RightsAndQuotas_AreThoseOfTheParent) {
