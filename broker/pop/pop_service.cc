@@ -466,7 +466,10 @@ void PopService::Renew(net::ServerRequest request, const PopRenewal& renewal) {
   PopQueue* queue = term_->tracker.Find(renewal.receipt.key());
   const InFlightMessage* found =
       queue == nullptr ? nullptr : term_->tracker.Find(PopMessageRef{queue->id, offset});
-  if (found == nullptr || !found->HasHandle(renewal.receipt.pop_ms) ||
+  // A smaller redelivery leaves the later messages their old handles, which must not affect the new delivery.
+  const bool superseded =
+      found != nullptr && queue->lite && queue->FindRun(queue->oldest())->message.pop_ms != found->pop_ms;
+  if (found == nullptr || superseded || !found->HasHandle(renewal.receipt.pop_ms) ||
       found->copy_target != PopCopyTarget::kNone) {
     return ReplyError(request, ResponseCode::kNoMessage,
                       "the message is not in flight with this handle: it was already acknowledged, its "
