@@ -54,7 +54,7 @@ class Run:
     def settings(self):
         common = {'namesrvAddr': self.namesrv.namesrv, 'enableLmq': 'true', 'enableMultiDispatch': 'true'}
         if self.system == 'orbitmq':
-            return {**common, 'maxLightQueues': self.count + 1000}
+            return {**common, 'maxLightQueues': 2 * self.count, 'maxLiteSubscriptionCount': 2 * self.count}
         if self.system == 'apache-rocksdb':
             return {**common, 'storeType': 'defaultRocksDB'}
         # One page per file instead of 6 MB, so that readahead cannot cache the unused parts.

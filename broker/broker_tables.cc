@@ -60,7 +60,7 @@ bool StaysSlave(const BrokerOptions& options) {
   return options.broker_role == BrokerRole::kSlave && !options.enable_controller_mode;
 }
 
-// Without enableLmq, recovery and dispatch would leave messages out of their lite queues.
+// Without enableLmq, the broker would reject all sends to lite topics.
 Status CheckLiteTopicsAreEnabled(FileSystem& files, const BrokerOptions& options) {
   if (options.enable_lmq) return {};
   const std::string path = store::PathOf(options.store_path_root_dir, store::StoreFile::kTopics);

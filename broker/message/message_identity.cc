@@ -19,6 +19,7 @@ bool AreSameMessage(std::string_view id, const MessageView& a, const MessageView
   const auto same = [&](std::string_view name) {
     return FindProperty(a.properties, name) == FindProperty(b.properties, name);
   };
+  if (!same(property::kInnerMultiDispatch)) return false;
   return !HasGeneratedFormat(id) || (a.body == b.body && same(property::kTags) && same(property::kKeys));
 }
 

@@ -214,6 +214,12 @@ std::optional<PutRejection> RouteDelayed(PutMessage& message, const PutContext& 
   return std::nullopt;
 }
 
+std::optional<PutRejection> RejectLiteBatch(PutMessage& message, const PutContext&) {
+  if (!message.system.lite_topic) return std::nullopt;
+  return PutRejection{proto::ResponseCode::kMessageIllegal,
+                      StrCat("set ", kLiteTopicProperty, " on each message, not on the batch")};
+}
+
 std::optional<PutRejection> RejectDelayedBatch(PutMessage& message, const PutContext&) {
   if (!(message.system.delay_level > 0)) return std::nullopt;
   return PutRejection{proto::ResponseCode::kMessageIllegal, "batch messages cannot be delayed"};

@@ -51,6 +51,8 @@ std::optional<PutRejection> RejectBadDelayLevel(PutMessage& message, const PutCo
 // If DELAY=n, moves the message to queue n-1 of the schedule topic and saves its destination in REAL_TOPIC
 // and REAL_QID.
 std::optional<PutRejection> RouteDelayed(PutMessage& message, const PutContext& context);
+// The properties of a batch itself are not stored, so its messages would enter no lite topic.
+std::optional<PutRejection> RejectLiteBatch(PutMessage& message, const PutContext& context);
 // The first is for a batch as a whole, the second for each message in it.
 std::optional<PutRejection> RejectDelayedBatch(PutMessage& message, const PutContext& context);
 std::optional<PutRejection> RejectDelayedEntry(PutMessage& message, const PutContext& context);
@@ -66,8 +68,8 @@ inline constexpr PutHook kSendHooks[] = {RejectBadLightQueues, RouteTransaction,
                                          RouteDelayed};
 // For a batch, and then for each of its messages. The entire batch goes to one queue, so these hooks reject
 // any property that would route a single message elsewhere. They must not modify the message.
-inline constexpr PutHook kBatchHooks[] = {RejectTransaction, RejectInnerBatch, RejectTimer,
-                                          RejectBadDelayLevel, RejectDelayedBatch};
+inline constexpr PutHook kBatchHooks[] = {RejectTransaction,   RejectInnerBatch,   RejectTimer,
+                                          RejectBadDelayLevel, RejectDelayedBatch, RejectLiteBatch};
 inline constexpr PutHook kBatchEntryHooks[] = {RejectDelayedEntry, RejectTransaction,   RejectInnerBatch,
                                                RejectTimer,        RejectBadDelayLevel, RejectBadLightQueues};
 // Whether a message has a property that kBatchEntryHooks read. All other messages of a batch would get the

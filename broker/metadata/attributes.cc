@@ -116,8 +116,7 @@ Status ApplyChanges(const AttributeSchema& schema, std::string_view changes, boo
     if (rule == rules.end()) {
       std::vector<std::string_view> names;
       for (const AttributeRule& known : rules) names.push_back(known.name);
-      return BadAttribute(item,
-                          StrCat("unknown; expected ", names.size() > 1 ? "one of " : "", Join(names, ", ")));
+      return BadAttribute(item, StrCat("unknown; expected one of ", Join(names, ", ")));
     }
     if (std::find(seen.begin(), seen.end(), name) != seen.end())
       return BadAttribute(item, "specified more than once");

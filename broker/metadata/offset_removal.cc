@@ -28,7 +28,10 @@ Status ReplayLiteRemovals(ConsumerOffsets& offsets, store::MessageStore& store) 
     const auto record = DecodeMessage(bytes->view(), BodyCheck::kTrust);
     // A command that is only prepared counts too, because the next master commits it.
     const auto command = record.ok() ? store::TopicCommandOf(*record) : std::nullopt;
-    if (command && command->action == Action::kDelete) offsets.RemoveLiteQueuesOf(command->topic);
+    if (command && command->action == Action::kDelete) {
+      offsets.RemoveLiteQueuesOf(command->topic);
+      if (IsLiteQueue(command->topic)) offsets.RemoveLiteQueues({command->topic});
+    }
     if (!command || command->action != Action::kForget) continue;
     std::vector<std::string> forgotten;
     for (const auto& [name, floor] : command->floors) forgotten.push_back(name);

@@ -19,6 +19,8 @@ inline constexpr int64_t kPopInvisibleMsMax = int64_t{365} * 86'400'000;
 inline constexpr size_t kPopAttemptBytesMax = 256;
 // Entries in one LITE_SUBSCRIPTION_CTL request.
 inline constexpr size_t kLiteChangesPerRequestMax = 1000;
+// Subscribers of one lite topic in one group. Each message wakes all of them.
+inline constexpr size_t kLiteSubscribersMax = 1000;
 // Clients enforce their quota of lite topics. Like Apache's proxy, the broker allows this many more, because
 // it may have missed some removals.
 inline constexpr int64_t kLiteClientQuotaMargin = 300;

@@ -6,7 +6,9 @@
 #include <set>
 
 #include "broker/clients/client_table.h"
+#include "broker/pop/limits.h"
 #include "common/base/injected_bug.h"
+#include "common/base/strings.h"
 #include "remoting/protocol/header_codec.h"
 
 namespace orbitmq::broker {
@@ -62,9 +64,15 @@ Status LiteDelivery::Subscribe(LiteClient& client, const LiteChange& change, Hol
 }
 
 Status LiteDelivery::CheckLimits(const LiteClient& client, const LiteChange& change) {
-  const int64_t added = std::ranges::count_if(change.queues, [&client](const auto& entry) {
-    return client.StateOf(entry.first) == LiteState::kNone;
-  });
+  int64_t added = 0;
+  for (const auto& [queue, start] : change.queues) {
+    if (client.StateOf(queue) != LiteState::kNone) continue;
+    ++added;
+    if (change.settings.exclusive || RivalsOf(client, queue).size() < limits::kLiteSubscribersMax) continue;
+    return {StatusCode::kResourceExhausted,
+            StrCat("lite topic ", ParseLiteQueue(queue)->name, " already has ", limits::kLiteSubscribersMax,
+                   " subscribers in this group, of which only one at a time can receive it")};
+  }
   if (added == 0) return {};
   if (Status s = CheckLiteClientQuota(change.settings, client.subscribed_count + added); !s.ok()) return s;
   return deps_.service.limits[Limit::kLiteSubscriptions].CheckReserve({client.name.group, client.user},
@@ -95,6 +103,9 @@ Status LiteDelivery::Claim(LiteClient& client, const std::string& queue, const L
     if (Status moved = deps_.tracker.Seek(key, *start, sender); !moved.ok()) return moved;
   }
   for (LiteClient* rival : rivals) Evict(*rival, queue);
+  // With an equal attempt id, the new owner would take over the messages in flight.
+  if (PopQueue* state = rivals.empty() ? nullptr : deps_.tracker.Find(key))
+    deps_.tracker.SetOrder(*state, "");
   table_.Set(client, queue, LiteState::kSubscribed);
   LiteClient::Subscription& subscription = client.subscriptions.at(queue);
   subscription.claim_version = change.version;

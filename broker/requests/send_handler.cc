@@ -175,6 +175,8 @@ SendHandler::SendHandler(Dependencies deps)
                   deps_.env.NewRandom("broker-unique-ids"), deps_.env.clock()),
       queue_seed_(deps_.env.NewRandom("broker-send-queue").Next()) {
   AppendProperty(cluster_property_, property::kCluster, deps_.identity.cluster);
+  if (const auto space = deps_.env.files().Space(deps_.options.Get()->store_path_root_dir); space.ok())
+    queues_max_by_inodes_ = deps_.store.stats().topics_and_light_queues + store::LightQueuesThatFit(*space);
 }
 
 QueueId SendHandler::RandomQueue(int32_t queues) {
@@ -291,9 +293,14 @@ std::optional<PutRejection> SendHandler::Admit(const PutMessage& message, Holder
     return !deps_.store.Range({std::string(name), 0});
   });
   if (created == 0) return std::nullopt;
+  const int64_t used = deps_.store.stats().topics_and_light_queues;
+  if (used + created > queues_max_by_inodes_) {
+    return Rejection(ResponseCode::kLmqQuotaExceeded,
+                     "the broker's disk has too few inodes for more light queues and lite topics; "
+                     "delete some, or enlarge the disk and restart the broker");
+  }
   // The store enforces the exact limit, including queues whose first message has not been dispatched yet.
-  const Status admitted = deps_.limits[Limit::kLightQueues].AdmitCreation(
-      producer, deps_.store.stats().topics_and_light_queues, created);
+  const Status admitted = deps_.limits[Limit::kLightQueues].AdmitCreation(producer, used, created);
   if (admitted.ok()) return std::nullopt;
   return Rejection(ResponseCode::kLmqQuotaExceeded, std::string(admitted.text()));
 }

@@ -78,7 +78,8 @@ class SendHandler final {
   Deduplicator deduplicator_;
   UniqueIdGenerator unique_ids_;
   std::atomic<uint64_t> queue_seed_;
-  std::string cluster_property_;  // The encoded CLUSTER property, added to every message.
+  int64_t queues_max_by_inodes_ = INT64_MAX;  // In the unit of Limit::kLightQueues, as of startup.
+  std::string cluster_property_;              // The encoded CLUSTER property, added to every message.
 };
 
 // Maps an append status to Apache's response code and remark; code 0 for OK.

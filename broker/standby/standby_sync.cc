@@ -169,8 +169,8 @@ void StandbySync::OnTopicsCopied(TopicTable::Copy::Pages& pages, SnapshotOutcome
     if (deps_.topics.Find(names::kLmqPrefix) == nullptr &&
         std::ranges::any_of(table.topic_config_table, is_parent)) {
       deps_.env.log().Error(
-          "the master has lite topics, which this broker does not index; stop it, run mqstore repair "
-          "--rebuild, and set enableLmq=true and enableMultiDispatch=true");
+          "the master has lite topics, whose sends this broker would reject after a failover; "
+          "set enableLmq=true and enableMultiDispatch=true");
     }
     if (outcome == SnapshotOutcome::kMerged) return;
     masters_topics_.clear();

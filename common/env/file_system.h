@@ -76,7 +76,9 @@ struct DirEntry {
 
 struct DiskSpace {
   uint64_t total_bytes = 0;
-  uint64_t free_bytes = 0;  // Available to this user.
+  uint64_t free_bytes = 0;    // Available to this user.
+  uint64_t total_inodes = 0;  // 0 if the file system has no such limit.
+  uint64_t free_inodes = 0;
 };
 
 // A lock held for the lifetime of this object. The operating system releases it when the process exits.

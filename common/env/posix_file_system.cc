@@ -457,7 +457,7 @@ class PosixFileSystem final : public FileSystem {
     if (RetryOnEintr([&] { return ::statvfs(path.c_str(), &info); }) != 0)
       return ErrnoStatus("statvfs", path, errno);
     const uint64_t unit = info.f_frsize;
-    return DiskSpace{info.f_blocks * unit, info.f_bavail * unit};
+    return DiskSpace{info.f_blocks * unit, info.f_bavail * unit, info.f_files, info.f_favail};
   }
 
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {

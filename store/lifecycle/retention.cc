@@ -104,8 +104,8 @@ LogUsage Retention::Usage() const {
     usage.limit_option = options.disk_ratio_force <= options.disk_ratio_reject ? "diskSpaceCleanForciblyRatio"
                                                                                : "diskSpaceWarningLevelRatio";
   }
-  if (options.retention_bytes > 0 && options.retention_bytes < usage.bytes_max) {
-    usage.bytes_max = options.retention_bytes;
+  if (const int64_t limit = SizeLimit(); limit > 0 && limit < usage.bytes_max) {
+    usage.bytes_max = limit;
     usage.limit_option = "retentionBytes";
   }
   return usage;
@@ -265,8 +265,14 @@ bool Retention::IsExpired(const SegmentFile& segment) const {
          deps_.clock.Wall();
 }
 
-bool Retention::ExceedsSizeLimit(const SegmentFile& segment) const {
+// With tiered storage, the limit must not cost messages, and the archive does not serve light queues.
+int64_t Retention::SizeLimit() const {
   const int64_t limit = deps_.options.retention_bytes;
+  return limit > 0 && deps_.catalogs.AnyInLightQueues() ? 0 : limit;
+}
+
+bool Retention::ExceedsSizeLimit(const SegmentFile& segment) const {
+  const int64_t limit = SizeLimit();
   return limit > 0 && deps_.commit_log.appended() - segment.end() >= limit;
 }
 
@@ -276,7 +282,7 @@ bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
 }
 
 bool Retention::IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const {
-  return segment.end() <= archived_end && !(deps_.options.light_queues && deps_.catalogs.AnyInLightQueues());
+  return segment.end() <= archived_end && !deps_.catalogs.AnyInLightQueues();
 }
 
 void Retention::UpdateRetainedFrom() {

@@ -116,7 +116,8 @@ class Retention final {
   bool IsCheckpointed(LogOffset end);
   // Whether every listener has released the segment, or the disk is too full to wait for them.
   bool IsReleased(const std::shared_ptr<SegmentFile>& oldest);
-  // Whether the log has at least retention_bytes after this segment.
+  int64_t SizeLimit() const;  // retention_bytes, or 0 while it does not apply.
+  // Whether the log has at least SizeLimit() bytes after this segment.
   bool ExceedsSizeLimit(const SegmentFile& segment) const;
   // Whether a topic with its own retention time needs the segment, or may need it.
   bool IsHeldByTopic(const SegmentFile& segment) const;

@@ -204,16 +204,23 @@ Status ConsumeQueue::WriteOut(UnsyncedFiles& unsynced) {
   std::string units;
   int64_t from = 0;
   bool needs_leading_fillers = false;
+  bool may_lack_files = false;
   {
     const MutexLock lock(mutex_);
     if (removed_ || tail_ == nullptr) return {};
     units = *tail_;
     from = written_;
     // The files of an empty light queue may have been removed, possibly by an earlier process.
-    needs_leading_fillers = needs_leading_fillers_ || (written_ <= min_ && IsValidLmqName(*topic_));
+    may_lack_files = written_ > 0 && written_ <= min_ && IsValidLmqName(*topic_);
+    needs_leading_fillers = needs_leading_fillers_;
     files_expired_ = false;
   }
   if (Status s = ClearStaleUnits(unsynced); !s.ok()) return s;
+  if (may_lack_files) {
+    const auto previous = directory().TryReadFiles(from - 1, 1);
+    if (!previous.ok()) return previous.status();
+    needs_leading_fillers |= previous->empty() || previous->front().record_bytes == 0;
+  }
   if (needs_leading_fillers && from != directory().FileBegin(from)) {
     const int64_t begin = directory().FileBegin(from);
     if (Status s = directory().WriteUnits(begin, Fillers(from - begin), unsynced); !s.ok()) return s;

@@ -49,6 +49,15 @@ Result<std::vector<std::string_view>> LightQueuesOf(std::string_view properties)
   return queues;
 }
 
+int64_t LightQueuesThatFit(const DiskSpace& space) {
+  constexpr uint64_t kInodesPerQueue = 3;
+  constexpr uint64_t kReservedShare = 10;
+  if (space.total_inodes == 0) return INT32_MAX;
+  const uint64_t usable =
+      space.free_inodes - std::min(space.free_inodes, space.total_inodes / kReservedShare);
+  return static_cast<int64_t>(std::min<uint64_t>(usable / kInodesPerQueue, INT32_MAX));
+}
+
 std::vector<LightQueuePosition> LightQueuePositionsOf(const MessageView& record) {
   std::vector<LightQueuePosition> positions;
   if (IsInnerBatch(record.sys_flag)) return positions;
@@ -62,8 +71,7 @@ std::vector<LightQueuePosition> LightQueuePositionsOf(const MessageView& record)
   if (queues.size() != offsets.size()) return positions;
   for (size_t i = 0; i < queues.size(); ++i) {
     const auto offset = ParseInt<int64_t>(offsets[i]);
-    if (offset && IsValidLmqName(queues[i]) && MayEnterLightQueue(record.topic, queues[i]))
-      positions.push_back({queues[i], {*offset}});
+    if (offset && IsValidLmqName(queues[i])) positions.push_back({queues[i], {*offset}});
   }
   return positions;
 }

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/env/file_system.h"
 #include "common/message/message_codec.h"
 #include "common/message/names.h"
 
@@ -23,6 +24,10 @@ bool MayEnterLightQueue(std::string_view topic, std::string_view queue);
 
 // The light queues listed in the properties. kInvalidArgument if a name is invalid or repeated.
 Result<std::vector<std::string_view>> LightQueuesOf(std::string_view properties);
+
+// How many more light queues fit on a disk. They run out of inodes long before they fill it, and then stop
+// the dispatch of all topics.
+int64_t LightQueuesThatFit(const DiskSpace& space);
 
 struct LightQueuePosition {
   std::string_view queue;

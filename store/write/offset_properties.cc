@@ -20,17 +20,16 @@ struct OffsetPropertyEncoder {
   const StoreOptions& options;
   DraftWithOffsets out{};
 
-  // Returns the value of INNER_MULTI_QUEUE_OFFSET.
-  Result<std::string> AllocateLmqOffsets(const MessageView& record) {
+  // Returns the value of INNER_MULTI_QUEUE_OFFSET. Removes the lite queues of other topics from `properties`.
+  Result<std::string> AllocateLmqOffsets(const MessageView& record, std::string& properties) {
     std::string list;
     // A retry or dead letter has already been delivered to its light queues.
     if (!options.light_queues || IsRetryTopic(record.topic) || IsDlqTopic(record.topic)) return list;
-    const auto queues = LightQueuesOf(record.properties);
+    auto queues = LightQueuesOf(record.properties);
     if (!queues.ok()) return list;  // A copy of a message accepted while light queues were disabled.
-    const auto may_enter = [&record](std::string_view name) {
-      return MayEnterLightQueue(record.topic, name);
-    };
-    if (!std::ranges::all_of(*queues, may_enter)) return list;
+    const auto foreign = [&record](std::string_view name) { return !MayEnterLightQueue(record.topic, name); };
+    if (std::erase_if(*queues, foreign) > 0 && !queues->empty())
+      SetProperty(properties, property::kInnerMultiDispatch, Join(*queues, ","));
     // A delayed or half message is added to its light queues on delivery, but they count towards the limit
     // now.
     const bool deferred = IsSendForbiddenTopic(record.topic);
@@ -65,7 +64,7 @@ struct OffsetPropertyEncoder {
     if (IsInnerBatch(record.sys_flag)) {
       SetProperty(properties, property::kInnerBase, StrCat(offsets.Allocate(request.queue, 0).value));
     } else {
-      const auto list = AllocateLmqOffsets(record);
+      const auto list = AllocateLmqOffsets(record, properties);
       if (!list.ok()) return list.status();
       if (!list->empty()) AppendProperty(properties, property::kInnerMultiQueueOffset, *list);
     }

@@ -6,6 +6,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/java_hash.h"
 #include "common/base/java_int.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
@@ -55,8 +56,10 @@ QueueBuilder::AddResult QueueBuilder::PutIntoQueue(const MessageView& record) {
       static_cast<uint64_t>(record.queue_offset.value) % kDoubleDispatchEvery == kDoubleDispatchEvery - 1) {
     enter(record.topic, record.queue_id, record.queue_offset + 1);
   }
-  if (!options_.light_queues) return result;
   for (const LightQueuePosition& position : LightQueuePositionsOf(record)) {
+    // A replica that lacks the option can still be elected, and would then restart the lite topics at offset
+    // 0.
+    if (!options_.light_queues && ParentOrSelf(position.queue) != record.topic) continue;
     if (enter(position.queue, 0, position.offset)) result.lmq_positions.push_back(position);
   }
   return result;

@@ -561,7 +561,7 @@ DiskSpace SimDisk::SpaceOf(const std::string& path) const {
     return {bytes, bytes - std::min(bytes, used)};
   }
   const uint64_t used = UsedBytes() + space_limit_ / 100 * occupied_percent_;
-  return {space_limit_, space_limit_ - std::min(space_limit_, used)};
+  return {space_limit_, space_limit_ - std::min(space_limit_, used), inodes_, inodes_};
 }
 
 uint64_t SimDisk::UsedBytes() const {

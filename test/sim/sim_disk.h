@@ -64,6 +64,8 @@ class SimDisk final {
   void SetQuota(uint64_t bytes) { quota_ = bytes; }
   // Makes Space() report that other programs use this share of the space limit. Writes still succeed.
   void OccupyPercent(uint64_t percent) { occupied_percent_ = percent; }
+  // Makes Space() report this many inodes, all of them free.
+  void ReportInodes(uint64_t count) { inodes_ = count; }
   // Makes the creation of files whose path starts with `prefix` fail.
   void DenyCreate(std::string prefix) { denied_prefix_ = std::move(prefix); }
   // Makes Space() report a separate volume of this size at `directory`.
@@ -156,6 +158,7 @@ class SimDisk final {
   bool failing_reads_ = false;
   uint64_t space_limit_ = uint64_t{1} << 40;
   uint64_t occupied_percent_ = 0;
+  uint64_t inodes_ = 0;
   std::string denied_prefix_;
   uint64_t quota_ = uint64_t{1} << 40;
   std::vector<Hint> hints_;

@@ -16,7 +16,7 @@ import threading
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 from fixture import TIMEOUT
-from harness import case, free_ports, run_cases, wire
+from harness import case, free_ports, lite, run_cases, wire
 from interop import popping
 from mqadmin_controller_test import NAME, ControllerFixture
 from mqadmin_offsets_test import open_transactions
@@ -25,7 +25,7 @@ from mqadmin_timers_test import await_pending
 TOPIC = "Orders"
 SMALL_FILES = ("mappedFileSizeCommitLog=262144,maxMessageSize=65536,mappedFileSizeConsumeQueue=6000,"
                "maxHashSlotNum=500,maxIndexNum=2000")
-UPDATE_CONSUMER_OFFSET = 15
+UPDATE_CONSUMER_OFFSET, DELETE_TOPIC = 15, 215
 
 
 class Group(ControllerFixture):
@@ -243,6 +243,59 @@ def three_elected_replicas_are_restored(group):
     group.await_in_sync(1, 2, 3)
     for broker in (master, second, third):
         group.await_bodies(broker, ["kept", "new"])
+
+
+@case
+def lite_topics_survive_repair_rebuild_and_restore(group):
+    def send(parent, names):
+        lite.call(broker, *(lite.send(parent, name) for name in names))
+
+    def create(parent):
+        group.run("updateTopic", "-b", broker, "-t", parent, "-a", "+message.type=LITE")
+
+    def offsets(name):
+        with wire.Connection(broker) as connection:
+            records = wire.read_queue(connection, f"%LMQ%${name}", "TOOLS_CONSUMER")
+        return [int(record["properties"]["INNER_MULTI_QUEUE_OFFSET"]) for record in records]
+
+    group.start_namesrv()
+    broker = group.boot(1, lite.SETTINGS)
+    group.until(lambda: group.call("raiseFormatLevel", "--level", "2", "--yes").returncode == 0)
+    for parent in ("chat", "purged", "deleted"):
+        create(parent)
+        send(parent, "aabbc")
+    group.run("updateSubGroup", "-b", broker, "-g", "agents", "--attributes", "+lite.bind.topic=chat")
+    group.stop_server(1)  # Writes the queue files.
+    group.boot(1, lite.SETTINGS)
+    # These stand in for expiry and forgetting, which take more than a minute.
+    group.run("purgeTopic", "-b", broker, "-t", "purged", "--yes")
+    lite.call(broker, *((DELETE_TOPIC, {"topic": topic}) for topic in ("deleted", "%LMQ%$chat$a")))
+    create("deleted")
+    for parent in ("chat", "purged", "deleted"):
+        send(parent, "a")
+    lite.call(broker, lite.subscribe("chat", "agents", "b"), lite.pop("chat", "agents"),
+              lite.subscribe("chat", "agents", "c"))
+    group.mqstore("backup", "data1", "backups")
+    group.kill(1)
+
+    expected = {"chat$a": [0], "chat$b": [0, 1], "purged$a": [2], "purged$b": [], "deleted$a": [0],
+                "deleted$b": []}
+    for command in (("repair", "data1"), ("restore", "backups", "data1"), ("repair", "data1", "--rebuild")):
+        tool = group.sandbox.start(group.binaries / "mqstore", *command, "--yes", cwd=group.workdir)
+        assert tool.wait() == 0, tool.tail()
+        group.boot(1, lite.SETTINGS)
+        assert (found := {name: offsets(name) for name in expected}) == expected, (command, found)
+        group.stop_server(1)
+        group.mqstore("verify", "data1")
+
+    shutil.rmtree(group.data(1) / "consumequeue/%LMQ%$chat$c")
+    tool = group.sandbox.start(group.binaries / "mqstore", "repair", "data1", "--yes", cwd=group.workdir)
+    assert tool.wait() == 0, tool.tail()
+
+    # The subscriptions remain, and "b" is still blocked by its message in flight.
+    group.boot(1, lite.SETTINGS)
+    (record,) = wire.parse_records(lite.call(broker, lite.pop("chat", "agents")).body)[0]
+    assert record["properties"]["__LITE_TOPIC"] == "c", record
 
 
 def confirmed_offset(data):

@@ -9,6 +9,7 @@
 #include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
 #include "store/api/store_files.h"
+#include "store/lifecycle/checkpoint.h"
 #include "store/log/segment_file.h"
 
 namespace orbitmq::tools {
@@ -256,12 +257,30 @@ bool QueueCheck::LostNewestRecord(const QueueKey& key) {
   return false;
 }
 
+// A lite queue has no siblings, so only the checkpoint tells a lost one from one that was forgotten.
+std::set<std::string> QueueCheck::LostLiteQueues(LogOffset log_end) const {
+  std::set<std::string> lost;
+  if (std::ranges::none_of(topics_without_directory_, IsLiteQueue)) return lost;
+  const auto exact = store::LoadExactCheckpoint(store_.files(), NullLogger(), store_.options().root);
+  if (!exact.ok() || exact->dispatched != log_end) return lost;
+  for (const store::QueueBounds& bounds : exact->queues) {
+    const std::string& name = bounds.queue.topic;
+    if (bounds.min < bounds.max && IsLiteQueue(name) && topics_without_directory_.contains(name))
+      lost.insert(name);
+  }
+  return lost;
+}
+
 void QueueCheck::Finish(LogOffset log_end) {
+  const std::set<std::string> lost = LostLiteQueues(log_end);
   for (auto& [key, queue] : queues_) ReportMismatches(key, queue, log_end);
   for (const std::string& topic : topics_without_directory_) {
-    const bool any = !IsLightQueue(topic) && !recreated_topics_.contains(topic) &&
-                     std::any_of(queues_.begin(), queues_.end(),
-                                 [&topic](const auto& entry) { return entry.first.topic == topic; });
+    const bool any = IsLightQueue(topic)
+                         ? lost.contains(topic)
+                         : !recreated_topics_.contains(topic) &&
+                               std::any_of(queues_.begin(), queues_.end(), [&topic](const auto& entry) {
+                                 return entry.first.topic == topic;
+                               });
     findings_.Add(
         "topics without queues",
         {any && !store_.crashed() ? Severity::kCorruption : Severity::kNote,

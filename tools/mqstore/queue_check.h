@@ -69,6 +69,7 @@ class QueueCheck final {
   void Compare(const MessageView& record, const QueueKey& key, Queue& queue);
   std::optional<store::BatchUnit> UnitAt(const QueueKey& key, Queue& queue, int64_t unit);
   std::string FileOf(const QueueKey& key, int64_t unit) const;
+  std::set<std::string> LostLiteQueues(LogOffset log_end) const;
   void ReportMismatches(const QueueKey& key, Queue& queue, LogOffset log_end);
   void ReportStaleEntries(const QueueKey& key, Queue& queue, LogOffset log_end);
 

@@ -216,6 +216,11 @@ Status StoreRestore::WriteFiles() {
   const int64_t total = manifest_.DataBytes();
   int64_t done = 0;
   std::set<std::string> directories{options_.root, log_dir_};
+  // A million lite topics would otherwise need three million syncs.
+  constexpr size_t kSyncAllFilesMin = 2048;
+  const bool sync_all = manifest_.files.size() >= kSyncAllFilesMin && files_.SyncAll(options_.root).ok();
+  const std::string queues = store::PathOf(options_.root, store::StoreFile::kConsumeQueues);
+  const auto is_deferred = [&](const std::string& path) { return sync_all && path.starts_with(queues); };
   for (const auto& [key, stored] : manifest_.files) {
     const std::string path = key.starts_with(kBackupLogPrefix)
                                  ? StrCat(log_dir_, "/", key.substr(kBackupLogPrefix.size()))
@@ -234,12 +239,12 @@ Status StoreRestore::WriteFiles() {
       if (Status s = (*file)->WriteAt(static_cast<uint64_t>(extent.offset), pieces); !s.ok()) return s;
       options_.progress("restoring", done += extent.bytes, total);
     }
-    if (Status s = (*file)->Sync(); !s.ok()) return s;
+    if (Status s = is_deferred(path) ? Status() : (*file)->Sync(); !s.ok()) return s;
   }
   for (const std::string& directory : directories) {
-    if (Status s = files_.SyncDirectory(directory); !s.ok()) return s;
+    if (Status s = is_deferred(directory) ? Status() : files_.SyncDirectory(directory); !s.ok()) return s;
   }
-  return {};
+  return sync_all && files_.Exists(queues) ? files_.SyncAll(queues) : Status();
 }
 
 Status StoreRestore::Run() {

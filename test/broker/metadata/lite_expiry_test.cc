@@ -63,9 +63,9 @@ class LiteExpiryTest : public PopServiceTest {
     const proto::PopLiteMessageRequestHeader header{"c", "G", "T", 32, 3'600'000, 1000, 0, {}};
     return FormatDeliveries(Decode(caller_->Call(RequestCode::kPopLiteMessage, header)));
   }
-  void StartLiteSlave() {
+  void StartLiteSlave(bool enable_lmq = true) {
     BrokerOptions options = Slave();
-    EnableLiteExpiry(options);
+    if (enable_lmq) EnableLiteExpiry(options);
     options.max_message_size = master_options_.max_message_size;
     options.mapped_file_size_commit_log = master_options_.mapped_file_size_commit_log;
     StartSlave(options);
@@ -138,6 +138,14 @@ TEST_F(LiteExpiryTest, SlaveThatJoinsAfterRetention_FollowsTheSuccessor) {
   SendTo("a", "3");
   Run(seconds(1));
   EXPECT_EQ(Bounds(kQueueA, kSlave), "0-1");
+}
+
+TEST_F(LiteExpiryTest, SlaveWithoutEnableLmq_StillIndexesLiteTopicsAndTheirDeletion) {
+  StartLiteSlave(false);
+  EXPECT_EQ(Bounds(kQueueA, kSlave), "0-2");
+  ASSERT_EQ(DeleteTopic(kQueueA).code, 0);
+  Run(seconds(1));
+  EXPECT_EQ(Bounds(kQueueA, kSlave), "0-0");
 }
 
 TEST_F(LiteExpiryTest, RecreatedParent_ShowsNothingOldAndSkipsNothingNew) {

@@ -192,12 +192,40 @@ TEST_F(LiteDeliveryTest, Send_Batch_EachEntryEntersItsLiteTopic) {
   StartLite();
   std::string batch;
   for (const char* name : {"x", "y", "x"}) AppendBatchEntry({.body = name, .properties = To(name)}, batch);
+  EXPECT_EQ(Send({.body = batch, .properties = To("z"), .batch = true}).code, ResponseCode::kMessageIllegal);
   ASSERT_EQ(Send({.body = batch, .batch = true}).code, 0);
   Sync("c", {"x", "y"});
   EXPECT_EQ(Receive("c"), "x0 x0 y0");
   Command pull = PullRequest({.group = "H", .queue_id = 1});
   pull.ext.Set("liteTopic", "y");
   EXPECT_EQ(FormatDeliveries(Decode(CallLeader(pull))), "y0");
+}
+
+TEST_F(LiteDeliveryTest, Send_OneIdToTwoLiteTopics_IsNotADuplicate) {
+  StartLite();
+  ASSERT_EQ(CreateTopic("T", 2, 6, "+dedup.window=60").code, 0);
+  for (const char* name : {"x", "y", "y"})
+    ASSERT_EQ(Send({.body = "a", .properties = To(name) + Property(property::kUniqueKey, "id")}).code, 0);
+  Sync("c", {"y"});
+  EXPECT_EQ(Receive("c"), "a0");
+}
+
+TEST_F(LiteDeliveryTest, Send_FewInodes_RejectsOnlyNewLiteTopics) {
+  broker_host_.disk.ReportInodes(100);
+  StartLite();
+  int created = 0;
+  while (created < 100 && Send({.properties = To(StrCat("n", created))}).code == 0) ++created;
+  EXPECT_LE(created, 30);
+  EXPECT_NE(Send({.properties = To("x")}).remark.find("inodes"), std::string::npos);
+  SendLite("n0", "a");
+}
+
+TEST_F(LiteDeliveryTest, Subscribe_TooManyClientsForOneLiteTopic_Fails) {
+  StartLite();
+  for (const std::string& client : Numbered(1000)) Sync(client, {"x"});
+  EXPECT_EQ(Change({.client_id = "c", .lite_topic_set = {"x"}}),
+            ResponseCode::kLiteSubscriptionQuotaExceeded);
+  Sync("n0", {"x", "y"}, kCompleteAdd);
 }
 
 TEST_F(LiteDeliveryTest, Pop_BlockedLiteTopic_KeepsItsOrderAndHoldsUpNoOther) {
@@ -387,10 +415,10 @@ TEST_F(LiteDeliveryTest, Exclusive_EvictedClient_CannotReturnWithItsOldList) {
   StartExclusive();
   Sync("old", {"x"});
   SendLite("x", "ab");
-  ASSERT_EQ(Receive("old", {.max = 1}), "a0");
+  ASSERT_EQ(Receive("old", {.max = 1, .attempt = "1"}), "a0");
   Sync("new", {"x"});
   EXPECT_EQ(TakeNotices(), "old:x");
-  EXPECT_EQ(Receive("new"), "") << "the old owner is still processing";
+  EXPECT_EQ(Receive("new", {.attempt = "1"}), "") << "the old owner is still processing";
   AckHeld();
   CrashAndResume();
   for (const char* client : {"old", "third"}) {
@@ -480,7 +508,10 @@ TEST_F(LiteDeliveryTest, DeleteQueue_ManyOffsets_RewritesNoTable_AndItsSuccessor
   options_.flush_consumer_offset_interval = minutes(1);
   StartLite();
   for (const std::string& name : Numbered(1000)) ASSERT_EQ(CommitOffset("%LMQ%" + name, 0).code, 0);
+  const SendArguments to_light_queue{.properties = Property(property::kInnerMultiDispatch, "%LMQ%n0")};
+  ASSERT_EQ(Send(to_light_queue).code, 0);
   Sync("c", {"x", "y"});
+  ASSERT_EQ(CommitOffset("%LMQ%n0", 1).code, 0);
   for (const char* name : {"x", "y"}) SendLite(name, "ab");
   ASSERT_EQ(Receive("c"), "a0 b0 a0 b0");
   AckHeld();
@@ -489,13 +520,15 @@ TEST_F(LiteDeliveryTest, DeleteQueue_ManyOffsets_RewritesNoTable_AndItsSuccessor
   };
   Run(minutes(1));
   const std::string before = table();
-  for (const char* name : {"x", "y"}) ASSERT_EQ(DeleteTopic(LiteQueueName("T", name)).code, 0);
+  for (const char* queue : {"%LMQ%$T$x", "%LMQ%$T$y", "%LMQ%n0"}) ASSERT_EQ(DeleteTopic(queue).code, 0);
+  ASSERT_EQ(Send(to_light_queue).code, 0);
   SendLite("x", "p");
   EXPECT_EQ(Receive("c"), "p0");
   SendLite("y", "q");
   EXPECT_TRUE(table() == before);
   CrashAndResume();
   EXPECT_EQ(Receive("c"), "q0");
+  EXPECT_EQ(CommittedOffset("%LMQ%n0"), 0);
 }
 
 TEST_F(LiteDeliveryTest, RightsAndQuotas_AreThoseOfTheParent) {

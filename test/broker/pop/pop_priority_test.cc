@@ -311,7 +311,7 @@ TEST_F(PriorityTest, GroupAttributes_Changes_AreValidatedKeptAndReplicated) {
   ASSERT_EQ(ChangeGroup({{"+priority.factor", "30"}}).code, ResponseCode::kSuccess);
   for (const char* value : {"-1", "101", "most", ""})
     EXPECT_TRUE(error("+priority.factor", value).ends_with("a whole percentage from 0 to 100")) << value;
-  EXPECT_EQ(error("+color", "red"), "attribute '+color=red': unknown; expected priority.factor");
+  EXPECT_TRUE(error("+color", "red").starts_with("attribute '+color=red': unknown; expected one of prio"));
   ASSERT_EQ(ChangeGroup({}).code, ResponseCode::kSuccess);
   Crash();
   Start(Master());

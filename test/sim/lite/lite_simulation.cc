@@ -352,7 +352,6 @@ class LiteRun final {
 
   void ForgetAll(LiteLoad& target) {
     FillSegment(target);
-    cluster_.RunFor(Millis(5500));  // The hours that the clocks skip would have included a checkpoint.
     for (LiteLoad& load : loads_) {
       for (const auto& [name, sent] : load.messages()) AllowRemoval(load, name);
     }

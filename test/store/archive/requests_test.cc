@@ -383,7 +383,6 @@ TEST_F(ArchiveRequestsTest, DeadLetters_AndTheirResentCopies_AreFoundInTheArchiv
 }
 
 TEST_F(ArchiveRequestsTest, LightQueues_HoldTheLogForTheirTopicsReserveTime) {
-  options_.retention_bytes = 0;
   options_.enable_lmq = options_.enable_multi_dispatch = true;
   StartTiered("a");
   for (const char* topic : {"T", "L"}) ASSERT_EQ(CreateTopic(topic, 2, 6, "+reserve.time=100").code, 0);
