@@ -18,6 +18,7 @@ needs neither. Disk usage counts allocated blocks, without the commit log, the k
 
 import argparse
 import json
+import os
 import pathlib
 import resource
 import subprocess
@@ -123,6 +124,12 @@ class Run:
         self.load('--create', f'--count={self.count}')
         self.await_last_lite_topic()
         yield 'creation, until all are readable, s', time.monotonic() - began
+        # OrbitMQ creates the files in the background, and its shutdown waits only ten seconds for them.
+        last = pathlib.Path(self.broker.work, 'store/consumequeue/%LMQ%$parent$0')
+        until(lambda: self.system != 'orbitmq' or last.exists(), self.options.timeout, 'all files exist')
+        os.sync()
+        yield 'creation, until all are on the disk, s', time.monotonic() - began
+        time.sleep(IDLE_SECONDS)
         yield from self.memory('after creation')
         began = time.monotonic()
         if (status := self.broker.program.stop(self.options.timeout)) not in (0, 143):  # 143 is the JVM's.
