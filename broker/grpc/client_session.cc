@@ -28,6 +28,35 @@ constexpr Duration kDeadlineMargin = std::chrono::milliseconds(100);
 // A request that fails within a shorter timeout says little about the broker.
 constexpr Duration kConclusiveTimeout = std::chrono::milliseconds(500);
 constexpr Duration kNamespaceReportInterval = std::chrono::minutes(5);
+constexpr Duration kMasterCheckInterval = std::chrono::seconds(1);
+
+// A pop at another broker. A master that hangs does not end it, so it ends as empty once the route names
+// another master. A late response is dropped, as if the network had lost it.
+struct RemotePop {
+  void Finish(Result<proto::Command> reply) {
+    if (done) std::exchange(done, {})(std::move(reply));
+  }
+
+  std::string topic;
+  TopicMaster master;
+  Completion<proto::Command> done;
+  Timer check{};
+};
+
+void WatchMaster(ClientSession& session, const std::shared_ptr<RemotePop>& watched) {
+  auto check = [weak_session = session.weak_from_this(), weak_pop = std::weak_ptr(watched)] {
+    const auto self = weak_session.lock();
+    const auto pop = weak_pop.lock();
+    if (self == nullptr || pop == nullptr || !pop->done) return;
+    WatchMaster(*self, pop);
+    self->Run(
+        self->cluster().FindMaster(pop->topic, pop->master.name), [pop](const Result<TopicMaster>& current) {
+          if (current.ok() && current->address != pop->master.address)
+            pop->Finish(GrpcError(pb::Code::kMessageNotFound, "no new message: the master has changed"));
+        });
+  };
+  watched->check = session.io().PostAt(session.now() + kMasterCheckInterval, std::move(check));
+}
 
 }  // namespace
 
@@ -162,11 +191,18 @@ Async<proto::Command> ClientSession::Call(std::string topic, TopicMaster master,
                                           Duration timeout,
                                           UniqueFunction<void(const proto::Command&)> on_arrival) {
   Result<proto::Command> reply = co_await Await<proto::Command>([&](auto done) {
-    links_.Call(master, std::move(request), timeout,
-                [&on_arrival, done = std::move(done)](Result<proto::Command> response) mutable {
-                  if (response.ok() && on_arrival) on_arrival(*response);
-                  done(std::move(response));
-                });
+    Completion<proto::Command> arrived = [&on_arrival,
+                                          done = std::move(done)](Result<proto::Command> response) mutable {
+      if (response.ok() && on_arrival) on_arrival(*response);
+      done(std::move(response));
+    };
+    if (!master.local && (request.code == proto::RequestCode::kPopMessage ||
+                          request.code == proto::RequestCode::kPopLiteMessage)) {
+      const auto pop = std::make_shared<RemotePop>(RemotePop{topic, master, std::move(arrived)});
+      WatchMaster(*this, pop);
+      arrived = [pop](Result<proto::Command> response) { pop->Finish(std::move(response)); };
+    }
+    links_.Call(master, std::move(request), timeout, std::move(arrived));
   });
   const StatusCode code = reply.status().code();
   const bool unreachable = code == StatusCode::kUnavailable || code == StatusCode::kTimeout ||
