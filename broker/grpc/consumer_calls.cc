@@ -140,6 +140,10 @@ Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Rec
   receive.lite = proto::LiteSettingsOf(**group) || session.telemetry().lite_consumer();
   if (receive.lite) {
     if (Status bound = CheckLiteBinding(receive.group, **group, receive.topic); !bound.ok()) co_return bound;
+    // Python's push consumer ignores the batch size in its settings.
+    if (receive.auto_renew &&
+        proto::LanguageFromName(session.telemetry().client().language) == proto::Language::kPython)
+      receive.messages_max = 1;
   }
   // The pop of a cancelled call could take the messages of its repetition.
   if (session.shard().stopping.load() || rpc.call->closed()) co_return NoNewMessage();

@@ -239,7 +239,9 @@ Async<pb::Settings> Telemetry::ApplyConsumerSettings(pb::Settings settings) {
   std::erase_if(outcomes_, [this](const auto& entry) { return !IsSubscribedTo(entry.first); });
   // Without `fifo`, a push consumer would process the messages of one lite topic in parallel.
   subscription.fifo = fifo_ = lite_consumer_ || (*group)->consume_message_orderly;
-  subscription.receive_batch_size = proto::kPopMessagesMax;
+  // Push consumers process a response serially, so a blocked lite topic would hold up the others in it. The
+  // Go client also continues with a response while one of its messages awaits a retry.
+  subscription.receive_batch_size = IsLiteConsumer(settings) ? 1 : proto::kPopMessagesMax;
   subscription.long_polling_timeout = pb::DurationOf(limits::kGrpcLongPollMsMax);
   settings.backoff_policy = RetryPolicyOf(**group);
   co_return settings;

@@ -11,6 +11,7 @@
 
 #include "broker/grpc/limits.h"
 #include "common/message/compression.h"
+#include "remoting/protocol/bodies/cluster/register_broker.h"
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "test/grpc/grpc_fixture.h"
@@ -126,6 +127,57 @@ TEST_F(GrpcLiteTest, Settings_CarryTheQuota_AndMustMatchTheGroup) {
   EXPECT_EQ(code_of(other), Code::kIllegalTopic);
   other.subscription->group = Named("H");
   EXPECT_EQ(code_of(other), Code::kIllegalConsumerGroup);
+}
+
+TEST_F(GrpcLiteTest, PushConsumer_WithTheGrantedBatchSize_GetsEachLiteTopicInItsOwnResponse) {
+  StartOne();
+  const pb::Settings granted = app_->Announce(LiteSettings()).commands->at(0).settings.value();
+  pb::ReceiveMessageRequest request = PushReceiveRequest();
+  request.batch_size = granted.subscription.value().receive_batch_size.value();
+  Sync(*app_, {"a", "b"});
+  Publish("a", {"1", "2"});
+  Publish("b", {"1", "2"});
+  ASSERT_EQ(app_->Receive(request).messages.size(), 1u);
+  for (const char* body : {"1", "2", ""}) EXPECT_EQ(Consume(*app_, request), body);
+}
+
+TEST_F(GrpcLiteTest, Python_GetsBatchesOnlyAsASimpleConsumer) {
+  StartOne({{"+lite.sub.wildcard", "true"}});
+  for (const char* name : {"a", "b", "c"}) Publish(name, {"1"});
+  const auto python = NewApp({.metadata = {{"x-mq-client-id", "p"}, {"x-mq-language", "PYTHON"}}});
+  EXPECT_EQ(python->Receive(PushReceiveRequest()).messages.size(), 1u);
+  EXPECT_EQ(python->Receive().messages.size(), 2u);
+}
+
+TEST_F(GrpcLiteTest, LiteAndOrdinaryReceives_AtAHungMaster_EndOnceItHasASuccessor) {
+  StartTwo({{"+lite.sub.wildcard", "true"}});
+  pb::ReceiveMessageRequest request = PushReceiveRequest("b1");
+  request.long_polling_timeout = pb::DurationOf(20'000);
+  std::vector<App::Stream> polls;
+  for (const char* group : {"G", "H"}) {
+    request.group = Named(group);
+    polls.push_back(app_->Begin("ReceiveMessage", pb::Encode(request)));
+  }
+  Run(seconds(3));
+  // The link to the endpoint stays up, because the kernel of a hung process still acknowledges packets.
+  network_.Block(kSlaveIp, kNamesrvIp);
+  Run(seconds(2));
+  for (const App::Stream& poll : polls) EXPECT_FALSE(poll.end->has_value());
+
+  proto::RegisterBrokerBody body;
+  for (const char* topic : {"T", "U"})
+    body.topic_config_serialize_wrapper.topic_config_table[topic].topic_name = topic;
+  auto successor =
+      proto::MakeRequest(RequestCode::kRegisterBroker,
+                         proto::RegisterBrokerRequestHeader{"b1", "10.0.0.99:10911", "DefaultCluster"});
+  successor.body.emplace_back(proto::EncodeBody(body));
+  EXPECT_EQ(caller_->CallAt({kNamesrvIp, 9876}, std::move(successor)).code, 0);
+  const MonoTime elected = scheduler_.now();
+  for (const App::Stream& poll : polls)
+    EXPECT_EQ(app_->FinishReceive(poll).status.code, Code::kMessageNotFound);
+  EXPECT_LT(scheduler_.now() - elected, milliseconds(5100));
+  network_.RemoveAllFaults();
+  Run(seconds(30));  // The old master's late responses are dropped.
 }
 
 TEST_F(GrpcLiteTest, Assignment_OfAnOrderedGroup_HasOneEntryPerMaster) {

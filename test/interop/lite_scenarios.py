@@ -112,6 +112,15 @@ def blocked(fixture):
     fixture.expect(consumer, held + keys)
 
 
+def blocked_backlog(fixture):
+    fixture.bind({'+lite.sub.wildcard': 'true'})  # The first receive then finds all lite topics.
+    held = fixture.publish(MANY, tag='Hold')
+    consumer = fixture.consumer()
+    fixture.expect(consumer, held)
+    fixture.client.run('release', of=consumer.number)
+    fixture.await_acks(MANY)
+
+
 def unsubscribe(fixture):
     fixture.bind()
     consumer = fixture.consumer(MANY)
@@ -184,8 +193,9 @@ def suspension(fixture):
 
 def dead_letters(fixture):
     fixture.bind()
-    # The Go client continues with a batch while a message awaits its retry.
-    keys, topic = fixture.publish('a', 1 if fixture.language == 'go' else 2), '%DLQ%' + fixture.name
+    # The Go client continues with a batch while a message awaits its retry. Only the proxy grants batches.
+    keys = fixture.publish('a', 1 if fixture.proxied and fixture.language == 'go' else 2)
+    topic = '%DLQ%' + fixture.name
     consumer = fixture.consumer('a', fail=keys[0])
     await_events(consumer, 'received', 1)
     keys += fixture.publish('a')
@@ -226,6 +236,7 @@ SCENARIOS = (
     (order, 'a late subscriber gets its lite topics of both replica groups in order', LANGUAGES),
     (simple, 'a simple consumer gets the lite topics of both replica groups', ('java', 'python')),
     (blocked, 'a blocked lite topic does not hold up the others', LANGUAGES),
+    (blocked_backlog, 'lite topics with a backlog reach the listener concurrently', LANGUAGES),
     (unsubscribe, 'unsubscribing stops a lite topic, and subscribing resumes it', LANGUAGES),
     (start_offsets, 'a subscription starts at the requested offset', ('java',)),
     (shared, 'the subscribers of a shared group get each message once', LANGUAGES),

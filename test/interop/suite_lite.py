@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lite topics with the official gRPC clients for Java, Go and Python, on two replica groups.
 
-lite        a few scenarios on OrbitMQ's endpoint, with access control
+lite        a few scenarios on OrbitMQ's endpoint, with access control, and the Python example
 lite-full   all scenarios and a restart, with and without access control
 lite-proxy  the scenarios that Apache's proxy serves, in front of OrbitMQ's brokers
 lite-store  OrbitMQ's broker continues the lite topics and offsets of Apache's broker
@@ -10,18 +10,21 @@ lite-store  OrbitMQ's broker continues the lite topics and offsets of Apache's b
 import concurrent.futures
 import contextlib
 import os
+import pathlib
 
-from harness import free_ports, servers
+from harness import check, free_ports, servers
 from interop import lite_scenarios as scenarios
-from interop import popping
+from interop import peers, popping
 from interop.lite_scenarios import LANGUAGES, MANY, SCENARIOS, LiteFixture
 from interop.suite_access_control import Secured
-from interop.suite_grpc import (ENDPOINT, NO_USERS, SECURED_PROXY, Target, create_users, start_clients,
-                                start_proxy)
+from interop.suite_grpc import (ENDPOINT, EXAMPLES, NO_USERS, SECURED_PROXY, Target, create_users,
+                                start_clients, start_proxy)
 
 LITE_CONF = {'enableLmq': 'true', 'enableMultiDispatch': 'true', 'minLiteTTl': 0}
 RAISE_FORMAT_LEVEL = 900250
-QUICK = (scenarios.order, scenarios.simple, scenarios.exclusive, scenarios.suspension)
+QUICK = (scenarios.order, scenarios.simple, scenarios.exclusive, scenarios.suspension,
+         scenarios.blocked_backlog)
+ENDPOINT_ONLY = (scenarios.simple, scenarios.blocked_backlog)
 CONCURRENT_CASES = 9
 # A cold client on a busy machine can exceed the default timeout.
 LITE_ENDPOINT = ENDPOINT._replace(options={'timeout_s': 30})
@@ -31,6 +34,24 @@ def lite(context, report):
     with contextlib.ExitStack() as running:
         clients = start_clients(context, running, 'lite', LANGUAGES)
         Cluster(context, running, 'lite', secure=True).run(report, clients, lambda case: case in QUICK)
+        report.case('lite: example/grpc/lite.py', run_example, context, running)
+
+
+def run_example(context, running):
+    cluster = Cluster(context, running, 'lite-example', secure=False)
+    LiteFixture(cluster.target, 'python', 'Chats', None, cluster.masters).bind()
+    for master in cluster.masters:
+        popping.create_group(master.broker, 'chat-servers', attributes={'+lite.bind.topic': 'Chats'})
+    work = os.path.join(context.work, 'lite-example-a')
+    copy, port = pathlib.Path(work, 'lite.py'), cluster.masters[0].conf['grpcServerPort']
+    copy.write_text((EXAMPLES / copy.name).read_text('utf-8').replace(':8081', ':%d' % port), 'utf-8')
+    command = peers.grpc_example('python', str(copy), context.peer_directory, work)
+    program = servers.launch('python', command, work)
+    running.callback(program.kill)
+    program.wait(popping.TIMEOUT_SECONDS)
+    status, output = program.kill(), program.tail()
+    check(status == 0 and 'chat-1: hello\nchat-1: bye' in output and 'chat-2' not in output,
+          'exit status %s' % status, output)
 
 
 def lite_full(context, report):
@@ -49,7 +70,7 @@ def lite_proxy(context, report):
             cluster = Cluster(context, running, name, secure=bool(settings))
             users = cluster.target.users
             cluster.target = start_proxy(context, running, name, cluster.masters[0], users, **settings)
-            cluster.run(report, clients, lambda case: case != scenarios.simple)
+            cluster.run(report, clients, lambda case: case not in ENDPOINT_ONLY)
             report.case(name + ': all clients resume after the brokers crash', cluster.restart, clients)
 
 
