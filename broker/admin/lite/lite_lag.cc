@@ -120,6 +120,8 @@ class LiteLag::Pass final {
       for (const Share& share : unread.shares) {
         if (!share.has_offset && !share.subscribed && !share.reader->wildcard) continue;
         unread.unclaimed = 0;
+        if (!share.has_offset)
+          losses_counted_to_[LossKey(*share.reader, unread.queue)] = share.progress.begin;
         Add(unread.queue, share);
       }
       unread.parent->unclaimed_messages += unread.unclaimed;
@@ -164,13 +166,25 @@ class LiteLag::Pass final {
     const QueuePosition position = deps_.offsets.Position({reader.group, unread.queue.topic, 0});
     const LiteProgress progress = LiteProgress::Of(position, range);
     if (progress.lag() > 0) unread.shares.push_back({&reader, progress, bool{position.committed}});
-    if (!position.committed) return;
+    if (!position.committed) {
+      if (range.min.value == 0) return;
+      // Only a queue that was in the group's lag at the last pass counts, so a new group has lost nothing.
+      const auto before = owner_.losses_counted_to_.find(LossKey(reader, unread.queue));
+      if (before != owner_.losses_counted_to_.end()) CountLoss(reader, range.min.value - before->second);
+      return;
+    }
     unread.unclaimed = 0;
     if (progress.lag() == 0) reader.sums->end += progress.end;
     if (*position.committed >= range.min.value) return;
-    const size_t key = NameHash()(StrCat(unread.queue.topic, '@', reader.group));
+    const size_t key = LossKey(reader, unread.queue);
     losses_counted_to_[key] = range.min.value;
-    const int64_t lost = range.min.value - std::max(*position.committed, owner_.losses_counted_to_[key]);
+    CountLoss(reader, range.min.value - std::max(*position.committed, owner_.losses_counted_to_[key]));
+  }
+
+  static size_t LossKey(const Reader& reader, const QueueKey& queue) {
+    return NameHash()(StrCat(queue.topic, '@', reader.group));
+  }
+  void CountLoss(const Reader& reader, int64_t lost) {
     if (reader.counts_losses && lost > 0) losses_[StrCat(reader.sums->parent, '@', reader.group)] += lost;
   }
 

@@ -107,7 +107,8 @@ class LiteLag final {
   MonoTime pause_end_{};
   uint64_t pass_count_ = 0;
   uint64_t lookup_stride_ = 1;
-  // Where a lite queue starts if that is beyond a group's offset, by the hash of both names.
+  // Where a lite queue starts if that is beyond a group's offset, or if the group lags without an offset.
+  // The key is the hash of both names.
   std::unordered_map<size_t, int64_t> losses_counted_to_;
 };
 

@@ -48,9 +48,9 @@ class LiteAdminTest : public AccessFixture {
   proto::LiteGroupReport Report(const proto::GetLiteGroupRequestHeader& query = {"G", "", 1000}) {
     return BodyOf<proto::LiteGroupReport>(caller_->Call(RequestCode::kGetLiteGroupInfo, query));
   }
-  proto::ConsumeStats Stats() {
+  proto::ConsumeStats Stats(const std::string& group = "G") {
     return BodyOf<proto::ConsumeStats>(caller_->Call(
-        RequestCode::kGetConsumeStats, proto::GetConsumeStatsRequestHeader{.consumer_group = "G"}));
+        RequestCode::kGetConsumeStats, proto::GetConsumeStatsRequestHeader{.consumer_group = group}));
   }
 };
 
@@ -88,6 +88,23 @@ TEST_F(LiteAdminTest, Expiry_WithUnreadMessages_IsCountedOnceForTheParent) {
   EXPECT_EQ(Report({"G", "a"}).state, proto::lite_state::kExpired);
   EXPECT_EQ(Report().total_lag_count, 0);
   EXPECT_EQ(Stats().deleted_unread, 2);
+}
+
+TEST_F(LiteAdminTest, Expiry_WithoutAnOffset_IsCountedOnlyForGroupsThatLagged) {
+  ASSERT_EQ(CreateTopic("T", 1, 6, "+lite.topic.expiration=1").code, 0);
+  for (const char* group : {"S", "other"}) AddGroup(group, "+lite.sub.reset.offset.unsubscribe");
+  SendLite("a", 3);
+  const proto::LiteSubscriptionChanges changes{{{"PARTIAL_ADD", "client", "S", {"a"}, {}, "T"}}};
+  for (int i = 0; i < 8; ++i) {
+    ASSERT_EQ(caller_->CallWithoutHeader(RequestCode::kLiteSubscriptionCtl, proto::EncodeBody(changes)).code,
+              0);
+    Run(std::chrono::seconds(30));
+  }
+  AddGroup("new");
+  SendLite("a");
+  Run(std::chrono::seconds(30));
+  for (const char* group : {"G", "S"}) EXPECT_EQ(Stats(group).deleted_unread, 3) << group;
+  for (const char* group : {"other", "new"}) EXPECT_FALSE(Stats(group).deleted_unread > 0) << group;
 }
 
 TEST_F(LiteAdminTest, LargePass_IsReusedAndFindsTheOldestInTurns) {
