@@ -5,7 +5,9 @@
 usage: mqadmin_lite_test.py BIN_DIR
 """
 
+import json
 import sys
+import urllib.request
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
@@ -82,11 +84,15 @@ def bad_names_are_rejected(fixture):
 
 @case
 def why_explains_a_lite_topic_and_its_message_is_released_by_parent(fixture):
-    assert fixture.states("a") == ["ready", "absent"]
-    assert fixture.states("z") == ["noSubscriber", "absent"]
+    assert fixture.states("a") == ["ready"]
+    assert fixture.states("z") == ["noSubscriber"]
+    assert fixture.states("never") == ["absent", "absent"]
+    for enabled, state in (("false", "disabled"), ("true", "ready")):
+        fixture.run("updateSubGroup", "-b", fixture.broker, "-g", "agents", "-s", enabled)
+        assert fixture.states("a") + fixture.states("b") == [state, "ready"]
     assert "first subscriber hold 1 message" in fixture.run("why", "agents").stdout
     fixture.pop()
-    assert fixture.states("a") == ["blocked", "absent"]
+    assert fixture.states("a") == ["blocked"]
     assert "%LMQ%$chat$a" in fixture.run("inFlight", "-g", "agents", "-t", "chat").stdout
     fixture.run("releaseInFlight", "-g", "agents", "-t", "chat")
     assert fixture.pop()["properties"]["INNER_MULTI_QUEUE_OFFSET"] == "0"
@@ -103,7 +109,7 @@ def offsets_are_reset_per_lite_topic(fixture):
         assert "-t '%LMQ%$chat$NAME'" in fixture.run(*command, "chat", code=code).stderr
     assert "no broker has" in fixture.run(*skip, "%LMQ%$chat$typo", code=1).stderr
     fixture.run(*skip, "%LMQ%$chat$a")
-    assert fixture.states("a") == ["consumed", "absent"]
+    assert fixture.states("a") == ["consumed"]
     fixture.run("resetOffsetByTime", "-g", "agents", "-t", "%LMQ%$chat$a", "-s", 0)
     assert fixture.pop()["properties"]["INNER_MULTI_QUEUE_OFFSET"] == "0"
 
@@ -114,8 +120,10 @@ def no_message_goes_to_the_retry_topic(fixture):
     lite.call(fixture.broker, (36, {"group": "agents", "offset": offset, "delayLevel": 0}),
               lite.send("%RETRY%agents", "a"))
     fixture.until(lambda: fixture.json("why", "agents")["deadLetters"] == 2)
-    resent = fixture.run("resendDeadLetters", "-g", "agents", code=1)
-    assert "a lite group reads no retry topic" in resent.stdout + resent.stderr, resent
+    for options in ((), ("--dry-run",)):
+        resent = fixture.run("resendDeadLetters", "-g", "agents", *options, code=1)
+        assert "mqadmin produce -t chat -l" in resent.stderr and not resent.stdout, resent
+    assert " chat/a " in fixture.run("deadLetters", "-g", "agents").stdout
 
 
 @case
@@ -134,10 +142,67 @@ def a_drain_waits_for_unread_and_unclaimed_lite_topics(fixture):
 
 
 @case
+def all_commands_send_a_lite_topic_to_one_queue_and_consume_reads_it(fixture):
+    for name in ("s1", "s2", "s3"):
+        target = ("-t", "chat", "-l", name)
+        fixture.run("produce", *target, input="1\n2\n")
+        properties = json.dumps({"__LITE_TOPIC": name})
+        fixture.run("sendMessage", "-t", "chat", "-p", "3", "--user-properties", properties)
+        first = fixture.json("consume", *target, "-c", 1)
+        fixture.run("queryMsgById", "-t", "chat", "-i", first["offsetMsgId"], "-s", "true")
+        assert fixture.run("consume", *target, "-c", 4).stdout.split() == list("1231")
+        assert len(set(fixture.run("consume", *target, "-e", "-f", "%B:%q\\n").stdout.split())) == 1
+    # The offsets of this one differ from those in the parent's queue.
+    lite.call(fixture.broker, *[lite.send("chat", "late")] * 3)
+    resume = ("consume", "-t", "chat", "-l", "late", "-g", "agents", "-c")
+    assert [fixture.run(*resume, *more).stdout.count("text") for more in ([1], [2])] == [1, 2]
+    assert fixture.states("late") == ["consumed"]
+    assert "message.type=LITE" in fixture.run("consume", "-t", "plain", "-l", "a", code=2).stderr
+    for options in (("-l", ""), ("-l", "a", "-d", 1), ("-p", "__LITE_TOPIC=a")):
+        fixture.run("produce", "-t", "chat", *options, code=2)
+
+
+@case
+def the_console_resends_to_the_lite_topic(fixture):
+    console = fixture.sandbox.start(fixture.binaries / "mqadmin", "console", "-n", fixture.namesrv,
+                                    "--listen", "127.0.0.1:0")
+    url = console.wait_for(r"console is at (\S+)").group(1)
+    read = ("consume", "-t", "chat", "-l", "s1", "-c")
+    path = fixture.run(*read, 1, "-f", "/api/v1/topics/%t/messages/%B/%q/%o/resend").stdout
+    request = urllib.request.Request(url + path, b"{}", {"Content-Type": "application/json"})
+    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
+    assert fixture.run(*read, 5).stdout.split() == list("12311")
+
+
+@case
+def changing_the_write_queues_warns(fixture):
+    update = ("updateTopic", "-c", CLUSTER, "-t", "chat", "--dry-run", "-w")
+    assert [fixture.run(*update, count).stderr.count("lite topics") for count in (8, 4)] == [0, 1]
+
+
+@case
+def doctor_finds_ineffective_attributes(fixture):
+    assert "lite." not in fixture.call("doctor").stdout
+    for group, attribute in (("g1", "bind.topic=typo"), ("g2", "bind.topic=plain"), ("g3", "sub.wildcard=1")):
+        fixture.run("updateSubGroup", "-c", CLUSTER, "-g", group, "--attributes", f"+lite.{attribute}")
+    fixture.run("updateTopic", "-b", fixture.broker, "-t", "plain", "-a", "+lite.topic.expiration=60")
+    report = fixture.call("doctor").stdout
+    for text in ("typo, which no broker", "plain, which lacks", "without lite.bind", "expiration has no"):
+        assert report.count(text) == 1, report
+    assert "enableLmq" not in report, report
+
+
+@case
 def a_partial_result_is_flagged(fixture):
     fixture.second_process.kill()
     output = fixture.call("getLiteGroupInfo", *AGENTS, "--json").stdout
     assert '"incomplete"' in output and '"largest"' in output, output
+
+
+@case
+def doctor_finds_a_broker_without_light_queues(fixture):
+    fixture.launch_broker("broker-a", "slave", ",brokerId=1,brokerRole=SLAVE")
+    fixture.until(lambda: "cannot serve the lite topics of chat" in fixture.call("doctor").stdout)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "tools/admin/client/extension_call.h"
@@ -19,6 +20,17 @@ namespace {
 
 // The rate limit is enforced in this many steps per second, so that a low rate causes no bursts.
 constexpr int64_t kResendStepsPerSecond = 10;
+
+// If the group cannot be looked up, the broker still rejects each message.
+Status RejectLiteGroup(Cluster& cluster, const Endpoint& broker, const std::string& group) {
+  const auto config = cluster.admin().Call(&net::AdminStub::FindGroup, broker, group);
+  const auto lite = config.ok() && *config ? proto::LiteSettingsOf(**config) : std::nullopt;
+  if (!lite) return {};
+  return {StatusCode::kFailedPrecondition, StrCat("cannot resend, because a lite group reads no retry topic; "
+                                                  "export the messages with mqadmin deadLetters -g ",
+                                                  group, " --json, and send them with mqadmin produce -t ",
+                                                  Printable(lite->parent), " -l LITE_TOPIC")};
+}
 
 Status PlanResendOfQueue(Cluster& cluster, DeadLetterQueue queue, ResendPlan& plan) {
   if (!queue.has_master) {
@@ -166,6 +178,8 @@ Result<ResendPlan> PlanResend(Cluster& cluster, const ResendOptions& options) {
   if (!queues.ok()) return queues.status();
   ResendPlan plan{.options = options, .ids_not_found = options.selection.ids};
   for (DeadLetterQueue& queue : *queues) {
+    if (Status plain = RejectLiteGroup(cluster, queue.broker, options.selection.group); !plain.ok())
+      return plain;
     const Status planned = PlanResendOfQueue(cluster, std::move(queue), plan);
     if (planned.code() == StatusCode::kCancelled) return planned;
     if (!planned.ok()) cluster.observer().ReportServerFailure(planned);

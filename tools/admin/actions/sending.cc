@@ -4,8 +4,10 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_id.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/stubs/hash_ring.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -61,6 +63,26 @@ Status AddUserProperties(proto::JsonRef object, MessageToSend& message) {
     message.properties[name] = *value.Text();
   }
   return {};
+}
+
+Result<QueueSpan> QueueToSendTo(Cluster& cluster, const MessageToSend& message, const QueueSpan& proposed) {
+  const auto lite = message.properties.find(kLiteTopicProperty);
+  if (lite == message.properties.end()) return proposed;
+  const std::string& topic = proposed.queue.topic;
+  const auto route = cluster.Route(topic);
+  if (!route.ok()) return route.status();
+  std::vector<MessageQueue> ring;
+  for (const net::RingSegment& segment : net::HashRingOf(*route, {})) {
+    for (int32_t id = 0; id < segment.queue_count; ++id)
+      ring.push_back({topic, std::string(segment.broker_name), id});
+  }
+  if (ring.empty()) return proposed;
+  const int64_t index = net::ConsistentRingIndex(lite->second, std::ssize(ring));
+  for (const QueueSpan& span : QueuesOfRoute(*route, topic, proto::kPermWrite)) {
+    if (span.queue == ring[static_cast<size_t>(index)]) return span;
+  }
+  return Status(StatusCode::kUnavailable,
+                StrCat("the replica group of lite topic ", Printable(lite->second), " has no master"));
 }
 
 Result<SentMessage> SendOnce(Cluster& cluster, const QueueSpan& to, MessageToSend message) {

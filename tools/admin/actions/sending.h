@@ -32,6 +32,10 @@ struct MessageToSend {
 // no name is reserved.
 Status AddUserProperties(proto::JsonRef object, MessageToSend& message);
 
+// Returns `proposed`, unless the message names a lite topic, which determines the queue of the same topic.
+// Fails if that queue has no master, because another one would break the order.
+Result<QueueSpan> QueueToSendTo(Cluster& cluster, const MessageToSend& message, const QueueSpan& proposed);
+
 struct SentMessage {
   std::string id;  // The unique key.
   net::SendReply reply;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/scale_out_stub.h"
 #include "tools/admin/actions/order_conf.h"
@@ -63,6 +64,16 @@ Status ReportDrainingQueues(Cluster& cluster, const std::vector<Endpoint>& broke
         " no longer accept messages and remain until they are drained or expire: ", *unread, "."));
   }
   return {};
+}
+
+// Whether the change of a parent makes producers choose other replica groups.
+bool MovesLiteTopics(Cluster& cluster, const std::optional<proto::TopicConfig>& known,
+                     const proto::TopicConfig& changed) {
+  if (!known || !proto::IsLiteParent(*known) || known->write_queue_nums == changed.write_queue_nums)
+    return false;
+  if (cluster.admin().name_servers().empty()) return true;
+  const auto route = cluster.Route(changed.topic_name);
+  return !route.ok() || route->broker_datas.size() > 1;
 }
 
 // The defaults for a new topic.
@@ -221,6 +232,7 @@ Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpo
   ChangedTopics changed;
   // Fetched for the first broker that may lack the topic.
   std::optional<Result<std::set<std::string>>> groups;
+  bool warned = false;
   const auto change = [&](const Endpoint& broker) -> Status {
     Result<std::optional<proto::TopicConfig>> known = std::optional<proto::TopicConfig>();
     if (!update.from_defaults) known = cluster.admin().Call(&net::AdminStub::FindTopic, broker, update.topic);
@@ -229,6 +241,12 @@ Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpo
     if (!*known && !groups->ok()) return groups->status();
     proto::TopicConfig topic = WithTopicUpdate(update, known->value_or(defaults));
     topic.topic_name = update.topic;
+    if (!warned && MovesLiteTopics(cluster, *known, topic)) {
+      warned = true;
+      cluster.observer().Warn(StrCat(
+          "changing the write queues of ", update.topic,
+          " moves some of its lite topics between replica groups, so new messages can overtake unread ones"));
+    }
     const Status set = SetTopicAt(cluster, broker, topic, update.attributes,
                                   *known ? std::set<std::string>() : groups->value());
     if (!set.ok()) return set;

@@ -10,6 +10,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/stubs/archive_stub.h"
 #include "remoting/stubs/stub_call.h"
 #include "tools/admin/client/extension_call.h"
@@ -111,6 +112,19 @@ void ProbeTopicsAndArchives(Cluster& cluster, std::vector<BrokerSnapshot>& broke
   for (size_t i = 0; i < alive.size(); ++i) {
     if (Answered(cluster, topics[i])) responsive[i]->topics = std::move(topics[i]->topic_config_table);
     if (Answered(cluster, archives[i])) responsive[i]->archive = *archives[i];
+  }
+}
+
+void ProbeLiteGroups(Cluster& cluster, std::vector<BrokerSnapshot>& brokers) {
+  const auto is_lite = [](const auto& attribute) { return attribute.first.starts_with("lite."); };
+  for (BrokerSnapshot& broker : brokers) {
+    if (broker.id != 0 || broker.topics.empty()) continue;
+    const auto groups = cluster.admin().Call(&net::AdminStub::GetAllGroups, *ParseEndpoint(broker.address));
+    if (!Answered(cluster, groups)) continue;
+    for (const auto& [name, group] : groups->subscription_group_table) {
+      if (std::ranges::any_of(group.attributes, is_lite))
+        broker.lite_groups[name] = proto::LiteSettingsOf(group).value_or(proto::LiteGroupSettings{}).parent;
+    }
   }
 }
 
@@ -321,6 +335,7 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   if (!servers.ok()) return servers;
   ClusterSnapshot snapshot = *std::move(servers);
   ProbeTopicsAndArchives(cluster, snapshot.brokers);
+  ProbeLiteGroups(cluster, snapshot.brokers);
   snapshot.lagging_groups = FindLaggingGroups(cluster, snapshot);
   ProbeExtensions(cluster, snapshot);
   snapshot.versions = ListServers(snapshot);

@@ -6,6 +6,7 @@
 
 #include "common/base/reason.h"
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "tools/admin/diagnose/access_findings.h"
 #include "tools/admin/diagnose/controller_findings.h"
 #include "tools/admin/diagnose/limit_findings.h"
@@ -396,6 +397,57 @@ void ExamineRoutes(const ClusterSnapshot& snapshot, FindingList& findings) {
   }
 }
 
+void ExamineLiteParents(const ClusterSnapshot& snapshot, FindingList& findings) {
+  std::map<std::string, std::string> parent_of_replica_group;
+  std::set<std::string> reported;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    for (const auto& [name, topic] : broker.topics) {
+      if (proto::IsLiteParent(topic)) {
+        parent_of_replica_group.emplace(broker.name, name);
+      } else if (topic.attributes.contains(proto::lite_attribute::kExpiration)) {
+        if (!reported.insert(name).second) continue;
+        Warning(findings, name, "lite.topic.expiration has no effect without message.type=LITE",
+                "remove the attribute, or add +message.type=LITE, with mqadmin updateTopic");
+      }
+    }
+  }
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    const auto parent = parent_of_replica_group.find(broker.name);
+    if (parent == parent_of_replica_group.end() || ValueOf(broker.config, "enableLmq") != "false") continue;
+    Warning(findings, LocationOf(broker),
+            StrCat("enableLmq is false, so it cannot serve the lite topics of ", parent->second),
+            "set enableLmq=true and enableMultiDispatch=true, and restart the broker");
+  }
+}
+
+void ExamineLiteGroups(const ClusterSnapshot& snapshot, FindingList& findings) {
+  // A parent need not be on every replica group, and may be on one that did not list its topics.
+  const auto may_exist = [&snapshot](const std::string& topic) {
+    return !snapshot.lost.empty() || std::ranges::any_of(snapshot.brokers, [&](const BrokerSnapshot& broker) {
+      return broker.topics.empty() || broker.topics.contains(topic);
+    });
+  };
+  std::map<std::string, std::string> problems;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    for (const auto& [group, parent] : broker.lite_groups) {
+      const auto topic = broker.topics.find(parent);
+      if (parent.empty()) {
+        problems[group] = "the group's lite.* attributes have no effect without lite.bind.topic";
+      } else if (!may_exist(parent)) {
+        problems[group] = StrCat("the group is bound to topic ", parent, ", which no broker lists");
+      } else if (topic != broker.topics.end() && !proto::IsLiteParent(topic->second)) {
+        problems[group] = StrCat("the group is bound to topic ", parent,
+                                 ", which lacks message.type=LITE on ", broker.name);
+      }
+    }
+  }
+  for (const auto& [group, problem] : problems) {
+    Warning(findings, group, problem,
+            "set its lite.bind.topic to a topic with message.type=LITE, or remove its lite.* attributes, "
+            "with mqadmin updateSubGroup");
+  }
+}
+
 }  // namespace
 
 std::optional<int64_t> BrokerClock(const std::map<std::string, std::string>& runtime) {
@@ -432,6 +484,8 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineWiped(snapshot, findings);
   ExamineDrained(snapshot, findings);
   ExamineTopicSettings(snapshot, findings);
+  ExamineLiteParents(snapshot, findings);
+  ExamineLiteGroups(snapshot, findings);
   ExamineActingMasters(snapshot, findings);
   ExamineExternalAddresses(snapshot, findings);
   ExamineRoutes(snapshot, findings);

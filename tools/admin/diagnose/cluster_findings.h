@@ -62,6 +62,8 @@ struct BrokerSnapshot {
   std::optional<AccessTable> users{};       // Only for masters that let the caller list them.
   std::optional<std::vector<proto::Quota>> quotas{};  // Likewise.
   std::optional<proto::ArchiveReportBody> archive{};  // Without its topics.
+  // The groups with a lite.* attribute, mapped to their parent, which is empty without a binding.
+  std::map<std::string, std::string> lite_groups{};
 };
 
 struct RoutedTopic {

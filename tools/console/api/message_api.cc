@@ -9,6 +9,7 @@
 #include "common/base/utf8.h"
 #include "common/message/message_id.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/query/cluster/archive_report.h"
@@ -176,6 +177,8 @@ PropertyMap UserPropertiesOf(const ShownMessage& message) {
     return IsReservedProperty(name) || name.starts_with("__") || name.starts_with("ORBITMQ_") ||
            property.second.empty();
   });
+  if (const auto lite = proto::LitePositionOf(message.view))
+    properties.emplace(kLiteTopicProperty, lite->lite_topic);
   return properties;
 }
 
@@ -272,12 +275,14 @@ ApiResult SendToTopic(ApiCall& call, const MessageToSend& message) {
   if (const auto route = call.cluster().Route(topic); !route.ok()) return route.status();
   const auto queues = WritableQueues(call.cluster(), topic);
   if (!queues.ok()) return queues.status();
-  const QueueSpan& to = (*queues)[call.cluster().env().NewRandom("console-send").Below(queues->size())];
+  const size_t index = call.cluster().env().NewRandom("console-send").Below(queues->size());
+  const auto to = QueueToSendTo(call.cluster(), message, (*queues)[index]);
+  if (!to.ok()) return to.status();
   call.Describe(StrCat("send a new message of ", Pluralize(std::ssize(message.body), "byte"), " to topic ",
                        topic, ", which each of its consumer groups will receive"));
-  AddSendCommand(call, to, message);
+  AddSendCommand(call, *to, message);
   if (call.dry_run()) return Json::Members();
-  const auto sent = SendOnce(call.cluster(), to, message);
+  const auto sent = SendOnce(call.cluster(), *to, message);
   if (!sent.ok()) return sent.status();
   if (sent->reply.code != proto::ResponseCode::kSuccess)
     call.report().Warn(

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "tools/admin/actions/redelivery.h"
 #include "tools/admin/client/extension_call.h"
@@ -68,10 +69,12 @@ void PrintDeadLetter(Output& out, const DeadLetter& message) {
   if (out.json()) return out.JsonLine(Json::Object(ToJson(message)));
   const std::string_view properties = message.view.properties;
   const int64_t resent_ms = message.resent_ms.value_or(0);
+  const auto lite_topic = FindProperty(properties, kLiteTopicProperty);
   out.Row(kDeadLetterTable,
           {message.id, Cell::Time(ToEpochMillis(message.view.store_time)),
            resent_ms > 0 ? Cell::Time(resent_ms) : Cell(message.resent_ms ? "no" : "-"), message.broker_name,
-           message.topic, FindProperty(properties, property::kTags).value_or("-"),
+           lite_topic ? StrCat(message.topic, "/", *lite_topic) : message.topic,
+           FindProperty(properties, property::kTags).value_or("-"),
            FindProperty(properties, property::kKeys).value_or("-")});
 }
 

@@ -98,6 +98,17 @@ std::vector<std::string> FindArchiveErrors(Cluster& cluster, std::span<const Gro
   return errors;
 }
 
+bool IsConsumptionDisabled(Cluster& cluster, const proto::LiteGroupReport& report,
+                           const std::string& broker_name) {
+  const auto route = cluster.Route(report.parent_topic);
+  return route.ok() && std::ranges::any_of(route->broker_datas, [&](const proto::BrokerData& broker) {
+           const auto master = MasterAddress(broker);
+           if (broker.broker_name != broker_name || !master) return false;
+           const auto group = cluster.admin().Call(&net::AdminStub::FindGroup, *master, report.group);
+           return group.ok() && *group && !(*group)->consume_enable;
+         });
+}
+
 Status ExplainOneLiteTopic(Session& session, const proto::GetLiteGroupRequestHeader& query) {
   if (const Status valid = CheckLiteTopicName(query.lite_topic); !valid.ok())
     return UsageError(std::string(valid.text()));
@@ -108,11 +119,20 @@ Status ExplainOneLiteTopic(Session& session, const proto::GetLiteGroupRequestHea
     return UsageError(StrCat("option -l needs a lite group, which ", query.group, " is not"));
   const auto view = ViewLiteGroup(session.cluster(), parent, query);
   if (!view.ok()) return view.status();
+  const bool exists = std::ranges::any_of(
+      view->reports, [](const auto& entry) { return entry.second.state != proto::lite_state::kAbsent; });
   for (const auto& [broker, report] : view->reports) {
-    const std::string text = ExplainLiteTopic(report);
+    if (exists && report.state == proto::lite_state::kAbsent) continue;
+    const bool disabled =
+        report.total_lag_count > 0 && IsConsumptionDisabled(session.cluster(), report, broker);
+    const std::string text =
+        disabled ? StrCat("consumption disabled: consumeEnable=false; lag is ",
+                          Pluralize(report.total_lag_count, "message"),
+                          "; enable it with mqadmin updateSubGroup -g ", query.group, " -s true -c CLUSTER")
+                 : ExplainLiteTopic(report);
     session.out().Line(StrCat(query.lite_topic, " on ", broker, ": ", text));
     session.out().Append("brokers", Json::Object({{"brokerName", broker},
-                                                  {"state", report.state},
+                                                  {"state", disabled ? "disabled" : report.state},
                                                   {"lag", report.total_lag_count},
                                                   {"diagnosis", text}}));
   }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/query/messages/queue_reading.h"
@@ -36,7 +37,8 @@ struct OpenQueue {
 struct ConsumeOptions {
   QueuePosition from = QueueEdge::kFirst;
   LineFormat format;
-  std::string group;  // Empty without -g.
+  std::string group;       // Empty without -g.
+  std::string lite_topic;  // Empty without -l.
   std::string expression;
   int64_t left = INT64_MAX;
   bool until_end = false;
@@ -59,6 +61,10 @@ Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
     return UsageError("--format and --json are mutually exclusive");
   options.format = *std::move(format);
   options.group = args.Text("consumerGroup");
+  if (args.Has("liteTopic")) {
+    options.lite_topic = args.Text("liteTopic");
+    if (Status valid = CheckLiteTopicName(options.lite_topic); !valid.ok()) return valid;
+  }
   options.expression = args.Text("subExpression", "*");
   if (args.Has("count")) options.left = args.Number("count", 0);
   if (options.left < 1) return UsageError("--count must be at least 1");
@@ -103,12 +109,26 @@ Status Open(Session& session, const ConsumeOptions& options, OpenQueue& queue) {
   return {};
 }
 
+// Every replica group may have a part of a lite topic, because it moves when the parent's queues change.
+Result<std::vector<QueueSpan>> QueuesToRead(Cluster& cluster, const std::string& topic,
+                                            const ConsumeOptions& options) {
+  if (options.lite_topic.empty()) return ReadableQueues(cluster, topic, topic);
+  auto spans = ReadableQueues(cluster, LiteQueueName(topic, options.lite_topic), topic);
+  if (!spans.ok() || spans->empty()) return spans;
+  std::erase_if(*spans, [](const QueueSpan& span) { return span.queue.queue_id != 0; });
+  // A failure is ignored, because a reader need not have the right to see the configuration.
+  const auto config = cluster.admin().Call(&net::AdminStub::FindTopic, spans->front().broker, topic);
+  if (config.ok() && *config && !proto::IsLiteParent(**config))
+    return UsageError(StrCat("option -l needs a topic with message.type=LITE, which ", topic, " is not"));
+  return spans;
+}
+
 class TopicReader final {
  public:
   TopicReader(Session& session, ConsumeOptions options) : session_(session), options_(std::move(options)) {}
 
   Status Run(const std::string& topic) {
-    auto spans = ReadableQueues(session_.cluster(), topic, topic);
+    auto spans = QueuesToRead(session_.cluster(), topic, options_);
     if (!spans.ok()) return spans.status();
     if (spans->empty()) {
       return {StatusCode::kNotFound,
@@ -206,7 +226,8 @@ class TopicReader final {
     auto records = DecodeMessages(reply.body.view(), queue.span.queue.broker_name);
     if (!records.ok()) return records.status();
     for (const ShownMessage& message : SplitBatches(*std::move(records), queue.span.begin)) {
-      const int64_t offset = message.view.queue_offset.value;
+      const auto lite = options_.lite_topic.empty() ? std::nullopt : proto::LitePositionOf(message.view);
+      const int64_t offset = lite ? lite->offset : message.view.queue_offset.value;
       if (options_.left == 0) return {};
       if (options_.until_end && offset >= queue.span.end) break;
       Write(message);
@@ -232,6 +253,8 @@ class TopicReader final {
       const int64_t done = options_.until_end ? std::min(queue.span.begin, queue.span.end) : queue.span.begin;
       // A failed pull has not created the group, so the commit would fail too and hide the cause.
       if (done == queue.committed || (queue.pull_failed && queue.committed < 0)) continue;
+      // Leave no offset on the replica groups that do not have the lite topic.
+      if (done == 0 && !options_.lite_topic.empty()) continue;
       proto::UpdateConsumerOffsetRequestHeader header;
       header.consumer_group = options_.group;
       header.topic = queue.span.queue.topic;
@@ -280,6 +303,7 @@ Status RunConsume(Session& session) {
 
 constexpr CliOption kConsume[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"},
+    {"l", "liteTopic", ValueKind::kText, Need::kOptional, "read only this lite topic; -t names its parent"},
     {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
      "resume from this group's offsets and commit progress (default: commit nothing)"},
     {"s", "from", ValueKind::kText, Need::kOptional,

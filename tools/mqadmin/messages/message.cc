@@ -55,9 +55,11 @@ Status ResendMessage(Session& session, const ShownMessage& message) {
       copy_to_send.properties.erase(std::string(property::kUniqueKey));
   }
   session.ReportSuccess(StrCat("prepare resend msg. originalMsgId=", message.Id()));
-  const auto sent = SendOnce(session.cluster(), queues->front(), std::move(copy_to_send));
+  const auto to = QueueToSendTo(session.cluster(), copy_to_send, queues->front());
+  if (!to.ok()) return to.status();
+  const auto sent = SendOnce(session.cluster(), *to, std::move(copy_to_send));
   if (!sent.ok()) return sent.status();
-  session.ReportSuccess(SendResultText(*sent, queues->front().queue));
+  session.ReportSuccess(SendResultText(*sent, to->queue));
   return {};
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "orbitmq/producer.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/text/java_format.h"
@@ -47,6 +48,7 @@ Status AddProperties(std::string_view text, Properties& properties) {
     }
     const std::string_view name = piece.substr(0, equals);
     const std::string_view value = piece.substr(equals + 1);
+    if (name == kLiteTopicProperty) return UsageError("--properties: set the lite topic with -l");
     if (Status valid = CheckUserProperty(name, value); !valid.ok()) return valid;
     if (!properties.emplace(name, value).second) {
       return UsageError(StrCat("--properties: ", Printable(name), " is specified more than once"));
@@ -55,8 +57,18 @@ Status AddProperties(std::string_view text, Properties& properties) {
   return {};
 }
 
+Status CheckLiteOptions(const Arguments& args) {
+  if (!args.Has("liteTopic")) return {};
+  for (const char* other : {"by-key", "delay", "deliver-at", "deliver-after"}) {
+    if (args.Has(other)) return UsageError(StrCat("--liteTopic cannot be combined with --", other));
+  }
+  return CheckLiteTopicName(args.Text("liteTopic"));
+}
+
 Result<ProduceOptions> ParseProduceOptions(const Arguments& args) {
+  if (Status valid = CheckLiteOptions(args); !valid.ok()) return valid;
   ProduceOptions settings;
+  settings.message.lite_topic = args.Text("liteTopic");
   settings.message.topic = args.Text("topic");
   settings.message.tag = args.Text("tags");
   const std::string keys = args.Text("key");
@@ -328,6 +340,7 @@ Status RunProduce(Session& session) {
 
 constexpr CliOption kProduce[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"},
+    {"l", "liteTopic", ValueKind::kText, Need::kOptional, "send to this lite topic; -t names its parent"},
     {"k", "key", ValueKind::kText, Need::kOptional, "space-separated keys to set on every message"},
     {"s", "key-separator", ValueKind::kText, Need::kOptional,
      "split each line into key and body at this separator; accepts escapes such as \\t and \\x20"},

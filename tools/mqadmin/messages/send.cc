@@ -54,7 +54,7 @@ void PrintPlannedSends(Session& session, int64_t amount, const std::string& body
                                Pluralize(std::ssize(body), "byte"), " to ", to));
 }
 
-Result<QueueSpan> ChosenQueue(Session& session, const std::string& topic) {
+Result<QueueSpan> ChosenQueue(Session& session, const std::string& topic, const MessageToSend& message) {
   const Arguments& args = session.args();
   if (args.Has("qid") && !args.Has("broker")) {
     return UsageError("Broker name must be set if the queue is chosen!");
@@ -63,7 +63,7 @@ Result<QueueSpan> ChosenQueue(Session& session, const std::string& topic) {
   if (!queues.ok()) return queues.status();
   if (!args.Has("broker") || !args.Has("qid")) {
     const auto millis = static_cast<size_t>(session.env().clock().WallMillis());
-    return (*queues)[millis % queues->size()];
+    return QueueToSendTo(session.cluster(), message, (*queues)[millis % queues->size()]);
   }
   for (const QueueSpan& queue : *queues) {
     if (queue.queue.broker_name == args.Text("broker") && queue.queue.queue_id == args.Number("qid", 0)) {
@@ -81,8 +81,6 @@ Status RunSendMessage(Session& session) {
   if (args.Number("priority", 0) < 0) return UsageError("--priority must be 0 or more");
   if (args.Has("priority") && (args.Has("deliver-at") || args.Has("deliver-after")))
     return UsageError("--priority cannot be combined with a delivery time");
-  const auto queue = ChosenQueue(session, args.Text("topic"));
-  if (!queue.ok()) return queue.status();
   auto body = args.Has("base64") ? FromBase64(args.Text("body")) : args.Text("body");
   if (!body) return UsageError("with --base64, the body must be in Base64");
   MessageToSend message{.body = *std::move(body)};
@@ -102,6 +100,8 @@ Status RunSendMessage(Session& session) {
   } else if (time->after != Millis(0)) {
     message.properties.emplace(property::kTimerDelayMs, StrCat(time->after.count()));
   }
+  const auto queue = ChosenQueue(session, args.Text("topic"), message);
+  if (!queue.ok()) return queue.status();
   const auto sent = SendOnce(session.cluster(), *queue, std::move(message));
   if (!sent.ok()) return sent.status();
   if (session.dry_run()) return {};
