@@ -69,16 +69,16 @@ Result<QueueSpan> QueueToSendTo(Cluster& cluster, const MessageToSend& message, 
   const auto lite = message.properties.find(kLiteTopicProperty);
   if (lite == message.properties.end()) return proposed;
   const std::string& topic = proposed.queue.topic;
-  const auto route = cluster.Route(topic);
-  if (!route.ok()) return route.status();
+  const auto resolved = cluster.admin().FetchResolvedRoute(topic);
+  if (!resolved.ok()) return resolved.status();
   std::vector<MessageQueue> ring;
-  for (const net::RingSegment& segment : net::HashRingOf(*route, {})) {
+  for (const net::RingSegment& segment : net::HashRingOf(resolved->route, resolved->awaited)) {
     for (int32_t id = 0; id < segment.queue_count; ++id)
       ring.push_back({topic, std::string(segment.broker_name), id});
   }
   if (ring.empty()) return proposed;
   const int64_t index = net::ConsistentRingIndex(lite->second, std::ssize(ring));
-  for (const QueueSpan& span : QueuesOfRoute(*route, topic, proto::kPermWrite)) {
+  for (const QueueSpan& span : QueuesOfRoute(resolved->route, topic, proto::kPermWrite)) {
     if (span.queue == ring[static_cast<size_t>(index)]) return span;
   }
   return Status(StatusCode::kUnavailable,

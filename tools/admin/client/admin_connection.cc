@@ -83,6 +83,11 @@ std::vector<Result<proto::TopicRouteData>> AdminConnection::FetchRoutes(
   return Resolve<proto::TopicRouteData>(topics.size(), start);
 }
 
+Result<net::ResolvedRoute> AdminConnection::FetchResolvedRoute(const std::string& topic) {
+  const auto start = [&](size_t, auto done) { resolver_->FetchRoute(topic, timeout(), std::move(done)); };
+  return std::move(Resolve<net::ResolvedRoute>(1, start).front());
+}
+
 Result<proto::TopicList> AdminConnection::FetchTopics() {
   const auto start = [this](size_t, auto done) { resolver_->FetchTopics(timeout(), std::move(done)); };
   return std::move(Resolve<proto::TopicList>(1, start).front());

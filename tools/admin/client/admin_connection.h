@@ -54,6 +54,7 @@ class AdminConnection final : public client::AdminRpc {
   Result<proto::ClusterInfo> FetchCluster();
   // The results are in the order of `topics`.
   std::vector<Result<proto::TopicRouteData>> FetchRoutes(const std::vector<std::string>& topics);
+  Result<net::ResolvedRoute> FetchResolvedRoute(const std::string& topic);
   Result<proto::TopicList> FetchTopics();
   Result<std::string> FetchValue(const proto::GetKVConfigRequestHeader& key);
 
