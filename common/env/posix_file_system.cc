@@ -371,6 +371,11 @@ class PosixFileSystem final : public FileSystem {
       DirEntry entry;
       entry.name = found->d_name;
       if (entry.name == "." || entry.name == "..") continue;
+      // Callers need the size and time only of files, and a store can have a million directories.
+      if (found->d_type == DT_DIR) {
+        entries.push_back({.name = std::move(entry.name), .is_directory = true});
+        continue;
+      }
       struct stat info = {};
       if (::fstatat(::dirfd(dir.get()), found->d_name, &info, 0) != 0) {
         if (errno == ENOENT) continue;  // Deleted concurrently, or a dangling symlink.

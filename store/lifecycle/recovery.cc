@@ -5,6 +5,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
@@ -245,10 +246,17 @@ bool Recovery::IsStale(const ExactCheckpoint& exact) {
   // Another process may have removed some of a topic's queues. Queue files are deleted newest first, so it is
   // enough to check for the file with the last unit. FinishDeletions completes OrbitMQ's own deletions.
   bool missing = false;
+  std::optional<Result<std::vector<DirEntry>>> topics;
   for (const QueueBounds& bounds : exact.queues) {
     if (bounds.max == bounds.min || IsExpiredLightQueue(bounds, deps_.commit_log) ||
         bounds.end_log_offset <= deps_.deleted.TombstoneOffset(bounds.queue.topic))
       continue;
+    // Looking up the files of a million lite queues would take minutes, so their directories must suffice.
+    if (IsLiteQueue(bounds.queue.topic)) {
+      if (!topics) topics = deps_.files.List(deps_.queues.root());
+      if (topics->ok() && std::ranges::binary_search(**topics, bounds.queue.topic, {}, &DirEntry::name))
+        continue;
+    }
     const QueueFiles& kind = deps_.queues.FilesOf(bounds.queue.topic, bounds.queue.queue_id);
     const int64_t file_begin = (bounds.max.value - 1) / kind.file_units * kind.file_units * kind.unit_bytes;
     if (!deps_.files.Exists(StrCat(kind.root, "/", bounds.queue.topic, "/", bounds.queue.queue_id, "/",
