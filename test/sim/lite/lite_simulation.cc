@@ -353,6 +353,8 @@ class LiteRun final {
   void ForgetAll(LiteLoad& target) {
     FillSegment(target);
     for (LiteLoad& load : loads_) {
+      // A slow consumer may have sent one back since the last drain, and retention is about to delete it.
+      for (LiteConsumers& group : load.groups()) group.ReadDeadLetters();
       for (const auto& [name, sent] : load.messages()) AllowRemoval(load, name);
     }
     AdvanceClocks(2 * kRetention);
