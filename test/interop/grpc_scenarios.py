@@ -225,8 +225,8 @@ def compressed(fixture):
         [key] = fixture.sent(fixture.remoting('send', prefix=name, mode='compressed', compression=name), 1)
         fixture.bodies[key] = peers.body_of(key, 'compressed')
         keys.append(key)
-    check(sum(record['sysFlag'] & 1 for record in fixture.stored()) == len(keys) - 1, 'not compressed')
     fixture.finish(fixture.begin('simple'), keys)
+    check(sum(record['sysFlag'] & 1 for record in fixture.stored()) == len(keys) - 1, 'not compressed')
 
 
 def wrong_type(fixture):
