@@ -58,10 +58,15 @@ class GrpcFixture(Fixture):
         job.wait(TIMEOUT_SECONDS)
         return job
 
-    def stored(self):
-        with wire.Connection(self.pair.broker) as connection:
+    def stored(self, count):
+        """The topic's records. A send is acknowledged before its record is readable."""
+        def read():
             return [record for queue in range(self.queues)
                     for record in wire.read_queue(connection, self.name, 'TOOLS_CONSUMER', queue)]
+
+        with wire.Connection(self.pair.broker) as connection:
+            until(lambda: len(read()) >= count, TIMEOUT_SECONDS, f'{count} records are readable')
+            return read()
 
 
 def check_fields(actual, **wanted):
@@ -130,7 +135,8 @@ def dead_letter(fixture, kind, count, values):
 def fifo_queues(fixture):
     fixture.create('FIFO', queues=8)
     keys = fixture.send('m', 3 * len(QUEUE_OF_GROUP), fifo=','.join(QUEUE_OF_GROUP))
-    queues = {(record['properties']['__SHARDINGKEY'], record['queueId']) for record in fixture.stored()}
+    records = fixture.stored(len(keys))
+    queues = {(record['properties']['__SHARDINGKEY'], record['queueId']) for record in records}
     check(queues == set(QUEUE_OF_GROUP.items()), 'wrong queues', queues)
     received = fixture.finish(fixture.begin('simple'), keys)
     for at, group in enumerate(QUEUE_OF_GROUP):
@@ -196,7 +202,7 @@ def priority(fixture):
 def to_remoting(fixture):
     fixture.create('FIFO')
     fixture.send('m', 1, tag=TEXT, note=TEXT, fifo='account')
-    [record] = fixture.stored()
+    [record] = fixture.stored(1)
     check_fields(record['properties'], UNIQ_KEY=fixture.ids['m-0'], TAGS=TEXT, note=TEXT, number='0',
                  __SHARDINGKEY='account')
     check(sorted(record['properties']['KEYS'].split()) == ['m-0', 'second'], 'wrong keys', record)
@@ -226,7 +232,8 @@ def compressed(fixture):
         fixture.bodies[key] = peers.body_of(key, 'compressed')
         keys.append(key)
     fixture.finish(fixture.begin('simple'), keys)
-    check(sum(record['sysFlag'] & 1 for record in fixture.stored()) == len(keys) - 1, 'not compressed')
+    records = fixture.stored(len(keys))
+    check(sum(record['sysFlag'] & 1 for record in records) == len(keys) - 1, 'not compressed')
 
 
 def wrong_type(fixture):
