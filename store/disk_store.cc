@@ -227,7 +227,7 @@ Status DiskStore::Start() {
   if (!BugInjected(Bug::kForgetQueueOffsets)) write_path_.LoadQueueOffsets();
   for (const auto& queue : queues_.All()) queue->MarkOpened();
   if (Status s = BeginSession(std::move(outcome->crc_ranges)); !s.ok()) return s;
-  checkpointer_.StartFrom(outcome->apache_checkpoint);
+  checkpointer_.StartFrom(outcome->apache_checkpoint, recovery_.scan_begin);
   if (!outcome->disk_full.ok()) {
     write_state_.Pause(
         outcome->disk_full.Annotate("index and consume queue writes are waiting for disk space"));

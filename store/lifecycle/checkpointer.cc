@@ -42,6 +42,7 @@ Status Checkpointer::BeginTruncation(const Dispatcher::LogTruncation& truncation
   truncating_.store(true);
   file_.Invalidate();
   saved_dispatched_ = {-1};
+  synced_below_ = std::min(synced_below_, truncation.to);
   if (Status s = DropExactCheckpoint(deps_.files, deps_.options.root); !s.ok()) return s;
   ApacheCheckpoint next = apache_checkpoint_.WithoutQueuesAndIndex();
   next.physic_time_ms = std::min(next.physic_time_ms, ToEpochMillis(truncation.last.store_time));
@@ -206,7 +207,7 @@ Status Checkpointer::Save() {
   if (Status s = capture_->full ? file_.SaveFull(exact) : file_.Append(exact); !s.ok()) return s;
   if (Status s = SaveApacheCheckpoint(deps_.files, deps_.options.root, next); !s.ok()) return s;
   apache_checkpoint_ = next;
-  saved_dispatched_ = exact.dispatched;
+  synced_below_ = saved_dispatched_ = exact.dispatched;
   return {};
 }
 

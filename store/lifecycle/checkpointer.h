@@ -36,8 +36,12 @@ class Checkpointer final {
   };
   explicit Checkpointer(Dependencies deps) : deps_(deps), file_(deps_.files, deps_.options.root) {}
 
-  // Adopts the checkpoint that recovery found. Call before the executors run.
-  void StartFrom(const ApacheCheckpoint& found) { apache_checkpoint_ = found; }
+  // Adopts the checkpoint that recovery found, and the offset where its scan began. Call before the
+  // executors run.
+  void StartFrom(const ApacheCheckpoint& found, LogOffset scan_begin) {
+    apache_checkpoint_ = found;
+    synced_below_ = scan_begin;
+  }
   void Start();
   // Writes a checkpoint now (any thread). `done` runs on the disk executor.
   void Write(Completion<Done> done);
@@ -51,7 +55,7 @@ class Checkpointer final {
   // the dispatch executor.
   void EndTruncation();
   // The queue units of the records below this offset are on the disk.
-  LogOffset saved() const { return saved_dispatched_; }
+  LogOffset synced_below() const { return synced_below_; }
 
  private:
   struct Capture {
@@ -77,6 +81,7 @@ class Checkpointer final {
   ApacheCheckpoint apache_checkpoint_;  // The current contents of the file.
   ExactCheckpointFile file_;
   LogOffset saved_dispatched_{-1};
+  LogOffset synced_below_{};
   std::atomic<int64_t> removals_{0};
   std::atomic<bool> truncating_{false};
   bool busy_ = false;

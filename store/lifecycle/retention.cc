@@ -7,7 +7,6 @@
 #include "common/base/injected_bug.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
-#include "common/env/exhausted_resource.h"
 #include "common/env/file_system.h"
 #include "store/api/store_files.h"
 #include "store/log/log_scanner.h"
@@ -328,17 +327,15 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
 // Recovery needs the log above the checkpoint to find where the queues end. Otherwise they reuse offsets.
 bool Retention::IsCheckpointed(LogOffset end) {
   if (awaits_checkpoint_) return false;
-  if (end <= deps_.checkpointer.saved() || end == checkpoint_waived_at_) return true;
+  if (end <= deps_.checkpointer.synced_below()) return true;
   if (deps_.write_state.closing() || deps_.write_state.failed()) return false;
   awaits_checkpoint_ = true;
-  deps_.checkpointer.Write([this, end](const Result<Done>& written) {
+  deps_.checkpointer.Write([this](const Result<Done>& written) {
     awaits_checkpoint_ = false;
-    if (!written.ok()) {
-      // Only a deletion can make space for the checkpoint. After other errors, the next round tries again.
-      if (ExhaustedResourceOf(written.status()) != ExhaustedResource::kDiskSpace) return;
-      checkpoint_waived_at_ = end;
-    }
-    delete_task_.Signal();
+    if (written.ok()) return delete_task_.Signal();
+    deps_.log.Error(
+        "cannot delete an old log file without a checkpoint; if the disk is full, free some space",
+        {{"status", written.status().ToString()}});
   });
   return false;
 }

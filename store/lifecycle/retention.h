@@ -112,7 +112,7 @@ class Retention final {
   // Deletes one segment per step, so that the disk executor can create the next segment in between.
   Progress DeleteSegment();
   bool IsExpired(const SegmentFile& segment) const;
-  // Whether a checkpoint covers the log below `end`, or the disk has no space for one. If not, requests one.
+  // Whether a checkpoint covers the log below `end`. If not, requests one.
   bool IsCheckpointed(LogOffset end);
   // Whether every listener has released the segment, or the disk is too full to wait for them.
   bool IsReleased(const std::shared_ptr<SegmentFile>& oldest);
@@ -149,7 +149,6 @@ class Retention final {
   LogOffset trim_target_{0};
   bool removing_files_ = false;
   bool awaits_checkpoint_ = false;
-  LogOffset checkpoint_waived_at_{};  // The end of a segment that may be deleted without a checkpoint.
   std::vector<std::shared_ptr<ConsumeQueue>> queues_to_trim_;
   Timer timer_;
   CoalescedTask trim_task_;

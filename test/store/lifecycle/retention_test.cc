@@ -53,14 +53,36 @@ TEST_F(RetentionTest, PowerLossAfterAForcedDeletion_ReusesNoOffset) {
   EXPECT_EQ(store().Range({"idle", 0}).value_or(OffsetRange{}).max.value, 1);
 }
 
-TEST_F(RetentionTest, NoSpaceForACheckpoint_StillDeletes) {
+TEST_F(RetentionTest, NoSpaceForACheckpoint_DeletesOnlyWhatAnEarlierOneCovers) {
   options.checkpoint_interval = std::chrono::hours(1);
   Open();
+  WriteSegments(1);
+  Crash(Loss::kProcess);
+  Open();
   RunFor(seconds(1));
+  Append({.topic = "idle"});
   WriteSegments(1);
   disk().SetQuota(1);
   disk().OccupyPercent(87);
-  RunFor(seconds(2));
+  RunFor(seconds(5));
+  EXPECT_EQ(store().watermarks().min.value, options.segment_bytes);
+  EXPECT_TRUE(Logged("cannot delete an old log file without a checkpoint"));
+  Crash(Loss::kPower);
+  disk().SetQuota(uint64_t{1} << 40);
+  Open();
+  RunFor(seconds(5));
+  EXPECT_EQ(store().watermarks().min.value, 2 * options.segment_bytes);
+  EXPECT_EQ(store().Range({"idle", 0}).value_or(OffsetRange{}).max.value, 1);
+}
+
+TEST_F(RetentionTest, RestartWithoutSpaceForACheckpoint_StillDeletes) {
+  Open();
+  WriteSegments(1);
+  ASSERT_TRUE(Close().ok());
+  disk().OccupyPercent(87);
+  Open();
+  disk().SetQuota(1);
+  RunFor(seconds(5));
   EXPECT_TRUE(Logged("failed to write a checkpoint"));
   EXPECT_GT(store().watermarks().min.value, 0);
 }
