@@ -18,22 +18,6 @@ constexpr size_t kLiteQueuesPerStep = 64;
 // A fingerprint can miss a truncation or the re-creation of a topic, so cached states also time out.
 constexpr Duration kExpiryCacheTimeout = std::chrono::minutes(30);
 
-// The first offset in `range` whose record starts at or above `position`; nullopt after a read error.
-std::optional<int64_t> FirstAtOrAbove(const ConsumeQueue& queue, OffsetRange range, LogOffset position) {
-  int64_t low = range.min.value;
-  for (int64_t high = range.max.value; low < high;) {
-    const int64_t middle = low + (high - low) / 2;
-    const auto units = queue.Read({middle}, 1);
-    if (units.empty()) return std::nullopt;
-    if (units[0].log_offset < position) {
-      low = middle + 1;
-    } else {
-      high = middle;
-    }
-  }
-  return low;
-}
-
 }  // namespace
 
 TopicExpiry::TopicExpiry(Dependencies deps)
@@ -199,10 +183,10 @@ QueueOffset TopicExpiry::FirstUnexpired(const ConsumeQueue& queue, WallTime cuto
   QueueOffset first = range.min;
   int64_t low = range.min.value;
   for (size_t run = 0; run <= setbacks->size(); ++run) {
-    const auto end = run < setbacks->size() ? FirstAtOrAbove(queue, {{low}, range.max}, (*setbacks)[run])
-                                            : range.max.value;
-    if (!end) break;
-    int64_t high = *end;
+    const Result<QueueOffset> end =
+        run < setbacks->size() ? queue.FirstOffsetFrom({{low}, range.max}, (*setbacks)[run]) : range.max;
+    if (!end.ok()) break;
+    int64_t high = end->value;
     WallTime latest = WallTime::min();
     for (int64_t stride = 0; low < high; stride = std::min(stride * 2 + 1, high - low)) {
       const int64_t probe = low + std::min(stride, (high - low) / 2);
@@ -216,7 +200,7 @@ QueueOffset TopicExpiry::FirstUnexpired(const ConsumeQueue& queue, WallTime cuto
       latest = time.value_or(latest);
       low = probe + 1;
     }
-    if (high < *end) break;
+    if (high < end->value) break;
   }
   return first;
 }

@@ -16,6 +16,9 @@ namespace {
 constexpr int64_t kGapUnitsMax = 300'000;
 // The write buffer (`tail_`) is written out when it reaches this size, ahead of the periodic write.
 constexpr size_t kLargeTailBytes = 4096;
+// A corrupt sector can leave a plausible but wrong unit at each of its ends.
+constexpr int kConfirmingUnits = 3;
+constexpr int64_t kUnitsPerConfirmingRead = 256;
 
 std::string Fillers(int64_t count) {
   std::string out;
@@ -150,6 +153,38 @@ Result<std::vector<QueueUnit>> ConsumeQueue::TryRead(QueueOffset from, size_t co
   return std::vector<QueueUnit>();
 }
 
+Result<std::vector<QueueUnit>> ConsumeQueue::ReadUnlessHidden(QueueOffset from, size_t count) const {
+  auto units = TryRead(from, count);
+  if (!units.ok() || !units->empty() || from < range().min) return units;
+  const MutexLock lock(mutex_);
+  if (removed_) return units;
+  return Status(StatusCode::kIoError, StrCat("cannot read offset ", from.value, " of queue ", id_, " of ",
+                                             *topic_, "; if this persists, run mqstore repair"));
+}
+
+Result<QueueOffset> ConsumeQueue::PartitionPoint(
+    OffsetRange range, const std::function<bool(const QueueUnit&)>& is_before) const {
+  auto [low, high] = range;
+  while (low < high) {
+    const QueueOffset middle = low + (high - low) / 2;
+    bool before = false;
+    QueueOffset at = middle;
+    for (; at < high; at += 1) {
+      const auto units = ReadUnlessHidden(at, 1);
+      if (!units.ok()) return units.status();
+      if (!units->empty() && !HasPosition(units->front())) continue;
+      before = units->empty() || is_before(units->front());
+      break;
+    }
+    if (before) {
+      low = at + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
 std::vector<QueueUnit> ConsumeQueue::ReadUnits(QueueOffset from, size_t count) const {
   auto units = TryReadUnits(from, count);
   return units.ok() ? *std::move(units) : std::vector<QueueUnit>();
@@ -177,13 +212,11 @@ Result<std::vector<QueueUnit>> ConsumeQueue::TryReadUnits(QueueOffset from, size
   return units;
 }
 
-QueueOffset ConsumeQueue::FirstAtOrAfter(LogOffset at) const {
-  const OffsetRange all = unit_range();
-  int64_t low = all.min.value;
-  int64_t high = all.max.value;
+QueueOffset ConsumeQueue::FirstAtOrAfter(LogOffset at, OffsetRange range) const {
+  auto [low, high] = range;
   while (low < high) {
-    const int64_t middle = low + (high - low) / 2;
-    const auto units = ReadUnits({middle}, 1);
+    const QueueOffset middle = low + (high - low) / 2;
+    const auto units = ReadUnits(middle, 1);
     // An unreadable unit counts as below `at`, because readers cannot use it either.
     const bool below = units.empty() || IsFiller(units[0]) || units[0].log_offset < at;
     if (below) {
@@ -192,7 +225,50 @@ QueueOffset ConsumeQueue::FirstAtOrAfter(LogOffset at) const {
       high = middle;
     }
   }
-  return {low};
+  return low;
+}
+
+// A filler or a corrupt unit can lead the search past any number of intact units, so those before its result
+// must confirm it.
+std::optional<QueueOffset> ConsumeQueue::FirstToKeep(LogOffset log_min, OffsetRange range) const {
+  QueueOffset first = FirstAtOrAfter(log_min, range);
+  int confirmations = 0;
+  std::vector<QueueUnit> units;  // Those just below `at`.
+  for (QueueOffset at = first; at > range.min && confirmations < kConfirmingUnits;) {
+    if (units.empty()) {
+      const QueueOffset from{std::max(
+          {range.min.value, directory().FileBegin(at.value - 1), at.value - kUnitsPerConfirmingRead})};
+      units = ReadUnits(from, static_cast<size_t>(at - from));
+      if (std::ssize(units) < at - from)
+        return directory().HasFileFor(from.value) ? std::nullopt : std::optional(first);
+    }
+    const QueueUnit unit = units.back();
+    units.pop_back();
+    at += -1;
+    if (!HasPosition(unit)) continue;
+    ++confirmations;
+    if (unit.log_offset < log_min) continue;
+    at = first = FirstAtOrAfter(log_min, {range.min, at});
+    confirmations = 0;
+    units.clear();
+  }
+  return first;
+}
+
+Result<std::optional<QueueUnit>> ConsumeQueue::UnitBefore(QueueOffset at) const {
+  const auto unless_filler = [](const QueueUnit& unit) {
+    return IsFiller(unit) ? std::nullopt : std::optional(unit);
+  };
+  const int64_t number = at.value - 1;
+  {
+    const MutexLock lock(mutex_);
+    if (number < 0 || number >= max_) return std::optional<QueueUnit>();
+    if (number >= written_)
+      return unless_filler(DecodeUnit(tail_->data() + (number - written_) * files_.unit_bytes));
+  }
+  const auto units = directory().TryReadFiles(number, 1);
+  if (!units.ok()) return units.status();
+  return units->empty() ? std::nullopt : unless_filler(units->front());
 }
 
 QueueOffset ConsumeQueue::NextFileBegin(QueueOffset at) const {
@@ -252,18 +328,12 @@ bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
     oldest_log_offset_ = std::min(oldest[0].log_offset.value, end_log_offset_ - 1);
     return false;
   }
-  const QueueOffset min = FirstAtOrAfter(log_min);
-  if (min > before.min) {
-    // FirstAtOrAfter assumes that an unreadable unit is below `log_min`, which may be wrong.
-    const auto below = ReadUnits(min + -1, 1);
-    const bool unknown = below.empty() ? directory().HasFileFor(min.value - 1)
-                                       : !IsFiller(below[0]) && below[0].log_offset >= log_min;
-    if (unknown) return false;
-  }
-  const auto offset = OffsetOfUnit(min.value);
+  const auto min = FirstToKeep(log_min, before);
+  if (!min) return false;
+  const auto offset = OffsetOfUnit(min->value);
   if (!offset.ok()) return false;
   const MutexLock lock(mutex_);
-  const int64_t raised = std::max(min_, std::min(min.value, max_));
+  const int64_t raised = std::max(min_, std::min(min->value, max_));
   if (raised == min_) return false;
   min_ = raised;
   if (batch_offsets_ != nullptr) batch_offsets_->min = std::min(*offset, batch_offsets_->max);
@@ -319,29 +389,19 @@ void ConsumeQueue::MarkOpened() {
   first_recent_ = first_in_span_ = batch_offsets_ != nullptr ? batch_offsets_->max.value : max_;
 }
 
-Status ConsumeQueue::TruncateAbove(LogOffset log_end) {
+Status ConsumeQueue::TruncateAbove(LogOffset log_end, EndFillers fillers) {
   if (bounds().end_log_offset <= log_end) return {};
-  // Unlike ReadUnits, this also reads below min. Returns nullopt for a filler too.
-  const auto unit_before = [this](QueueOffset at) -> Result<std::optional<QueueUnit>> {
-    const auto unless_filler = [](const QueueUnit& unit) {
-      return IsFiller(unit) ? std::nullopt : std::optional(unit);
-    };
-    const int64_t number = at.value - 1;
-    if (number < 0) return std::optional<QueueUnit>();
-    {
-      const MutexLock lock(mutex_);
-      if (number >= written_)
-        return unless_filler(DecodeUnit(tail_->data() + (number - written_) * files_.unit_bytes));
-    }
-    const auto units = directory().TryReadFiles(number, 1);
-    if (!units.ok()) return units.status();
-    return units->empty() ? std::nullopt : unless_filler(units->front());
+  // The search ends too high at a filler, if a read fails, or if the truncated records are already hidden.
+  // The new leader reuses their queue offsets.
+  QueueOffset keep = FirstAtOrAfter(log_end, unit_range());
+  auto last = UnitBefore(keep);
+  const auto drops_filler = [&] {
+    return fillers == EndFillers::kDrop && std::ranges::any_of(ReadUnits(keep + -1, 1), IsFiller);
   };
-  // The search ends too high if a read fails, or if the truncated records are already hidden. The new leader
-  // reuses their queue offsets.
-  QueueOffset keep = FirstAtOrAfter(log_end);
-  auto last = unit_before(keep);
-  for (; last.ok() && *last && (*last)->log_offset >= log_end; last = unit_before(keep)) keep += -1;
+  while (last.ok() && (*last ? (*last)->log_offset >= log_end : drops_filler())) {
+    keep += -1;
+    last = UnitBefore(keep);
+  }
   if (!last.ok()) return last.status();
   const auto end = OffsetOfUnit(keep.value);
   if (!end.ok()) return end.status();

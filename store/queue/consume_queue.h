@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -83,6 +84,18 @@ class ConsumeQueue final {
   // Like Read, but returns an error if a file cannot be opened or read, because a reader would skip units
   // that appear to be missing.
   Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
+  // Like TryRead, but the result is empty only if the message has been hidden or deleted.
+  Result<std::vector<QueueUnit>> ReadUnlessHidden(QueueOffset from, size_t count) const;
+  // The offset in `range` after the last unit that `is_before`, which must hold for all earlier ones too. It
+  // is asked only about units that have a position. Errors: those of ReadUnlessHidden.
+  Result<QueueOffset> PartitionPoint(OffsetRange range,
+                                     const std::function<bool(const QueueUnit&)>& is_before) const;
+  // The first offset in `range` whose record does not start below `position`.
+  Result<QueueOffset> FirstOffsetFrom(OffsetRange range, LogOffset position) const {
+    return PartitionPoint(range, [position](const QueueUnit& unit) { return unit.log_offset < position; });
+  }
+  // The unit just below range().min; nullopt if it is a filler, or its file has been deleted.
+  Result<std::optional<QueueUnit>> LastHiddenUnit() const { return UnitBefore(unit_range().min); }
   QueueOffset NextFileBegin(QueueOffset at) const;
 
   // The first offset that this process wrote in the last two spans of the log (QueueFiles::span_bits), or
@@ -119,7 +132,10 @@ class ConsumeQueue final {
   // Marks the current units as written by an earlier process; see FirstRecentOffset.
   void MarkOpened();
   // Drops units of records at or above `log_end`.
-  Status TruncateAbove(LogOffset log_end);
+  // Fillers at the new end keep their offsets from being reused. A follower drops them, because its leader
+  // may have records there.
+  enum class EndFillers : uint8_t { kKeep, kDrop };
+  Status TruncateAbove(LogOffset log_end, EndFillers fillers = EndFillers::kKeep);
   // Zeroes the files above max, so that stale units are never mistaken for valid ones. Skips files that are
   // already clean.
   Status ClearUnitsPastEnd(UnsyncedFiles& unsynced);
@@ -138,7 +154,11 @@ class ConsumeQueue final {
   Result<std::vector<QueueUnit>> TryReadUnits(QueueOffset from, size_t count) const;
   std::vector<QueueUnit> ReadUnits(QueueOffset from, size_t count) const;
   // The first unit whose log offset is at or above `at`; the end if there is none.
-  QueueOffset FirstAtOrAfter(LogOffset at) const;
+  QueueOffset FirstAtOrAfter(LogOffset at, OffsetRange range) const;
+  // Like FirstAtOrAfter, but errs towards keeping units. nullopt after a read error.
+  std::optional<QueueOffset> FirstToKeep(LogOffset log_min, OffsetRange range) const;
+  // Unlike ReadUnits, this also reads below the minimum. nullopt for a filler or a missing unit.
+  Result<std::optional<QueueUnit>> UnitBefore(QueueOffset at) const;
   Result<std::vector<BatchUnit>> ReadBatchUnits(int64_t from, int64_t count) const;
   Result<QueueOffset> OffsetOfUnit(int64_t number) const;
   Status LoadBatchOffsetRange();

@@ -215,7 +215,7 @@ void QueueTable::TrackChange(const std::shared_ptr<ConsumeQueue>& queue) {
 Status QueueTable::Truncate(const std::shared_ptr<ConsumeQueue>& queue, LogOffset log_end,
                             UnsyncedFiles& unsynced) {
   if (queue->bounds().end_log_offset <= log_end) return {};
-  if (Status s = queue->TruncateAbove(log_end); !s.ok()) return s;
+  if (Status s = queue->TruncateAbove(log_end, ConsumeQueue::EndFillers::kDrop); !s.ok()) return s;
   TrackChange(queue);
   return queue->ClearUnitsPastEnd(unsynced);
 }

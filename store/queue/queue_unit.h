@@ -23,6 +23,8 @@ QueueUnit DecodeUnit(const char* bytes);
 inline bool IsFiller(const QueueUnit& unit) {
   return unit.log_offset.value == 0 && unit.record_bytes == kFillerRecordBytes;
 }
+// False for a filler, and for a unit in a zeroed sector.
+inline bool HasPosition(const QueueUnit& unit) { return unit.record_bytes > 0 && !IsFiller(unit); }
 
 // Keeps byte positions far from overflow, even for a corrupt record.
 inline constexpr int64_t kQueueOffsetMax = int64_t{1} << 56;

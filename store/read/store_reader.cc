@@ -418,7 +418,7 @@ Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {
 }
 
 std::optional<WallTime> StoreReader::StoreTimeOf(const QueueUnit& unit) const {
-  if (IsFiller(unit)) return std::nullopt;
+  if (!HasPosition(unit)) return std::nullopt;
   return StoreTimeOfRecordAt(unit.log_offset);
 }
 
@@ -445,27 +445,20 @@ std::optional<WallTime> StoreReader::EarliestStoreTime() const {
 }
 
 // LOWER: the first message not older than `time`, or the end of the queue. UPPER: the last message not newer
-// than `time`, or the oldest readable offset (Apache returns 0 in that case).
+// than `time`, or the oldest readable offset (Apache returns 0 in that case). After a read error the result
+// may be too low, which repeats messages instead of skipping them.
 QueueOffset StoreReader::OffsetAtTime(const QueueKey& key, WallTime time, TimeBoundary boundary) const {
   const auto queue = deps_.queues.Find(key.topic, key.queue_id);
   if (queue == nullptr) return {0};
   const OffsetRange range = queue->range();
-  int64_t low = range.min.value;
-  int64_t high = range.max.value;
-  while (low < high) {
-    const int64_t middle = low + (high - low) / 2;
-    const auto units = queue->Read({middle}, 1);
-    const auto stored = units.empty() ? std::nullopt : StoreTimeOf(units[0]);
+  const auto first = queue->PartitionPoint(range, [&](const QueueUnit& unit) {
+    const auto stored = StoreTimeOf(unit);
     // A deleted record is older than any remaining one.
-    const bool before = !stored || (boundary == TimeBoundary::kLower ? *stored < time : *stored <= time);
-    if (before) {
-      low = middle + 1;
-    } else {
-      high = middle;
-    }
-  }
-  if (boundary == TimeBoundary::kLower) return {low};
-  return {std::max(range.min.value, low - 1)};
+    if (!stored) return unit.log_offset < deps_.commit_log.min();
+    return boundary == TimeBoundary::kLower ? *stored < time : *stored <= time;
+  });
+  if (!first.ok()) return range.min;
+  return boundary == TimeBoundary::kLower ? *first : std::max(range.min, *first + -1);
 }
 
 }  // namespace orbitmq::store

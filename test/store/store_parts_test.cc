@@ -192,6 +192,22 @@ TEST_F(ConsumeQueueTest, AdvanceMin_RemovesExpiredFilesExceptLast) {
   EXPECT_EQ(Put(40, 2'000'000), ConsumeQueue::PutOutcome::kStored);
 }
 
+// A repair leaves fillers in place of corrupt records.
+TEST_F(ConsumeQueueTest, AdvanceMin_FillersInTheMiddle_KeepsTheUnitsBeforeThem) {
+  Fill(15);
+  for (int64_t i = 25; i < 40; ++i) Put(i, i * 100);
+  WriteOut();
+  (void)queue_->AdvanceMin({500});
+  EXPECT_EQ(queue_->range().min.value, 5);
+}
+
+TEST_F(ConsumeQueueTest, TruncateAbove_FillersInTheMiddle_RemovesTheUnitsBeforeThem) {
+  Fill(15);
+  for (int64_t i = 25; i < 40; ++i) Put(i, i * 100);
+  ASSERT_TRUE(queue_->TruncateAbove({500}, ConsumeQueue::EndFillers::kDrop).ok());
+  EXPECT_EQ(Put(5, 500), ConsumeQueue::PutOutcome::kStored);
+}
+
 TEST_F(ConsumeQueueTest, WriteOut_DiskFull_KeepsTheTail) {
   Fill(15);
   disk().SetSpaceLimit(disk().UsedBytes() + 10);
