@@ -17,6 +17,7 @@ orbitmq_module(NAME store
     archive/catalog_log.cc
     archive/catalog_writer.cc
     archive/manifest_index.cc
+    archive/segment_checker.cc
     archive/segment_packer.cc
     archive/tiered_store.cc
     index/index_file.cc

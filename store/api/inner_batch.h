@@ -17,6 +17,12 @@ inline constexpr int32_t kInnerBatchMessagesMax = INT16_MAX;  // A queue unit st
 
 constexpr bool IsInnerBatch(int32_t flags) { return (flags & sys_flag::kInnerBatch) != 0; }
 
+// Prepared and rollback transaction records are not queued, and have queue offset 0.
+constexpr bool IsQueued(int32_t flags) {
+  const TransactionType type = TransactionTypeOf(flags);
+  return type == TransactionType::kNone || type == TransactionType::kCommit;
+}
+
 // The number of queue offsets that a record occupies.
 int32_t MessageCountOf(const MessageView& record);
 

@@ -8,6 +8,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "store/archive/segment_checker.h"
 
 namespace orbitmq::store {
 namespace {
@@ -81,15 +82,18 @@ Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment
     if (context_.catalogs.WithoutHidden(queue)) readable.push_back(queue);
   }
   const auto retention_of = [this](const std::string& topic) { return writer_.RetentionOf(topic); };
-  // Apache's broker copies record CRCs into other records, but cannot have written a log with an archive.
-  // CrcRanges would not do, because the members of a replica group have none.
-  const bool writes_crcs = context_.store_options.record_crc == RecordCrc::kWhole;
-  SegmentPacker packer(context_.queues, segment, writes_crcs ? base->created_at : segment->end());
+  SegmentPacker packer(context_.queues, segment);
   if (Status planned = packer.Plan(readable, retention_of); !planned.ok()) co_return planned;
   const auto expired = [&] { return packer.AllExpired(retention_of, context_.env.clock().Wall()); };
   // An expired segment needs no bucket, so it cannot fill the disk during an outage.
+  bool skip = expired();
+  if (skip) {
+    const Manifest nothing{segment->begin()};
+    const Result<Done> checked = co_await CheckAgainstLog(nothing);
+    skip = checked.ok();
+  }
   std::optional<Manifest> manifest;
-  if (!expired()) {
+  if (!skip) {
     const Result<Done> prepared = co_await PrepareBucket(*base);
     if (!prepared.ok()) co_return prepared;
     if (std::exchange(upload_id_continues_at_, segment->end()) != segment->begin())
@@ -98,6 +102,8 @@ Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment
     Result<Manifest> uploaded = co_await Upload(packer, target);
     if (!uploaded.ok()) co_return uploaded.status();
     manifest = *std::move(uploaded);
+    const Result<Done> checked = co_await CheckAgainstLog(*manifest);
+    if (!checked.ok()) co_return checked;
   }
   const CatalogWriter::Edit edit = [&](Catalog& catalog) {
     if (catalog.directory != base->directory || catalog.end != segment->begin() ||
@@ -116,6 +122,18 @@ Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment
     if (committed.ok() || committed.status().code() == StatusCode::kCancelled || attempt == kCatalogAttempts)
       co_return committed;
     (void)co_await SleepUntil(context_.executor, context_.env.clock().Monotonic() + kUploadRetryDelay);
+  }
+}
+
+Async<Done> ArchiveUploader::CheckAgainstLog(const Manifest& manifest) {
+  const uint64_t generation = context_.store.replication().generation();
+  SegmentChecker checker(context_, writer_, manifest);
+  for (;;) {
+    const Result<Progress> step = checker.Step();
+    if (context_.commit_log.min() > manifest.begin || context_.store.replication().generation() != generation)
+      co_return CatalogWriter::Interrupted();
+    if (!step.ok() || *step == Progress::kIdle) co_return ToResult(step.status());
+    (void)co_await SleepUntil(context_.executor, context_.env.clock().Monotonic());
   }
 }
 

@@ -28,6 +28,7 @@ class ArchiveUploader final {
 
  private:
   Async<Done> ArchiveSegment(std::shared_ptr<SegmentFile> segment);
+  Async<Done> CheckAgainstLog(const Manifest& manifest);
   Async<Done> PrepareBucket(const Catalog& catalog);
   Async<Manifest> Upload(SegmentPacker& packer, const ArchivedSegment& target);
   Async<Done> Put(std::string key, Bytes content);

@@ -58,6 +58,8 @@ class CatalogLog final {
   // The readable part of a queue, if it has one.
   std::optional<ArchivedQueue> Find(const QueueKey& key) const;
   std::optional<ArchivedQueue> WithoutHidden(ArchivedQueue queue) const;
+  // See Dependencies::emptied_at.
+  LogOffset EmptiedAt(std::string_view topic) const { return deps_.emptied_at(topic); }
   // Whether a deletion or purge hides all of the topic's messages that precede the local log.
   bool EmptiedInLocalLog(std::string_view topic) const {
     return deps_.emptied_at(topic) > deps_.commit_log.min();

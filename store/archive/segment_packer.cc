@@ -8,7 +8,6 @@
 #include "common/base/crc32.h"
 #include "common/base/strings.h"
 #include "common/message/compression.h"
-#include "common/message/message_properties.h"
 #include "store/api/inner_batch.h"
 #include "store/archive/catalog_log.h"
 #include "store/queue/light_queues.h"
@@ -20,58 +19,30 @@ namespace {
 // messages get their own.
 constexpr size_t kTopicsWithOwnObjectsMax = 32;
 constexpr int64_t kUnitsPerPackRead = 256;
+constexpr int64_t kResidencyCheckBytes = 4 << 20;
 
-// If CRCs were off, a producer's properties may resemble one. The broker removes only a well-formed one.
-bool HasWrongRecordCrc(std::string_view record, const MessageView& view) {
-  if (CheckRecordCrc(record, view) != RecordCrcCheck::kDiffers) return false;
-  const size_t size = view.properties.size();
-  return view.properties.find(kPropertyEnd, size - kRecordCrcBytes) == size - 1;
+// A mapping saves a system call per record. It is used only for pages in the page cache, because it would
+// turn a disk error into a signal.
+Bytes PinCachedPrefix(SegmentFile& segment) {
+  LogOffset end = segment.begin();
+  while (end < segment.end()) {
+    const int64_t count = std::min(kResidencyCheckBytes, segment.end() - end);
+    if (!segment.Resident(end, static_cast<size_t>(count))) break;
+    end += count;
+  }
+  auto pinned = segment.Pin(segment.begin(), static_cast<size_t>(end - segment.begin()));
+  return pinned.ok() ? *std::move(pinned) : Bytes();
 }
 
 }  // namespace
-
-Result<std::vector<QueueUnit>> SegmentPacker::ReadUnits(const ConsumeQueue& queue, QueueOffset from,
-                                                        int64_t count) const {
-  auto units = queue.TryRead(from, static_cast<size_t>(count));
-  if (!units.ok() || !units->empty() || from < queue.range().min ||
-      queues_.Find(queue.topic(), queue.id()).get() != &queue) {
-    return units;
-  }
-  return Status(StatusCode::kIoError,
-                StrCat("cannot read offset ", from.value, " of queue ", queue.id(), " of ", queue.topic(),
-                       "; if this persists, run mqstore repair"));
-}
-
-Result<QueueOffset> SegmentPacker::FirstOffsetFrom(const ConsumeQueue& queue, LogOffset position) const {
-  auto [low, high] = queue.range();
-  while (low < high) {
-    const QueueOffset middle = low + (high - low) / 2;
-    bool below = false;
-    QueueOffset at = middle;
-    // A filler has no position, so the next real unit decides.
-    for (; at < high; at += 1) {
-      const auto units = ReadUnits(queue, at, 1);
-      if (!units.ok()) return units.status();
-      if (!units->empty() && IsFiller(units->front())) continue;
-      below = units->empty() || units->front().log_offset < position;
-      break;
-    }
-    if (below) {
-      low = at + 1;
-    } else {
-      high = middle;
-    }
-  }
-  return low;
-}
 
 Status SegmentPacker::Plan(const std::vector<ArchivedQueue>& archived, const RetentionOf& retention_of) {
   for (const ArchivedQueue& queue : archived)
     listed_[queue.key] = {queue.key, queue.id, queue.end, queue.newest, queue.bytes};
   for (auto& queue : queues_.All()) {
     if (!IsArchivedTopic(queue->topic()) || queue->bounds().end_log_offset <= segment_->begin()) continue;
-    const auto first = FirstOffsetFrom(*queue, segment_->begin());
-    const auto end = first.ok() ? FirstOffsetFrom(*queue, segment_->end()) : first;
+    const auto first = queue->FirstOffsetFrom(queue->range(), segment_->begin());
+    const auto end = first.ok() ? queue->FirstOffsetFrom(queue->range(), segment_->end()) : first;
     if (!end.ok()) return end.status();
     if (*first < *end) sources_.push_back({std::move(queue), {*first, *end}});
   }
@@ -126,7 +97,8 @@ Result<std::vector<QueueUnit>> SegmentPacker::ReadRecords(Source& source, BlockR
   QueueOffset& next = source.left.min;
   block.first = next = std::max(next, source.queue->range().min);
   for (bool full = false; !full && next < source.left.max;) {
-    const auto units = ReadUnits(*source.queue, next, std::min(kUnitsPerPackRead, source.left.max - next));
+    const int64_t count = std::min(kUnitsPerPackRead, source.left.max - next);
+    const auto units = source.queue->ReadUnlessHidden(next, static_cast<size_t>(count));
     if (!units.ok()) return units;
     if (units->empty()) {
       if (next >= source.queue->range().min) next = source.left.max;
@@ -155,7 +127,11 @@ Result<std::vector<QueueUnit>> SegmentPacker::ReadRecords(Source& source, BlockR
     LogOffset end = begin;
     for (; i < records.size() && records[i].log_offset == end; ++i) end += records[i].record_bytes;
     const auto count = static_cast<size_t>(end - begin);
-    if (Status s = segment_->Read(begin, space.first(count)); !s.ok()) return s;
+    if (end - segment_->begin() <= std::ssize(cached_)) {
+      cached_.view().copy(space.data(), count, static_cast<size_t>(begin - segment_->begin()));
+    } else if (Status s = segment_->Read(begin, space.first(count)); !s.ok()) {
+      return s;
+    }
     space = space.subspan(count);
   }
   return records;
@@ -177,14 +153,11 @@ Status SegmentPacker::AddBlock(Source& source, std::string& object) {
         view->topic != key.topic || view->queue_id != key.queue_id || view->queue_offset != block.end) {
       return Corrupt(unit.log_offset, "it does not match its consume queue entry");
     }
-    const std::string_view record = rest.substr(0, static_cast<size_t>(unit.record_bytes));
-    if (unit.log_offset >= crcs_from_ && HasWrongRecordCrc(record, *view))
-      return Corrupt(unit.log_offset, "its record CRC does not match");
     block.end += MessageCountOf(*view);
     block.oldest = std::min(block.oldest, view->store_time);
     block.newest = std::max(block.newest, view->store_time);
     in_light_queues = in_light_queues || !LightQueuePositionsOf(*view).empty();
-    rest.remove_prefix(record.size());
+    rest.remove_prefix(static_cast<size_t>(unit.record_bytes));
   }
   const auto packed = Compress(plain_, Compression::kZstd, 1);
   if (!packed.ok()) return packed.status();
@@ -214,6 +187,7 @@ Status SegmentPacker::AddBlock(Source& source, std::string& object) {
 Result<std::string> SegmentPacker::NextObject() {
   // Reading by queue is random access, which is slow unless the segment is in the page cache.
   if (object_count_ == 0) segment_->Advise(segment_->begin(), segment_->end(), Access::kWillNeed);
+  cached_ = PinCachedPrefix(*segment_);
   std::string object;
   const Source* previous = nullptr;
   while (next_source_ < sources_.size() && std::ssize(object) < kArchiveObjectBytes) {
@@ -226,6 +200,7 @@ Result<std::string> SegmentPacker::NextObject() {
     if (source.left.min >= source.left.max) ++next_source_;
   }
   ++object_count_;
+  if (object.empty()) segment_->Unmap();
   return object;
 }
 

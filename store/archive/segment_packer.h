@@ -16,13 +16,13 @@ namespace orbitmq::store {
 // queues, so it omits what is deleted or hidden, and needs no memory per record.
 //
 // Threads: one at a time. Blocks on the local disk.
-// Invariant: the result is complete only if the segment is still in the log afterwards.
+// Invariant: the result is complete only if the segment is still in the log afterwards, and a
+// SegmentChecker accepts it.
 class SegmentPacker final {
  public:
   using RetentionOf = std::function<Millis(const std::string& topic)>;
-  // Checks the record CRCs at and above `crcs_from`.
-  SegmentPacker(const QueueTable& queues, std::shared_ptr<SegmentFile> segment, LogOffset crcs_from)
-      : queues_(queues), segment_(std::move(segment)), crcs_from_(crcs_from) {}
+  SegmentPacker(const QueueTable& queues, std::shared_ptr<SegmentFile> segment)
+      : queues_(queues), segment_(std::move(segment)) {}
 
   // Finds the segment's messages. `archived` lists the readable queues of the archive.
   Status Plan(const std::vector<ArchivedQueue>& archived, const RetentionOf& retention_of);
@@ -41,9 +41,6 @@ class SegmentPacker final {
     Millis retention{};
     std::string_view own_topic{};
   };
-  // Empty only if the message has been hidden or deleted.
-  Result<std::vector<QueueUnit>> ReadUnits(const ConsumeQueue& queue, QueueOffset from, int64_t count) const;
-  Result<QueueOffset> FirstOffsetFrom(const ConsumeQueue& queue, LogOffset position) const;
   void GroupSources(const RetentionOf& retention_of);
   // Reads the next consecutive records into plain_, and returns their units.
   Result<std::vector<QueueUnit>> ReadRecords(Source& source, BlockRef& block);
@@ -52,12 +49,12 @@ class SegmentPacker final {
 
   const QueueTable& queues_;
   const std::shared_ptr<SegmentFile> segment_;
-  const LogOffset crcs_from_;
   std::vector<Source> sources_;
   size_t next_source_ = 0;
   int64_t object_count_ = 0;
   std::map<QueueKey, ManifestQueue> listed_;
   WallTime newest_{};
+  Bytes cached_;  // The start of the segment, as far as it was in the page cache when the object was begun.
   std::string plain_;
 };
 

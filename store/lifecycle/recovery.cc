@@ -7,7 +7,6 @@
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
 #include "common/message/names.h"
-#include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
 #include "store/api/store_files.h"
 #include "store/log/segment_file.h"
@@ -70,11 +69,6 @@ bool IsExpiredLightQueue(const QueueBounds& bounds, const CommitLog& log) {
   const auto segments = log.segments();
   return IsValidLmqName(bounds.queue.topic) && !segments->empty() && bounds.end_log_offset.value > 0 &&
          bounds.end_log_offset <= segments->front()->begin();
-}
-
-bool IsQueued(const MessageView& record) {
-  const TransactionType type = TransactionTypeOf(record.sys_flag);
-  return type == TransactionType::kNone || type == TransactionType::kCommit;
 }
 
 }  // namespace
@@ -194,7 +188,7 @@ Status Recovery::CheckQueuesMatchLog(LogOffset synced_below) const {
 
 // If the queue has a different message at the record's queue offset, returns that message's log offset.
 std::optional<LogOffset> Recovery::FindConflictingRecord(const MessageView& record) const {
-  const auto queue = IsQueued(record) ? deps_.queues.Find(record.topic, record.queue_id) : nullptr;
+  const auto queue = IsQueued(record.sys_flag) ? deps_.queues.Find(record.topic, record.queue_id) : nullptr;
   if (!queue || record.queue_offset < queue->range().min || record.queue_offset >= queue->range().max)
     return {};
   const auto units = queue->Read(record.queue_offset, 1);
@@ -240,7 +234,7 @@ bool Recovery::IsStale(const ExactCheckpoint& exact) {
       const bool batched = deps_.queues.FilesOf(last.topic, last.queue_id).unit_bytes != kUnitBytes;
       const bool newest =
           bounds.end_log_offset == end && (batched || bounds.max == last.queue_offset + MessageCountOf(last));
-      if (!newest && IsQueued(last) && !deps_.deleted.Covers(last)) return true;
+      if (!newest && IsQueued(last.sys_flag) && !deps_.deleted.Covers(last)) return true;
     }
   }
   // Another process may have removed some of a topic's queues. Queue files are deleted newest first, so it is

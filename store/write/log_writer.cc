@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "common/env/wake_batch.h"
 #include "common/message/sys_flag.h"
+#include "store/api/inner_batch.h"
 #include "store/api/topic_command.h"
 
 namespace orbitmq::store {
@@ -19,11 +20,9 @@ constexpr int64_t kBytesPerWrite = int64_t{4} << 20;
 constexpr size_t kCompletionsPerWake = 128;
 constexpr int64_t kPageBytes = 4096;
 
-// Prepared and rollback transaction records are not queued and have queue offset 0.
 bool TakesQueueOffset(std::string_view record) {
   const auto head = ReadRecordHead(record);
-  const TransactionType type = TransactionTypeOf(head ? head->sys_flag : 0);
-  return type == TransactionType::kNone || type == TransactionType::kCommit;
+  return !head || IsQueued(head->sys_flag);
 }
 
 // nullopt unless the draft is a command that removes queues.

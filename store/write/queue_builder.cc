@@ -38,8 +38,7 @@ int64_t TagsCodeOf(const MessageView& record, const std::vector<Duration>& delay
 QueueBuilder::AddResult QueueBuilder::PutIntoQueue(const MessageView& record) {
   queues_.clock_setbacks().Observe(record.log_offset, record.store_time);
   AddResult result;
-  const TransactionType type = TransactionTypeOf(record.sys_flag);
-  if (type != TransactionType::kNone && type != TransactionType::kCommit) return result;
+  if (!IsQueued(record.sys_flag)) return result;
   using Record = QueueTable::Record;
   const Record kind = IsInnerBatch(record.sys_flag) ? Record::kInnerBatch : Record::kSingle;
   if (kind == Record::kInnerBatch) result.message_count = MessageCountOf(record);

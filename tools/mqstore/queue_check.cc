@@ -119,8 +119,7 @@ void QueueCheck::AddMismatch(Mismatch& mismatch, int64_t unit, std::string_view 
 }
 
 void QueueCheck::CheckRecord(const MessageView& record) {
-  const TransactionType type = TransactionTypeOf(record.sys_flag);
-  if (type != TransactionType::kNone && type != TransactionType::kCommit) return;
+  if (!store::IsQueued(record.sys_flag)) return;
   CheckRecord(record, {std::string(record.topic), record.queue_id}, record.queue_offset.value);
   for (const store::LightQueuePosition& position : store::LightQueuePositionsOf(record))
     CheckRecord(record, {std::string(position.queue), 0}, position.offset.value);

@@ -108,53 +108,6 @@ TEST_F(ArchiveTest, FullDisk_NoForcedDeletion_RejectsSendsAndLosesNothing) {
   EXPECT_EQ(Report().gap_bytes, 0);
 }
 
-TEST_F(ArchiveTest, Upload_CorruptLocalRecord_StopsAndNamesIt) {
-  Start();
-  for (const char* part : {"the-body", "the-topic", "the-tag"}) {
-    SCOPED_TRACE(part);
-    const int64_t segment = LastSegment();
-    const LogOffset at =
-        Append({.topic = "the-topic", .body = "the-body", .tags = "the-tag"}).log_offsets.front();
-    RunFor(seconds(1));
-    const std::string path = "/store/commitlog/" + OffsetFileName(segment * options.segment_bytes);
-    const size_t position = ReadFile(path).find(part, at.value % options.segment_bytes);
-    disk().FlipBit(path, position, 0);
-    Seal();
-    RunFor(minutes(1));
-    ASSERT_EQ(FirstLocalSegment(), segment);
-    EXPECT_PRED_FORMAT2(IsSubstring, StrCat("log offset ", at.value), Report().upload.current);
-    disk().FlipBit(path, position, 0);
-    Start();
-    AwaitLocalDeletion();
-  }
-}
-
-TEST_F(ArchiveTest, Upload_PropertyThatResemblesARecordCrc_DoesNotStopIt) {
-  const std::string stale = "__CRC32#\0010123456789\2";
-  options.record_crc = RecordCrc::kNone;
-  StartWith(nullptr);
-  Append({.body = "0", .extra_properties = stale});  // As Apache's broker copies a message.
-  Start();
-  Append({.body = "1", .extra_properties = "__CRC32#\1\2name\1text\2"});
-  options.record_crc = RecordCrc::kWhole;
-  Start();
-  ArchiveSegments(1, {});
-  options.record_crc = RecordCrc::kNone;
-  Start();
-  Append({.body = "2", .extra_properties = stale});
-  ArchiveSegments(1, {});
-  EXPECT_EQ(Replay(), "0-2");
-}
-
-TEST_F(ArchiveTest, Upload_PropertiesTooLongForARecordCrc_DoNotStopIt) {
-  options.segment_bytes = 64 << 10;
-  Start();
-  const std::string padding(kPropertiesBytesMax - 30, 'x');
-  Append({.body = "0", .extra_properties = "p\1" + padding + "\2__CRC32#\1\2name\1text\2"});
-  ArchiveSegments(1, {});
-  EXPECT_EQ(Replay(), "0-0");
-}
-
 TEST_F(ArchiveTest, Upload_Interrupted_LeavesOrphansThatAreListedAndExpire) {
   Start();
   AddSegments(1);
