@@ -287,9 +287,6 @@ def lite_topics_survive_repair_rebuild_and_restore(group):
         assert (found := {name: offsets(name) for name in expected}) == expected, (command, found)
         group.stop_server(1)
         group.mqstore("verify", "data1")
-        # A repair names its directory after the current second, and fails if that exists.
-        for aside in group.data(1).glob("orbitmq/repair-2*"):
-            shutil.rmtree(aside)
 
     shutil.rmtree(group.data(1) / "consumequeue/%LMQ%$chat$c")
     tool = group.sandbox.start(group.binaries / "mqstore", "repair", "data1", "--yes", cwd=group.workdir)

@@ -145,6 +145,16 @@ def killed_store_has_only_notes_and_repair_closes_it(fixture):
 
 
 @case
+def repairs_in_quick_succession_print_only_json(fixture):
+    store = fixture.create_store()
+    for _ in range(3):
+        result = fixture.run("repair", store, "--rebuild", "--yes", "--json")
+        assert [json.loads(line)["corruptions"] for line in result.stdout.splitlines()] == [0, 0]
+        assert "backed up in" in result.stderr, result.stderr
+    assert len(list(store.glob("orbitmq/repair-2*"))) == 3
+
+
+@case
 def corruption_is_located_and_repaired(fixture):
     store = fixture.create_store()
     log = sorted((store / "commitlog").iterdir())[0]

@@ -167,9 +167,12 @@ int Verify(StoreDirectory& store) {
   return result->findings.corruption_count() > 0 ? kExitCorruption : 0;
 }
 
+// With --json, standard output has only JSON.
+std::FILE* TextOutput() { return FLAGS_json ? stderr : stdout; }
+
 bool Confirm() {
   if (FLAGS_yes) return true;
-  std::printf("Proceed? [y/N] ");
+  std::fprintf(TextOutput(), "Proceed? [y/N] ");
   std::fflush(stdout);
   char answer[16] = {};
   return std::fgets(answer, sizeof(answer), stdin) != nullptr && (answer[0] == 'y' || answer[0] == 'Y');
@@ -184,22 +187,23 @@ int Repair(Env& env, std::unique_ptr<StoreDirectory> store, const StoreLocation&
       repair.Plan(*store, FLAGS_rebuild ? StoreRepair::Rebuild::kAlways : StoreRepair::Rebuild::kIfNeeded);
   if (!plan.ok()) return Fail(kExitCorruption, plan.status());
   if (plan->empty()) {
-    std::printf("nothing that repair can fix\n");
+    std::fprintf(TextOutput(), "nothing that repair can fix\n");
     return found->findings.corruption_count() > 0 ? kExitCorruption : 0;
   }
-  std::printf("repair will:\n");
-  for (const std::string& step : *plan) std::printf("  - %s\n", TerminalSafe(step).c_str());
+  std::fprintf(TextOutput(), "repair will:\n");
+  for (const std::string& step : *plan) std::fprintf(TextOutput(), "  - %s\n", TerminalSafe(step).c_str());
   if (FLAGS_dry_run) return found->findings.corruption_count() > 0 ? kExitCorruption : 0;
   if (!FLAGS_yes && isatty(STDIN_FILENO) != 1)
     return Usage("repair needs confirmation, but standard input is not a terminal: pass --yes");
   if (!Confirm()) {
-    std::printf("nothing was changed\n");
+    std::fprintf(TextOutput(), "nothing was changed\n");
     return found->findings.corruption_count() > 0 ? kExitCorruption : 0;
   }
   Status done = repair.Run(*store);
   store.reset();
   if (!done.ok()) return Fail(kExitCannotRead, done.Annotate("repair did not complete; run it again"));
-  std::printf("done; the original data is backed up in %s\n", repair.backup_directory().c_str());
+  std::fprintf(TextOutput(), "done; the original data is backed up in %s\n",
+               repair.backup_directory().c_str());
   auto again = StoreDirectory::Open(env.files(), env.log(), location);
   if (!again.ok()) return Fail(kExitCannotRead, again.status());
   return Verify(**again);

@@ -235,10 +235,10 @@ Status StoreRepair::MoveDerivedFilesToBackup(StoreDirectory& store) {
 
 Status StoreRepair::Run(StoreDirectory& store) {
   FileSystem& files = env_.files();
-  backup_directory_ = store.Path(store::StoreFile::kRepairBackups) + BackupTimeText(env_.clock().Wall());
-  if (files.Exists(backup_directory_)) {
-    return {StatusCode::kAlreadyExists, StrCat(backup_directory_, " already exists; try again in a second")};
-  }
+  const std::string name = store.Path(store::StoreFile::kRepairBackups) + BackupTimeText(env_.clock().Wall());
+  backup_directory_ = name;
+  for (int number = 2; files.Exists(backup_directory_); ++number)
+    backup_directory_ = StrCat(name, "-", number);
   if (Status s = files.CreateDirectories(backup_directory_); !s.ok()) return s;
   for (const LogWalk::Corruption& corruption : verify_result_.log_corruption) {
     if (Status s = BackUpRange(store, corruption); !s.ok()) return s.Annotate("back up the corrupt bytes");
