@@ -46,11 +46,11 @@ class TopicCommands final {
   // in which case nothing has changed; or kUnavailable if this broker is not, or is no longer, the master, in
   // which case its successor may finish the command.
   void Run(store::TopicCommand::Action action, std::string topic, Completion<Done> done) {
-    Enqueue({{action, store::TopicCommand::Phase::kPrepare, std::move(topic)}, std::move(done)});
+    Run({action, store::TopicCommand::Phase::kPrepare, std::move(topic)}, std::move(done));
   }
   void Expire(store::TopicFloors floors, Completion<Done> done) {
     using Command = store::TopicCommand;
-    Enqueue({{Command::Action::kExpire, Command::Phase::kPrepare, {}, std::move(floors)}, std::move(done)});
+    Run({Command::Action::kExpire, Command::Phase::kPrepare, {}, std::move(floors)}, std::move(done));
   }
   void Run(store::TopicCommand prepared, Completion<Done> done) {
     Enqueue({std::move(prepared), std::move(done)});
