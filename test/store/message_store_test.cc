@@ -3,8 +3,6 @@
 #include "common/filter/tag_filter.h"
 #include "common/message/names.h"
 #include "store/api/message_store.h"
-#include "store/log/segment_file.h"
-#include "store/queue/queue_unit.h"
 #include "test/common/property_filter.h"
 #include "test/store/store_fixture.h"
 
@@ -426,23 +424,6 @@ TEST_F(StoreTest, OffsetAtTime_ReturnsLowerAndUpperBoundaries) {
   EXPECT_EQ(store().OffsetAtTime(queue, times[0] - Millis(1), TimeBoundary::kUpper).value, 0);
   EXPECT_EQ(store().EarliestStoreTime(), times[0]);
   EXPECT_EQ(store().StoreTimeAt(queue, {5}), std::nullopt);
-}
-
-TEST_F(StoreTest, OffsetAtTime_FillerOrReadError_SkipsNoMessage) {
-  Open();
-  std::vector<WallTime> times;
-  for (int i = 0; i < 7; ++i) {
-    times.push_back(Append({}).store_time);
-    RunFor(milliseconds(100));
-  }
-  Reopen();
-  std::string filler;
-  EncodeUnit({{0}, kFillerRecordBytes, 0}, filler);
-  Overwrite("/store/consumequeue/T/0/" + OffsetFileName(0), 3 * kUnitBytes, filler);
-  EXPECT_EQ(store().OffsetAtTime({"T", 0}, times[1], TimeBoundary::kLower).value, 1);
-  EXPECT_EQ(store().OffsetAtTime({"T", 0}, times[5], TimeBoundary::kLower).value, 5);
-  disk().FailReads(true);
-  EXPECT_EQ(store().OffsetAtTime({"T", 0}, times[1], TimeBoundary::kLower).value, 0);
 }
 
 TEST_F(StoreTest, Query_ByKeyUniqueKeyAndTag) {

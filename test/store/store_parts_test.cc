@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "store/index/index_file.h"
+#include "store/log/segment_file.h"
 #include "store/queue/consume_queue.h"
 #include "store/queue/queue_table.h"
 #include "store/write/commit_waiters.h"
@@ -206,6 +207,23 @@ TEST_F(ConsumeQueueTest, TruncateAbove_FillersInTheMiddle_RemovesTheUnitsBeforeT
   for (int64_t i = 25; i < 40; ++i) Put(i, i * 100);
   ASSERT_TRUE(queue_->TruncateAbove({500}, ConsumeQueue::EndFillers::kDrop).ok());
   EXPECT_EQ(Put(5, 500), ConsumeQueue::PutOutcome::kStored);
+}
+
+TEST_F(StoreTest, OffsetAtTime_FillerOrReadError_SkipsNoMessage) {
+  Open();
+  std::vector<WallTime> times;
+  for (int i = 0; i < 7; ++i) {
+    times.push_back(Append({}).store_time);
+    RunFor(Millis(100));
+  }
+  Reopen();
+  std::string filler;
+  EncodeUnit({{0}, kFillerRecordBytes, 0}, filler);
+  Overwrite("/store/consumequeue/T/0/" + OffsetFileName(0), 3 * kUnitBytes, filler);
+  EXPECT_EQ(store().OffsetAtTime({"T", 0}, times[1], TimeBoundary::kLower).value, 1);
+  EXPECT_EQ(store().OffsetAtTime({"T", 0}, times[5], TimeBoundary::kLower).value, 5);
+  disk().FailReads(true);
+  EXPECT_EQ(store().OffsetAtTime({"T", 0}, times[1], TimeBoundary::kLower).value, 0);
 }
 
 TEST_F(ConsumeQueueTest, WriteOut_DiskFull_KeepsTheTail) {
