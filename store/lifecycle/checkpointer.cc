@@ -71,17 +71,21 @@ void Checkpointer::WriteOutTails(bool full, size_t steps) {
   const size_t count = steps == 0 ? SIZE_MAX : kTailsPerStep;
   Status status = deps_.write_state.failed() ? deps_.write_state.failure() : Status();
   if (status.ok()) status = deps_.dispatcher.WriteOut(count, IndexFile::WriteMode::kAll).status();
-  if (!status.ok()) {
+  // Without space for the index, still sync the queues, which lets retention free some.
+  if (ExhaustedResourceOf(status) == ExhaustedResource::kDiskSpace && deps_.queues.dirty_count() == 0) {
+    CaptureBounds(full, status);
+  } else if (!status.ok()) {
     (void)deps_.disk_executor.Post([this, status] { FinishCheckpoint(status); });
   } else if (steps > 0) {
     (void)deps_.dispatch_executor.Post([this, full, steps] { WriteOutTails(full, steps - 1); });
   } else {
-    CaptureBounds(full);
+    CaptureBounds(full, {});
   }
 }
 
-void Checkpointer::CaptureBounds(bool full) {
+void Checkpointer::CaptureBounds(bool full, Status index_written) {
   capture_ = std::make_unique<Capture>();
+  capture_->index_written = std::move(index_written);
   capture_->removals = removals_.load();
   capture_->full = full;
   ExactCheckpoint& exact = capture_->exact;
@@ -180,10 +184,12 @@ void Checkpointer::SyncNextFiles() {
     (void)deps_.disk_executor.Post([this] { SyncNextFiles(); });
     return;
   }
+  const auto stale = [this] { return truncating_.load() || capture_->removals != removals_.load(); };
+  if (status.ok() && !stale() && QueueFilesSuffice()) synced_below_ = capture_->exact.dispatched;
+  if (status.ok()) status = capture_->index_written;
   if (status.ok()) status = deps_.index.Sync();
   // After a failed sync, a retry may succeed even though data was lost. This applies to directories too.
   if (status.fatal()) deps_.write_state.Fail(status);
-  const auto stale = [this] { return truncating_.load() || capture_->removals != removals_.load(); };
   // A truncation since BeginCheckpoint has removed the file that an incremental checkpoint would extend.
   const bool savable = (capture_->full || !file_.needs_full()) && !stale();
   if (status.ok() && savable) status = Save();
@@ -192,6 +198,12 @@ void Checkpointer::SyncNextFiles() {
     return;
   }
   FinishCheckpoint(status);
+}
+
+// Whether recovery finds the end of every queue in its files, if the checkpoint cannot be saved.
+bool Checkpointer::QueueFilesSuffice() const {
+  return !deps_.options.remove_expired_light_queues &&
+         apache_checkpoint_.logics_log_offset != ApacheCheckpoint::kQueuesDiscarded;
 }
 
 Status Checkpointer::Save() {

@@ -54,13 +54,14 @@ class Checkpointer final {
   // Call after the queues and the index were truncated, or the truncation failed, then call Write. Threads:
   // the dispatch executor.
   void EndTruncation();
-  // The queue units of the records below this offset are on the disk.
+  // The queue units of the records below this offset are on the disk. A failed checkpoint can raise it.
   LogOffset synced_below() const { return synced_below_; }
 
  private:
   struct Capture {
     ExactCheckpoint exact;
     UnsyncedFiles unsynced;
+    Status index_written;
     int64_t removals = 0;
     bool full = false;  // `exact` holds all queues, not only those that changed.
   };
@@ -69,11 +70,12 @@ class Checkpointer final {
   // Runs on the dispatch executor. Before capturing, writes the buffered units of all queues to their files
   // in `steps` batches, so that thousands of queues do not stall dispatch.
   void WriteOutTails(bool full, size_t steps);
-  void CaptureBounds(bool full);
+  void CaptureBounds(bool full, Status index_written);
   void SyncNextFiles();
   Status TrySyncFileSystem(StoreFile tree);
   Status SyncFile(const std::string& path);
   void CaptureAgain();
+  bool QueueFilesSuffice() const;
   Status Save();
   void FinishCheckpoint(const Status& status);
 

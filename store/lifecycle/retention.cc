@@ -330,9 +330,9 @@ bool Retention::IsCheckpointed(LogOffset end) {
   if (end <= deps_.checkpointer.synced_below()) return true;
   if (deps_.write_state.closing() || deps_.write_state.failed()) return false;
   awaits_checkpoint_ = true;
-  deps_.checkpointer.Write([this](const Result<Done>& written) {
+  deps_.checkpointer.Write([this, end](const Result<Done>& written) {
     awaits_checkpoint_ = false;
-    if (written.ok()) return delete_task_.Signal();
+    if (written.ok() || end <= deps_.checkpointer.synced_below()) return delete_task_.Signal();
     deps_.log.Error(
         "cannot delete an old log file without a checkpoint; if the disk is full, free some space",
         {{"status", written.status().ToString()}});

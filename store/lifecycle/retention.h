@@ -112,7 +112,7 @@ class Retention final {
   // Deletes one segment per step, so that the disk executor can create the next segment in between.
   Progress DeleteSegment();
   bool IsExpired(const SegmentFile& segment) const;
-  // Whether a checkpoint covers the log below `end`. If not, requests one.
+  // Whether the queue units of the log below `end` are on the disk. If not, requests a checkpoint.
   bool IsCheckpointed(LogOffset end);
   // Whether every listener has released the segment, or the disk is too full to wait for them.
   bool IsReleased(const std::shared_ptr<SegmentFile>& oldest);

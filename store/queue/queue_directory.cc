@@ -66,7 +66,7 @@ Status QueueDirectory::CreateQueueFile(int64_t file_begin, UnsyncedFiles& unsync
   unsynced.directories.insert(directory);
   unsynced.directories.insert(StrCat(files_.root, "/", topic_));
   unsynced.directories.insert(files_.root);
-  if (files_.unit_bytes == kBatchUnitBytes) unsynced.directories.insert(DirectoryOf(files_.root));
+  unsynced.directories.insert(DirectoryOf(files_.root));
   auto file = files_.cache.Create(CacheKey(file_begin), path,
                                   static_cast<uint64_t>(files_.file_units * files_.unit_bytes));
   return file.ok() ? Status() : file.status();

@@ -86,8 +86,11 @@ bool Dispatcher::RunDueTasks() {
 }
 
 Result<bool> Dispatcher::WriteOut(size_t queues_max, IndexFile::WriteMode index_mode) {
+  // The queues go first, because retention needs them on the disk before it can free space.
+  Result<bool> written = deps_.queues.WriteOutTails(queues_max, unsynced_);
+  if (!written.ok()) return written;
   if (Status s = deps_.index.WriteOut(index_mode); !s.ok()) return s.Annotate("write the index");
-  return deps_.queues.WriteOutTails(queues_max, unsynced_);
+  return written;
 }
 
 void Dispatcher::AddUnsyncedFiles(UnsyncedFiles unsynced) {

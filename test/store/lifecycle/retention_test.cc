@@ -53,13 +53,13 @@ TEST_F(RetentionTest, PowerLossAfterAForcedDeletion_ReusesNoOffset) {
   EXPECT_EQ(store().Range({"idle", 0}).value_or(OffsetRange{}).max.value, 1);
 }
 
-TEST_F(RetentionTest, NoSpaceForACheckpoint_DeletesOnlyWhatAnEarlierOneCovers) {
+TEST_F(RetentionTest, NoSpaceForTheQueues_DeletesOnlyWhatACheckpointCovers) {
   options.checkpoint_interval = std::chrono::hours(1);
   Open();
   WriteSegments(1);
   Crash(Loss::kProcess);
   Open();
-  RunFor(seconds(1));
+  RunFor(Millis(1500));  // Between two periodic writes of the queues.
   Append({.topic = "idle"});
   WriteSegments(1);
   disk().SetQuota(1);
@@ -72,6 +72,24 @@ TEST_F(RetentionTest, NoSpaceForACheckpoint_DeletesOnlyWhatAnEarlierOneCovers) {
   Open();
   RunFor(seconds(5));
   EXPECT_EQ(store().watermarks().min.value, 2 * options.segment_bytes);
+  EXPECT_EQ(store().Range({"idle", 0}).value_or(OffsetRange{}).max.value, 1);
+}
+
+TEST_F(RetentionTest, SpaceOnlyForTheQueues_DeletesAndReusesNoOffset) {
+  options.checkpoint_interval = std::chrono::hours(1);
+  Open();
+  RunFor(seconds(1));
+  Append({.topic = "idle"});
+  WriteSegments(1);
+  RunFor(seconds(3));
+  disk().SetQuota(1);
+  disk().OccupyPercent(87);
+  RunFor(seconds(3));
+  EXPECT_TRUE(Logged("failed to write a checkpoint"));
+  EXPECT_GT(store().watermarks().min.value, 0);
+  Crash(Loss::kPower);
+  disk().SetQuota(uint64_t{1} << 40);
+  Open();
   EXPECT_EQ(store().Range({"idle", 0}).value_or(OffsetRange{}).max.value, 1);
 }
 
