@@ -65,7 +65,8 @@ Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const
   if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
   if (slice.status == store::ReadStatus::kOffsetTooSmall)
     return failure(StatusCode::kNotFound, " does not exist");
-  // Read does not report whether a failure is transient, so get the status from ReadAt.
+  if (slice.next_begin.value == offset) return failure(StatusCode::kIoError, " cannot be read");
+  // Read does not report why it skipped the message, so get the status from ReadAt.
   const auto units = store.ReadUnits(queue, QueueOffset{offset}, 1);
   const Status error = units.empty() ? Status() : store.ReadAt(units[0].log_offset).status();
   const bool archived = offset < store.archive().TiersOf(queue).archived_end.value;

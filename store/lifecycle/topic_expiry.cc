@@ -147,8 +147,9 @@ TopicExpiry::TopicState TopicExpiry::ScanTopic(const std::string& topic, std::ch
       const QueueOffset first = FirstUnexpired(*queue, CutoffFor(time));
       const auto units = first > queue->range().min ? queue->Read(first + -1, 1) : std::vector<QueueUnit>();
       if (units.empty()) continue;
-      deps_.queues.AdvanceMin(queue, units[0].log_offset + units[0].record_bytes);
-      floor = std::max(floor, units[0].log_offset + units[0].record_bytes);
+      // Reading the record has verified the unit's position, but not its size.
+      deps_.queues.AdvanceMin(queue, units[0].log_offset + 1);
+      floor = std::max(floor, units[0].log_offset + 1);
       expiry_count_.fetch_add(1);
     }
     if (floor.value > 0) deps_.catalogs.Hide(topic, floor);
@@ -214,7 +215,8 @@ std::optional<LogOffset> TopicExpiry::FloorOf(const std::string& topic, WallTime
     any_expired |= first > range.min;
     if (first >= range.max) continue;
     const auto units = queue->Read(first, 1);
-    if (units.empty()) return std::nullopt;
+    // A corrupt unit could raise the floor above unexpired messages, on every replica.
+    if (units.empty() || !deps_.store_time_at(queue->key(), first)) return std::nullopt;
     end = std::min(end, units[0].log_offset);
   }
   return any_expired ? std::optional(end) : std::nullopt;

@@ -141,7 +141,9 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record) {
 
 std::vector<QueueUnit> ConsumeQueue::Read(QueueOffset from, size_t count) const {
   auto units = TryRead(from, count);
-  return units.ok() ? *std::move(units) : std::vector<QueueUnit>();
+  if (!units.ok()) return {};
+  units->erase(std::ranges::find(*units, 0, &QueueUnit::record_bytes), units->end());
+  return *std::move(units);
 }
 
 Result<std::vector<QueueUnit>> ConsumeQueue::TryRead(QueueOffset from, size_t count) const {
@@ -245,6 +247,7 @@ std::optional<QueueOffset> ConsumeQueue::FirstToKeep(LogOffset log_min, OffsetRa
     const QueueUnit unit = units.back();
     units.pop_back();
     at += -1;
+    if (unit.record_bytes == 0 && first == at + 1) first = at;  // Its record may still be in the log.
     if (!HasPosition(unit)) continue;
     ++confirmations;
     if (unit.log_offset < log_min) continue;
@@ -269,11 +272,6 @@ Result<std::optional<QueueUnit>> ConsumeQueue::UnitBefore(QueueOffset at) const 
   const auto units = directory().TryReadFiles(number, 1);
   if (!units.ok()) return units.status();
   return units->empty() ? std::nullopt : unless_filler(units->front());
-}
-
-QueueOffset ConsumeQueue::NextFileBegin(QueueOffset at) const {
-  if (batch_offsets_ != nullptr) return at;  // In a batch queue, finding the boundary requires a read.
-  return {directory().FileBegin(at.value) + files_.file_units};
 }
 
 Status ConsumeQueue::WriteOut(UnsyncedFiles& unsynced) {
@@ -345,7 +343,8 @@ void ConsumeQueue::MarkRemoved() {
   removed_ = true;
 }
 
-Status ConsumeQueue::RemoveExpired() { return directory().RemoveBelow(unit_range().min.value); }
+// Keeps the file of LastHiddenUnit.
+Status ConsumeQueue::RemoveExpired() { return directory().RemoveBelow(unit_range().min.value - 1); }
 
 bool ConsumeQueue::HasOnlyExpiredFiles(LogOffset log_min) const {
   const MutexLock lock(mutex_);

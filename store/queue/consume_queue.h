@@ -79,10 +79,10 @@ class ConsumeQueue final {
   PutResult Put(const BatchUnit& record);
   PutResult Put(const QueueUnit& unit, QueueOffset at) { return Put(BatchUnit{unit, at}); }
 
-  // Up to `count` units starting at `from`; empty if they cannot be read.
+  // Up to `count` units starting at `from`. They end before the first unreadable or zeroed one.
   std::vector<QueueUnit> Read(QueueOffset from, size_t count) const;
   // Like Read, but returns an error if a file cannot be opened or read, because a reader would skip units
-  // that appear to be missing.
+  // that appear to be missing. It also returns zeroed units.
   Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
   // Like TryRead, but the result is empty only if the message has been hidden or deleted.
   Result<std::vector<QueueUnit>> ReadUnlessHidden(QueueOffset from, size_t count) const;
@@ -96,7 +96,6 @@ class ConsumeQueue final {
   }
   // The unit just below range().min; nullopt if it is a filler, or its file has been deleted.
   Result<std::optional<QueueUnit>> LastHiddenUnit() const { return UnitBefore(unit_range().min); }
-  QueueOffset NextFileBegin(QueueOffset at) const;
 
   // The first offset that this process wrote in the last two spans of the log (QueueFiles::span_bits), or
   // INT64_MAX. Units from there on are most likely in the page cache. Reads no file.

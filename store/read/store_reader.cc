@@ -10,6 +10,7 @@
 #include "common/filter/limits.h"
 #include "store/api/inner_batch.h"
 #include "store/api/limits.h"
+#include "store/log/log_scanner.h"
 #include "store/read/log_view.h"
 
 namespace orbitmq::store {
@@ -20,6 +21,8 @@ constexpr size_t kUnitsExaminedMax = 16000 / kUnitBytes;
 constexpr auto kHeadBytes = static_cast<int64_t>(kRecordHeadBytes);
 // For a record of unknown size. Small records then need only one read.
 constexpr int64_t kFirstReadBytes = 512;
+// Covers a record of the default maxMessageSize.
+constexpr int64_t kRecordSearchBytes = int64_t{5} << 20;
 constexpr size_t kQueryRecordsMax = 64;  // maxMsgsNumBatch
 // Limits the bytes that one query reads for non-matching records: a client could store many records whose
 // keys collide with a key that others query.
@@ -81,6 +84,34 @@ Result<Bytes> RecordOf(std::span<const QueueUnit> units, LogView& view) {
   return record;
 }
 
+// Whether the byte at `at` belongs to an intact record. Searches backwards, so it is slow.
+bool IsInIntactRecord(const CommitLog& log, LogOffset at) {
+  const auto segment = log.Find(at);
+  if (segment == nullptr) return false;
+  const LogOffset from = std::max(segment->begin(), at + -kRecordSearchBytes);
+  const auto bytes = log.Read(from, static_cast<size_t>(std::min(segment->end(), at + kHeadBytes) - from));
+  if (!bytes.ok()) return false;
+  const std::string_view window = bytes->view();
+  for (size_t i = FindRecordBegin(window, 0); i != std::string_view::npos;
+       i = FindRecordBegin(window, i + 1)) {
+    const auto head = ReadRecordHead(window.substr(i));
+    const LogOffset begin = from + static_cast<int64_t>(i);
+    if (!head || head->log_offset != begin || begin > at || begin + head->total_bytes <= at) continue;
+    return LogScanner(log, begin, LogScanner::BodyChecks::kVerify).Next() == LogScanner::Found::kRecord;
+  }
+  return false;
+}
+
+// Whether the position of the unit at `at` is impossible, given the bounds of the log.
+bool IsOutOfBounds(const ConsumeQueue& queue, QueueOffset at, const QueueUnit& unit, LogOffset log_min,
+                   LogOffset log_end) {
+  if (unit.record_bytes <= 0 || unit.log_offset.value < 0 || unit.log_offset >= log_end) return true;
+  if (unit.log_offset >= log_min) return false;
+  // Records are deleted in order.
+  const auto previous = queue.Read(at + -1, 1);
+  return !previous.empty() && previous[0].log_offset >= log_min;
+}
+
 }  // namespace
 
 struct StoreReader::Scan {
@@ -92,6 +123,7 @@ struct StoreReader::Scan {
   QueueSlice& slice;
   QueueOffset at;
   LogView view;
+  const ConsumeQueue* queue = nullptr;  // Null for archived records.
   size_t bytes = 0;
   // On a thread that must not block, the scan stops before it exceeds a small budget of filter work.
   bool shared_thread = false;
@@ -192,15 +224,16 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
     const bool filtered = params.filter != nullptr;
     const auto count =
         static_cast<size_t>(std::max({1, params.limits.messages_max, params.limits.nearby_messages_max}));
-    const auto read = queue->TryRead(from, filtered ? std::max(kUnitsExaminedMax, count) : count);
+    const auto read = queue->ReadUnlessHidden(from, filtered ? std::max(kUnitsExaminedMax, count) : count);
     if (!read.ok()) {
+      LogStall(*queue, from, read.status());
       slice.status = ReadStatus::kMessageWasRemoving;  // The consumer retries at the same offset.
       return slice;
     }
     std::span<const QueueUnit> units = *read;
     if (units.empty()) {
       slice.status = ReadStatus::kOffsetFoundNull;
-      slice.next_begin = std::min(queue->NextFileBegin(from), range.max);
+      slice.next_begin = std::max(from, queue->range().min);
       return slice;
     }
     const ReadLimits raised = RaiseForNearbyRecords(params.limits, units);
@@ -223,6 +256,7 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
               .at = from,
               .view{deps_.commit_log, in_memory ? RecentRecords::kReferenced : RecentRecords::kCopied,
                     cold_reads_, QueueKeyHash()(params.queue), deps_.clock.Monotonic()},
+              .queue = queue.get(),
               .shared_thread = params.mode == ReadMode::kMemory};
     Collect(units, scan);
     if (scan.too_expensive) return std::nullopt;
@@ -293,11 +327,32 @@ void StoreReader::Collect(std::span<const QueueUnit> units, Scan& scan) const {
   }
 }
 
+void StoreReader::LogStall(const ConsumeQueue& queue, QueueOffset at, const Status& why) const {
+  {
+    const MutexLock lock(mutex_);
+    if (!stall_log_.Allows(deps_.clock)) return;
+  }
+  deps_.log.Error("cannot read a queued record; consumers will retry", {{"topic", queue.topic()},
+                                                                        {"queue", queue.id()},
+                                                                        {"queue_offset", at.value},
+                                                                        {"status", why.ToString()}});
+}
+
+// Unlike a corrupt record, its message is still in the log, so no consumer may pass it (decision 0178).
+bool StoreReader::StopAtCorruptUnit(Scan& scan) const {
+  LogStall(*scan.queue, scan.at,
+           {StatusCode::kCorrupt,
+            "the consume queue is corrupt; switch to another master, or run mqstore repair"});
+  if (scan.slice.record_count == 0) scan.slice.status = ReadStatus::kMessageWasRemoving;
+  return false;
+}
+
 // Returns false if the slice must end before this unit.
 bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const {
   const QueueUnit& unit = units.front();
   QueueSlice& slice = scan.slice;
   if (IsFiller(unit)) return true;
+  if (IsOutOfBounds(*scan.queue, scan.at, unit, scan.log_min, scan.log_end)) return StopAtCorruptUnit(scan);
   if (unit.log_offset < scan.log_min || unit.log_offset < scan.skip_below) {
     slice.skipped_deleted = true;
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
@@ -318,15 +373,16 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
   // These errors may be transient, so the consumer retries at the same offset.
   const bool io_error = record.status().code() == StatusCode::kIoError;
   if (io_error || (!record.ok() && ExhaustedResourceOf(record.status()) != ExhaustedResource::kNone)) {
-    if (io_error) {
-      deps_.log.Error("cannot read a queued record; consumers will retry",
-                      {{"queue_offset", scan.at.value}, {"status", record.status().ToString()}});
-    }
+    if (io_error) LogStall(*scan.queue, scan.at, record.status());
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     scan.full = true;
     return false;
   }
   if (!record.ok()) {
+    scan.too_expensive = scan.shared_thread;
+    if (scan.too_expensive) return false;
+    if (unit.record_bytes != kRemovedRecordBytes && IsInIntactRecord(deps_.commit_log, unit.log_offset))
+      return StopAtCorruptUnit(scan);
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     slice.skipped_deleted |= record.status().code() == StatusCode::kNotFound;
     if (record.status().code() != StatusCode::kNotFound) {

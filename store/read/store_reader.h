@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/mutex.h"
+#include "common/env/log_throttle.h"
 #include "store/index/key_index.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
@@ -67,10 +69,14 @@ class StoreReader final {
   void Collect(std::span<const QueueUnit> units, Scan& scan) const;
   // Adds the record of units.front() to the slice. The other units are those that may be read next.
   bool AddRecord(std::span<const QueueUnit> units, Scan& scan) const;
+  bool StopAtCorruptUnit(Scan& scan) const;  // Returns false, for AddRecord.
+  void LogStall(const ConsumeQueue& queue, QueueOffset at, const Status& why) const;
   std::optional<WallTime> StoreTimeOf(const QueueUnit& unit) const;
 
   Dependencies deps_;
   mutable ColdReads cold_reads_;
+  mutable Mutex mutex_;
+  mutable LogThrottle stall_log_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace orbitmq::store

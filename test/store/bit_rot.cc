@@ -175,8 +175,10 @@ void BitRot::CheckQueues(StoreHarness& image, const Corruption& corruption, cons
         }
         delivered.insert(view->log_offset.value);
       }
-      if (slice.next_begin <= at) return AddViolation("reading a queue does not advance");
-      at = slice.next_begin;
+      // A reader waits at a corrupt unit. Stepping over it shows below whether any other one stops it.
+      if (slice.next_begin <= at && corruption.kind != "consume queue")
+        return AddViolation("reading a queue does not advance");
+      at = std::max(slice.next_begin, at + 1);
     }
   }
   for (const LogRecord& record : original_->walk.records) {

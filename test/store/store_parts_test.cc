@@ -202,6 +202,14 @@ TEST_F(ConsumeQueueTest, AdvanceMin_FillersInTheMiddle_KeepsTheUnitsBeforeThem) 
   EXPECT_EQ(queue_->range().min.value, 5);
 }
 
+TEST_F(ConsumeQueueTest, AdvanceMin_ZeroedUnitsAtTheBoundary_KeepsThem) {
+  Fill(10);
+  WriteOut();
+  Overwrite("/cq/T/0/" + OffsetFileName(0), 4 * kUnitBytes, std::string(3 * kUnitBytes, '\0'));
+  (void)queue_->AdvanceMin({500});
+  EXPECT_EQ(queue_->range().min.value, 4);
+}
+
 TEST_F(ConsumeQueueTest, TruncateAbove_FillersInTheMiddle_RemovesTheUnitsBeforeThem) {
   Fill(15);
   for (int64_t i = 25; i < 40; ++i) Put(i, i * 100);

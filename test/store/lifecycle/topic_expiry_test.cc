@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "store/queue/queue_unit.h"
 #include "test/store/log_shipping.h"
 #include "test/store/store_fixture.h"
 
@@ -46,6 +47,23 @@ class TopicExpiryTest : public StoreTest {
 
   hours skew_{0};
 };
+
+// Every replica would apply the floor.
+TEST_F(TopicExpiryTest, CorruptUnit_ExpiresNoNewerMessage) {
+  OpenWith({});
+  AppendMany(5, {}, "old");
+  Pass(hours(2));
+  const LogOffset first_new = Append({}).log_offsets.front();
+  AppendMany(5, {}, "new");
+  RunFor(seconds(30));
+  const std::string path = "/store/consumequeue/T/0/00000000000000000000";
+  disk().FlipBit(path, 5 * kUnitBytes, 0);
+  EXPECT_LE(retention().FloorAt("T", env().clock().Wall() - hours(1)).value_or(first_new), first_new);
+  disk().FlipBit(path, 4 * kUnitBytes + sizeof(int64_t), 0);
+  retention().SetTimes({{"T", hours(1)}});
+  RunFor(seconds(30));
+  EXPECT_EQ(store().Range({"T", 0})->min.value, 5);
+}
 
 TEST_F(TopicExpiryTest, ShorterTime_HidesExactlyTheOlderMessages) {
   OpenWith({{"T", hours(2)}});

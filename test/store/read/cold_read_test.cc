@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fstream>
 
+#include "store/queue/queue_unit.h"
 #include "store/read/cold_reads.h"
 #include "test/store/posix_harness.h"
 
@@ -124,6 +125,33 @@ TEST_F(CopiedReadTest, CorruptRecord_OnlyThatRecordIsSkipped) {
   std::vector<std::string> expected = NumberedBodies(10);
   for (const std::string& body : NumberedBodies(10, "n")) expected.push_back(body);
   EXPECT_EQ(Bodies("T", 0), expected);
+}
+
+// The record is intact, so a repair or another replica can still deliver it.
+TEST_F(CopiedReadTest, CorruptUnit_StopsTheReaderAtItsMessage) {
+  for (int i = 0; i < 20; ++i) Append({.topic = "deleted", .body = std::string(1000, 'x')});
+  AppendMany(10, {});
+  options.retention_bytes = 1;
+  Reopen();
+  RunFor(std::chrono::minutes(1));
+  ASSERT_GT(store().watermarks().min.value, 0);
+  const std::string path = "/store/consumequeue/T/0/00000000000000000000";
+  const auto stops = [&] {
+    return store().Read({"T", 0}, {0}, {}, nullptr).next_begin.value == 4 &&
+           store().Read({"T", 0}, {4}, {}, nullptr).next_begin.value == 4;
+  };
+  constexpr int kPositionAndSizeBits = 96;
+  for (int bit = 0; bit < kPositionAndSizeBits; ++bit) {
+    disk().FlipBit(path, 4 * kUnitBytes + bit / 8, bit % 8);
+    EXPECT_TRUE(stops()) << bit;
+    disk().FlipBit(path, 4 * kUnitBytes + bit / 8, bit % 8);
+  }
+  Overwrite(path, 4 * kUnitBytes, std::string(kUnitBytes, '\0'));
+  EXPECT_TRUE(stops());
+  EXPECT_EQ(store().ReadUnits({"T", 0}, {0}, 10).size(), 4u);
+  EXPECT_TRUE(Logged("consumers will retry", "mqstore repair"));
+  ASSERT_TRUE(files().Open(path, OpenMode::kReadWrite).value()->Truncate(4 * kUnitBytes).ok());
+  EXPECT_TRUE(stops());
 }
 
 // The hints from ColdReads reach the files: read-ahead in front of the reader, and eviction far behind it.
