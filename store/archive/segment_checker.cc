@@ -50,10 +50,13 @@ Result<Progress> SegmentChecker::Step() {
       state = {record.log_offset, CheckWellFormedCrc(scanner_.record_bytes(), record)};
     // The first record of the next segment is only a neighbour.
     const bool last = !state || record.log_offset >= end_;
-    if (!last && IsQueued(record.sys_flag) && IsArchivedTopic(record.topic)) {
-      const bool uploaded = IsUploaded(record);
-      if (Status s = uploaded ? Status() : CheckOmission(record); !s.ok()) return s;
-      state->needed = uploaded || record.log_offset >= context_.catalogs.EmptiedAt(record.topic);
+    if (!last) {
+      const bool archived = IsQueued(record.sys_flag) && IsArchivedTopic(record.topic);
+      if (Status s = archived && !IsUploaded(record) ? CheckOmission(record) : Status(); !s.ok()) return s;
+      // If the CRC differs, the flag or topic that exempts the record may be what is corrupt.
+      state->suspect =
+          (state->crc == RecordCrcCheck::kDiffers || (archived && state->crc == RecordCrcCheck::kAbsent)) &&
+          record.log_offset >= context_.catalogs.EmptiedAt(record.topic);
     }
     // A record without space for a CRC says nothing about its broker.
     if (state && state->crc == RecordCrcCheck::kNoSpace) state.reset();
@@ -68,20 +71,18 @@ Result<Progress> SegmentChecker::Step() {
 Status SegmentChecker::CheckPreviousCrc(std::optional<CrcState> next) {
   const auto checked = std::exchange(previous_, next);
   const auto before = std::exchange(before_previous_, checked);
-  if (!checked || !checked->needed || checked->crc == RecordCrcCheck::kMatches ||
-      context_.store_options.record_crc == RecordCrc::kNone) {
-    return {};
-  }
+  if (!checked || !checked->suspect || context_.store_options.record_crc == RecordCrc::kNone) return {};
   bool beside_valid = false;
   bool beside_invalid = false;
   for (const auto& neighbour : {before, next}) {
     if (neighbour) (neighbour->crc == RecordCrcCheck::kMatches ? beside_valid : beside_invalid) = true;
   }
   if (!beside_valid || (beside_invalid && checked->crc == RecordCrcCheck::kAbsent)) return {};
-  return {StatusCode::kCorrupt,
-          StrCat("the record at log offset ", checked->record.value,
-                 " has a wrong or missing record CRC; switch to another master, or restart this one with "
-                 "enabledAppendPropCRC=false to upload it as it is")};
+  return {
+      StatusCode::kCorrupt,
+      StrCat("the record at log offset ", checked->record.value,
+             " has a wrong or missing record CRC; switch to another master, and replace this store. Only if "
+             "every replica reports it, set enabledAppendPropCRC=false until it is uploaded")};
 }
 
 bool SegmentChecker::IsUploaded(const MessageView& record) const {
@@ -111,9 +112,11 @@ Status SegmentChecker::CheckOmission(const MessageView& record) const {
 Result<bool> SegmentChecker::WasDropped(const MessageView& record) const {
   const auto queue = context_.queues.Find(record.topic, record.queue_id);
   const OffsetRange range = queue == nullptr ? OffsetRange{} : queue->range();
-  // Apache's broker deletes topics without a tombstone, but cannot have written a log with an archive.
-  if (queue == nullptr || record.queue_offset >= range.max)
-    return record.log_offset < context_.catalogs.newest()->created_at;
+  if (queue == nullptr || record.queue_offset >= range.max) {
+    const bool recreated = queue != nullptr && queue->end_log_offset() > record.log_offset;
+    // Apache's broker deletes topics without a tombstone, but cannot have written a log with an archive.
+    return recreated || record.log_offset < context_.catalogs.newest()->created_at;
+  }
   if (record.queue_offset >= range.min) {
     const auto units = queue->ReadUnlessHidden(record.queue_offset, 1);
     if (!units.ok()) return units.status();
@@ -125,7 +128,7 @@ Result<bool> SegmentChecker::WasDropped(const MessageView& record) const {
   const auto hidden = queue->LastHiddenUnit();
   if (!hidden.ok()) return hidden.status();
   if (*hidden) return (*hidden)->log_offset >= record.log_offset;
-  // Its file is gone. An expiry would have hidden the queue's archived messages too.
+  // It is a filler, or its file is lost. An expiry would have hidden the queue's archived messages too.
   return context_.options.reserve_time_of(queue->topic()) && !context_.catalogs.Find(queue->key());
 }
 

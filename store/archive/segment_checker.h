@@ -27,7 +27,7 @@ class SegmentChecker final {
   struct CrcState {
     LogOffset record{};
     RecordCrcCheck crc = RecordCrcCheck::kAbsent;
-    bool needed = false;  // Whether consumers may still read it.
+    bool suspect = false;  // It lacks a valid CRC, and consumers may still need it.
   };
   // `next` is nullopt at the end.
   Status CheckPreviousCrc(std::optional<CrcState> next);

@@ -34,6 +34,13 @@ Bytes PinCachedPrefix(SegmentFile& segment) {
   return pinned.ok() ? *std::move(pinned) : Bytes();
 }
 
+Status CorruptMessage(const ConsumeQueue& queue, QueueOffset at, const QueueUnit& unit,
+                      std::string_view why) {
+  return {StatusCode::kCorrupt, StrCat("offset ", at.value, " of queue ", queue.id(), " of ", queue.topic(),
+                                       " points to log offset ", unit.log_offset.value, ", but ", why,
+                                       "; switch to another master, or run mqstore repair")};
+}
+
 }  // namespace
 
 Status SegmentPacker::Plan(const std::vector<ArchivedQueue>& archived, const RetentionOf& retention_of) {
@@ -86,12 +93,6 @@ bool SegmentPacker::AllExpired(const RetentionOf& retention_of, WallTime now) co
   });
 }
 
-Status SegmentPacker::Corrupt(LogOffset at, std::string_view why) const {
-  return {StatusCode::kCorrupt,
-          StrCat("the record at log offset ", at.value, " in ", segment_->path(), " is corrupt (", why,
-                 "); switch to another master, or run mqstore repair")};
-}
-
 Result<std::vector<QueueUnit>> SegmentPacker::ReadRecords(Source& source, BlockRef& block) {
   std::vector<QueueUnit> records;
   QueueOffset& next = source.left.min;
@@ -112,7 +113,7 @@ Result<std::vector<QueueUnit>> SegmentPacker::ReadRecords(Source& source, BlockR
         if (full) break;
         if (unit.record_bytes <= 0 || !segment_->Contains(unit.log_offset) ||
             unit.record_bytes > segment_->end() - unit.log_offset) {
-          return Corrupt(unit.log_offset, "its consume queue entry is invalid");
+          return CorruptMessage(*source.queue, next, unit, "that consume queue entry is corrupt");
         }
         block.plain_bytes += unit.record_bytes;
         records.push_back(unit);
@@ -148,10 +149,12 @@ Status SegmentPacker::AddBlock(Source& source, std::string& object) {
   block.end = block.first;
   for (const QueueUnit& unit : *units) {
     const auto view = DecodeMessage(rest, BodyCheck::kVerifyCrc);
-    if (!view.ok()) return Corrupt(unit.log_offset, view.status().text());
+    if (!view.ok())
+      return CorruptMessage(*source.queue, block.end, unit,
+                            StrCat("no intact record is there (", view.status().text(), ")"));
     if (view->total_bytes != unit.record_bytes || view->log_offset != unit.log_offset ||
         view->topic != key.topic || view->queue_id != key.queue_id || view->queue_offset != block.end) {
-      return Corrupt(unit.log_offset, "it does not match its consume queue entry");
+      return CorruptMessage(*source.queue, block.end, unit, "the record there does not match");
     }
     block.end += MessageCountOf(*view);
     block.oldest = std::min(block.oldest, view->store_time);

@@ -45,7 +45,6 @@ class SegmentPacker final {
   // Reads the next consecutive records into plain_, and returns their units.
   Result<std::vector<QueueUnit>> ReadRecords(Source& source, BlockRef& block);
   Status AddBlock(Source& source, std::string& object);
-  Status Corrupt(LogOffset at, std::string_view why) const;
 
   const QueueTable& queues_;
   const std::shared_ptr<SegmentFile> segment_;

@@ -35,6 +35,9 @@ class ArchiveRoutine final {
     next_run_ = kNever;
     Spawn(context_.executor, lifetime_.token(), Run(std::move(work)));
   }
+  void EndBackoff() {
+    if (next_run_ != kNever) next_run_ = {};
+  }
   ArchiveErrors errors() const { return errors_.Get(); }  // Threads: any.
 
  private:
@@ -114,6 +117,8 @@ void TieredStore::Poll() {
     parts.catalog.Poll(parts.writer.Refresh());
     if (!parts.context.catalogs.exists()) return;
     parts.access.Poll(CheckBucket(parts.context));
+    // A slave's run does nothing but clear the error that it had as master.
+    if (!parts.writer.leading()) parts.upload.EndBackoff();
     parts.upload.Poll(parts.uploader.Run());
     parts.cleanup.Poll(parts.cleaner.Run());
   });

@@ -184,10 +184,11 @@ void QueueCheck::Compare(const MessageView& record, const QueueKey& key, Queue& 
   const bool same_tags = key.topic == names::kScheduleTopic || store::IsInnerBatch(record.sys_flag) ||
                          unit->tags_code == store::TagsCodeOf(record, store_.options().delay_levels);
   if (unit->log_offset == record.log_offset && unit->record_bytes == record.total_bytes && same_tags) return;
-  AddMismatch(queue.wrong, at,
-              StrCat("points to log offset ", unit->log_offset.value, " (", unit->record_bytes,
-                     " bytes, tags code ", unit->tags_code, "), but the message is at ",
-                     record.log_offset.value, " (", record.total_bytes, " bytes)"));
+  AddMismatch(
+      queue.wrong, at,
+      StrCat("points to log offset ", unit->log_offset.value, " (", unit->record_bytes, " bytes, tags code ",
+             unit->tags_code, "), but the message is at ", record.log_offset.value, " (", record.total_bytes,
+             " bytes", same_tags ? "" : ", another tag", ")"));
 }
 
 void QueueCheck::ReportMismatches(const QueueKey& key, Queue& queue, LogOffset log_end) {

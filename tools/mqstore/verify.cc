@@ -59,21 +59,24 @@ void ReportCorruption(StoreDirectory& store, const LogWalk::Corruption& corrupti
            : "run mqstore repair to back it up and truncate it"});
 }
 
-// Outside the CRC ranges, which a member of a replica group may not have, a mismatch is not proof of
-// corruption.
-void CheckUncoveredCrc(StoreDirectory& store, const store::LogScanner& scanner, Findings& findings) {
-  if (scanner.record_crc_checked() ||
-      CheckRecordCrc(scanner.record_bytes(), scanner.record()) != RecordCrcCheck::kDiffers) {
-    return;
-  }
+// Outside the CRC ranges, which a member of a replica group may not have, a mismatch counts as corruption
+// only after a record with a valid CRC. Returns whether this record has one.
+bool CheckUncoveredCrc(StoreDirectory& store, const store::LogScanner& scanner, bool follows_valid,
+                       Findings& findings) {
+  if (scanner.record_crc_checked()) return true;
+  const RecordCrcCheck crc = CheckRecordCrc(scanner.record_bytes(), scanner.record());
+  if (crc != RecordCrcCheck::kDiffers) return crc == RecordCrcCheck::kMatches;
   const LogOffset at = scanner.record().log_offset;
   const auto segment = store.log().Find(at);
-  findings.Add("record checksum",
-               {Severity::kNote, segment->path(), at - segment->begin(),
-                StrCat("the record CRC (__CRC32#) at log offset ", at.value,
-                       " does not match: the header, topic or properties are corrupt, unless an Apache "
-                       "broker stored this copy of the message"),
-                "if another replica has no such note, replace this store with a copy of that one"});
+  findings.Add(
+      "record checksum",
+      {follows_valid ? Severity::kCorruption : Severity::kNote, segment->path(), at - segment->begin(),
+       StrCat("the record CRC (__CRC32#) at log offset ", at.value,
+              " does not match: the header, topic or properties are corrupt, unless an Apache "
+              "broker stored this copy of the message"),
+       "if another replica has no such finding, replace this store with a copy of that one; mqstore repair "
+       "cannot correct it"});
+  return false;
 }
 
 bool IsCatalogRecord(const MessageView& record) {
@@ -104,12 +107,13 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
   LogWalk walk(store);
   std::string newest_catalog;
   int64_t newest_store_time_ms = 0;
+  bool valid_crc = false;
   {
     ProgressBar bar("verify", total);
     for (bool more = true; more;) {
       switch (walk.Next()) {
         case LogWalk::Step::kRecord:
-          CheckUncoveredCrc(store, walk.scanner(), result.findings);
+          valid_crc = CheckUncoveredCrc(store, walk.scanner(), valid_crc, result.findings);
           queues.CheckRecord(walk.record());
           index.CheckRecord(walk.record());
           if (IsCatalogRecord(walk.record())) newest_catalog = walk.record().body;

@@ -48,7 +48,7 @@ class ArchiveTest : public StoreTest {
     archive().Start({.bucket = bucket == nullptr ? nullptr : bucket->Open(env()),
                      .prefix = "c/b/",
                      .cache_bytes = cache_bytes_,
-                     .is_master = [] { return true; },
+                     .is_master = [this] { return is_master_; },
                      .check_creation = [] { return Status(); },
                      .reserve_time_of = [this](const std::string& topic) -> std::optional<Millis> {
                        return times_.contains(topic) ? std::optional(times_.at(topic)) : std::nullopt;
@@ -203,6 +203,7 @@ class ArchiveTest : public StoreTest {
   hours default_retention_{72};
   hours deletion_delay_{0};
   int64_t cache_bytes_ = 256 << 20;
+  bool is_master_ = true;
   bool replicas_confirm_ = true;  // For StoreOptions::needs_confirmation.
   Random random_{55};
 

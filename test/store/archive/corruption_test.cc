@@ -48,6 +48,13 @@ class CorruptMasterTest : public ArchiveTest {
     Start();
     AwaitLocalDeletion();
   }
+  void DeleteWithoutTombstone(const std::string& topic) {
+    ASSERT_TRUE(Call<Done>([&](auto done) { store().DeleteTopic(topic, std::move(done)); }).ok());
+    for (const std::string& path : disk().Files()) {
+      if (!path.starts_with(PathOf(options.root, StoreFile::kDeletedTopics))) continue;
+      ASSERT_TRUE(files().Remove(path).ok());
+    }
+  }
   void AwaitCheckpoint() { RunFor(2 * options.checkpoint_interval); }
 
  private:
@@ -100,7 +107,7 @@ TEST_P(CorruptMasterUnitTest, Upload_OmitsNoMessage) {
   options.retention_bytes = 1;
   Start();
   RunFor(seconds(10));
-  EXPECT_PRED_FORMAT2(testing::IsSubstring, "mqstore repair", ExpectUploadsToStop(2));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "queue 0 of T", ExpectUploadsToStop(2));
   Repair();
   EXPECT_EQ(Replay(), "0-39");
 }
@@ -108,6 +115,17 @@ TEST_P(CorruptMasterUnitTest, Upload_OmitsNoMessage) {
 INSTANTIATE_TEST_SUITE_P(Units, CorruptMasterUnitTest,
                          testing::Combine(testing::Values(20, 21, 25, 29),
                                           testing::Values("too high", "too low", "zeroed")));
+
+TEST_F(CorruptMasterTest, Upload_FlagThatMakesARecordLookUnqueued_StopsIt) {
+  SetFault(BucketFault::kFail);
+  Start();
+  const LogOffset at = Add(1);
+  Seal();
+  AwaitCheckpoint();
+  constexpr int64_t kLastSysFlagByte = 39;
+  Corrupt("/store/commitlog/" + OffsetFileName(0), at.value + kLastSysFlagByte, "\4");
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "record CRC", ExpectUploadsToStop(0));
+}
 
 TEST_F(CorruptMasterTest, Upload_QueueFilesLost_OmitsNoMessage) {
   SetFault(BucketFault::kFail);
@@ -121,6 +139,10 @@ TEST_F(CorruptMasterTest, Upload_QueueFilesLost_OmitsNoMessage) {
   AwaitCheckpoint();
   RemoveTree("/store/consumequeue/T");
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "queue 0 of T", ExpectUploadsToStop(0));
+  is_master_ = false;
+  RunFor(seconds(2));
+  EXPECT_EQ(Report().upload.current, "") << "a slave must not advise another switch";
+  is_master_ = true;
   Repair();
   EXPECT_EQ(Replay(), "0-9");
 }
@@ -135,18 +157,42 @@ TEST_F(ArchiveTest, Upload_MessagesHiddenUnderAShorterTime_DoNotStopIt) {
   EXPECT_EQ(Replay(), "5-14");
 }
 
-TEST_F(ArchiveTest, Upload_TopicsThatApacheDeletedWithoutTombstones_DoNotStopIt) {
+TEST_F(ArchiveTest, Upload_QueueFileHiddenUnderARemovedTime_DoesNotStopIt) {
+  SetFault(BucketFault::kFail);
+  Start();
+  AddSegments(1, {"U"});
+  SetReserveTime("T", hours(1));
+  Add(30);
+  Pass(hours(2));
+  Add(1);
+  SetFault(BucketFault::kNone);
+  AwaitLocalDeletion();
+  times_.clear();
+  Start();
+  ArchiveSegments(1, {});
+  EXPECT_EQ(Replay(), "30-30");
+}
+
+// A replica has no tombstones from the time when its group was a single broker.
+TEST_F(CorruptMasterTest, Upload_TopicRecreatedWithoutATombstone_DoesNotStopIt) {
+  Start();
+  Add(10);
+  DeleteWithoutTombstone("T");
+  Add(5);
+  AwaitCheckpoint();
+  Start();
+  ArchiveSegments(1, {});
+  EXPECT_EQ(Replay(), "10-14");
+}
+
+TEST_F(CorruptMasterTest, Upload_TopicsThatApacheDeleted_DoNotStopIt) {
   options.retention_bytes = 0;
   StartWith(nullptr);
   AddSegments(1, {"T", "U"});
-  for (const char* topic : {"T", "U"})
-    ASSERT_TRUE(Call<Done>([&](auto done) { store().DeleteTopic(topic, std::move(done)); }).ok());
+  DeleteWithoutTombstone("T");
+  DeleteWithoutTombstone("U");
   Add(5);
-  RunFor(minutes(1));
-  for (const std::string& path : disk().Files()) {
-    if (!path.starts_with(PathOf(options.root, StoreFile::kDeletedTopics))) continue;
-    ASSERT_TRUE(files().Remove(path).ok());
-  }
+  AwaitCheckpoint();
   options.retention_bytes = 1;
   Start();
   ArchiveSegments(1, {});

@@ -42,6 +42,9 @@ constexpr size_t kArchiveErrorBytesMax = 512;
 std::string ArchiveErrorRemedy(const std::string& operation) {
   if (operation == "catalog") return "check that the master accepts sends, and see its log";
   return StrCat(
+      operation == "upload" ? "if the error names a record or a queue, this broker's store is corrupt: move "
+                              "the master with mqadmin electMaster, and run mqstore verify. Otherwise "
+                            : "",
       "check the bucket, and this broker's tieredStore options and credentials",
       operation == "read" ? "; find missing or corrupt objects with mqadmin archive --verify --content" : "");
 }
