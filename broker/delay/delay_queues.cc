@@ -263,8 +263,9 @@ void DelayQueues::WakeLevelAt(Level& level, Duration from_now) {
       deps_.executor.PostAt(deps_.env.clock().Monotonic() + from_now, [raw] { raw->step_task->Signal(); });
 }
 
-Result<store::AppendRequest> DelayQueues::BuildCopy(const Delivery& delivery) const {
-  const auto message = ReadMessage(*store_, delivery.unit.log_offset);
+Result<store::AppendRequest> DelayQueues::BuildCopy(const Level& level, int64_t offset,
+                                                    const Delivery& delivery) const {
+  const auto message = ReadQueuedMessage(*store_, LevelQueue(level.number), offset, delivery.unit);
   if (!message.ok()) return message.status();
   auto to = CurrentDestination(message->view, *store_, deps_.topics);
   if (!to.ok()) return to.status();
@@ -286,7 +287,7 @@ Result<store::AppendRequest> DelayQueues::BuildCopy(const Delivery& delivery) co
 
 void DelayQueues::Deliver(Level& level, int64_t offset) {
   Delivery& delivery = level.deliveries[static_cast<size_t>(offset - level.next_offset)];
-  auto append = BuildCopy(delivery);
+  auto append = BuildCopy(level, offset, delivery);
   if (!append.ok()) {
     LogCopyFailure(level, offset, append.status());
     if (!IsPermanentReadError(append.status())) return WakeLevelAt(level, kRetryDelay);

@@ -114,7 +114,7 @@ class DelayQueues final : public MasterService {
   void OnCopyAppended(int32_t level_number, int64_t offset, Result<store::AppendReceipt> receipt);
   void AppendCopy(int32_t level_number, int64_t offset, store::AppendRequest append);
   // Fails with Reason::kTopicDeleted if the topic was deleted after the message was sent.
-  Result<store::AppendRequest> BuildCopy(const Delivery& delivery) const;
+  Result<store::AppendRequest> BuildCopy(const Level& level, int64_t offset, const Delivery& delivery) const;
   void LogCopyFailure(const Level& level, int64_t offset, const Status& error);
   void WakeLevelAt(Level& level, Duration from_now);
   void AdvanceDurableOffset(Level& level);

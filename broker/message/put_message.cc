@@ -118,6 +118,19 @@ Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at) {
   return StoredMessage{*std::move(record), *view};
 }
 
+Result<StoredMessage> ReadQueuedMessage(store::MessageStore& store, const QueueKey& queue, int64_t offset,
+                                        const store::QueueUnit& unit) {
+  auto message = ReadMessage(store, unit.log_offset);
+  if (message.ok() && (message->view.topic != queue.topic || message->view.queue_offset.value != offset))
+    message = Status(StatusCode::kCorrupt, "the queue entry points to the wrong record");
+  if (message.ok() || !IsPermanentReadError(message.status())) return message;
+  const store::QueueSlice slice = store.Read(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
+  if (slice.status != store::ReadStatus::kMessageWasRemoving || slice.next_begin.value > offset)
+    return message;
+  return Status(StatusCode::kIoError,
+                StrCat("cannot read offset ", offset, " of queue ", queue.queue_id, " of ", queue.topic));
+}
+
 Result<KeySearch> SearchUniqueKey(std::string_view topic, std::string_view unique_key,
                                   store::MessageStore& store,
                                   std::function<bool(const MessageView&)> wanted) {

@@ -82,6 +82,10 @@ struct StoredMessage {
 // Verifies the body CRC, because a copy would give corrupt data a valid new CRC. Errors: those of ReadAt and
 // DecodeMessage. Blocks.
 Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at);
+// ReadMessage for the `unit` at `offset` of a queue. If the unit is corrupt instead of the record, the error
+// is kIoError, because a repair or another replica can still read the message.
+Result<StoredMessage> ReadQueuedMessage(store::MessageStore& store, const QueueKey& queue, int64_t offset,
+                                        const store::QueueUnit& unit);
 
 enum class KeySearch : uint8_t {
   kFound,

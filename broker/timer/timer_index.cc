@@ -104,12 +104,9 @@ Status TimerIndex::CheckMatchesLog() {
 }
 
 Result<TimerLog::Unit> TimerIndex::UnitFromRecord(int64_t offset, const store::QueueUnit& queue_entry) {
-  const auto message = ReadMessage(deps_.store, queue_entry.log_offset);
+  const auto message = ReadQueuedMessage(deps_.store, TimerQueue(), offset, queue_entry);
   if (!message.ok()) return message.status();
   const MessageView& record = message->view;
-  if (record.topic != names::kWheelTimerTopic || record.queue_offset.value != offset) {
-    return Status(StatusCode::kCorrupt, "the timer queue entry points to the wrong record");
-  }
   auto entry = TimerEntryOf(record, wheel_);
   if (!entry.ok()) return entry.status();
   const int64_t stored_ms = std::clamp<int64_t>(ToEpochMillis(record.store_time), 0, entry->at_ms);

@@ -85,7 +85,7 @@ class Recovery final {
           open_.Skip(offset);
           continue;
         }
-        const auto message = ReadMessage(store_, unit.log_offset);
+        const auto message = ReadQueuedMessage(store_, queue, offset, unit);
         if (message.ok()) {
           fn(offset, message->view);
         } else if (!IsPermanentReadError(message.status())) {

@@ -84,7 +84,7 @@ Result<Bytes> RecordOf(std::span<const QueueUnit> units, LogView& view) {
   return record;
 }
 
-// Whether the byte at `at` belongs to an intact record. Searches backwards, so it is slow.
+// Whether the byte at `at` belongs to an intact record. Reads megabytes of the log.
 bool IsInIntactRecord(const CommitLog& log, LogOffset at) {
   const auto segment = log.Find(at);
   if (segment == nullptr) return false;
