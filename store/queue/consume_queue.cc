@@ -209,7 +209,11 @@ Result<std::vector<QueueUnit>> ConsumeQueue::TryReadUnits(QueueOffset from, size
   }
   if (in_files == 0) return in_tail;
   auto units = directory().TryReadFiles(from.value, in_files);
-  if (!units.ok() || static_cast<int64_t>(units->size()) < in_files) return units;
+  if (!units.ok()) return units;
+  // Such a corrupt unit reads as a zeroed one, because distances from it would overflow.
+  std::ranges::replace_if(
+      *units, [](const QueueUnit& unit) { return unit.log_offset.value < 0; }, QueueUnit{});
+  if (std::ssize(*units) < in_files) return units;
   units->insert(units->end(), in_tail.begin(), in_tail.end());
   return units;
 }
