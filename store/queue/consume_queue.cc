@@ -234,8 +234,8 @@ QueueOffset ConsumeQueue::FirstAtOrAfter(LogOffset at, OffsetRange range) const 
   return low;
 }
 
-// A filler or a corrupt unit can lead the search past any number of intact units, so those before its result
-// must confirm it.
+// A filler, a corrupt unit or a lost file can lead the search past any number of intact units, so those
+// before its result must confirm it.
 std::optional<QueueOffset> ConsumeQueue::FirstToKeep(LogOffset log_min, OffsetRange range) const {
   QueueOffset first = FirstAtOrAfter(log_min, range);
   int confirmations = 0;
@@ -245,8 +245,11 @@ std::optional<QueueOffset> ConsumeQueue::FirstToKeep(LogOffset log_min, OffsetRa
       const QueueOffset from{std::max(
           {range.min.value, directory().FileBegin(at.value - 1), at.value - kUnitsPerConfirmingRead})};
       units = ReadUnits(from, static_cast<size_t>(at - from));
-      if (std::ssize(units) < at - from)
-        return directory().HasFileFor(from.value) ? std::nullopt : std::optional(first);
+      if (std::ssize(units) < at - from) {
+        if (!units.empty() || directory().HasFileFor(from.value)) return std::nullopt;
+        at = {directory().FileBegin(from.value)};
+        continue;
+      }
     }
     const QueueUnit unit = units.back();
     units.pop_back();

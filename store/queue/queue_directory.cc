@@ -190,7 +190,8 @@ Result<QueueDirectory::Extent> QueueDirectory::ScanForEnd(const std::vector<File
                                                           LogOffset synced_below) const {
   int64_t end = listed.empty() ? 0 : listed[first].begin;
   int64_t end_log_offset = 0;
-  const int64_t min = end;
+  // The files before a missing one still count, so that readers wait at the gap instead of skipping them.
+  const int64_t min = listed.empty() ? 0 : listed.front().begin;
   if (!listed.empty()) {
     size_t at = std::max(first, listed.size() - std::min(listed.size(), kFilesScanned));
     for (; at > first; --at) {

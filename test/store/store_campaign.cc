@@ -158,8 +158,10 @@ int RunBitRot(const Flags& flags) {
     const auto violations = bit_rot.RunCase(i);
     if (violations.empty()) continue;
     ++failed;
-    std::printf("FAILED case %llu; to reproduce: store_campaign bit-rot --first %llu --count 1\n",
-                static_cast<unsigned long long>(i), static_cast<unsigned long long>(i));
+    std::printf("FAILED case %llu; to reproduce: store_campaign bit-rot --seed %llu --first %llu --count 1\n",
+                static_cast<unsigned long long>(i),
+                static_cast<unsigned long long>(NumberIn(flags, "seed", 1)),
+                static_cast<unsigned long long>(i));
     PrintViolations(violations);
   }
   int passed = 0;

@@ -347,6 +347,18 @@ TEST_F(QueueTableTest, TakeChanges_TopicRemovedAndRecreated) {
   EXPECT_EQ(Changed(), "-A A:1=0..1 ");
 }
 
+TEST_F(ConsumeQueueTest, Load_FileLostInTheMiddle_KeepsTheUnitsBeforeIt) {
+  Fill(33);
+  WriteOut();
+  ASSERT_TRUE(files().Remove("/cq/T/0/" + OffsetFileName(10 * kUnitBytes)).ok());
+  ConsumeQueue again(*shared_, topic_, 0, next_number_++);
+  ASSERT_TRUE(again.Load({INT64_MAX}).ok());
+  (void)again.AdvanceMin({500});
+  EXPECT_EQ(again.range().min.value, 5);
+  (void)again.AdvanceMin({2000});
+  EXPECT_EQ(again.range().min.value, 20);
+}
+
 TEST_F(ConsumeQueueTest, Load_FindsEndBeforeAndAfterTruncation) {
   Fill(33);
   WriteOut();

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Corruption on the master's disk must not reach the archive, because the replicas then delete their copies.
+#include <filesystem>
 #include <string>
 #include <tuple>
 #include <utility>
 
 #include "store/api/store_files.h"
+#include "test/golden/golden.h"
 #include "test/store/archive/archive_harness.h"
 
 namespace orbitmq::store {
@@ -197,6 +199,19 @@ TEST_F(CorruptMasterTest, Upload_TopicsThatApacheDeleted_DoNotStopIt) {
   Start();
   ArchiveSegments(1, {});
   EXPECT_EQ(Replay(), "10-14");
+}
+
+TEST_F(ArchiveTest, Upload_StoreOfApachesBroker_PassesTheChecks) {
+  StartProcess();
+  const std::filesystem::path root = ORBITMQ_GOLDEN_DIR;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(root / "store")) {
+    if (!entry.is_regular_file()) continue;
+    const std::string name = std::filesystem::relative(entry.path(), root).string();
+    ASSERT_TRUE(files().CreateDirectories(DirectoryOf("/" + name)).ok());
+    Overwrite("/" + name, 0, golden::LoadGolden(name));
+  }
+  ArchiveSegments(1, {});
+  EXPECT_GT(Read({"GoldenStore", 0}, {0}).record_count, 0);
 }
 
 TEST_F(ArchiveTest, Upload_RecordsOfABrokerWithoutRecordCrcs_DoNotStopIt) {
