@@ -64,10 +64,12 @@ void ReadEverything(StoreHarness& harness) {
     int64_t reads = 0;
     for (QueueOffset at = range->min; at < range->max && reads < 1000; ++reads) {
       const QueueSlice slice = store.Read(key, at, {}, nullptr);
-      ORBITMQ_CHECK(slice.next_begin > at, "a read inside the queue did not advance");
+      const bool waits = slice.next_begin == at && slice.status == ReadStatus::kMessageWasRemoving &&
+                         harness.Logged("consumers will retry");
+      ORBITMQ_CHECK(slice.next_begin > at || waits, "a read inside the queue stopped without an error");
       ORBITMQ_CHECK(slice.records.size() == static_cast<size_t>(slice.record_count),
                     "records are miscounted");
-      at = slice.next_begin;
+      at = waits ? at + 1 : slice.next_begin;
     }
     (void)store.OffsetAtTime(key, FromEpochMillis(1), TimeBoundary::kUpper);
     (void)store.Query(
