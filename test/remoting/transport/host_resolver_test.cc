@@ -107,6 +107,7 @@ TEST_F(HostResolverTest, ThreadLimit_QueuesNamesAndSkipsAbandonedOnes) {
 
 TEST_F(HostResolverTest, AbandonedRequests_DoNotAccumulate) {
   auto abandoned = Resolve("slow", std::make_shared<int>());
+  ASSERT_TRUE(dns_->begun.WaitFor(1));  // TearDown waits only for threads that have set their name.
   Resolve("slow");
   EXPECT_EQ(abandoned.ready() ? abandoned.Wait().status().code() : StatusCode::kOk, StatusCode::kCancelled);
 }
