@@ -87,6 +87,7 @@ struct OpenTransaction {
   bool maybe_committed = false;
   bool committed = false;         // The producer has committed it, but its copy is not stored yet.
   bool segment_expiring = false;  // Its segment is about to be deleted.
+  bool holds_segment = false;     // That deletion waits for its outcome, instead of discarding it.
   bool released = false;          // An operator wants it discarded.
   bool check_pending = false;     // A check was sent, and its interval has not ended.
   bool check_scheduled = false;   // It has reserved a time slot for a check to its group.

@@ -295,7 +295,8 @@ bool TransactionTracker::ShouldDiscard(const OpenTransaction& half) const {
   const int32_t checks_max = deps_.options.Get()->transaction_check_max;
   const bool unanswered =
       half.probe_count >= checks_max && deps_.env.clock().Wall() - half.stored >= kUnansweredAgeMax;
-  return half.check_count >= checks_max || unanswered || half.segment_expiring || half.released;
+  return half.check_count >= checks_max || unanswered || (half.segment_expiring && !half.holds_segment) ||
+         half.released;
 }
 
 void TransactionTracker::DiscardAllOf(const std::string& user) {
@@ -348,6 +349,18 @@ void TransactionTracker::PublishScanStart() {
   (void)deps_.offsets.Commit({names::kTransConsumerGroup, names::kTransOpHalfTopic, 0}, scan_start.op);
 }
 
+// With tiered storage, a segment may leave the disk within seconds, which must not cost a message. So a
+// transaction holds it, until it would have expired or been deleted by force without an archive.
+WallTime TransactionTracker::SegmentHoldCutoff() const {
+  const auto options = deps_.options.Get();
+  const auto stats = store_->stats();
+  const double used_percent = 100 * std::max(stats.disk_used_ratio, stats.root_disk_used_ratio);
+  const bool forced =
+      options->clean_file_forcibly_enable && used_percent > options->disk_space_clean_forcibly_ratio;
+  if (options->tiered_store_url.empty() || forced) return WallTime::max();
+  return deps_.env.clock().Wall() - std::chrono::hours(options->file_reserved_time);
+}
+
 // A transaction that is still open when its segment expires is moved to TRANS_CHECK_MAX_TIME_TOPIC.
 SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, const MasterTerm& term) {
   if (!HasMessageBelow(*store_, {std::string(names::kTransHalfTopic), 0}, 0, file.end))
@@ -363,12 +376,14 @@ SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, 
   }
   if (!term.active()) return SegmentUse::kPending;  // The recovery may have been cancelled.
   ProcessArrivals();
+  const WallTime cutoff = SegmentHoldCutoff();
   for (const auto& [offset, open] : open_.all()) {
     if (open.log_offset >= file.end) break;
-    if (open.segment_expiring) continue;
+    if (open.segment_expiring && !open.holds_segment) continue;
     OpenTransaction& half = *open_.Find(offset);
     half.segment_expiring = true;
-    if (half.due != kNever) open_.Schedule(half, MonoTime{});
+    half.holds_segment = half.stored > cutoff;
+    if (!half.holds_segment && half.due != kNever) open_.Schedule(half, MonoTime{});
   }
   wake_();
   return use(open_);

@@ -80,6 +80,8 @@ class TransactionTracker final {
   void Write();
 
  private:
+  // The transactions stored after this time hold their segments.
+  WallTime SegmentHoldCutoff() const;
   // A half message that has just been dispatched.
   struct NewHalf {
     int64_t offset = 0;
