@@ -49,7 +49,7 @@ class DiskStore final : public MessageStore {
     return topics_.DeletedSince(topic, record) || catalogs_.DeletedSince(topic, record.log_offset);
   }
   void PurgeTopic(const std::string& topic, Completion<Done> done) override;
-  std::map<std::string, LogOffset> PurgeOffsets() const override { return topics_.PurgeOffsets(); }
+  TombstoneOffsets ListTombstones() const override { return topics_.ListTombstones(); }
   void DeleteExpired() override;
   void SetRetentionRules(RetentionRules rules) override;
   void AddDeletionListener(DeletionListener listener) override;

@@ -211,7 +211,12 @@ void Replication::FinishTruncation(const std::shared_ptr<Truncation>& truncation
 }
 
 void Replication::DropTopic(const std::string& topic, LogOffset below, Completion<Done> done) {
-  ApplyLeaderChange([this, topic, below] { return deps_.topics.Delete(topic, below); }, std::move(done));
+  auto drop = [this, topic, below] {
+    // A slave repeats the calls that are still waiting, and each deletion costs several syncs.
+    const bool repeated = deps_.topics.tombstones().deleted.TombstoneOffset(topic) == below;
+    return repeated && !deps_.queues.Has(topic) ? Status() : deps_.topics.Delete(topic, below);
+  };
+  ApplyLeaderChange(std::move(drop), std::move(done));
 }
 
 void Replication::PurgeTopic(const std::string& topic, LogOffset below, Completion<Done> done) {

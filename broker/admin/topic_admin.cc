@@ -16,6 +16,7 @@
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/rpc/replies.h"
@@ -449,10 +450,10 @@ void TopicAdmin::GetAll(net::ServerRequest request) {
   proto::TopicConfigAndMappingSerializeWrapper body;
   body.data_version = all.data_version;
   body.topic_config_table = std::move(all.topic_config_table);
-  for (const auto& [topic, purged_below] : deps_.store.PurgeOffsets()) {
-    if (!body.purged_topics) body.purged_topics.emplace();
-    (*body.purged_topics)[topic] = purged_below.value;
-  }
+  store::TombstoneOffsets tombstones = deps_.store.ListTombstones();
+  if (!tombstones.purged.empty()) body.purged_topics = std::move(tombstones.purged);
+  if (!tombstones.deleted.empty() && request.command().Ext(proto::kReplicaCopyField))
+    body.deleted_topics = std::move(tombstones.deleted);
   const proto::GetAllTopicConfigResponseHeader header{
       .total_topic_num = static_cast<int32_t>(body.topic_config_table.size())};
   TrimToPage({params->topic_seq, params->max_topic_num, params->data_version}, body.data_version,

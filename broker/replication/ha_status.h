@@ -67,6 +67,7 @@ struct HaSlaveStatus {
   int64_t bytes_per_second = 0;
   WallTime last_read;
   WallTime last_write;
+  int64_t follow_count = 0;  // How often the state has become kFollowing.
   int64_t resync_count = 0;  // How often this process has truncated or discarded its log.
   // The end of the log that was discarded through discardedLogEnd, while the option has that value; otherwise
   // 0.

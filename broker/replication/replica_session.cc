@@ -259,6 +259,7 @@ void ReplicaSession::SetState(HaSlaveState state, bool overlap_matches, std::str
   logs_match_ = overlap_matches;
   if (logs_match_) (void)TakeSourceLevel();  // The tables are copied next.
   const MutexLock lock(mutex_);
+  if (state == HaSlaveState::kFollowing && status_.state != state) ++status_.follow_count;
   status_.state = state;
   status_.overlap_matches = overlap_matches;
   status_.activity = std::move(activity);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -18,6 +19,40 @@
 namespace orbitmq::broker {
 
 using proto::RequestCode;
+
+namespace {
+
+// The completions run on a store executor, which may outlive the StandbySync.
+Completion<Done> LogDeletionOutcome(Logger& log, const std::string& topic) {
+  return [&log, topic](const Result<Done>& dropped) {
+    if (dropped.ok())
+      return log.Info("deleted the queues of a topic that the master deleted", {{"topic", topic}});
+    log.Warn("failed to delete the queues of a topic that the master deleted; retrying",
+             {{"topic", topic}, {"status", dropped.status().ToString()}});
+  };
+}
+
+Completion<Done> LogPurgeOutcome(Logger& log, const std::string& topic) {
+  return [&log, topic](const Result<Done>& purged) {
+    if (purged.ok()) return log.Info("purged a topic that the master purged", {{"topic", topic}});
+    log.Warn("failed to purge a topic that the master purged; retrying",
+             {{"topic", topic}, {"status", purged.status().ToString()}});
+  };
+}
+
+using OffsetsByTopic = std::map<std::string, int64_t>;
+
+OffsetsByTopic MissingTombstones(const OffsetsByTopic& masters, const OffsetsByTopic& own,
+                                 LogOffset log_min) {
+  OffsetsByTopic missing;
+  for (const auto& [topic, below] : masters) {
+    const auto known = own.find(topic);
+    if (below > log_min.value && (known == own.end() || known->second < below)) missing.emplace(topic, below);
+  }
+  return missing;
+}
+
+}  // namespace
 
 StandbySync::StandbySync(Dependencies deps)
     : deps_(deps), fetch_({deps_.loop, deps_.worker, deps_.rpc, kTimeout}) {
@@ -41,6 +76,7 @@ void StandbySync::SetMaster(const std::string& address) {
     }
   }
   if (valid == has_master_ && next == master_) return;
+  ApplyTombstones();
   has_master_ = valid;
   master_ = next;
   ++master_generation_;
@@ -70,6 +106,7 @@ void StandbySync::ScheduleRound(MonoTime when) {
 
 void StandbySync::Stop() {
   stopped_ = true;
+  tombstone_timer_.Cancel();
   fetch_.Stop();
   timer_.Cancel();
 }
@@ -87,6 +124,8 @@ void StandbySync::StartRound() {
   log_snapshot.generation = deps_.store.replication().generation();
   log_snapshot.end = deps_.store.watermarks().appended;
   log_snapshot.following = slave.state == HaSlaveState::kFollowing;
+  log_snapshot.follow_count = slave.follow_count;
+  log_snapshot.master_generation = master_generation_;
   // Runs after whatever the worker is still applying from the previous round.
   deps_.worker.Post([this, master = master_, log_snapshot] {
     applying_from_ = master;
@@ -178,30 +217,50 @@ void StandbySync::OnTopicsCopied(TopicTable::Copy::Pages& pages, SnapshotOutcome
       masters_topics_.insert(masters_topics_.end(), name);
   }
   DropDeletedTopics();
-  // The master sends its purges with every reply.
-  ApplyPurges(pages.table());
+  // The master sends them with every reply.
+  if (applying_log_snapshot_.following) PostMissingTombstones(pages.table());
 }
 
-void StandbySync::ApplyPurges(const proto::TopicConfigAndMappingSerializeWrapper& table) {
-  const LogSnapshot& log_snapshot = applying_log_snapshot_;
-  if (!table.purged_topics || !log_snapshot.following ||
-      log_snapshot.generation != deps_.store.replication().generation()) {
-    return;
+void StandbySync::PostMissingTombstones(const proto::TopicConfigAndMappingSerializeWrapper& table) {
+  const store::TombstoneOffsets own = deps_.store.ListTombstones();
+  const LogOffset log_min = deps_.store.watermarks().min;
+  store::TombstoneOffsets missing;
+  if (table.deleted_topics && !BugInjected(Bug::kKeepDeletedTopic))
+    missing.deleted = MissingTombstones(*table.deleted_topics, own.deleted, log_min);
+  if (table.purged_topics) missing.purged = MissingTombstones(*table.purged_topics, own.purged, log_min);
+  if (missing.deleted.empty() && missing.purged.empty()) return;
+  deps_.loop.Post(
+      lifetime_.Guard([this, missing = std::move(missing), snapshot = applying_log_snapshot_]() mutable {
+        pending_tombstones_ = std::move(missing);
+        tombstones_log_snapshot_ = snapshot;
+        ApplyTombstones();
+      }));
+}
+
+void StandbySync::ApplyTombstones() {
+  CHECK_ON(deps_.loop);
+  store::ReplicatedLog& log = deps_.store.replication();
+  const LogOffset end = deps_.store.watermarks().appended;
+  // The offsets hold for one connection only: a master that has lost its log tail reuses them for new
+  // messages.
+  if (const LogSnapshot& fetched = tombstones_log_snapshot_;
+      stopped_ || fetched.master_generation != master_generation_ || fetched.generation != log.generation() ||
+      fetched.follow_count != deps_.ha.status().slave.follow_count) {
+    pending_tombstones_ = {};
   }
-  const auto local_purges = deps_.store.PurgeOffsets();
-  for (const auto& [topic, purged_below] : *table.purged_topics) {
-    const auto local_purge = local_purges.find(topic);
-    // A later round handles purges beyond the end of the local log.
-    if (purged_below > log_snapshot.end.value ||
-        (local_purge != local_purges.end() && local_purge->second.value >= purged_below))
-      continue;
-    deps_.store.replication().PurgeTopic(
-        topic, LogOffset{purged_below}, [&log = deps_.env.log(), name = topic](const Result<Done>& purged) {
-          if (purged.ok()) return log.Info("purged a topic that the master purged", {{"topic", name}});
-          log.Warn("failed to purge a topic that the master purged; retrying",
-                   {{"topic", name}, {"status", purged.status().ToString()}});
-        });
+  auto& [deleted, purged] = pending_tombstones_;
+  for (const auto& [topic, below] : deleted) {
+    if (below <= end.value) log.DropTopic(topic, {below}, LogDeletionOutcome(deps_.env.log(), topic));
   }
+  for (const auto& [topic, below] : purged) {
+    if (below <= end.value) log.PurgeTopic(topic, {below}, LogPurgeOutcome(deps_.env.log(), topic));
+  }
+  const auto reached = [end](const auto& tombstone) { return tombstone.second <= end.value; };
+  std::erase_if(deleted, reached);
+  std::erase_if(purged, reached);
+  if (deleted.empty() && purged.empty()) return;
+  tombstone_timer_ =
+      deps_.loop.PostAt(deps_.env.clock().Monotonic() + kSyncIntervalMin, [this] { ApplyTombstones(); });
 }
 
 void StandbySync::DropDeletedTopics() {
@@ -213,16 +272,8 @@ void StandbySync::DropDeletedTopics() {
     const bool kept = masters_topics_.contains(*topic) || IsSystemTopic(*topic) || IsLightQueue(*topic);
     if (!kept) deleted.insert(*topic);
   }
-  for (const std::string& topic : deleted) {
-    // The completion runs on a store executor, which may outlive this object.
-    deps_.store.replication().DropTopic(
-        topic, log_snapshot.end, [&log = deps_.env.log(), topic](const Result<Done>& dropped) {
-          if (dropped.ok())
-            return log.Info("deleted the queues of a topic that the master deleted", {{"topic", topic}});
-          log.Warn("failed to delete the queues of a topic that the master deleted; retrying",
-                   {{"topic", topic}, {"status", dropped.status().ToString()}});
-        });
-  }
+  for (const std::string& topic : deleted)
+    deps_.store.replication().DropTopic(topic, log_snapshot.end, LogDeletionOutcome(deps_.env.log(), topic));
 }
 
 void StandbySync::ForwardOffsets(const std::vector<ConsumerOffsets::OffsetAheadOfMaster>& ahead) {

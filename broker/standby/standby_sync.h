@@ -41,6 +41,9 @@ namespace orbitmq::broker {
 // the topic as deleted, so they cannot belong to a new topic of the same name. A lagging slave may still
 // receive more messages of the old topic; a later round deletes them.
 //
+// An OrbitMQ master also sends its tombstones, which cover re-created topics and what it deleted before it
+// had controllers. Each is applied once the local log reaches it, and at the latest before a promotion.
+//
 // Threads: SetMaster and Stop on the RpcClient's loop. Tables are read and written on `worker`, because
 // decoding a large table is slow.
 // Invariants:
@@ -77,20 +80,24 @@ class StandbySync final {
  private:
   // How far this slave's log was known to match the master's when the master was queried.
   struct LogSnapshot {
-    bool following = false;  // False: nothing is known.
+    bool following = false;    // False: nothing is known.
+    int64_t follow_count = 0;  // See HaSlaveStatus.
     LogOffset end;
     uint64_t generation = 0;
+    uint64_t master_generation = 0;
   };
   void StartRound();
   void ScheduleRound(MonoTime when);
   CopyStep CopyServiceTable(const ServiceTable& table);
   CopyStep CopyExpiredQueues();
   void EndRound(const Status& status, std::string_view table);
+  // Applies and removes those of pending_tombstones_ that the local log has reached.
+  void ApplyTombstones();
 
   // Called on the worker, like the next three methods.
   void OnTopicsCopied(TopicTable::Copy::Pages& pages, SnapshotOutcome outcome);
-  // Hides the messages that were purged on the master, as far as the local log reaches.
-  void ApplyPurges(const proto::TopicConfigAndMappingSerializeWrapper& table);
+  // Passes the master's tombstones that this store lacks to the loop.
+  void PostMissingTombstones(const proto::TopicConfigAndMappingSerializeWrapper& table);
   void DropDeletedTopics();
   void ForwardOffsets(const std::vector<ConsumerOffsets::OffsetAheadOfMaster>& ahead);
   // An offset that is being committed to the master.
@@ -123,6 +130,9 @@ class StandbySync final {
   bool stopped_ = false;
   Task on_round_ = [] {};
   std::atomic<uint64_t> copied_generation_{0};
+  store::TombstoneOffsets pending_tombstones_;
+  LogSnapshot tombstones_log_snapshot_;  // Of the round that fetched them.
+  Timer tombstone_timer_;
   // Owned by the worker.
   Endpoint applying_from_;
   LogSnapshot applying_log_snapshot_;

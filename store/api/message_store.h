@@ -287,6 +287,13 @@ struct ExpiringSegment {
 };
 using DeletionListener = UniqueFunction<void(ExpiringSegment file)>;
 
+// By topic, the end of the log at its last deletion or purge. A topic is listed at least while the log
+// contains older records.
+struct TombstoneOffsets {
+  std::map<std::string, int64_t> deleted;  // Without light queues, which are deleted in large numbers.
+  std::map<std::string, int64_t> purged;
+};
+
 // What a replica knows about the start of the log. The controllers compare it between replicas.
 struct LogCoverage {
   // By this replica's rules and clock, retention still requires the log from this offset on.
@@ -362,9 +369,8 @@ class MessageStore : public LogAppender, public QueueReader {
   // Empties the topic's queues: readers skip all current messages, and queue offsets are not reset. See
   // DeleteTopic for `done` and errors. Threads: any.
   virtual void PurgeTopic(const std::string& topic, Completion<Done> done) = 0;
-  // For each purged topic, the end of the log at the time of the purge. A topic is listed while the log still
-  // contains records from before its purge. Threads: any.
-  virtual std::map<std::string, LogOffset> PurgeOffsets() const = 0;
+  // Threads: any.
+  virtual TombstoneOffsets ListTombstones() const = 0;
   // Deletes expired segments now and in the next cleaning rounds, regardless of the hour. Returns
   // immediately. Threads: any.
   virtual void DeleteExpired() = 0;

@@ -28,6 +28,7 @@ void TopicCleaner::FoldJournal() {
 // its queues. A topic without queues also gets a tombstone, because it may still have pending delayed
 // messages.
 Status TopicCleaner::Delete(const std::string& topic, LogOffset end) {
+  if (tombstones_.deleted.TombstoneOffset(topic) > end) return {};
   // Light queues are deleted in large numbers, so they rely on the tombstone until the next checkpoint.
   const bool needs_checkpoint = !IsLightQueue(topic) && deps_.queues.Has(topic);
   const DeletedTopics::Deletion tombstone = TombstoneAt(end);
@@ -78,7 +79,7 @@ Status TopicCleaner::Execute(const TopicCommand& command, LogOffset at) {
     return {};
   }
   if (command.action == TopicCommand::Action::kPurge) return Purge(command.topic, at);
-  return tombstones_.deleted.TombstoneOffset(command.topic) > at ? Status() : Delete(command.topic, at);
+  return Delete(command.topic, at);
 }
 
 Status TopicCleaner::Clip(LogOffset end) {
@@ -95,12 +96,9 @@ LogOffset TopicCleaner::EmptiedAt(std::string_view topic) const {
   return std::max(published_.deleted.TombstoneOffset(topic), published_.purged.TombstoneOffset(topic));
 }
 
-std::map<std::string, LogOffset> TopicCleaner::PurgeOffsets() const {
+TombstoneOffsets TopicCleaner::ListTombstones() const {
   const MutexLock lock(mutex_);
-  std::map<std::string, LogOffset> purges;
-  for (const std::string& topic : published_.purged.Topics())
-    purges[topic] = published_.purged.TombstoneOffset(topic);
-  return purges;
+  return {published_.deleted.Offsets(), published_.purged.Offsets()};
 }
 
 }  // namespace orbitmq::store

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -21,7 +20,7 @@ namespace orbitmq::store {
 // (deleted_topics.h) keep them out of the queues, even when queues are rebuilt from the log.
 //
 // Threads: the dispatch executor, once everything below the given log offset is dispatched; DeletedSince and
-// PurgeOffsets from any thread.
+// ListTombstones from any thread.
 class TopicCleaner final {
  public:
   struct Dependencies {
@@ -54,12 +53,12 @@ class TopicCleaner final {
   // Call after the log was truncated at `end`.
   Status Clip(LogOffset end);
 
-  // See MessageStore::DeletedSince and PurgeOffsets.
+  // See MessageStore::DeletedSince and ListTombstones.
   bool DeletedSince(std::string_view topic, const MessageView& record) const {
     const MutexLock lock(mutex_);
     return published_.deleted.Covers(topic, record);
   }
-  std::map<std::string, LogOffset> PurgeOffsets() const;
+  TombstoneOffsets ListTombstones() const;
   DeletedTopics CopyOfDeleted() const {  // Threads: any.
     const MutexLock lock(mutex_);
     return published_.deleted;

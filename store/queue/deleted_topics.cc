@@ -97,6 +97,15 @@ std::vector<std::string> DeletedTopics::Topics() const {
   return names;
 }
 
+std::map<std::string, int64_t> DeletedTopics::Offsets() const {
+  std::map<std::string, int64_t> offsets;
+  for (const auto& [topic, deletion] : topics_) {
+    if (file_ == StoreFile::kPurgedTopics || !IsLightQueue(topic))
+      offsets.emplace_hint(offsets.end(), topic, deletion.below.value);
+  }
+  return offsets;
+}
+
 LogOffset DeletedTopics::TombstoneOffset(std::string_view topic) const {
   const auto it = topics_.find(topic);
   const LogOffset own = it == topics_.end() ? LogOffset{0} : it->second.below;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -50,6 +51,8 @@ class DeletedTopics final {
   bool Covers(std::string_view topic, const MessageView& record) const;
   // The topics that have a tombstone.
   std::vector<std::string> Topics() const;
+  // One of the lists in TombstoneOffsets.
+  std::map<std::string, int64_t> Offsets() const;
   // The log offset at which the topic was deleted; 0 if it was not.
   LogOffset TombstoneOffset(std::string_view topic) const;
   bool empty() const { return topics_.empty(); }

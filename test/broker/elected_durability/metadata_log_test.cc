@@ -264,6 +264,41 @@ TEST_F(MetadataLogTest, GroupTooLargeForARecord_IsRejected_AndChangesNothing) {
   EXPECT_EQ(Retries("big"), 1);
 }
 
+// The parameter is a request that empties a topic. Without controllers, it leaves no record in the log.
+class ConvertedBrokerTest : public MetadataLogTest, public testing::WithParamInterface<int32_t> {};
+INSTANTIATE_TEST_SUITE_P(Requests, ConvertedBrokerTest,
+                         testing::Values(proto::RequestCode::kDeleteTopicInBroker,
+                                         proto::RequestCode::kPurgeTopic));
+
+TEST_P(ConvertedBrokerTest, NewReplica_ElectedAsSoonAsItIsInSync_HasNoRemovedMessages) {
+  const auto rename = [](BrokerOptions& options) { options.broker_name = "converted"; };
+  master_ = &AddBroker(4, "10.0.0.1:9878", rename);
+  master_->options_for_next_start().enable_controller_mode = false;
+  master_->Start();
+  RunSeconds(4);
+  ASSERT_EQ(Send(*master_, 20, "T", 20'000), 20);
+  CallMaster(MakeRequest(GetParam(), proto::DeleteTopicRequestHeader{"T"}));
+  CreateTopic("T", 1);
+  Kill(*master_);
+  master_->options_for_next_start().enable_controller_mode = true;
+  master_->Start();
+  RunSeconds(4);
+
+  sim::BrokerNode& fresh = AddBroker(5, "10.0.0.1:9878", rename);
+  world_.network.SetBandwidth(fresh.host().ip, 200'000);  // The tables arrive before most of the log.
+  fresh.Start();
+  const proto::ElectMasterRequestHeader election{"sim", "converted", 2, true};
+  for (int attempt = 0; CallForCode(at_controller_, Code::kControllerElectMaster, election) != 0; ++attempt) {
+    ASSERT_LT(attempt, 5000);
+    world_.scheduler.RunUntil(world_.scheduler.now() + Millis(2));
+  }
+  RunSeconds(8);
+  EXPECT_EQ(QueueBegin(fresh), QueueEnd(fresh));
+  ASSERT_EQ(Send(fresh, 1), 1);
+  RunSeconds(6);
+  for (sim::BrokerNode* replica : {master_, &fresh}) EXPECT_EQ(QueueEnd(*replica) - QueueBegin(*replica), 1);
+}
+
 // The parameter is the number of simulator steps that the deletion runs before the master is isolated.
 class InterruptedDeletionTest : public MetadataLogTest, public testing::WithParamInterface<int> {};
 INSTANTIATE_TEST_SUITE_P(Steps, InterruptedDeletionTest, testing::Range(0, 400, 20));

@@ -357,6 +357,22 @@ TEST_F(StandbyTest, Topic_DeletedAndRecreatedQuickly_SlaveHasOnlyNewMessages) {
   EXPECT_EQ(MaxOffsetAt(kSlave, 0), 12);
 }
 
+TEST_F(StandbyTest, Topic_RecreatedBetweenTwoCopies_SlaveDropsOnlyTheOldMessages) {
+  ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
+  SendTo(1, 10);
+  ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 1) == 10; }));
+  StopSlave();
+  ASSERT_EQ(DeleteTopicAt(kMaster, "T").code, ResponseCode::kSuccess);
+  ASSERT_EQ(CreateTopic("T").code, ResponseCode::kSuccess);
+  SendTo(1, 2);
+  StartSlave();
+  EXPECT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0) <= 0 && MaxOffsetAt(kSlave, 1) == 2; }));
+  SendTo(0, 1);
+  Run(seconds(12));
+  EXPECT_EQ(MaxOffsetAt(kSlave, 0), 1);
+  EXPECT_EQ(MaxOffsetAt(kSlave, 1), 2);
+}
+
 TEST_F(StandbyTest, Topic_PurgedAtTheMaster_IsEmptyOnTheSlave) {
   ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
   ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0) == 10; }));

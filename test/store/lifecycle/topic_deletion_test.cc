@@ -263,7 +263,7 @@ TEST_F(DeletedTopicsTest, Purged_OldMessagesStayHiddenAndOffsetsContinue) {
       ExpectQueue("T", 0, {});
       ExpectQueue("Other", 0, NumberedBodies(7));
       EXPECT_EQ(store().Range({"T", 0})->max.value, 12);
-      EXPECT_EQ(store().PurgeOffsets().count("T"), 1u);
+      EXPECT_EQ(store().ListTombstones().purged.count("T"), 1u);
       Crash(loss);
       StartProcess();
       if (!own_checkpoint) RemoveOwnCheckpoint(*this);

@@ -118,19 +118,21 @@ struct TopicConfigSerializeWrapper {
                  ORBITMQ_OPTIONAL(topic_config_table))
 };
 
-// The response to GET_ALL_TOPIC_CONFIG (21), and the topics in a registration. `purged_topics` is an OrbitMQ
-// extension for slaves, omitted when empty: for each purged topic, the log offset below which messages were
-// purged.
+// The response to GET_ALL_TOPIC_CONFIG (21), and the topics in a registration. `deleted_topics` and
+// `purged_topics` are OrbitMQ extensions for slaves, omitted when empty: by topic, the log offset below which
+// its messages were deleted or purged.
 struct TopicConfigAndMappingSerializeWrapper {
   DataVersion data_version{};
+  std::optional<std::map<std::string, int64_t>> deleted_topics{};
   DataVersion mapping_data_version{};
   std::optional<std::map<std::string, int64_t>> purged_topics{};
   std::map<std::string, TopicConfig> topic_config_table{};
   std::map<std::string, TopicQueueMappingDetail> topic_queue_mapping_detail_map{};
   std::map<std::string, TopicQueueMappingInfo> topic_queue_mapping_info_map{};
   ORBITMQ_FIELDS(TopicConfigAndMappingSerializeWrapper, ORBITMQ_OPTIONAL(data_version),
-                 ORBITMQ_OPTIONAL(mapping_data_version), ORBITMQ_OPTIONAL(purged_topics),
-                 ORBITMQ_OPTIONAL(topic_config_table), ORBITMQ_OPTIONAL(topic_queue_mapping_detail_map),
+                 ORBITMQ_OPTIONAL(deleted_topics), ORBITMQ_OPTIONAL(mapping_data_version),
+                 ORBITMQ_OPTIONAL(purged_topics), ORBITMQ_OPTIONAL(topic_config_table),
+                 ORBITMQ_OPTIONAL(topic_queue_mapping_detail_map),
                  ORBITMQ_OPTIONAL(topic_queue_mapping_info_map))
 };
 
