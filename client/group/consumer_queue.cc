@@ -29,8 +29,8 @@ constexpr Duration kPullTimeout = std::chrono::seconds(30);
 constexpr Duration kParkedTimeMin = std::chrono::milliseconds(20);
 constexpr Duration kNotParkedDelay = std::chrono::milliseconds(50);
 constexpr int64_t kSuspendMillis = 15000;
-// How many times a corrupt record is pulled, once per second. The prefix identifies the record because it
-// contains the log offset.
+// How many times an undecodable record is pulled, once per second, before an error is logged. The prefix
+// identifies the record because it contains the log offset.
 constexpr int kUndecodablePullsMax = 30;
 constexpr size_t kRecordPrefixBytes = 64;
 constexpr Duration kTimestampDefault = std::chrono::minutes(30);
@@ -440,9 +440,10 @@ void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
   MaybePull();
 }
 
-// The Java client silently skips the rest of the response; this client skips one record and logs an error.
-// The offset inside the corrupt record cannot be trusted, so the queue advances by one. If that offset
-// belonged to a filtered-out message, the same record arrives again and is skipped immediately.
+// The Java client silently skips the rest of the response. This client waits at a corrupt record, which
+// another replica may have intact. A record that was stored in an unusable form is skipped by advancing one
+// offset. If that offset belonged to a filtered-out message, the same record arrives again and is skipped
+// immediately.
 void ConsumerQueue::OnUndecodable(std::string_view record, const Status& error) {
   const std::string_view prefix = record.substr(0, kRecordPrefixBytes);
   if (prefix != undecodable_prefix_) {
@@ -456,6 +457,13 @@ void ConsumerQueue::OnUndecodable(std::string_view record, const Status& error) 
           "cannot decode a pulled message; retrying",
           {{"queue", name}, {"offset", window_->next_read_offset()}, {"reason", error.ToString()}});
     }
+    return ScheduleRetry(kErrorDelay);
+  }
+  if (!DecodeMessage(record, BodyCheck::kVerifyCrc).ok()) {
+    owner_.log().Error(
+        "waiting at a corrupt message; repair the broker's store, or reset the group's offset",
+        {{"queue", name}, {"offset", window_->next_read_offset()}, {"reason", error.ToString()}});
+    undecodable_pulls_ = 1;
     return ScheduleRetry(kErrorDelay);
   }
   owner_.log().Error("skipping a message that cannot be decoded after repeated pulls",

@@ -89,8 +89,8 @@ struct ConsumerQueueOptions {
 //   2. After Drop, nothing is pulled or delivered, and only a reset moves the commit point.
 //   3. A failed query for the group's offset is retried; it is never treated as "no offset".
 //   4. Only CommitPoint::ToCommit() is ever committed.
-//   5. An undecodable record is pulled kUndecodablePullsMax times and then skipped with an ERROR log line, so
-//      that it cannot block the queue forever.
+//   5. A corrupt record is never skipped. An intact but undecodable one is pulled kUndecodablePullsMax times
+//      and then skipped with an ERROR log line, so that a producer cannot block the queue.
 class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_shared_from_this<ConsumerQueue> {
  public:
   ConsumerQueue(ConsumerQueueOwner& owner, ConsumerQueueOptions options);

@@ -185,9 +185,10 @@ int64_t FakeBroker::Append(const NewRecord& record) {
   return offset;
 }
 
-void FakeBroker::Store(const MessageQueue& queue, const std::string& body, const std::string& properties) {
+void FakeBroker::Store(const MessageQueue& queue, const std::string& body, const std::string& properties,
+                       int32_t sys_flag) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  Append({queue.topic, queue.queue_id, body, properties, 0, 0});
+  Append({queue.topic, queue.queue_id, body, properties, sys_flag, 0});
 }
 
 void FakeBroker::CorruptBody(const MessageQueue& queue, int64_t offset) {

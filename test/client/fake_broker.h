@@ -50,7 +50,8 @@ class FakeBroker final {
   void RestoreDefaultHandler(int32_t code);
 
   // Appends a message to a queue as if a producer had sent it.
-  void Store(const MessageQueue& queue, const std::string& body, const std::string& properties = {});
+  void Store(const MessageQueue& queue, const std::string& body, const std::string& properties = {},
+             int32_t sys_flag = 0);
   // Flips one bit in the body of a stored message, so that it fails to decode.
   void CorruptBody(const MessageQueue& queue, int64_t offset);
   void SetMinOffset(const MessageQueue& queue, int64_t offset);

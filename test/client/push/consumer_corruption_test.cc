@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/strings.h"
+#include "common/message/sys_flag.h"
 #include "remoting/protocol/codes.h"
 #include "test/client/push/consumer_fixture.h"
 
@@ -11,10 +13,11 @@ namespace {
 
 using proto::RequestCode;
 
-TEST_F(ConsumerTest, Pull_RecordThatNeverDecodes_IsSkippedAndLoggedOnce) {
+TEST_F(ConsumerTest, Pull_MalformedBatch_IsSkippedAndLoggedOnce) {
   RouteToA(1);
-  StoreMany(0, 6);
-  a_->fake.CorruptBody(Queue(0), 2);
+  for (int i = 0; i < 6; ++i)
+    a_->fake.Store(Queue(0), StrCat("q0-", i), {},
+                   i == 2 ? sys_flag::kInnerBatch | sys_flag::kNeedUnwrap : 0);
   StartConsumer(ConsumerOptions(), RecordingListener());
   ASSERT_TRUE(RunUntilSeen(2));
   Run(seconds(25));
@@ -34,13 +37,14 @@ TEST_F(ConsumerTest, Pull_RecordThatNeverDecodes_IsSkippedAndLoggedOnce) {
   EXPECT_EQ(skip_logs, 1u);
 }
 
-TEST_F(ConsumerTest, Pull_RecordThatDecodesTheNextTime_IsDelivered) {
+TEST_F(ConsumerTest, Pull_CorruptRecord_IsDeliveredOnceItIsRestored) {
   RouteToA(1);
   StoreMany(0, 3);
   a_->fake.CorruptBody(Queue(0), 1);
   StartConsumer(ConsumerOptions(), RecordingListener());
   ASSERT_TRUE(RunUntilSeen(1));
-  Run(seconds(3));
+  Run(seconds(100));
+  EXPECT_EQ(a_->fake.CommittedOffset(kGroup, Queue(0)), 1);
   a_->fake.CorruptBody(Queue(0), 1);  // Flip the bit back to repair the record.
   ASSERT_TRUE(RunUntilSeen(3, seconds(3)));
   EXPECT_EQ(seen_["q0-1"], 1);
