@@ -5,6 +5,7 @@ orbitmq_module(NAME store
     replication.cc
     api/append_stage.cc
     api/inner_batch.cc
+    api/record_integrity.cc
     api/store_files.cc
     api/topic_command.cc
     api/unsupported_content.cc
@@ -44,6 +45,7 @@ orbitmq_module(NAME store
     queue/queue_unit.cc
     read/cold_reads.cc
     read/log_view.cc
+    read/read_failure_monitor.cc
     read/store_reader.cc
     write/append_queue.cc
     write/commit_waiters.cc

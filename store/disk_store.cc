@@ -62,7 +62,7 @@ void AddArchivedQueues(const CatalogLog& catalogs, LogOffset log_min, const Stor
     if (queue.last < log_min) {
       queues.AddExpiredQueue(topic, id, end, log_min);
     } else {
-      // A repair has removed its last record. Readers treat this unit like any other corrupt one.
+      // A repair has removed its last record. Readers treat this unit like a filler.
       (void)queues.Put(topic, id, {{queue.last, kRemovedRecordBytes}, queue.end + -1},
                        QueueTable::Record::kSingle);
     }
@@ -137,7 +137,7 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
                   queues_, index_, topic_expiry_, catalogs_, checkpointer_, write_state_, options_,
                   [this] { write_path_.Signal(); }, [this] { return write_path_.role(); }},
                  std::move(retention_rules)),
-      reader_({env.clock(), env.log(), commit_log_, queues_, index_}),
+      reader_({env.clock(), env.log(), *executors_.disk, commit_log_, queues_, index_, options_}),
       tiers_({env, *executors_.disk, *this, commit_log_, queues_, reader_, catalogs_, options_}),
       replication_({env, executors_, commit_log_, write_path_, dispatcher_, queues_, topics_, catalogs_,
                     checkpointer_, crc_ranges_, retention_, write_state_, options_}),

@@ -58,6 +58,7 @@ class DiskStore final : public MessageStore {
   LogCoverage coverage() const override { return retention_.coverage(); }
   const RecoveryReport& recovery() const override { return recovery_; }
   ReplicatedLog& replication() override { return replication_; }
+  Status readable() const override { return reader_.lasting_failure(); }
   Status writable() const override { return write_state_.Check(); }
   Stats stats() const override;
   const Histogram& StageTimes(AppendStage stage) const override { return write_path_.StageTimes(stage); }

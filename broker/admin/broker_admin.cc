@@ -285,12 +285,13 @@ void BrokerAdmin::AddTraffic(Table& table) const {
   table["EndTransactionThreadPoolQueueCapacity"] = "0";
 }
 
-// OrbitMQ extensions: whether the store accepts writes, and the results of startup recovery.
+// OrbitMQ extensions: whether the store can be written and read, and the results of startup recovery.
 void BrokerAdmin::AddStoreHealth(Table& table) const {
   const Status writable = deps_.store.writable();
   table["storeWritable"] = writable.ok() ? "true" : "false";
   table["storeWriteRejection"] = writable.ok() ? std::string() : std::string(writable.text());
   table["storeWriteRejectionReason"] = ReasonName(writable.reason());
+  table["storeReadFailure"] = deps_.store.readable().text();
   const store::RecoveryReport& recovery = deps_.store.recovery();
   table["recoveryExit"] = recovery.clean_shutdown ? "clean" : "crash";
   table["recoveryEndsFrom"] =

@@ -215,6 +215,9 @@ void BrokerMetrics::AddCommitLog(Exposition& scrape) {
   add_metric("rocketmq_store_writable", Type::kGauge,
              "1 if the store accepts messages; 0 if the disk is full or the store has failed.",
              int64_t{writable.ok()});
+  add_metric("rocketmq_store_readable", Type::kGauge,
+             "0 if a reader has found a message that is corrupt or that the disk cannot read; otherwise 1.",
+             int64_t{deps_.store.readable().ok()});
   add_metric("rocketmq_store_failed", Type::kGauge,
              "1 if a flush has failed and the broker must be restarted; otherwise 0.",
              int64_t{!writable.ok() && writable.fatal()});

@@ -94,6 +94,7 @@ void DeadLetterAdmin::List(net::ServerRequest request) {
     ReplyHeader(request, proto::DeadLetterPageHeader{.waiting_for = std::string(why.text())});
   };
   if (const Status read = CheckArchiveRead(slice); !read.ok()) return fail(read);
+  if (slice.next_begin == from && !slice.failure.ok()) return fail(slice.failure);
   history_.BeginRequest();
   for (const Bytes& record : slice.records) {
     const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);

@@ -265,7 +265,7 @@ void DelayQueues::WakeLevelAt(Level& level, Duration from_now) {
 
 Result<store::AppendRequest> DelayQueues::BuildCopy(const Level& level, int64_t offset,
                                                     const Delivery& delivery) const {
-  const auto message = ReadQueuedMessage(*store_, LevelQueue(level.number), offset, delivery.unit);
+  const auto message = ReadQueuedMessage(*store_, LevelQueue(level.number), offset, delivery.unit.log_offset);
   if (!message.ok()) return message.status();
   auto to = CurrentDestination(message->view, *store_, deps_.topics);
   if (!to.ok()) return to.status();

@@ -34,7 +34,7 @@ Result<ChangeRecord> ReadChange(store::MessageStore& store, const QueueKey& queu
   if (!scanned.ok()) return scanned.status();
   if (scanned->units.empty() || scanned->first != offset)
     return Status(StatusCode::kNotFound, "the record is no longer in the log");
-  auto message = ReadQueuedMessage(store, queue, offset, scanned->units[0]);
+  auto message = ReadQueuedMessage(store, queue, offset, scanned->units[0].log_offset);
   if (!message.ok()) return message.status();
   const auto numbers = Split(FindProperty(message->view.properties, kVersionProperty).value_or(""), '.');
   const auto state = numbers.size() == 2 ? ParseInt<int64_t>(numbers[0]) : std::nullopt;

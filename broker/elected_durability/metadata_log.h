@@ -72,8 +72,8 @@ class MetadataLog final {
   void CompleteWaiters(const Status& status);
   Status ApplyNewRecords();
   // Applies the table's records that are newer than its snapshot, starting at queue offset `from`. Returns
-  // the offset at which to resume. Skips corrupt records, but stops at a transient read error and at a format
-  // level that this release lacks.
+  // the offset at which to resume. Skips malformed records, but stops at a read error or corruption, and at a
+  // format level that this release lacks.
   Result<int64_t> Apply(const TableRow& row, int64_t from);
 
   Dependencies deps_;

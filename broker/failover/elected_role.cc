@@ -143,6 +143,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
   details.ineligible_reason = health_.Evaluate(
       {.time = now,
        .writable = deps_.store.writable(),
+       .readable = deps_.store.readable(),
        .written = written,
        .appends_pending = stats.append_queue_bytes > 0 || written < watermarks.appended,
        .appends_rejected = stats.append_rejected,

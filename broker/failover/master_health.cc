@@ -50,7 +50,7 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
   if (sample.lacks_unarchived &&
       (!sample.is_master || sample.time - had_unarchived_at_ > kLacksUnarchivedMax))
     return "it lacks segments that are not in tiered storage yet";
-  return "";
+  return std::string(sample.readable.text());
 }
 
 }  // namespace orbitmq::broker

@@ -18,6 +18,7 @@ class MasterHealth final {
   struct Sample {
     MonoTime time;
     Status writable{};
+    Status readable{};
     LogOffset written;              // The end of the log that is as durable locally as sends require.
     bool appends_pending = false;   // Some appends have arrived but are not written yet.
     int64_t appends_rejected = 0;   // Appends rejected since startup because they waited too long.

@@ -11,6 +11,8 @@
 #include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "common/message/priority.h"
+#include "store/api/archive.h"
+#include "store/api/record_integrity.h"
 
 namespace orbitmq::broker {
 
@@ -118,17 +120,39 @@ Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at) {
   return StoredMessage{*std::move(record), *view};
 }
 
+Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const QueueKey& queue,
+                                               int64_t offset) {
+  const auto failure = [&](StatusCode code, std::string_view what) {
+    return Status(code, StrCat("offset ", offset, " of queue ", queue.queue_id, " of ", queue.topic, what));
+  };
+  store::QueueSlice slice = store.Read(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
+  if (!slice.offsets.empty() && slice.offsets[0].value == offset) {
+    const auto view = DecodeMessage(slice.records[0].view(), BodyCheck::kTrust);
+    if (!view.ok()) return view.status();
+    return StoredMessage{std::move(slice.records[0]), *view};
+  }
+  if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
+  if (offset >= slice.max.value || slice.next_begin.value > offset)
+    return failure(StatusCode::kNotFound, " does not exist");
+  const bool corrupt = slice.failure.code() == StatusCode::kCorrupt;
+  return failure(corrupt ? StatusCode::kFailedPrecondition : StatusCode::kIoError,
+                 StrCat(" cannot be read: ", slice.failure.text()));
+}
+
 Result<StoredMessage> ReadQueuedMessage(store::MessageStore& store, const QueueKey& queue, int64_t offset,
-                                        const store::QueueUnit& unit) {
-  auto message = ReadMessage(store, unit.log_offset);
-  if (message.ok() && (message->view.topic != queue.topic || message->view.queue_offset.value != offset))
-    message = Status(StatusCode::kCorrupt, "the queue entry points to the wrong record");
-  if (message.ok() || !IsPermanentReadError(message.status())) return message;
-  const store::QueueSlice slice = store.Read(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
-  if (slice.status != store::ReadStatus::kMessageWasRemoving || slice.next_begin.value > offset)
-    return message;
-  return Status(StatusCode::kIoError,
-                StrCat("cannot read offset ", offset, " of queue ", queue.queue_id, " of ", queue.topic));
+                                        LogOffset expected) {
+  using enum store::RecordIntegrity;
+  auto record = store.ReadAt(expected);
+  const auto view = record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : record.status();
+  if (view.ok() && view->topic == queue.topic && view->queue_id == queue.queue_id &&
+      view->queue_offset.value == offset) {
+    const auto integrity = store::IntegrityOf(record->view(), *view);
+    if (integrity == kIntact || integrity == kBodyIntact) return StoredMessage{*std::move(record), *view};
+  }
+  // A half message may be read before it is in its queue.
+  if (const store::Watermarks log = store.watermarks(); expected >= log.dispatched && expected < log.appended)
+    return Status(StatusCode::kIoError, StrCat("cannot read the record at log offset ", expected.value));
+  return ReadMessageAtQueueOffset(store, queue, offset);
 }
 
 Result<KeySearch> SearchUniqueKey(std::string_view topic, std::string_view unique_key,

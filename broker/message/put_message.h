@@ -82,10 +82,17 @@ struct StoredMessage {
 // Verifies the body CRC, because a copy would give corrupt data a valid new CRC. Errors: those of ReadAt and
 // DecodeMessage. Blocks.
 Result<StoredMessage> ReadMessage(store::MessageStore& store, LogOffset at);
-// ReadMessage for the `unit` at `offset` of a queue. If the unit is corrupt instead of the record, the error
-// is kIoError, because a repair or another replica can still read the message.
+// The message at a queue offset. Errors: kNotFound if it was deleted, or removed by a repair; see
+// NeedsRepair; kIoError; for an archived message, kBusy during its download and kUnavailable if that has
+// failed. Blocks.
+Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const QueueKey& queue,
+                                               int64_t offset);
+// The same, but needs no read of the queue if the record is intact and at `expected`.
 Result<StoredMessage> ReadQueuedMessage(store::MessageStore& store, const QueueKey& queue, int64_t offset,
-                                        const store::QueueUnit& unit);
+                                        LogOffset expected);
+// Whether an error of these two means that the record or its queue unit is corrupt. This is not a permanent
+// error, because another replica may have the message (decision 0179).
+inline bool NeedsRepair(const Status& why) { return why.code() == StatusCode::kFailedPrecondition; }
 
 enum class KeySearch : uint8_t {
   kFound,
@@ -116,7 +123,7 @@ PutMessage CopyStoredMessage(const MessageView& stored, QueueKey to);
 // must not be able to choose it. It is kept only if the broker set it, which `stored_topic` shows.
 void RemoveUntrustedRetryTopic(PutMessage& copy, std::string_view stored_topic);
 
-// Whether this error means that a stored message can never be copied: its record is deleted or corrupt, its
+// Whether this error means that a stored message can never be copied: its record is deleted or malformed, its
 // topic was deleted, or it no longer fits into a record. Other errors may be transient.
 bool IsPermanentReadError(const Status& why);
 

@@ -14,6 +14,7 @@
 #include "remoting/protocol/limits.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/archive.h"
+#include "store/api/record_integrity.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -23,6 +24,17 @@ constexpr size_t kGeneratedIdBytesMin = 32;
 bool IsInItsQueue(const MessageView& record, store::MessageStore& store) {
   const auto units = store.ReadUnits({std::string(record.topic), record.queue_id}, record.queue_offset, 1);
   return !units.empty() && units.front().log_offset == record.log_offset;
+}
+
+bool IsIntact(const StoredMessage& message, store::MessageStore& store) {
+  using enum store::RecordIntegrity;
+  const MessageView& view = message.view;
+  const auto integrity = store::IntegrityOf(message.record.view(), view);
+  if (integrity == kIntact || integrity == kBodyIntact) return true;
+  // A read of the queue decides about a suspect record, and reports a corrupt one.
+  const auto queued =
+      ReadMessageAtQueueOffset(store, {std::string(view.topic), view.queue_id}, view.queue_offset.value);
+  return queued.ok() && queued->record.view() == message.record.view();
 }
 
 // Covers the records of deleted and purged topics, which are not in any consume queue.
@@ -102,8 +114,7 @@ std::optional<StoredMessage> RecordResolver::ResolveOrReply(net::ServerRequest& 
     message.reset();
   }
   // Last, so that the time that it takes says nothing about bytes that the sender may not read.
-  if (message && position.body_check == BodyCheck::kVerifyCrc &&
-      !DecodeMessage(message->record.view(), BodyCheck::kVerifyCrc).ok()) {
+  if (message && position.body_check == BodyCheck::kVerifyCrc && !IsIntact(*message, store_)) {
     message.reset();
   }
   if (!message) net::ReplyError(request, proto::ResponseCode::kSystemError, std::string(position.rejection));

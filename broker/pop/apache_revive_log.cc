@@ -145,7 +145,7 @@ class ReviveLogReader final {
       first->prefetched.pop_back();
       const int64_t offset = first->next++;
       if (unit.log_offset < from || std::ranges::count(tags_codes, unit.tags_code) == 0) continue;
-      const auto message = ReadQueuedMessage(store_, first->queue, offset, unit);
+      const auto message = ReadQueuedMessage(store_, first->queue, offset, unit.log_offset);
       if (message.ok()) {
         Decode(message->view, *first, handler);
       } else if (IsPermanentReadError(message.status())) {

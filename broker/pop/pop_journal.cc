@@ -32,12 +32,14 @@ struct JournalRecord {
 };
 
 Result<StoredMessage> StoredMessageOf(Bytes record) {
-  const auto view = DecodeMessage(record.view(), BodyCheck::kVerifyCrc);
+  const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
   if (!view.ok()) return view.status();
   return StoredMessage{std::move(record), *view};
 }
 
 Result<JournalRecord> JournalRecordOf(const Result<StoredMessage>& message, int64_t offset) {
+  // Losing the journal causes only redeliveries, so it need not stop all pops.
+  if (NeedsRepair(message.status())) return Status(StatusCode::kCorrupt, message.status().text());
   if (!message.ok()) return message.status();
   ByteReader in(message->view.body);
   const auto version = in.Read<uint8_t>();
@@ -50,28 +52,6 @@ Result<JournalRecord> JournalRecordOf(const Result<StoredMessage>& message, int6
 }
 
 }  // namespace
-
-Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const QueueKey& queue,
-                                               int64_t offset) {
-  const auto range = store.Range(queue).value_or(store::OffsetRange{});
-  const auto failure = [&](StatusCode code, std::string_view what) {
-    return Status(code, StrCat("offset ", offset, " of queue ", queue.queue_id, " of ", queue.topic, what));
-  };
-  if (offset < range.min.value || offset >= range.max.value)
-    return failure(StatusCode::kNotFound, " does not exist");
-  store::QueueSlice slice = store.Read(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
-  if (!slice.offsets.empty() && slice.offsets[0].value == offset)
-    return StoredMessageOf(std::move(slice.records[0]));
-  if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
-  if (slice.status == store::ReadStatus::kOffsetTooSmall)
-    return failure(StatusCode::kNotFound, " does not exist");
-  if (slice.next_begin.value == offset) return failure(StatusCode::kIoError, " cannot be read");
-  // Read does not report why it skipped the message, so get the status from ReadAt.
-  const auto units = store.ReadUnits(queue, QueueOffset{offset}, 1);
-  const Status error = units.empty() ? Status() : store.ReadAt(units[0].log_offset).status();
-  const bool archived = offset < store.archive().TiersOf(queue).archived_end.value;
-  return error.ok() || archived ? failure(StatusCode::kIoError, " cannot be read") : error;
-}
 
 std::optional<Result<StoredMessage>> ReadMessageInMemory(store::MessageStore& store, const QueueKey& queue,
                                                          int64_t offset) {
@@ -99,7 +79,7 @@ Status PopJournal::Replay(Reader reader) {
       slice = context_.store.Read(Queue(), QueueOffset{offset}, kReplayLimits, nullptr);
       index = 0;
     }
-    // A slice skips unreadable records. ReadMessageAtQueueOffset returns the error.
+    // A slice omits unreadable records. ReadMessageAtQueueOffset returns the error.
     const bool found = index < slice.records.size() && slice.offsets[index].value == offset;
     if (!found) slice = {};
     const auto record = JournalRecordOf(found ? StoredMessageOf(std::move(slice.records[index]))

@@ -124,11 +124,7 @@ inline void WriteShortText(ByteWriter& out, std::string_view text) {
 }
 inline std::string_view ReadShortText(ByteReader& in) { return in.ReadBytes(in.Read<uint16_t>()); }
 
-// The message at a queue offset. Errors: those of ReadMessage; for an archived message, kBusy during its
-// download and kUnavailable if that has failed. Blocks.
-Result<StoredMessage> ReadMessageAtQueueOffset(store::MessageStore& store, const QueueKey& queue,
-                                               int64_t offset);
-// The same without blocking. Returns nullopt if only ReadMessageAtQueueOffset can provide the result.
+// ReadMessageAtQueueOffset without blocking. Returns nullopt if only that function can provide the result.
 std::optional<Result<StoredMessage>> ReadMessageInMemory(store::MessageStore& store, const QueueKey& queue,
                                                          int64_t offset);
 

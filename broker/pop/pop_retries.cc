@@ -110,13 +110,15 @@ Status PopRetries::Recover() {
   }
   for (auto& [target, search] : searches) {
     const auto range = deps_.store.Range(target).value_or(store::OffsetRange{});
-    // Recovery must not depend on the bucket. Overlooking an archived copy only causes a duplicate.
+    // Recovery must not depend on the bucket. Overlooking an archived or corrupt copy only causes a
+    // duplicate.
     const int64_t local_min = deps_.store.archive().TiersOf(target).local_min.value;
     for (int64_t at = std::max(*search.from.begin(), local_min);
          at < range.max.value && at - kCopySearchMax < *search.from.rbegin() && !search.origins.empty();
          ++at) {
       const auto copy = ReadMessageAtQueueOffset(deps_.store, target, at);
-      if (!copy.ok() && !IsPermanentReadError(copy.status())) return copy.status();
+      if (!copy.ok() && !IsPermanentReadError(copy.status()) && !NeedsRepair(copy.status()))
+        return copy.status();
       if (!copy.ok()) continue;
       const auto origin =
           search.origins.find(FindProperty(copy->view.properties, kPopOriginProperty).value_or(""));

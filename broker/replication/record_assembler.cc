@@ -6,6 +6,8 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
+#include "common/message/message_properties.h"
+#include "store/api/record_integrity.h"
 #include "store/api/topic_command.h"
 
 namespace orbitmq::broker {
@@ -16,12 +18,30 @@ constexpr int64_t kChunkBytes = int64_t{1} << 20;
 // MiB.
 constexpr int32_t kRecordBytesMax = 256 << 20;
 
+// Rejecting a record stops replication, so the copies that Apache's broker makes are never suspect.
+store::RecordIntegrity IntegrityOfReceived(std::string_view record) {
+  using enum store::RecordIntegrity;
+  const auto view = DecodeMessage(record, BodyCheck::kTrust);
+  const auto integrity = view.ok() ? store::IntegrityOf(record, *view) : kCorrupt;
+  if (integrity != kSuspect) return integrity;
+  return view->reconsume_times > 0 || FindProperty(view->properties, property::kRealTopic) ? kBodyIntact
+                                                                                           : kSuspect;
+}
+
+Status CorruptAtMaster(LogOffset at) {
+  return {StatusCode::kCorrupt, StrCat("the master sent a corrupt record at log offset ", at.value,
+                                       "; switch to another master, and run mqstore verify on the old one")};
+}
+
 }  // namespace
 
-Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(int64_t file_bytes) {
+Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(int64_t file_bytes,
+                                                                                RecordCrc crc) {
   const LogOffset file_end{(begin.value / file_bytes + 1) * file_bytes};
   const std::string_view bytes = pending;
   store::ReplicaChunk chunk{.begin = begin, .last_record = begin, .bytes = {}};
+  using enum store::RecordIntegrity;
+  std::pair last_two(kBodyIntact, kBodyIntact);
   size_t at = 0;
   while (bytes.size() - at >= kRecordPeekBytes && static_cast<int64_t>(at) < kChunkBytes) {
     const LogOffset offset = begin + static_cast<int64_t>(at);
@@ -44,6 +64,11 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
                                                  offset.value, " contains a different offset"));
     }
     if (!filler) {
+      const auto integrity = IntegrityOfReceived(bytes.substr(at, record_bytes));
+      if (integrity == kCorrupt) return CorruptAtMaster(offset);
+      if (crc == RecordCrc::kWhole && last_two == std::pair(kIntact, kSuspect) && integrity == kIntact)
+        return CorruptAtMaster(chunk.last_record);
+      last_two = {last_two.second, integrity};
       chunk.last_record = offset;
       format_level = std::max(format_level, store::FormatLevelOf(bytes.substr(at, record_bytes)));
     }

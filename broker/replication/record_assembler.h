@@ -7,6 +7,7 @@
 
 #include "common/base/ids.h"
 #include "common/base/release.h"
+#include "common/message/message_codec.h"
 #include "store/api/replicated_log.h"
 
 namespace orbitmq::broker {
@@ -24,8 +25,9 @@ struct RecordAssembler {
   int32_t format_level = kBaseFormatLevel;  // The highest among the records that were taken.
 
   // Removes and returns up to about 1 MiB of complete records from one segment; nullopt if no record is
-  // complete yet. kCorrupt: the bytes are not a valid record for this offset.
-  Result<std::optional<store::ReplicaChunk>> TakeCompleteRecords(int64_t file_bytes);
+  // complete yet. kCorrupt: the bytes are not a valid record for this offset. With RecordCrc::kNone, wrong
+  // record CRCs are accepted.
+  Result<std::optional<store::ReplicaChunk>> TakeCompleteRecords(int64_t file_bytes, RecordCrc crc);
 };
 
 }  // namespace orbitmq::broker

@@ -132,9 +132,9 @@ Status ReplicaSession::TakeSourceLevel() {
 }
 
 void ReplicaSession::StoreRecords() {
-  const int64_t file_bytes = deps_.options.Get()->mapped_file_size_commit_log;
+  const auto options = deps_.options.Get();
   while (connected()) {
-    auto chunk = records_.TakeCompleteRecords(file_bytes);
+    auto chunk = records_.TakeCompleteRecords(options->mapped_file_size_commit_log, RecordCrcOf(*options));
     if (!chunk.ok()) return Fail(chunk.status().text(), Failure::kRejected);
     if (!chunk->has_value() || !OnSourceLevel(records_.format_level)) return;
     if (const Status taken = TakeSourceLevel(); !taken.ok()) return Fail(taken.text(), Failure::kRejected);

@@ -79,7 +79,8 @@ void RetryRouter::Handle(net::ServerRequest request) {
     Resend(std::move(resolved), header, *message, *std::move(destination));
   };
   RecordResolver(deps_.store)
-      .Resolve(std::move(request), {LogOffset{header->offset}, remark(kNoRecordText), header->group},
+      .Resolve(std::move(request),
+               {LogOffset{header->offset}, remark(kNoRecordText), header->group, BodyCheck::kVerifyCrc},
                {header->origin_topic, &deps_.offsets}, std::move(resend));
 }
 

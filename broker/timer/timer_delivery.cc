@@ -170,7 +170,7 @@ Status TimerDelivery::AddJob(const TimerEntry& entry, Action action) {
       (action == Action::kDeliver && entry.kind == TimerEntry::Kind::kRecall)) {
     return {};
   }
-  auto message = ReadMessage(deps_.store, entry.log_offset);
+  auto message = ReadQueuedMessage(deps_.store, TimerQueue(), entry.offset, entry.log_offset);
   auto to =
       message.ok() ? CurrentDestination(message->view, deps_.store, deps_.service.topics) : message.status();
   if (!to.ok()) {

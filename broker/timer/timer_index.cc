@@ -104,7 +104,7 @@ Status TimerIndex::CheckMatchesLog() {
 }
 
 Result<TimerLog::Unit> TimerIndex::UnitFromRecord(int64_t offset, const store::QueueUnit& queue_entry) {
-  const auto message = ReadQueuedMessage(deps_.store, TimerQueue(), offset, queue_entry);
+  const auto message = ReadQueuedMessage(deps_.store, TimerQueue(), offset, queue_entry.log_offset);
   if (!message.ok()) return message.status();
   const MessageView& record = message->view;
   auto entry = TimerEntryOf(record, wheel_);
@@ -186,7 +186,7 @@ Status TimerIndex::Insert(const TimerEntry& entry) {
 
 Status TimerIndex::AddToLoadedSlot(const TimerEntry& entry, TimerKey from) {
   if (entry.kind == TimerEntry::Kind::kRecall && !entry.rolls()) {
-    const auto recall = ReadMessage(deps_.store, entry.log_offset);
+    const auto recall = ReadQueuedMessage(deps_.store, TimerQueue(), entry.offset, entry.log_offset);
     if (!recall.ok() && !IsPermanentReadError(recall.status())) return recall.status();
     if (recall.ok()) loaded_slot_->recalls.Add(recall->view);
   }

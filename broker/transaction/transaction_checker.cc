@@ -82,7 +82,8 @@ void TransactionChecker::Process(OpenTransaction& half, MonoTime now) {
       if (half.check_scheduled) return open_.Schedule(half, slot);
     }
   }
-  const auto message = ReadMessage(tracker_.store(), half.log_offset);
+  const auto message = ReadQueuedMessage(tracker_.store(), {std::string(names::kTransHalfTopic), 0},
+                                         half.offset, half.log_offset);
   if (!message.ok()) {
     const bool permanent = IsPermanentReadError(message.status());
     deps_.env.log().Error(

@@ -85,15 +85,27 @@ class Recovery final {
           open_.Skip(offset);
           continue;
         }
-        const auto message = ReadQueuedMessage(store_, queue, offset, unit);
+        const auto message = ReadQueuedMessage(store_, queue, offset, unit.log_offset);
         if (message.ok()) {
           fn(offset, message->view);
+        } else if (NeedsRepair(message.status())) {
+          // Without an op message, its transactions are only checked again.
+          if (queue == half_queue_) AddCorruptHalf(offset);
         } else if (!IsPermanentReadError(message.status())) {
           return message.status().Annotate(StrCat(queue.topic, ", message ", offset));
         }
       }
     }
     return {};
+  }
+
+  // Keeps the transaction open for another master, without blocking the others. Its unit may be what is
+  // corrupt, so it holds the entire log. The offset gives it a key of its own.
+  void AddCorruptHalf(int64_t offset) {
+    OpenTransaction half = open_.FromRecord(offset, store_.watermarks().min, store_.stats().opened_at, {},
+                                            static_cast<uint32_t>(offset));
+    half.maybe_committed = true;
+    open_.Add(std::move(half));
   }
 
   void AddHalf(int64_t offset, const MessageView& message) {

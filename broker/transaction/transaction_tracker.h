@@ -80,8 +80,6 @@ class TransactionTracker final {
   void Write();
 
  private:
-  // The transactions stored after this time hold their segments.
-  WallTime SegmentHoldCutoff() const;
   // A half message that has just been dispatched.
   struct NewHalf {
     int64_t offset = 0;
@@ -113,6 +111,8 @@ class TransactionTracker final {
   void WriteOpMessage();
   void OnOpMessageWritten(Result<store::AppendReceipt> receipt);
   void ReleaseReplies(const Status& op_status);
+  // The transactions stored after this time hold their segments.
+  WallTime SegmentHoldCutoff() const;
   MonoTime Now() const { return deps_.env.clock().Monotonic(); }
 
   const MasterService::Dependencies& deps_;

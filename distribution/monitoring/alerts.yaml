@@ -110,6 +110,14 @@ groups:
           summary: "The broker {{ $labels.instance }} cannot store messages."
           runbook: docs/operating/alerts.md#orbitmqstorenotwritable
 
+      - alert: OrbitMQMessageUnreadable
+        expr: rocketmq_store_readable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The broker {{ $labels.instance }} has a corrupt or unreadable message."
+          runbook: docs/operating/alerts.md#orbitmqmessageunreadable
+
       # A counter by topic and group appears with its first event, which increase() alone would miss. The
       # condition on `up` keeps old counts from looking new after a gap in the scrapes.
       - alert: OrbitMQUnreadMessagesDeleted

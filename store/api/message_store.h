@@ -199,6 +199,10 @@ struct QueueSlice {
   bool cold = false;                 // Some bytes were read far from the end of the log.
   int32_t message_count = 0;         // Exceeds record_count if the slice contains unsplit batches.
   bool skipped_deleted = false;      // It skips messages whose segment has just been deleted.
+  bool skipped_removed = false;      // It skips messages that a repair has removed.
+  // Why the local message at next_begin cannot be read: kCorrupt for its record or its unit, or the error of
+  // the system. No reader may pass it, because another replica may have it (decision 0179).
+  Status failure{};
   ArchiveRead archive = ArchiveRead::kNone;
 };
 
@@ -391,6 +395,9 @@ class MessageStore : public LogAppender, public QueueReader {
   virtual ReplicatedLog& replication() = 0;
   // OK if the store accepts writes, otherwise the reason (disk full, failed flush).
   virtual Status writable() const = 0;
+  // OK unless a read since startup has failed at a message that is still unreadable. The error names the
+  // message. It follows the failure by one second and its end by up to ten. Threads: any.
+  virtual Status readable() const = 0;
 
   // Statistics for runtime info and metrics.
   struct Stats {

@@ -90,6 +90,7 @@ Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment
   if (skip) {
     const Manifest nothing{segment->begin()};
     const Result<Done> checked = co_await CheckAgainstLog(nothing);
+    if (checked.status().code() == StatusCode::kCancelled) co_return checked;
     skip = checked.ok();
   }
   std::optional<Manifest> manifest;

@@ -7,22 +7,13 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "common/message/message_properties.h"
 #include "store/api/inner_batch.h"
+#include "store/api/record_integrity.h"
 
 namespace orbitmq::store {
 namespace {
 
 constexpr int64_t kCheckedBytesPerStep = 4 << 20;
-
-// If CRCs were off, a producer's properties may resemble one. The broker removes only a well-formed one.
-RecordCrcCheck CheckWellFormedCrc(std::string_view record, const MessageView& view) {
-  const RecordCrcCheck crc = CheckRecordCrc(record, view);
-  if (crc != RecordCrcCheck::kDiffers) return crc;
-  const size_t size = view.properties.size();
-  return view.properties.find(kPropertyEnd, size - kRecordCrcBytes) == size - 1 ? crc
-                                                                                : RecordCrcCheck::kAbsent;
-}
 
 }  // namespace
 

@@ -164,12 +164,14 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
   if (!range) return local;
   const QueueOffset local_min = std::exchange(local->min, std::min(local->min, range->min));
   const QueueOffset from = params.from;
-  if (local->status != ReadStatus::kOffsetTooSmall && local->status != ReadStatus::kOffsetFoundNull &&
-      !local->skipped_deleted) {
-    return local;
-  }
+  const bool deleted = local->status == ReadStatus::kOffsetTooSmall ||
+                       local->status == ReadStatus::kOffsetFoundNull || local->skipped_deleted;
+  // The archive may also have a message that has become corrupt since its upload.
+  const bool corrupt = local->skipped_removed || (!local->failure.ok() && local->next_begin == from);
+  if (!deleted && !corrupt) return local;
   const auto archived = ArchivedPart(params.queue, range->max);
   const bool unarchived = !archived || from >= archived->end;
+  if (!deleted && (unarchived || from < archived->min)) return local;
   if (unarchived && !IsGapUndecided(params.queue.topic)) return local;
 
   QueueSlice slice;
@@ -196,6 +198,7 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
     return retry_later(state);
   }
   if (from >= block->first) return deps_.local.ReadBlock(params, block->content, std::move(slice));
+  if (!deleted) return local;
   slice.next_begin = from < local_min ? std::min(block->first, local_min) : block->first;
   return slice;
 }

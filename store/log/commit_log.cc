@@ -342,10 +342,11 @@ std::shared_ptr<SegmentFile> CommitLog::Find(const Segments& segments, LogOffset
   return (*it)->Contains(at) ? *it : nullptr;
 }
 
-std::shared_ptr<SegmentFile> CommitLog::FirstAtOrAfter(const Segments& segments, LogOffset at) {
-  auto it = std::lower_bound(segments.begin(), segments.end(), at,
+std::shared_ptr<SegmentFile> CommitLog::FirstAtOrAfter(LogOffset at) const {
+  const auto all = segments();
+  auto it = std::lower_bound(all->begin(), all->end(), at,
                              [](const auto& segment, LogOffset value) { return segment->begin() < value; });
-  return it == segments.end() ? nullptr : *it;
+  return it == all->end() ? nullptr : *it;
 }
 
 Result<Bytes> CommitLog::Read(LogOffset at, size_t count) const {

@@ -105,8 +105,7 @@ class CommitLog final {
   std::shared_ptr<SegmentFile> Find(LogOffset at) const { return Find(*segments(), at); }
   static std::shared_ptr<SegmentFile> Find(const Segments& segments, LogOffset at);
   // The first segment that begins at or after `at`; null when there is none.
-  std::shared_ptr<SegmentFile> FirstAtOrAfter(LogOffset at) const { return FirstAtOrAfter(*segments(), at); }
-  static std::shared_ptr<SegmentFile> FirstAtOrAfter(const Segments& segments, LogOffset at);
+  std::shared_ptr<SegmentFile> FirstAtOrAfter(LogOffset at) const;
   // Whether the record at `at` may be returned by reference instead of copied. True if this process wrote it
   // recently, so that it is in memory.
   bool CanReadByReference(LogOffset at, LogOffset appended) const {

@@ -82,9 +82,8 @@ class ConsumeQueue final {
   // Up to `count` units starting at `from`. They end before the first unreadable or zeroed one.
   std::vector<QueueUnit> Read(QueueOffset from, size_t count) const;
   // Like Read, but returns an error if a file cannot be opened or read, because a reader would skip units
-  // that appear to be missing. It also returns zeroed units.
-  Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
-  // Like TryRead, but the result is empty only if the message has been hidden or deleted.
+  // that appear to be missing. It also returns zeroed units, and is empty only if the message has been hidden
+  // or deleted.
   Result<std::vector<QueueUnit>> ReadUnlessHidden(QueueOffset from, size_t count) const;
   // The offset in `range` after the last unit that `is_before`, which must hold for all earlier ones too. It
   // is asked only about units that have a position. Errors: those of ReadUnlessHidden.
@@ -148,6 +147,7 @@ class ConsumeQueue final {
  private:
   QueueDirectory directory() const { return {files_, *topic_, id_, number_}; }
   Result<std::vector<QueueUnit>> ReadMessages(QueueOffset from, size_t count) const;
+  Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
   // The methods below work with unit numbers instead of queue offsets.
   OffsetRange unit_range() const;
   Result<std::vector<QueueUnit>> TryReadUnits(QueueOffset from, size_t count) const;

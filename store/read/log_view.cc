@@ -44,10 +44,6 @@ std::optional<LogOffset> InterleavedEnd(std::span<const QueueUnit> units, LogOff
 
 }  // namespace
 
-std::shared_ptr<SegmentFile> LogView::FirstAtOrAfter(LogOffset at) const {
-  return CommitLog::FirstAtOrAfter(*segments_, at);
-}
-
 Result<Bytes> LogView::Read(std::span<const QueueUnit> units) {
   const LogOffset at = units.front().log_offset;
   const auto count = static_cast<size_t>(units.front().record_bytes);
@@ -58,8 +54,8 @@ Result<Bytes> LogView::Read(std::span<const QueueUnit> units) {
   const auto segment = CommitLog::Find(*segments_, at);
   if (segment == nullptr) return Status(StatusCode::kNotFound, "the log no longer contains this offset");
   if (segment->end() - at < static_cast<int64_t>(count)) {
-    return Status(StatusCode::kCorrupt,
-                  StrCat("a record of ", count, " bytes at log offset ", at.value, " does not fit its file"));
+    return Status(StatusCode::kCorrupt, StrCat("a record of ", count, " bytes at log offset ", at.value,
+                                               " does not fit its file; run mqstore repair"));
   }
   const bool referenced = recent_ == RecentRecords::kReferenced && log_.CanReadByReference(at, appended_);
   if (referenced) return ReadByReference(*segment, units, segment->end());

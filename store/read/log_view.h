@@ -37,9 +37,6 @@ class LogView final {
   // kNotFound if no segment contains the record, kCorrupt if it extends past its segment, kIoError.
   Result<Bytes> Read(std::span<const QueueUnit> units);
 
-  // The first segment at or above `at`, in the same snapshot; null when there is none.
-  std::shared_ptr<SegmentFile> FirstAtOrAfter(LogOffset at) const;
-
  private:
   Result<Bytes> ReadByReference(SegmentFile& segment, std::span<const QueueUnit> units, LogOffset end);
   Result<Bytes> ReadByCopy(const SegmentFile& segment, std::span<const QueueUnit> units);

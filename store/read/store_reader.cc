@@ -6,11 +6,12 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "common/env/exhausted_resource.h"
 #include "common/filter/limits.h"
+#include "common/message/names.h"
+#include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
 #include "store/api/limits.h"
-#include "store/log/log_scanner.h"
+#include "store/api/record_integrity.h"
 #include "store/read/log_view.h"
 
 namespace orbitmq::store {
@@ -66,40 +67,47 @@ ReadLimits RaiseForNearbyRecords(ReadLimits limits, std::span<const QueueUnit>& 
   return limits;
 }
 
-// Reads the record of units.front() and checks that it matches the unit.
-Result<Bytes> RecordOf(std::span<const QueueUnit> units, LogView& view) {
-  const QueueUnit& unit = units.front();
-  if (unit.record_bytes < kHeadBytes) {
-    return Status(StatusCode::kCorrupt,
-                  StrCat("the queue entry has an invalid record size of ", unit.record_bytes,
-                         " bytes at log offset ", unit.log_offset.value));
-  }
-  auto record = view.Read(units);
-  if (!record.ok()) return record;
-  const auto head = ReadRecordHead(record->view());
-  if (!head || head->total_bytes != unit.record_bytes || head->log_offset != unit.log_offset) {
-    return Status(StatusCode::kCorrupt, StrCat("there is no record of ", unit.record_bytes,
-                                               " bytes at log offset ", unit.log_offset.value));
-  }
-  return record;
+Status CorruptionAt(const QueueUnit& unit, std::string_view what) {
+  return {StatusCode::kCorrupt, StrCat(what, " at log offset ", unit.log_offset.value,
+                                       "; replace this replica, or run mqstore repair")};
 }
 
-// Whether the byte at `at` belongs to an intact record. Reads megabytes of the log.
-bool IsInIntactRecord(const CommitLog& log, LogOffset at) {
-  const auto segment = log.Find(at);
-  if (segment == nullptr) return false;
-  const LogOffset from = std::max(segment->begin(), at + -kRecordSearchBytes);
-  const auto bytes = log.Read(from, static_cast<size_t>(std::min(segment->end(), at + kHeadBytes) - from));
-  if (!bytes.ok()) return false;
+bool HoldsMessage(const MessageView& record, const ConsumeQueue& queue, QueueOffset at) {
+  if (IsLightQueue(queue.topic())) return true;
+  return record.topic == queue.topic() && record.queue_id == queue.id() &&
+         (record.queue_offset == at || (IsInnerBatch(record.sys_flag) && record.queue_offset < at));
+}
+
+// The position of the record that ends at `end` in the same segment. Reads megabytes of the log.
+std::optional<LogOffset> FindRecordBefore(const CommitLog& log, LogOffset end) {
+  const auto segment = log.Find(end);
+  if (segment == nullptr || segment->begin() == end) return std::nullopt;
+  const LogOffset from = std::max(segment->begin(), end + -kRecordSearchBytes);
+  const auto bytes = log.Read(from, static_cast<size_t>(end - from));
+  if (!bytes.ok()) return std::nullopt;
   const std::string_view window = bytes->view();
   for (size_t i = FindRecordBegin(window, 0); i != std::string_view::npos;
        i = FindRecordBegin(window, i + 1)) {
     const auto head = ReadRecordHead(window.substr(i));
     const LogOffset begin = from + static_cast<int64_t>(i);
-    if (!head || head->log_offset != begin || begin > at || begin + head->total_bytes <= at) continue;
-    return LogScanner(log, begin, LogScanner::BodyChecks::kVerify).Next() == LogScanner::Found::kRecord;
+    if (head && head->log_offset == begin && begin + head->total_bytes == end) return begin;
   }
-  return false;
+  return std::nullopt;
+}
+
+// Whether the records around `record` show that its broker wrote record CRCs; see RecordIntegrity::kSuspect.
+bool IsAmongRecordCrcs(const StoreReader& reader, const CommitLog& log, const MessageView& record) {
+  const auto has_crc = [&reader](LogOffset at) -> std::optional<bool> {
+    const auto bytes = reader.ReadAt(at);
+    const auto view = bytes.ok() ? DecodeMessage(bytes->view(), BodyCheck::kVerifyCrc) : bytes.status();
+    // The padding of a repair is not queued.
+    if (!view.ok() || !IsQueued(view->sys_flag)) return std::nullopt;
+    return CheckRecordCrc(bytes->view(), *view) == RecordCrcCheck::kMatches;
+  };
+  const auto next = has_crc(record.log_offset + record.total_bytes);
+  if (next == false) return false;
+  const auto previous = FindRecordBefore(log, record.log_offset);
+  return (previous ? has_crc(*previous) : std::nullopt).value_or(next.has_value());
 }
 
 // Whether the position of the unit at `at` is impossible, given the bounds of the log.
@@ -119,7 +127,6 @@ struct StoreReader::Scan {
   const MessageFilter* filter;
   LogOffset log_end;
   LogOffset log_min;
-  LogOffset skip_below{0};  // Records below this offset are in a deleted segment.
   QueueSlice& slice;
   QueueOffset at;
   LogView view;
@@ -197,6 +204,12 @@ struct StoreReader::Scan {
   }
 };
 
+StoreReader::StoreReader(Dependencies deps)
+    : deps_(deps),
+      failures_({deps.clock, deps.log, deps.disk_executor, [this](const QueueKey& queue, QueueOffset at) {
+                   return Read({queue, at, {.messages_max = 1}, nullptr, ReadMode::kDisk})->failure;
+                 }}) {}
+
 std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
   const QueueOffset from = params.from;
   QueueSlice slice;
@@ -226,7 +239,8 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
         static_cast<size_t>(std::max({1, params.limits.messages_max, params.limits.nearby_messages_max}));
     const auto read = queue->ReadUnlessHidden(from, filtered ? std::max(kUnitsExaminedMax, count) : count);
     if (!read.ok()) {
-      LogStall(*queue, from, read.status());
+      slice.failure = read.status();
+      failures_.Report(params.queue, from, slice.failure);
       slice.status = ReadStatus::kMessageWasRemoving;  // The consumer retries at the same offset.
       return slice;
     }
@@ -327,37 +341,57 @@ void StoreReader::Collect(std::span<const QueueUnit> units, Scan& scan) const {
   }
 }
 
-void StoreReader::LogStall(const ConsumeQueue& queue, QueueOffset at, const Status& why) const {
-  {
-    const MutexLock lock(mutex_);
-    if (!stall_log_.Allows(deps_.clock)) return;
-  }
-  deps_.log.Error("cannot read a queued record; consumers will retry", {{"topic", queue.topic()},
-                                                                        {"queue", queue.id()},
-                                                                        {"queue_offset", at.value},
-                                                                        {"status", why.ToString()}});
-}
-
-// Unlike a corrupt record, its message is still in the log, so no consumer may pass it (decision 0178).
-bool StoreReader::StopAtCorruptUnit(Scan& scan) const {
-  LogStall(*scan.queue, scan.at,
-           {StatusCode::kCorrupt,
-            "the consume queue is corrupt; switch to another master, or run mqstore repair"});
+bool StoreReader::StopAt(Scan& scan, Status failure) const {
+  // Verify cannot read the neighbouring records on such a thread.
+  scan.too_expensive = scan.shared_thread;
+  if (scan.too_expensive) return false;
+  failures_.Report(scan.queue->key(), scan.at, failure);
+  scan.slice.failure = std::move(failure);
   if (scan.slice.record_count == 0) scan.slice.status = ReadStatus::kMessageWasRemoving;
   return false;
+}
+
+// Clients cannot be left to do this: at a wrong body CRC, Apache's Java client skips the rest of the
+// response.
+Status StoreReader::Verify(std::string_view record, const QueueUnit& unit, const Scan& scan) const {
+  const auto view = DecodeMessage(record, BodyCheck::kTrust);
+  if (!view.ok() || view->total_bytes != unit.record_bytes || view->log_offset != unit.log_offset ||
+      !HoldsMessage(*view, *scan.queue, scan.at)) {
+    return CorruptionAt(unit, "the consume queue does not match the log");
+  }
+  const RecordIntegrity integrity = IntegrityOf(record, *view);
+  if (integrity == RecordIntegrity::kCorrupt) return CorruptionAt(unit, "the body CRC is wrong");
+  if (integrity != RecordIntegrity::kSuspect || deps_.options.record_crc == RecordCrc::kNone) return {};
+  if (!scan.shared_thread && !IsAmongRecordCrcs(*this, deps_.commit_log, *view)) return {};
+  return {StatusCode::kCorrupt,
+          StrCat("the record CRC is wrong at log offset ", unit.log_offset.value,
+                 "; replace this replica. Without an intact copy, enabledAppendPropCRC=false accepts it")};
+}
+
+bool StoreReader::WasRemovedByRepair(const QueueUnit& unit) const {
+  if (unit.record_bytes != kRemovedRecordBytes) return false;
+  // One flipped bit can produce that size too.
+  const auto record = ReadAt(unit.log_offset);
+  const auto view = record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : record.status();
+  return view.ok() ? !IsQueued(view->sys_flag) : view.status().code() == StatusCode::kNotFound;
 }
 
 // Returns false if the slice must end before this unit.
 bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const {
   const QueueUnit& unit = units.front();
   QueueSlice& slice = scan.slice;
-  if (IsFiller(unit)) return true;
-  if (IsOutOfBounds(*scan.queue, scan.at, unit, scan.log_min, scan.log_end)) return StopAtCorruptUnit(scan);
-  if (unit.log_offset < scan.log_min || unit.log_offset < scan.skip_below) {
+  const auto skip_deleted = [&slice] {
     slice.skipped_deleted = true;
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return true;
+  };
+  if (IsFiller(unit) || (unit.log_offset >= scan.log_min && WasRemovedByRepair(unit))) {
+    slice.skipped_removed = true;
+    return true;
   }
+  if (IsOutOfBounds(*scan.queue, scan.at, unit, scan.log_min, scan.log_end))
+    return StopAt(scan, CorruptionAt(unit, "the consume queue has an impossible entry for a record"));
+  if (unit.log_offset < scan.log_min) return skip_deleted();
   if (scan.limits.confirmed_only && unit.log_offset >= deps_.commit_log.confirmed()) {
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return false;
@@ -369,30 +403,12 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
     if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
     return true;
   }
-  auto record = RecordOf(units, scan.view);
-  // These errors may be transient, so the consumer retries at the same offset.
-  const bool io_error = record.status().code() == StatusCode::kIoError;
-  if (io_error || (!record.ok() && ExhaustedResourceOf(record.status()) != ExhaustedResource::kNone)) {
-    if (io_error) LogStall(*scan.queue, scan.at, record.status());
-    if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
-    scan.full = true;
-    return false;
-  }
-  if (!record.ok()) {
-    scan.too_expensive = scan.shared_thread;
-    if (scan.too_expensive) return false;
-    if (unit.record_bytes != kRemovedRecordBytes && IsInIntactRecord(deps_.commit_log, unit.log_offset))
-      return StopAtCorruptUnit(scan);
-    if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
-    slice.skipped_deleted |= record.status().code() == StatusCode::kNotFound;
-    if (record.status().code() != StatusCode::kNotFound) {
-      deps_.log.Error("cannot read a queued record; consumers will skip it",
-                      {{"queue_offset", scan.at.value}, {"status", record.status().ToString()}});
-    } else if (const auto next = scan.view.FirstAtOrAfter(unit.log_offset)) {
-      scan.skip_below = next->begin();
-    }
-    return true;
-  }
+  auto record = scan.view.Read(units);
+  if (!record.ok() && unit.log_offset < deps_.commit_log.min()) return skip_deleted();
+  if (record.status().code() == StatusCode::kNotFound)
+    return StopAt(scan, CorruptionAt(unit, "a segment is missing"));
+  if (Status s = record.ok() ? Verify(record->view(), unit, scan) : record.status(); !s.ok())
+    return StopAt(scan, std::move(s));
   if (unit.tags_code == kTagsInRecord || (scan.filter != nullptr && scan.filter->codes() == nullptr)) {
     scan.DecodeAndFilter(*record, cold);
   } else {

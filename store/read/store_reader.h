@@ -6,12 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "common/base/mutex.h"
-#include "common/env/log_throttle.h"
 #include "store/index/key_index.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
 #include "store/read/cold_reads.h"
+#include "store/read/read_failure_monitor.h"
 
 namespace orbitmq::store {
 
@@ -36,11 +35,13 @@ class StoreReader final {
   struct Dependencies {
     Clock& clock;
     Logger& log;
+    Executor& disk_executor;
     const CommitLog& commit_log;
     const QueueTable& queues;
     const KeyIndex& index;
+    const StoreOptions& options;
   };
-  explicit StoreReader(Dependencies deps) : deps_(deps) {}
+  explicit StoreReader(Dependencies deps);
 
   // Whether a read may wait for the disk.
   enum class ReadMode : uint8_t { kMemory, kDisk };
@@ -62,6 +63,7 @@ class StoreReader final {
   std::optional<WallTime> StoreTimeAt(const QueueKey& key, QueueOffset offset) const;
   std::optional<WallTime> EarliestStoreTime() const;
   std::optional<WallTime> StoreTimeOfRecordAt(LogOffset at) const;
+  Status lasting_failure() const { return failures_.lasting_failure(); }
 
  private:
   struct Scan;
@@ -69,14 +71,15 @@ class StoreReader final {
   void Collect(std::span<const QueueUnit> units, Scan& scan) const;
   // Adds the record of units.front() to the slice. The other units are those that may be read next.
   bool AddRecord(std::span<const QueueUnit> units, Scan& scan) const;
-  bool StopAtCorruptUnit(Scan& scan) const;  // Returns false, for AddRecord.
-  void LogStall(const ConsumeQueue& queue, QueueOffset at, const Status& why) const;
+  // kCorrupt unless `record` is the intact message that the scan expects.
+  Status Verify(std::string_view record, const QueueUnit& unit, const Scan& scan) const;
+  bool WasRemovedByRepair(const QueueUnit& unit) const;
+  bool StopAt(Scan& scan, Status failure) const;  // Returns false, for AddRecord.
   std::optional<WallTime> StoreTimeOf(const QueueUnit& unit) const;
 
   Dependencies deps_;
   mutable ColdReads cold_reads_;
-  mutable Mutex mutex_;
-  mutable LogThrottle stall_log_ ORBITMQ_GUARDED_BY(mutex_);
+  mutable ReadFailureMonitor failures_;
 };
 
 }  // namespace orbitmq::store

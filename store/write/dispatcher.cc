@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/base/strings.h"
 #include "store/api/inner_batch.h"
 
 namespace orbitmq::store {
@@ -196,21 +197,13 @@ Result<LogOffset> Dispatcher::DispatchRange(LogOffset at, LogOffset limit) {
       }
       at += record->total_bytes;
     } else {
-      SkipCorruption(record.ok()
-                         ? Status(StatusCode::kCorrupt, "the record header has a different log offset")
-                         : record.status(),
-                     at, end, peek.ok() ? peek->total_bytes : 0);
+      // Skipping it would leave a hole in its queue, which consumers would pass.
+      return Status(StatusCode::kCorrupt, StrCat("the record at log offset ", at.value,
+                                                 " is corrupt; replace this replica, or run mqstore repair"));
     }
     deps_.commit_log.AdvanceDispatched(at);
   }
   return at;
-}
-
-void Dispatcher::SkipCorruption(const Status& why, LogOffset& at, LogOffset end, int32_t total_bytes) {
-  deps_.log.Error("skipping a corrupt record in the commit log",
-                  {{"log_offset", at.value}, {"status", why.ToString()}});
-  const bool plausible = total_bytes > 0 && total_bytes <= end - at;
-  at = plausible ? at + total_bytes : end;
 }
 
 Status Dispatcher::DispatchOne(const MessageView& record) {

@@ -87,7 +87,6 @@ class Dispatcher final {
   // Dispatches records of one segment from `at`; returns where it stopped.
   Result<LogOffset> DispatchRange(LogOffset at, LogOffset limit);
   Status DispatchOne(const MessageView& record);
-  void SkipCorruption(const Status& why, LogOffset& at, LogOffset end, int32_t total_bytes);
   void ArmTimer();
   // Runs the RunAt tasks whose offset has been reached. Returns false, and stalls, if one fails.
   bool RunDueTasks();

@@ -33,7 +33,7 @@ VARIABLES = {"$cluster": "DefaultCluster", "$broker": ".*", "$topic": ".*", "$gr
              "$__rate_interval": "20s"}
 SMALL_STORE = ("mappedFileSizeCommitLog=1048576", "mappedFileSizeConsumeQueue=20000", "maxHashSlotNum=1000",
                "maxIndexNum=4000", "maxMessageSize=500000")
-UPDATE_CONSUMER_OFFSET, UPDATE_BROKER_CONFIG = 15, 25
+PULL_MESSAGE, UPDATE_CONSUMER_OFFSET, UPDATE_BROKER_CONFIG = 11, 15, 25
 
 
 def accelerated(rules):
@@ -197,6 +197,25 @@ def lost_quorum_alerts(cluster):
     cluster.await_alert("OrbitMQClusterTableStale", f"{cluster.group.master.broker_name}:5557")
 
 
+def corrupt_message_alerts(cluster):
+    master = cluster.group.master
+    with wire.Connection(master.broker) as connection:
+        sent = connection.call(*wire.send_request("plain", b"to be corrupted", {}))
+    for segment in pathlib.Path(master.broker_store, "commitlog").iterdir():
+        if (at := segment.read_bytes().find(b"to be corrupted")) >= 0:
+            with open(segment, "r+b") as file:
+                os.pwrite(file.fileno(), b"T", at)
+
+    def pull():
+        with wire.Connection(master.broker) as connection:
+            connection.call(PULL_MESSAGE, {
+                "consumerGroup": "pull", "topic": "plain", "queueId": 0, "maxMsgNums": 1, "sysFlag": 4,
+                "queueOffset": sent.ext["queueOffset"], "commitOffset": 0, "suspendTimeoutMillis": 0,
+                "subscription": "*", "subVersion": 0})
+
+    cluster.await_alert("OrbitMQMessageUnreadable", master.broker_name, meanwhile=pull)
+
+
 def filling_disk_alerts(cluster):
     for _ in range(8):
         cluster.call_master(*wire.send_request("plain", bytes(400_000), {}))
@@ -227,8 +246,8 @@ def every_alert_was_provoked(cluster):
 
 CASES = (rules_are_valid_and_have_runbooks, healthy_cluster_raises_no_alert,
          dashboard_has_data_and_dead_letters_alert, growing_lag_alerts_once, nearly_reached_limit_alerts,
-         dead_slave_alerts, blocked_replication_alerts, lost_quorum_alerts, filling_disk_alerts,
-         expiring_certificate_alerts, dead_master_alerts, every_alert_was_provoked)
+         dead_slave_alerts, blocked_replication_alerts, lost_quorum_alerts, corrupt_message_alerts,
+         filling_disk_alerts, expiring_certificate_alerts, dead_master_alerts, every_alert_was_provoked)
 
 
 def main():

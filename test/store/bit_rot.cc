@@ -168,15 +168,15 @@ void BitRot::CheckQueues(StoreHarness& image, const Corruption& corruption, cons
       const QueueSlice slice = image.store().Read(key, at, {}, nullptr);
       for (size_t i = 0; i < slice.records.size(); ++i) {
         const auto view = DecodeMessage(slice.records[i].view(), BodyCheck::kVerifyCrc);
-        if (!view.ok()) continue;  // A real consumer would detect the bad CRC too.
+        if (!view.ok()) return AddViolation(StrCat("reading ", key.topic, " returns a corrupt record"));
         const int64_t number = NumberOf(view->body);
         if (number < 0 || view->body != MessageOf(number, key).body) {
           AddViolation(StrCat("reading ", key.topic, " returns the wrong body"));
         }
         delivered.insert(view->log_offset.value);
       }
-      // A reader waits at a corrupt unit. Stepping over it shows below whether any other one stops it.
-      if (slice.next_begin <= at && corruption.kind != "consume queue")
+      // A reader waits at a corrupt message. Stepping over it shows below whether another stops it.
+      if (slice.next_begin <= at && slice.failure.ok())
         return AddViolation("reading a queue does not advance");
       at = std::max(slice.next_begin, at + 1);
     }

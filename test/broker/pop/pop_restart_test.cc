@@ -127,5 +127,22 @@ TEST_F(PopServiceTest, Restart_CorruptJournal_RedeliversFromTheCommittedOffset) 
   EXPECT_EQ(PopAsText(), "");
 }
 
+TEST_F(PopServiceTest, CorruptMessageInFlight_IsRedeliveredOnceItIsRestored) {
+  StartWith("ab");
+  ASSERT_EQ(PopAsText(), "a0 b0");
+  const auto flip = [this, at = static_cast<uint64_t>(PullAll("T").at(0).log_offset)] {
+    constexpr uint64_t kBodyPosition = 88;
+    broker_host_.disk.FlipBit("/data/commitlog/00000000000000000000", at + kBodyPosition, 0);
+  };
+  flip();
+  Run(seconds(100));
+  const auto others = Pop();
+  ASSERT_EQ(others.size(), 1u);
+  Ack(others[0]);
+  flip();
+  Run(seconds(10));
+  EXPECT_EQ(PopAsText(), "a1");
+}
+
 }  // namespace
 }  // namespace orbitmq::broker

@@ -318,14 +318,16 @@ TEST_F(TimersTest, IndexIsCorruptOrMissing_IsRebuilt) {
   EXPECT_TRUE(Logged("unit 20 of timerlog is corrupt"));
 }
 
-TEST_F(TimersTest, RecordIsCorrupt_IsCountedAndDoesNotBlockOthers) {
+TEST_F(TimersTest, RecordIsCorrupt_IsDeliveredOnceItIsRestored) {
   Open();
-  SendIn(seconds(5), std::string(500, 'x'));
-  SendIn(seconds(5), "intact");
+  const std::string body(500, 'x');
+  SendIn(seconds(5), body);
   Run(seconds(2));
   broker_host_.disk.FlipBit("/data/commitlog/00000000000000000000", 300, 1);
-  EXPECT_EQ(After(seconds(5)), Bodies{"intact"});
-  EXPECT_EQ(Info("timersLost"), "1");
+  EXPECT_EQ(After(seconds(5)), Bodies{});
+  broker_host_.disk.FlipBit("/data/commitlog/00000000000000000000", 300, 1);
+  EXPECT_EQ(After(seconds(15)), Bodies{body});
+  EXPECT_EQ(Info("timersLost"), "0");
 }
 
 TEST_F(TimersTest, WheelIsResized_NoLossOrDuplicates) {

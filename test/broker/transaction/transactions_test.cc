@@ -424,7 +424,7 @@ TEST_F(TransactionsTest, SegmentExpires_ItsOpenTransactionsAreDiscardedFirst) {
   EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{"a"});
 }
 
-TEST_F(TransactionsTest, HalfMessageIsCorrupt_DoesNotBlockOthers) {
+TEST_F(TransactionsTest, HalfMessageIsCorrupt_StaysOpenAndDoesNotBlockOthers) {
   for (const bool restart : {false, true}) {
     Start();
     const HalfMessage corrupt = SendHalf(std::string(300, restart ? 'x' : 'y'));
@@ -441,7 +441,13 @@ TEST_F(TransactionsTest, HalfMessageIsCorrupt_DoesNotBlockOthers) {
     EXPECT_EQ(EndTransaction(intact, kCommit).code, ResponseCode::kSuccess);
     Run(seconds(1));
     EXPECT_EQ(Bodies("T").back(), intact.key);
-    EXPECT_EQ(ListOpenTransactions().count, 0);
+    Stop();
+    broker_host_.disk.FlipBit("/data/commitlog/00000000000000000000", corrupt.log_offset + 200, 1);
+    Start();
+    EXPECT_EQ(ListOpenTransactions().count, 1);
+    EXPECT_EQ(EndTransaction(corrupt, kCommit).code, ResponseCode::kSuccess);
+    Run(seconds(1));
+    EXPECT_EQ(Bodies("T").back(), corrupt.key);
     Stop();
   }
 }

@@ -251,5 +251,25 @@ TEST_F(ArchiveTest, Upload_PropertiesTooLongForARecordCrc_DoNotStopIt) {
   EXPECT_EQ(Replay(), "0-0");
 }
 
+TEST_F(CorruptMasterTest, Read_RecordIsArchived_UsesTheArchive) {
+  options.retention_bytes = 0;
+  Start();
+  const LogOffset fifth = Add(5);
+  AddSegments(2);
+  RunFor(minutes(1));
+  ASSERT_EQ(FirstLocalSegment(), 0);
+  CorruptRecord(fifth, "\xDA\xA3");
+  SetFault(BucketFault::kFail);
+  EXPECT_EQ(Replay(), "0-3 stuck");
+  SetFault(BucketFault::kNone);
+  RunFor(minutes(1));
+  EXPECT_EQ(Replay(), "0-24");
+  // The hole that a repair leaves.
+  std::string filler;
+  EncodeUnit({.log_offset = {}, .record_bytes = kFillerRecordBytes}, filler);
+  Overwrite("/store/consumequeue/T/0/" + OffsetFileName(0), 4 * kUnitBytes, filler);
+  EXPECT_EQ(Replay(), "0-24");
+}
+
 }  // namespace
 }  // namespace orbitmq::store

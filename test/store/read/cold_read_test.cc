@@ -115,16 +115,38 @@ TEST_F(CopiedReadTest, AdjacentRecords_ShareOneCopy) {
   for (const Bytes& record : slice.records) EXPECT_EQ(record.owner(), slice.records[0].owner());
 }
 
-TEST_F(CopiedReadTest, CorruptRecord_OnlyThatRecordIsSkipped) {
-  AppendMany(10, {});
-  const AppendReceipt receipt = Append({.body = "bad"});
-  AppendMany(10, {}, "n");
+TEST_F(CopiedReadTest, CorruptRecord_StopsTheReaderAtItsMessage) {
+  AppendMany(4, {});
+  const int64_t begin = Append({.body = "bad", .tags = "tag"}).log_offsets[0].value;
+  const int64_t end = Append({}).log_offsets[0].value;
   WaitForDispatch();
-  disk().FlipBit("/store/commitlog/00000000000000000000",
-                 static_cast<uint64_t>(receipt.log_offsets[0].value) + 4, 3);
-  std::vector<std::string> expected = NumberedBodies(10);
-  for (const std::string& body : NumberedBodies(10, "n")) expected.push_back(body);
-  EXPECT_EQ(Bodies("T", 0), expected);
+  const std::string path = "/store/commitlog/00000000000000000000";
+  const auto next_after = [this](int64_t from) {
+    return store().Read({"T", 0}, {from}, {}, nullptr).next_begin.value;
+  };
+  const int64_t crc_begin = end - static_cast<int64_t>(kRecordCrcBytes);
+  for (int64_t bit = 8 * begin; bit < 8 * crc_begin; ++bit) {
+    disk().FlipBit(path, bit / 8, static_cast<int>(bit % 8));
+    ASSERT_EQ(next_after(0), 4) << bit / 8 - begin;
+    ASSERT_EQ(next_after(4), 4);
+    ASSERT_EQ(next_after(5), 6);
+    disk().FlipBit(path, bit / 8, static_cast<int>(bit % 8));
+  }
+  EXPECT_EQ(next_after(0), 6);
+  // A lost sector takes the end of the properties, the record CRC and the head of the next record.
+  Overwrite(path, crc_begin - 3, std::string(100, '\0'));
+  EXPECT_EQ(next_after(0), 4);
+}
+
+TEST_F(CopiedReadTest, StaleRecordCrcs_BesideValidOnes_DoNotStopTheReader) {
+  for (const RecordCrc crc : {RecordCrc::kNone, RecordCrc::kWhole}) {
+    if (crc == RecordCrc::kNone) Append({});
+    options.record_crc = crc;
+    Reopen();
+    AppendMany(2, {.extra_properties = crc == RecordCrc::kNone ? "__CRC32#\0010123456789\2" : ""});
+  }
+  WaitForDispatch();
+  EXPECT_EQ(store().Read({"T", 0}, {0}, {}, nullptr).record_count, 5);
 }
 
 // The record is intact, so a repair or another replica can still deliver it.

@@ -124,6 +124,10 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
   for (const char* key : {"commitLogDiskRatio", "consumeQueueDiskRatio"}) {
     fullest = std::max(fullest, ParseDouble(Trim(ValueOf(broker.runtime, key))).value_or(0));
   }
+  if (const std::string failure = ValueOf(broker.runtime, "storeReadFailure"); !failure.empty()) {
+    Error(findings, LocationOf(broker), Printable(failure, 512),
+          "check the disk, and replace this store from an intact replica; without one, run mqstore repair");
+  }
   const std::string remedy(DiskSpaceRemedy(broker));
   if (ValueOf(broker.runtime, "storeWritable") == "false") {
     const std::string rejection = ValueOf(broker.runtime, "storeWriteRejection");

@@ -147,6 +147,9 @@ TEST(Doctor, DiskClockAndVersionProblems_AreReported) {
   snapshot.brokers[0].runtime["storeWritable"] = "false";
   snapshot.brokers[0].runtime["storeWriteRejection"] = "fsync failed";
   EXPECT_EQ(FindingsText(snapshot), "E a 10.0.0.1:10911: rejecting writes: fsync failed\n");
+  snapshot = HealthyCluster();
+  snapshot.brokers[1].runtime["storeReadFailure"] = "cannot read offset 4";
+  EXPECT_EQ(FindingsText(snapshot), "E a 10.0.0.2:10911: cannot read offset 4\n");
 }
 
 TEST(Doctor, DuplicateClientIds_AreReported) {

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <utility>
+
+#include "common/base/ids.h"
+#include "common/base/mutex.h"
+#include "common/env/env.h"
+#include "common/env/log_throttle.h"
+
+namespace orbitmq::store {
+
+// Logs the messages at which readers stop, and reads one of them again until that succeeds or the message is
+// gone. This tells a lasting failure from a transient one, such as a read during a truncation, and keeps it
+// known after the readers have moved to another replica.
+//
+// Threads: any. Stop the executor before destroying it.
+class ReadFailureMonitor final {
+ public:
+  struct Dependencies {
+    Clock& clock;
+    Logger& log;
+    Executor& executor;                                        // May block.
+    std::function<Status(const QueueKey&, QueueOffset)> read;  // Returns QueueSlice::failure.
+  };
+  explicit ReadFailureMonitor(Dependencies deps) : deps_(std::move(deps)) {}
+
+  void Report(const QueueKey& queue, QueueOffset at, const Status& why);
+  // See MessageStore::readable.
+  Status lasting_failure() const {
+    const MutexLock lock(mutex_);
+    return lasting_failure_;
+  }
+
+ private:
+  void ReadAgainAfter(Duration delay, const QueueKey& queue, QueueOffset at);
+
+  Dependencies deps_;
+  Timer timer_;  // Owned by the executor.
+  mutable Mutex mutex_;
+  LogThrottle log_throttle_ ORBITMQ_GUARDED_BY(mutex_);
+  bool monitoring_ ORBITMQ_GUARDED_BY(mutex_) = false;
+  Status lasting_failure_ ORBITMQ_GUARDED_BY(mutex_);
+};
+
+}  // namespace orbitmq::store
