@@ -360,9 +360,9 @@ void TopicAdmin::DeleteMetadata(std::vector<std::string> topics, net::ServerRequ
   };
   // Delete the queues again: messages that were sent in the meantime, usually none, belong to the deleted
   // topic.
-  const bool lite = IsLiteQueue(topic) || (entry != nullptr && proto::IsLiteParent(entry->config));
-  if (deps_.topic_commands != nullptr || !lite) return DeleteQueues(topic, std::move(finish));
-  // A slave that next copies the table after the parent was re-created would keep the old lite queues.
+  const bool light = IsLightQueue(topic) || (entry != nullptr && proto::IsLiteParent(entry->config));
+  if (deps_.topic_commands != nullptr || !light) return DeleteQueues(topic, std::move(finish));
+  // Light queues are neither in the topic table nor among the tombstones that slaves copy.
   CommitTopicCommand(deps_.store, {.action = store::TopicCommand::Action::kDelete, .topic = topic},
                      {deps_.env.clock().Wall(), deps_.identity.store_host, RecordCrcOf(*deps_.options.Get())},
                      [this, topic, then = std::move(finish)](Result<Done> logged) mutable {

@@ -373,6 +373,21 @@ TEST_F(StandbyTest, Topic_RecreatedBetweenTwoCopies_SlaveDropsOnlyTheOldMessages
   EXPECT_EQ(MaxOffsetAt(kSlave, 1), 2);
 }
 
+TEST_F(StandbyTest, LightQueue_DeletedAtTheMaster_IsDeletedOnTheSlave) {
+  BrokerOptions master = Master();
+  BrokerOptions slave = Slave();
+  for (BrokerOptions* options : {&master, &slave})
+    options->enable_lmq = options->enable_multi_dispatch = true;
+  Start(master);
+  ASSERT_EQ(CreateTopic("T").code, ResponseCode::kSuccess);
+  SendTo(0, 1);
+  ASSERT_EQ(Send({.properties = "INNER_MULTI_DISPATCH\1%LMQ%a\2"}).code, ResponseCode::kSuccess);
+  StartSlave(slave);
+  ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0, "%LMQ%a") == 1; }));
+  ASSERT_EQ(DeleteTopicAt(kMaster, "%LMQ%a").code, ResponseCode::kSuccess);
+  EXPECT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0, "%LMQ%a") <= 0; }));
+}
+
 TEST_F(StandbyTest, Topic_PurgedAtTheMaster_IsEmptyOnTheSlave) {
   ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
   ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0) == 10; }));
