@@ -201,7 +201,11 @@ Progress DelayQueues::Step(Level& level) {
   for (size_t i = 0; i < level.deliveries.size(); ++i) {
     Delivery& delivery = level.deliveries[i];
     if (delivery.stored || delivery.in_flight) continue;
-    Deliver(level, level.next_offset + static_cast<int64_t>(i));
+    // The offset cannot pass an unreadable message, so each restart would deliver the later ones again.
+    if (!Deliver(level, level.next_offset + static_cast<int64_t>(i))) {
+      WakeLevelAt(level, kRetryDelay);
+      return Progress::kIdle;
+    }
   }
   return more ? Progress::kMore : Progress::kIdle;
 }
@@ -285,17 +289,19 @@ Result<store::AppendRequest> DelayQueues::BuildCopy(const Level& level, int64_t 
   return append;
 }
 
-void DelayQueues::Deliver(Level& level, int64_t offset) {
+bool DelayQueues::Deliver(Level& level, int64_t offset) {
   Delivery& delivery = level.deliveries[static_cast<size_t>(offset - level.next_offset)];
   auto append = BuildCopy(level, offset, delivery);
   if (!append.ok()) {
     LogCopyFailure(level, offset, append.status());
-    if (!IsPermanentReadError(append.status())) return WakeLevelAt(level, kRetryDelay);
+    if (!IsPermanentReadError(append.status())) return false;
     delivery.in_flight = true;
-    return OnCopyAppended(level.number, offset, store::AppendReceipt{});
+    OnCopyAppended(level.number, offset, store::AppendReceipt{});
+    return true;
   }
   delivery.in_flight = true;
   AppendCopy(level.number, offset, *std::move(append));
+  return true;
 }
 
 void DelayQueues::LogCopyFailure(const Level& level, int64_t offset, const Status& error) {
@@ -303,6 +309,7 @@ void DelayQueues::LogCopyFailure(const Level& level, int64_t offset, const Statu
     if (std::exchange(last_drop_reason_, error.text()) == error.text()) return;
     return deps_.env.log().Info("dropping delayed messages", {{"reason", error.text()}});
   }
+  if (!IsPermanentReadError(error) && !retry_log_throttle_.Allows(deps_.env.clock())) return;
   deps_.env.log().Error(IsPermanentReadError(error) ? "cannot read a delayed message; skipping it"
                                                     : "cannot read a delayed message; retrying",
                         {{"level", level.number}, {"queue_offset", offset}, {"error", error.ToString()}});

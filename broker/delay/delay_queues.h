@@ -16,6 +16,7 @@
 #include "common/env/coalesced_task.h"
 #include "common/env/env.h"
 #include "common/env/lifetime.h"
+#include "common/env/log_throttle.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "remoting/protocol/headers/admin.h"
 #include "store/api/message_store.h"
@@ -110,7 +111,8 @@ class DelayQueues final : public MasterService {
   Progress Step(Level& level);
   bool CollectDueMessages(Level& level);
   bool SkipExpired(Level& level);
-  void Deliver(Level& level, int64_t offset);
+  // Returns false if the message cannot be read now.
+  bool Deliver(Level& level, int64_t offset);
   void OnCopyAppended(int32_t level_number, int64_t offset, Result<store::AppendReceipt> receipt);
   void AppendCopy(int32_t level_number, int64_t offset, store::AppendRequest append);
   // Fails with Reason::kTopicDeleted if the topic was deleted after the message was sent.
@@ -140,6 +142,7 @@ class DelayQueues final : public MasterService {
   LogOffset relocate_below_;      // Messages below this offset must leave their level now.
   uint64_t generation_ = 0;       // The log's generation at Begin.
   std::string last_drop_reason_;  // Why the last message was dropped; logged when it changes.
+  LogThrottle retry_log_throttle_;
   mutable Mutex mutex_;
   // The offsets that are safe to persist, keyed by level number.
   std::map<int32_t, int64_t> durable_offsets_ ORBITMQ_GUARDED_BY(mutex_);

@@ -86,9 +86,11 @@ void TransactionChecker::Process(OpenTransaction& half, MonoTime now) {
                                          half.offset, half.log_offset);
   if (!message.ok()) {
     const bool permanent = IsPermanentReadError(message.status());
-    deps_.env.log().Error(
-        permanent ? "cannot read a half message; discarding it" : "cannot read a half message; retrying",
-        {{"log_offset", half.log_offset.value}, {"error", message.status().ToString()}});
+    if (permanent || retry_log_throttle_.Allows(deps_.env.clock())) {
+      deps_.env.log().Error(
+          permanent ? "cannot read a half message; discarding it" : "cannot read a half message; retrying",
+          {{"log_offset", half.log_offset.value}, {"error", message.status().ToString()}});
+    }
     if (permanent) return tracker_.EndTransaction(half, TransactionMetrics::End::kDiscarded);
     return open_.Schedule(half, now + kCheckRetryDelay);
   }

@@ -44,6 +44,7 @@ class TransactionChecker final {
   std::set<std::string> groups_without_producer_;
   MonoTime next_poll_{};  // When to poll for their producers again.
   LogThrottle discard_log_throttle_;
+  LogThrottle retry_log_throttle_;
 };
 
 }  // namespace orbitmq::broker

@@ -327,7 +327,7 @@ TEST_F(TimersTest, RecordIsCorrupt_IsDeliveredOnceItIsRestored) {
   EXPECT_EQ(After(seconds(5)), Bodies{});
   broker_host_.disk.FlipBit("/data/commitlog/00000000000000000000", 300, 1);
   EXPECT_EQ(After(seconds(15)), Bodies{body});
-  EXPECT_EQ(Info("timersLost"), "0");
+  EXPECT_EQ(Info("timersLost"), "");
 }
 
 TEST_F(TimersTest, WheelIsResized_NoLossOrDuplicates) {
