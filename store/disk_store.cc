@@ -221,12 +221,17 @@ Status DiskStore::Start() {
   if (Status s = catalogs_.Load(); !s.ok()) return s;
   topics_.Publish();
   AddArchivedQueues(catalogs_, commit_log_.min(), options_, queues_);
+  for (const auto& [key, end, record] : options_.removed_queue_ends) {
+    (void)queues_.Put(key.topic, key.queue_id, {{record, kRemovedRecordBytes}, end + -1},
+                      QueueTable::Record::kSingle);
+  }
   recovery_ = outcome->report;
   dispatcher_.StartFrom(outcome->last_dispatched);
   dispatcher_.AddUnsyncedFiles(std::move(outcome->unsynced));
   if (!BugInjected(Bug::kForgetQueueOffsets)) write_path_.LoadQueueOffsets();
   for (const auto& queue : queues_.All()) queue->MarkOpened();
   if (Status s = BeginSession(std::move(outcome->crc_ranges)); !s.ok()) return s;
+  reader_.StartFrom(crc_ranges_);
   checkpointer_.StartFrom(outcome->apache_checkpoint, recovery_.scan_begin);
   if (!outcome->disk_full.ok()) {
     write_state_.Pause(
@@ -262,6 +267,13 @@ std::vector<QueueUnit> DiskStore::ReadUnits(const QueueKey& queue, QueueOffset f
 
 QueueOffset DiskStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) {
   return reader_.OffsetAtTime(queue, time, boundary);
+}
+
+Result<QueueOffset> DiskStore::FirstOffsetFrom(const QueueKey& queue, LogOffset position) {
+  const auto found = queues_.Find(queue.topic, queue.queue_id);
+  if (found == nullptr) return QueueOffset{0};
+  const OffsetRange range = found->range();
+  return found->end_log_offset() <= position ? range.max : found->FirstOffsetFrom(range, position);
 }
 
 std::optional<WallTime> DiskStore::StoreTimeAt(const QueueKey& queue, QueueOffset offset) {

@@ -38,6 +38,7 @@ class DiskStore final : public MessageStore {
   Result<Bytes> ReadAt(LogOffset offset) override { return reader_.ReadAt(offset); }
   Result<QueryReply> Query(const QueryRequest& request) override { return reader_.Query(request); }
   QueueOffset OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) override;
+  Result<QueueOffset> FirstOffsetFrom(const QueueKey& queue, LogOffset position) override;
   std::optional<WallTime> StoreTimeAt(const QueueKey& queue, QueueOffset offset) override;
   std::optional<WallTime> EarliestStoreTime() override { return reader_.EarliestStoreTime(); }
   Watermarks watermarks() const override;

@@ -74,7 +74,9 @@ Status ResendHistory::Search(Window& window, const std::string& retry_topic) {
   }
   const store::QueueTiers tiers = store_.archive().TiersOf(queue);
   if (std::exchange(archive_id, tiers.archive_id) != tiers.archive_id) at = 0;
-  const int64_t local = FirstOffsetFrom(queue, {tiers.local_min, range->max}, searched_to);
+  const auto first = store_.FirstOffsetFrom(queue, searched_to);
+  if (!first.ok()) return first.status();
+  const int64_t local = first->value;
   const bool may_be_archived = local == tiers.local_min.value && searched_to < store_.watermarks().min;
   at = may_be_archived ? std::min(std::max(at, range->min.value), local) : local;
   while (at < range->max.value) {
@@ -123,21 +125,6 @@ Status ResendHistory::AddMarker(Window& window, std::string_view marker) {
   Resend& known = window.resends[index];
   if (known.dead_letter != resend.dead_letter || known.time_ms < resend.time_ms) known = resend;
   return {};
-}
-
-int64_t ResendHistory::FirstOffsetFrom(const QueueKey& queue, store::OffsetRange range, LogOffset from) {
-  int64_t low = range.min.value;
-  int64_t high = range.max.value;
-  // Starts at the end, because the search is usually up to date.
-  for (int64_t probe = high - 1; low < high; probe = low + (high - low) / 2) {
-    const auto units = store_.ReadUnits(queue, QueueOffset{probe}, 1);
-    if (!units.empty() && units[0].log_offset < from) {
-      low = probe + 1;
-    } else {
-      high = probe;
-    }
-  }
-  return low;
 }
 
 }  // namespace orbitmq::broker

@@ -56,7 +56,6 @@ class ResendHistory final {
   Window& WindowOf(const MessageView& dead_letter);
   Status Search(Window& window, const std::string& retry_topic);
   Status AddMarker(Window& window, std::string_view marker);
-  int64_t FirstOffsetFrom(const QueueKey& queue, store::OffsetRange range, LogOffset from);
 
   store::MessageStore& store_;
   uint64_t generation_ = 0;    // Of the log that `windows_` describes.

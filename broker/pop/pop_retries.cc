@@ -77,21 +77,6 @@ void AddRetryProperties(PutMessage& copy, const PopQueue& queue, const MessageVi
   add(property::kOriginMessageId, EncodeOffsetMessageId({original.store_host, original.log_offset}));
 }
 
-// The first queue offset from `from` on whose record is at or above `end` in the log. Blocks.
-int64_t FirstOffsetNotBelow(store::QueueReader& reader, const QueueKey& queue, int64_t from, LogOffset end) {
-  int64_t to = reader.Range(queue).value_or(store::OffsetRange{}).max.value;
-  // The result is usually `from`, so the binary search starts there.
-  for (int64_t at = from; from < to; at = from + (to - from) / 2) {
-    const auto units = reader.ReadUnits(queue, QueueOffset{at}, 1);
-    if (units.empty() || units[0].log_offset < end) {
-      from = at + 1;
-    } else {
-      to = at;
-    }
-  }
-  return from;
-}
-
 }  // namespace
 
 Status PopRetries::Recover() {
@@ -496,7 +481,11 @@ void PopRetries::FindMessagesBelow(LogOffset end) {
   });
   auto search = [&store = deps_.store, end, bounds = std::move(bounds),
                  resume = std::move(resume)]() mutable {
-    for (auto& [key, bound] : bounds) bound.offset = FirstOffsetNotBelow(store, key, bound.offset, end);
+    for (auto& [key, bound] : bounds) {
+      // After an error, any message may be in the segment.
+      const auto first = store.FirstOffsetFrom(key, end);
+      bound.offset = first.ok() ? std::max(bound.offset, first->value) : INT64_MAX;
+    }
     resume(std::move(bounds));
   };
   deps_.service.read_pool.Post({}, 0, std::move(search));

@@ -6,7 +6,6 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
-#include "common/message/message_properties.h"
 #include "store/api/record_integrity.h"
 #include "store/api/topic_command.h"
 
@@ -18,21 +17,6 @@ constexpr int64_t kChunkBytes = int64_t{1} << 20;
 // MiB.
 constexpr int32_t kRecordBytesMax = 256 << 20;
 
-// Rejecting a record stops replication, so the copies that Apache's broker makes are never suspect.
-store::RecordIntegrity IntegrityOfReceived(std::string_view record) {
-  using enum store::RecordIntegrity;
-  const auto view = DecodeMessage(record, BodyCheck::kTrust);
-  const auto integrity = view.ok() ? store::IntegrityOf(record, *view) : kCorrupt;
-  if (integrity != kSuspect) return integrity;
-  return view->reconsume_times > 0 || FindProperty(view->properties, property::kRealTopic) ? kBodyIntact
-                                                                                           : kSuspect;
-}
-
-Status CorruptAtMaster(LogOffset at) {
-  return {StatusCode::kCorrupt, StrCat("the master sent a corrupt record at log offset ", at.value,
-                                       "; switch to another master, and run mqstore verify on the old one")};
-}
-
 }  // namespace
 
 Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(int64_t file_bytes,
@@ -40,8 +24,6 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
   const LogOffset file_end{(begin.value / file_bytes + 1) * file_bytes};
   const std::string_view bytes = pending;
   store::ReplicaChunk chunk{.begin = begin, .last_record = begin, .bytes = {}};
-  using enum store::RecordIntegrity;
-  std::pair last_two(kBodyIntact, kBodyIntact);
   size_t at = 0;
   while (bytes.size() - at >= kRecordPeekBytes && static_cast<int64_t>(at) < kChunkBytes) {
     const LogOffset offset = begin + static_cast<int64_t>(at);
@@ -64,13 +46,19 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
                                                  offset.value, " contains a different offset"));
     }
     if (!filler) {
-      const auto integrity = IntegrityOfReceived(bytes.substr(at, record_bytes));
-      if (integrity == kCorrupt) return CorruptAtMaster(offset);
-      if (crc == RecordCrc::kWhole && last_two == std::pair(kIntact, kSuspect) && integrity == kIntact)
-        return CorruptAtMaster(chunk.last_record);
-      last_two = {last_two.second, integrity};
+      using enum store::RecordIntegrity;
+      const std::string_view record = bytes.substr(at, record_bytes);
+      const auto view = DecodeMessage(record, BodyCheck::kTrust);
+      const auto integrity = view.ok() ? store::IntegrityOf(record, *view) : kCorrupt;
+      // Dispatch would trust a corrupt header, and leave a hole in the message's real queue.
+      if (integrity == kCorrupt || (integrity == kSuspect && crc == RecordCrc::kWhole && previous_has_crc)) {
+        return Status(StatusCode::kCorrupt,
+                      StrCat("the master sent a corrupt record at log offset ", offset.value,
+                             "; switch to another master, and run mqstore verify on the old one"));
+      }
+      previous_has_crc = integrity == kIntact;
       chunk.last_record = offset;
-      format_level = std::max(format_level, store::FormatLevelOf(bytes.substr(at, record_bytes)));
+      format_level = std::max(format_level, store::FormatLevelOf(record));
     }
     at += record_bytes;
   }

@@ -23,6 +23,9 @@ struct RecordAssembler {
   LogOffset begin;                          // Everything below has been passed to the store.
   std::string pending;                      // Starts at `begin`.
   int32_t format_level = kBaseFormatLevel;  // The highest among the records that were taken.
+  // See RecordIntegrity::kSuspect. It starts as true, because a slave that has rejected a record reconnects
+  // there.
+  bool previous_has_crc = true;
 
   // Removes and returns up to about 1 MiB of complete records from one segment; nullopt if no record is
   // complete yet. kCorrupt: the bytes are not a valid record for this offset. With RecordCrc::kNone, wrong

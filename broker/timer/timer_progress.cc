@@ -124,11 +124,15 @@ Result<TimerProgress> ReadTimerProgress(store::MessageStore& store, const TimerW
     }
     const auto record = ReadMessage(store, unit.front().log_offset);
     if (!record.ok() && !IsPermanentReadError(record.status())) return record.status();
-    const auto progress = record.ok() ? TimerProgress::Decode(record->view.body) : std::nullopt;
+    auto progress = record.ok() ? TimerProgress::Decode(record->view.body) : std::nullopt;
     if (!progress) continue;
     // All records that it covers have expired. On a slave that never had them, the queue may have restarted
     // at 0.
     if (record->view.log_offset < first.front().log_offset) break;
+    // A replica of a repaired log may have reused the offsets of removed records.
+    const auto older_end = store.FirstOffsetFrom(TimerQueue(), record->view.log_offset);
+    if (!older_end.ok()) return older_end.status();
+    progress = progress->Below(older_end->value);
     const int64_t precision = TimeProperty(record->view.properties, kPrecisionProperty).value_or(0);
     if (precision != wheel.precision_ms) return progress->DeliveriesOnly(precision);
     if (TimeProperty(record->view.properties, kWindowProperty) != wheel.window_ms)

@@ -445,9 +445,9 @@ Progress Timers::StepListing() {
   Listing& listing = queue.front();
   const bool ready = CurrentRole() == Role::kMaster && index_ && index_->ready();
   const Result<Progress> stepped =
-      ready
-          ? listing.work.Step(*index_)
-          : Status(StatusCode::kUnavailable, "this broker is not the master, or is still loading its timers");
+      ready ? listing.work.Step(*index_)
+            : Status(StatusCode::kUnavailable,
+                     "this broker is not the master, or has not loaded its timers; see mqadmin doctor");
   if (stepped.ok() && *stepped == Progress::kMore) {
     queue.splice(queue.end(), queue, queue.begin());
     return Progress::kMore;

@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -46,7 +45,7 @@ class Recovery final {
     Status read = ForEachMessage(op_queue_, scan_start.op, ops.max.value,
                                  [this](int64_t offset, const MessageView& op) {
                                    const OpMessageBody op_body = DecodeOpBody(op.body);
-                                   ended_.insert(op_body.ended.begin(), op_body.ended.end());
+                                   for (const int64_t half : op_body.ended) ended_[half] = op.log_offset;
                                    for (const int64_t half : op_body.checked) ++check_counts_[half];
                                    open_.AddOp(offset, op_body);
                                  });
@@ -66,7 +65,12 @@ class Recovery final {
       if (!op.ok() && !IsPermanentReadError(op.status())) return op.status();
       if (!op.ok()) break;
       const auto text = FindProperty(op->view.properties, kScanStartProperty);
-      if (text) return DecodeScanStart(*text);
+      if (!text) continue;
+      const auto older_end = store_.FirstOffsetFrom(half_queue_, op->view.log_offset);
+      if (!older_end.ok()) return older_end.status();
+      auto scan_start = DecodeScanStart(*text);
+      if (scan_start) scan_start->half = std::min(scan_start->half, older_end->value);
+      return scan_start;
     }
     return std::optional<TransactionScanStart>();
   }
@@ -81,7 +85,8 @@ class Recovery final {
       from = scanned->first;
       for (const store::QueueUnit& unit : scanned->units) {
         const int64_t offset = from++;
-        if (queue.topic == names::kTransHalfTopic && ended_.contains(offset)) {
+        if (const auto op = ended_.find(offset);
+            queue == half_queue_ && op != ended_.end() && unit.log_offset < op->second) {
           open_.Skip(offset);
           continue;
         }
@@ -144,7 +149,9 @@ class Recovery final {
   OpenTransactions& open_;
   const QueueKey half_queue_{std::string(names::kTransHalfTopic), 0};
   const QueueKey op_queue_{std::string(names::kTransOpHalfTopic), 0};
-  std::unordered_set<int64_t> ended_;
+  // By half message, the position of its op message. An op message applies only to older half messages,
+  // because a replica of a repaired log may have reused the offsets of removed ones.
+  std::unordered_map<int64_t, LogOffset> ended_;
   std::unordered_map<int64_t, int32_t> check_counts_;
   // Key and born time. Copies preserve both, while other transactions with the same content differ in born
   // time.

@@ -343,6 +343,9 @@ class MessageStore : public LogAppender, public QueueReader {
   virtual Result<QueryReply> Query(const QueryRequest& request) = 0;
   // Searches the local messages. Clients' requests need Archive::OffsetAtTime.
   virtual QueueOffset OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) = 0;
+  // The first local offset of the queue whose record is at or above `position`, or its end. kIoError if the
+  // queue cannot be read.
+  virtual Result<QueueOffset> FirstOffsetFrom(const QueueKey& queue, LogOffset position) = 0;
   // Store time of the record at a queue offset; nullopt when there is none. An estimate if the record is only
   // archived.
   virtual std::optional<WallTime> StoreTimeAt(const QueueKey& queue, QueueOffset offset) = 0;

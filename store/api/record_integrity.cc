@@ -2,9 +2,21 @@
 #include "store/api/record_integrity.h"
 
 #include "common/base/crc32.h"
+#include "common/base/utf8.h"
 #include "common/message/message_properties.h"
 
 namespace orbitmq::store {
+namespace {
+
+// Whether properties without a record CRC end in garbage, or in a CRC that has lost the separator before it.
+bool LooksOverwritten(std::string_view properties) {
+  if (!properties.ends_with(kPropertyEnd)) return properties.ends_with('\0') || !IsUtf8(properties);
+  if (properties.size() <= kRecordCrcBytes) return false;
+  const size_t at = properties.size() - kRecordCrcBytes;
+  return properties[at - 1] != kPropertyEnd && properties.substr(at).starts_with(property::kCrc32);
+}
+
+}  // namespace
 
 RecordCrcCheck CheckWellFormedCrc(std::string_view record, const MessageView& view) {
   const RecordCrcCheck crc = CheckRecordCrc(record, view);
@@ -18,8 +30,9 @@ RecordIntegrity IntegrityOf(std::string_view record, const MessageView& view) {
   const RecordCrcCheck crc = CheckWellFormedCrc(record, view);
   if (crc == RecordCrcCheck::kMatches) return RecordIntegrity::kIntact;
   if (!view.body.empty() && BodyCrc(view.body) != view.body_crc) return RecordIntegrity::kCorrupt;
-  const bool zeroed = crc == RecordCrcCheck::kAbsent && view.properties.ends_with('\0');
-  return zeroed || crc == RecordCrcCheck::kDiffers ? RecordIntegrity::kSuspect : RecordIntegrity::kBodyIntact;
+  const bool overwritten = crc == RecordCrcCheck::kAbsent && LooksOverwritten(view.properties);
+  return overwritten || crc == RecordCrcCheck::kDiffers ? RecordIntegrity::kSuspect
+                                                        : RecordIntegrity::kBodyIntact;
 }
 
 }  // namespace orbitmq::store

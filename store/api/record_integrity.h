@@ -12,8 +12,8 @@ namespace orbitmq::store {
 enum class RecordIntegrity : uint8_t {
   kIntact,      // Its record CRC matches.
   kBodyIntact,  // It has no record CRC.
-  // Its body is intact, but its record CRC is wrong or zeroed. That is corruption only if its neighbours are
-  // kIntact, because Apache's broker copies stale record CRCs into new records.
+  // Its body is intact, but its record CRC is wrong or overwritten. That is corruption only if its neighbours
+  // are kIntact, because Apache's broker copies stale record CRCs into new records.
   kSuspect,
   kCorrupt,  // Its body CRC does not match.
 };

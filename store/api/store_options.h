@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/ids.h"
 #include "common/message/message_codec.h"
 #include "orbitmq/result.h"
 #include "orbitmq/time.h"
@@ -79,6 +80,14 @@ struct StoreOptions {
   // Whether a topic has queue.type=BatchCQ. Recovery and dispatch call it for each new queue. Null = no batch
   // topics.
   std::function<bool(std::string_view topic)> is_batch_topic{};
+  // For mqstore repair: the queues whose last record it has removed. They must not reuse its offset, which a
+  // consumer may have passed.
+  struct RemovedQueueEnd {
+    QueueKey queue;
+    QueueOffset end;
+    LogOffset record;
+  };
+  std::vector<RemovedQueueEnd> removed_queue_ends{};
 };
 
 }  // namespace orbitmq::store

@@ -15,7 +15,7 @@ inline constexpr int64_t kUnitBytes = 20;
 // A filler is a placeholder for a missing message: log offset 0, this size, tags code 0. Apache's brokers
 // write fillers into queues that start above offset 0.
 inline constexpr int32_t kFillerRecordBytes = 0x7FFFFFFF;
-// The size in a unit that stands for an archived record which a repair has removed from the log.
+// The size in a unit that stands for the last record of a queue, if a repair has removed it from the log.
 inline constexpr int32_t kRemovedRecordBytes = 1;
 
 void EncodeUnit(const QueueUnit& unit, std::string& out);

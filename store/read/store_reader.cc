@@ -97,17 +97,23 @@ std::optional<LogOffset> FindRecordBefore(const CommitLog& log, LogOffset end) {
 
 // Whether the records around `record` show that its broker wrote record CRCs; see RecordIntegrity::kSuspect.
 bool IsAmongRecordCrcs(const StoreReader& reader, const CommitLog& log, const MessageView& record) {
-  const auto has_crc = [&reader](LogOffset at) -> std::optional<bool> {
+  using enum RecordIntegrity;
+  constexpr int kSuspectRunMax = 16;
+  // Advances `at`. kCorrupt stands for anything that shows nothing, such as the padding of a repair.
+  const auto examine = [&reader](LogOffset& at) {
     const auto bytes = reader.ReadAt(at);
-    const auto view = bytes.ok() ? DecodeMessage(bytes->view(), BodyCheck::kVerifyCrc) : bytes.status();
-    // The padding of a repair is not queued.
-    if (!view.ok() || !IsQueued(view->sys_flag)) return std::nullopt;
-    return CheckRecordCrc(bytes->view(), *view) == RecordCrcCheck::kMatches;
+    const auto view = bytes.ok() ? DecodeMessage(bytes->view(), BodyCheck::kTrust) : bytes.status();
+    if (!view.ok() || !IsQueued(view->sys_flag)) return kCorrupt;
+    at += view->total_bytes;
+    return IntegrityOf(bytes->view(), *view);
   };
-  const auto next = has_crc(record.log_offset + record.total_bytes);
-  if (next == false) return false;
-  const auto previous = FindRecordBefore(log, record.log_offset);
-  return (previous ? has_crc(*previous) : std::nullopt).value_or(next.has_value());
+  LogOffset at = record.log_offset + record.total_bytes;
+  RecordIntegrity next = kSuspect;
+  for (int i = 0; i < kSuspectRunMax && next == kSuspect; ++i) next = examine(at);
+  if (next == kBodyIntact || next == kSuspect) return false;
+  auto before = FindRecordBefore(log, record.log_offset);
+  const RecordIntegrity previous = before ? examine(*before) : kCorrupt;
+  return previous == kIntact || (previous != kBodyIntact && next == kIntact);
 }
 
 // Whether the position of the unit at `at` is impossible, given the bounds of the log.
@@ -362,6 +368,9 @@ Status StoreReader::Verify(std::string_view record, const QueueUnit& unit, const
   const RecordIntegrity integrity = IntegrityOf(record, *view);
   if (integrity == RecordIntegrity::kCorrupt) return CorruptionAt(unit, "the body CRC is wrong");
   if (integrity != RecordIntegrity::kSuspect || deps_.options.record_crc == RecordCrc::kNone) return {};
+  // Another broker took over there, so the previous record shows nothing.
+  if (std::ranges::count(crc_ranges_at_startup_.ranges(), unit.log_offset, &CrcRanges::Range::end) > 0)
+    return {};
   if (!scan.shared_thread && !IsAmongRecordCrcs(*this, deps_.commit_log, *view)) return {};
   return {StatusCode::kCorrupt,
           StrCat("the record CRC is wrong at log offset ", unit.log_offset.value,

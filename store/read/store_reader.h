@@ -8,6 +8,7 @@
 
 #include "store/index/key_index.h"
 #include "store/log/commit_log.h"
+#include "store/log/crc_ranges.h"
 #include "store/queue/queue_table.h"
 #include "store/read/cold_reads.h"
 #include "store/read/read_failure_monitor.h"
@@ -42,6 +43,8 @@ class StoreReader final {
     const StoreOptions& options;
   };
   explicit StoreReader(Dependencies deps);
+  // Call before the first read.
+  void StartFrom(const CrcRanges& ranges) { crc_ranges_at_startup_ = ranges; }
 
   // Whether a read may wait for the disk.
   enum class ReadMode : uint8_t { kMemory, kDisk };
@@ -78,6 +81,7 @@ class StoreReader final {
   std::optional<WallTime> StoreTimeOf(const QueueUnit& unit) const;
 
   Dependencies deps_;
+  CrcRanges crc_ranges_at_startup_;
   mutable ColdReads cold_reads_;
   mutable ReadFailureMonitor failures_;
 };

@@ -5,6 +5,7 @@
 usage: mqstore_program_test.py BIN_DIR GOLDEN_STORE [CASE...]
 """
 
+import contextlib
 import errno
 import json
 import os
@@ -16,10 +17,11 @@ import sys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from harness import Sandbox, case, run_cases
+from harness import Sandbox, case, eventually, run_cases, wire
 
 TIMEOUT = 120
 MESSAGES = 400
+END_TRANSACTION, GET_MAX_OFFSET = 37, 30
 
 
 class Fixture(Sandbox):
@@ -172,6 +174,50 @@ def corruption_is_located_and_repaired(fixture):
     assert "1 corrupt" in output and "messages between them are not in the log" in output, output
     backups = list((store / "orbitmq").glob("repair-*/commitlog-*"))
     assert len(backups) == 1 and backups[0].read_bytes() in before[log], backups
+
+
+@case
+def timers_and_transactions_at_reused_offsets_are_delivered(fixture):
+    """Without the old queues, as on a new replica of a repaired log, the last offsets are used again."""
+    data = fixture.workdir / "data"
+
+    @contextlib.contextmanager
+    def running():
+        broker = fixture.start(fixture.binaries / "mqbroker", f"--data-dir={data}",
+                               "--set=listenPort=0,brokerIP1=127.0.0.1,mappedFileSizeCommitLog=8388608")
+        with wire.Connection(broker.await_broker()) as connection:
+            yield connection
+        assert broker.stop() == 0
+
+    def begin(connection, name):
+        connection.call(*wire.send_request("T", b"timer " + name, {"TIMER_DELAY_SEC": "2"}))
+        half = {"TRAN_MSG": "true", "PGROUP": "P"}
+        return connection.call(*wire.send_request("T", b"half " + name, half, sysFlag=4)).ext
+
+    def finish(connection, half, total):
+        def all_delivered():
+            assert connection.call(GET_MAX_OFFSET, {"topic": "T", "queueId": 0}).ext["offset"] == str(total)
+
+        reply = connection.call(END_TRANSACTION, {
+            "producerGroup": "P", "tranStateTableOffset": half["queueOffset"], "commitOrRollback": 8,
+            "commitLogOffset": int(half["msgId"][-16:], 16), "fromTransactionCheck": "false", "msgId": ""})
+        assert reply.code == 0, reply
+        eventually(all_delivered)
+
+    with running() as connection:
+        wire.create_topic(connection, "T", 1)
+        finish(connection, begin(connection, b"first"), 2)
+        finish(connection, begin(connection, b"second"), 4)
+    log = sorted((data / "commitlog").iterdir())[0]
+    for body in (b"timer second", b"half second"):
+        flip(log, log.read_bytes().index(body))
+    shutil.rmtree(data / "consumequeue")
+    fixture.run("repair", data, "--yes")
+    with running() as connection:
+        half = begin(connection, b"third")
+    assert half["queueOffset"] == "1", half
+    with running() as connection:
+        finish(connection, half, 6)
 
 
 @case

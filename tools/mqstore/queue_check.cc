@@ -257,6 +257,29 @@ bool QueueCheck::LostNewestRecord(const QueueKey& key) {
   return false;
 }
 
+std::vector<store::StoreOptions::RemovedQueueEnd> QueueCheck::RemovedEnds(
+    const std::vector<LogWalk::Corruption>& corruption) {
+  const auto is_removed = [&](const store::QueueUnit& unit) {
+    if (!store::HasPosition(unit) || unit.log_offset < store_.log_begin()) return false;
+    return unit.record_bytes == store::kRemovedRecordBytes ||
+           std::ranges::any_of(corruption, [&](const auto& range) {
+             return range.records_follow && range.begin <= unit.log_offset && unit.log_offset < range.end;
+           });
+  };
+  std::vector<store::StoreOptions::RemovedQueueEnd> ends;
+  for (auto& [key, queue] : queues_) {
+    if (queue.files.empty()) continue;
+    std::optional<store::BatchUnit> last;
+    for (int64_t at = queue.next_unit >= 0 ? queue.next_unit : queue.files.back();
+         const auto entry = UnitAt(key, queue, at); ++at) {
+      if (is_removed(entry->unit)) last = entry;
+    }
+    if (last && last->unit.log_offset >= store_.deleted().TombstoneOffset(key.topic))
+      ends.push_back({key, last->end(), last->unit.log_offset});
+  }
+  return ends;
+}
+
 // A lite queue has no siblings, so only the checkpoint tells a lost one from one that was forgotten.
 std::set<std::string> QueueCheck::LostLiteQueues(LogOffset log_end) const {
   std::set<std::string> lost;

@@ -10,6 +10,7 @@
 #include "store/api/store_files.h"
 #include "store/write/queue_builder.h"
 #include "tools/mqstore/findings.h"
+#include "tools/mqstore/log_walk.h"
 #include "tools/mqstore/store_directory.h"
 
 namespace orbitmq::tools {
@@ -32,6 +33,10 @@ class QueueCheck final {
   void Finish(LogOffset log_end);
   // Whether the queue points into the log after its last readable record. Call it after all records.
   bool LostNewestRecord(const QueueKey& key);
+  // The queues whose last record this repair or an earlier one replaces with padding. Call it after all
+  // records.
+  std::vector<store::StoreOptions::RemovedQueueEnd> RemovedEnds(
+      const std::vector<LogWalk::Corruption>& corruption);
 
   // For each queue, the offset after its newest message in the log.
   const std::map<QueueKey, QueueOffset>& ends() const { return ends_; }

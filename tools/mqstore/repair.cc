@@ -255,6 +255,7 @@ Status StoreRepair::Run(StoreDirectory& store) {
   options.index_enabled = store.has_index();
   options.retention = std::chrono::hours(24 * 365 * 100);  // No log file may expire during the repair.
   options.disk_ratio_max = options.disk_ratio_force = 1.0;
+  options.removed_queue_ends = verify_result_.removed_queue_ends;
   store.Unlock();
   auto opened = store::MessageStore::Open(env_, options, nullptr);
   if (!opened.ok()) return opened.status().Annotate("rebuild queues and index");

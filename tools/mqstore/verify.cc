@@ -137,6 +137,7 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
   index.Finish(result.log_end);
   result.catalog_lost =
       !CatalogReaches(newest_catalog, result.log_begin) && queues.LostNewestRecord(store::CatalogQueue());
+  result.removed_queue_ends = queues.RemovedEnds(result.log_corruption);
   result.queues = static_cast<int64_t>(queues.queue_count());
   result.queue_entries = queues.units_checked();
   result.index_entries = index.entries_checked();

@@ -21,6 +21,7 @@ struct VerifyResult {
   std::vector<QueueKey> queues_in_log;  // The queues that have messages in the log.
   // In log order. A torn tail, if any, is the last element.
   std::vector<LogWalk::Corruption> log_corruption;
+  std::vector<store::StoreOptions::RemovedQueueEnd> removed_queue_ends;
   bool crashed = false;
   // The newest catalog of tiered storage is unreadable, and no older one reaches the start of the log.
   bool catalog_lost = false;

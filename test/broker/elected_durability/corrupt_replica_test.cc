@@ -13,7 +13,10 @@ namespace {
 class CorruptReplicaTest : public ControllerModeTest {
  protected:
   // Sends the message to be corrupted, between two of another topic.
-  void SendVictim(std::string_view properties = "") {
+  void SendVictim(std::string_view kind = "Plain") {
+    const std::string_view properties = kind == "Delayed" ? "DELAY\0013\2"
+                                        : kind == "Timer" ? "TIMER_DELAY_SEC\0015\2"
+                                                          : "";
     ASSERT_EQ(Send(Master(), 1, "other"), 1);
     sim::SentMessage message;
     message.body_bytes = 100;
@@ -58,7 +61,7 @@ INSTANTIATE_TEST_SUITE_P(Kinds, CorruptMessageTest,
 
 TEST_P(CorruptMessageTest, Master_HandsOverToAnIntactReplica) {
   const auto& [part, kind] = GetParam();
-  SendVictim(kind == "Delayed" ? "DELAY\0013\2" : kind == "Timer" ? "TIMER_DELAY_SEC\0015\2" : "");
+  SendVictim(kind);
   sim::BrokerNode& corrupt = Master();
   FlipBitOf(corrupt, part);
   const std::string records = Consume();
@@ -83,10 +86,12 @@ TEST_F(CorruptReplicaTest, AllReplicasCorrupt_OneStaysMasterUntilTheMessageIsGon
   for (auto& broker : brokers_) EXPECT_EQ(ReadFailureOf(*broker), "");
 }
 
-TEST_F(CorruptReplicaTest, NewReplica_CopiesOnlyAnIntactRecord) {
-  SendVictim();
+TEST_P(CorruptMessageTest, NewReplica_CopiesOnlyAnIntactRecord) {
+  const auto& [part, kind] = GetParam();
+  SendVictim(kind);
+  RunSeconds(12);
   sim::BrokerNode& corrupt = Master();
-  FlipBitOf(corrupt, "VictimBody");
+  FlipBitOf(corrupt, part);
   sim::BrokerNode& fresh = AddBroker(4, "10.0.0.1:9878");
   fresh.Start();
   RunSeconds(5);

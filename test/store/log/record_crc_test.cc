@@ -95,7 +95,7 @@ TEST_F(RecordCrcTest, EveryStoredRecordEndsInItsCrc) {
   EXPECT_NE(SavedRanges()[0].end, CrcRanges::kOpen);
 }
 
-TEST_F(RecordCrcTest, TornHeader_IsDetectedOnlyWithCrcRangesFile) {
+TEST_F(RecordCrcTest, TornHeader_IsTruncatedOnlyWithCrcRangesFile) {
   for (const bool has_ranges_file : {true, false}) {
     options.root = has_ranges_file ? "/store" : "/store2";
     const std::string segment = options.root + "/commitlog/00000000000000000000";
@@ -110,7 +110,7 @@ TEST_F(RecordCrcTest, TornHeader_IsDetectedOnlyWithCrcRangesFile) {
       ASSERT_TRUE(files().Remove(options.root + "/orbitmq/record_crc").ok());
     }
     Open();
-    EXPECT_EQ(Bodies("T", 0).size(), has_ranges_file ? 2u : 3u);
+    EXPECT_EQ(store().Range({"T", 0})->max.value, has_ranges_file ? 2 : 3);
     ASSERT_TRUE(Close().ok());
   }
 }

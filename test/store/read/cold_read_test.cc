@@ -133,20 +133,34 @@ TEST_F(CopiedReadTest, CorruptRecord_StopsTheReaderAtItsMessage) {
     disk().FlipBit(path, bit / 8, static_cast<int>(bit % 8));
   }
   EXPECT_EQ(next_after(0), 6);
-  // A lost sector takes the end of the properties, the record CRC and the head of the next record.
-  Overwrite(path, crc_begin - 3, std::string(100, '\0'));
-  EXPECT_EQ(next_after(0), 4);
+  // A bad sector takes the end of the properties, the record CRC and the head of the next record.
+  for (const char garbage : {'\0', '\xFF'}) {
+    Overwrite(path, crc_begin - 3, std::string(100, garbage));
+    EXPECT_EQ(next_after(0), 4);
+  }
+}
+
+TEST_F(CopiedReadTest, AdjacentWrongRecordCrcs_EachStopTheReader) {
+  constexpr int64_t kFlagPosition = 16;
+  std::vector<int64_t> records;
+  for (int i = 0; i < 5; ++i) records.push_back(Append({}).log_offsets[0].value);
+  WaitForDispatch();
+  for (const int i : {1, 2, 3})
+    disk().FlipBit("/store/commitlog/00000000000000000000", records[i] + kFlagPosition, 0);
+  for (const int i : {1, 2, 3}) EXPECT_EQ(store().Read({"T", 0}, {i}, {}, nullptr).next_begin.value, i);
 }
 
 TEST_F(CopiedReadTest, StaleRecordCrcs_BesideValidOnes_DoNotStopTheReader) {
-  for (const RecordCrc crc : {RecordCrc::kNone, RecordCrc::kWhole}) {
-    if (crc == RecordCrc::kNone) Append({});
-    options.record_crc = crc;
-    Reopen();
-    AppendMany(2, {.extra_properties = crc == RecordCrc::kNone ? "__CRC32#\0010123456789\2" : ""});
-  }
+  const TestMessage copy{.extra_properties = "__CRC32#\0010123456789\2"};
+  Append({});
+  options.record_crc = RecordCrc::kNone;
+  Reopen();
+  for (const TestMessage& message : {copy, copy, TestMessage(), copy}) Append(message);
+  options.record_crc = RecordCrc::kWhole;
+  Reopen();
+  Append({});
   WaitForDispatch();
-  EXPECT_EQ(store().Read({"T", 0}, {0}, {}, nullptr).record_count, 5);
+  EXPECT_EQ(store().Read({"T", 0}, {0}, {}, nullptr).record_count, 6);
 }
 
 // The record is intact, so a repair or another replica can still deliver it.

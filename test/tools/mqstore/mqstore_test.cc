@@ -345,6 +345,25 @@ TEST_F(MqstoreTest, CorruptionInTheMiddle_IsLocatedAndRepairKeepsTheRest) {
   CloseStore();
 }
 
+TEST_F(MqstoreTest, LastRecordOfAQueueIsCorrupt_RepairsKeepItsEnd) {
+  CreateStore();
+  for (const size_t number : {117, 118}) {
+    OverwriteLog(offsets_[number] + 100, "garble");
+    Repair();
+  }
+  EXPECT_EQ(FindingsText(Verify()), "");
+  OpenStore();
+  int64_t ends = 0;
+  size_t messages = 0;
+  for (const QueueKey& queue : store_->Queues()) {
+    ends += store_->Range(queue)->max.value;
+    messages += Bodies(queue.topic, queue.queue_id).size();
+  }
+  EXPECT_EQ(ends, 120);
+  EXPECT_EQ(messages, 118u);
+  CloseStore();
+}
+
 TEST_F(MqstoreTest, CorruptionUpToSegmentEnd_IsSkipped) {
   CreateStore();
   int last = 0;
