@@ -126,7 +126,7 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
   }
   if (const std::string failure = ValueOf(broker.runtime, "storeReadFailure"); !failure.empty()) {
     Error(findings, LocationOf(broker), Printable(failure, 512),
-          "check the disk, and replace this store from an intact replica; without one, run mqstore repair");
+          "check the disk, and follow the manual's runbook for the alert OrbitMQMessageUnreadable");
   }
   const std::string remedy(DiskSpaceRemedy(broker));
   if (ValueOf(broker.runtime, "storeWritable") == "false") {

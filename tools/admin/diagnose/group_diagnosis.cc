@@ -284,6 +284,11 @@ GroupDiagnosis DiagnoseGroup(const GroupSnapshot& snapshot) {
               "keep messages below 4 MiB before compression, and read this one from the dead letters with "
               "another client");
   }
+  if (!snapshot.read_failure.empty() && TotalLag(snapshot) > 0) {
+    StrAppend(diagnosis.text, "; however, ", snapshot.read_failure);
+    diagnosis.remedy = StrCat("consumers wait at an unreadable message, so run mqadmin doctor first",
+                              diagnosis.remedy.empty() ? "" : "; otherwise ", diagnosis.remedy);
+  }
   if (snapshot.unknown.empty()) return diagnosis;
   StrAppend(diagnosis.text, "; the lag on ", Join(snapshot.unknown, ", "), " is unknown");
   if (diagnosis.state != GroupState::kHealthy) return diagnosis;

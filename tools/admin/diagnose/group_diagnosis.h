@@ -73,6 +73,7 @@ struct GroupSnapshot {
   int64_t expired_in_backlog = 0;
   // Describes a large message that a gRPC member has recently failed to receive; empty if there is none.
   std::string oversized_message{};
+  std::string read_failure{};  // Names a message, of any topic, that one of its brokers cannot read.
   // Brokers that deliver nothing to the group, because of consumeEnable=false.
   std::vector<std::string> disabled_brokers{};
   std::vector<std::string> unknown{};  // Brokers whose lag could not be determined.

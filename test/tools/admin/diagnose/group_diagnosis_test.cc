@@ -131,6 +131,14 @@ TEST(Why, SuspiciousTag_IsReportedWithRemedy) {
   EXPECT_NE(DiagnoseGroup(snapshot).remedy.find("||"), std::string::npos);
 }
 
+TEST(Why, UnreadableMessage_IsNamedIfTheGroupLags) {
+  GroupSnapshot snapshot = HealthyGroup();
+  snapshot.read_failure = "cannot read offset 4";
+  EXPECT_EQ(DiagnoseGroup(snapshot).text, "healthy: no lag");
+  snapshot.queues.at(0).lag = 6;
+  EXPECT_TRUE(DiagnoseGroup(snapshot).text.ends_with(snapshot.read_failure));
+}
+
 TEST(Why, OversizedMessage_IsNamed) {
   GroupSnapshot snapshot = HealthyGroup();
   snapshot.oversized_message = "message 7 has 5000000 bytes";
