@@ -517,7 +517,7 @@ Status Recovery::TruncateLog() {
   if (BugInjected(Bug::kKeepTornTail)) return {};
   // A clean OrbitMQ shutdown leaves nothing after the end.
   if (log_ends_in_zeros_ && out_.report.clean_shutdown && source_ == Source::kExact) return {};
-  for (const auto& segment : *deps_.commit_log.segments()) {
+  for (const auto all = deps_.commit_log.segments(); const auto& segment : *all) {
     if (segment->end() <= log_end_) continue;
     const LogOffset from = std::max(segment->begin(), log_end_);
     const LogOffset to =

@@ -137,7 +137,7 @@ void CommitLog::WarnScratchInside(const Status& why) {
 Status CommitLog::TruncateInPlace(LogOffset end) {
   Segments kept;
   std::vector<std::shared_ptr<SegmentFile>> dropped;
-  for (const auto& segment : *segments()) {
+  for (const auto all = segments(); const auto& segment : *all) {
     if (segment->begin() < end || kept.empty()) {
       kept.push_back(segment);
     } else {
@@ -163,7 +163,7 @@ Status CommitLog::StartAt(const Start& start) {
   const LogOffset end = start.end;
   Segments kept;
   std::shared_ptr<SegmentFile> spare;
-  for (const auto& segment : *segments()) {
+  for (const auto all = segments(); const auto& segment : *all) {
     if (segment->begin() <= end) {
       kept.push_back(segment);
     } else if (spare == nullptr && segment->begin() == kept.back()->end() && kept.back()->Contains(end)) {
@@ -364,7 +364,7 @@ Result<Bytes> CommitLog::Read(LogOffset at, size_t count) const {
 
 void CommitLog::UnmapOldSegments() {
   const LogOffset end = appended();
-  for (const auto& segment : *segments()) {
+  for (const auto all = segments(); const auto& segment : *all) {
     if (end - segment->end() > reference_bytes_) segment->Unmap();
   }
 }

@@ -29,7 +29,7 @@ std::optional<TailBackup> ParseBackupName(const std::string& backup_root, const 
 
 Status CopyFiles(FileSystem& files, const CommitLog& log, const TailBackup& backup) {
   if (Status s = CreateDirectoriesDurably(files, LogDirectoryOf(backup)); !s.ok()) return s;
-  for (const auto& segment : *log.segments()) {
+  for (const auto all = log.segments(); const auto& segment : *all) {
     if (segment->end() <= backup.begin || segment->begin() >= backup.end) continue;
     auto file = files.Open(StrCat(LogDirectoryOf(backup), "/", OffsetFileName(segment->begin().value)),
                            OpenMode::kCreate);

@@ -114,6 +114,7 @@ VIOLATIONS = {
                         {"test/e2e/a.cc": C + "  sleep(1);\n"}],
     "no-exceptions": [_source('throw Error("x");')],
     "no-using-namespace": [_source("using namespace std;"), {"test/a.cc": C + "using namespace orbitmq;\n"}],
+    "no-dangling-ranges": [_source("for (const auto& segment : *store.log().segments()) {}")],
     "type-suffixes": [_source(line) for line in (
         "class TopicManager {};", "struct RouteInfo;", "class StringUtil {};",
         "class ORBITMQ_EXPORT FooImpl {};",

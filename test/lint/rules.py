@@ -447,6 +447,13 @@ def no_using_namespace(tree):
 
 
 @rule
+def no_dangling_ranges(tree):
+    """A loop does not dereference a call's result, because a temporary owner dies before the loop begins."""
+    for path, number, _ in grep(tree, tree.cxx(), r"\bfor \(.* : \*[\w.:>()-]*\w\("):
+        yield path, number, "keep the pointer in a variable for the duration of the loop"
+
+
+@rule
 def type_suffixes(tree):
     """A type is named with a domain noun, not a generic suffix such as Manager or Helper."""
     pattern = (r"\b(?:class|struct|union|enum(?:\s+class)?|using|concept)\s+"

@@ -74,7 +74,7 @@ LogWalk::Step LogWalk::Resync(std::string why) {
 }
 
 Result<std::optional<LogOffset>> LogWalk::FindRecord(LogOffset from) {
-  for (const auto& segment : *store_.log().segments()) {
+  for (const auto all = store_.log().segments(); const auto& segment : *all) {
     if (segment->end() <= from) continue;
     auto found = FindInSegment(*segment, std::max(from, segment->begin()));
     if (!found.ok() || *found) return found;
@@ -111,7 +111,7 @@ Result<std::optional<LogOffset>> LogWalk::FindInSegment(const store::SegmentFile
 Result<LogOffset> LogWalk::EndOfNonZeroBytes(LogOffset from) {
   LogOffset end = from;
   std::string chunk;
-  for (const auto& segment : *store_.log().segments()) {
+  for (const auto all = store_.log().segments(); const auto& segment : *all) {
     if (segment->end() <= from) continue;
     auto file = store_.files().Open(segment->path(), OpenMode::kReadOnly);
     if (!file.ok()) return file.status();

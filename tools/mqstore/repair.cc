@@ -36,7 +36,7 @@ std::vector<std::pair<std::shared_ptr<store::SegmentFile>, LogOffset>> PiecesOf(
                                                                                 LogOffset begin,
                                                                                 LogOffset end) {
   std::vector<std::pair<std::shared_ptr<store::SegmentFile>, LogOffset>> pieces;
-  for (const auto& segment : *log.segments()) {
+  for (const auto all = log.segments(); const auto& segment : *all) {
     if (segment->end() > begin && segment->begin() < end) {
       pieces.emplace_back(segment, std::max(begin, segment->begin()));
     }
