@@ -291,7 +291,8 @@ void BrokerAdmin::AddStoreHealth(Table& table) const {
   table["storeWritable"] = writable.ok() ? "true" : "false";
   table["storeWriteRejection"] = writable.ok() ? std::string() : std::string(writable.text());
   table["storeWriteRejectionReason"] = ReasonName(writable.reason());
-  table["storeReadFailure"] = deps_.store.readable().text();
+  if (const Status readable = deps_.store.readable(); !readable.ok())
+    table["storeReadFailure"] = readable.text();
   const store::RecoveryReport& recovery = deps_.store.recovery();
   table["recoveryExit"] = recovery.clean_shutdown ? "clean" : "crash";
   table["recoveryEndsFrom"] =

@@ -343,7 +343,7 @@ void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snaps
     if (expired != runtime->table.end())
       snapshot.expired_in_backlog += ParseInt<int32_t>(expired->second).value_or(INT32_MAX);
     const auto unreadable = runtime->table.find("storeReadFailure");
-    if (unreadable != runtime->table.end() && !unreadable->second.empty())
+    if (unreadable != runtime->table.end())
       snapshot.read_failure = StrCat(broker.ToString(), " ", Printable(unreadable->second, 512));
     const auto oversized = runtime->table.find(StrCat("grpcOversized@", group));
     if (oversized != runtime->table.end()) snapshot.oversized_message = Printable(oversized->second, 512);
