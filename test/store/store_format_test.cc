@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Checks the bytes written for known messages. The expected values were computed by hand from Apache's
 // CommitLog, ConsumeQueue, IndexFile and StoreCheckpoint.
+#include "store/api/store_files.h"
 #include "store/index/index_file.h"
 #include "store/lifecycle/checkpoint.h"
 #include "store/log/segment_file.h"
@@ -215,6 +216,19 @@ TEST_F(StoreFilesTest, LongTopic_IsStoredAsV2) {
   Crash(Loss::kProcess);
   Open();
   ExpectQueue(topic, 0, {"v2"});
+}
+
+TEST(StoreFilesTest, FindRule_PrefersTheMostSpecific_AndIgnoresOperatorsFiles) {
+  const auto file_at = [](std::string_view path) {
+    const StoreFileRule* rule = FindStoreFileRule(path);
+    return rule == nullptr ? StoreFile::kCount : rule->file;
+  };
+  EXPECT_EQ(file_at("config/topics.json.journal"), StoreFile::kTopics);
+  EXPECT_EQ(file_at("config/consumerFilter.json"), StoreFile::kConfigDirectory);
+  EXPECT_EQ(file_at("orbitmq/repair-1/index/2"), StoreFile::kRepairBackups);
+  EXPECT_EQ(file_at("consumequeue_ext"), StoreFile::kConsumeQueueExtensions);
+  for (const char* path : {"index.html", "config.old", "abort/x", "logs"})
+    EXPECT_EQ(file_at(path), StoreFile::kCount) << path;
 }
 
 }  // namespace

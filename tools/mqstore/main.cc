@@ -201,7 +201,10 @@ int Repair(Env& env, std::unique_ptr<StoreDirectory> store, const StoreLocation&
   }
   Status done = repair.Run(*store);
   store.reset();
-  if (!done.ok()) return Fail(kExitCannotRead, done.Annotate("repair did not complete; run it again"));
+  if (!done.ok())
+    return Fail(kExitCannotRead,
+                done.Annotate(
+                    "repair did not complete; fix the cause, and run it again before you start the broker"));
   std::fprintf(TextOutput(), "done; the original data is backed up in %s\n",
                repair.backup_directory().c_str());
   auto again = StoreDirectory::Open(env.files(), env.log(), location);

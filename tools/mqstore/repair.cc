@@ -44,6 +44,43 @@ std::vector<std::pair<std::shared_ptr<store::SegmentFile>, LogOffset>> PiecesOf(
   return pieces;
 }
 
+// A repair keeps the queue ends in its backup directory until the queues have them again, so that the next
+// one finds them after an interruption. Each line is "END/RECORD/QUEUE_ID/TOPIC".
+using QueueEnds = std::vector<store::StoreOptions::RemovedQueueEnd>;
+constexpr std::string_view kQueueEndsFile = "/queue-ends";
+
+std::string EncodeQueueEnds(const QueueEnds& ends) {
+  std::string text;
+  for (const auto& [queue, end, record] : ends)
+    StrAppend(text, end.value, "/", record.value, "/", queue.queue_id, "/", queue.topic, "\n");
+  return text;
+}
+
+Result<std::vector<std::string>> QueueEndsFiles(StoreDirectory& store) {
+  auto paths = RepairBackupsOf(store.files(), store.options().root);
+  if (!paths.ok()) return paths;
+  for (std::string& path : *paths) path += kQueueEndsFile;
+  std::erase_if(*paths, [&store](const std::string& path) { return !store.files().Exists(path); });
+  return paths;
+}
+
+Status LoadQueueEnds(StoreDirectory& store, const std::string& path, QueueEnds& ends) {
+  const auto text = ReadWholeFile(store.files(), path, uint64_t{1} << 30);
+  if (!text.ok()) return text.status();
+  for (const std::string_view line : Split(*text, '\n')) {
+    if (line.empty()) continue;
+    const auto fields = Split(line, '/');
+    const auto end = fields.size() == 4 ? ParseInt<int64_t>(fields[0]) : std::nullopt;
+    const auto record = end ? ParseInt<int64_t>(fields[1]) : std::nullopt;
+    const auto id = record ? ParseInt<QueueId>(fields[2]) : std::nullopt;
+    if (!id) return {StatusCode::kCorrupt, StrCat(path, " is corrupt; delete it")};
+    // A broker may have run in between.
+    if (store.log().Find({*record}) != nullptr && *record >= store.deleted().TombstoneOffset(fields[3]).value)
+      ends.push_back({{std::string(fields[3]), *id}, {*end}, {*record}});
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuild rebuild) {
@@ -81,6 +118,8 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
     plan.push_back(StrCat("skip the corrupt range: ", range, "; later records are kept"));
   }
   rebuild_ = rebuild == Rebuild::kAlways || !verify_result_.log_corruption.empty();
+  if (const auto interrupted = QueueEndsFiles(store); interrupted.ok() && !interrupted->empty())
+    rebuild_ = true;
   for (const Finding& finding : verify_result_.findings.list()) {
     if (finding.severity != Severity::kCorruption) continue;
     for (const store::StoreFileRule& rule : store::StoreFileRules()) {
@@ -240,6 +279,12 @@ Status StoreRepair::Run(StoreDirectory& store) {
   for (int number = 2; files.Exists(backup_directory_); ++number)
     backup_directory_ = StrCat(name, "-", number);
   if (Status s = files.CreateDirectories(backup_directory_); !s.ok()) return s;
+  if (const QueueEnds& ends = verify_result_.removed_queue_ends; !ends.empty()) {
+    if (Status s =
+            WriteFileAtomically(files, StrCat(backup_directory_, kQueueEndsFile), EncodeQueueEnds(ends));
+        !s.ok())
+      return s;
+  }
   for (const LogWalk::Corruption& corruption : verify_result_.log_corruption) {
     if (Status s = BackUpRange(store, corruption); !s.ok()) return s.Annotate("back up the corrupt bytes");
   }
@@ -251,15 +296,29 @@ Status StoreRepair::Run(StoreDirectory& store) {
     if (Status s = MoveDerivedFilesToBackup(store); !s.ok()) return s.Annotate("move queues and index aside");
   }
   if (Status s = files.SyncDirectory(backup_directory_); !s.ok()) return s;
+  return RecoverStore(store);
+}
+
+Status StoreRepair::RecoverStore(StoreDirectory& store) {
   store::StoreOptions options = store.options();
   options.index_enabled = store.has_index();
   options.retention = std::chrono::hours(24 * 365 * 100);  // No log file may expire during the repair.
-  options.disk_ratio_max = options.disk_ratio_force = 1.0;
-  options.removed_queue_ends = verify_result_.removed_queue_ends;
+  options.disk_ratio_max = options.disk_ratio_force = options.disk_ratio_reject = 1.0;
+  const auto saved_ends = QueueEndsFiles(store);
+  if (!saved_ends.ok()) return saved_ends.status();
+  for (const std::string& path : *saved_ends) {
+    if (Status s = LoadQueueEnds(store, path, options.removed_queue_ends); !s.ok()) return s;
+  }
+  std::erase_if(options.removed_queue_ends,
+                [this](const auto& end) { return end.record >= verify_result_.log_end; });
   store.Unlock();
   auto opened = store::MessageStore::Open(env_, options, nullptr);
   if (!opened.ok()) return opened.status().Annotate("rebuild queues and index");
-  return (*opened)->Close(kCloseTimeout);
+  if (Status s = (*opened)->Close(kCloseTimeout); !s.ok()) return s;
+  for (const std::string& path : *saved_ends) {
+    if (Status s = env_.files().Remove(path); !s.ok()) return s;
+  }
+  return {};
 }
 
 }  // namespace orbitmq::tools

@@ -41,6 +41,7 @@ class StoreRepair final {
   Status MoveToBackup(const std::string& path);
   Status MoveQueuesToBackup(const std::string& root);
   Status MoveDerivedFilesToBackup(StoreDirectory& store);
+  Status RecoverStore(StoreDirectory& store);
   bool KeepsQueue(const QueueKey& queue, const std::string& directory) const;
 
   Env& env_;

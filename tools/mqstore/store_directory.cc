@@ -75,11 +75,19 @@ Status FindQueueShapes(FileSystem& files, store::StoreOptions& options) {
   options.is_batch_topic = [topics = proto::ReadBatchTopics(files, table)](std::string_view topic) {
     return topics.contains(topic);
   };
-  const Status s = FindQueueUnits(files, store::PathOf(options.root, store::StoreFile::kConsumeQueues),
-                                  store::kUnitBytes, options.queue_file_units);
-  if (!s.ok()) return s;
-  return FindQueueUnits(files, store::PathOf(options.root, store::StoreFile::kBatchConsumeQueues),
-                        store::kBatchUnitBytes, options.batch_queue_file_units);
+  // An interrupted repair may have moved all queues aside. The last directory that has any decides.
+  auto roots = RepairBackupsOf(files, options.root);
+  if (!roots.ok()) return roots.status();
+  roots->push_back(options.root);
+  for (const std::string& root : *roots) {
+    Status s = FindQueueUnits(files, store::PathOf(root, store::StoreFile::kConsumeQueues), store::kUnitBytes,
+                              options.queue_file_units);
+    if (!s.ok()) return s;
+    s = FindQueueUnits(files, store::PathOf(root, store::StoreFile::kBatchConsumeQueues),
+                       store::kBatchUnitBytes, options.batch_queue_file_units);
+    if (!s.ok()) return s;
+  }
+  return {};
 }
 
 // The position after the last non-zero byte.
@@ -169,6 +177,20 @@ Result<bool> FindIndexShape(FileSystem& files, const StoreLocation& location, st
 }
 
 }  // namespace
+
+Result<std::vector<std::string>> RepairBackupsOf(FileSystem& files, const std::string& root) {
+  const std::string prefix = store::PathOf(root, store::StoreFile::kRepairBackups);
+  const std::string parent = DirectoryOf(prefix);
+  std::vector<std::string> paths;
+  if (!files.Exists(parent)) return paths;
+  const auto listed = files.List(parent);
+  if (!listed.ok()) return listed.status();
+  for (const DirEntry& entry : *listed) {
+    std::string path = StrCat(parent, "/", entry.name);
+    if (entry.is_directory && path.starts_with(prefix)) paths.push_back(std::move(path));
+  }
+  return paths;
+}
 
 StoreDirectory::StoreDirectory(FileSystem& files, Logger& log, store::StoreOptions options)
     : overlay_(files), options_(std::move(options)), log_(overlay_, log, options_) {}

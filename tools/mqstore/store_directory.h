@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/env/file_system.h"
 #include "common/env/log.h"
@@ -64,5 +65,8 @@ class StoreDirectory final {
   bool crashed_ = false;
   bool has_index_ = false;
 };
+
+// The directories into which repairs of the store at `root` have moved files, oldest first.
+Result<std::vector<std::string>> RepairBackupsOf(FileSystem& files, const std::string& root);
 
 }  // namespace orbitmq::tools

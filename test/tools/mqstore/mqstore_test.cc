@@ -364,6 +364,28 @@ TEST_F(MqstoreTest, LastRecordOfAQueueIsCorrupt_RepairsKeepItsEnd) {
   CloseStore();
 }
 
+TEST_F(MqstoreTest, InterruptedRepair_NextOneKeepsTheQueueEnds) {
+  CreateStore();
+  OverwriteLog(offsets_[118] + 100, "garble");
+  {
+    auto directory = OpenDirectory();
+    const auto found = VerifyStore(*directory);
+    StoreRepair repair(*env_, location_, *found);
+    ASSERT_TRUE(repair.Plan(*directory, StoreRepair::Rebuild::kIfNeeded).ok());
+    const std::string obstacle = directory->Path(store::StoreFile::kRestoreIncomplete);
+    ASSERT_TRUE(env_->files().Open(obstacle, OpenMode::kCreate).ok());
+    ASSERT_FALSE(repair.Run(*directory).ok());
+    ASSERT_TRUE(env_->files().Remove(obstacle).ok());
+  }
+  Repair();
+  EXPECT_EQ(Repair(), "");
+  OpenStore();
+  int64_t ends = 0;
+  for (const QueueKey& queue : store_->Queues()) ends += store_->Range(queue)->max.value;
+  EXPECT_EQ(ends, 120);
+  CloseStore();
+}
+
 TEST_F(MqstoreTest, CorruptionUpToSegmentEnd_IsSkipped) {
   CreateStore();
   int last = 0;
@@ -493,20 +515,6 @@ TEST_F(MqstoreTest, ApacheFeaturesThatTheBrokerRejects_AreReported) {
   EXPECT_TRUE(FindingsText(found).starts_with("UNSUPPORTED ")) << FindingsText(found);
   EXPECT_NE(FindingsText(found).find("the static topic S"), std::string::npos) << FindingsText(found);
   EXPECT_EQ(Repair(), "");
-}
-
-TEST(StoreFilesTest, FindRule_PrefersTheMostSpecific_AndIgnoresOperatorsFiles) {
-  using store::StoreFile;
-  const auto file_at = [](std::string_view path) {
-    const store::StoreFileRule* rule = store::FindStoreFileRule(path);
-    return rule == nullptr ? StoreFile::kCount : rule->file;
-  };
-  EXPECT_EQ(file_at("config/topics.json.journal"), StoreFile::kTopics);
-  EXPECT_EQ(file_at("config/consumerFilter.json"), StoreFile::kConfigDirectory);
-  EXPECT_EQ(file_at("orbitmq/repair-1/index/2"), StoreFile::kRepairBackups);
-  EXPECT_EQ(file_at("consumequeue_ext"), StoreFile::kConsumeQueueExtensions);
-  for (const char* path : {"index.html", "config.old", "abort/x", "logs"})
-    EXPECT_EQ(file_at(path), StoreFile::kCount) << path;
 }
 
 TEST_F(MqstoreTest, TopicRecreated_OldRecordsAreNotCorruption) {
