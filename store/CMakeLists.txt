@@ -43,6 +43,8 @@ orbitmq_module(NAME store
     queue/queue_offsets.cc
     queue/queue_table.cc
     queue/queue_unit.cc
+    queue/record_locator.cc
+    queue/unit_checker.cc
     read/cold_reads.cc
     read/log_view.cc
     read/read_failure_monitor.cc

@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
 #include "store/api/store_files.h"
+#include "store/queue/unit_checker.h"
 
 namespace orbitmq::store {
 namespace {
@@ -117,7 +118,7 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
       executors_(env, options_.flush_mode),
       write_state_(env.log(), [this] { return retention_.DescribeSpace(); }),
       commit_log_(env.files(), env.log(), options_),
-      queues_(env.files(), env.log(), options_),
+      queues_(env.files(), env.log(), commit_log_, options_),
       index_(env.files(), env.clock(), env.log(), options_),
       topics_({env, options_, commit_log_, queues_, dispatcher_, checkpointer_,
                [this](const std::string& topic, LogOffset floor) { topic_expiry_.Hide(topic, floor); }}),
@@ -135,7 +136,8 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
                      [this] { return retention_.Usage(); }, [this] { return write_path_.role(); }, options_}),
       retention_({env.files(), env.clock(), env.log(), *executors_.disk, *executors_.dispatch, commit_log_,
                   queues_, index_, topic_expiry_, catalogs_, checkpointer_, write_state_, options_,
-                  [this] { write_path_.Signal(); }, [this] { return write_path_.role(); }},
+                  [this] { write_path_.Signal(); }, [this] { return write_path_.role(); },
+                  [this] { return reader_.has_failure(); }},
                  std::move(retention_rules)),
       reader_({env.clock(), env.log(), *executors_.disk, commit_log_, queues_, index_, options_}),
       tiers_({env, *executors_.disk, *this, commit_log_, queues_, reader_, catalogs_, options_}),
@@ -271,9 +273,7 @@ QueueOffset DiskStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBo
 
 Result<QueueOffset> DiskStore::FirstOffsetFrom(const QueueKey& queue, LogOffset position) {
   const auto found = queues_.Find(queue.topic, queue.queue_id);
-  if (found == nullptr) return QueueOffset{0};
-  const OffsetRange range = found->range();
-  return found->end_log_offset() <= position ? range.max : found->FirstOffsetFrom(range, position);
+  return found == nullptr ? QueueOffset{0} : UnitChecker(*found).FirstConfirmedFrom(position);
 }
 
 std::optional<WallTime> DiskStore::StoreTimeAt(const QueueKey& queue, QueueOffset offset) {

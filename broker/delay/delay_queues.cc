@@ -230,9 +230,10 @@ bool DelayQueues::CollectDueMessages(Level& level) {
     // A delivery time beyond now plus the level's delay means that the configuration changed or the clock was
     // set back. The first such message waits for the level's full delay again, and later messages keep their
     // spacing relative to it.
-    const int64_t excess_ms = unit.tags_code - now - delay;
+    const int64_t stored_due = std::max<int64_t>(0, unit.tags_code);  // A corrupt one must not overflow.
+    const int64_t excess_ms = stored_due - now - delay;
     level.clock_setback_ms = excess_ms > 0 ? std::max(level.clock_setback_ms, excess_ms) : 0;
-    const int64_t due = unit.tags_code - level.clock_setback_ms;
+    const int64_t due = stored_due - level.clock_setback_ms;
     if (due > now && unit.log_offset >= relocate_below_) {
       WakeLevelAt(level, Millis(due - now));
       return false;

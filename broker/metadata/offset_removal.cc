@@ -17,15 +17,10 @@ Status ReplayLiteRemovals(ConsumerOffsets& offsets, store::MessageStore& store) 
   for (auto at =
            std::max(range.min, QueueOffset{offsets.Query(ConsumerOffsets::kLiteRemovalPosition).value_or(0)});
        at < range.max; at += 1) {
-    const auto units = store.ReadUnits(commands, at, 1);
-    if (units.empty()) {
-      if (at < store.Range(commands).value_or(range).min) continue;
-      return {StatusCode::kIoError, "cannot read the queue of topic commands; run mqstore repair"};
-    }
-    const auto bytes = store.ReadAt(units[0].log_offset);
-    if (bytes.status().code() == StatusCode::kNotFound) continue;
-    if (!bytes.ok()) return bytes.status().Annotate("read a topic command");
-    const auto record = DecodeMessage(bytes->view(), BodyCheck::kTrust);
+    const store::QueueSlice slice = store.Read(commands, at, {.messages_max = 1}, nullptr);
+    if (!slice.failure.ok()) return slice.failure.Annotate("read a topic command");
+    if (slice.records.empty()) continue;
+    const auto record = DecodeMessage(slice.records[0].view(), BodyCheck::kTrust);
     // A command that is only prepared counts too, because the next master commits it.
     const auto command = record.ok() ? store::TopicCommandOf(*record) : std::nullopt;
     if (command && command->action == Action::kDelete) {

@@ -2,6 +2,7 @@
 #include "broker/pop/apache_revive_log.h"
 
 #include <algorithm>
+#include <bit>
 #include <map>
 #include <optional>
 #include <string>
@@ -132,6 +133,7 @@ class ReviveLogReader final {
 
   Status ForEachRecord(const std::vector<int64_t>& tags_codes, LogOffset from, RecordHandler handler) {
     std::vector<ReviveCursor> cursors = state_.queues;
+    const LogOffset log_end = store_.watermarks().appended;
     while (keep_running_.load()) {
       ReviveCursor* first = nullptr;
       for (ReviveCursor& cursor : cursors) {
@@ -144,10 +146,15 @@ class ReviveLogReader final {
       const store::QueueUnit unit = first->prefetched.back();
       first->prefetched.pop_back();
       const int64_t offset = first->next++;
-      if (unit.log_offset < from || std::ranges::count(tags_codes, unit.tags_code) == 0) continue;
+      // The unit may be corrupt, so the record decides.
+      const bool may_match = unit.log_offset >= log_end || std::ranges::any_of(tags_codes, [&](int64_t code) {
+                               return std::popcount(static_cast<uint32_t>(code ^ unit.tags_code)) <= 1;
+                             });
+      if (unit.log_offset < from || !may_match) continue;
       const auto message = ReadQueuedMessage(store_, first->queue, offset, unit.log_offset);
       if (message.ok()) {
-        Decode(message->view, *first, handler);
+        const auto tag = FindProperty(message->view.properties, property::kTags).value_or("");
+        if (std::ranges::count(tags_codes, TagsCode(tag)) > 0) Decode(message->view, *first, handler);
       } else if (IsPermanentReadError(message.status())) {
         ++state_.unreadable_count;
       } else {

@@ -18,12 +18,15 @@ constexpr Duration kHoldWarnAfter = std::chrono::minutes(15);
 
 }  // namespace
 
-bool HasMessageBelow(store::QueueReader& reader, const QueueKey& queue, int64_t from, LogOffset end) {
-  const store::OffsetRange range = reader.Range(queue).value_or(store::OffsetRange{});
+bool HasMessageBelow(store::MessageStore& store, const QueueKey& queue, int64_t from, LogOffset end) {
+  const store::OffsetRange range = store.Range(queue).value_or(store::OffsetRange{});
   const QueueOffset first = std::max(QueueOffset{from}, range.min);
   if (first >= range.max) return false;
-  const auto units = reader.ReadUnits(queue, first, 1);
-  return units.empty() || units.front().log_offset < end;
+  const auto units = store.ReadUnits(queue, first, 1);
+  if (units.empty() || units.front().log_offset < end) return true;
+  // The unit may be corrupt, and the search checks its result against the log.
+  const auto first_above = store.FirstOffsetFrom(queue, end);
+  return !first_above.ok() || *first_above > first;
 }
 
 RetentionHold::RetentionHold(Dependencies deps) : deps_(std::move(deps)) {

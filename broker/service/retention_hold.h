@@ -29,7 +29,7 @@ enum class SegmentUse : uint8_t {
 
 // Whether the first message of `queue` at or after the queue offset `from` is stored below the log offset
 // `end`. Returns true if the queue cannot be read. Blocks.
-bool HasMessageBelow(store::QueueReader& reader, const QueueKey& queue, int64_t from, LogOffset end);
+bool HasMessageBelow(store::MessageStore& store, const QueueKey& queue, int64_t from, LogOffset end);
 
 // Prevents retention from deleting a segment that a service still needs (decision 0121). The rule is the same
 // on masters and slaves. A segment is safe to delete if the service has no records in it, or if

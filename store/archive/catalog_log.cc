@@ -7,6 +7,8 @@
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "store/api/topic_command.h"
+#include "store/queue/light_queues.h"
+#include "store/queue/unit_checker.h"
 
 namespace orbitmq::store {
 namespace {
@@ -30,12 +32,15 @@ Status CatalogLog::Load() {
   const OffsetRange range = queue == nullptr ? OffsetRange{} : queue->range();
   for (QueueOffset at = range.max + -1; at >= range.min; at += -1) {
     const auto units = queue->Read(at, 1);
-    if (units.empty()) return unreadable({StatusCode::kIoError, "its consume queue is unreadable"});
+    if (units.empty() || units[0].record_bytes < 0)
+      return unreadable({StatusCode::kIoError, "its consume queue is unreadable"});
     if (IsFiller(units[0])) continue;
-    if (units[0].log_offset < deps_.commit_log.min()) break;
+    if (UnitChecker(*queue).IsBelow(at, deps_.commit_log.min())) break;
     const auto bytes = deps_.commit_log.Read(units[0].log_offset, static_cast<size_t>(units[0].record_bytes));
     const auto record = bytes.ok() ? DecodeMessage(bytes->view(), BodyCheck::kTrust) : bytes.status();
     if (!record.ok()) return unreadable(record.status());
+    if (FirstOffsetIn(*record, queue->topic(), queue->id()) != at)
+      return unreadable({StatusCode::kCorrupt, "its consume queue does not match the log"});
     if (!WrittenByBroker(*record)) continue;
     auto catalog = Catalog::Decode(record->body);
     if (!catalog.ok()) return unreadable(catalog.status());

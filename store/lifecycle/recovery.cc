@@ -11,6 +11,7 @@
 #include "store/api/store_files.h"
 #include "store/log/segment_file.h"
 #include "store/queue/light_queues.h"
+#include "store/queue/unit_checker.h"
 
 namespace orbitmq::store {
 namespace {
@@ -497,7 +498,15 @@ Status Recovery::Scan() {
 }
 
 Status Recovery::CheckIsTornTail(const LogScanner& scanner) {
-  if (source_ == Source::kExact) return {};  // Nothing above the checkpoint is known to be synced.
+  if (source_ == Source::kExact) {
+    // Nothing above the checkpoint is known to be synced, but it may have been acknowledged.
+    if (!scanner.IsCorruptionInsideLog()) return {};
+    return {
+        StatusCode::kCorrupt,
+        StrCat(
+            "the commit log is corrupt before its end: ", scanner.why().text(),
+            ". Intact records follow, so it was not truncated. Replace this replica, or run mqstore repair")};
+  }
   const auto segments = deps_.commit_log.segments();
   for (const auto& segment : *segments) {
     if (segment->begin() <= scanner.position()) continue;
@@ -540,6 +549,7 @@ Status Recovery::TruncateQueues() {
   const LogOffset log_min = deps_.commit_log.min();
   for (const auto& queue : deps_.queues.All()) {
     if (Status s = queue->TruncateAbove(log_end_); !s.ok()) return s;
+    if (Status s = UnitChecker(*queue).CheckBatchEnd(); !s.ok()) return s;
     if (source_ == Source::kFiles) {
       if (Status s = queue->ClearUnitsPastEnd(out_.unsynced); !s.ok()) return s;
     }

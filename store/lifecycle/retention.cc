@@ -8,6 +8,7 @@
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "common/env/file_system.h"
+#include "store/api/record_integrity.h"
 #include "store/api/store_files.h"
 #include "store/log/log_scanner.h"
 #include "store/log/tail_backup.h"
@@ -176,6 +177,7 @@ void Retention::DropTailBackup() {
 
 void Retention::Tick() {
   CHECK_ON(deps_.disk_executor);
+  if (!loss_saved_) (void)SaveLoss();
   pressure_ = CheckDiskUsage();
   if (pressure_ != Pressure::kNone) DropTailBackup();
   deps_.topics.Tick();
@@ -256,12 +258,19 @@ bool Retention::IsDeleteHour() const {
 // A segment has expired once the first record of the next segment has, because all its records are older.
 // Apache's broker uses the file's modification time, which restoring a backup or `touch` changes.
 bool Retention::IsExpired(const SegmentFile& segment) const {
-  const auto next = deps_.commit_log.FirstAtOrAfter(segment.end());
-  if (next == nullptr || next->begin() >= deps_.commit_log.appended()) return false;
-  LogScanner scanner(deps_.commit_log, next->begin(), LogScanner::BodyChecks::kTrust);
-  if (scanner.Next() != LogScanner::Found::kRecord) return false;
-  return scanner.record().store_time + std::chrono::duration_cast<Millis>(rules_.Get()->retention) <=
-         deps_.clock.Wall();
+  const CommitLog& log = deps_.commit_log;
+  const auto retention = std::chrono::duration_cast<Millis>(rules_.Get()->retention);
+  // Later records stand in for a corrupt one.
+  for (auto next = log.FirstAtOrAfter(segment.end()); next != nullptr && next->begin() < log.appended();
+       next = log.FirstAtOrAfter(next->end())) {
+    LogScanner scanner(log, next->begin(), LogScanner::BodyChecks::kTrust);
+    if (scanner.Next() != LogScanner::Found::kRecord) continue;
+    const bool suspect =
+        CheckWellFormedCrc(scanner.record_bytes(), scanner.record()) == RecordCrcCheck::kDiffers;
+    if (suspect && scanner.Next() != LogScanner::Found::kRecord) continue;
+    return scanner.record().store_time + retention <= deps_.clock.Wall();
+  }
+  return false;
 }
 
 // With tiered storage, the limit must not cost messages, and the archive does not serve light queues.
@@ -298,10 +307,15 @@ void Retention::UpdateRetainedFrom() {
 // Other replicas cannot detect this loss, because the segment had expired for them too.
 void Retention::RecordLoss(LogOffset below) {
   lost_below_.store(below);
-  const Status saved = WriteFileAtomically(deps_.files, PathOf(deps_.options.root, StoreFile::kLostBelow),
-                                           StrCat(below.value));
-  if (!saved.ok())
-    deps_.log.Error("cannot record the loss of pending messages", {{"status", saved.ToString()}});
+  if (const Status saved = SaveLoss(); !saved.ok())
+    deps_.log.Error("cannot record the loss of pending messages; retrying", {{"status", saved.ToString()}});
+}
+
+Status Retention::SaveLoss() {
+  Status saved = WriteFileAtomically(deps_.files, PathOf(deps_.options.root, StoreFile::kLostBelow),
+                                     StrCat(lost_below_.load().value));
+  loss_saved_ = saved.ok();
+  return saved;
 }
 
 bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
@@ -318,7 +332,8 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
     return listeners_.empty();
   }
   if (pending_releases_ == 0) return true;
-  if (!reserve_exhausted_) return false;
+  // A corrupt message keeps the services from copying the intact ones, which a repair can still save.
+  if (!reserve_exhausted_ || deps_.has_read_failure()) return false;
   deps_.log.Warn("deleting a log file that still has pending messages: the disk is full",
                  {{"file", oldest->path()}, {"disk", DescribeSpace()}});
   return true;

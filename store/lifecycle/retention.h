@@ -60,6 +60,7 @@ class Retention final {
     const StoreOptions& options;
     Task on_space_available;  // Retries the writes that were waiting for disk space.
     std::function<LogRole()> role;
+    std::function<bool()> has_read_failure;
   };
   Retention(Dependencies deps, RetentionRules rules);
 
@@ -125,6 +126,7 @@ class Retention final {
   bool IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const;
   void UpdateRetainedFrom();
   void RecordLoss(LogOffset below);
+  Status SaveLoss();
   bool IsDeleteHour() const;
   Progress TrimQueuesAndIndex();
 
@@ -138,6 +140,7 @@ class Retention final {
   LogOffset oldest_log_offset_{-1};
   std::atomic<LogOffset> retained_from_{};  // Both: see LogCoverage.
   std::atomic<LogOffset> lost_below_{};
+  bool loss_saved_ = true;
   MonoTime next_clean_{};
   int deletions_left_ = 0;      // In the current round.
   int rounds_at_any_hour_ = 0;  // Remaining rounds that ignore deleteWhen, including the current one.

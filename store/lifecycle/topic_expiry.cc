@@ -6,6 +6,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/message/lite_topic.h"
+#include "store/queue/unit_checker.h"
 
 namespace orbitmq::store {
 namespace {
@@ -166,9 +167,10 @@ TopicExpiry::TopicState TopicExpiry::ScanTopic(const std::string& topic, std::ch
     if (range.min >= range.max) continue;
     const auto units = queue->Read(range.min, 1);
     const auto stored = deps_.store_time_at(queue->key(), range.min);
-    // After a read error, keep the entire log and try again in the next scan.
-    state.oldest_offset = std::min(state.oldest_offset, units.empty() ? LogOffset{0} : units[0].log_offset);
-    if (!stored) state.valid_until = {};
+    const bool confirmed = !units.empty() && UnitChecker(*queue).IsConfirmed(range.min);
+    // After a read error or at a corrupt unit, keep the entire log and try again in the next scan.
+    state.oldest_offset = std::min(state.oldest_offset, confirmed ? units[0].log_offset : LogOffset{0});
+    if (!stored || !confirmed) state.valid_until = {};
     if (stored && (!state.oldest_time || *stored < *state.oldest_time)) state.oldest_time = stored;
   }
   return state;
@@ -203,7 +205,7 @@ QueueOffset TopicExpiry::FirstUnexpired(const ConsumeQueue& queue, WallTime cuto
     }
     if (high < end->value) break;
   }
-  return first;
+  return first > range.min && UnitChecker(queue).IsConfirmed(first + -1) ? first : range.min;
 }
 
 std::optional<LogOffset> TopicExpiry::FloorOf(const std::string& topic, WallTime cutoff,
@@ -216,7 +218,7 @@ std::optional<LogOffset> TopicExpiry::FloorOf(const std::string& topic, WallTime
     if (first >= range.max) continue;
     const auto units = queue->Read(first, 1);
     // A corrupt unit could raise the floor above unexpired messages, on every replica.
-    if (units.empty() || !deps_.store_time_at(queue->key(), first)) return std::nullopt;
+    if (units.empty() || !UnitChecker(*queue).IsConfirmed(first)) return std::nullopt;
     end = std::min(end, units[0].log_offset);
   }
   return any_expired ? std::optional(end) : std::nullopt;

@@ -3,12 +3,24 @@
 
 #include <algorithm>
 
+#include "common/base/bytes.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::store {
 namespace {
 constexpr size_t kReadAhead = size_t{256} << 10;
 constexpr int64_t kSectorBytes = 512;
+
+// The size of the record at the start of `bytes`, even if a bit of its size field has flipped.
+size_t ActualSizeOf(std::string bytes) {
+  const auto stated = LoadBigEndian<uint32_t>(bytes.data());
+  for (uint32_t bit = 1; bit != 0; bit <<= 1) {
+    StoreBigEndian<uint32_t>(bytes.data(), stated ^ bit);
+    if (DecodeMessage(bytes, BodyCheck::kVerifyCrc).ok()) return stated ^ bit;
+  }
+  return stated;
+}
+
 }  // namespace
 
 LogScanner::LogScanner(const CommitLog& log, LogOffset from, BodyChecks checks, const CrcRanges* ranges)
@@ -71,6 +83,27 @@ bool LogScanner::LacksSector() const {
     if (sector.find_first_not_of('\0') == std::string_view::npos) return true;
   }
   return false;
+}
+
+bool LogScanner::IsCorruptionInsideLog() const {
+  constexpr int64_t kSearchedBytes = int64_t{16} << 20;  // Exceeds the largest record.
+  constexpr size_t kZerosMin = 16;
+  std::string bytes(static_cast<size_t>(std::min(kSearchedBytes, segment_->end() - position_)), '\0');
+  if (!segment_->Read(position_, bytes).ok()) return false;
+  const auto first_sector_end =
+      static_cast<size_t>(kSectorBytes - (position_ - segment_->begin()) % kSectorBytes);
+  const auto resumes_at = [&](size_t next) {
+    if (next >= bytes.size()) return false;
+    for (size_t end = first_sector_end; end <= next; end += kSectorBytes) {
+      if (bytes.find_first_not_of('\0', end - std::min(end, kZerosMin)) >= end) return false;
+    }
+    return LogScanner(log_, position_ + static_cast<int64_t>(next), BodyChecks::kVerify, ranges_).Next() ==
+           Found::kRecord;
+  };
+  // A search is the last resort, because it also finds a record inside a body.
+  const auto head = ReadRecordHead(bytes);
+  if (!head) return resumes_at(FindRecordBegin(bytes, 1));
+  return resumes_at(static_cast<size_t>(head->total_bytes)) || resumes_at(ActualSizeOf(bytes));
 }
 
 LogScanner::Found LogScanner::CheckCrc(std::string_view bytes, const MessageView& record) {

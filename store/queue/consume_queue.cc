@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "common/env/exhausted_resource.h"
 #include "store/queue/light_queues.h"
+#include "store/queue/unit_checker.h"
 
 namespace orbitmq::store {
 namespace {
@@ -16,9 +17,6 @@ namespace {
 constexpr int64_t kGapUnitsMax = 300'000;
 // The write buffer (`tail_`) is written out when it reaches this size, ahead of the periodic write.
 constexpr size_t kLargeTailBytes = 4096;
-// A corrupt sector can leave a plausible but wrong unit at each of its ends.
-constexpr int kConfirmingUnits = 3;
-constexpr int64_t kUnitsPerConfirmingRead = 256;
 
 std::string Fillers(int64_t count) {
   std::string out;
@@ -218,53 +216,6 @@ Result<std::vector<QueueUnit>> ConsumeQueue::TryReadUnits(QueueOffset from, size
   return units;
 }
 
-QueueOffset ConsumeQueue::FirstAtOrAfter(LogOffset at, OffsetRange range) const {
-  auto [low, high] = range;
-  while (low < high) {
-    const QueueOffset middle = low + (high - low) / 2;
-    const auto units = ReadUnits(middle, 1);
-    // An unreadable unit counts as below `at`, because readers cannot use it either.
-    const bool below = units.empty() || IsFiller(units[0]) || units[0].log_offset < at;
-    if (below) {
-      low = middle + 1;
-    } else {
-      high = middle;
-    }
-  }
-  return low;
-}
-
-// A filler, a corrupt unit or a lost file can lead the search past any number of intact units, so those
-// before its result must confirm it.
-std::optional<QueueOffset> ConsumeQueue::FirstToKeep(LogOffset log_min, OffsetRange range) const {
-  QueueOffset first = FirstAtOrAfter(log_min, range);
-  int confirmations = 0;
-  std::vector<QueueUnit> units;  // Those just below `at`.
-  for (QueueOffset at = first; at > range.min && confirmations < kConfirmingUnits;) {
-    if (units.empty()) {
-      const QueueOffset from{std::max(
-          {range.min.value, directory().FileBegin(at.value - 1), at.value - kUnitsPerConfirmingRead})};
-      units = ReadUnits(from, static_cast<size_t>(at - from));
-      if (std::ssize(units) < at - from) {
-        if (!units.empty() || directory().HasFileFor(from.value)) return std::nullopt;
-        at = {directory().FileBegin(from.value)};
-        continue;
-      }
-    }
-    const QueueUnit unit = units.back();
-    units.pop_back();
-    at += -1;
-    if (unit.record_bytes == 0 && first == at + 1) first = at;  // Its record may still be in the log.
-    if (!HasPosition(unit)) continue;
-    ++confirmations;
-    if (unit.log_offset < log_min) continue;
-    at = first = FirstAtOrAfter(log_min, {range.min, at});
-    confirmations = 0;
-    units.clear();
-  }
-  return first;
-}
-
 Result<std::optional<QueueUnit>> ConsumeQueue::UnitBefore(QueueOffset at) const {
   const auto unless_filler = [](const QueueUnit& unit) {
     return IsFiller(unit) ? std::nullopt : std::optional(unit);
@@ -279,6 +230,15 @@ Result<std::optional<QueueUnit>> ConsumeQueue::UnitBefore(QueueOffset at) const 
   const auto units = directory().TryReadFiles(number, 1);
   if (!units.ok()) return units.status();
   return units->empty() ? std::nullopt : unless_filler(units->front());
+}
+
+std::optional<BatchUnit> ConsumeQueue::UnitAt(int64_t number) const {
+  if (batched()) {
+    const auto units = ReadBatchUnits(number, 1);
+    return units.ok() ? std::optional(units->front()) : std::nullopt;
+  }
+  const auto unit = UnitBefore({number + 1});
+  return unit.ok() && *unit ? std::optional(BatchUnit{**unit, {number}}) : std::nullopt;
 }
 
 Status ConsumeQueue::WriteOut(UnsyncedFiles& unsynced) {
@@ -333,15 +293,16 @@ bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
     oldest_log_offset_ = std::min(oldest[0].log_offset.value, end_log_offset_ - 1);
     return false;
   }
-  const auto min = FirstToKeep(log_min, before);
+  const auto min = UnitChecker(*this).FirstToKeep(log_min, before);
   if (!min) return false;
-  const auto offset = OffsetOfUnit(min->value);
+  const auto offset = UnitChecker(*this).MinOffsetAt(min->value, range().max);
   if (!offset.ok()) return false;
   const MutexLock lock(mutex_);
   const int64_t raised = std::max(min_, std::min(min->value, max_));
   if (raised == min_) return false;
   min_ = raised;
-  if (batch_offsets_ != nullptr) batch_offsets_->min = std::min(*offset, batch_offsets_->max);
+  if (batch_offsets_ != nullptr)
+    batch_offsets_->min = std::min(std::max(*offset, batch_offsets_->min), batch_offsets_->max);
   return MarkBoundsDirty();
 }
 
@@ -377,7 +338,11 @@ Status ConsumeQueue::RemoveFiles() {
 Status ConsumeQueue::Load(LogOffset synced_below) {
   const auto found = directory().Recover(synced_below);
   if (!found.ok()) return found.status();
-  return Restore({{}, {found->min}, {found->max}, {found->end_log_offset}});
+  if (Status s = Restore({{}, {found->min}, {found->max}, {found->end_log_offset}}); !s.ok()) return s;
+  const auto end = UnitChecker(*this).EndOfRecord(found->max - 1);
+  const MutexLock lock(mutex_);
+  if (end) end_log_offset_ = end->value;
+  return {};
 }
 
 Status ConsumeQueue::Restore(const QueueBounds& bounds) {
@@ -396,22 +361,16 @@ void ConsumeQueue::MarkOpened() {
 }
 
 Status ConsumeQueue::TruncateAbove(LogOffset log_end, EndFillers fillers) {
-  if (bounds().end_log_offset <= log_end) return {};
-  // The search ends too high at a filler, if a read fails, or if the truncated records are already hidden.
-  // The new leader reuses their queue offsets.
-  QueueOffset keep = FirstAtOrAfter(log_end, unit_range());
-  auto last = UnitBefore(keep);
-  const auto drops_filler = [&] {
-    return fillers == EndFillers::kDrop && std::ranges::any_of(ReadUnits(keep + -1, 1), IsFiller);
-  };
-  while (last.ok() && (*last ? (*last)->log_offset >= log_end : drops_filler())) {
-    keep += -1;
-    last = UnitBefore(keep);
-  }
+  if (end_log_offset() <= log_end) return {};
+  const auto first_dropped = UnitChecker(*this).FirstToDrop(log_end, fillers);
+  if (!first_dropped.ok()) return first_dropped.status();
+  const QueueOffset keep = *first_dropped;
+  const auto last = UnitBefore(keep);
   if (!last.ok()) return last.status();
-  const auto end = OffsetOfUnit(keep.value);
+  const auto end = UnitChecker(*this).MaxOffsetAt(keep.value);
   if (!end.ok()) return end.status();
-  const int64_t end_log_offset = *last ? (*last)->log_offset.value + (*last)->record_bytes : 0;
+  const int64_t end_log_offset =
+      *last ? std::min(UnitChecker(*this).EndOfRecord(keep.value - 1).value_or(log_end), log_end).value : 0;
   const MutexLock lock(mutex_);
   max_ = keep.value;
   oldest_log_offset_ = -1;
@@ -480,58 +439,61 @@ Result<std::vector<BatchUnit>> ConsumeQueue::ReadBatchUnits(int64_t from, int64_
   return units;
 }
 
-Result<std::vector<QueueUnit>> ConsumeQueue::ReadMessages(QueueOffset from, size_t count) const {
-  std::vector<QueueUnit> messages;
+Result<int64_t> ConsumeQueue::NumberOf(QueueOffset at) const {
+  if (!batched()) return at.value;
   int64_t low = 0;
   int64_t high = 0;
   {
     const MutexLock lock(mutex_);
-    if (from < batch_offsets_->min || from >= batch_offsets_->max || removed_ || count == 0) return messages;
+    if (at < batch_offsets_->min || at >= batch_offsets_->max || removed_)
+      return Status(StatusCode::kNotFound, "no such message");
     // Each unit covers at least one message, which narrows the search for a consumer near the end.
-    low = std::max(min_, max_ - (batch_offsets_->max - from));
+    low = std::max(min_, max_ - (batch_offsets_->max - at));
     high = max_ - 1;
   }
   while (low < high) {
     const int64_t middle = low + (high - low) / 2;
     const auto unit = ReadBatchUnits(middle, 1);
     if (!unit.ok()) return unit.status();
-    if (unit->front().end() <= from) {
+    if (unit->front().end() <= at) {
       low = middle + 1;
     } else {
       high = middle;
     }
   }
+  return low;
+}
+
+Result<std::vector<QueueUnit>> ConsumeQueue::ReadMessages(QueueOffset from, size_t count) const {
+  std::vector<QueueUnit> messages;
+  auto number = NumberOf(from);
+  if (count == 0 || number.status().code() == StatusCode::kNotFound) return messages;
+  if (!number.ok()) return number.status();
   count = std::min(count, size_t{1} << 16);
-  const auto units = ReadBatchUnits(low, static_cast<int64_t>(count));
+  const auto units = ReadBatchUnits(*number, static_cast<int64_t>(count));
   if (!units.ok()) return units.status();
   for (BatchUnit batch : *units) {
+    if (messages.size() == count) break;
+    if (batch.unit.log_offset.value < 0 || from >= batch.end() ||
+        (from < batch.first && !UnitChecker(*this).IsGapBefore(*number, batch))) {
+      messages.emplace_back();  // Readers wait at a zeroed unit.
+      break;
+    }
     batch.unit.tags_code = kTagsInRecord;
     for (; from < batch.end() && messages.size() < count; from += 1) {
       messages.push_back(from < batch.first ? QueueUnit{{0}, kFillerRecordBytes, 0} : batch.unit);
     }
+    ++*number;
   }
   return messages;
-}
-
-// The first queue offset of unit `number`, which may be one past the last unit.
-Result<QueueOffset> ConsumeQueue::OffsetOfUnit(int64_t number) const {
-  if (batch_offsets_ == nullptr) return QueueOffset{number};
-  // Try the previous unit first, because a unit that is about to be truncated may be torn.
-  for (const int64_t at : {number - 1, number}) {
-    const auto unit = ReadBatchUnits(at, 1);
-    if (unit.ok()) return at == number ? unit->front().first : unit->front().end();
-    if (unit.status().code() != StatusCode::kNotFound) return unit.status();
-  }
-  return QueueOffset{0};
 }
 
 Status ConsumeQueue::LoadBatchOffsetRange() {
   if (batch_offsets_ == nullptr) return {};
   const OffsetRange all = unit_range();
-  const auto min = OffsetOfUnit(all.min.value);
-  const auto max = OffsetOfUnit(all.max.value);
-  if (!min.ok() || !max.ok())
-    return (min.ok() ? max : min).status().Annotate(StrCat("read ", directory().Directory()));
+  const auto max = UnitChecker(*this).MaxOffsetAt(all.max.value);
+  const auto min = max.ok() ? UnitChecker(*this).MinOffsetAt(all.min.value, *max) : max;
+  if (!min.ok()) return min.status().Annotate(StrCat("read ", directory().Directory()));
   const MutexLock lock(mutex_);
   *batch_offsets_ = {*min, *max};
   return {};

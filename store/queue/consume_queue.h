@@ -144,22 +144,24 @@ class ConsumeQueue final {
   // Adds every file of the queue to `unsynced`, so that it will be synced.
   Status AddFilesToSync(UnsyncedFiles& unsynced) const { return directory().AddFilesToSync(unsynced); }
 
- private:
+  // --- for UnitChecker; positions are unit numbers instead of queue offsets
   QueueDirectory directory() const { return {files_, *topic_, id_, number_}; }
-  Result<std::vector<QueueUnit>> ReadMessages(QueueOffset from, size_t count) const;
-  Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
-  // The methods below work with unit numbers instead of queue offsets.
+  const RecordLocator& records() const { return files_.records; }
   OffsetRange unit_range() const;
-  Result<std::vector<QueueUnit>> TryReadUnits(QueueOffset from, size_t count) const;
+  // The unit that holds message `at`, or the next one after a gap. For a batch queue, kNotFound outside
+  // range().
+  Result<int64_t> NumberOf(QueueOffset at) const;
   std::vector<QueueUnit> ReadUnits(QueueOffset from, size_t count) const;
-  // The first unit whose log offset is at or above `at`; the end if there is none.
-  QueueOffset FirstAtOrAfter(LogOffset at, OffsetRange range) const;
-  // Like FirstAtOrAfter, but errs towards keeping units. nullopt after a read error.
-  std::optional<QueueOffset> FirstToKeep(LogOffset log_min, OffsetRange range) const;
   // Unlike ReadUnits, this also reads below the minimum. nullopt for a filler or a missing unit.
   Result<std::optional<QueueUnit>> UnitBefore(QueueOffset at) const;
+  // Like UnitBefore(number + 1), with the offsets of the unit. Also nullopt after a read error.
+  std::optional<BatchUnit> UnitAt(int64_t number) const;
   Result<std::vector<BatchUnit>> ReadBatchUnits(int64_t from, int64_t count) const;
-  Result<QueueOffset> OffsetOfUnit(int64_t number) const;
+
+ private:
+  Result<std::vector<QueueUnit>> ReadMessages(QueueOffset from, size_t count) const;
+  Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
+  Result<std::vector<QueueUnit>> TryReadUnits(QueueOffset from, size_t count) const;  // By unit number.
   Status LoadBatchOffsetRange();
   void Add(const BatchUnit& record) ORBITMQ_REQUIRES(mutex_);
   int64_t FirstRecentAt(int64_t log_end) const ORBITMQ_REQUIRES(mutex_);

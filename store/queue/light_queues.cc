@@ -76,4 +76,14 @@ std::vector<LightQueuePosition> LightQueuePositionsOf(const MessageView& record)
   return positions;
 }
 
+std::optional<QueueOffset> FirstOffsetIn(const MessageView& record, std::string_view topic, QueueId id) {
+  if (record.topic == topic && record.queue_id == id) return record.queue_offset;
+  const auto queues = CommaList(record.properties, property::kInnerMultiDispatch);
+  const auto offsets = CommaList(record.properties, property::kInnerMultiQueueOffset);
+  const auto index = static_cast<size_t>(std::ranges::find(queues, topic) - queues.begin());
+  if (index >= std::min(queues.size(), offsets.size())) return std::nullopt;
+  const auto offset = ParseInt<int64_t>(offsets[index]);
+  return offset ? std::optional(QueueOffset{*offset}) : std::nullopt;
+}
+
 }  // namespace orbitmq::store

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -35,5 +36,8 @@ struct LightQueuePosition {
 };
 // A stored record's positions in its light queues. The names are views into the record.
 std::vector<LightQueuePosition> LightQueuePositionsOf(const MessageView& record);
+
+// The offset of a stored record in this queue, which may be a light one; nullopt if it names no such queue.
+std::optional<QueueOffset> FirstOffsetIn(const MessageView& record, std::string_view topic, QueueId id);
 
 }  // namespace orbitmq::store

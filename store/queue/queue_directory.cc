@@ -203,21 +203,40 @@ Result<QueueDirectory::Extent> QueueDirectory::ScanForEnd(const std::vector<File
     end = listed[at].begin;
   }
   const int64_t last = listed.empty() ? 0 : listed.back().begin + files_.file_units;
-  bool more = true;
-  while (more && end < last) {
+  while (end < last) {
     const auto units = TryReadFiles(end, std::min(kScanUnits, last - end));
     if (!units.ok()) return units.status();
-    more = !units->empty();
+    const int64_t begin = end;
     for (const QueueUnit& unit : *units) {
-      if (unit.log_offset.value < 0 || unit.record_bytes <= 0) {
-        more = false;
-        break;
-      }
-      if (!IsFiller(unit)) end_log_offset = unit.log_offset.value + unit.record_bytes;
+      if (unit.log_offset.value < 0 || unit.record_bytes <= 0) break;
+      if (!IsFiller(unit)) end_log_offset = RecordEndOf(unit).value;
       ++end;
     }
+    if (end > begin) continue;
+    const auto resumed = FindEndOfHole(*units, {min, end, end_log_offset}, synced_below);
+    if (!resumed) break;
+    files_.log.Error("a consume queue has corrupt entries; run mqstore repair",
+                     {{"directory", Directory()}, {"entry", end}});
+    end += static_cast<int64_t>(*resumed) + 1;
+    end_log_offset = RecordEndOf((*units)[*resumed]).value;
   }
   return Extent{min, end, end_log_offset};
+}
+
+std::optional<size_t> QueueDirectory::FindEndOfHole(const std::vector<QueueUnit>& units, const Extent& found,
+                                                    LogOffset synced_below) const {
+  for (size_t i = 0; i < units.size(); ++i) {
+    const LogOffset position{units[i].log_offset.value & INT64_MAX};
+    if (position.value == 0 || position >= synced_below) continue;
+    const bool in_order = position.value >= found.end_log_offset;
+    if (in_order && units[i].record_bytes > 0 && files_.records.IsDeleted(position)) return i;
+    const QueueOffset at{found.max + static_cast<int64_t>(i)};
+    if (files_.unit_bytes == kUnitBytes ? files_.records.Holds({topic_, id_}, at, position)
+                                        : in_order && files_.records.OffsetsAt({topic_, id_}, position)) {
+      return i;
+    }
+  }
+  return std::nullopt;
 }
 
 // Whether the file contains only zeros from unit `end` on. Uses SeekData to avoid reading megabytes of

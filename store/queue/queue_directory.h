@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include "common/env/log.h"
 #include "store/queue/file_cache.h"
 #include "store/queue/queue_unit.h"
+#include "store/queue/record_locator.h"
 
 namespace orbitmq::store {
 
@@ -20,6 +22,7 @@ namespace orbitmq::store {
 struct QueueFiles {
   FileCache& cache;
   Logger& log;
+  RecordLocator records;
   std::string root;  // <store>/consumequeue or batchconsumequeue
   int64_t file_units = 0;
   // The log is divided into spans of 2^span_bits bytes; see ConsumeQueue::FirstRecentOffset.
@@ -84,6 +87,10 @@ class QueueDirectory final {
   Result<std::vector<FileEntry>> ListFiles() const;
   Status CreateQueueFile(int64_t file_begin, UnsyncedFiles& unsynced) const;
   Result<Extent> ScanForEnd(const std::vector<FileEntry>& listed, size_t first, LogOffset synced_below) const;
+  // `units` follow `found`, and the first is invalid. Returns the index of the first one that shows the queue
+  // to continue; nullopt if it ends there.
+  std::optional<size_t> FindEndOfHole(const std::vector<QueueUnit>& units, const Extent& found,
+                                      LogOffset synced_below) const;
   Result<bool> IsZeroFrom(const FileEntry& entry, int64_t end) const;
 
   QueueFiles& files_;

@@ -7,6 +7,7 @@
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
 #include "store/api/store_files.h"
+#include "store/queue/unit_checker.h"
 
 namespace orbitmq::store {
 namespace {
@@ -31,12 +32,18 @@ int SpanBitsOf(const StoreOptions& options) {
 
 }  // namespace
 
-QueueTable::QueueTable(FileSystem& files, Logger& log, const StoreOptions& options)
+QueueTable::QueueTable(FileSystem& files, Logger& log, const CommitLog& commit_log,
+                       const StoreOptions& options)
     : cache_(files, kOpenQueueFilesMax),
-      ordinary_files_{cache_, log, PathOf(options.root, StoreFile::kConsumeQueues), options.queue_file_units,
+      ordinary_files_{cache_,
+                      log,
+                      RecordLocator(commit_log),
+                      PathOf(options.root, StoreFile::kConsumeQueues),
+                      options.queue_file_units,
                       SpanBitsOf(options)},
       batch_files_{cache_,
                    log,
+                   RecordLocator(commit_log),
                    PathOf(options.root, StoreFile::kBatchConsumeQueues),
                    options.batch_queue_file_units,
                    SpanBitsOf(options),
@@ -216,6 +223,7 @@ Status QueueTable::Truncate(const std::shared_ptr<ConsumeQueue>& queue, LogOffse
                             UnsyncedFiles& unsynced) {
   if (queue->bounds().end_log_offset <= log_end) return {};
   if (Status s = queue->TruncateAbove(log_end, ConsumeQueue::EndFillers::kDrop); !s.ok()) return s;
+  if (Status s = UnitChecker(*queue).CheckBatchEnd(); !s.ok()) return s;
   TrackChange(queue);
   return queue->ClearUnitsPastEnd(unsynced);
 }

@@ -26,7 +26,7 @@ namespace orbitmq::store {
 // memory and can be visited in pages, by parent.
 class QueueTable final {
  public:
-  QueueTable(FileSystem& files, Logger& log, const StoreOptions& options);
+  QueueTable(FileSystem& files, Logger& log, const CommitLog& commit_log, const StoreOptions& options);
 
   std::shared_ptr<ConsumeQueue> Find(std::string_view topic, QueueId id) const;
   // Sorted by key.

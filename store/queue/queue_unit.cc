@@ -20,6 +20,11 @@ QueueUnit DecodeUnit(const char* bytes) {
       {LoadBigEndian<int64_t>(bytes)}, LoadBigEndian<int32_t>(bytes + 8), LoadBigEndian<int64_t>(bytes + 12)};
 }
 
+LogOffset RecordEndOf(const QueueUnit& unit) {
+  return {std::clamp<int64_t>(unit.log_offset.value, 0, INT64_MAX - INT32_MAX) +
+          std::max(1, unit.record_bytes)};
+}
+
 void EncodeBatchUnit(const BatchUnit& batch, std::string& out) {
   EncodeUnit(batch.unit, out);
   char rest[kBatchUnitBytes - kUnitBytes] = {};

@@ -25,6 +25,8 @@ inline bool IsFiller(const QueueUnit& unit) {
 }
 // False for a filler, and for a unit in a zeroed sector.
 inline bool HasPosition(const QueueUnit& unit) { return unit.record_bytes > 0 && !IsFiller(unit); }
+// Does not overflow for a corrupt unit.
+LogOffset RecordEndOf(const QueueUnit& unit);
 
 // Keeps byte positions far from overflow, even for a corrupt record.
 inline constexpr int64_t kQueueOffsetMax = int64_t{1} << 56;

@@ -32,6 +32,11 @@ class ReadFailureMonitor final {
     const MutexLock lock(mutex_);
     return lasting_failure_;
   }
+  // Whether a read has failed and not succeeded since, even if that was only a moment ago.
+  bool has_failure() const {
+    const MutexLock lock(mutex_);
+    return monitoring_;
+  }
 
  private:
   void ReadAgainAfter(Duration delay, const QueueKey& queue, QueueOffset at);

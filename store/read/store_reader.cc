@@ -5,13 +5,16 @@
 #include <limits>
 #include <utility>
 
+#include "common/base/java_hash.h"
 #include "common/base/strings.h"
 #include "common/filter/limits.h"
-#include "common/message/names.h"
+#include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
 #include "store/api/limits.h"
 #include "store/api/record_integrity.h"
+#include "store/queue/light_queues.h"
+#include "store/queue/unit_checker.h"
 #include "store/read/log_view.h"
 
 namespace orbitmq::store {
@@ -67,15 +70,14 @@ ReadLimits RaiseForNearbyRecords(ReadLimits limits, std::span<const QueueUnit>& 
   return limits;
 }
 
-Status CorruptionAt(const QueueUnit& unit, std::string_view what) {
-  return {StatusCode::kCorrupt, StrCat(what, " at log offset ", unit.log_offset.value,
-                                       "; replace this replica, or run mqstore repair")};
+Status CorruptionAt(LogOffset position, std::string_view what) {
+  return {StatusCode::kCorrupt,
+          StrCat(what, " at log offset ", position.value, "; replace this replica, or run mqstore repair")};
 }
 
 bool HoldsMessage(const MessageView& record, const ConsumeQueue& queue, QueueOffset at) {
-  if (IsLightQueue(queue.topic())) return true;
-  return record.topic == queue.topic() && record.queue_id == queue.id() &&
-         (record.queue_offset == at || (IsInnerBatch(record.sys_flag) && record.queue_offset < at));
+  const auto first = FirstOffsetIn(record, queue.topic(), queue.id());
+  return first && *first <= at && at.value - MessageCountOf(record) < first->value;
 }
 
 // The position of the record that ends at `end` in the same segment. Reads megabytes of the log.
@@ -116,14 +118,9 @@ bool IsAmongRecordCrcs(const StoreReader& reader, const CommitLog& log, const Me
   return previous == kIntact || (previous != kBodyIntact && next == kIntact);
 }
 
-// Whether the position of the unit at `at` is impossible, given the bounds of the log.
-bool IsOutOfBounds(const ConsumeQueue& queue, QueueOffset at, const QueueUnit& unit, LogOffset log_min,
-                   LogOffset log_end) {
-  if (unit.record_bytes <= 0 || unit.log_offset.value < 0 || unit.log_offset >= log_end) return true;
-  if (unit.log_offset >= log_min) return false;
-  // Records are deleted in order.
-  const auto previous = queue.Read(at + -1, 1);
-  return !previous.empty() && previous[0].log_offset >= log_min;
+// A corrupt sector that begins inside a tags code also covers the next unit.
+bool IsFollowedInOrder(std::span<const QueueUnit> units, LogOffset log_end) {
+  return units.size() > 1 && units[0].log_offset < units[1].log_offset && units[1].log_offset < log_end;
 }
 
 }  // namespace
@@ -137,6 +134,10 @@ struct StoreReader::Scan {
   QueueOffset at;
   LogView view;
   const ConsumeQueue* queue = nullptr;  // Null for archived records.
+  size_t topic_hash = 0;
+  // The filter has rejected the last unit without its record. Only a later record shows that the units are
+  // those of this queue.
+  bool unconfirmed = false;
   size_t bytes = 0;
   // On a thread that must not block, the scan stops before it exceeds a small budget of filter work.
   bool shared_thread = false;
@@ -144,6 +145,8 @@ struct StoreReader::Scan {
   size_t filtered_body_bytes = 0;
   bool full = false;
   bool too_expensive = false;
+
+  bool IsCold(const QueueUnit& unit) const { return log_end - unit.log_offset > limits.hot_bytes; }
 
   bool Fits(size_t more, bool cold) const {
     const int32_t count_max =
@@ -174,24 +177,21 @@ struct StoreReader::Scan {
     ++slice.message_count;
   }
 
-  // Decodes a record that cannot be filtered by its unit alone and adds the matching messages. Leaves `at` at
+  // Adds the matching messages of a record that cannot be filtered by its unit alone. Leaves `at` at
   // the last message processed.
-  void DecodeAndFilter(const Bytes& record, bool cold) {
-    const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
-    if (!view.ok()) return Add(record, cold);
-    const bool whole = limits.whole_batches && filter == nullptr && at == view->queue_offset;
-    const auto messages = whole ? std::vector<BatchEntry>() : InnerMessagesOf(*view);
-    const int32_t count = MessageCountOf(*view);
-    const bool inside = at >= view->queue_offset && at.value - count < view->queue_offset.value;
+  void Filter(const Bytes& record, const MessageView& view, bool cold) {
+    const bool whole = limits.whole_batches && filter == nullptr && at == view.queue_offset;
+    const auto messages = whole ? std::vector<BatchEntry>() : InnerMessagesOf(view);
+    const int32_t count = MessageCountOf(view);
+    const bool inside = at >= view.queue_offset && at.value - count < view.queue_offset.value;
     if (inside && !messages.empty()) {
-      return SplitBatch(*view, std::span(messages).subspan(static_cast<size_t>(at - view->queue_offset)),
-                        cold);
+      return SplitBatch(view, std::span(messages).subspan(static_cast<size_t>(at - view.queue_offset)), cold);
     }
-    if (Matches(view->properties, view->body)) {
+    if (Matches(view.properties, view.body)) {
       Add(record, cold);
       slice.message_count += count - 1;
     }
-    if (inside) at = view->queue_offset + (count - 1);
+    if (inside) at = view.queue_offset + (count - 1);
   }
 
   void SplitBatch(const MessageView& batch, std::span<const BatchEntry> messages, bool cold) {
@@ -277,6 +277,7 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
               .view{deps_.commit_log, in_memory ? RecentRecords::kReferenced : RecentRecords::kCopied,
                     cold_reads_, QueueKeyHash()(params.queue), deps_.clock.Monotonic()},
               .queue = queue.get(),
+              .topic_hash = filtered ? std::hash<std::string>()(queue->topic()) : 0,
               .shared_thread = params.mode == ReadMode::kMemory};
     Collect(units, scan);
     if (scan.too_expensive) return std::nullopt;
@@ -299,7 +300,11 @@ std::optional<QueueSlice> StoreReader::ReadBlock(const ReadParams& params, const
             .shared_thread = params.mode == ReadMode::kMemory};
   for (auto record = std::ranges::upper_bound(block.records, params.from, {}, &RecordBlock::Record::end);
        record != block.records.end() && !scan.full && scan.Fits(record->bytes.size(), false); ++record) {
-    scan.DecodeAndFilter(Bytes::Static(record->bytes), false);
+    if (const auto view = DecodeMessage(record->bytes, BodyCheck::kTrust); view.ok()) {
+      scan.Filter(Bytes::Static(record->bytes), *view, false);
+    } else {
+      scan.Add(Bytes::Static(record->bytes), false);
+    }
     scan.at += 1;
   }
   if (scan.too_expensive) return std::nullopt;
@@ -343,7 +348,7 @@ void StoreReader::Collect(std::span<const QueueUnit> units, Scan& scan) const {
   for (const QueueOffset first = scan.at; scan.at - first < std::ssize(units);) {
     if (scan.full || !AddRecord(units.subspan(static_cast<size_t>(scan.at - first)), scan)) return;
     scan.at += 1;
-    scan.slice.next_begin = scan.at;
+    if (!std::exchange(scan.unconfirmed, false)) scan.slice.next_begin = scan.at;
   }
 }
 
@@ -359,21 +364,16 @@ bool StoreReader::StopAt(Scan& scan, Status failure) const {
 
 // Clients cannot be left to do this: at a wrong body CRC, Apache's Java client skips the rest of the
 // response.
-Status StoreReader::Verify(std::string_view record, const QueueUnit& unit, const Scan& scan) const {
-  const auto view = DecodeMessage(record, BodyCheck::kTrust);
-  if (!view.ok() || view->total_bytes != unit.record_bytes || view->log_offset != unit.log_offset ||
-      !HoldsMessage(*view, *scan.queue, scan.at)) {
-    return CorruptionAt(unit, "the consume queue does not match the log");
-  }
-  const RecordIntegrity integrity = IntegrityOf(record, *view);
-  if (integrity == RecordIntegrity::kCorrupt) return CorruptionAt(unit, "the body CRC is wrong");
+Status StoreReader::Verify(std::string_view record, const MessageView& view, const Scan& scan) const {
+  const RecordIntegrity integrity = IntegrityOf(record, view);
+  if (integrity == RecordIntegrity::kCorrupt) return CorruptionAt(view.log_offset, "the body CRC is wrong");
   if (integrity != RecordIntegrity::kSuspect || deps_.options.record_crc == RecordCrc::kNone) return {};
   // Another broker took over there, so the previous record shows nothing.
-  if (std::ranges::count(crc_ranges_at_startup_.ranges(), unit.log_offset, &CrcRanges::Range::end) > 0)
+  if (std::ranges::count(crc_ranges_at_startup_.ranges(), view.log_offset, &CrcRanges::Range::end) > 0)
     return {};
-  if (!scan.shared_thread && !IsAmongRecordCrcs(*this, deps_.commit_log, *view)) return {};
+  if (!scan.shared_thread && !IsAmongRecordCrcs(*this, deps_.commit_log, view)) return {};
   return {StatusCode::kCorrupt,
-          StrCat("the record CRC is wrong at log offset ", unit.log_offset.value,
+          StrCat("the record CRC is wrong at log offset ", view.log_offset.value,
                  "; replace this replica. Without an intact copy, enabledAppendPropCRC=false accepts it")};
 }
 
@@ -394,34 +394,62 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return true;
   };
-  if (IsFiller(unit) || (unit.log_offset >= scan.log_min && WasRemovedByRepair(unit))) {
+  const bool deleted = HasPosition(unit) && unit.log_offset < scan.log_min;
+  // Checking such a unit may wait for the disk.
+  scan.too_expensive = scan.shared_thread && (deleted || unit.record_bytes == kRemovedRecordBytes);
+  if (scan.too_expensive) return false;
+  if (IsFiller(unit) || (!deleted && WasRemovedByRepair(unit))) {
     slice.skipped_removed = true;
     return true;
   }
-  if (IsOutOfBounds(*scan.queue, scan.at, unit, scan.log_min, scan.log_end))
-    return StopAt(scan, CorruptionAt(unit, "the consume queue has an impossible entry for a record"));
-  if (unit.log_offset < scan.log_min) return skip_deleted();
+  if (deleted &&
+      (UnitChecker(*scan.queue).IsBelow(scan.at, scan.log_min) || scan.at < scan.queue->range().min))
+    return skip_deleted();
+  if (deleted || !HasPosition(unit) || unit.log_offset >= scan.log_end)
+    return StopAt(scan,
+                  CorruptionAt(unit.log_offset, "the consume queue has an impossible entry for a record"));
   if (scan.limits.confirmed_only && unit.log_offset >= deps_.commit_log.confirmed()) {
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return false;
   }
-  const bool cold = scan.log_end - unit.log_offset > scan.limits.hot_bytes;
-  const auto bytes = static_cast<size_t>(std::max(0, unit.record_bytes));
-  if (!scan.Fits(bytes, cold)) return false;
-  if (scan.filter != nullptr && !IsExtAddress(unit.tags_code) && !scan.filter->MatchesCode(unit.tags_code)) {
+  if (!scan.Fits(static_cast<size_t>(unit.record_bytes), scan.IsCold(unit))) return false;
+  const bool rejected =
+      scan.filter != nullptr && !IsExtAddress(unit.tags_code) && !scan.filter->MatchesCode(unit.tags_code);
+  if (rejected) {
     if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
-    return true;
+    scan.unconfirmed =
+        IsFollowedInOrder(units, scan.log_end) &&
+        known_tags_.RulesOut(scan.topic_hash, static_cast<int32_t>(unit.tags_code), *scan.filter->codes());
+    if (scan.unconfirmed) return true;
   }
   auto record = scan.view.Read(units);
   if (!record.ok() && unit.log_offset < deps_.commit_log.min()) return skip_deleted();
   if (record.status().code() == StatusCode::kNotFound)
-    return StopAt(scan, CorruptionAt(unit, "a segment is missing"));
-  if (Status s = record.ok() ? Verify(record->view(), unit, scan) : record.status(); !s.ok())
-    return StopAt(scan, std::move(s));
-  if (unit.tags_code == kTagsInRecord || (scan.filter != nullptr && scan.filter->codes() == nullptr)) {
-    scan.DecodeAndFilter(*record, cold);
+    return StopAt(scan, CorruptionAt(unit.log_offset, "a segment is missing"));
+  return record.ok() ? CheckAndAdd(*std::move(record), unit, rejected, scan) : StopAt(scan, record.status());
+}
+
+bool StoreReader::CheckAndAdd(Bytes record, const QueueUnit& unit, bool rejected, Scan& scan) const {
+  const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
+  if (!view.ok() || view->total_bytes != unit.record_bytes || view->log_offset != unit.log_offset ||
+      !HoldsMessage(*view, *scan.queue, scan.at)) {
+    return StopAt(scan, CorruptionAt(unit.log_offset, "the consume queue does not match the log"));
+  }
+  const bool batch = IsInnerBatch(view->sys_flag);
+  if (rejected && !batch &&
+      unit.tags_code == TagsCode(FindProperty(view->properties, property::kTags).value_or(""))) {
+    known_tags_.Add(scan.topic_hash, static_cast<int32_t>(unit.tags_code));
+    scan.filtered_body_bytes += record.size();
+    scan.full = scan.filtered_body_bytes > orbitmq::limits::kFilterWorkMax;
+    return true;
+  }
+  if (Status s = Verify(record.view(), *view, scan); !s.ok()) return StopAt(scan, std::move(s));
+  // If a rejected tags code is not that of the record, the record decides.
+  if (rejected || batch || unit.tags_code == kTagsInRecord ||
+      (scan.filter != nullptr && scan.filter->codes() == nullptr)) {
+    scan.Filter(record, *view, scan.IsCold(unit));
   } else {
-    scan.Add(*std::move(record), cold);
+    scan.Add(std::move(record), scan.IsCold(unit));
   }
   return true;
 }
@@ -532,12 +560,18 @@ QueueOffset StoreReader::OffsetAtTime(const QueueKey& key, WallTime time, TimeBo
   const auto queue = deps_.queues.Find(key.topic, key.queue_id);
   if (queue == nullptr) return {0};
   const OffsetRange range = queue->range();
-  const auto first = queue->PartitionPoint(range, [&](const QueueUnit& unit) {
+  const auto is_before = [&](const QueueUnit& unit) {
     const auto stored = StoreTimeOf(unit);
     // A deleted record is older than any remaining one.
     if (!stored) return unit.log_offset < deps_.commit_log.min();
     return boundary == TimeBoundary::kLower ? *stored < time : *stored <= time;
-  });
+  };
+  auto first = queue->PartitionPoint(range, is_before);
+  // A corrupt unit that has misled the search is the last one before its result.
+  while (first.ok() && *first > queue->range().min && !UnitChecker(*queue).IsConfirmed(*first + -1) &&
+         !UnitChecker(*queue).IsBelow(*first + -1, deps_.commit_log.min())) {
+    first = queue->PartitionPoint({range.min, *first + -1}, is_before);
+  }
   if (!first.ok()) return range.min;
   return boundary == TimeBoundary::kLower ? *first : std::max(range.min, *first + -1);
 }

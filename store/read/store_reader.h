@@ -11,6 +11,7 @@
 #include "store/log/crc_ranges.h"
 #include "store/queue/queue_table.h"
 #include "store/read/cold_reads.h"
+#include "store/read/known_tags.h"
 #include "store/read/read_failure_monitor.h"
 
 namespace orbitmq::store {
@@ -67,6 +68,7 @@ class StoreReader final {
   std::optional<WallTime> EarliestStoreTime() const;
   std::optional<WallTime> StoreTimeOfRecordAt(LogOffset at) const;
   Status lasting_failure() const { return failures_.lasting_failure(); }
+  bool has_failure() const { return failures_.has_failure(); }
 
  private:
   struct Scan;
@@ -74,8 +76,10 @@ class StoreReader final {
   void Collect(std::span<const QueueUnit> units, Scan& scan) const;
   // Adds the record of units.front() to the slice. The other units are those that may be read next.
   bool AddRecord(std::span<const QueueUnit> units, Scan& scan) const;
-  // kCorrupt unless `record` is the intact message that the scan expects.
-  Status Verify(std::string_view record, const QueueUnit& unit, const Scan& scan) const;
+  // The rest of AddRecord. `rejected` tells whether the filter rejects the unit's tags code.
+  bool CheckAndAdd(Bytes record, const QueueUnit& unit, bool rejected, Scan& scan) const;
+  // kCorrupt unless the checksums of `record` match.
+  Status Verify(std::string_view record, const MessageView& view, const Scan& scan) const;
   bool WasRemovedByRepair(const QueueUnit& unit) const;
   bool StopAt(Scan& scan, Status failure) const;  // Returns false, for AddRecord.
   std::optional<WallTime> StoreTimeOf(const QueueUnit& unit) const;
@@ -83,6 +87,7 @@ class StoreReader final {
   Dependencies deps_;
   CrcRanges crc_ranges_at_startup_;
   mutable ColdReads cold_reads_;
+  mutable KnownTags known_tags_;
   mutable ReadFailureMonitor failures_;
 };
 

@@ -35,6 +35,7 @@ orbitmq_test(NAME store_test
     lifecycle/topic_deletion_test.cc
     lifecycle/topic_expiry_test.cc
     log/record_crc_test.cc
+    queue/corrupt_unit_test.cc
     queue/many_queues_test.cc
     read/cold_read_test.cc
     write/append_queue_test.cc

@@ -48,7 +48,8 @@ inline void AddToDraft(const TestMessage& message, RecordDraft& draft) {
   fields.properties = properties;
   const Status added = AppendRecord(fields, draft);
   ASSERT_TRUE(added.ok()) << added.ToString();
-  if (FindProperty(properties, "INNER_MULTI_DISPATCH")) draft.offsets_in_properties = true;
+  if (FindProperty(properties, "INNER_MULTI_DISPATCH") || FindProperty(properties, property::kInnerNum))
+    draft.offsets_in_properties = true;
 }
 
 // The result of an append, set on completion.

@@ -105,7 +105,9 @@ class ConsumeQueueTest : public StoreTest {
   void SetUp() override {
     StartProcess();
     cache_.emplace(files(), 4);
-    shared_ = std::unique_ptr<QueueFiles>(new QueueFiles{*cache_, NullLogger(), "/cq", 10});
+    commit_log_.emplace(files(), NullLogger(), options);
+    shared_ = std::unique_ptr<QueueFiles>(
+        new QueueFiles{*cache_, NullLogger(), RecordLocator(*commit_log_), "/cq", 10});
     queue_.emplace(*shared_, topic_, 0, next_number_++);
   }
   ConsumeQueue::PutOutcome Put(int64_t at, int64_t log_offset) {
@@ -128,6 +130,7 @@ class ConsumeQueueTest : public StoreTest {
     return bytes;
   }
   std::optional<FileCache> cache_;
+  std::optional<CommitLog> commit_log_;
   std::unique_ptr<QueueFiles> shared_;
   std::shared_ptr<const std::string> topic_ = std::make_shared<const std::string>("T");
   uint32_t next_number_ = 0;
@@ -285,7 +288,8 @@ class QueueTableTest : public StoreTest {
  protected:
   void SetUp() override {
     StartProcess();
-    table_.emplace(files(), NullLogger(), options);
+    commit_log_.emplace(files(), NullLogger(), options);
+    table_.emplace(files(), NullLogger(), *commit_log_, options);
   }
   void Put(const std::string& topic, QueueId id, int64_t at) {
     next_log_offset_ += 100;
@@ -302,6 +306,7 @@ class QueueTableTest : public StoreTest {
     }
     return text;
   }
+  std::optional<CommitLog> commit_log_;
   std::optional<QueueTable> table_;
   int64_t next_log_offset_ = 0;
 };

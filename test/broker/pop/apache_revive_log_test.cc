@@ -97,6 +97,16 @@ TEST_F(ApacheReviveLogTest, Checkpoint_UnreadableAtStartup_IsImportedLater) {
   EXPECT_EQ(PoppedWithin(8), "01");
 }
 
+TEST_F(ApacheReviveLogTest, Checkpoint_CorruptTagsCode_IsImported) {
+  Write("ck", R"("so":0,"d":[0,1],"it":5000)", 60'000);
+  constexpr size_t kLastTagsCodeByte = 19;
+  for (const std::string& path : broker_host_.disk.Files()) {
+    if (path.find("/rmq_sys_wheel_timer/0/") != std::string::npos)
+      broker_host_.disk.FlipBit(path, kLastTagsCodeByte, 0);
+  }
+  EXPECT_EQ(PoppedWithin(9), "01");
+}
+
 TEST_F(ApacheReviveLogTest, Checkpoint_AlreadyRevived_IsRedeliveredOnlyIfRewritten) {
   Write("ck", R"("so":0,"d":[0,1],"it":2000)", 1000);
   Write("ck", R"("so":2,"d":[0],"it":2000)", 1000);

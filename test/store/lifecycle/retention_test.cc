@@ -2,6 +2,7 @@
 // Retention rules, and the store's behaviour as the disk fills up.
 #include <algorithm>
 
+#include "store/api/store_files.h"
 #include "store/lifecycle/retention.h"
 #include "test/store/store_fixture.h"
 
@@ -405,6 +406,52 @@ TEST_F(RetentionTest, BeforeDeletion_DiskIsFull_DeletesWithoutWaitingForListener
   EXPECT_LE(deleted, 4) << "as few as possible";
   EXPECT_EQ(announced.size(), static_cast<size_t>(deleted) + 1);
   EXPECT_TRUE(Logged("WARN deleting a log file that still has pending messages"));
+}
+
+TEST_F(RetentionTest, BeforeDeletion_DiskIsFullAndAMessageIsCorrupt_WaitsForTheRepair) {
+  Open();
+  store().AddDeletionListener([](const ExpiringSegment&) {});
+  WriteSegments(3);
+  RunFor(seconds(20));
+  const auto flip = [this] { disk().FlipBit("/store/commitlog/" + OffsetFileName(0), 100, 0); };
+  flip();
+  ASSERT_FALSE(store().Read({"T", 0}, {0}, {}, nullptr).failure.ok());
+  disk().SetSpaceLimit(disk().UsedBytes());
+  RunFor(seconds(30));
+  EXPECT_EQ(store().watermarks().min.value, 0);
+  flip();
+  RunFor(seconds(30));
+  EXPECT_GT(store().watermarks().min.value, 0);
+}
+
+TEST_F(RetentionTest, LossOfPendingMessages_IsSavedOnceThereIsSpace) {
+  Open();
+  store().AddDeletionListener([](const ExpiringSegment&) {});
+  WriteSegments(1);
+  RunFor(seconds(20));
+  disk().SetQuota(1);
+  disk().SetSpaceLimit(disk().UsedBytes());
+  RunFor(seconds(5));
+  ASSERT_TRUE(Logged("cannot record the loss"));
+  disk().SetQuota(uint64_t{1} << 40);
+  disk().SetSpaceLimit(uint64_t{1} << 40);
+  RunFor(seconds(2));
+  EXPECT_EQ(ReadFile(PathOf(options.root, StoreFile::kLostBelow)), StrCat(options.segment_bytes));
+}
+
+TEST_F(RetentionTest, CorruptFirstRecord_NeitherStopsNorHastensExpiry) {
+  options.retention = std::chrono::hours(1);
+  Open();
+  WriteSegments(3);
+  constexpr uint64_t kStoreTimePosition = 56;
+  Overwrite("/store/commitlog/" + OffsetFileName(options.segment_bytes), kStoreTimePosition,
+            std::string(4, '\0'));
+  Overwrite("/store/commitlog/" + OffsetFileName(2 * options.segment_bytes), 0, "garbage");
+  disk().OccupyPercent(80);
+  RunFor(seconds(60));
+  EXPECT_EQ(store().watermarks().min.value, 0);
+  RunFor(std::chrono::hours(1));
+  EXPECT_EQ(store().watermarks().min.value, 3 * options.segment_bytes);
 }
 
 TEST_F(RetentionTest, Rejection_ReportsAgeOfOldestMessage) {

@@ -249,5 +249,22 @@ TEST_F(RecordCrcTest, NewerCrcRangesFileVersion_FailsToOpen) {
   EXPECT_NE(opened.text().find("newer version (format 9"), std::string_view::npos) << opened.ToString();
 }
 
+TEST_F(RecordCrcTest, CorruptionAfterTheCheckpoint_KeepsTheRecordsThatFollow) {
+  Open();
+  RunFor(std::chrono::seconds(1));
+  AppendMany(3, {});
+  const auto record_bytes = static_cast<size_t>(store().watermarks().appended.value / 3);
+  Crash(Loss::kProcess);
+  for (size_t at = 0; at < record_bytes; ++at) {
+    SCOPED_TRACE(at);
+    disk().FlipBit(kSegment, at, 0);
+    ASSERT_PRED_FORMAT2(testing::IsSubstring, "mqstore repair", TryOpen().ToString());
+    Crash(Loss::kProcess);
+    disk().FlipBit(kSegment, at, 0);
+  }
+  Open();
+  EXPECT_EQ(Bodies("T", 0), NumberedBodies(3));
+}
+
 }  // namespace
 }  // namespace orbitmq::store

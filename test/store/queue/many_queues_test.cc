@@ -63,7 +63,8 @@ TEST_F(ManyQueuesTest, IdleQueue_UsesLittleHeap) {
   constexpr int kTopics = 2500;
   constexpr int kQueues = 8;
   StartProcess();
-  QueueTable table(files(), NullLogger(), options);
+  const CommitLog commit_log(files(), NullLogger(), options);
+  QueueTable table(files(), NullLogger(), commit_log, options);
   QueueOffsets offsets;
   const auto before = ::mallinfo2();
   for (int topic = 0; topic < kTopics; ++topic) {
