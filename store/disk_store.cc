@@ -264,7 +264,13 @@ std::optional<QueueSlice> DiskStore::ReadInMemory(const QueueKey& queue, QueueOf
 
 std::vector<QueueUnit> DiskStore::ReadUnits(const QueueKey& queue, QueueOffset from, size_t count) {
   const auto found = queues_.Find(queue.topic, queue.queue_id);
-  return found == nullptr ? std::vector<QueueUnit>() : found->Read(from, count);
+  if (found == nullptr) return {};
+  const QueueOffset end = found->range().max;
+  auto units = found->Read(from, count);
+  // The reader reports the failure, at which a service would otherwise wait unnoticed.
+  if (units.empty() && from < end)
+    (void)reader_.Read({queue, from, {.messages_max = 1}, nullptr, StoreReader::ReadMode::kDisk});
+  return units;
 }
 
 QueueOffset DiskStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) {

@@ -20,6 +20,15 @@ std::vector<std::string_view> CommaList(std::string_view properties, std::string
   return IsBlank(list) ? std::vector<std::string_view>() : Split(list, ',');
 }
 
+std::vector<std::string_view> LightQueueOffsetsOf(const MessageView& record) {
+  // In these topics, copies made by Apache's brokers still carry the original message's offsets.
+  if (IsInnerBatch(record.sys_flag) || IsRetryTopic(record.topic) || record.topic == names::kScheduleTopic ||
+      record.topic.starts_with(names::kSystemTopicPrefix)) {
+    return {};
+  }
+  return CommaList(record.properties, property::kInnerMultiQueueOffset);
+}
+
 }  // namespace
 
 bool IsValidLmqName(std::string_view name) {
@@ -60,13 +69,8 @@ int64_t LightQueuesThatFit(const DiskSpace& space) {
 
 std::vector<LightQueuePosition> LightQueuePositionsOf(const MessageView& record) {
   std::vector<LightQueuePosition> positions;
-  if (IsInnerBatch(record.sys_flag)) return positions;
-  const auto offsets = CommaList(record.properties, property::kInnerMultiQueueOffset);
-  // In these topics, copies made by Apache's brokers still carry the original message's offsets.
-  if (offsets.empty() || IsRetryTopic(record.topic) || record.topic == names::kScheduleTopic ||
-      record.topic.starts_with(names::kSystemTopicPrefix)) {
-    return positions;
-  }
+  const auto offsets = LightQueueOffsetsOf(record);
+  if (offsets.empty()) return positions;
   const auto queues = CommaList(record.properties, property::kInnerMultiDispatch);
   if (queues.size() != offsets.size()) return positions;
   for (size_t i = 0; i < queues.size(); ++i) {
@@ -78,10 +82,11 @@ std::vector<LightQueuePosition> LightQueuePositionsOf(const MessageView& record)
 
 std::optional<QueueOffset> FirstOffsetIn(const MessageView& record, std::string_view topic, QueueId id) {
   if (record.topic == topic && record.queue_id == id) return record.queue_offset;
+  if (id != 0 || !IsLightQueue(topic)) return std::nullopt;
   const auto queues = CommaList(record.properties, property::kInnerMultiDispatch);
-  const auto offsets = CommaList(record.properties, property::kInnerMultiQueueOffset);
+  const auto offsets = LightQueueOffsetsOf(record);
   const auto index = static_cast<size_t>(std::ranges::find(queues, topic) - queues.begin());
-  if (index >= std::min(queues.size(), offsets.size())) return std::nullopt;
+  if (index == queues.size() || queues.size() != offsets.size()) return std::nullopt;
   const auto offset = ParseInt<int64_t>(offsets[index]);
   return offset ? std::optional(QueueOffset{*offset}) : std::nullopt;
 }

@@ -232,7 +232,7 @@ std::optional<size_t> QueueDirectory::FindEndOfHole(const std::vector<QueueUnit>
     if (in_order && units[i].record_bytes > 0 && files_.records.IsDeleted(position)) return i;
     const QueueOffset at{found.max + static_cast<int64_t>(i)};
     if (files_.unit_bytes == kUnitBytes ? files_.records.Holds({topic_, id_}, at, position)
-                                        : in_order && files_.records.OffsetsAt({topic_, id_}, position)) {
+                                        : in_order && files_.records.Find({topic_, id_}, position).ok()) {
       return i;
     }
   }

@@ -14,38 +14,34 @@ namespace {
 
 constexpr int64_t kLargestRecordBytes = limits::kMessageBodyBytesMax + limits::kRecordOverheadBytesMax;
 
-// Empty after an error. Unlike CommitLog::Read, this also works during recovery.
-std::string ReadUpTo(const SegmentFile& segment, LogOffset from, int64_t count) {
+// Unlike CommitLog::Read, this also works during recovery.
+Result<std::string> ReadUpTo(const SegmentFile& segment, LogOffset from, int64_t count) {
   std::string bytes(static_cast<size_t>(std::clamp<int64_t>(count, 0, segment.end() - from)), '\0');
-  if (!segment.Read(from, bytes).ok()) bytes.clear();
+  if (Status s = segment.Read(from, bytes); !s.ok()) return s;
   return bytes;
 }
 
 }  // namespace
 
-std::optional<int32_t> RecordLocator::SizeAt(LogOffset position) const {
+Result<RecordLocator::Record> RecordLocator::Find(const QueueKey& queue, LogOffset position) const {
+  const auto absent = [] { return Status(StatusCode::kNotFound, "no such record"); };
   const auto segment = log_.Find(position);
-  if (segment == nullptr) return std::nullopt;
-  const auto head = ReadRecordHead(ReadUpTo(*segment, position, kRecordHeadBytes));
-  if (!head || head->log_offset != position || head->total_bytes > kLargestRecordBytes) return std::nullopt;
-  return head->total_bytes;
-}
-
-std::optional<OffsetRange> RecordLocator::OffsetsAt(const QueueKey& queue, LogOffset position) const {
-  const auto segment = log_.Find(position);
-  const auto size = SizeAt(position);
-  if (segment == nullptr || !size) return std::nullopt;
-  const std::string bytes = ReadUpTo(*segment, position, *size);
-  const auto record = DecodeMessage(bytes, BodyCheck::kTrust);
-  if (!record.ok()) return std::nullopt;
-  const auto first = FirstOffsetIn(*record, queue.topic, queue.queue_id);
-  if (!first || first->value > kQueueOffsetMax) return std::nullopt;
-  return OffsetRange{*first, *first + MessageCountOf(*record)};
+  if (segment == nullptr) return absent();
+  auto bytes = ReadUpTo(*segment, position, kRecordHeadBytes);
+  if (!bytes.ok()) return bytes.status();
+  const auto head = ReadRecordHead(*bytes);
+  if (!head || head->log_offset != position || head->total_bytes > kLargestRecordBytes) return absent();
+  bytes = ReadUpTo(*segment, position, head->total_bytes);
+  if (!bytes.ok()) return bytes.status();
+  const auto record = DecodeMessage(*bytes, BodyCheck::kTrust);
+  const auto first = record.ok() ? FirstOffsetIn(*record, queue.topic, queue.queue_id) : std::nullopt;
+  if (!first || first->value > kQueueOffsetMax || !IsQueued(record->sys_flag)) return absent();
+  return Record{{*first, *first + MessageCountOf(*record)}, record->total_bytes};
 }
 
 bool RecordLocator::Holds(const QueueKey& queue, QueueOffset at, LogOffset position) const {
-  const auto offsets = OffsetsAt(queue, position);
-  return offsets && offsets->min <= at && at < offsets->max;
+  const auto record = Find(queue, position);
+  return record.ok() && record->Holds(at);
 }
 
 std::optional<LogOffset> RecordLocator::FindOneBitAway(const QueueKey& queue, QueueOffset at,
@@ -66,10 +62,12 @@ bool RecordLocator::IsRecordBoundary(LogOffset position) const {
   const LogOffset lowest = std::max(segment->begin(), position + -kLargestRecordBytes);
   for (LogOffset end = position; end > lowest; end += -kStepBytes) {
     const LogOffset from = std::max(lowest, end + -kStepBytes);
-    const std::string bytes = ReadUpTo(*segment, from, end - from + int64_t{kRecordHeadBytes});
+    const auto read = ReadUpTo(*segment, from, end - from + int64_t{kRecordHeadBytes});
+    if (!read.ok()) return false;
+    const std::string_view bytes = *read;
     for (size_t i = FindRecordBegin(bytes, 0); i < static_cast<size_t>(end - from);
          i = FindRecordBegin(bytes, i + 1)) {
-      const auto head = ReadRecordHead(std::string_view(bytes).substr(i));
+      const auto head = ReadRecordHead(bytes.substr(i));
       const LogOffset begin = from + static_cast<int64_t>(i);
       if (head && head->log_offset == begin && begin + head->total_bytes > position) return false;
     }

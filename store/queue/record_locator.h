@@ -8,8 +8,7 @@
 
 namespace orbitmq::store {
 
-// Checks the log offsets in consume queue units, which have no checksum, against the log (decision 0180). A
-// read error counts as the absence of a record.
+// Checks the log offsets in consume queue units, which have no checksum, against the log (decision 0180).
 //
 // Threads: any that may block.
 class RecordLocator final {
@@ -18,9 +17,14 @@ class RecordLocator final {
   explicit RecordLocator(const CommitLog& log) : log_(log) {}
 
   bool IsDeleted(LogOffset position) const { return position.value >= 0 && position < log_.min(); }
-  std::optional<int32_t> SizeAt(LogOffset position) const;  // nullopt if no record starts there.
-  // The offsets in `queue` of the record at `position`; nullopt if none of its records starts there.
-  std::optional<OffsetRange> OffsetsAt(const QueueKey& queue, LogOffset position) const;
+  struct Record {
+    OffsetRange offsets;
+    int32_t bytes = 0;
+    bool Holds(QueueOffset at) const { return offsets.min <= at && at < offsets.max; }
+  };
+  // kNotFound if no record of `queue` starts at `position`, or a read error.
+  Result<Record> Find(const QueueKey& queue, LogOffset position) const;
+  // The methods below take a read error for the absence of a record.
   bool Holds(const QueueKey& queue, QueueOffset at, LogOffset position) const;
   // The position of message `at`, if that is in [low, high) and differs from `position` in exactly one bit.
   std::optional<LogOffset> FindOneBitAway(const QueueKey& queue, QueueOffset at, LogOffset position,

@@ -35,16 +35,23 @@ std::optional<LogOffset> UnitChecker::EndOfRecord(int64_t number) const {
   const auto stored = queue_.UnitAt(number);
   const auto position = PositionOf(number);
   if (!stored || !position) return std::nullopt;
-  const int32_t bytes = stored->unit.record_bytes;
-  const bool confirmed = records_.Holds(queue_.key(), stored->first, *position);
-  return RecordEndOf({*position, confirmed ? records_.SizeAt(*position).value_or(bytes) : bytes});
+  const auto record = records_.Find(queue_.key(), *position);
+  return RecordEndOf({*position, record.ok() ? record->bytes : stored->unit.record_bytes});
+}
+
+Result<bool> UnitChecker::Confirms(const QueueUnit& unit, QueueOffset at) const {
+  if (!HasPosition(unit)) return false;
+  if (unit.record_bytes == kRemovedRecordBytes) return true;
+  const auto record = records_.Find(queue_.key(), unit.log_offset);
+  if (!record.ok() && record.status().code() != StatusCode::kNotFound) return record.status();
+  return record.ok() && record->Holds(at);
 }
 
 bool UnitChecker::IsConfirmed(QueueOffset at) const {
   const auto units = queue_.Read(at, 1);
-  return !units.empty() && HasPosition(units[0]) &&
-         (units[0].record_bytes == kRemovedRecordBytes ||
-          records_.Holds(queue_.key(), at, units[0].log_offset));
+  if (units.empty()) return false;
+  const auto confirmed = Confirms(units[0], at);
+  return confirmed.ok() && *confirmed;
 }
 
 bool UnitChecker::IsBelow(QueueOffset at, LogOffset position) const {
@@ -65,11 +72,12 @@ Result<QueueOffset> UnitChecker::FirstConfirmedFrom(LogOffset position) const {
     if (!units.ok()) return units.status();
     if (units->empty() || (HasPosition(units->front()) && units->front().log_offset < position)) {
       first = queue_.FirstOffsetFrom({*first + 1, max}, position);
-    } else if (IsConfirmed(*first)) {
-      break;
-    } else {
-      *first += 1;
+      continue;
     }
+    const auto confirmed = Confirms(units->front(), *first);
+    if (!confirmed.ok()) return confirmed.status();
+    if (*confirmed) break;
+    *first += 1;
   }
   return first;
 }
@@ -160,8 +168,8 @@ Result<QueueOffset> UnitChecker::FirstToDrop(LogOffset log_end, ConsumeQueue::En
 
 bool UnitChecker::MatchesRecord(const BatchUnit& batch) const {
   if (batch.unit.record_bytes == kRemovedRecordBytes) return true;
-  const auto offsets = records_.OffsetsAt(queue_.key(), batch.unit.log_offset);
-  return offsets && offsets->min == batch.first && offsets->max == batch.end();
+  const auto record = records_.Find(queue_.key(), batch.unit.log_offset);
+  return record.ok() && record->offsets.min == batch.first && record->offsets.max == batch.end();
 }
 
 // A repair leaves gaps, but so does a corrupt offset or count in either unit.
@@ -177,11 +185,12 @@ Result<OffsetRange> UnitChecker::OffsetsOf(int64_t number) const {
   if (!units.ok()) return units.status();
   const BatchUnit& batch = units->front();
   const OffsetRange stored{batch.first, batch.end()};
-  const auto logged = records_.OffsetsAt(queue_.key(), batch.unit.log_offset);
-  if (!logged || logged->min == stored.min) return logged.value_or(stored);
+  const auto record = records_.Find(queue_.key(), batch.unit.log_offset);
+  if (!record.ok()) return stored;
+  if (record->offsets.min == stored.min) return record->offsets;
   // If the offsets continue those of the previous unit, it is the log offset that is corrupt.
   const auto previous = queue_.UnitAt(number - 1);
-  return stored.min == (previous ? previous->end() : QueueOffset{0}) ? stored : *logged;
+  return stored.min == (previous ? previous->end() : QueueOffset{0}) ? stored : record->offsets;
 }
 
 Result<QueueOffset> UnitChecker::MaxOffsetAt(int64_t number) const {
@@ -209,7 +218,7 @@ Status UnitChecker::CheckBatchEnd() const {
   const int64_t number = queue_.unit_range().max.value - 1;
   const auto last = queue_.UnitAt(number);
   if (!last || last->unit.record_bytes == kRemovedRecordBytes ||
-      records_.OffsetsAt(queue_.key(), last->unit.log_offset))
+      records_.Find(queue_.key(), last->unit.log_offset).ok())
     return {};
   const auto previous = queue_.UnitAt(number - 1);
   const int64_t gap = last->first - (previous ? previous->end() : QueueOffset{0});

@@ -9,7 +9,7 @@ namespace orbitmq::store {
 
 // Answers the questions about a queue where a corrupt unit could cost messages, by checking units against
 // their neighbours and the log (decision 0180). A stateless view; the queue must outlive it. Errors are those
-// of reading the queue.
+// of reading the files.
 //
 // Threads: any that may block.
 class UnitChecker final {
@@ -43,6 +43,7 @@ class UnitChecker final {
   std::optional<LogOffset> PositionOf(int64_t number) const;
   // The first unit whose log offset is at or above `at`; the end if there is none.
   QueueOffset FirstAtOrAfter(LogOffset at, OffsetRange range) const;
+  Result<bool> Confirms(const QueueUnit& unit, QueueOffset at) const;
   bool MatchesRecord(const BatchUnit& batch) const;
   // The offsets of a batch unit, taken from its record if they are corrupt.
   Result<OffsetRange> OffsetsOf(int64_t number) const;

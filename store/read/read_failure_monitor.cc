@@ -32,6 +32,15 @@ void ReadFailureMonitor::Report(const QueueKey& queue, QueueOffset at, const Sta
   if (begins) (void)deps_.executor.Post([this, queue, at] { ReadAgainAfter(kFirstRereadDelay, queue, at); });
 }
 
+void ReadFailureMonitor::WarnOfTagsCode(const QueueKey& queue, QueueOffset at) {
+  {
+    const MutexLock lock(mutex_);
+    if (!log_throttle_.Allows(deps_.clock)) return;
+  }
+  deps_.log.Warn("a consume queue entry has a wrong tag hash; check the disk, and run mqstore verify",
+                 {{"topic", queue.topic}, {"queue", queue.queue_id}, {"queue_offset", at.value}});
+}
+
 void ReadFailureMonitor::ReadAgainAfter(Duration delay, const QueueKey& queue, QueueOffset at) {
   timer_ = deps_.executor.PostAt(deps_.clock.Monotonic() + delay, [this, queue, at] {
     Status failure = deps_.read(queue, at);

@@ -27,6 +27,8 @@ class ReadFailureMonitor final {
   explicit ReadFailureMonitor(Dependencies deps) : deps_(std::move(deps)) {}
 
   void Report(const QueueKey& queue, QueueOffset at, const Status& why);
+  // For a unit whose tags code differs from its record. Readers go by the record, so this only logs.
+  void WarnOfTagsCode(const QueueKey& queue, QueueOffset at);
   // See MessageStore::readable.
   Status lasting_failure() const {
     const MutexLock lock(mutex_);

@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "common/filter/limits.h"
 #include "common/message/message_properties.h"
+#include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
 #include "store/api/limits.h"
@@ -407,7 +408,7 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
     return skip_deleted();
   if (deleted || !HasPosition(unit) || unit.log_offset >= scan.log_end)
     return StopAt(scan,
-                  CorruptionAt(unit.log_offset, "the consume queue has an impossible entry for a record"));
+                  CorruptionAt(unit.log_offset, "the consume queue entry is corrupt: it expects a record"));
   if (scan.limits.confirmed_only && unit.log_offset >= deps_.commit_log.confirmed()) {
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return false;
@@ -421,6 +422,8 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
         IsFollowedInOrder(units, scan.log_end) &&
         known_tags_.RulesOut(scan.topic_hash, static_cast<int32_t>(unit.tags_code), *scan.filter->codes());
     if (scan.unconfirmed) return true;
+    scan.too_expensive = scan.shared_thread && !InPageCache(units.first(1), scan.log_end);
+    if (scan.too_expensive) return false;
   }
   auto record = scan.view.Read(units);
   if (!record.ok() && unit.log_offset < deps_.commit_log.min()) return skip_deleted();
@@ -444,7 +447,8 @@ bool StoreReader::CheckAndAdd(Bytes record, const QueueUnit& unit, bool rejected
     return true;
   }
   if (Status s = Verify(record.view(), *view, scan); !s.ok()) return StopAt(scan, std::move(s));
-  // If a rejected tags code is not that of the record, the record decides.
+  if (rejected && scan.queue->topic() != names::kScheduleTopic)
+    failures_.WarnOfTagsCode(scan.queue->key(), scan.at);
   if (rejected || batch || unit.tags_code == kTagsInRecord ||
       (scan.filter != nullptr && scan.filter->codes() == nullptr)) {
     scan.Filter(record, *view, scan.IsCold(unit));

@@ -218,7 +218,7 @@ TEST_F(StoreFilesTest, LongTopic_IsStoredAsV2) {
   ExpectQueue(topic, 0, {"v2"});
 }
 
-TEST(StoreFilesTest, FindRule_PrefersTheMostSpecific_AndIgnoresOperatorsFiles) {
+TEST(StoreFileRulesTest, FindRule_PrefersTheMostSpecific_AndIgnoresOperatorsFiles) {
   const auto file_at = [](std::string_view path) {
     const StoreFileRule* rule = FindStoreFileRule(path);
     return rule == nullptr ? StoreFile::kCount : rule->file;

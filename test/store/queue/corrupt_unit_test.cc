@@ -7,6 +7,7 @@
 #include "common/filter/message_filter.h"
 #include "store/api/replicated_log.h"
 #include "store/log/segment_file.h"
+#include "store/queue/light_queues.h"
 #include "store/queue/queue_unit.h"
 #include "test/store/store_fixture.h"
 
@@ -226,6 +227,26 @@ TEST_F(StoreTest, TagFilter_KnownTag_IsRejectedWithoutReadingTheRecord) {
   WaitForDispatch();
   Overwrite("/store/commitlog/" + OffsetFileName(0), unread.value, "garbage");
   EXPECT_EQ(store().Read({"T", 0}, {0}, {}, NewFilter("T", "wanted", "TAG")->get()).record_count, 1);
+}
+
+TEST(FirstOffsetInTest, OffsetsThatAProducerCanSet_DoNotCount) {
+  MessageView record;
+  record.topic = "T";
+  record.properties = "INNER_MULTI_DISPATCH\1V,%LMQ%q\2INNER_MULTI_QUEUE_OFFSET\0014,5\2";
+  EXPECT_EQ(FirstOffsetIn(record, "%LMQ%q", 0), QueueOffset{5});
+  EXPECT_FALSE(FirstOffsetIn(record, "V", 0));
+  record.topic = "%RETRY%G";
+  EXPECT_FALSE(FirstOffsetIn(record, "%LMQ%q", 0));
+}
+
+TEST_F(StoreTest, ReadUnits_ZeroedUnit_IsReported) {
+  Open();
+  AppendMany(2, {});
+  Reopen();
+  Overwrite("/store/consumequeue/T/0/" + OffsetFileName(0), 0, std::string(kUnitBytes, '\0'));
+  EXPECT_TRUE(store().ReadUnits({"T", 0}, {0}, 2).empty());
+  RunFor(std::chrono::seconds(2));
+  EXPECT_FALSE(store().readable().ok());
 }
 
 }  // namespace
