@@ -135,7 +135,7 @@ Result<std::optional<TailBackup>> Replication::MaybeBackUpTail(const Truncation&
     return std::optional<TailBackup>();
   }
   auto backup = BackUpTail(deps_.env.files(), deps_.options.root, deps_.commit_log, truncation.to,
-                           deps_.env.clock().WallMillis());
+                           deps_.commit_log.appended(), deps_.env.clock().WallMillis());
   if (!backup.ok()) return backup.status();
   deps_.env.log().Warn(
       "backed up the truncated log tail; read it with mqstore dump DIRECTORY --from-offset FROM",

@@ -10,6 +10,7 @@
 #include "store/api/inner_batch.h"
 #include "store/api/store_files.h"
 #include "store/log/segment_file.h"
+#include "store/log/tail_backup.h"
 #include "store/queue/light_queues.h"
 #include "store/queue/unit_checker.h"
 
@@ -498,14 +499,14 @@ Status Recovery::Scan() {
 }
 
 Status Recovery::CheckIsTornTail(const LogScanner& scanner) {
+  const auto corruption = scanner.ClassifyCorruption();
+  tail_has_records_ = corruption != LogScanner::Corruption::kAtEnd;
   if (source_ == Source::kExact) {
     // Nothing above the checkpoint is known to be synced, but it may have been acknowledged.
-    if (!scanner.IsCorruptionInsideLog()) return {};
-    return {
-        StatusCode::kCorrupt,
-        StrCat(
-            "the commit log is corrupt before its end: ", scanner.why().text(),
-            ". Intact records follow, so it was not truncated. Replace this replica, or run mqstore repair")};
+    if (corruption != LogScanner::Corruption::kNotTorn) return {};
+    return {StatusCode::kCorrupt,
+            StrCat("the commit log is corrupt before its end: ", scanner.why().text(),
+                   ". Replace this replica if another is intact; mqstore repair discards the message")};
   }
   const auto segments = deps_.commit_log.segments();
   for (const auto& segment : *segments) {
@@ -522,10 +523,18 @@ Status Recovery::CheckIsTornTail(const LogScanner& scanner) {
   return {};
 }
 
+void Recovery::KeepTail(LogOffset end) {
+  const auto backup =
+      BackUpTail(deps_.files, deps_.options.root, deps_.commit_log, log_end_, end, deps_.clock.WallMillis());
+  deps_.log.Warn("the truncated tail has valid records",
+                 {{"backup", backup.ok() ? backup->directory : backup.status().ToString()}});
+}
+
 Status Recovery::TruncateLog() {
   if (BugInjected(Bug::kKeepTornTail)) return {};
   // A clean OrbitMQ shutdown leaves nothing after the end.
   if (log_ends_in_zeros_ && out_.report.clean_shutdown && source_ == Source::kExact) return {};
+  LogOffset tail_end = log_end_;  // With a margin, because a record can end in zeros.
   for (const auto all = deps_.commit_log.segments(); const auto& segment : *all) {
     if (segment->end() <= log_end_) continue;
     const LogOffset from = std::max(segment->begin(), log_end_);
@@ -534,7 +543,9 @@ Status Recovery::TruncateLog() {
     auto end = EndOfNonZeroBytes(*segment, from, to);
     if (!end.ok()) return end.status();
     out_.report.truncated_bytes += *end - from;
+    if (*end > from) tail_end = std::min(segment->end(), *end + kZeroTailCheckBytes);
   }
+  if (tail_has_records_) KeepTail(tail_end);
   if (out_.report.truncated_bytes > 0) {
     deps_.log.Warn("truncated trailing bytes after the end of the commit log",
                    {{"log_end", log_end_.value}, {"bytes", out_.report.truncated_bytes}});

@@ -80,6 +80,7 @@ class Recovery final {
   // If `why` is a disk-full error, defers all further queue and index writes and returns OK.
   Status DeferIfDiskFull(const Status& why);
   Status CheckIsTornTail(const LogScanner& scanner);
+  void KeepTail(LogOffset end);  // Only logs a failure, because a full disk must not prevent a start.
   Status TruncateLog();
   Status TruncateQueues();
   void HidePurgedAndExpired();
@@ -95,7 +96,8 @@ class Recovery final {
   LogOffset log_end_;
   LogOffset log_min_before_;
   bool log_ends_in_zeros_ = false;
-  TopicFloors floors_;  // From the scanned records.
+  bool tail_has_records_ = false;  // Valid ones follow the corrupt record at log_end_.
+  TopicFloors floors_;             // From the scanned records.
 };
 
 }  // namespace orbitmq::store

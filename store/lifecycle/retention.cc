@@ -160,26 +160,27 @@ bool Retention::HasSpaceFor(int64_t bytes) const {
 }
 
 // Deletes one backup per call, because that may free enough space.
-void Retention::DropTailBackup() {
+bool Retention::DropTailBackup() {
   const std::vector<TailBackup> backups = ListTailBackups(deps_.files, deps_.options.root);
-  if (backups.empty()) return;
+  if (backups.empty()) return false;
   int64_t bytes = 0;
   for (const TailBackup& backup : backups) bytes += backup.end - backup.begin;
   const auto disk = StatDisk(deps_.options.root);
   const bool small =
       disk && bytes <= static_cast<int64_t>(disk->space.total_bytes / kNegligibleBackupDivisor);
-  if (small && pressure_ != Pressure::kDeleteOldest) return;
+  if (small && pressure_ != Pressure::kDeleteOldest) return false;
   const TailBackup& oldest = backups.front();
   const Status removed = RemoveTailBackup(deps_.files, oldest);
   deps_.log.Warn("disk usage exceeds diskMaxUsedSpaceRatio; deleting the backup of a truncated log tail",
                  {{"directory", oldest.directory}, {"status", removed.ToString()}});
+  return removed.ok();
 }
 
 void Retention::Tick() {
   CHECK_ON(deps_.disk_executor);
   if (!loss_saved_) (void)SaveLoss();
   pressure_ = CheckDiskUsage();
-  if (pressure_ != Pressure::kNone) DropTailBackup();
+  if (pressure_ != Pressure::kNone && DropTailBackup()) pressure_ = CheckDiskUsage();
   deps_.topics.Tick();
   if (deps_.options.needs_confirmation) UpdateRetainedFrom();
   const MonoTime now = deps_.clock.Monotonic();

@@ -106,7 +106,7 @@ class Retention final {
   std::string Describe(const Disk& disk) const;
   void UpdateOldestTime();
   Pressure CheckDiskUsage();
-  void DropTailBackup();
+  bool DropTailBackup();                 // Returns whether it has freed space.
   Pressure pressure_ = Pressure::kNone;  // As of the last check.
   bool reserve_exhausted_ = false;       // The reserve above disk_ratio_reject was used up at the last check.
   bool overrides_topics_ = false;  // At the last check, the disk was too full to keep segments for topics.

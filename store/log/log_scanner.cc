@@ -85,25 +85,29 @@ bool LogScanner::LacksSector() const {
   return false;
 }
 
-bool LogScanner::IsCorruptionInsideLog() const {
+LogScanner::Corruption LogScanner::ClassifyCorruption() const {
   constexpr int64_t kSearchedBytes = int64_t{16} << 20;  // Exceeds the largest record.
   constexpr size_t kZerosMin = 16;
+  constexpr size_t kLeadingZerosMax = 3;  // In a record's size, so that it survives the loss of these bytes.
   std::string bytes(static_cast<size_t>(std::min(kSearchedBytes, segment_->end() - position_)), '\0');
-  if (!segment_->Read(position_, bytes).ok()) return false;
-  const auto first_sector_end =
-      static_cast<size_t>(kSectorBytes - (position_ - segment_->begin()) % kSectorBytes);
-  const auto resumes_at = [&](size_t next) {
-    if (next >= bytes.size()) return false;
-    for (size_t end = first_sector_end; end <= next; end += kSectorBytes) {
-      if (bytes.find_first_not_of('\0', end - std::min(end, kZerosMin)) >= end) return false;
-    }
-    return LogScanner(log_, position_ + static_cast<int64_t>(next), BodyChecks::kVerify, ranges_).Next() ==
-           Found::kRecord;
+  if (!segment_->Read(position_, bytes).ok()) return Corruption::kAtEnd;
+  const auto is_record = [&](size_t at) {
+    return at < bytes.size() &&
+           LogScanner(log_, position_ + static_cast<int64_t>(at), BodyChecks::kVerify, ranges_).Next() ==
+               Found::kRecord;
   };
   // A search is the last resort, because it also finds a record inside a body.
   const auto head = ReadRecordHead(bytes);
-  if (!head) return resumes_at(FindRecordBegin(bytes, 1));
-  return resumes_at(static_cast<size_t>(head->total_bytes)) || resumes_at(ActualSizeOf(bytes));
+  size_t next = head ? static_cast<size_t>(head->total_bytes) : FindRecordBegin(bytes, 1);
+  const bool size_is_right = head && is_record(next);
+  if (head && !size_is_right) next = ActualSizeOf(bytes);
+  if (!is_record(next)) return Corruption::kAtEnd;
+  auto end = static_cast<size_t>(kSectorBytes - (position_ - segment_->begin()) % kSectorBytes);
+  if (size_is_right && end <= kLeadingZerosMax) end += kSectorBytes;
+  for (; end <= next + kLeadingZerosMax; end += kSectorBytes) {
+    if (bytes.find_first_not_of('\0', end - std::min(end, kZerosMin)) >= end) return Corruption::kMaybeTorn;
+  }
+  return Corruption::kNotTorn;
 }
 
 LogScanner::Found LogScanner::CheckCrc(std::string_view bytes, const MessageView& record) {

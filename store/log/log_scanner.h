@@ -35,9 +35,13 @@ class LogScanner final {
   // leave the last ones zero. Intended for records without a checked record CRC. Only their body has a CRC,
   // so this inspects the header, topic and properties.
   bool LacksSector() const;
-  // After kCorrupt: whether a valid record follows, and no sector in between ends in the zeros that a lost
-  // write leaves. A crash then cannot explain the corruption.
-  bool IsCorruptionInsideLog() const;
+  enum class Corruption : uint8_t {
+    kAtEnd,      // No valid record follows it.
+    kMaybeTorn,  // One follows, but a sector in between ends in zeros, as after a lost write.
+    kNotTorn,    // A crash cannot explain it.
+  };
+  // Call after kCorrupt.
+  Corruption ClassifyCorruption() const;
   // After kRecord, the end of that record; otherwise where the scan stopped.
   LogOffset position() const { return position_; }
   const Status& why() const { return why_; }

@@ -43,8 +43,8 @@ Status CopyFiles(FileSystem& files, const CommitLog& log, const TailBackup& back
 }  // namespace
 
 Result<TailBackup> BackUpTail(FileSystem& files, const std::string& root, const CommitLog& log,
-                              LogOffset begin, int64_t now_ms) {
-  TailBackup backup{.directory = {}, .begin = begin, .end = log.appended(), .created_ms = now_ms};
+                              LogOffset begin, LogOffset end, int64_t now_ms) {
+  TailBackup backup{.directory = {}, .begin = begin, .end = end, .created_ms = now_ms};
   backup.directory = StrCat(BackupRoot(root), "/", now_ms, "-", backup.begin.value, "-", backup.end.value);
   if (Status s = CopyFiles(files, log, backup); !s.ok()) {
     (void)RemoveTailBackup(files, backup);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "store/log/crc_ranges.h"
+#include "store/log/tail_backup.h"
 #include "test/store/store_fixture.h"
 
 namespace orbitmq::store {
@@ -264,6 +265,26 @@ TEST_F(RecordCrcTest, CorruptionAfterTheCheckpoint_KeepsTheRecordsThatFollow) {
   }
   Open();
   EXPECT_EQ(Bodies("T", 0), NumberedBodies(3));
+}
+
+// The second record starts in the lost sector, but has only zeros there.
+TEST_F(RecordCrcTest, LostSectorBeforeAValidRecord_IsTruncatedAndBackedUp) {
+  constexpr size_t kSector = 512;
+  Open();
+  RunFor(std::chrono::seconds(1));
+  RecordDraft empty{.bytes = {}, .record_count = 0, .crc = options.record_crc};
+  AddToDraft({.body = ""}, empty);
+  Append({.body = std::string(2 * kSector - 2 - empty.bytes.size(), 'x')});
+  Append({.body = "intact"});
+  Crash(Loss::kProcess);
+  StartProcess();
+  Overwrite(kSegment, kSector, std::string(kSector, '\0'));
+  ASSERT_TRUE(TryOpen().ok());
+  EXPECT_EQ(store().watermarks().appended.value, 0);
+  const auto backups = ListTailBackups(files(), options.root);
+  ASSERT_EQ(backups.size(), 1u);
+  EXPECT_NE(ReadFile(backups[0].directory + "/commitlog/" + OffsetFileName(0)).find("intact"),
+            std::string::npos);
 }
 
 }  // namespace

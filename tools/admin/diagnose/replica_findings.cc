@@ -91,8 +91,7 @@ void ExamineLog(const BrokerSnapshot& broker, FindingList& findings) {
     findings.push_back(
         {Severity::kWarning, LocationOf(broker),
          StrCat("the log was truncated at offset ", from,
-                " because the master did not have the records from there on; a copy is in ",
-                Printable(directory)),
+                ", where it was torn or differed from the master's log; a copy is in ", Printable(directory)),
          StrCat("to search the copy for missing messages, run on that host: mqstore dump ",
                 Printable(directory), " --from-offset ", from, " --text; then delete the directory")});
   }
