@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_test(NAME mqstore_test
-  SRCS mqstore/backup_bucket_test.cc mqstore/backup_test.cc mqstore/mqstore_test.cc
+  SRCS mqstore/backup_bucket_test.cc mqstore/backup_test.cc mqstore/dump_test.cc
+    mqstore/mqstore_test.cc
   DEPS mqstore_parts store remoting common golden temp_directory)
 orbitmq_test(NAME mqadmin_test
   SRCS

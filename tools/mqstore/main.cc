@@ -152,12 +152,12 @@ void PrintFindings(const VerifyResult& result) {
   for (const auto& [kind, count] : result.findings.omitted()) {
     std::printf("and %" PRId64 " more findings of kind: %s\n", count, kind.c_str());
   }
-  std::printf("%" PRId64 " records from log offset %" PRId64 " to %" PRId64 ", %" PRId64
-              " queues with %" PRId64 " entries, %" PRId64 " index entries: %" PRId64 " corrupt, %" PRId64
-              " notes%s\n",
-              result.records, result.log_begin.value, result.log_end.value, result.queues,
-              result.queue_entries, result.index_entries, result.findings.corruption_count(),
-              result.findings.note_count(), result.crashed ? " (the broker did not shut down cleanly)" : "");
+  std::printf(
+      "%" PRId64 " records from log offset %" PRId64 " to %" PRId64 ", %" PRId64 " queues with %" PRId64
+      " entries, %" PRId64 " index entries: %" PRId64 " corrupt, %" PRId64 " notes%s\n",
+      result.records, result.log_begin.value, result.log_end.value, result.queues, result.queue_entries,
+      result.index_entries, result.findings.corruption_count(), result.findings.note_count(),
+      result.crashed ? " (the broker is running, or did not shut down cleanly)" : "");
 }
 
 int Verify(StoreDirectory& store) {
@@ -192,6 +192,11 @@ int Repair(Env& env, std::unique_ptr<StoreDirectory> store, const StoreLocation&
   }
   std::fprintf(TextOutput(), "repair will:\n");
   for (const std::string& step : *plan) std::fprintf(TextOutput(), "  - %s\n", TerminalSafe(step).c_str());
+  if (!found->log_corruption.empty()) {
+    std::fprintf(TextOutput(),
+                 "warning: the corrupt messages are not fetched from other replicas, and are lost if this "
+                 "broker is or becomes the master. If another replica is intact, replace this one instead\n");
+  }
   if (FLAGS_dry_run) return found->findings.corruption_count() > 0 ? kExitCorruption : 0;
   if (!FLAGS_yes && isatty(STDIN_FILENO) != 1)
     return Usage("repair needs confirmation, but standard input is not a terminal: pass --yes");

@@ -145,7 +145,7 @@ void QueueCheck::CheckRecord(const MessageView& record, QueueKey key, int64_t at
                   {Severity::kCorruption, StrCat(key.topic, " queue ", key.queue_id), -1,
                    StrCat("the record at log offset ", record.log_offset.value, " has queue offset ", at,
                           ", after ", queue.next - 1, ": messages between them are not in the log"),
-                   "the missing messages are lost unless they are in a corrupt range reported above"});
+                   "only another replica, a backup or tiered storage can supply the missing messages"});
   }
   queue.next = end;
   ends_[key] = {end};
@@ -168,6 +168,7 @@ void QueueCheck::CheckRecord(const MessageView& record, QueueKey key, int64_t at
 void QueueCheck::Compare(const MessageView& record, const QueueKey& key, Queue& queue) {
   ++checked_count_;
   const int64_t at = queue.next_unit++;
+  queue.first_unit = std::min(queue.first_unit, at);
   const auto entry = UnitAt(key, queue, at);
   if (!entry || store::IsFiller(entry->unit)) {
     AddMismatch(queue.missing, at, "has no entry");
@@ -281,12 +282,9 @@ std::vector<store::StoreOptions::RemovedQueueEnd> QueueCheck::RemovedEnds(
 }
 
 // A lite queue has no siblings, so only the checkpoint tells a lost one from one that was forgotten.
-std::set<std::string> QueueCheck::LostLiteQueues(LogOffset log_end) const {
+std::set<std::string> QueueCheck::LostLiteQueues(const std::vector<store::QueueBounds>& checkpointed) const {
   std::set<std::string> lost;
-  if (std::ranges::none_of(topics_without_directory_, IsLiteQueue)) return lost;
-  const auto exact = store::LoadExactCheckpoint(store_.files(), NullLogger(), store_.options().root);
-  if (!exact.ok() || exact->dispatched != log_end) return lost;
-  for (const store::QueueBounds& bounds : exact->queues) {
+  for (const store::QueueBounds& bounds : checkpointed) {
     const std::string& name = bounds.queue.topic;
     if (bounds.min < bounds.max && IsLiteQueue(name) && topics_without_directory_.contains(name))
       lost.insert(name);
@@ -294,8 +292,28 @@ std::set<std::string> QueueCheck::LostLiteQueues(LogOffset log_end) const {
   return lost;
 }
 
+// The broker does not trim a corrupt entry, so readers wait at it even after its record has been deleted.
+void QueueCheck::CheckOldestEntry(const store::QueueBounds& bounds) {
+  const auto it = queues_.find(bounds.queue);
+  if (it == queues_.end() || store_.crashed()) return;
+  Queue& queue = it->second;
+  const int64_t at = bounds.min.value;
+  if (queue.next < 0 || at >= queue.first_unit || queue.files.empty() || at < queue.files.front()) return;
+  const store::QueueUnit previous = UnitAt(bounds.queue, queue, at - 1).value_or(store::BatchUnit{}).unit;
+  const store::QueueUnit unit = UnitAt(bounds.queue, queue, at).value_or(store::BatchUnit{}).unit;
+  if (store::IsFiller(unit) || unit.record_bytes == store::kRemovedRecordBytes) return;
+  if (!store::HasPosition(unit) || unit.log_offset < previous.log_offset ||
+      unit.log_offset >= store_.log_begin())
+    AddMismatch(queue.wrong, at, "matches no message in the log");
+}
+
 void QueueCheck::Finish(LogOffset log_end) {
-  const std::set<std::string> lost = LostLiteQueues(log_end);
+  std::set<std::string> lost;
+  const auto exact = store::LoadExactCheckpoint(store_.files(), NullLogger(), store_.options().root);
+  if (exact.ok() && exact->dispatched == log_end) {
+    lost = LostLiteQueues(exact->queues);
+    for (const store::QueueBounds& bounds : exact->queues) CheckOldestEntry(bounds);
+  }
   for (auto& [key, queue] : queues_) ReportMismatches(key, queue, log_end);
   for (const std::string& topic : topics_without_directory_) {
     const bool any = IsLightQueue(topic)

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "store/api/store_files.h"
+#include "store/queue/consume_queue.h"
 #include "store/write/queue_builder.h"
 #include "tools/mqstore/findings.h"
 #include "tools/mqstore/log_walk.h"
@@ -64,6 +65,7 @@ class QueueCheck final {
     int64_t window_begin = 0;    // An entry number.
     std::string window;
     int64_t next = -1;  // The offset after the newest record in the log; -1 before the first record.
+    int64_t first_unit = INT64_MAX;  // The entry of the oldest record in the log.
     Mismatch wrong;
     Mismatch missing;
     int64_t missing_to = 0;
@@ -74,7 +76,8 @@ class QueueCheck final {
   void Compare(const MessageView& record, const QueueKey& key, Queue& queue);
   std::optional<store::BatchUnit> UnitAt(const QueueKey& key, Queue& queue, int64_t unit);
   std::string FileOf(const QueueKey& key, int64_t unit) const;
-  std::set<std::string> LostLiteQueues(LogOffset log_end) const;
+  std::set<std::string> LostLiteQueues(const std::vector<store::QueueBounds>& checkpointed) const;
+  void CheckOldestEntry(const store::QueueBounds& bounds);
   void ReportMismatches(const QueueKey& key, Queue& queue, LogOffset log_end);
   void ReportStaleEntries(const QueueKey& key, Queue& queue, LogOffset log_end);
 

@@ -46,7 +46,8 @@ void ReportCorruption(StoreDirectory& store, const LogWalk::Corruption& corrupti
   if (corruption.records_follow) {
     findings.Add("log corruption",
                  {Severity::kCorruption, file, byte, StrCat(range, "; readable records follow"),
-                  "restore the file from a backup, or run mqstore repair, which backs up and skips these "
+                  "replace this replica if another is intact; otherwise restore the file from a backup, or "
+                  "run mqstore repair, which backs up and skips these "
                   "bytes and keeps all later records"});
     return;
   }

@@ -9,7 +9,6 @@
 
 #include <gtest/gtest.h>
 
-#include "common/base/base64.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
 #include "remoting/transport/real_env.h"
@@ -170,24 +169,6 @@ class MqstoreTest : public testing::Test {
   std::string backup_directory_;
   int64_t corrupt_ranges_ = 0;  // Found by the last dump.
 };
-
-TEST_F(MqstoreTest, Base64) {
-  EXPECT_EQ(Base64(""), "");
-  EXPECT_EQ(Base64("f"), "Zg==");
-  EXPECT_EQ(Base64("fo"), "Zm8=");
-  EXPECT_EQ(Base64("foobar"), "Zm9vYmFy");
-  EXPECT_EQ(Base64(std::string("\xff\x00\xfe", 3)), "/wD+");
-}
-
-TEST_F(MqstoreTest, ParseDumpTime_ValidAndInvalidFormats) {
-  EXPECT_EQ(ToEpochMillis(*ParseDumpTime("1700000000123")), 1700000000123);
-  EXPECT_EQ(ToEpochMillis(*ParseDumpTime("2023-11-14T22:13:20")), 1700000000000);
-  EXPECT_EQ(ToEpochMillis(*ParseDumpTime("2023-11-14 22:13")), 1699999980000);
-  EXPECT_EQ(ToEpochMillis(*ParseDumpTime("2023-11-14")), 1699920000000);
-  for (const char* text : {"", "yesterday", "2023-13-01", "2023-11-14 22:13:20 and more"}) {
-    EXPECT_EQ(ParseDumpTime(text).status().code(), StatusCode::kInvalidArgument) << text;
-  }
-}
 
 TEST_F(MqstoreTest, Dump_AppliesEveryFilter) {
   CreateStore();
@@ -428,6 +409,21 @@ TEST_F(MqstoreTest, WrongQueueEntry_IsLocatedAndRebuilt) {
   EXPECT_TRUE(fs::exists(backup_directory_ + "/consumequeue/Beta/1/00000000000000000000"));
   OpenStore();
   EXPECT_EQ(Bodies("Beta", 1).size(), 40u);
+  CloseStore();
+}
+
+TEST_F(MqstoreTest, ZeroedEntryOfADeletedMessage_IsRebuiltIfReadersWaitAtIt) {
+  CreateStore();
+  fs::remove(SegmentPath({0}));
+  constexpr int kLastDeleted = 7;
+  Overwrite(options_.root + "/consumequeue/Alpha/0/00000000000000000000", kLastDeleted * 20,
+            std::string(20, '\0'));
+  OpenStore();
+  EXPECT_FALSE(store_->Read({"Alpha", 0}, {kLastDeleted}, {}, nullptr).failure.ok());
+  CloseStore();
+  Repair();
+  OpenStore();
+  EXPECT_EQ(store_->Range({"Alpha", 0})->min.value, kLastDeleted + 1);
   CloseStore();
 }
 
