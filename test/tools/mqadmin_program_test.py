@@ -296,6 +296,9 @@ def produce_and_consume_round_trip(fixture):
     assert len(read) == 42 and [m["body"] for m in keyed] == [str(number) for number in range(40)], read
     assert len({m["queueId"] for m in keyed}) == 1, "equal keys must go to the same queue"
     assert fixture.run("consume", "-t", topic, "-e", "-x", "red").stdout.count("\n") == 2
+    same_hash = "rfE"
+    assert fixture.run("consume", "-t", topic, "-e", "-x", same_hash).stdout == ""
+    assert "north" not in fixture.run("printMsg", "-t", topic, "-s", same_hash).stdout
     assert fixture.run("consume", "-t", topic, "-e", "-s", "last").stdout == ""
     assert fixture.run("consume", "-t", topic, "-c", "5").stdout.count("\n") == 5
     assert fixture.run("consume", "-t", topic, "-e", "-s", "0").stdout.count("\n") == 42

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/filter/message_filter.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
@@ -40,6 +41,7 @@ struct ConsumeOptions {
   std::string group;       // Empty without -g.
   std::string lite_topic;  // Empty without -l.
   std::string expression;
+  FilterRef filter;  // Brokers compare only the hashes of tags.
   int64_t left = INT64_MAX;
   bool until_end = false;
 };
@@ -66,6 +68,9 @@ Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
     if (Status valid = CheckLiteTopicName(options.lite_topic); !valid.ok()) return valid;
   }
   options.expression = args.Text("subExpression", "*");
+  auto filter = NewFilter(args.Text("topic"), options.expression, kExpressionTypeTag);
+  if (!filter.ok()) return filter.status();
+  options.filter = *std::move(filter);
   if (args.Has("count")) options.left = args.Number("count", 0);
   if (options.left < 1) return UsageError("--count must be at least 1");
   options.until_end = args.Has("until-end");
@@ -230,6 +235,8 @@ class TopicReader final {
       const int64_t offset = lite ? lite->offset : message.view.queue_offset.value;
       if (options_.left == 0) return {};
       if (options_.until_end && offset >= queue.span.end) break;
+      if (options_.filter != nullptr && !options_.filter->MatchesProperties(message.view.properties))
+        continue;
       Write(message);
       --options_.left;
       queue.span.begin = offset + 1;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/filter/message_filter.h"
 #include "common/message/message_id.h"
 #include "remoting/protocol/codes.h"
 
@@ -88,6 +89,8 @@ Result<Capped<std::vector<TraceEvent>>> FindTrace(Cluster& cluster, const KeyQue
 Status ScanQueue(Cluster& cluster, const QueueSpan& span, const std::string& expression,
                  const std::function<void(const std::vector<ShownMessage>&)>& on_messages,
                  const std::function<void(net::PullStatus, int64_t)>& on_empty) {
+  const auto filter = NewFilter(span.queue.topic, expression, kExpressionTypeTag);
+  if (!filter.ok()) return filter.status();
   for (int64_t offset = span.begin; offset < span.end;) {
     const auto count = static_cast<int32_t>(std::min<int64_t>(kScanBatch, span.end - offset));
     const auto pulled =
@@ -96,8 +99,12 @@ Status ScanQueue(Cluster& cluster, const QueueSpan& span, const std::string& exp
     if (!pulled.ok()) return pulled.status();
     const int64_t next = pulled->header.next_begin_offset;
     if (pulled->status == net::PullStatus::kFound) {
-      const auto messages = DecodePulled(*pulled, span.queue.broker_name);
+      auto messages = DecodePulled(*pulled, span.queue.broker_name);
       if (!messages.ok()) return messages.status();
+      // Brokers compare only the hashes of tags.
+      std::erase_if(*messages, [&](const ShownMessage& message) {
+        return *filter != nullptr && !(*filter)->MatchesProperties(message.view.properties);
+      });
       on_messages(*messages);
     } else {
       on_empty(pulled->status, next);
