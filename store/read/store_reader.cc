@@ -422,8 +422,6 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
         IsFollowedInOrder(units, scan.log_end) &&
         known_tags_.RulesOut(scan.topic_hash, static_cast<int32_t>(unit.tags_code), *scan.filter->codes());
     if (scan.unconfirmed) return true;
-    scan.too_expensive = scan.shared_thread && !InPageCache(units.first(1), scan.log_end);
-    if (scan.too_expensive) return false;
   }
   auto record = scan.view.Read(units);
   if (!record.ok() && unit.log_offset < deps_.commit_log.min()) return skip_deleted();
