@@ -418,6 +418,7 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
       scan.filter != nullptr && !IsExtAddress(unit.tags_code) && !scan.filter->MatchesCode(unit.tags_code);
   if (rejected) {
     if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
+    if (scan.queue->topic() == names::kScheduleTopic) return true;  // Its tags codes are delivery times.
     scan.unconfirmed =
         IsFollowedInOrder(units, scan.log_end) &&
         known_tags_.RulesOut(scan.topic_hash, static_cast<int32_t>(unit.tags_code), *scan.filter->codes());
@@ -445,8 +446,7 @@ bool StoreReader::CheckAndAdd(Bytes record, const QueueUnit& unit, bool rejected
     return true;
   }
   if (Status s = Verify(record.view(), *view, scan); !s.ok()) return StopAt(scan, std::move(s));
-  if (rejected && scan.queue->topic() != names::kScheduleTopic)
-    failures_.WarnOfTagsCode(scan.queue->key(), scan.at);
+  if (rejected) failures_.WarnOfTagsCode(scan.queue->key(), scan.at);
   if (rejected || batch || unit.tags_code == kTagsInRecord ||
       (scan.filter != nullptr && scan.filter->codes() == nullptr)) {
     scan.Filter(record, *view, scan.IsCold(unit));
