@@ -40,7 +40,11 @@ class TimerChain(Chain):
                     prefix + 'accepts timer messages and recalls, and delivers some', self._fill, broker
                 )
             self.step(prefix + 'exits: ' + end.__name__, end, broker)
-            self.sent.ended(timer_messages.checkpoint(store))
+            known = timer_messages.checkpoint(store)
+            if kind == OLD:
+                # The killed OrbitMQ resumes from the progress in its log, which can be 100 ms behind.
+                known = known._replace(slot_ms=known.slot_ms - timer_messages.SLOT_MS)
+            self.sent.ended(known)
 
     def _fill(self, broker):
         self.sent.schedule(broker.address)
