@@ -184,7 +184,10 @@ def transaction(fixture):
     fixture.finish(fixture.begin('simple'), keys + fixture.sent(producer, 1),
                    extra_copies=fixture.pair.kind == 'apache')
     fixture.stop(producer)
-    for event in await_events(producer, 'checked', 1):
+    overlapping = keys if fixture.pair.kind == 'apache' else ()
+    checks = [event for event in await_events(producer, 'checked', 1) if event['key'] not in overlapping]
+    check(checks, 'the open transaction was not checked')
+    for event in checks:
         check_fields(event, topic=fixture.name, key='checked-0', msgId=fixture.ids['checked-0'], tag='TagA',
                      crc=peers.crc(peers.body_of('checked-0')))
 
