@@ -33,9 +33,14 @@ std::optional<LogOffset> UnitChecker::PositionOf(int64_t number) const {
 
 std::optional<LogOffset> UnitChecker::EndOfRecord(int64_t number) const {
   const auto stored = queue_.UnitAt(number);
-  const auto position = PositionOf(number);
-  if (!stored || !position) return std::nullopt;
-  const auto record = records_.Find(queue_.key(), *position);
+  if (!stored) return std::nullopt;
+  std::optional position = stored->unit.log_offset;
+  auto record = records_.Find(queue_.key(), *position);
+  if (!record.ok() || !record->Holds(stored->first)) {
+    position = PositionOf(number);
+    if (!position) return std::nullopt;
+    record = records_.Find(queue_.key(), *position);
+  }
   return RecordEndOf({*position, record.ok() ? record->bytes : stored->unit.record_bytes});
 }
 
